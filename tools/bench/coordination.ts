@@ -2,7 +2,7 @@
 // Each round starts one cluster at a time, and ratios are taken within a round. A transfer reads and writes two accounts, and
 // retries after a conflict. etcd is driven through one connection of its Go client to the leader.
 //
-//   npm run bench:coordination -- [--rows hot-key,locks] [--seconds 2] [--warmup 9] [--rounds 3]
+//   npm run bench:coordination -- [--rows hot-key,locks] [--seconds 2] [--warmup-ops 10000] [--rounds 3]
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { installRelease } from '../../test/compat/releases.ts';
@@ -10,11 +10,12 @@ import { type Checkout, workingTree } from '../../test/support/process/checkout.
 import { removeDirectories, temporaryDirectory } from '../../test/support/process/resources.ts';
 import { endAll } from '../../test/support/process/running.ts';
 import { withCluster } from './compare/flotilla.ts';
-import { type Found, measureLoad } from './coordination/flotilla.ts';
+import { type Found, prepareLoad } from './coordination/flotilla.ts';
 import { printMeasurements, type Round, ratioRow } from './coordination/report.ts';
 import { type Case, RELEASE, type Suite, suitesOf } from './coordination/suites.ts';
-import { startEtcd } from './etcd/cluster.ts';
+import { withLoadedEtcd } from './etcd/cluster.ts';
 import { EtcdDriver } from './etcd/driver.ts';
+import { warmUp } from './lib/closed-loop.ts';
 import { loadOf, type Timing } from './lib/load.ts';
 import { positiveOption, printLine, progress, readOptions, refuse } from './lib/program.ts';
 import { printRatios, type RatioRow } from './lib/ratios.ts';
@@ -26,7 +27,7 @@ const options = readOptions(
   {
     rows: { fallback: ROWS.join(), help: 'the groups of rows to measure' },
     seconds: { fallback: '2', help: 'duration of each measurement, after a third as much warm-up' },
-    warmup: { fallback: '9', help: 'seconds of load after Flotilla has started' },
+    'warmup-ops': { fallback: '10000', help: 'operations of each warm-up load after a cluster has started' },
     rounds: { fallback: '3', help: 'runs of each system' },
     watches: { fallback: '10000', help: 'prefix watches beside the puts; a tenth as many keys are watched' },
   },
@@ -36,7 +37,7 @@ const rows = options.rows.split(',');
 const unknownRow = rows.find((row) => !ROWS.includes(row));
 if (unknownRow !== undefined) refuse(`--rows: "${unknownRow}" is unknown: use ${ROWS.join(', ')}`);
 const seconds = positiveOption(options, 'seconds');
-const warmupSeconds = positiveOption(options, 'warmup');
+const warmupOperations = Math.ceil(positiveOption(options, 'warmup-ops'));
 const roundCount = Math.ceil(positiveOption(options, 'rounds'));
 const suites = Object.entries(suitesOf(Math.ceil(positiveOption(options, 'watches'))))
   .filter(([name]) => rows.includes(name))
@@ -62,7 +63,7 @@ async function measureFlotilla(
   if (checkout === undefined || cases.length === 0) return found;
   await withCluster(checkout, temporaryDirectory(), LAYOUT, async (subject) => {
     for (const load of WARMUP_LOADS)
-      await measureLoad(subject.db, load, { warmupSeconds: 0, seconds: warmupSeconds / WARMUP_LOADS.length });
+      await warmUp(load.callers, warmupOperations, await prepareLoad(subject.db, load));
     for (const { name, run, stretch } of cases) {
       progress(`  ${checkout.name}: ${name}`);
       found[name] = await run(subject, timingOf(stretch));
@@ -77,13 +78,19 @@ async function measureEtcd(
 ): Promise<Record<string, Found>> {
   const found: Record<string, Found> = {};
   if (driver === undefined) return found;
-  const cluster = await startEtcd();
   for (const { name, etcd, stretch } of cases) {
     if (etcd === undefined) continue;
     progress(`  etcd: ${name}`);
-    found[name] = await driver.measure(cluster, etcd, timingOf(stretch));
+    found[name] = await withLoadedEtcd(
+      temporaryDirectory(),
+      (cluster) => driver.fill(cluster, etcd),
+      async (cluster) => {
+        // etcd has no JIT compiler, so one load suffices.
+        await driver.warmUp(cluster, loadOf('put', 16), warmupOperations);
+        return driver.measure(cluster, etcd, timingOf(stretch));
+      },
+    );
   }
-  await cluster.stop();
   return found;
 }
 

@@ -30,6 +30,8 @@ export interface Case {
   readonly load: Load;
   /** Multiplies the warm-up and the duration of the measurement. */
   readonly stretch: { readonly warmup: number; readonly seconds: number };
+  /** Operations before the timed warm-up, as a multiple of `--warmup-ops`. Default: none. */
+  readonly warmupScale?: number;
   /** By default, the page cache is left to the kernel. */
   readonly disk?: DiskMode;
   /** The load of a second client. */

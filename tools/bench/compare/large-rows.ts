@@ -36,7 +36,13 @@ function stored(system: Subject['system'], keys: number, options: LargeOptions =
 }
 
 function caseOf(subject: Subject, disk: DiskMode, workload: 'get' | 'put', stretch: Case['stretch']): Case {
-  return { subject, disk, load: loadOf(workload, 512, subject.data.keys), stretch };
+  return {
+    subject,
+    disk,
+    load: loadOf(workload, 512, subject.data.keys),
+    stretch,
+    warmupScale: disk === 'cached' ? 8 : 0,
+  };
 }
 
 /** In the order of execution. They precede the cached cases, which fill the record cache. */

@@ -22,6 +22,10 @@ const options = readOptions(
     rounds: { fallback: '3', help: 'measurements of each row' },
     seconds: { fallback: '3', help: 'duration of a measurement; some rows take up to 7 times as long' },
     warmup: { fallback: '4', help: 'seconds of load before it; some rows take up to 4 times as long' },
+    'warmup-ops': {
+      fallback: '5000',
+      help: 'operations before those seconds; up to 8 times as many with more callers',
+    },
     keys: { fallback: '100000', help: `stored keys, a multiple of ${SCAN_RECORDS}` },
     large: { fallback: '5000000', help: 'keys of the large data sets: rows uncached to records' },
     records: { fallback: '', help: 'JSON Lines file with "key" and "value"; the rows records need it' },
@@ -57,6 +61,7 @@ const timing = {
   seconds: positiveOption(options, 'seconds'),
   warmupSeconds: positiveOption(options, 'warmup'),
 };
+const warmupOperations = positiveOption(options, 'warmup-ops');
 const roundCount = Math.ceil(positiveOption(options, 'rounds'));
 
 await withCleanUp(async () => {
@@ -64,6 +69,7 @@ await withCleanUp(async () => {
     options['references-only'] ? cases.filter(({ subject }) => subject.system !== 'flotilla') : cases,
     timing,
     options.data === '' ? temporaryDirectory() : resolve(options.data),
+    warmupOperations,
   );
   await runner.prepare();
   if (options.prepare) return;

@@ -1,7 +1,7 @@
 import { formatBytes, formatCount } from '../../../packages/base/src/index.ts';
 import type { Measurement } from '../lib/load.ts';
-import { median, printTable, progress } from '../lib/program.ts';
-import { ratioCells, ratioTitles } from '../lib/ratios.ts';
+import { printTable, progress } from '../lib/program.ts';
+import { medianRound, ratioCells, ratioTitles, rounded } from '../lib/ratios.ts';
 import type { Case, Row } from './cases.ts';
 
 export interface Found extends Omit<Measurement, 'served'> {
@@ -16,9 +16,6 @@ export interface Found extends Omit<Measurement, 'served'> {
 }
 
 export type Round = ReadonlyMap<Case, Found>;
-
-const rounded = (value: number): string =>
-  value < 100 ? value.toPrecision(3) : formatCount(Math.round(value));
 
 const formats: Readonly<Record<keyof Found, (value: number) => string>> = {
   opsPerSecond: (value) => `${rounded(value)}/s`,
@@ -70,10 +67,9 @@ export function reportRatios(rows: readonly Row[], latest: Case, round: Round): 
 
 export function printRows(rows: readonly Row[], rounds: readonly Round[]): void {
   const lines = rows.map((row) => {
+    const shown = medianRound(rounds, (round) => ratioIn(round, row));
     const sides = (field: keyof Found): string[] =>
-      [row.of, row.to].map((each) =>
-        formats[field](median(rounds.map((round) => valueIn(round, each, field)))),
-      );
+      [row.of, row.to].map((each) => formats[field](valueIn(shown, each, field)));
     const reads = row.field === 'tableBytes' ? '' : sides('diskBytesPerOp').join('; ');
     const values = rounds.map((round) => ratioIn(round, row));
     return [row.name, ...sides(row.field), reads, ...ratioCells({ ...row, values })];

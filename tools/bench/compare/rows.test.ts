@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ratioCells } from '../lib/ratios.ts';
+import { medianRound, ratioCells } from '../lib/ratios.ts';
 import { planOf, select } from './rows.ts';
 
 const plan = planOf(1_000, [2_000, 3_000]);
@@ -45,4 +45,13 @@ test.each([
   [[Number.POSITIVE_INFINITY], { least: 1 }, 'Not met'],
 ])('the median of %j against %j: %s', (values, target, result) => {
   expect(ratioCells({ name: '', values, target }).at(-1)).toBe(result);
+});
+
+test('the figures that are shown belong to the round with the median ratio', () => {
+  const rounds = [
+    { ours: 20, theirs: 20 },
+    { ours: 30, theirs: 10 },
+    { ours: 10, theirs: 5 },
+  ];
+  expect(medianRound(rounds, ({ ours, theirs }) => ours / theirs)).toEqual({ ours: 10, theirs: 5 });
 });

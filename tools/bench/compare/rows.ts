@@ -18,6 +18,11 @@ import { type LargeOptions, largePlanOf } from './large-rows.ts';
 const FEW_KEYS = 10_000;
 const LARGE_VALUE_KEYS = 2_000;
 
+/** Concurrent calls share batches, so the code that runs once per batch needs more of them. A scan reads 100 records. */
+function warmupScaleOf(workload: Load['workload'], callers: number): number {
+  return workload === 'scan' ? 0.25 : Math.cbrt(callers);
+}
+
 /** Three groups, whatever the number of stores. */
 function spreadSubject(stores: number, keys: number): Subject {
   return {
@@ -61,6 +66,7 @@ export function planOf(keys: number, largeKeys: readonly number[], options: Larg
     subject,
     load: loadOf(workload, callers, keys),
     stretch: subject.system === 'etcd' ? compiled : usual,
+    warmupScale: warmupScaleOf(workload, callers),
   });
   // Reads come first, so that every system reads the data as it was loaded.
   const casesOf = (subject: Subject): Record<'get' | 'scan' | 'put512' | 'put16' | 'put1', Case> => ({

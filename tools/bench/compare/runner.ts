@@ -3,10 +3,11 @@ import { join } from 'node:path';
 import { installRelease } from '../../../test/compat/releases.ts';
 import { type Checkout, workingTree } from '../../../test/support/process/checkout.ts';
 import { temporaryDirectory } from '../../../test/support/process/resources.ts';
-import { type EtcdCluster, startEtcd } from '../etcd/cluster.ts';
+import { type EtcdCluster, withEtcd, withLoadedEtcd } from '../etcd/cluster.ts';
 import { EtcdDriver } from '../etcd/driver.ts';
+import { warmUp } from '../lib/closed-loop.ts';
 import { requirePrograms } from '../lib/external.ts';
-import type { Load, Timing } from '../lib/load.ts';
+import type { Timing } from '../lib/load.ts';
 import { progress } from '../lib/program.ts';
 import { ratesDuring } from '../lib/rates.ts';
 import { diskReadBytes } from '../lib/vitals.ts';
@@ -14,30 +15,27 @@ import { type Case, RELEASE, type Subject, TABLES_RELEASE } from './cases.ts';
 import { dataSetOf, loadOnce, tableBytes } from './data-set.ts';
 import { DiskControl } from './disk-control.ts';
 import { measureFio, writeFioFile } from './fio.ts';
-import { fill, fillAndCompact, type LocalCluster, measure, withCluster } from './flotilla.ts';
+import { fill, fillAndCompact, type LocalCluster, measure, stepOf, withCluster } from './flotilla.ts';
 import { describe, type Found, type Round } from './report.ts';
 import { withSecondClient } from './second-client.ts';
 
 type Measure = (each: Case, timing: Timing) => Promise<Found>;
 
-async function withEtcd(directory: string, use: (cluster: EtcdCluster) => Promise<void>): Promise<void> {
-  const cluster = await startEtcd(directory);
-  await use(cluster).finally(() => cluster.stop());
-}
-
 /** Runs rounds of cases, with one cluster at a time. */
 export class Runner {
   readonly #cases: ReadonlyMap<Subject, readonly Case[]>;
   readonly #timing: Timing;
+  readonly #warmupOperations: number;
   /** Holds the releases, and the data sets that are loaded only once. */
   readonly #dataDirectory: string;
   readonly #checkouts = new Map<Subject['system'], Checkout>([['flotilla', workingTree]]);
   #driver: EtcdDriver | undefined;
   #disk: DiskControl | undefined;
 
-  constructor(cases: readonly Case[], timing: Timing, dataDirectory: string) {
+  constructor(cases: readonly Case[], timing: Timing, dataDirectory: string, warmupOperations = 0) {
     this.#cases = Map.groupBy(cases, ({ subject }) => subject);
     this.#timing = timing;
+    this.#warmupOperations = warmupOperations;
     this.#dataDirectory = dataDirectory;
   }
 
@@ -102,11 +100,12 @@ export class Runner {
   #withSubject(subject: Subject, directory: string, use: (run: Measure) => Promise<void>): Promise<void> {
     const { isReused = false, system, layout, data, records, memory } = subject;
     if (system === 'fio') return use(({ load }, timing) => measureFio(directory, load, timing));
-    if (system === 'etcd')
-      return withEtcd(directory, async (cluster) => {
-        if (!isReused) await (this.#driver as EtcdDriver).fill(cluster, data);
-        await use(({ load }, timing) => this.#measureEtcd(cluster, load, timing));
-      });
+    if (system === 'etcd') {
+      const run = (cluster: EtcdCluster): Promise<void> =>
+        use((each, timing) => this.#measureEtcd(cluster, each, timing));
+      if (isReused) return withEtcd(directory, run);
+      return withLoadedEtcd(directory, (cluster) => (this.#driver as EtcdDriver).fill(cluster, data), run);
+    }
     const env = { ...this.#disk?.environment, ...(memory === undefined ? {} : { FLOTILLA_MEMORY: memory }) };
     const size = records === undefined ? {} : { tableBytes: tableBytes(directory) / layout.stores };
     return withCluster(
@@ -116,6 +115,7 @@ export class Runner {
       async (cluster) => {
         if (!isReused) await fill(cluster.db, data, records);
         await use(async (each, timing) => {
+          await warmUp(each.load.callers, this.#warmupOf(each), stepOf(cluster.db, each.load, records));
           const run = (): Promise<Found> => this.#measureStores(cluster, each, timing);
           if (each.beside === undefined) return { ...(await run()), ...size };
           const [found, second] = await withSecondClient(cluster, each.beside, timing, run);
@@ -123,6 +123,10 @@ export class Runner {
         });
       },
     );
+  }
+
+  #warmupOf({ warmupScale = 0 }: Case): number {
+    return Math.ceil(this.#warmupOperations * warmupScale);
   }
 
   async #measureStores(cluster: LocalCluster, { subject, load, disk }: Case, timing: Timing): Promise<Found> {
@@ -133,11 +137,11 @@ export class Runner {
     return disk === 'slow' ? { ...found, delayedPerOp: delayed / found.opsPerSecond } : found;
   }
 
-  async #measureEtcd(cluster: EtcdCluster, load: Load, timing: Timing): Promise<Found> {
+  async #measureEtcd(cluster: EtcdCluster, each: Case, timing: Timing): Promise<Found> {
     const driver = this.#driver as EtcdDriver;
-    await driver.untilReady(cluster, load);
+    await driver.warmUp(cluster, each.load, this.#warmupOf(each));
     const [found, [bytes = 0]] = await Promise.all([
-      driver.measure(cluster, load, timing),
+      driver.measure(cluster, each.load, timing),
       ratesDuring(timing, () => [diskReadBytes(cluster.pids)]),
     ]);
     return { ...found, diskBytesPerOp: bytes / found.opsPerSecond };

@@ -6,7 +6,7 @@ import { needsPreload, workloads } from '../../../packages/cli/src/bench/workloa
 import type { Db, Watch } from '../../../packages/client/src/index.ts';
 import type { Store } from '../../../test/support/process/server.ts';
 import { shardOfKey } from '../../../test/support/process/shards.ts';
-import { closedLoop } from '../lib/closed-loop.ts';
+import { closedLoop, type Step } from '../lib/closed-loop.ts';
 import { targetOf } from '../lib/db-target.ts';
 import type { Load, Measurement, Timing } from '../lib/load.ts';
 import { memoryMiB } from '../lib/vitals.ts';
@@ -30,12 +30,17 @@ export interface Found extends Measurement {
   readonly clientKiB?: number;
 }
 
-export async function measureLoad(db: Db, load: Load, timing: Timing): Promise<Measurement> {
+/** Stores the keys that the load reads, and returns its operation. */
+export async function prepareLoad(db: Db, load: Load): Promise<Step> {
   const workload = workloads[load.workload];
   const operations = new Operations({ ...load, workload, distribution: 'uniform' });
   const target = targetOf(db);
   if (needsPreload(workload)) await operations.preload(target);
-  return closedLoop(load.callers, timing, (random) => operations.run(target, random));
+  return (random) => operations.run(target, random);
+}
+
+export async function measureLoad(db: Db, load: Load, timing: Timing): Promise<Measurement> {
+  return closedLoop(load.callers, timing, await prepareLoad(db, load));
 }
 
 /** Times only the commits of one caller, each of which validates and writes two keys in different shards. */

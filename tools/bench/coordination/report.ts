@@ -1,7 +1,7 @@
 import { formatCount } from '../../../packages/base/src/index.ts';
 import type { Measurement } from '../lib/load.ts';
 import { median, printTable } from '../lib/program.ts';
-import type { RatioRow } from '../lib/ratios.ts';
+import { quotients, type RatioRow } from '../lib/ratios.ts';
 import type { Found } from './flotilla.ts';
 import { type Case, type Ratio, RELEASE, type System } from './suites.ts';
 
@@ -10,13 +10,15 @@ export type Round = Readonly<Record<System, Record<string, Found>>>;
 
 /** Divides within each round, because machine speed varies between rounds. */
 export function ratioRow({ field, of, to, ...labels }: Ratio, rounds: readonly Round[]): RatioRow {
-  const values = rounds.map((round) => {
-    const figure = (system: System, name: string): number => round[system][name]?.[field] ?? Number.NaN;
-    const value = figure('flotilla', of.name);
-    if (to === undefined) return value;
-    return value / (typeof to === 'string' ? figure(to, of.name) : figure('flotilla', to.name));
-  });
-  return { ...labels, values };
+  const figure = (round: Round, system: System, { name }: Case): number =>
+    round[system][name]?.[field] ?? Number.NaN;
+  if (to === undefined) return { ...labels, values: rounds.map((round) => figure(round, 'flotilla', of)) };
+  const reference = (round: Round): number =>
+    typeof to === 'string' ? figure(round, to, of) : figure(round, 'flotilla', to);
+  return {
+    ...labels,
+    ...quotients(rounds.map((round) => [figure(round, 'flotilla', of), reference(round)])),
+  };
 }
 
 export function printMeasurements(cases: readonly Case[], rounds: readonly Round[]): void {

@@ -21,27 +21,26 @@ export class EtcdDriver {
   /** Compiles the driver into a temporary directory. Ends the program if etcd or Go is missing. */
   static async build(): Promise<EtcdDriver> {
     requirePrograms(['etcd', 'go'], 'etcd-server, golang-go and golang-etcd-server-dev');
-    progress('building the etcd driver');
+    progress(`building the driver for ${(await outputOf('etcd', ['--version'])).split('\n')[0]}`);
     const program = join(temporaryDirectory(), 'etcd-driver');
     const env = { GO111MODULE: 'off', CGO_ENABLED: '0', GOPATH: DEBIAN_GOPATH };
     await outputOf('go', ['build', '-o', program, join(import.meta.dirname, 'main.go')], env);
     return new EtcdDriver(program);
   }
 
-  /** Writes every key of the load once, as its gets and scans require. */
-  async fill(cluster: EtcdCluster, load: Load): Promise<void> {
-    await this.#run(cluster, load, { workload: 'fill' });
+  /** Writes every key of the load once. Restart the cluster afterwards: see `withLoadedEtcd`. */
+  async fill(cluster: EtcdCluster, load: EtcdLoad): Promise<void> {
+    await this.#run(cluster, load, { action: 'fill' });
   }
 
-  /** Waits until every member serves reads. A restarted member first rebuilds its index. */
-  async untilReady(cluster: EtcdCluster, load: Load): Promise<void> {
-    await this.#run(cluster, load, { workload: 'wait' });
+  /** Waits until every member serves reads, and then runs this many operations. */
+  async warmUp(cluster: EtcdCluster, load: EtcdLoad, operations: number): Promise<void> {
+    await this.#run(cluster, load, { action: 'warm', operations });
   }
 
   async measure(cluster: EtcdCluster, load: EtcdLoad, timing: Timing): Promise<Measurement> {
     const flags = {
-      workload: load.workload,
-      callers: load.callers,
+      action: 'measure',
       warmup: `${timing.warmupSeconds}s`,
       duration: `${timing.seconds}s`,
     };
@@ -49,7 +48,8 @@ export class EtcdDriver {
   }
 
   #run({ endpoints }: EtcdCluster, load: EtcdLoad, more: Record<string, string | number>): Promise<string> {
-    const flags = { endpoints: endpoints.join(), keys: load.keys, 'value-size': load.valueBytes, ...more };
+    const { workload, callers, keys, valueBytes } = load;
+    const flags = { endpoints: endpoints.join(), workload, callers, keys, 'value-size': valueBytes, ...more };
     const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
     return outputOf(this.#program, args);
   }

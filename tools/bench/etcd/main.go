@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
@@ -22,13 +23,15 @@ import (
 )
 
 var (
-	endpoints = flag.String("endpoints", "", "comma-separated client URLs of all members")
-	workload  = flag.String("workload", "put", "put, get, scan, txn or lock; fill only writes the keys that get and scan read; wait only waits for all members")
-	callers   = flag.Int("callers", 128, "concurrent operations")
-	keys      = flag.Int("keys", 100000, "number of 16-byte keys")
-	valueSize = flag.Int("value-size", 128, "bytes per value")
-	warmup    = flag.Duration("warmup", time.Second, "time before the measurement")
-	duration  = flag.Duration("duration", 3*time.Second, "duration of the measurement")
+	endpoints  = flag.String("endpoints", "", "comma-separated client URLs of all members")
+	workload   = flag.String("workload", "put", "put, get, scan, txn or lock")
+	action     = flag.String("action", "measure", "fill writes the keys of the workload, warm runs -operations, and measure runs for -duration")
+	operations = flag.Int64("operations", 0, "operations of the warm-up")
+	callers    = flag.Int("callers", 128, "concurrent operations")
+	keys       = flag.Int("keys", 100000, "number of 16-byte keys")
+	valueSize  = flag.Int("value-size", 128, "bytes per value")
+	warmup     = flag.Duration("warmup", time.Second, "time before the measurement")
+	duration   = flag.Duration("duration", 3*time.Second, "duration of the measurement")
 )
 
 const (
@@ -83,7 +86,7 @@ func findLeader(ctx context.Context, urls []string) string {
 	return ""
 }
 
-func preload(ctx context.Context, client *clientv3.Client, key func(int) string, value func() string) {
+func preload(client *clientv3.Client, key func(int) string, value func() string) {
 	var group sync.WaitGroup
 	for writer := 0; writer < preloadWriters; writer++ {
 		group.Add(1)
@@ -94,7 +97,7 @@ func preload(ctx context.Context, client *clientv3.Client, key func(int) string,
 				for number := first; number < first+preloadBatch && number < *keys; number++ {
 					puts = append(puts, clientv3.OpPut(key(number), value()))
 				}
-				_, err := client.Txn(ctx).Then(puts...).Commit()
+				_, err := client.Txn(context.Background()).Then(puts...).Commit()
 				must(err)
 			}
 		}(writer * preloadBatch)
@@ -128,7 +131,7 @@ func transfer(ctx context.Context, client *clientv3.Client, from, to string) err
 func read(ctx context.Context, client *clientv3.Client, records int, key string, options ...clientv3.OpOption) error {
 	response, err := client.Get(ctx, key, options...)
 	if err == nil && len(response.Kvs) != records {
-		return fmt.Errorf("%s: read %d records instead of %d: run -workload=fill first", key, len(response.Kvs), records)
+		return fmt.Errorf("%s: read %d records instead of %d: run -action=fill first", key, len(response.Kvs), records)
 	}
 	return err
 }
@@ -139,8 +142,7 @@ func randomValue() string {
 	return string(bytes)
 }
 
-// Returns the operation of the workload, after opening the accounts of transfers.
-func prepare(ctx context.Context, client *clientv3.Client) (operation, error) {
+func prepare(client *clientv3.Client) (operation, error) {
 	switch *workload {
 	case "put":
 		return func(ctx context.Context, random *rand.Rand) error {
@@ -159,7 +161,6 @@ func prepare(ctx context.Context, client *clientv3.Client) (operation, error) {
 		if *keys < 2 {
 			return nil, errors.New("-keys: a transfer needs at least 2")
 		}
-		preload(ctx, client, accountKey, func() string { return "0" })
 		return func(ctx context.Context, random *rand.Rand) error {
 			from := random.Intn(*keys)
 			to := (from + 1 + random.Intn(*keys-1)) % *keys
@@ -182,7 +183,51 @@ func prepare(ctx context.Context, client *clientv3.Client) (operation, error) {
 			return mutex.Unlock(ctx)
 		}, nil
 	}
-	return nil, fmt.Errorf("-workload: %q is unknown: use fill, wait, put, get, scan, txn or lock", *workload)
+	return nil, fmt.Errorf("-workload: %q is unknown: use put, get, scan, txn or lock", *workload)
+}
+
+func fill(client *clientv3.Client) {
+	switch *workload {
+	case "lock":
+	case "txn":
+		preload(client, accountKey, func() string { return "0" })
+	default:
+		preload(client, plainKey, randomValue)
+	}
+}
+
+// Waits until every member has applied the log. A restarted member first rebuilds its index.
+func awaitMembers(urls []string) {
+	ctx, cancel := context.WithTimeout(context.Background(), setupTimeout)
+	defer cancel()
+	for _, url := range urls {
+		member := connect(url)
+		_, err := member.Get(ctx, plainKey(0))
+		must(err)
+		member.Close()
+	}
+}
+
+func inEachCaller(loop func(caller int, random *rand.Rand)) {
+	seed := time.Now().UnixNano()
+	var group sync.WaitGroup
+	for caller := 0; caller < *callers; caller++ {
+		group.Add(1)
+		go func(caller int) {
+			defer group.Done()
+			loop(caller, rand.New(rand.NewSource(seed+int64(caller))))
+		}(caller)
+	}
+	group.Wait()
+}
+
+func warm(run operation) {
+	left := *operations
+	inEachCaller(func(_ int, random *rand.Rand) {
+		for atomic.AddInt64(&left, -1) >= 0 {
+			must(run(context.Background(), random))
+		}
+	})
 }
 
 // Counts the operations that complete during the measurement. Any error ends the program.
@@ -193,26 +238,19 @@ func measure(run operation) measurement {
 	defer cancel()
 	time.AfterFunc(*warmup+*duration, cancel)
 	byCaller := make([][]time.Duration, *callers)
-	var group sync.WaitGroup
-	for caller := range byCaller {
-		group.Add(1)
-		go func(caller int) {
-			defer group.Done()
-			random := rand.New(rand.NewSource(begin.UnixNano() + int64(caller)))
-			for {
-				started := time.Now()
-				err := run(ctx, random)
-				if ctx.Err() != nil {
-					return
-				}
-				must(err)
-				if ended := time.Now(); ended.After(begin) {
-					byCaller[caller] = append(byCaller[caller], ended.Sub(started))
-				}
+	inEachCaller(func(caller int, random *rand.Rand) {
+		for {
+			started := time.Now()
+			err := run(ctx, random)
+			if ctx.Err() != nil {
+				return
 			}
-		}(caller)
-	}
-	group.Wait()
+			must(err)
+			if ended := time.Now(); ended.After(begin) {
+				byCaller[caller] = append(byCaller[caller], ended.Sub(started))
+			}
+		}
+	})
 	return summarize(byCaller)
 }
 
@@ -246,22 +284,21 @@ func main() {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), setupTimeout)
 	defer cancel()
-	client := connect(findLeader(ctx, strings.Split(*endpoints, ",")))
+	urls := strings.Split(*endpoints, ",")
+	client := connect(findLeader(ctx, urls))
 	defer client.Close()
-	if *workload == "wait" {
-		for _, url := range strings.Split(*endpoints, ",") {
-			member := connect(url)
-			must(read(ctx, member, 1, plainKey(0)))
-			member.Close()
-		}
-		return
-	}
-	if *workload == "fill" {
-		// Millions of keys take longer than the setup may.
-		preload(context.Background(), client, plainKey, randomValue)
-		return
-	}
-	run, err := prepare(ctx, client)
+	run, err := prepare(client)
 	must(err)
-	must(json.NewEncoder(os.Stdout).Encode(measure(run)))
+	switch *action {
+	case "fill":
+		fill(client)
+		awaitMembers(urls)
+	case "warm":
+		awaitMembers(urls)
+		warm(run)
+	case "measure":
+		must(json.NewEncoder(os.Stdout).Encode(measure(run)))
+	default:
+		log.Fatalf("-action: %q is unknown: use fill, warm or measure", *action)
+	}
 }

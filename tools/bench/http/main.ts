@@ -1,18 +1,18 @@
 // Measures the HTTP API against etcd's JSON gateway and the native client, and the cost of open watches.
 // wrk generates the HTTP load of both systems. They take turns within each round, while the other is idle.
 //
-//   npm run bench:http -- [--rows requests,streams] [--seconds 2] [--warmup 5] [--rounds 3]
+//   npm run bench:http -- [--rows requests,streams] [--seconds 2] [--warmup-ops 5000] [--rounds 3]
 import type { Db } from '../../../packages/client/src/index.ts';
 import { workingTree } from '../../../test/support/process/checkout.ts';
 import { type HttpServer, startHttpGateway } from '../../../test/support/process/http.ts';
 import { removeDirectories, temporaryDirectory } from '../../../test/support/process/resources.ts';
 import { endAll } from '../../../test/support/process/running.ts';
 import { withCluster } from '../compare/flotilla.ts';
-import { startEtcd } from '../etcd/cluster.ts';
+import { type EtcdCluster, withLoadedEtcd } from '../etcd/cluster.ts';
 import { requirePrograms } from '../lib/external.ts';
 import { median, positiveOption, printTable, progress, readOptions, refuse } from '../lib/program.ts';
-import { printRatios, type RatioRow } from '../lib/ratios.ts';
-import { prepareEtcd, prepareFlotilla } from './requests.ts';
+import { printRatios, quotients, type RatioRow } from '../lib/ratios.ts';
+import { fillEtcd, prepareEtcd, prepareFlotilla, type Run } from './requests.ts';
 import { measureStreams } from './streams.ts';
 
 const CONNECTIONS = 128;
@@ -22,7 +22,10 @@ const DOCUMENTED_MIB = 512;
 const options = readOptions('Measures the HTTP API, relative to etcd and to the native client.', {
   rows: { fallback: 'requests,streams', help: 'the groups of rows to measure' },
   seconds: { fallback: '2', help: 'duration of each measurement of requests' },
-  warmup: { fallback: '5', help: 'seconds of each kind of request before the first round' },
+  'warmup-ops': {
+    fallback: '5000',
+    help: 'requests of each kind before the first round; 5 times as many with many connections',
+  },
   rounds: { fallback: '3', help: 'runs of each measurement' },
   streams: { fallback: '1000', help: 'open watch streams' },
   stopped: { fallback: '50', help: 'how many of them receive events that are not read' },
@@ -51,14 +54,23 @@ async function inRounds<Name extends string>(
   return rounds;
 }
 
-async function requestRows(db: Db, { url }: HttpServer): Promise<RatioRow[]> {
-  const cluster = await startEtcd();
-  const [own, etcd] = [await prepareFlotilla(db, url), await prepareEtcd(cluster.endpoints)];
+/** wrk runs for a time, so it is repeated until it has sent enough requests. */
+async function warmUp(run: Run, connections: number, requests: number): Promise<void> {
+  for (let sent = 0; sent < requests; ) {
+    const { opsPerSecond } = await run(connections, 1);
+    if (opsPerSecond === 0)
+      throw new Error('the warm-up completed no request in a second: use an idle machine');
+    sent += opsPerSecond;
+  }
+}
+
+async function requestRows(db: Db, { url }: HttpServer, cluster: EtcdCluster): Promise<RatioRow[]> {
+  const [own, etcd] = [await prepareFlotilla(db, url), await prepareEtcd(cluster)];
   progress('warming up');
   // Few callers make the per-commit code JIT-compiled, and many callers the per-command code.
-  for (const run of [own.nativePut, own.put]) await run(2, count('warmup'));
-  for (const run of [own.put, own.get]) await run(CONNECTIONS, count('warmup'));
-  for (const run of [etcd.put, etcd.get]) await run(CONNECTIONS, 1);
+  for (const run of [own.nativePut, own.put]) await warmUp(run, 2, count('warmup-ops'));
+  for (const run of [own.put, own.get, etcd.put, etcd.get])
+    await warmUp(run, CONNECTIONS, 5 * count('warmup-ops'));
   const seconds = count('seconds');
   const rounds = await inRounds(async () => ({
     puts: (await own.put(CONNECTIONS, seconds)).opsPerSecond,
@@ -68,13 +80,20 @@ async function requestRows(db: Db, { url }: HttpServer): Promise<RatioRow[]> {
     putMs: (await own.put(1, seconds)).p50Ms,
     nativePutMs: (await own.nativePut(1, seconds)).p50Ms,
   }));
-  await cluster.stop();
   return [
-    { name: 'puts / etcd', values: rounds.map((round) => round.puts / round.etcdPuts), target: { least: 2 } },
-    { name: 'gets / etcd', values: rounds.map((round) => round.gets / round.etcdGets), target: { least: 2 } },
+    {
+      name: 'puts / etcd',
+      ...quotients(rounds.map((round) => [round.puts, round.etcdPuts])),
+      target: { least: 2 },
+    },
+    {
+      name: 'gets / etcd',
+      ...quotients(rounds.map((round) => [round.gets, round.etcdGets])),
+      target: { least: 2 },
+    },
     {
       name: 'put latency / native',
-      values: rounds.map((round) => round.putMs / round.nativePutMs),
+      ...quotients(rounds.map((round) => [round.putMs, round.nativePutMs])),
       target: { most: 1.5 },
     },
   ];
@@ -90,7 +109,7 @@ async function streamRows(db: Db, gateway: HttpServer): Promise<RatioRow[]> {
     },
     {
       name: 'event delay with stopped readers / without',
-      values: rounds.map((round) => round.afterMs / round.beforeMs),
+      ...quotients(rounds.map((round) => [round.afterMs, round.beforeMs])),
       target: { most: 1.25 },
     },
   ];
@@ -103,7 +122,9 @@ try {
       workingTree,
     );
     printRatios([
-      ...(rows.includes('requests') ? await requestRows(db, gateway) : []),
+      ...(rows.includes('requests')
+        ? await withLoadedEtcd(temporaryDirectory(), fillEtcd, (etcd) => requestRows(db, gateway, etcd))
+        : []),
       ...(rows.includes('streams') ? await streamRows(db, gateway) : []),
     ]);
   });

@@ -5,6 +5,7 @@ import type { Db } from '../../../packages/client/src/index.ts';
 import type { Json } from '../../../test/support/process/http.ts';
 import { temporaryDirectory } from '../../../test/support/process/resources.ts';
 import { until } from '../../../test/support/process/waits.ts';
+import type { EtcdCluster } from '../etcd/cluster.ts';
 import { closedLoop } from '../lib/closed-loop.ts';
 import { outputOf } from '../lib/external.ts';
 import type { Measurement } from '../lib/load.ts';
@@ -64,9 +65,8 @@ async function post(url: string, body: object): Promise<Json> {
   return response.json();
 }
 
-/** Uses the JSON gateway of the leader. */
-export async function prepareEtcd(endpoints: readonly string[]): Promise<Runs> {
-  const leader = await until('a leader of etcd', async () => {
+function leaderOf({ endpoints }: EtcdCluster): Promise<string> {
+  return until('a leader of etcd', async () => {
     const states = await Promise.all(
       endpoints.map((url) => post(`${url}/v3/maintenance/status`, {}).catch(() => {})),
     );
@@ -74,13 +74,23 @@ export async function prepareEtcd(endpoints: readonly string[]): Promise<Runs> {
       states.findIndex((state) => state !== undefined && state.leader === state.header.member_id)
     ];
   });
-  const putOf = ([key, value]: Entry): object => ({ key: btoa(key), value: btoa(value) });
+}
+
+const putOf = ([key, value]: Entry): object => ({ key: btoa(key), value: btoa(value) });
+
+export async function fillEtcd(cluster: EtcdCluster): Promise<void> {
+  const leader = await leaderOf(cluster);
   for (let at = 0; at < entries.length; at += ETCD_TRANSACTION_PUTS) {
     const success = entries
       .slice(at, at + ETCD_TRANSACTION_PUTS)
       .map((entry) => ({ requestPut: putOf(entry) }));
     await post(`${leader}/v3/kv/txn`, { success });
   }
+}
+
+/** Uses the JSON gateway of the leader. */
+export async function prepareEtcd(cluster: EtcdCluster): Promise<Runs> {
+  const leader = await leaderOf(cluster);
   return {
     put: wrk(`${leader}/v3/kv/put`, putOf),
     get: wrk(`${leader}/v3/kv/range`, ([key]) => ({ key: btoa(key) })),

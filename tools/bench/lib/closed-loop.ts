@@ -41,3 +41,13 @@ export async function closedLoop(callers: number, timing: Timing, step: Step): P
     served: counts.filter((count) => count > 0).length / callers,
   };
 }
+
+/** Runs a fixed number of operations. The JIT compiler counts calls, so a fixed time would leave a slow workload uncompiled. */
+export async function warmUp(callers: number, operations: number, step: Step): Promise<void> {
+  let left = operations;
+  const caller = async (): Promise<void> => {
+    const random = seededRandom(++lastSeed);
+    while (left-- > 0) await step(random, () => {});
+  };
+  await Promise.all(Array.from({ length: callers }, caller));
+}

@@ -1,3 +1,4 @@
+import { formatCount } from '../../../packages/base/src/index.ts';
 import { median, printTable } from './program.ts';
 
 /** `none` is for a count, which must be 0 in every round. */
@@ -7,7 +8,27 @@ export interface RatioRow {
   readonly name: string;
   /** One per round. */
   readonly values: readonly number[];
+  /** The dividend and the divisor of each round. */
+  readonly sides?: readonly Sides[];
   readonly target?: Target;
+}
+
+type Sides = readonly [measured: number, reference: number];
+
+export function quotients(sides: readonly Sides[]): Pick<RatioRow, 'values' | 'sides'> {
+  return { sides, values: sides.map(([measured, reference]) => measured / reference) };
+}
+
+/** The round with the median ratio. Its figures divide to that ratio, which the medians of the figures would not. */
+export function medianRound<Round>(rounds: readonly Round[], ratioIn: (round: Round) => number): Round {
+  const ratios = rounds.map(ratioIn);
+  const middle = median(ratios);
+  return rounds[ratios.findIndex((ratio) => Object.is(ratio, middle))] as Round;
+}
+
+/** Keeps at least three significant digits. */
+export function rounded(value: number): string {
+  return value < 100 ? value.toPrecision(3) : formatCount(Math.round(value));
 }
 
 export const ratioTitles: readonly string[] = ['Median', 'Rounds', 'Target', 'Result'];
@@ -32,8 +53,13 @@ export function ratioCells({ values, target }: RatioRow): string[] {
 }
 
 export function printRatios(ratios: readonly RatioRow[]): void {
+  const sideTitles = ratios.some(({ sides }) => sides !== undefined) ? ['Measured', 'Reference'] : [];
+  const sideCells = ({ sides }: RatioRow): string[] =>
+    sides === undefined
+      ? sideTitles.map(() => '')
+      : medianRound(sides, ([measured, reference]) => measured / reference).map(rounded);
   printTable(
-    ['Ratio', ...ratioTitles],
-    ratios.map((ratio) => [ratio.name, ...ratioCells(ratio)]),
+    ['Ratio', ...sideTitles, ...ratioTitles],
+    ratios.map((ratio) => [ratio.name, ...sideCells(ratio), ...ratioCells(ratio)]),
   );
 }
