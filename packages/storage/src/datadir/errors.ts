@@ -19,6 +19,7 @@ export type DataDirectoryProblem =
   | 'other-cluster'
   | 'other-incarnation'
   | 'newer-format'
+  // Only versions up to 0.4.0 report this one.
   | 'finalized'
   | 'not-converted'
   | 'address-space'

@@ -15,6 +15,7 @@ import { CorruptionError, must, Xxh64 } from '@flotilla/base';
 import type { LogReader } from '@flotilla/ports';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type DataDirectory, openDataDirectory } from '../datadir/data-directory.ts';
+import { STORAGE_FORMAT_VERSION } from '../datadir/identity.ts';
 import { readDataDirectory } from '../datadir/read-directory.ts';
 import { openStoppedLogs } from '../datadir/stopped-directory.ts';
 import { LmdbEnvironment } from '../lmdb/environment.ts';
@@ -212,15 +213,11 @@ test('an uninitialized directory can be rolled back and keeps its incarnation', 
   expect(await withDirectory((directory) => directory.incarnation)).toBe(incarnation);
 });
 
-test('a rollback refuses a folder without a store, a running store and a finalized one', async () => {
+test('a rollback refuses a folder without a store, and a running store', async () => {
   await expect(rollBackDirectory(temporary.path)).rejects.toMatchObject({ problem: 'no-store' });
   expect(readdirSync(temporary.path)).toEqual([]);
   await fill();
-  await withDirectory(async (directory) => {
-    await expect(rollBackDirectory(path)).rejects.toMatchObject({ problem: 'in-use' });
-    await directory.raiseFormat(4);
-  });
-  await expect(rollBackDirectory(path)).rejects.toMatchObject({ problem: 'finalized' });
+  await withDirectory(() => expect(rollBackDirectory(path)).rejects.toMatchObject({ problem: 'in-use' }));
   expect(logFolders()).toEqual(['wal']);
 });
 
@@ -236,17 +233,27 @@ test('a rollback names the oldest version that opens the directory, and keeps th
   expect(logFolders()).toEqual(['wal']);
 });
 
-test('a rollback at format 3 keeps the tables and the log, which version 0.3.0 reads', async () => {
-  await fill();
-  await withDirectory(async (directory) => {
-    await directory.raiseFormat(3);
-    await expect(rollBackDirectory(path)).rejects.toMatchObject({ problem: 'in-use' });
-  });
-  const files = readdirSync(path, { recursive: true });
-  expect([await rollBackDirectory(path), await rollbackVersion(path)]).toEqual([false, '0.3.0']);
-  expect(identityFile()).toMatchObject({ formatVersion: 3, activeFormat: 3, stateLayout: 'tables' });
-  expect(readdirSync(path, { recursive: true })).toEqual(files);
-});
+test.each([
+  [3, '0.3.0'],
+  [STORAGE_FORMAT_VERSION, '0.4.0'],
+])(
+  'a rollback at format %i keeps the tables and the log, which version %s reads',
+  async (format, version) => {
+    await fill();
+    await withDirectory(async (directory) => {
+      await directory.raiseFormat(format);
+      await expect(rollBackDirectory(path)).rejects.toMatchObject({ problem: 'in-use' });
+    });
+    const files = readdirSync(path, { recursive: true });
+    expect([await rollBackDirectory(path), await rollbackVersion(path)]).toEqual([false, version]);
+    expect(identityFile()).toMatchObject({
+      formatVersion: format,
+      activeFormat: format,
+      stateLayout: 'tables',
+    });
+    expect(readdirSync(path, { recursive: true })).toEqual(files);
+  },
+);
 
 async function expectOnlyGroupCorrupt(): Promise<void> {
   // The second open finds only what the conversion has recorded.

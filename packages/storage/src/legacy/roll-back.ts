@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Xxh64 } from '@flotilla/base';
+import { must, Xxh64 } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { DataLock } from '../datadir/data-lock.ts';
 import { removeReserve } from '../datadir/disk-reserve.ts';
@@ -29,8 +29,8 @@ import { writeLmdbState } from './state/write-state.ts';
 /** Receives the number of converted records. `total` can be an overestimate. */
 type ConversionProgress = (records: number, total: number) => void;
 
-/** The earlier version that introduced each storage format. A directory of any other format cannot be rolled back. */
-const EARLIER_VERSIONS: Readonly<Record<number, string>> = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0' };
+/** The version that introduced each storage format. */
+const FIRST_VERSIONS: Readonly<Record<number, string>> = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0', 4: '0.4.0' };
 
 /** The oldest version that opens the directory after {@link rollBackDirectory}. */
 export async function rollbackVersion(path: string): Promise<string> {
@@ -95,15 +95,7 @@ async function planRollback(path: string): Promise<{ file: IdentityFile; version
       { directory: path },
     );
   }
-  const { formatVersion } = file.identity;
-  const version = EARLIER_VERSIONS[formatVersion];
-  if (version !== undefined) return { file, version };
-  throw new DataDirectoryError(
-    'finalized',
-    `${path} has storage format ${formatVersion}, because its cluster was finalized or created in that format. ` +
-      'It cannot be rolled back: start this version again',
-    { directory: path, formatVersion },
-  );
+  return { file, version: must(FIRST_VERSIONS[file.identity.formatVersion], 'a known storage format') };
 }
 
 /** Converts the sorted tables, and returns the new identity file. `checkState` must have passed. */
