@@ -3,7 +3,9 @@ import { mkdirSync } from 'node:fs';
 import type { Checkout } from '../support/process/checkout.ts';
 import { removeDirectories } from '../support/process/resources.ts';
 import { endAll } from '../support/process/running.ts';
+import { ARCHIVED_SINCE } from './fixture/archived.ts';
 import { generateFixture } from './fixture/generate.ts';
+import { generateArchived } from './fixture/generate-archived.ts';
 import { generateTiered } from './fixture/generate-tiered.ts';
 import { generateUnfinished } from './fixture/generate-unfinished.ts';
 import { TIERED_SINCE } from './fixture/tiered.ts';
@@ -27,6 +29,7 @@ const recorders: readonly Recorder[] = [
   ['data', '0.1.0', generateFixture],
   ['unfinished', UNFINISHED_SINCE, generateUnfinished],
   ['tiered', TIERED_SINCE, generateTiered],
+  ['archived', ARCHIVED_SINCE, generateArchived],
 ];
 
 const parts = recorders.map(([part]) => part);

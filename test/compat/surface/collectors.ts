@@ -2,6 +2,7 @@ import type { Checkout } from '../../support/process/checkout.ts';
 import { collectCommands } from './commands.ts';
 import { collectExports } from './exports.ts';
 import { collectHttp } from './http.ts';
+import { collectHttpApi } from './http-api.ts';
 import { collectPackages } from './packages.ts';
 import { collectRedisCommands } from './redis.ts';
 import type { Surface } from './surface.ts';
@@ -19,4 +20,5 @@ export const collectors: Readonly<Record<string, Collector>> = {
   http: { since: '0.1.0', collect: collectHttp },
   packages: { since: '0.2.0', collect: collectPackages },
   redis: { since: '0.2.0', collect: collectRedisCommands },
+  'http-api': { since: '0.4.0', collect: collectHttpApi },
 };
