@@ -53,6 +53,11 @@ async function expectUpgradeState(cluster: Cluster, state: string, stores = STOR
   assert.equal(JSON.parse(status).state, state, `expected ${state}: ${status}`);
 }
 
+/** An upgrade from such a release has nothing to finalize, and can always be rolled back. */
+function hasNewestFormat(release: Checkout): boolean {
+  return describeRelease(release.name).format === entryFormats.max;
+}
+
 async function rollingUpgrade(cluster: Cluster, release: Checkout): Promise<void> {
   const dataset = openDataset(keys);
   progress(`load ${dataset.file} into a cluster of ${release.name}`);
@@ -105,6 +110,17 @@ async function rollingUpgrade(cluster: Cluster, release: Checkout): Promise<void
   await offload(release);
   await restart('s2', workingTree, 'SIGKILL');
   for (const controller of ['s3', 's1']) {
+    if (hasNewestFormat(release)) {
+      await step(
+        `finalize changes nothing while s3 is old and ${controller} leads the controller`,
+        async () => {
+          await placeLeaders(newClient, [controller]);
+          await expectUpgradeState(cluster, 'finalized');
+          await workingTree.output(finalize);
+        },
+      );
+      continue;
+    }
     await step(`finalize is refused while s3 is old and ${controller} leads the controller`, async () => {
       await placeLeaders(newClient, [controller]);
       // A store of format 2 answers for its own format, and one of format 1 does not know the request.
@@ -116,7 +132,7 @@ async function rollingUpgrade(cluster: Cluster, release: Checkout): Promise<void
       }
     });
   }
-  // The refused attempts must have left rollback possible.
+  // These attempts must have left rollback possible.
   await restart('s1', release, 'SIGKILL');
   await step('read the dataset from the rolled-back store', async () => {
     await placeLeaders(oldClient, ['s1', 's1', 's1']);
@@ -128,7 +144,7 @@ async function rollingUpgrade(cluster: Cluster, release: Checkout): Promise<void
   // Upgrading the last store must not end rollback either.
   await restart('s2', release);
   await restart('s2', workingTree);
-  await expectUpgradeState(cluster, 'ready');
+  await expectUpgradeState(cluster, hasNewestFormat(release) ? 'finalized' : 'ready');
   const version = (await workingTree.output(['--version'])).trim();
   const { stores } = await newClient.admin.status();
   assert.deepEqual(
@@ -141,8 +157,12 @@ async function rollingUpgrade(cluster: Cluster, release: Checkout): Promise<void
   await step('use the old CLI on the finalized cluster', () => exerciseCommands(cluster, release));
   await step('add and remove a group with the old CLI', () => changeGroups(cluster, release, oldClient));
   for (const id of STORES) {
-    await step(`${release.name} refuses the directory of ${id}, which then serves the dataset`, async () => {
-      await expectRollbackRefused(cluster, id, release, workingTree);
+    if (hasNewestFormat(release)) await restart(id, release);
+    else
+      await step(`${release.name} refuses the directory of ${id}`, () =>
+        expectRollbackRefused(cluster, id, release, workingTree),
+      );
+    await step(`read the dataset from ${id}`, async () => {
       await placeLeaders(oldClient, [id, id, id]);
       await verifyDataset(oldClient, dataset);
     });
@@ -167,7 +187,11 @@ async function oldClientOnNewCluster(cluster: Cluster, release: Checkout): Promi
   await load.round();
   await changeGroups(cluster, release, oldClient);
   await exerciseCommands(cluster, release);
-  await expectRollbackRefused(cluster, 's1', release, workingTree);
+  if (hasNewestFormat(release)) {
+    await cluster.store('s1').stop();
+    await cluster.store('s1').start(storeBinary(release));
+    await placeLeaders(newClient, ['s1', 's1', 's1']);
+  } else await expectRollbackRefused(cluster, 's1', release, workingTree);
   await load.round();
   progress(`${await load.verify(oldClient)} requests, none failed, linearizable`);
 }
@@ -179,15 +203,9 @@ async function timeout(): Promise<never> {
 
 try {
   const releases = (values.from ?? recordedReleases()).map((name) => installRelease(name));
-  const runs = releases.flatMap((release) => {
-    // The rolling upgrade ends with a finalization, which needs a newer format.
-    const isOlder = describeRelease(release.name).format < entryFormats.max;
-    if (!isOlder) progress(`${release.name} has the newest format, so only its client is tested`);
-    return [...(isOlder ? [rollingUpgrade] : []), oldClientOnNewCluster].map((scenario) => ({
-      release,
-      scenario,
-    }));
-  });
+  const runs = releases.flatMap((release) =>
+    [rollingUpgrade, oldClientOnNewCluster].map((scenario) => ({ release, scenario })),
+  );
   for (const { release, scenario } of runs) {
     const cluster = await Cluster.allocate({ stores: STORES.length, shards: SHARDS });
     try {

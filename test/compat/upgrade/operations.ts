@@ -5,7 +5,7 @@ import type { Checkout } from '../../support/process/checkout.ts';
 import type { Cluster } from '../../support/process/cluster.ts';
 import { settled, shardsOf } from '../../support/process/shards.ts';
 import { until } from '../../support/process/waits.ts';
-import { describeRelease } from '../releases.ts';
+import { compareVersions, describeRelease } from '../releases.ts';
 import { clientOf, command, STORES, storeBinary, untilHealthy } from './mixed-versions.ts';
 
 /** Transfers the leadership of group N to `stores[N]`. Group 0 is the controller. */
@@ -66,9 +66,12 @@ export async function expectRollbackRefused(
   current: Checkout,
 ): Promise<void> {
   await cluster.store(id).stop();
-  const { code, err } = await current.run(['upgrade', 'rollback', cluster.store(id).data]);
-  assert.equal(code, 1, err);
-  assert.match(err, /cannot be rolled back/);
+  const answer = JSON.parse(await current.output(['upgrade', 'rollback', '--json', cluster.store(id).data]));
+  assert.equal(answer.converted, false);
+  assert(
+    compareVersions(answer.oldestVersion, release.name) > 0,
+    `rollback promises ${answer.oldestVersion}`,
+  );
   await expectDirectoryRefused(cluster, id, release);
   await cluster.store(id).start(storeBinary(current));
   await untilHealthy(cluster, current);
