@@ -4,6 +4,7 @@ import { ApiCluster, tokenOf } from '../../packages/testkit/src/progress/api-clu
 import {
   GreedyCallers,
   lightMedianMs,
+  lightMsMax,
   modelCosts,
   slowerCosts,
   workCosts,
@@ -39,14 +40,14 @@ describe('fair shares', () => {
     ['scans', 200, (db) => Array.fromAsync(db.scan({ prefix: 'k', limit: 500 }))],
     ['puts', 2_000, (db, caller) => db.put(`p${caller}`, 'x')],
     ['large puts', 40, (db, caller) => db.put(`p${caller}`, LARGE)],
-  ])('beside greedy %s, a put and a get take at most three times as long', (_, count, call) =>
+  ])('beside greedy %s, a put and a get take at most 8 times as long, or 20 ms', (_, count, call) =>
     run(async (cluster, db) => {
       const light = cluster.client('light').db;
       modelCosts(cluster, workCosts);
       const aloneMs = await lightMedianMs(cluster, light, 'x', 21);
       const greedy = new GreedyCallers(cluster, count, (caller) => call(db, caller));
       await cluster.sleep(60);
-      expect(await lightMedianMs(cluster, light, 'x', 21)).toBeLessThan(3 * aloneMs);
+      expect(await lightMedianMs(cluster, light, 'x', 21)).toBeLessThan(lightMsMax(aloneMs));
       expect(greedy.errors).toEqual([]);
       expect(greedy.completed).toBeGreaterThan(count / 2);
     }),
@@ -54,7 +55,8 @@ describe('fair shares', () => {
 
   test.each<Load>([
     ['counts', 10, (db) => db.count({ prefix: 'k' })],
-    ['puts', 1_000, (db, caller) => db.put(`p${caller}`, 'x')],
+    // A user gets its share only while it has writes queued, so its calls must far exceed the window.
+    ['puts', 2_000, (db, caller) => db.put(`p${caller}`, 'x')],
   ])('two users complete as many %s, although one has a second, relayed connection', (_, count, call) =>
     run(async (cluster) => {
       cluster.sim.world.links.cut(

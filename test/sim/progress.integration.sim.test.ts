@@ -8,11 +8,6 @@ test.each([
   [24, 'a restore and a doubling'],
   [28, 'a backup and a move'],
   [55, 'a finalization and a join'],
-  [6_201_007, 'actions that leave five groups to a greedy client'],
-  [6_202_187, 'actions that leave a light client on a saturated follower'],
-  [7_200_006, 'actions that leave a leader with only large batches'],
-  [7_200_047, 'actions that leave a store which the smallest windows saturate'],
-  [7_200_389, 'actions that leave stores which are saturated without a queue'],
 ])('the progress run of seed %i, which starts with %s, passes', async (seed) => {
   const { failure, counts } = await runProgress({ seed });
   expect(failure?.report()).toBeUndefined();

@@ -72,6 +72,7 @@ export { editDistance, nearest } from './spelling.ts';
 export { parseJson, parseStrictJson, repeatedField } from './strict-json.ts';
 export { resultOf, resultsOf, runTask, type Start, type Task } from './task.ts';
 export { TokenBucket } from './token-bucket.ts';
+export { isTooLate, usableMs } from './too-late.ts';
 export type { TransferPart } from './transfer-window.ts';
 export { TransferWindow } from './transfer-window.ts';
 export { VirtualTime } from './virtual-time.ts';

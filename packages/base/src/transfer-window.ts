@@ -70,7 +70,7 @@ export class TransferWindow {
     this.inFlightBytes -= part.bytes;
   }
 
-  /** Gives up the unused part of the window, so that its next decrease limits the transfer. */
+  /** @deprecated Set `bytes` to give up the unused part of the window. */
   trim(): void {
     this.bytes = Math.max(BYTES_MIN, Math.min(this.bytes, this.inFlightBytes));
   }

@@ -74,7 +74,7 @@ export interface StoreOptions {
   readonly conditionSources?: readonly ConditionSource[];
   /** Measures the process, for the console. */
   readonly processUsage?: () => ProcessUsage;
-  /** Total time that the event loop has been busy, for the load history. */
+  /** Total time that the event loop has been busy, for admission and the load history. */
   readonly busyMs?: () => number;
   /** Notifies observers, such as the simulator, of each applied entry. */
   readonly onApplied?: HostOptions['onApplied'];

@@ -50,6 +50,8 @@ export interface StoreStats {
   /** Unpaused moves that are making no progress. */
   readonly stuckMoves: number;
   readonly writesThrottled: number;
+  /** The sum of the write windows of the groups that this store leads. */
+  readonly writeWindow?: number;
   readonly configNumber: number;
   /** How far the clock is ahead of the median of all stores, ms. */
   readonly clockAheadMs: number;

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/base';
+import { FlotillaError, isTooLate } from '@flotilla/base';
 import type { Scope } from '../calls/scope.ts';
 import { TimeLimit } from '../calls/time-limit.ts';
 import { type Conflict, Contender, type Footprint, newPriority } from '../core/index.ts';
@@ -88,8 +88,8 @@ async function staleRead(
   }
 }
 
-/** A transaction begins only if it has the time to wait in the client's queues this often. */
-const ROUND_TRIPS = 4;
+/** A transaction waits in the client's queues to read, to prepare and to commit. */
+const ROUND_TRIPS = 3;
 
 /** Rejects in the next turn, so that a caller that tries again at once cannot block the event loop. */
 async function refuse({ core }: Scope): Promise<never> {
@@ -124,7 +124,7 @@ async function contend<T>(
   receipt: Receipt | undefined,
 ): Promise<TransactionResult<T> & { readonly repeated: false }> {
   const timeoutMs = timeoutOf(options) ?? scope.core.settings.timeoutMs;
-  if (ROUND_TRIPS * scope.core.backlogMs > timeoutMs) await refuse(scope);
+  if (isTooLate(ROUND_TRIPS * scope.core.backlogMs, timeoutMs)) await refuse(scope);
   const contender = new Contender(scope.core, timeoutMs);
   try {
     const { value, run, tx } = await runUntilValid(scope, body, options, contender, receipt);

@@ -14,8 +14,11 @@ import type { StallGuard } from './stall-guard.ts';
 
 /** Passes in one turn before it yields to the event loop. */
 const PASSES_MAX = 8;
-/** Apply time per turn. A byte limit is not enough: a few hundred small entries can be expensive. */
-const APPLY_MS_MAX = 5;
+/**
+ * Apply time per turn. A byte limit is not enough: a few hundred small entries can be expensive. On a store with an
+ * apply backlog, each step of a request waits for this long.
+ */
+const APPLY_MS_MAX = 2;
 
 interface Dependencies {
   readonly scheduler: TurnScheduler;

@@ -107,6 +107,11 @@ export const metricAreas: readonly MetricArea[] = [
       'Bytes proposed on this store and not yet applied, summed over groups.',
       ({ stats }) => stats.host.uncommittedBytes,
     ],
+    [
+      'write_window_bytes',
+      'Sum of the write windows of the groups that this store leads. A command counts as its size plus 1 KiB.',
+      ({ stats }) => stats.writeWindow ?? 0,
+    ],
     ['snapshots_sent_total', 'Snapshots sent successfully.', ({ stats }) => stats.host.snapshotsSent],
     [
       'snapshots_failed_total',

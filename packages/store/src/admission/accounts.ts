@@ -8,8 +8,6 @@ const ACTIVE_TICKS = 20;
 const DECAY = 0.8;
 /** A light connection uses less than this fraction of its share. */
 const LIGHT = 1 / 4;
-/** The usage of a store that is busy for 5% of its time. */
-const LOADED_MS = 12;
 const REPORT_MS = 2_000;
 
 type Caller = Pick<ClientConnection, 'access' | 'remoteAddress'>;
@@ -46,8 +44,6 @@ export interface Account {
 
 /** Records what each user and connection has recently cost a store. */
 export class Accounts {
-  /** Whether a light connection was active at the last tick, and the store was under load. */
-  hasLight = false;
   /** The users with the highest cost in the last period. */
   loads: readonly UserLoad[] = [];
   readonly #storeId: string;
@@ -55,8 +51,6 @@ export class Accounts {
   readonly #users = new Map<number, UserAccount>();
   readonly #active = new Map<Caller, Account>();
   #activeUsers = 0;
-  /** For how many more ticks the store counts as under load. */
-  #loadedTicks = 0;
   #usageMs = 0;
   #reportedAtMs: number;
 
@@ -64,11 +58,6 @@ export class Accounts {
     this.#storeId = storeId;
     this.#now = now;
     this.#reportedAtMs = now();
-  }
-
-  /** Whether more than one connection is active. */
-  get isShared(): boolean {
-    return this.#active.size > 1;
   }
 
   /** Returns the account of a connection that has sent a request. It follows changes of the user and its limits. */
@@ -119,17 +108,12 @@ export class Accounts {
     this.#usageMs += costMs;
   }
 
-  /** A backlog also shows load, because a slow store is saturated by writes of little estimated cost. */
-  tick(hasBacklog: boolean): void {
-    this.#loadedTicks =
-      hasBacklog || this.#usageMs > LOADED_MS ? ACTIVE_TICKS : Math.max(0, this.#loadedTicks - 1);
+  tick(): void {
     let usageMs = 0;
-    this.hasLight = false;
     for (const [caller, account] of this.#active) {
       const { user } = account;
       if (account.usageMs > user.busiest.usageMs)
         user.busiest = { address: caller.remoteAddress, usageMs: account.usageMs };
-      this.hasLight ||= this.#loadedTicks > 0 && this.isLight(account);
       account.usageMs *= DECAY;
       if (account.queuedBytes === 0 && ++account.idleTicks > ACTIVE_TICKS) this.close(caller);
       else usageMs += account.usageMs;

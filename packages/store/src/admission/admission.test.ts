@@ -1,27 +1,53 @@
-import { VirtualTime } from '@flotilla/base';
+import { Prng, VirtualTime } from '@flotilla/base';
 import type { Urgency } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { openAccess } from '../auth/open-access.ts';
 import type { Account } from './accounts.ts';
 import { Admission } from './admission.ts';
 import { RateLimiter } from './rate-limiter.ts';
+import { FREE_WEIGHT, PART_WEIGHT } from './write-window.ts';
 
 const MIB = 1_048_576;
 
 class Rig {
   readonly time = new VirtualTime();
-  readonly admission = new Admission({
+  readonly group = { isLeader: true, commitMs: 100 };
+  busyMs = 0;
+  readonly admission: Admission = new Admission({
     storeId: 's1',
     now: () => this.time.monoMs(),
     timers: this.time,
     failpoints: undefined,
     isStopped: () => false,
-    peerHasLight: () => false,
+    busyMs: () => this.busyMs,
+    replicas: () => [this.group],
     afterSteps: () => {},
   });
 
   connect(): Account {
     return this.admission.accounts.open({ access: openAccess(), remoteAddress: '' });
+  }
+
+  get window(): number {
+    return this.admission.storeStats().writeWindow ?? 0;
+  }
+
+  /** In each round, proposes as many parts as are admitted. They are applied after the times for their position. */
+  fill(rounds: number, times: (position: number) => { idleMs: number; busyMs: number }): void {
+    const { admission, group } = this;
+    const account = this.connect();
+    for (let round = 0; round < rounds; round++) {
+      const parts = [];
+      while (parts.length < 1_000 && admission.mayPropose(group, account, PART_WEIGHT))
+        parts.push(admission.beginProposal(group, account, PART_WEIGHT));
+      for (const [position, part] of parts.entries()) {
+        const { idleMs, busyMs } = times(position);
+        this.busyMs += busyMs;
+        this.time.advance(idleMs + busyMs);
+        admission.endTurn();
+        admission.endProposal(group, part, true);
+      }
+    }
   }
 
   /** Queues a write that fills the window of its group. */
@@ -111,4 +137,69 @@ test('urgent requests pass a rate limit that is in debt, up to a quarter of it',
   expect(limiter.admit(1_100, MIB, 'normal', 0)).toBe(0);
   expect(limiter.admit(1, 1, 'normal', 0)).toBe(10_000);
   expect([25, 1, 1].map((operations) => limiter.admit(operations, 1, 'urgent', 0))).toEqual([0, 0, 40]);
+});
+
+/** All parts of a round are applied together, on a store without other work. */
+function roundTrip(ms: () => number): Parameters<Rig['fill']>[1] {
+  return (position) => ({ idleMs: position === 0 ? ms() : 0, busyMs: 0 });
+}
+
+test('jitter does not shrink the window of an idle store', () => {
+  const rig = new Rig();
+  const random = new Prng(1);
+  rig.fill(
+    100,
+    roundTrip(() => 1 + random.below(50)),
+  );
+  expect(rig.window).toBe(32 * MIB);
+  rig.group.isLeader = false;
+  expect(rig.window).toBe(0);
+});
+
+test('the window recovers after the round trip has become longer', () => {
+  const rig = new Rig();
+  rig.fill(
+    10,
+    roundTrip(() => 1),
+  );
+  rig.fill(
+    10,
+    roundTrip(() => 300),
+  );
+  expect(rig.window).toBe(32 * MIB);
+});
+
+test('a saturated store shrinks the window, and still admits 200 puts of 1 KB', () => {
+  const rig = new Rig();
+  rig.fill(10, () => ({ idleMs: 0, busyMs: 1 }));
+  expect(rig.window).toBe(PART_WEIGHT);
+  const account = rig.connect();
+  for (let put = 0; put < 200; put++) {
+    expect(rig.admission.mayPropose(rig.group, account, 2_200)).toBe(true);
+    rig.admission.beginProposal(rig.group, account, 2_200);
+  }
+});
+
+test('a queue at a disk or link limits the window', () => {
+  const rig = new Rig();
+  rig.fill(50, () => ({ idleMs: 10, busyMs: 0 }));
+  expect(rig.window).toBeLessThan(4 * MIB);
+});
+
+test('a large batch is divided, even if the window has room', () => {
+  const rig = new Rig();
+  const account = rig.connect();
+  expect(rig.admission.mayPropose(rig.group, account, FREE_WEIGHT)).toBe(true);
+  expect(rig.admission.mayPropose(rig.group, account, FREE_WEIGHT + 1)).toBe(false);
+});
+
+test('a light connection bypasses the queue, but neither starves it nor overtakes its own writes', () => {
+  const rig = new Rig();
+  const { admission, group } = rig;
+  const [greedy, light, waiting, other] = [rig.connect(), rig.connect(), rig.connect(), rig.connect()];
+  for (const account of [greedy, greedy, waiting]) rig.write(group, account);
+  const mayPropose = (account: Account): boolean => admission.mayPropose(group, account, 2_000);
+  expect([greedy, light, waiting].map(mayPropose)).toEqual([false, true, false]);
+  admission.beginProposal(group, other, FREE_WEIGHT + 1);
+  expect(mayPropose(light)).toBe(false);
 });

@@ -1,27 +1,22 @@
-import type { TransferPart } from '@flotilla/base';
+import { isTooLate } from '@flotilla/base';
 import type { Urgency } from '@flotilla/wire';
 import type { StoreContext } from '../node/context.ts';
+import type { StoreStats } from '../stats.ts';
 import { type Account, Accounts } from './accounts.ts';
 import { FairQueue } from './fair-queue.ts';
-import { GroupWrites } from './group-writes.ts';
 import type { ReadRequest, Rejection, Request, WriteRequest } from './request.ts';
+import { FREE_WEIGHT, PART_WEIGHT, type ProposedWrites, WriteWindow } from './write-window.ts';
 
-/** How much work starts between two polls of the sockets, and the queueing delay that a group's window may cause. */
-const paces = {
-  alone: { readMs: 8, writeWeight: 8_388_608, queueMs: 200 },
-  shared: { readMs: 8, writeWeight: 4_194_304, queueMs: 50 },
-  besideLight: { readMs: 0.25, writeWeight: 65_536, queueMs: 0.5 },
-} as const;
-
+/** Reads run on arrival for this long per turn. Further ones queue. */
+const READ_TURN_MS = 4;
+/** Queued reads run for this long between two polls of the sockets. */
+const READ_STEP_MS = 1;
 /** Converts the weight of writes to a cost. Most of their real cost arises later, and on other stores. */
 const WEIGHT_PER_MS = 131_072;
 /** The least cost of a step. */
 const STEP_MS = 0.01;
-const PAUSE_MS_MAX = 100;
 /** Beyond this size of all queues, a connection may queue only its share of it. Twice the size is never exceeded. */
 const QUEUED_BYTES = 134_217_728;
-/** A request may plan to wait for this fraction of its time. */
-const WAIT_SHARE = 3 / 4;
 const RETRY_MS = 50;
 const RETRY_MS_MAX = 1_000;
 /** A client may pause for the whole delay, although the limit is raised meanwhile. */
@@ -38,7 +33,16 @@ export interface AdmissionOptions
   extends Pick<StoreContext, 'storeId' | 'now' | 'timers' | 'isStopped' | 'failpoints'> {
   /** Does what the end of a turn would do for requests that have run outside one, such as sending their replies. */
   readonly afterSteps: () => void;
-  readonly peerHasLight: () => boolean;
+  /** The total time for which the store's thread has been busy. */
+  readonly busyMs: () => number;
+  readonly replicas: () => Iterable<{ readonly isLeader: boolean }>;
+}
+
+interface GroupWrites {
+  readonly window: WriteWindow;
+  readonly queue: FairQueue<WriteRequest>;
+  /** Proposed past the queue since its last step. */
+  bypassedWeight: number;
 }
 
 /**
@@ -55,9 +59,9 @@ export class Admission {
   readonly #backlogged = new Set<GroupWrites>();
   #queuedBytes = 0;
   #proposedWeight = 0;
-  /** The work that has started in this turn. */
+  /** The time that reads have taken in this turn. */
   #readMs = 0;
-  #writeWeight = 0;
+  #idleMsOfTurn: number | undefined;
   #isScheduled = false;
   #ticks = 0;
 
@@ -66,9 +70,10 @@ export class Admission {
     this.accounts = new Accounts(options.storeId, options.now);
   }
 
-  get #pace(): (typeof paces)[keyof typeof paces] {
-    if (this.accounts.hasLight || this.#options.peerHasLight()) return paces.besideLight;
-    return this.accounts.isShared ? paces.shared : paces.alone;
+  /** The total time for which the thread has been idle. It does not change during a turn. */
+  get #idleMs(): number {
+    this.#idleMsOfTurn ??= this.#options.now() - this.#options.busyMs();
+    return this.#idleMsOfTurn;
   }
 
   /** The size of the results that a queued batch of reads may hold. */
@@ -93,9 +98,9 @@ export class Admission {
   /** Returns for how long reads of the connection may run now. Those that remain must be queued. */
   readTimeMs(account: Account): number {
     if (this.#options.failpoints?.take('reads-queued') === true) return 0;
-    const leftMs = this.#reads.length === 0 ? this.#pace.readMs - this.#readMs : 0;
+    const leftMs = this.#reads.length === 0 ? READ_TURN_MS - this.#readMs : 0;
     if (leftMs > 0) return leftMs;
-    return this.accounts.isLight(account) && !this.#reads.has(account) ? paces.besideLight.readMs : 0;
+    return this.accounts.isLight(account) && !this.#reads.has(account) ? READ_STEP_MS : 0;
   }
 
   /** Records a step of reads, and returns its cost. */
@@ -114,18 +119,15 @@ export class Admission {
   /** Whether a batch of writes may be proposed now. Otherwise it must be queued. */
   mayPropose(replica: object, account: Account, weight: number): boolean {
     const { accounts } = this;
-    const { queue, room, fullLimit, bypassedWeight } = this.#group(replica);
+    const { queue, window, bypassedWeight } = this.#group(replica);
     if (queue.length === 0) {
-      if (this.#pace === paces.alone && room > 0) return true;
-      // A batch beyond the pace is divided. Otherwise the window would take the time of its work for the shortest latency.
-      const { writeWeight } = this.#pace;
-      if (weight <= Math.min(room, writeWeight) && this.#writeWeight < writeWeight) return true;
+      if (this.#proposedWeight + weight <= FREE_WEIGHT) return true;
+      if (weight <= PART_WEIGHT && this.#hasRoom(window)) return true;
+    } else if (bypassedWeight > FREE_WEIGHT || queue.has(account)) {
+      // Light requests must neither starve the queue nor overtake their own connection.
+      return false;
     }
-    // Light requests must not keep the window so full that the queue starves.
-    if (queue.length > 0 && bypassedWeight > fullLimit) return false;
-    return (
-      weight <= fullLimit * accounts.shareOf(account) && accounts.isLight(account) && !queue.has(account)
-    );
+    return weight <= FREE_WEIGHT * accounts.shareOf(account) && accounts.isLight(account);
   }
 
   queueWrites(replica: object, request: WriteRequest): void {
@@ -135,54 +137,32 @@ export class Admission {
   }
 
   /** Records a proposal, which must be passed to `endProposal` when it has an outcome. */
-  beginProposal(replica: object, account: Account, weight: number): TransferPart {
-    this.#writeWeight += weight;
+  beginProposal(replica: object, account: Account, weight: number): ProposedWrites {
     this.#proposedWeight += weight;
     this.accounts.charge(account, costOf(weight));
     const group = this.#group(replica);
     if (group.queue.length > 0) group.bypassedWeight += weight;
-    return group.window.send(weight, this.#options.now());
+    const weightAhead = group.window.inFlight;
+    group.window.inFlight += weight;
+    return { weight, weightAhead, sentAtMs: this.#options.now(), idleMsBefore: this.#idleMs };
   }
 
-  endProposal(replica: object, part: TransferPart, isApplied: boolean): void {
-    const group = this.#group(replica);
-    const { window, queue } = group;
-    this.#proposedWeight -= part.bytes;
-    if (this.#pace === paces.besideLight) window.trim();
-    // Under any load, an entry also waits for the commit that is in progress.
-    if (isApplied) window.acknowledge(part, this.#options.now(), window.shortestMs + this.#pace.queueMs);
-    else window.release(part);
-    if (isApplied) group.adaptLimit(this.#pace === paces.besideLight);
-    if (isApplied && this.#pace === paces.besideLight) this.#pause(group, this.#pauseMs(group, part));
-    if (queue.length > 0) this.#schedule();
-  }
-
-  /** The time to leave to the light connections where the window cannot protect them; otherwise 0. */
-  #pauseMs({ limit, isSaturating, window }: GroupWrites, part: TransferPart): number {
-    const queuedMs = window.latestMs - window.shortestMs;
-    // A command that exceeds the window cannot be divided.
-    if (part.bytes > limit) return queuedMs;
-    // Together, even the smallest windows can saturate a peer that no quorum waits for.
-    return isSaturating && this.#options.peerHasLight() ? queuedMs * this.#backlogged.size : 0;
-  }
-
-  #pause(group: GroupWrites, ms: number): void {
-    if (ms === 0 || group.isPaused) return;
-    group.isPaused = true;
-    this.#options.timers.set(Math.min(PAUSE_MS_MAX, ms), () => {
-      group.isPaused = false;
-      this.#schedule();
-    });
+  endProposal(replica: object, proposal: ProposedWrites, isApplied: boolean): void {
+    const { window } = this.#group(replica);
+    this.#proposedWeight -= proposal.weight;
+    window.inFlight -= proposal.weight;
+    if (isApplied) window.adapt(proposal, this.#options.now(), this.#idleMs);
+    if (this.#backlogged.size > 0) this.#schedule();
   }
 
   endTurn(): void {
     this.#readMs = 0;
-    this.#writeWeight = 0;
+    this.#idleMsOfTurn = undefined;
   }
 
   tick(): void {
     this.endTurn();
-    this.accounts.tick(this.#queuedBytes > 0 || this.#proposedWeight > paces.besideLight.writeWeight);
+    this.accounts.tick();
     if (this.#queuedBytes === 0 || ++this.#ticks % SWEEP_TICKS !== 0) return;
     const nowMs = this.#options.now();
     for (const queue of [this.#reads, ...[...this.#backlogged].map((group) => group.queue)])
@@ -194,10 +174,22 @@ export class Admission {
     return { queuedBytes: this.#queuedBytes, proposedWeight: this.#proposedWeight };
   }
 
+  storeStats(): Partial<StoreStats> {
+    let writeWindow = 0;
+    for (const replica of this.#options.replicas())
+      if (replica.isLeader) writeWindow += this.#groups.get(replica)?.window.size ?? 0;
+    return { writeWindow };
+  }
+
+  /** Whether at least half of a part fits. */
+  #hasRoom({ inFlight, size }: WriteWindow): boolean {
+    return Math.max(size - inFlight, FREE_WEIGHT - this.#proposedWeight) >= PART_WEIGHT / 2;
+  }
+
   #group(replica: object): GroupWrites {
     let group = this.#groups.get(replica);
     if (group === undefined) {
-      group = new GroupWrites();
+      group = { window: new WriteWindow(), queue: new FairQueue(), bypassedWeight: 0 };
       this.#groups.set(replica, group);
     }
     return group;
@@ -230,7 +222,7 @@ export class Admission {
       account.queuedBytes + bytes > QUEUED_BYTES * this.accounts.shareOf(account);
     if (this.#queuedBytes + bytes > (isOverShare ? 1 : 2) * QUEUED_BYTES)
       return { reason: 'queue-full', retryAfterMs: RETRY_MS, what: 'its queue of requests is full' };
-    if (waitMs <= WAIT_SHARE * (deadlineMs - nowMs)) return undefined;
+    if (!isTooLate(waitMs, deadlineMs - nowMs)) return undefined;
     const what = `the request would wait for about ${Math.ceil(waitMs)} ms, which is too long for its timeout`;
     return { reason: 'queue-delay', retryAfterMs: Math.min(Math.ceil(waitMs / 2), RETRY_MS_MAX), what };
   }
@@ -268,14 +260,8 @@ export class Admission {
     // A group that is added again is visited again.
     for (const group of this.#backlogged) {
       if (group.queue.length === 0) this.#backlogged.delete(group);
-      const weightMax = Math.min(group.limit, this.#pace.writeWeight) / 2;
-      // Light requests use some of the window too.
-      if (group.queue.length === 0 || group.room < weightMax / 2) continue;
-      if (this.#writeWeight >= this.#pace.writeWeight) {
-        this.#schedule();
-        return;
-      }
-      this.#step(group.queue, (request) => costOf(request.propose(weightMax)));
+      if (group.queue.length === 0 || !this.#hasRoom(group.window)) continue;
+      this.#step(group.queue, (request) => costOf(request.propose(PART_WEIGHT)));
       group.bypassedWeight = 0;
       this.#backlogged.delete(group);
       this.#backlogged.add(group);
@@ -283,9 +269,8 @@ export class Admission {
   }
 
   #runReads(): void {
-    const { readMs } = this.#pace;
-    while (this.#reads.length > 0 && this.#readMs < readMs)
-      this.#step(this.#reads, (request) => request.resume(readMs - this.#readMs));
+    while (this.#reads.length > 0 && this.#readMs < READ_STEP_MS)
+      this.#step(this.#reads, (request) => request.resume(READ_STEP_MS - this.#readMs));
     if (this.#reads.length > 0) this.#schedule();
   }
 

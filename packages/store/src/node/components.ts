@@ -20,7 +20,6 @@ import { VitalsCollector } from '../admin/status/vitals-collector.ts';
 import { Surveys } from '../admin/survey.ts';
 import { serveLeaderTransfers } from '../admin/transfer-leader.ts';
 import { Admission } from '../admission/admission.ts';
-import { LightNotices } from '../admission/light-notices.ts';
 import { serveAuth } from '../auth/auth-admin.ts';
 import { Authorizer } from '../auth/authorizer.ts';
 import { BackupService } from '../backup/backup-service.ts';
@@ -271,10 +270,10 @@ export class StoreComponents {
       waitingReads.endTurn();
       clients.flush();
     };
-    const admission: Admission = register(
-      new Admission({ ...context, afterSteps, peerHasLight: () => notices.isReceived }),
+    const busyMs = options.busyMs ?? ((): number => 0);
+    const admission = register(
+      new Admission({ ...context, afterSteps, busyMs, replicas: () => context.host.replicas() }),
     );
-    const notices = register(new LightNotices(context, () => admission.accounts.hasLight));
     this.service = register(
       new RpcService({
         ...context,
@@ -311,7 +310,7 @@ export class StoreComponents {
         storage: ports.loadHistory,
         diskFullBytes: options.tuning?.diskFullBytes ?? hostTuning.diskFullBytes,
         work,
-        busyMs: options.busyMs ?? (() => 0),
+        busyMs,
       }),
     );
     const spikes = register(new SpikeDetector({ now, work, expectedWork: () => loadRecorder.expectedWork }));

@@ -73,7 +73,8 @@ function answerTo(kinds: readonly ReadKind[], junk = new Uint8Array(0), expiredB
     timers,
     afterSteps,
     isStopped: no,
-    peerHasLight: no,
+    busyMs: () => 0,
+    replicas: () => [],
     failpoints: undefined,
   });
   const attempt = (_: unknown, step: () => void): boolean => {
@@ -114,7 +115,7 @@ function answerTo(kinds: readonly ReadKind[], junk = new Uint8Array(0), expiredB
 test('slow scans continue in later turns, and all are answered', () => {
   const { get, scan } = ReadKind;
   const statuses = new Array(5).fill(Status.absent);
-  expect(answerTo([scan, scan, scan, scan, get])).toMatchObject({ statuses, steps: [3, 5] });
+  expect(answerTo([scan, scan, scan, scan, get])).toMatchObject({ statuses, steps: [2, 3, 4, 5] });
   expect(answerTo([get, get, get, scan, get])).toMatchObject({ statuses, steps: [4, 5] });
 });
 
@@ -126,7 +127,7 @@ test('slow gets yield after 64 records, or after 256 KiB of expired ones', () =>
 
 test('a batch that would miss its deadline returns the results that it has', () => {
   const { statuses } = answerTo(new Array(400).fill(ReadKind.scan));
-  expect(statuses).toEqual([...new Array(252).fill(Status.absent), ...new Array(148).fill(Status.notReady)]);
+  expect(statuses).toEqual([...new Array(251).fill(Status.absent), ...new Array(149).fill(Status.notReady)]);
 });
 
 test('only valid reads lift the rate limit of a connection', () => {

@@ -1,4 +1,4 @@
-import { DecodeError, Reader, Writer } from '@flotilla/base';
+import { DecodeError, isTooLate, Reader, Writer } from '@flotilla/base';
 import type { ReadBatch, Refusal } from '@flotilla/host';
 import type { ColdHole } from '@flotilla/kv';
 import {
@@ -127,7 +127,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest {
     const owner = this.#owner;
     // A batch that takes most of its time returns what it has, and the client sends the rest again.
     const isLate =
-      this.#evaluation?.executed !== 0 && this.deadlineMs - owner.now() < this.#head.timeLeftMs / 4;
+      this.#evaluation?.executed !== 0 && isTooLate(owner.now() - this.#arrivedAt, this.#head.timeLeftMs);
     const bytesMax =
       isLate || !this.#connection.isOpen ? 0 : Math.min(this.#bytesMax, owner.admission.resultBytesMax);
     let costMs = 0;

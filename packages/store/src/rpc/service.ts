@@ -1,4 +1,4 @@
-import { Reader, type Writer } from '@flotilla/base';
+import { Reader, usableMs, type Writer } from '@flotilla/base';
 import type { ReadBatch, Refusal, Replica } from '@flotilla/host';
 import { prepareBatch } from '@flotilla/kv';
 import {
@@ -54,9 +54,6 @@ export interface ServiceOptions extends FeatureContext {
   /** The count when the open doubling, if any, has ended. */
   readonly knownShards: () => number;
 }
-
-/** A queued write is proposed within this fraction of its time, so that the client learns its outcome. */
-const PROPOSE_SHARE = 3 / 4;
 
 interface WriteOrigin {
   readonly connection: ClientConnection;
@@ -204,7 +201,7 @@ export class RpcService implements BatchOwner {
       ...outline,
       entry,
       partCommandsMax,
-      deadlineMs: this.now() + PROPOSE_SHARE * timeLeftMs,
+      deadlineMs: this.now() + usableMs(timeLeftMs),
       propose: (part, target) => {
         const isRunning =
           this.#options.host.replica(replica.group.gid) === replica && replica.broken === undefined;

@@ -1,4 +1,4 @@
-import type { TransferPart, Writer } from '@flotilla/base';
+import type { Writer } from '@flotilla/base';
 import type { Proposal, ReadBatch, Refusal, Replica } from '@flotilla/host';
 import {
   BatchStatus,
@@ -12,6 +12,7 @@ import {
 } from '@flotilla/wire';
 import type { Account } from '../admission/accounts.ts';
 import type { Admission } from '../admission/admission.ts';
+import type { ProposedWrites } from '../admission/write-window.ts';
 import { type Denials, insertDenials } from '../auth/check-writes.ts';
 import type { DataReplica } from '../node/data-replicas.ts';
 import type { ColdReads } from '../tiering/cold-reads.ts';
@@ -51,7 +52,7 @@ export class WriteBatch implements Proposal {
   readonly #request: number;
   readonly #rangeKeys: number;
   readonly #denials: Denials | undefined;
-  readonly #part: TransferPart;
+  readonly #part: ProposedWrites;
   readonly #account: Account;
   #resultsAt = -1;
 
@@ -62,7 +63,7 @@ export class WriteBatch implements Proposal {
     request: number,
     entry: Uint8Array,
     rangeKeys: number,
-    part: TransferPart,
+    part: ProposedWrites,
     account: Account,
     denials?: Denials,
   ) {

@@ -28,9 +28,9 @@ export class ApiCluster {
   readonly sim: SimCluster;
   readonly programs: Programs;
 
-  constructor(seed: number, shards: number) {
+  constructor(seed: number, shards: number, groups = 2) {
     const clocks = { clockDrift: false, wallSpreadMs: 0 };
-    const shape = { stores: STORES, groups: 2, shards, tuning: {}, pieceBytes: PIECE_BYTES };
+    const shape = { stores: STORES, groups, shards, tuning: {}, pieceBytes: PIECE_BYTES };
     this.sim = new SimCluster(seed, { ...shape, ...clocks });
     this.programs = new Programs(this.sim.world.time, () => 'its clients', asFailure);
   }

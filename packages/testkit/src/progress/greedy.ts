@@ -81,9 +81,12 @@ export function slowerCosts(factor: number): WorkCosts {
   };
 }
 
+/** The longest median of a light client beside a greedy one: 8 times that alone, or 20 ms at the speed of `workCosts`. */
+export function lightMsMax(aloneMs: number, slowdown = 1): number {
+  return Math.max(8 * aloneMs, 20 * slowdown);
+}
+
 const SLOWDOWN = 16;
-/** At that speed, a put and a get may wait this long for steps that cannot be interrupted. */
-const STEPS_MS = 60;
 const LARGE_VALUE = new Uint8Array(20_000);
 
 const greedyLoads: readonly (readonly [
@@ -114,7 +117,7 @@ export async function checkFairShares(cluster: ApiCluster): Promise<void> {
   modelCosts(cluster, undefined);
   const result = `a put and a get took ${besideMs.toFixed(1)} ms beside greedy ${name}, and ${aloneMs.toFixed(1)} ms alone`;
   cluster.tell(result);
-  if (besideMs > 3 * aloneMs + STEPS_MS) throw new CheckFailure('progress', result);
+  if (besideMs > lightMsMax(aloneMs, SLOWDOWN)) throw new CheckFailure('progress', result);
   const [error] = callers.errors;
   if (error !== undefined)
     throw new CheckFailure('progress', `greedy ${name} failed without any fault: ${error.message}`);

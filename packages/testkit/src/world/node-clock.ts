@@ -15,6 +15,8 @@ export class NodeClock implements Clock {
   #origin: number;
   #wallOffset: number;
   #busyUntilMs = 0;
+  /** The total duration of modelled work. */
+  workedMs = 0;
   /** The clock's reading while suspended. */
   #suspendedAtMs: number | undefined;
   /** The clock's reading when it last resumed. Earlier timestamps are older than they appear. */
@@ -47,6 +49,7 @@ export class NodeClock implements Clock {
   }
 
   work(ms: number): void {
+    this.workedMs += ms;
     this.#busyUntilMs = this.time.monoMs() + this.busyMs + ms;
   }
 

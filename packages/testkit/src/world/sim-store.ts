@@ -258,6 +258,7 @@ export class SimStore {
         openObjectStore: () => gatedObjectStore(world.objects.of(this.id), gate),
       },
       options: {
+        busyMs: () => this.#clock.workedMs,
         storeId: this.id,
         address: this.address,
         zone: this.#options.zone,

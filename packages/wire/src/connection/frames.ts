@@ -40,7 +40,7 @@ export const FrameKind = {
   /** The sender's disk is nearly full, or has recovered. No body; applies until the connection closes. */
   diskShort: 29,
   diskRoom: 30,
-  /** The sender serves a light client under load, and asks for short queues during the next second. No body. */
+  /** Stores of 0.4.0 send this to ask for short queues. It is ignored. No body. */
   lightClients: 31,
   /** Between stores, bulk lane. */
   snapshotOffer: 32,

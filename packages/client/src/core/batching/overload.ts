@@ -1,3 +1,4 @@
+import { isTooLate } from '@flotilla/base';
 import { failure } from '../failure.ts';
 import { type Operation, outcomeOf, Phase } from '../operations/operation.ts';
 import type { Group, Lane } from '../routing/group.ts';
@@ -6,8 +7,6 @@ import type { DispatchContext } from './dispatch-context.ts';
 
 /** Decides which operations a lane still sends when it has more than its group can serve in time. */
 
-/** An operation may plan to use this fraction of its remaining time. */
-const TIME_SHARE = 3 / 4;
 /** While the scans that have begun need less than this for their next pages, a new one begins at this interval. */
 const BEGUN_MS_MAX = 2_000;
 const BEGIN_EVERY_MS = 100;
@@ -87,7 +86,7 @@ export function shedLoad(dispatcher: DispatchContext, lane: Lane, nowMs: number)
   const late: Operation[] = [];
   const takeIfLate = (operation: Operation | undefined, waitMs: number): boolean => {
     if (operation === undefined || operation.isContinuation) return false;
-    if (waitMs + latencyMs <= TIME_SHARE * (operation.deadlineMs - nowMs)) return false;
+    if (!isTooLate(waitMs + latencyMs, operation.deadlineMs - nowMs)) return false;
     fresh.remove(operation);
     late.push(operation);
     return true;

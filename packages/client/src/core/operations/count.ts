@@ -1,4 +1,4 @@
-import { keyAfter } from '@flotilla/base';
+import { isTooLate, keyAfter, usableMs } from '@flotilla/base';
 import { limits, ReadKind, Status, supports } from '@flotilla/wire';
 import { TRIM_EVERY_MS } from '../batching/overload.ts';
 import type { ClientCore } from '../client-core.ts';
@@ -16,8 +16,6 @@ const SHARE = 1 / 4;
 const RECORDS_MIN = 16;
 /** The size of a page of keys from a store that cannot count. */
 const PAGE_BYTES = 262_144;
-/** A count may plan to wait for this fraction of its time. Each of its reads then has the whole timeout. */
-const WAIT_SHARE = 1 / 2;
 
 type CountOptions = Pick<ScanOptions, 'level' | 'maxAgeMs' | 'limit' | 'timeoutMs'>;
 
@@ -86,9 +84,8 @@ export class RangeCount {
     }
     const { timeoutMs = core.settings.timeoutMs } = this.#options;
     const neededMs = core.rangeBacklogMs + counts.waitMs;
-    const allowedMs = WAIT_SHARE * timeoutMs;
-    if (neededMs > allowedMs || counts.length >= core.settings.operationsMax) {
-      this.#wait(Math.min(TRIM_EVERY_MS, allowedMs), () => this.#refuse(neededMs));
+    if (isTooLate(neededMs, timeoutMs) || counts.length >= core.settings.operationsMax) {
+      this.#wait(Math.min(TRIM_EVERY_MS, usableMs(timeoutMs)), () => this.#refuse(neededMs));
       return;
     }
     // The earlier counts may only be waiting for an election, so this one waits for as long as they do.
