@@ -1,3 +1,4 @@
+import { admission } from './admission.ts';
 import { backups } from './backups.ts';
 import { budgets } from './budgets.ts';
 import { configs } from './configs.ts';
@@ -37,6 +38,7 @@ export const sabotages: readonly Sabotage[] = [
   ...placements,
   ...lineage,
   ...budgets,
+  ...admission,
   ...transactions,
   ...contention,
   ...expiry,
