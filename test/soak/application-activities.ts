@@ -4,6 +4,7 @@ import { RespClient } from '../process/gateway/resp-client.ts';
 import { contentionActivities } from './contention.ts';
 import { type Activity, type Context, RECORDS, together } from './context.ts';
 import { greedyUser } from './greedy-user.ts';
+import { mixedClients } from './mixed-clients.ts';
 import { scriptActivities } from './redis-scripts.ts';
 import { shortLivedClients } from './short-lived-clients.ts';
 
@@ -147,6 +148,7 @@ export const applicationActivities: Readonly<Record<string, Activity>> = {
   ...contentionActivities,
   'short-lived clients': shortLivedClients,
   'greedy user': greedyUser,
+  'mixed clients': mixedClients,
   expiry,
   locks,
   watches,
