@@ -37,6 +37,9 @@ export interface Layout {
 export interface LocalCluster {
   readonly db: Db;
   readonly stores: readonly Store[];
+  readonly checkout: Checkout;
+  /** Opens another client. */
+  connect(): Promise<Db>;
 }
 
 export interface StoreMeasurement extends Measurement {
@@ -63,10 +66,12 @@ export async function withCluster<T>(
     env,
   });
   try {
-    const { connect } = await checkout.import('@flotilla/client');
-    await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: TIMEOUT_MS });
+    const client = await checkout.import('@flotilla/client');
+    const connect = (): Promise<Db> =>
+      client.connect({ endpoints: cluster.endpoints, timeoutMs: TIMEOUT_MS });
+    await using db = await connect();
     if (groups !== undefined) await spreadGroups(db, stores, groups);
-    return await use({ db, stores: cluster.stores });
+    return await use({ db, stores: cluster.stores, checkout, connect });
   } finally {
     await cluster.dev.stop();
   }
@@ -112,7 +117,7 @@ export async function fillAndCompact(
   }
 }
 
-function expectRecords(found: number, expected: number): void {
+export function expectRecords(found: number, expected: number): void {
   if (found !== expected) throw new Error(`read ${found} records instead of ${expected}: keys are missing`);
 }
 

@@ -8,24 +8,34 @@ import type { EtcdCluster } from './cluster.ts';
 /** Where Debian installs Go libraries. */
 const DEBIAN_GOPATH = '/usr/share/gocode';
 
-export type EtcdLoad = Omit<Load, 'workload'> & { readonly workload: Load['workload'] | 'lock' };
+export interface EtcdLoad extends Omit<Load, 'workload'> {
+  readonly workload: Load['workload'] | 'lock' | 'ycsb';
+  /** Default: all callers share one. */
+  readonly connections?: number;
+  /** The file with the requests of `ycsb`. */
+  readonly trace?: string;
+}
 
 /** Runs main.go, which loads etcd through its Go client. */
 export class EtcdDriver {
+  readonly serverVersion: string;
   readonly #program: string;
 
-  private constructor(program: string) {
+  private constructor(program: string, serverVersion: string) {
+    this.serverVersion = serverVersion;
     this.#program = program;
   }
 
   /** Compiles the driver into a temporary directory. Ends the program if etcd or Go is missing. */
   static async build(): Promise<EtcdDriver> {
     requirePrograms(['etcd', 'go'], 'etcd-server, golang-go and golang-etcd-server-dev');
-    progress(`building the driver for ${(await outputOf('etcd', ['--version'])).split('\n')[0]}`);
+    const version = /\d\S*/.exec(await outputOf('etcd', ['--version']))?.[0] ?? 'of unknown version';
+    progress(`building the driver for etcd ${version}`);
     const program = join(temporaryDirectory(), 'etcd-driver');
     const env = { GO111MODULE: 'off', CGO_ENABLED: '0', GOPATH: DEBIAN_GOPATH };
-    await outputOf('go', ['build', '-o', program, join(import.meta.dirname, 'main.go')], env);
-    return new EtcdDriver(program);
+    const sources = ['main.go', 'replay.go'].map((name) => join(import.meta.dirname, name));
+    await outputOf('go', ['build', '-o', program, ...sources], env);
+    return new EtcdDriver(program, version);
   }
 
   /** Writes every key of the load once. Restart the cluster afterwards: see `withLoadedEtcd`. */
@@ -38,9 +48,15 @@ export class EtcdDriver {
     await this.#run(cluster, load, { action: 'warm', operations });
   }
 
-  async measure(cluster: EtcdCluster, load: EtcdLoad, timing: Timing): Promise<Measurement> {
+  async measure(
+    cluster: EtcdCluster,
+    load: EtcdLoad,
+    timing: Timing,
+    warmupOperations = 0,
+  ): Promise<Measurement> {
     const flags = {
       action: 'measure',
+      operations: warmupOperations,
       warmup: `${timing.warmupSeconds}s`,
       duration: `${timing.seconds}s`,
     };
@@ -48,8 +64,8 @@ export class EtcdDriver {
   }
 
   #run({ endpoints }: EtcdCluster, load: EtcdLoad, more: Record<string, string | number>): Promise<string> {
-    const { workload, callers, keys, valueBytes } = load;
-    const flags = { endpoints: endpoints.join(), workload, callers, keys, 'value-size': valueBytes, ...more };
+    const { valueBytes, ...named } = load;
+    const flags = { endpoints: endpoints.join(), ...named, 'value-size': valueBytes, ...more };
     const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
     return outputOf(this.#program, args);
   }

@@ -1,5 +1,5 @@
 // Runs a closed loop against the leader of an etcd cluster and prints one JSON object.
-// The keys and workloads are those of `flotilla bench`.
+// The keys and workloads are those of `flotilla bench`, except for ycsb.
 package main
 
 import (
@@ -23,15 +23,17 @@ import (
 )
 
 var (
-	endpoints  = flag.String("endpoints", "", "comma-separated client URLs of all members")
-	workload   = flag.String("workload", "put", "put, get, scan, txn or lock")
-	action     = flag.String("action", "measure", "fill writes the keys of the workload, warm runs -operations, and measure runs for -duration")
-	operations = flag.Int64("operations", 0, "operations of the warm-up")
-	callers    = flag.Int("callers", 128, "concurrent operations")
-	keys       = flag.Int("keys", 100000, "number of 16-byte keys")
-	valueSize  = flag.Int("value-size", 128, "bytes per value")
-	warmup     = flag.Duration("warmup", time.Second, "time before the measurement")
-	duration   = flag.Duration("duration", 3*time.Second, "duration of the measurement")
+	endpoints   = flag.String("endpoints", "", "comma-separated client URLs of all members")
+	workload    = flag.String("workload", "put", "put, get, scan, txn, lock or ycsb")
+	action      = flag.String("action", "measure", "fill writes the keys of the workload, warm runs -operations, and measure runs them and then for -duration")
+	operations  = flag.Int64("operations", 0, "operations of the warm-up")
+	callers     = flag.Int("callers", 128, "concurrent operations")
+	connections = flag.Int("connections", 1, "clients that the callers are divided among, each with its own TCP connection")
+	trace       = flag.String("trace", "", "file with the requests of the workload ycsb")
+	keys        = flag.Int("keys", 100000, "number of 16-byte keys")
+	valueSize   = flag.Int("value-size", 128, "bytes per value")
+	warmup      = flag.Duration("warmup", time.Second, "time before the measurement")
+	duration    = flag.Duration("duration", 3*time.Second, "duration of the measurement")
 )
 
 const (
@@ -44,7 +46,7 @@ const (
 	setupTimeout    = 5 * time.Minute
 )
 
-type operation func(ctx context.Context, random *rand.Rand) error
+type operation func(ctx context.Context, client *clientv3.Client, random *rand.Rand) error
 
 type measurement struct {
 	OpsPerSecond float64 `json:"opsPerSecond"`
@@ -136,6 +138,11 @@ func read(ctx context.Context, client *clientv3.Client, records int, key string,
 	return err
 }
 
+func write(ctx context.Context, client *clientv3.Client, key string) error {
+	_, err := client.Put(ctx, key, randomValue())
+	return err
+}
+
 func randomValue() string {
 	bytes := make([]byte, *valueSize)
 	rand.Read(bytes)
@@ -144,24 +151,25 @@ func randomValue() string {
 
 func prepare(client *clientv3.Client) (operation, error) {
 	switch *workload {
+	case "ycsb":
+		return readTrace(*trace).next, nil
 	case "put":
-		return func(ctx context.Context, random *rand.Rand) error {
-			_, err := client.Put(ctx, plainKey(random.Intn(*keys)), randomValue())
-			return err
+		return func(ctx context.Context, client *clientv3.Client, random *rand.Rand) error {
+			return write(ctx, client, plainKey(random.Intn(*keys)))
 		}, nil
 	case "get":
-		return func(ctx context.Context, random *rand.Rand) error {
+		return func(ctx context.Context, client *clientv3.Client, random *rand.Rand) error {
 			return read(ctx, client, 1, plainKey(random.Intn(*keys)))
 		}, nil
 	case "scan":
-		return func(ctx context.Context, random *rand.Rand) error {
+		return func(ctx context.Context, client *clientv3.Client, random *rand.Rand) error {
 			return read(ctx, client, scanRecords, plainKey(random.Intn(*keys))[:scanPrefixBytes], clientv3.WithPrefix())
 		}, nil
 	case "txn":
 		if *keys < 2 {
 			return nil, errors.New("-keys: a transfer needs at least 2")
 		}
-		return func(ctx context.Context, random *rand.Rand) error {
+		return func(ctx context.Context, client *clientv3.Client, random *rand.Rand) error {
 			from := random.Intn(*keys)
 			to := (from + 1 + random.Intn(*keys-1)) % *keys
 			return transfer(ctx, client, accountKey(from), accountKey(to))
@@ -174,7 +182,7 @@ func prepare(client *clientv3.Client) (operation, error) {
 			must(err)
 			mutexes <- concurrency.NewMutex(session, "bench-lock")
 		}
-		return func(ctx context.Context, _ *rand.Rand) error {
+		return func(ctx context.Context, _ *clientv3.Client, _ *rand.Rand) error {
 			mutex := <-mutexes
 			defer func() { mutexes <- mutex }()
 			if err := mutex.Lock(ctx); err != nil {
@@ -183,7 +191,7 @@ func prepare(client *clientv3.Client) (operation, error) {
 			return mutex.Unlock(ctx)
 		}, nil
 	}
-	return nil, fmt.Errorf("-workload: %q is unknown: use put, get, scan, txn or lock", *workload)
+	return nil, fmt.Errorf("-workload: %q is unknown: use put, get, scan, txn, lock or ycsb", *workload)
 }
 
 func fill(client *clientv3.Client) {
@@ -191,6 +199,8 @@ func fill(client *clientv3.Client) {
 	case "lock":
 	case "txn":
 		preload(client, accountKey, func() string { return "0" })
+	case "ycsb":
+		preload(client, recordKey, randomValue)
 	default:
 		preload(client, plainKey, randomValue)
 	}
@@ -221,17 +231,17 @@ func inEachCaller(loop func(caller int, random *rand.Rand)) {
 	group.Wait()
 }
 
-func warm(run operation) {
+func warm(clients []*clientv3.Client, run operation) {
 	left := *operations
-	inEachCaller(func(_ int, random *rand.Rand) {
+	inEachCaller(func(caller int, random *rand.Rand) {
 		for atomic.AddInt64(&left, -1) >= 0 {
-			must(run(context.Background(), random))
+			must(run(context.Background(), clients[caller%len(clients)], random))
 		}
 	})
 }
 
 // Counts the operations that complete during the measurement. Any error ends the program.
-func measure(run operation) measurement {
+func measure(clients []*clientv3.Client, run operation) measurement {
 	begin := time.Now().Add(*warmup)
 	// Not a deadline, which the server would enforce too, and possibly first.
 	ctx, cancel := context.WithCancel(context.Background())
@@ -241,7 +251,7 @@ func measure(run operation) measurement {
 	inEachCaller(func(caller int, random *rand.Rand) {
 		for {
 			started := time.Now()
-			err := run(ctx, random)
+			err := run(ctx, clients[caller%len(clients)], random)
 			if ctx.Err() != nil {
 				return
 			}
@@ -279,25 +289,30 @@ func summarize(byCaller [][]time.Duration) measurement {
 
 func main() {
 	flag.Parse()
-	if *endpoints == "" || *callers < 1 || *keys < 1 || *valueSize < 0 {
-		log.Fatal("-endpoints is required, -callers and -keys must be positive, and -value-size not negative")
+	if *endpoints == "" || *callers < 1 || *connections < 1 || *keys < 1 || *valueSize < 0 {
+		log.Fatal("-endpoints is required, -callers, -connections and -keys must be positive, and -value-size not negative")
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), setupTimeout)
 	defer cancel()
 	urls := strings.Split(*endpoints, ",")
-	client := connect(findLeader(ctx, urls))
-	defer client.Close()
-	run, err := prepare(client)
-	must(err)
+	leader := findLeader(ctx, urls)
+	clients := make([]*clientv3.Client, *connections)
+	for at := range clients {
+		clients[at] = connect(leader)
+		defer clients[at].Close()
+	}
 	switch *action {
 	case "fill":
-		fill(client)
+		fill(clients[0])
 		awaitMembers(urls)
-	case "warm":
+	case "warm", "measure":
 		awaitMembers(urls)
-		warm(run)
-	case "measure":
-		must(json.NewEncoder(os.Stdout).Encode(measure(run)))
+		run, err := prepare(clients[0])
+		must(err)
+		warm(clients, run)
+		if *action == "measure" {
+			must(json.NewEncoder(os.Stdout).Encode(measure(clients, run)))
+		}
 	default:
 		log.Fatalf("-action: %q is unknown: use fill, warm or measure", *action)
 	}

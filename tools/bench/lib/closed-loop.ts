@@ -7,15 +7,23 @@ import type { Measurement, Timing } from './load.ts';
 /** One operation. It calls `restartClock` to exclude its work so far from its latency. */
 export type Step = (random: RandomInt, restartClock: () => void) => Promise<unknown>;
 
+/** Several steps are assigned to the callers in turn. */
+type Steps = Step | readonly Step[];
+
+function stepsOfCallers(callers: number, steps: Steps): Step[] {
+  const all = [steps].flat();
+  return Array.from({ length: callers }, (_, at) => all[at % all.length] as Step);
+}
+
 /** A measurement that repeated the keys of the previous one would find them in the caches. */
 let lastSeed = 0;
 
 /** Unlike `flotilla bench`, ignores operations that complete after the end, and stops at the first error. */
-export async function closedLoop(callers: number, timing: Timing, step: Step): Promise<Measurement> {
+export async function closedLoop(callers: number, timing: Timing, steps: Steps): Promise<Measurement> {
   const begin = performance.now() + timing.warmupSeconds * 1000;
   const end = begin + timing.seconds * 1000;
   const latencies = new Latencies();
-  const caller = async (): Promise<number> => {
+  const caller = async (step: Step): Promise<number> => {
     const random = seededRandom(++lastSeed);
     let startedAt = performance.now();
     const restartClock = (): void => {
@@ -32,7 +40,7 @@ export async function closedLoop(callers: number, timing: Timing, step: Step): P
       startedAt = now;
     }
   };
-  const counts = await Promise.all(Array.from({ length: callers }, caller));
+  const counts = await Promise.all(stepsOfCallers(callers, steps).map(caller));
   return {
     opsPerSecond: counts.reduce((sum, count) => sum + count) / timing.seconds,
     p50Ms: latencies.percentileMs(50),
@@ -43,11 +51,11 @@ export async function closedLoop(callers: number, timing: Timing, step: Step): P
 }
 
 /** Runs a fixed number of operations. The JIT compiler counts calls, so a fixed time would leave a slow workload uncompiled. */
-export async function warmUp(callers: number, operations: number, step: Step): Promise<void> {
+export async function warmUp(callers: number, operations: number, steps: Steps): Promise<void> {
   let left = operations;
-  const caller = async (): Promise<void> => {
+  const caller = async (step: Step): Promise<void> => {
     const random = seededRandom(++lastSeed);
     while (left-- > 0) await step(random, () => {});
   };
-  await Promise.all(Array.from({ length: callers }, caller));
+  await Promise.all(stepsOfCallers(callers, steps).map(caller));
 }

@@ -1,4 +1,4 @@
-/** Renders line charts as SVG, legible on light and dark backgrounds. */
+/** Renders line and bar charts as SVG, legible on light and dark backgrounds. */
 
 export interface Series {
   readonly name: string;
@@ -62,6 +62,27 @@ function text(x: number, y: number, words: string, more = ''): string {
   return `<text x="${x.toFixed(1)}" y="${y.toFixed(1)}" ${more}>${escaped}</text>`;
 }
 
+function verticalGrid(across: Axis): string[] {
+  return across.ticks.map((tick) => {
+    const at = across.at(tick).toFixed(1);
+    return (
+      `<path class="grid" d="M${at} ${EDGE.top}V${HEIGHT - EDGE.bottom}"/>` +
+      text(Number(at), HEIGHT - EDGE.bottom + 16, tickText(tick), 'text-anchor="middle"')
+    );
+  });
+}
+
+function svgOf(title: string, elements: readonly string[]): string {
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${HEIGHT}" fill="#666" font-family="sans-serif" font-size="12">`,
+    `<title>${title}</title>`,
+    '<style>.grid{stroke:#888;stroke-opacity:.3}</style>',
+    text(WIDTH / 2, 20, title, 'text-anchor="middle" font-size="14"'),
+    ...elements,
+    '</svg>\n',
+  ].join('\n');
+}
+
 export function plotSvg({ title, x, y, series, isLinear }: Plot): string {
   const axis = isLinear ? linearAxis : logAxis;
   const points = series.flatMap((each) => each.points);
@@ -76,13 +97,7 @@ export function plotSvg({ title, x, y, series, isLinear }: Plot): string {
     EDGE.top,
   );
   const grid = [
-    ...across.ticks.map((tick) => {
-      const at = across.at(tick).toFixed(1);
-      return (
-        `<path class="grid" d="M${at} ${EDGE.top}V${HEIGHT - EDGE.bottom}"/>` +
-        text(Number(at), HEIGHT - EDGE.bottom + 16, tickText(tick), 'text-anchor="middle"')
-      );
-    }),
+    ...verticalGrid(across),
     ...up.ticks.map((tick) => {
       const at = up.at(tick).toFixed(1);
       return (
@@ -104,15 +119,49 @@ export function plotSvg({ title, x, y, series, isLinear }: Plot): string {
       `${marks.join('')}${text(endX + 10, endY + 4, name, `fill="${colour}"`)}</g>`
     );
   });
-  return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${HEIGHT}" fill="#666" font-family="sans-serif" font-size="12">`,
-    `<title>${title}</title>`,
-    '<style>.grid{stroke:#888;stroke-opacity:.3}</style>',
-    text(WIDTH / 2, 20, title, 'text-anchor="middle" font-size="14"'),
+  return svgOf(title, [
     ...grid,
     text(WIDTH / 2, HEIGHT - 10, x, 'text-anchor="middle"'),
     text(14, HEIGHT / 2, y, `text-anchor="middle" transform="rotate(-90 14 ${HEIGHT / 2})"`),
     ...lines,
-    '</svg>\n',
-  ].join('\n');
+  ]);
+}
+
+interface Bars {
+  readonly title: string;
+  readonly names: readonly string[];
+  /** Each group has one value per name. */
+  readonly groups: readonly { readonly label: string; readonly values: readonly number[] }[];
+}
+
+const BAR_LABEL_WIDTH = 250;
+const LEGEND_ENTRY_WIDTH = 120;
+
+/** Horizontal bars on a linear axis from zero. */
+export function barsSvg({ title, names, groups }: Bars): string {
+  const left = BAR_LABEL_WIDTH;
+  const bottom = HEIGHT - EDGE.bottom;
+  const across = linearAxis(
+    groups.flatMap(({ values }) => values),
+    left,
+    WIDTH - EDGE.right / 2,
+  );
+  const groupHeight = (bottom - EDGE.top) / groups.length;
+  const barHeight = groupHeight / (names.length + 1);
+  const box = (number: number, x: number, y: number, width: number, height: number): string =>
+    `<rect fill="${COLOURS[number % COLOURS.length]}" x="${x}" y="${y.toFixed(1)}" width="${width.toFixed(1)}" height="${height.toFixed(1)}"/>`;
+  const bars = groups.flatMap(({ label, values }, at) => {
+    const top = EDGE.top + at * groupHeight;
+    return [
+      text(left - 8, top + groupHeight / 2 + 4, label, 'text-anchor="end"'),
+      ...values.map((value, number) =>
+        box(number, left, top + (number + 0.5) * barHeight, across.at(value) - left, barHeight),
+      ),
+    ];
+  });
+  const legend = names.map((name, number) => {
+    const x = left + number * LEGEND_ENTRY_WIDTH;
+    return box(number, x, HEIGHT - 20, 10, 10) + text(x + 16, HEIGHT - 10, name);
+  });
+  return svgOf(title, [...verticalGrid(across), ...bars, ...legend]);
 }
