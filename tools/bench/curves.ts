@@ -3,9 +3,9 @@
 //   node tools/bootstrap.mjs tools/bench/curves.ts [--only callers,values,groups,load] [--seconds 4]
 //
 // Each curve uses a fresh three-store `flotilla dev` cluster on the same machine as the callers, and is
-// written to docs/reference/performance as a data file and a plot.
+// written to `--out` as a data file and a plot.
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { type LoadPlan, type LoadResult, runLoad } from '../../packages/cli/src/bench/load.ts';
 import { Operations } from '../../packages/cli/src/bench/operations.ts';
 import { workloads } from '../../packages/cli/src/bench/workloads.ts';
@@ -17,7 +17,6 @@ import { targetOf } from './lib/db-target.ts';
 import { type Plot, plotSvg, type Series } from './lib/plot.ts';
 import { printLine, readOptions } from './lib/program.ts';
 
-const FOLDER = fileURLToPath(new URL('../../docs/reference/performance/', import.meta.url));
 const KEYS = 100_000;
 const VALUE_BYTES = 128;
 const CALLERS = 128;
@@ -25,13 +24,11 @@ const WARMUP_SECONDS = 1;
 /** Warm-up time. JIT compilation in a new store would otherwise distort the first points of each curve. */
 const COMPILING_SECONDS = { put: 20, get: 3 } as const;
 
-const options = readOptions(
-  'Measures how cost grows, and writes data files and plots to docs/reference/performance.',
-  {
-    only: { fallback: 'callers,values,groups,load', help: 'the curves to measure' },
-    seconds: { fallback: '4', help: 'duration of each point' },
-  },
-);
+const options = readOptions('Measures how cost grows, and writes data files and plots.', {
+  only: { fallback: 'callers,values,groups,load', help: 'the curves to measure' },
+  out: { fallback: 'dist/curves', help: 'directory for the results' },
+  seconds: { fallback: '4', help: 'duration of each point' },
+});
 
 interface Shape {
   readonly kind?: 'put' | 'get';
@@ -157,12 +154,12 @@ const curves: Record<string, () => Promise<Plot>> = {
 const wanted = options.only.split(',');
 const unknown = wanted.find((name) => !Object.hasOwn(curves, name));
 if (unknown !== undefined) throw new Error(`--only: there is no curve called "${unknown}"`);
-mkdirSync(FOLDER, { recursive: true });
+mkdirSync(options.out, { recursive: true });
 try {
   for (const name of wanted) {
     const plot = await (curves[name] as () => Promise<Plot>)();
-    writeFileSync(`${FOLDER}${name}.json`, `${JSON.stringify(plot, undefined, 2)}\n`);
-    writeFileSync(`${FOLDER}${name}.svg`, plotSvg(plot));
+    writeFileSync(join(options.out, `${name}.json`), `${JSON.stringify(plot, undefined, 2)}\n`);
+    writeFileSync(join(options.out, `${name}.svg`), plotSvg(plot));
   }
 } finally {
   await endAll();
