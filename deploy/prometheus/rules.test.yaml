@@ -19,7 +19,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: s1 }
             exp_annotations:
-              summary: Log commits on s1 take 460ms, which delays all writes
+              summary: Log commits on s1 take 460ms, which delays writes whenever a quorum needs this store
               runbook: docs/runbooks/disk-slow.md
 
   - name: flushes that keep failing are an alert, and a short fault is none

@@ -81,7 +81,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Log commits on {{ $labels.instance }} take {{ $value | humanizeDuration }}, which delays all writes"
+          summary: "Log commits on {{ $labels.instance }} take {{ $value | humanizeDuration }}, which delays writes whenever a quorum needs this store"
           runbook: docs/runbooks/disk-slow.md
 
       - alert: FlotillaStateJobsFail

@@ -89,13 +89,45 @@ describe('a leader whose own write is pending', () => {
 });
 
 describe('leadership', () => {
-  test.each([50, 500])('leaves a store whose log takes %i ms, and writes do not wait', (diskMs) => {
+  /** A log that takes 50 ms then writes 40 entries per second. */
+  const SMALL_COMMITS = { commitWritesMax: 4 };
+
+  test.each([50, 500])('stays with a store whose log takes %i ms, and writes do not wait', (diskMs) => {
     const cluster = new HostCluster().withLeader();
     const slow = cluster.leader();
     slow.diskMs = diskMs;
-    expect(load(cluster, 3_000)).toBeGreaterThan(0.98);
+    expect(load(cluster, 6_000)).toBe(1);
+    expect([slow.leaderships.length, slow.host.stats().isLogSlow]).toEqual([1, false]);
+  });
+
+  test.each([
+    ['stalls', 3_000, {}],
+    ['limits the write rate', 50, SMALL_COMMITS],
+  ])('leaves a store whose log %s', (_, diskMs, tuning) => {
+    const cluster = new HostCluster(3, tuning).withLeader();
+    const slow = cluster.leader();
+    slow.diskMs = diskMs;
+    load(cluster, 2_500);
     expect(cluster.leader()).not.toBe(slow);
+    expect(load(cluster, 3_000)).toBe(1);
     expect(cluster.stores.filter(({ host }) => host.stats().isLogSlow)).toEqual([slow]);
+  });
+
+  test('stays if all logs limit the write rate', () => {
+    const cluster = new HostCluster(3, { commitBytesMax: 1, messageBytesMax: 1 }).withLeader();
+    const leader = cluster.leader();
+    for (const store of cluster.stores) store.diskMs = 50;
+    expect(load(cluster, 6_000)).toBe(0);
+    expect([leader.leaderships.length, leader.host.stats().isLogSlow]).toEqual([1, false]);
+  });
+
+  test('stays with a stalled log that the quorum needs', () => {
+    const cluster = new HostCluster().withLeader();
+    const leader = cluster.leader();
+    cluster.followers()[0]?.crash();
+    leader.log.stall();
+    load(cluster, 5_000);
+    expect([leader.leaderships.length, leader.host.stats().isLogSlow]).toEqual([1, true]);
   });
 
   test.each([[[50, 50, 50]], [[500, 400, 300]], [[4_000, 4_000, 4_000]], [[500, 500, 0.2]], [[5, 0.2, 0.2]]])(
@@ -111,8 +143,8 @@ describe('leadership', () => {
     },
   );
 
-  test('stays through short stalls', () => {
-    const cluster = new HostCluster().withLeader();
+  test.each([{}, SMALL_COMMITS])('stays through short stalls with %o', (tuning) => {
+    const cluster = new HostCluster(3, tuning).withLeader();
     const leader = cluster.leader();
     for (let round = 0; round < 4; round++) {
       leader.log.stall();
@@ -124,15 +156,15 @@ describe('leadership', () => {
   });
 
   test('does not return to a slow store until its log has recovered', () => {
-    const cluster = new HostCluster(3, { stateSlowMs: 2_000 }).withLeader();
+    const cluster = new HostCluster(3, { stateSlowMs: 4_000 }).withLeader();
     const slow = cluster.leader();
     const transfer = (): boolean =>
       cluster.leader().host.placement.transferTo(cluster.leader().replica(), slow.id);
-    slow.diskMs = 50;
+    slow.diskMs = 3_000;
     load(cluster, 8_000);
     expect(transfer()).toBe(false);
     slow.diskMs = 0.2;
-    load(cluster, 2_500);
+    load(cluster, 5_500);
     expect(transfer()).toBe(true);
     load(cluster, 3_000);
     expect(cluster.leader()).toBe(slow);

@@ -1,4 +1,5 @@
-import { describe, expect, test } from 'vitest';
+import { hostTuning } from '@flotilla/host';
+import { describe, expect, test, vi } from 'vitest';
 import { HostCluster, type HostStore } from './cluster.ts';
 
 const REPLAY_BYTES = 10_000;
@@ -145,7 +146,95 @@ test('a permanent backlog rejects no writes if no entry waits for a second', () 
   expect(new Set(lines.map(({ outcome }) => outcome))).toEqual(new Set(['applied', 'open']));
 });
 
-describe('a follower that cannot apply', () => {
+describe('a follower whose flushes stall', () => {
+  const MIB = 2 ** 20;
+
+  /** The backlog counts as `bytes`, which the test does not have to write. */
+  function withStalledFollower(bytes: number): [HostCluster, slow: HostStore, quick: HostStore] {
+    const cluster = new HostCluster(3, { replayBytesMax: REPLAY_BYTES, logKeepBytes: 20_000 }).withLeader();
+    const [slow, quick] = cluster.followers() as [HostStore, HostStore];
+    slow.state.stall();
+    load(cluster, 1_000);
+    slow.replica().unappliedBytes = bytes;
+    return [cluster, slow, quick];
+  }
+
+  function isFullAfterTick(cluster: HostCluster, { host }: HostStore): boolean | undefined {
+    cluster.run(hostTuning.heartbeatMs);
+    return host.stats().isBacklogFull;
+  }
+
+  test.each([
+    ['crashes', () => {}],
+    [
+      'stops',
+      (cluster: HostCluster, { host }: HostStore) => cluster.until(() => host.placement.drain(), 200),
+    ],
+  ])('forms a quorum for reads and writes when the leader %s', (_, prepare) => {
+    const [cluster, slow, quick] = withStalledFollower(1_024 * MIB);
+    const leader = cluster.leader();
+    expect(load(cluster, 5_000)).toBe(1);
+    prepare(cluster, leader);
+    leader.crash();
+    cluster.until(() => cluster.leaderOf() === quick, 500);
+    const read = quick.look();
+    expect(load(cluster, 1_000)).toBe(1);
+    expect(read.value).toBe(LINE);
+    slow.state.resume();
+    cluster.until(() => slow.lines().length === 140);
+    expect(slow.events.join()).not.toContain('snapshot');
+  });
+
+  test('leaves its backlog on disk', () => {
+    const [cluster, slow] = withStalledFollower(0);
+    for (let count = 0; count < 80; count++) cluster.write('x'.repeat(100_000));
+    cluster.run(100);
+    const { raft, applyQueue } = slow.replica();
+    expect(raft.stableIndex).toBe(cluster.leader().replica().raft.lastIndex);
+    expect(applyQueue.flatMap(({ entries }) => entries).length).toBeLessThan(30);
+  });
+
+  test.each([
+    [256 * MIB, true],
+    [256 * MIB + 1, false],
+  ])('with a backlog of %i bytes is offered leadership: %s', (bytes, isOffered) => {
+    const [cluster, slow] = withStalledFollower(bytes);
+    const leader = cluster.leader();
+    cluster.run(200);
+    expect(leader.host.placement.transferTo(leader.replica(), slow.id)).toBe(isOffered);
+  });
+
+  test('is paused from when the backlog exceeds its spare space until it takes half', () => {
+    const bytes = 1_024 * MIB;
+    const [cluster, slow] = withStalledFollower(bytes);
+    const seen = [bytes, bytes - 1, 2 * bytes - 1, 2 * bytes].map((spareBytes) => {
+      slow.freeBytes = hostTuning.diskLowBytes + spareBytes;
+      return isFullAfterTick(cluster, slow);
+    });
+    expect(seen).toEqual([false, true, true, false]);
+  });
+
+  test.each([
+    [256 * MIB, false],
+    [256 * MIB + 1, true],
+  ])('with %i bytes and no spare space is paused: %s', (bytes, isPaused) => {
+    const [cluster, slow] = withStalledFollower(bytes);
+    slow.freeBytes = hostTuning.diskLowBytes;
+    expect(isFullAfterTick(cluster, slow)).toBe(isPaused);
+  });
+
+  test('is paused before the index of its log uses too much memory', () => {
+    const [cluster, slow] = withStalledFollower(0);
+    const { raft, applied } = slow.replica();
+    const seen = [2_000_000, 2_000_001, 1_000_001, 1_000_000].map((entries) => {
+      vi.spyOn(raft, 'lastIndex', 'get').mockReturnValue(applied.index + entries);
+      return isFullAfterTick(cluster, slow);
+    });
+    expect(seen).toEqual([false, true, true, false]);
+  });
+});
+
+describe('a follower whose backlog has reached its bound', () => {
   const BACKLOG_BYTES = 50_000;
 
   /** Returns a cluster that has written four times the bound, and its followers. */

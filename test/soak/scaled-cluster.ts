@@ -62,8 +62,8 @@ async function installAndShrink(api: MockApi, db: Db, last: Store, signal: Abort
 }
 
 /**
- * Uses a separate cluster. The scaler accepts only stores that are named like pods. A follower is paused only
- * after 384 MiB of writes, which the archiver of the main cluster would keep.
+ * Uses a separate cluster. The scaler accepts only stores that are named like pods. The slow follower needs
+ * over 500 MiB of writes, which the archiver of the main cluster would keep.
  */
 export async function scalerAndSlowFollower({ deployment }: Context, signal: AbortSignal): Promise<void> {
   const directory = temporaryDirectory();

@@ -10,22 +10,27 @@ import type { Store } from '../support/process/server.ts';
 
 const KEY = 'slow-follower';
 const MIB = 2 ** 20;
-/** A store applies 128 MiB without a flush, and then accepts 256 MiB more. The rest allows for the delay of its report. */
-const PAUSE_MIB_MAX = 512;
+/** A store applies up to 128 MiB without a flush, and is never paused with less than 256 MiB more. */
+const BACKLOG_MIB = 448;
 /** More than a leader retains, so the follower needs a snapshot. */
 const MISSED_MIB = 96;
 
 const flagOf = (data: string): string => `${data}.stalled`;
+const lowSpaceFlagOf = (data: string): string => `${data}.low-space`;
 
 /** The environment that `slowFollower` needs for the store with this data directory. */
 export function stallableEnvironment(data: string): Environment {
   return {
     NODE_OPTIONS: `--import=${import.meta.resolve('./stalled-flushes.ts')}`,
     STALLED_FLUSHES: flagOf(data),
+    LOW_SPACE: lowSpaceFlagOf(data),
   };
 }
 
-/** Stalls the flushes of a follower until replication to it pauses, and lets it catch up. Every store must hold every group. */
+/**
+ * Stalls the flushes of a follower, which must still form a quorum when the leader is killed. Its disk then runs short of
+ * space until replication to it pauses, and it catches up. Every store must hold every group.
+ */
 export async function slowFollower(db: Db, stores: readonly Store[], signal: AbortSignal): Promise<void> {
   const { leader } = await db.admin.where(KEY);
   const follower = must(
@@ -33,7 +38,6 @@ export async function slowFollower(db: Db, stores: readonly Store[], signal: Abo
     'a follower',
   );
   const metric = async (name: string): Promise<number> => (await metricsOf(follower))(`flotilla_${name}`);
-  const snapshots = await metric('snapshots_installed_total');
   const value = randomBytes(MIB);
   let writtenMiB = 0;
   const write = async (count: number): Promise<void> => {
@@ -42,13 +46,25 @@ export async function slowFollower(db: Db, stores: readonly Store[], signal: Abo
       await db.put(KEY, value, { signal });
     }
   };
+  const checkLastWrite = async (): Promise<void> =>
+    assert(value.equals(must(await db.get(KEY, { signal }), KEY).value), 'the last write was lost');
 
+  const snapshots = await metric('snapshots_installed_total');
   writeFileSync(flagOf(follower.data), '');
   try {
-    while ((await metric('apply_backlog_full')) === 0) {
-      assert(writtenMiB < PAUSE_MIB_MAX, `replication to ${follower.id} did not pause`);
-      await write(8);
-    }
+    await write(BACKLOG_MIB);
+    assert.equal(await metric('apply_backlog_full'), 0, `${follower.id} was paused although it has space`);
+    const killed = must(
+      stores.find(({ id }) => id === leader),
+      'the leader',
+    );
+    await killed.stop('SIGKILL');
+    await checkLastWrite();
+    await write(4);
+    await killed.start();
+
+    writeFileSync(lowSpaceFlagOf(follower.data), '');
+    while ((await metric('apply_backlog_full')) === 0) await sleep(250, undefined, { signal });
     const { problems } = await db.admin.status();
     assert.match(problems.map(({ what }) => what).join(), new RegExp(`${follower.id} is too far behind`));
     const before = allocatedBytes(follower.data);
@@ -57,8 +73,9 @@ export async function slowFollower(db: Db, stores: readonly Store[], signal: Abo
     assert(grownMiB < MISSED_MIB / 2, `the paused follower grew by ${grownMiB} MiB`);
   } finally {
     rmSync(flagOf(follower.data));
+    rmSync(lowSpaceFlagOf(follower.data), { force: true });
   }
   while ((await metric('snapshots_installed_total')) === snapshots) await sleep(250, undefined, { signal });
   assert.equal(await metric('apply_backlog_full'), 0);
-  assert(value.equals(must(await db.get(KEY), KEY).value), 'the last write was lost');
+  await checkLastWrite();
 }

@@ -9,6 +9,7 @@ import { assertValue, checkRecords, makeValue } from './values.ts';
 const MIXED = 'soak/mixed/';
 const SLOW = 'soak/slow/';
 const CALLERS = 100;
+const SLOW_LOG_ROUNDS = 30;
 /** The callers receive 100 MiB on one connection, and the machine may be running other tests. */
 const LARGE_GETS_MS = 60_000;
 /** Value lengths, each with its number of records. */
@@ -108,7 +109,7 @@ async function slowReads({ deployment, db, random, scale }: Context): Promise<vo
   assert(statSync(delays).size > 0, 'no read was delayed');
 }
 
-/** Increments counters until a leader with a slow log has given up its leadership, and waits until it may lead again. */
+/** Increments counters while the leader's log is slow, and then stalls it until the leadership moves. Waits for its recovery. */
 async function slowLog({ deployment, db }: Context, signal: AbortSignal): Promise<void> {
   const flag = deployment.pathOf(SLOW_LOG_FLAG);
   const keys = Array.from({ length: CALLERS }, (_, at) => `${SLOW}${at}`);
@@ -119,7 +120,8 @@ async function slowLog({ deployment, db }: Context, signal: AbortSignal): Promis
   await db.admin.transferLeader(1, 's1');
   writeFileSync(flag, '500');
   try {
-    for (let round = 1; await isLeader(); round++) {
+    for (let round = 1; round <= SLOW_LOG_ROUNDS || (await isLeader()); round++) {
+      if (round === SLOW_LOG_ROUNDS) writeFileSync(flag, '3000');
       const counts = await Promise.all(keys.map((key) => db.increment(key)));
       assert.deepEqual(new Set(counts.map(({ value }) => Number(value))), new Set([round]));
       await sleep(100, undefined, { signal });

@@ -85,7 +85,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
   const act = runner.act.bind(runner);
 
   // Replicas and their storage
-  const backlog = new ApplyBacklog(links, tuning, now);
+  const backlog = new ApplyBacklog(disk, links, tuning, now);
   const pacer = new AppendPacer(links, backlog, tuning, act, now, failpoints);
   const gates = { gateOf: pacer.gateOf.bind(pacer), mayApplyUnstable: (): boolean => earlyApply.isAllowed };
   const stateCommitFailed = (cause: Error): void => fatal('a commit of the state failed', cause);
@@ -216,7 +216,6 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     committer,
     applier,
     earlyApply,
-    now,
     installer,
     logStore,
     onVote: options.onVote,

@@ -32,7 +32,7 @@ export interface HostTuning {
   readonly gatherBytesMin: number;
   /** @deprecated Has no effect. */
   readonly gatherBytesMax: number;
-  /** A store transfers its leaderships once its log has been much slower than a quorum of its followers for this long. */
+  /** The log is slow if one commit takes longer, or if its congested time exceeds its uncongested time by this much. */
   readonly commitSlowMs: number;
   /** A slower log commit terminates the process. */
   readonly commitStuckMs: number;
@@ -87,7 +87,7 @@ export interface HostTuning {
   readonly logKeepBytes: number;
   /** Log retained for a follower that receives a snapshot, in addition to the size of that snapshot. */
   readonly logHoldBytes: number;
-  /** Unapplied entries of all groups, above which leaders pause replication to this store. 256 MiB by default. */
+  /** Unapplied entries of all groups, above which leaders pause replication to this store. By default it follows the free space. */
   readonly applyBacklogBytesMax?: number;
   readonly inboxBytesMax: number;
   /** Free space below which new replicas and snapshots are rejected. */

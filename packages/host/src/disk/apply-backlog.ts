@@ -1,41 +1,63 @@
 import type { RaftId } from '@flotilla/base';
-import type { PeerLinks } from '@flotilla/ports';
+import type { DiskSpace, PeerLinks } from '@flotilla/ports';
 import { FrameKind } from '@flotilla/wire';
 import type { Replica } from '../replica/replica.ts';
 import type { HostTuning } from '../tuning.ts';
 import { ConditionBroadcast } from './condition-broadcast.ts';
 
-const BYTES_MAX = 268_435_456;
+/** A smaller backlog can result from a burst of writes on a healthy store. */
+const LARGE_BYTES = 268_435_456;
+/** The index of the log takes up to 160 bytes of memory per entry. */
+const ENTRIES_MAX = 2_000_000;
 
 /**
- * Bounds the log of a store that applies more slowly than its leaders write (decision 57). The store reports its backlog.
- * The leaders then stop replicating to it, because only they know whether a quorum needs it.
+ * Bounds the log of a store that applies more slowly than its leaders write (decision 57). The store reports when it has no
+ * space for a larger backlog. The leaders then stop replicating to it, because only they know whether a quorum needs it.
  */
 export class ApplyBacklog {
   /** Which peers have reached the bound. */
   readonly condition: ConditionBroadcast;
   readonly #links: PeerLinks;
-  readonly #bytesMax: number;
+  readonly #disk: Pick<DiskSpace, 'freeBytes'>;
+  readonly #tuning: HostTuning;
+  #isLarge = false;
   #isFull = false;
 
-  constructor(links: PeerLinks, tuning: HostTuning, now: () => number) {
+  constructor(disk: Pick<DiskSpace, 'freeBytes'>, links: PeerLinks, tuning: HostTuning, now: () => number) {
     this.condition = new ConditionBroadcast(links, now, FrameKind.backlogFull, FrameKind.backlogDrained);
     this.#links = links;
-    this.#bytesMax = tuning.applyBacklogBytesMax ?? BYTES_MAX;
+    this.#disk = disk;
+    this.#tuning = tuning;
   }
 
-  /** True from when the local backlog exceeds the bound until half of the bound remains. */
+  /** Whether the local backlog would keep this store from serving as a leader. */
+  get isLarge(): boolean {
+    return this.#isLarge;
+  }
+
+  /** Whether the local backlog has reached its bound. */
   get isFull(): boolean {
     return this.#isFull;
   }
 
   tick(replicas: readonly Replica[]): void {
     let bytes = 0;
+    let entries = 0;
     for (const { broken, applied, raft, unappliedBytes } of replicas) {
       // Uncommitted entries may never be applied without further appends.
-      if (broken === undefined && applied.index < raft.commitIndex) bytes += unappliedBytes;
+      if (broken !== undefined || applied.index >= raft.commitIndex) continue;
+      bytes += unappliedBytes;
+      entries += raft.lastIndex - applied.index;
     }
-    this.#isFull = bytes > (this.#isFull ? this.#bytesMax / 2 : this.#bytesMax);
+    this.#isLarge = exceeds(bytes, LARGE_BYTES, this.#isLarge);
+    this.#isFull =
+      exceeds(bytes, this.#bytesMax(), this.#isFull) || exceeds(entries, ENTRIES_MAX, this.#isFull);
+  }
+
+  /** The state needs space for the backlog before the log can free it. Afterwards the store must still accept a snapshot. */
+  #bytesMax(): number {
+    const { applyBacklogBytesMax, diskLowBytes } = this.#tuning;
+    return applyBacklogBytesMax ?? Math.max(LARGE_BYTES, this.#disk.freeBytes() - diskLowBytes);
   }
 
   /** Whether the leader sends neither entries nor snapshots to a follower. The controller writes too little to matter. */
@@ -55,4 +77,9 @@ export class ApplyBacklog {
     const storeId = leader.storeOf(voter);
     return storeId !== undefined && this.#links.isUp(storeId) && !this.condition.holdsAt(storeId);
   }
+}
+
+/** True from when the amount exceeds the limit until half of the limit remains. */
+function exceeds(amount: number, limit: number, didExceed: boolean): boolean {
+  return amount > (didExceed ? limit / 2 : limit);
 }

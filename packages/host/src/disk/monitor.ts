@@ -8,7 +8,6 @@ import type { HostTuning } from '../tuning.ts';
 import type { ApplyBacklog } from './apply-backlog.ts';
 import { ConditionBroadcast } from './condition-broadcast.ts';
 import type { FreeSpace } from './free-space.ts';
-import { SlowLog } from './slow-log.ts';
 import { DiskWaitTimes } from './wait-times.ts';
 
 interface Dependencies {
@@ -27,12 +26,10 @@ export class DiskMonitor {
   readonly #deps: Dependencies;
   readonly #waits: DiskWaitTimes;
   readonly #slowness: ConditionBroadcast;
-  readonly #slowLog: SlowLog;
   #wasExhausted = false;
 
   constructor(deps: Dependencies) {
     this.#deps = deps;
-    this.#slowLog = new SlowLog(deps.committer, deps.tuning);
     this.#waits = new DiskWaitTimes(deps.tuning);
     this.#slowness = new ConditionBroadcast(deps.links, deps.now, FrameKind.stateSlow, FrameKind.stateQuick);
   }
@@ -52,12 +49,12 @@ export class DiskMonitor {
 
   /** Whether the state store persistently falls behind the write rate. */
   get isStateSlow(): boolean {
-    return this.#waits.isStateSlow;
+    return this.#waits.isStateSlow || this.#deps.backlog.isLarge;
   }
 
-  /** Whether the log is much slower than those of the peers. */
+  /** Whether the log has recently stalled or limited the write rate. */
   get isLogSlow(): boolean {
-    return this.#slowLog.isSlow;
+    return this.#waits.isLogSlow;
   }
 
   /** Whether leaders are asked to pause replication to this store. */
@@ -116,10 +113,12 @@ export class DiskMonitor {
     const waits = isExhausted
       ? { log: 0, state: 0 }
       : { log: committer.pendingMs(now), state: applier.pendingMs(now) };
-    this.#waits.tick(now, waits, applier.hasCapacity);
+    this.#waits.tick(now, waits, {
+      log: committer.hasBacklog && replicas.some((replica) => replica.hasFasterQuorum),
+      state: !applier.hasCapacity,
+    });
     const { whyStuck } = this.#waits;
     if (whyStuck !== undefined) return whyStuck;
-    this.#slowLog.tick(now, replicas);
     backlog.tick(replicas);
     this.#logChange('slow-state', wasStateSlow, this.isStateSlow);
     this.#logChange('slow-disk', wasLogSlow, this.isLogSlow, {

@@ -9,6 +9,12 @@ export interface Waits {
   readonly state: number;
 }
 
+/** Whether committed entries cannot be applied because of the log, and because of the state store. */
+interface Congestion {
+  readonly log: boolean;
+  readonly state: boolean;
+}
+
 /** Measures disk wait times, excluding process pauses, during which no commit can complete. */
 export class DiskWaitTimes {
   readonly #tuning: HostTuning;
@@ -17,14 +23,17 @@ export class DiskWaitTimes {
   /** Time during which the state store was congested, minus the time during which it was not. */
   #congestedMs = 0;
   #isStateSlow = false;
+  /** The same difference for the log. */
+  #logCongestedMs = 0;
+  #logSlowUntil = Number.NEGATIVE_INFINITY;
 
   constructor(tuning: HostTuning) {
     this.#tuning = tuning;
   }
 
   /** Called at each tick with the uncorrected wait times. */
-  tick(now: number, { log, state }: Waits, stateHasCapacity: boolean): void {
-    const { stateSlowMs } = this.#tuning;
+  tick(now: number, { log, state }: Waits, congestion: Congestion): void {
+    const { commitSlowMs, stateSlowMs } = this.#tuning;
     const ranMs = Math.min(now - this.#tickedAt, PAUSE_MS);
     this.#tickedAt = now;
     this.#waits = {
@@ -32,10 +41,19 @@ export class DiskWaitTimes {
       state: Math.min(state, this.#waits.state + ranMs),
     };
     // Memtables shrink until each commit is short, so a slow disk may show only as congestion.
-    const congestedMs = Math.max(this.#congestedMs + (stateHasCapacity ? -ranMs : ranMs), 0);
+    const congestedMs = Math.max(this.#congestedMs + (congestion.state ? ranMs : -ranMs), 0);
     this.#congestedMs = this.#waits.state > stateSlowMs ? stateSlowMs : Math.min(congestedMs, stateSlowMs);
     if (this.#congestedMs === stateSlowMs) this.#isStateSlow = true;
     else if (this.#congestedMs === 0) this.#isStateSlow = false;
+
+    const logCongestedMs = Math.max(this.#logCongestedMs + (congestion.log ? ranMs : -ranMs), 0);
+    this.#logCongestedMs = Math.min(logCongestedMs, commitSlowMs);
+    if (Math.max(logCongestedMs, this.#waits.log) > commitSlowMs) this.#logSlowUntil = now + stateSlowMs;
+  }
+
+  /** Whether the log has stalled or lagged the write rate within the last `stateSlowMs`. */
+  get isLogSlow(): boolean {
+    return this.#tickedAt < this.#logSlowUntil;
   }
 
   /** Whether a single commit has been pending for as long as it takes to detect a slow disk. */

@@ -68,7 +68,7 @@ interface Dependencies {
  * Decides when this store gives up a leadership, and to which follower. `LeadershipTransfer` executes the decision.
  *
  * - `drain`: the process is about to stop.
- * - `shedIfDiskSlow`: the log is slower than those of the peers, or the state store falls behind.
+ * - `shedIfDiskSlow`: the log or the state store stalls, or falls behind the write rate.
  * - `reconcile`: the store is draining, has a full disk or a skewed clock, is outside a group's leader region, or
  *   leads more than its share.
  * - `beforeRemoval`: a membership change is about to remove the leader.
@@ -119,11 +119,14 @@ export class LeaderPlacement {
   /** Called at each tick of the host. */
   shedIfDiskSlow(): void {
     const { disks, applier, registry } = this.#deps;
-    const { isSlow, isStalled } = disks;
+    const { isSlow, isStateSlow, isLogSlow, isStalled } = disks;
     if (!isSlow && applier.hasCapacity) return;
     for (const replica of registry.all()) {
+      if (!replica.isLeader) continue;
       // Elections compare only logs, so the winner may have a long apply backlog before it can serve.
-      if (replica.isLeader && (isSlow || (!replica.isServing && applier.isBehind(replica))))
+      const cannotServe = !replica.isServing && applier.isBehind(replica);
+      // A log that the quorum needs delays writes under any leader.
+      if (cannotServe || isStateSlow || (isLogSlow && replica.hasFasterQuorum))
         this.transferToBest(replica, isStalled ? 'sound-disks' : 'none');
     }
   }

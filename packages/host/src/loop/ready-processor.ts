@@ -24,7 +24,6 @@ interface Dependencies {
   readonly committer: Committer;
   readonly applier: Applier;
   readonly earlyApply: EarlyApply;
-  readonly now: () => number;
   readonly installer: SnapshotInstaller;
   readonly logStore: LogStore;
   readonly onVote?: HostOptions['onVote'];
@@ -88,7 +87,6 @@ export class ReadyProcessor {
       for (const message of ready.messages) this.#route(replica, message);
       leadership.update(replica);
     }
-    if (replica.isLeader) replica.writeLag.observe(raft, this.#deps.now);
     observer.observe(raft, replica.seen);
   }
 

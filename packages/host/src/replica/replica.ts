@@ -15,7 +15,6 @@ import {
 import type { Failpoints, LogStore, Random, ReplicaRecord, StateStore } from '@flotilla/ports';
 import { type AppendGate, decodeConfChange, RaftNode, type RaftStorage } from '@flotilla/raft';
 import type { ReplicaPlace } from '@flotilla/wire';
-import { WriteLag } from '../disk/write-lag.ts';
 import { FailoverState, LeadershipState, TransferState } from '../leadership/state.ts';
 import type { LogWriteState } from '../loop/log-write.ts';
 import { LeaderLease, VotePromise } from '../read/lease.ts';
@@ -84,7 +83,6 @@ export class Replica extends DeprecatedReplicaMembers {
   // Per-replica state of the subsystems. Each belongs to the directory that declares its type, and none imports this class.
   readonly proposals: ProposalQueue;
   readonly logWrites: LogWriteState = { lazyHardState: undefined };
-  readonly writeLag: WriteLag = new WriteLag();
   readonly appends: AppendHistory = { withEntries: new Map(), emptyAt: new Map() };
   readonly heartbeats: HeartbeatState = new HeartbeatState();
   readonly trail: CommitHistory;
@@ -168,6 +166,11 @@ export class Replica extends DeprecatedReplicaMembers {
   /** Whether this replica leads its group. False for a stopped replica, whose Raft core is no longer updated. */
   get isLeader(): boolean {
     return this.broken === undefined && this.raft.role === 'leader';
+  }
+
+  /** Whether this replica leads, and its followers have committed entries that it has not written yet. */
+  get hasFasterQuorum(): boolean {
+    return this.isLeader && this.raft.commitIndex > this.raft.stableIndex;
   }
 
   /**

@@ -491,7 +491,7 @@ export const metricAreas: readonly MetricArea[] = [
     ],
     [
       'log_slow',
-      '1 while log writes are much slower than on other stores, so leadership should move.',
+      '1 for 20 s after the log stalled or limited the write rate, so leaders should move.',
       ({ stats }) => Number(stats.host.isLogSlow === true),
     ],
     [

@@ -3,12 +3,14 @@ import { CheckFailure } from '../checkers/failure.ts';
 import { type ApiCluster, pick } from './api-cluster.ts';
 
 const KEY = 'slow-store';
-const DELAYS_MS = [100, 500] as const;
+/** Longer than `commitSlowMs`. */
+const STALL_MS = 3_000;
+const DELAYS_MS = [100, 500, STALL_MS] as const;
 const PAUSE_MS = 20;
 const PUTS_MIN = 20;
 const TRANSFER_MS_MAX = 10_000;
 
-/** Slows the disk of one voter of a group. Most puts must not wait for that disk, and its store must not remain the leader. */
+/** Slows the disk of one voter of a group. Most puts must not wait for that disk, and a store whose log stalls must not remain the leader. */
 export async function checkSlowStore(cluster: ApiCluster, db: Db): Promise<void> {
   await db.put(KEY, '');
   const { gid } = await db.admin.where(KEY);
@@ -25,7 +27,9 @@ export async function checkSlowStore(cluster: ApiCluster, db: Db): Promise<void>
   store.diskDelayMs = delayMs;
   const deadline = cluster.nowMs + TRANSFER_MS_MAX;
   let [puts, delayed] = [0, 0];
-  for (; puts < PUTS_MIN || store.node?.host.replica(gid)?.isLeader === true; puts++) {
+  const mustTransfer = (): boolean =>
+    delayMs === STALL_MS && store.node?.host.replica(gid)?.isLeader === true;
+  for (; puts < PUTS_MIN || mustTransfer(); puts++) {
     const startMs = cluster.nowMs;
     if (startMs > deadline) fail(`after ${TRANSFER_MS_MAX} ms it still delays or leads group ${gid}`);
     await db.put(KEY, `${puts}`);

@@ -22,8 +22,9 @@ export function backlogConditions(storeId: StoreId, { isBacklogFull }: HostStats
     {
       severity: 'warning',
       what: `store ${storeId} is too far behind, and receives new writes only where a quorum needs it`,
-      evidence: 'its disk cannot keep up; if another store fails, writes wait until this one has caught up',
-      next: 'stop no other store; reduce the write rate, or use a faster disk',
+      evidence:
+        'it has no space for more unapplied entries; if another store fails, reads and writes can wait until this one has caught up',
+      next: 'stop no other store; reduce the write rate, or use a faster or larger disk',
       command: 'iostat -x 1',
     },
   ];
