@@ -185,6 +185,37 @@ describe('a follower whose flushes stall', () => {
     expect(slow.events.join()).not.toContain('snapshot');
   });
 
+  test('redirects the reads that it accepted after winning an election', () => {
+    const [cluster, slow] = withStalledFollower(0);
+    cluster.leader().crash();
+    cluster.until(() => slow.replica().isLeader);
+    const read = slow.look();
+    cluster.run(1_000);
+    expect(read.refusal).toEqual({ kind: 'not-leader' });
+  });
+
+  test('redirects follower reads until it can apply again', () => {
+    const [cluster, slow] = withStalledFollower(0);
+    const during = slow.look();
+    cluster.run(1_000);
+    slow.state.resume();
+    const after = slow.look();
+    cluster.run(100);
+    expect([during.refusal, after.value]).toEqual([{ kind: 'not-leader' }, LINE]);
+  });
+
+  test('passes on a leadership that it cannot use, even to a store whose log has recently stalled', () => {
+    const [cluster, slow, quick] = withStalledFollower(0);
+    quick.log.stall();
+    load(cluster, 2_500);
+    quick.log.resume();
+    cluster.run(200);
+    cluster.leader().crash();
+    cluster.run(500);
+    expect([slow.leaderships.length, quick.host.stats().isLogSlow]).toEqual([2, true]);
+    expect(load(cluster, 1_000)).toBe(1);
+  });
+
   test('leaves its backlog on disk', () => {
     const [cluster, slow] = withStalledFollower(0);
     for (let count = 0; count < 80; count++) cluster.write('x'.repeat(100_000));

@@ -124,9 +124,9 @@ export class LeaderPlacement {
     for (const replica of registry.all()) {
       if (!replica.isLeader) continue;
       // Elections compare only logs, so the winner may have a long apply backlog before it can serve.
-      const cannotServe = !replica.isServing && applier.isBehind(replica);
+      if (!replica.isServing && applier.isBehind(replica)) this.transferToBest(replica, 'any');
       // A log that the quorum needs delays writes under any leader.
-      if (cannotServe || isStateSlow || (isLogSlow && replica.hasFasterQuorum))
+      else if (isStateSlow || (isLogSlow && replica.hasFasterQuorum))
         this.transferToBest(replica, isStalled ? 'sound-disks' : 'none');
     }
   }
