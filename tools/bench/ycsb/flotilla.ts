@@ -37,7 +37,10 @@ async function measureWorkloads(cluster: LocalCluster, plan: Plan, report: Repor
   await using opened = new AsyncDisposableStack();
   const clients: Db[] = [];
   while (clients.length < plan.connections) clients.push(opened.use(await cluster.connect()));
-  await warmUp(FIRST_PUT_CALLERS, warmupOf(plan, 'first puts'), stepsOf(clients, 'put', plan));
+  // All clients take part, because a client's first write to a shard also opens a session.
+  const puts = stepsOf(clients, 'put', plan);
+  const anyPut: Step = (random, restartClock) => (puts[random(puts.length)] as Step)(random, restartClock);
+  await warmUp(FIRST_PUT_CALLERS, warmupOf(plan, 'first puts'), anyPut);
   for (const workload of plan.workloads) {
     const steps = stepsOf(clients, workload, plan);
     await warmUp(plan.connections, warmupOf(plan, workload), steps);
