@@ -1,7 +1,7 @@
 import { must, Prng, Scratch, Xxh64 } from '@flotilla/base';
 import { MemoryStore } from '@flotilla/ports/testing';
 import { SESSION_BYTES, Status } from '@flotilla/wire';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { emptyOutcome, type Outcome } from '../commands/outcome.ts';
 import { ItemWriter } from '../items/item-writer.ts';
 import { ChangeIndex } from '../moves/change-index.ts';
@@ -77,14 +77,14 @@ describe('the cache of session rows', () => {
     expect(rows.shard.rowCount).toBe(2);
   });
 
-  test('a stale copy of an evicted row is not read from the old generation', () => {
+  test('an evicted row is read again with its latest results', () => {
     const [one, two] = colliding();
-    // Small enough that every flush rotates the generations.
+    // Small enough that every flush evicts all rows.
     const rows = new Table(1);
     rows.write(one, 0, 1);
     rows.table.flush();
     expect(rows.versions(one)).toEqual([1]);
-    // `one` is now in both generations. Evict it, reread and change it, and evict it again.
+    // Evict `one`, reread and change it, and evict it again.
     rows.versions(two);
     rows.write(two, 0, 2);
     rows.write(one, 1, 3);
@@ -130,8 +130,22 @@ describe('the cache of session rows', () => {
     expect(puts).toBe(1);
   });
 
-  test('reports that it is full until it is flushed', () => {
+  test('reads no row from the store while all rows fit in the limit', () => {
     const rows = new Table(50_000);
+    const writeAll = (seq: number): void => {
+      for (let tag = 0; tag < 100; tag++) {
+        rows.write(sessionOf(1000, tag), seq, tag);
+        rows.table.flush();
+      }
+    };
+    writeAll(0);
+    const get = vi.spyOn(rows.store, 'get');
+    writeAll(1);
+    expect(get).not.toHaveBeenCalled();
+  });
+
+  test('reports that it is full until it is flushed', () => {
+    const rows = new Table(25_000);
     for (let tag = 0; tag < 50; tag++) rows.write(sessionOf(1000, tag), 0, tag);
     expect(rows.table.isFull).toBe(false);
     for (let tag = 50; tag < 100; tag++) rows.write(sessionOf(1000, tag), 0, tag);

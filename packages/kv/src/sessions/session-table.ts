@@ -8,25 +8,24 @@ import type { Shard } from '../shards/shard.ts';
 import { rowDueAt, SessionRow } from './session-row.ts';
 
 const DIRTY_ROWS_MAX = 4096;
+/** An eviction keeps this share of the limit, so that the next new row does not cause another flush. */
+const KEPT_SHARE = 7 / 8;
 
 const rowScratch = new Scratch();
 
 /**
  * A write-back cache of the decoded session rows of all shards. A dirty row is written once per flush.
  *
- * The cache has two generations. An accessed row moves to the young map. When that map is full after a flush,
- * it replaces the old map. Rows that collide in a slot evict each other, so no choice of session IDs can slow
- * down lookups. An occupied young slot takes precedence, because the old map may hold a stale object for a
- * row that was evicted and read again.
+ * A flush evicts the rows that were cached first, if the cache is over its limit. Rows that collide in a slot evict
+ * each other, so no choice of session IDs can slow down lookups.
  */
 export class SessionTable {
   readonly #store: StateStore;
   readonly #hasher: Hasher;
   readonly #writer: ItemWriter;
   readonly #bytesMax: number;
-  #young: Map<number, SessionRow> = new Map();
-  #old: Map<number, SessionRow> = new Map();
-  #youngBytes = 0;
+  readonly #rows: Map<number, SessionRow> = new Map();
+  #bytes = 0;
   #dirty: SessionRow[] = [];
   /** Mirroring a row reads the store, which the flush at the end of a storage transaction must not do. */
   #hasRowToMirror = false;
@@ -41,11 +40,7 @@ export class SessionTable {
   /** The row of a session in a shard; undefined if there is none. `mix` is `mixSession(session)`. */
   find(shard: Shard, session: Uint8Array, mix: number): SessionRow | undefined {
     const slot = slotOf(shard, mix);
-    let row = this.#young.get(slot);
-    if (row === undefined) {
-      row = this.#old.get(slot);
-      if (row !== undefined && isRowOf(row, shard, session)) this.#insert(slot, row);
-    }
+    const row = this.#rows.get(slot);
     if (row !== undefined && isRowOf(row, shard, session)) return row;
     const stored = this.#store.get(keyUnder(shard.rowHead, session));
     if (stored === undefined) return undefined;
@@ -74,19 +69,18 @@ export class SessionTable {
   }
 
   #insert(slot: number, row: SessionRow): void {
-    const other = this.#young.get(slot);
+    const other = this.#rows.get(slot);
     if (other !== undefined) {
       if (other.dirty) this.#write(other);
-      this.#youngBytes -= other.countedBytes;
+      this.#bytes -= other.countedBytes;
     }
-    this.#young.set(slot, row);
-    row.countedBytes = 0;
+    this.#rows.set(slot, row);
     this.#count(row);
   }
 
   #count(row: SessionRow): void {
     const bytes = row.memoryBytes;
-    this.#youngBytes += bytes - row.countedBytes;
+    this.#bytes += bytes - row.countedBytes;
     row.countedBytes = bytes;
   }
 
@@ -113,7 +107,7 @@ export class SessionTable {
 
   /** Whether the cache should be flushed before the current apply batch ends. */
   get isFull(): boolean {
-    return this.#dirty.length >= DIRTY_ROWS_MAX || this.#youngBytes * 2 > this.#bytesMax;
+    return this.#dirty.length >= DIRTY_ROWS_MAX || this.#bytes > this.#bytesMax;
   }
 
   /** Flushes the rows if they cannot wait for the end of the apply batch. */
@@ -127,25 +121,27 @@ export class SessionTable {
     if (dirty.length === 0) return;
     for (const row of dirty) if (row.dirty) this.#write(row);
     this.#dirty = [];
-    if (this.#youngBytes * 2 <= this.#bytesMax) return;
-    this.#old = this.#young;
-    this.#young = new Map();
-    this.#youngBytes = 0;
+    if (this.#bytes <= this.#bytesMax) return;
+    for (const slot of this.#rows.keys()) {
+      this.#evict(slot);
+      if (this.#bytes <= KEPT_SHARE * this.#bytesMax) return;
+    }
+  }
+
+  #evict(slot: number): void {
+    this.#bytes -= this.#rows.get(slot)?.countedBytes ?? 0;
+    this.#rows.delete(slot);
   }
 
   /** Deletes a stored row from the store and the cache. No row may be dirty. */
   delete(shard: Shard, item: ItemHandle): void {
     this.#writer.replace(shard, item, undefined);
-    const slot = slotOf(shard, mixSession(item.name));
-    this.#youngBytes -= this.#young.get(slot)?.countedBytes ?? 0;
-    this.#young.delete(slot);
-    this.#old.delete(slot);
+    this.#evict(slotOf(shard, mixSession(item.name)));
   }
 
   clear(): void {
-    this.#young = new Map();
-    this.#old = new Map();
-    this.#youngBytes = 0;
+    this.#rows.clear();
+    this.#bytes = 0;
     this.#dirty = [];
   }
 }
