@@ -133,7 +133,7 @@ export const hostTuning: HostTuning = {
   commitBytesMax: 4_194_304,
   commitWritesMax: 2_000,
   applyBytesPerTurn: 262_144,
-  stateCommitEntries: 64,
+  stateCommitEntries: 512,
   replayBytesMax: 134_217_728,
   stateBytesPendingMax: 67_108_864,
   groupUncommittedBytesMax: 67_108_864,

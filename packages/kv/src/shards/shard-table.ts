@@ -80,7 +80,7 @@ export class ShardTable {
       if (!shard.dirty) continue;
       writer.reset();
       writeShard(writer, shard);
-      store.put(shard.key, writer.finish());
+      store.put(shard.key, writer.bytes.subarray(0, writer.length));
       shard.dirty = false;
     }
   }

@@ -266,7 +266,8 @@ export class SimStore {
         version: '1.0.0',
         bootstrap: this.#options.bootstrap,
         shardCount: this.#options.shardCount,
-        tuning: this.#options.tuning,
+        // Replicas are compared at the indexes where all of them commit, and a simulated group has few entries.
+        tuning: { stateCommitEntries: 64, ...this.#options.tuning },
         pieceBytes: this.#options.pieceBytes,
         moveTuning: this.#options.moveTuning,
         tierTuning: this.#options.tierTuning ?? {},
