@@ -77,7 +77,7 @@ export class WsNetwork implements Network {
             checkStoreIdentity(certificate, identity?.name, path),
           )
         : new WebSocket(url, SUBPROTOCOL, options);
-    const socket = new WsSocket(ws, address, tuning.bufferedBytesMax);
+    const socket = new WsSocket(ws, address, tuning.bufferedBytesMax, true);
     socket.attach(handler);
     ws.once('unexpected-response', (_request, response) => {
       readRefusal(response, (refusal, reason) => socket.refused(refusal, reason));

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import type { WebSocket } from 'ws';
 import { WsSocket } from './socket.ts';
 
-/** `calls` holds the message sizes of each write to the stream. */
+/** `calls` holds the frame sizes of each write to the stream. A header takes 2 bytes, or 4 from 126 bytes on. */
 function opened(): { readonly socket: WsSocket; readonly calls: number[][] } {
   const calls: number[][] = [];
   const stream = new Writable({
@@ -32,7 +32,7 @@ test('writes the messages of one callback together when it ends', async () => {
   for (const bytes of [100, 923]) socket.send(new Uint8Array(bytes));
   expect(calls).toEqual([]);
   await callbackEnded();
-  expect(calls).toEqual([[100, 923]]);
+  expect(calls).toEqual([[102, 927]]);
 });
 
 test('flush writes immediately, and later messages are batched again', async () => {
@@ -41,10 +41,10 @@ test('flush writes immediately, and later messages are batched again', async () 
   for (const bytes of [100, 924]) socket.send(new Uint8Array(bytes));
   socket.flush();
   for (const bytes of [10, 20]) socket.send(new Uint8Array(bytes));
-  expect(calls).toEqual([[100, 924]]);
+  expect(calls).toEqual([[102, 928]]);
   await callbackEnded();
   expect(calls).toEqual([
-    [100, 924],
-    [10, 20],
+    [102, 928],
+    [12, 22],
   ]);
 });

@@ -4,6 +4,7 @@ import type { Credential, Socket, SocketHandler, TrustLevel } from '@flotilla/po
 import type { WebSocket } from 'ws';
 import { ReadThrottle, type ReadThrottleOptions } from '../admission/read-throttle.ts';
 import { provenName } from '../tls/peer-verification.ts';
+import { SMALL_MESSAGE_BYTES_MAX, smallFrame } from './small-frame.ts';
 
 /** The RFC 6455 close codes sent here. ws itself sends 1002, 1007, 1008 and 1009. */
 const NORMAL = 1000;
@@ -20,6 +21,8 @@ export class WsSocket implements Socket {
   credential: Credential | undefined;
   readonly #ws: WebSocket;
   readonly #bufferedBytesMax: number;
+  /** The end that dialled must mask its frames. */
+  readonly #isDialled: boolean;
   #handler: SocketHandler | undefined;
   /** Known once connected; used to write a whole turn with one system call. */
   #stream: NetSocket | undefined;
@@ -34,7 +37,8 @@ export class WsSocket implements Socket {
   #failure: string | undefined;
   #refusal: string | undefined;
 
-  constructor(ws: WebSocket, remoteAddress: string, bufferedBytesMax: number) {
+  constructor(ws: WebSocket, remoteAddress: string, bufferedBytesMax: number, isDialled = false) {
+    this.#isDialled = isDialled;
     this.#ws = ws;
     this.remoteAddress = remoteAddress;
     this.#bufferedBytesMax = bufferedBytesMax;
@@ -114,7 +118,9 @@ export class WsSocket implements Socket {
     if (this.#closing !== undefined || this.#ws.readyState > this.#ws.OPEN) return;
     assert(this.#opened, 'a socket may send only after onOpen');
     this.#cork();
-    this.#ws.send(bytes);
+    // Without compression, ws writes each frame to the stream at once, so the order is kept.
+    if (this.#stream === undefined || bytes.length > SMALL_MESSAGE_BYTES_MAX) this.#ws.send(bytes);
+    else this.#stream.write(smallFrame(bytes, this.#isDialled));
     if (this.#ws.bufferedAmount > this.#bufferedBytesMax) {
       this.#failure = `the other end reads too slowly: more than ${this.#bufferedBytesMax} bytes are buffered`;
       this.terminate();
