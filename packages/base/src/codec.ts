@@ -16,12 +16,21 @@ const TWO_32 = 0x1_0000_0000;
 /** Scratch space for float conversion, the only one that needs a `DataView`. */
 const floatView = viewOf(new Uint8Array(8));
 
+/** Returns zeroed bytes. */
+type Allocate = (length: number) => Uint8Array;
+
+function allocateSeparately(length: number): Uint8Array {
+  return new Uint8Array(length);
+}
+
 export class Writer {
   bytes: Uint8Array;
   length = 0;
+  readonly #allocate: Allocate;
 
-  constructor(capacity = 256) {
-    this.bytes = new Uint8Array(capacity);
+  constructor(capacity = 256, allocate: Allocate = allocateSeparately) {
+    this.#allocate = allocate;
+    this.bytes = allocate(capacity);
   }
 
   /** Reserves `count` more bytes and returns their offset. */
@@ -29,7 +38,7 @@ export class Writer {
     const at = this.length;
     const end = at + count;
     if (end > this.bytes.length) {
-      const grown = new Uint8Array(Math.max(end, this.bytes.length * 2));
+      const grown = this.#allocate(Math.max(end, this.bytes.length * 2));
       grown.set(this.bytes);
       this.bytes = grown;
     }

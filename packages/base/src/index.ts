@@ -68,6 +68,7 @@ export { isReadError, READ_ERROR_ADVICE } from './read-error.ts';
 export { REBUILD_ADVICE } from './rebuild-advice.ts';
 export { Scratch } from './scratch.ts';
 export { shell, shellWord } from './shell.ts';
+export { allocateShortLived } from './short-lived.ts';
 export { editDistance, nearest } from './spelling.ts';
 export { parseJson, parseStrictJson, repeatedField } from './strict-json.ts';
 export { resultOf, resultsOf, runTask, type Start, type Task } from './task.ts';

@@ -100,6 +100,8 @@ export class ClientRouter {
 
   /** Sends one reply frame per connection. Call it after writing replies outside a handler and outside a turn of the host. */
   flush(): void {
+    // Clearing a set allocates, even if it is empty.
+    if (this.#withReplies.size === 0) return;
     for (const connection of this.#withReplies) connection.flush();
     this.#withReplies.clear();
   }

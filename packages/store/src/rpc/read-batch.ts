@@ -1,4 +1,4 @@
-import { DecodeError, isTooLate, Reader, Writer } from '@flotilla/base';
+import { allocateShortLived, DecodeError, isTooLate, Reader, Writer } from '@flotilla/base';
 import type { ReadBatch, Refusal } from '@flotilla/host';
 import type { ColdHole } from '@flotilla/kv';
 import {
@@ -140,7 +140,8 @@ export class ClientReadBatch implements ReadBatch, ReadRequest {
   }
 
   #begin(): void {
-    const out = new Writer(Math.min(RESULT_BYTES * Math.max(1, this.#head.count), INITIAL_BYTES_MAX));
+    const capacity = Math.min(RESULT_BYTES * Math.max(1, this.#head.count), INITIAL_BYTES_MAX);
+    const out = new Writer(capacity, allocateShortLived);
     this.#cutoff = Math.min(this.#cutoff, this.#leaderTime ?? this.#owner.logTime());
     this.#evaluation = {
       from: new Reader(this.#body, this.#bodyAt),

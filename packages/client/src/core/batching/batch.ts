@@ -1,4 +1,4 @@
-import { DecodeError, Writer } from '@flotilla/base';
+import { allocateShortLived, DecodeError, Writer } from '@flotilla/base';
 import {
   type BatchReply,
   BatchStatus,
@@ -171,7 +171,7 @@ export function encodeWrites(
   bytes: number,
   nowMs: number,
 ): Writer {
-  const out = new Writer(bytes);
+  const out = new Writer(bytes, allocateShortLived);
   beginFrame(out);
   writeWriteHead(out, { request, gid, timeLeftMs: timeLeftMs(list, nowMs) });
   beginEntry(out, EntryBody.clientBatch, list.length, format);
@@ -195,7 +195,7 @@ export function encodeReads(
   bytes: number,
   nowMs: number,
 ): Writer {
-  const out = new Writer(bytes);
+  const out = new Writer(bytes, allocateShortLived);
   beginFrame(out);
   writeReadHead(out, {
     request,
