@@ -17,8 +17,8 @@ const suites = {
   soak: [bootstrap('test/soak/main.ts'), { FLOTILLA_SEED: seed }],
   // The same activities on bounded data. Memory, descriptors and disk space must stay level.
   'steady-soak': [bootstrap('test/soak/main.ts', '--steady', '--minutes', '60'), { FLOTILLA_SEED: seed }],
-  // The property tests and simulations that otherwise run with fixed seeds, or with fewer.
-  'fresh-seeds': [vitest('--project=*:virtual'), { FLOTILLA_ALL_SEEDS: '1', FLOTILLA_SEED: seed }],
+  // The property tests and simulations that otherwise run with fixed seeds.
+  'fresh-seeds': [vitest('--project=*:virtual'), { FLOTILLA_SEED: seed }],
   // Bounds on the bytes that the state engine writes, reads and keeps.
   'storage-cost': [vitest('test/storage/cost'), { FLOTILLA_ROUNDS: '200', FLOTILLA_SEED: seed }],
   // One minute for each untrusted input format.

@@ -42,6 +42,6 @@ test('transactions, watches and backups keep their guarantees through faults, mo
 });
 
 test('a seed determines every event of a run with client crashes', () => {
-  const options = { seed: FIRST + 7, workload: 'coordination', seconds: 2 } as const;
+  const options = { seed: FIRST, workload: 'coordination', seconds: 2 } as const;
   expect(run(options).hash).toBe(run(options).hash);
 });

@@ -1,6 +1,4 @@
-import { RUNS_ALL_SEEDS } from '../../packages/testkit/src/simulation.fixture.ts';
-
-const SEEDS = { min: RUNS_ALL_SEEDS ? 3 : 1, max: 30 };
+const SEEDS = { min: 3, max: 30 };
 
 /**
  * Runs consecutive seeds until each named counter was above zero in one of them, and returns the names that never were.

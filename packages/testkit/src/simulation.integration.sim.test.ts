@@ -6,14 +6,14 @@ import { drawSchedule } from './schedule.ts';
 import { SimCluster } from './sim-cluster.ts';
 import { simOptions } from './sim-options.ts';
 import { seedOptions } from './sim-seeds.ts';
-import { FIRST, MOVING, RUNS_ALL_SEEDS, run, SABOTAGE_SEEDS } from './simulation.fixture.ts';
+import { FIRST, MOVING, run, SABOTAGE_SEEDS } from './simulation.fixture.ts';
 import { simulate } from './simulation.ts';
 
 // Tests the simulator's determinism and checkers, and clusters of other shapes than the default.
 
 test('the same seed produces the same events', () => {
   const hashes: string[] = [];
-  for (let seed = 1; seed <= (RUNS_ALL_SEEDS ? 6 : 2); seed++) {
+  for (let seed = 1; seed <= 6; seed++) {
     const options = { seed, seconds: 5, ...(seed % 2 === 0 ? { movesMs: 500 } : {}) };
     const [first, second] = [simulate(options), simulate(options)];
     expect(second.hash).toBe(first.hash);
@@ -65,8 +65,7 @@ test.each([50, 700, 4_000])(
 );
 
 test('five stores with three groups tolerate faults', () => {
-  for (let seed = 1; seed <= (RUNS_ALL_SEEDS ? 3 : 1); seed++)
-    run({ seed, seconds: 15, stores: 5, groups: 3 });
+  for (let seed = 1; seed <= 3; seed++) run({ seed, seconds: 15, stores: 5, groups: 3 });
 });
 
 test.each([2, 5])('data groups and a controller with %i voters tolerate faults and moves', (replicas) => {
