@@ -14,11 +14,16 @@ concurrency:
 
 jobs:
   test:
+    name: ${{ matrix.phase }}
     runs-on: ubuntu-24.04
     timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        phase: [quick, guard, simulation, integration, soak, timed]
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.phase }}
