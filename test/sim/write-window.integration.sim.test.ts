@@ -122,12 +122,12 @@ describe('a light client stays fast', () => {
       expect(load.utilization).toBeGreaterThan(SATURATED);
     }));
 
-  test('on a store that is saturated as a follower', () =>
+  test.each([1_000, 4_000])('on a store that %i callers saturate as a follower', (callers) =>
     run(4, async (scenario) => {
       const store = scenario.leaderOf(1);
       const followed = [2, 3, 4].filter((gid) => store.node?.host.replica(gid)?.isLeader === false);
       expect(followed.length).toBeGreaterThan(1);
-      const load = await scenario.checkLight(4, () => scenario.write(4_000, followed));
+      const load = await scenario.checkLight(4, () => scenario.write(callers, followed));
       expect(load.hasQueued).toBe(false);
       expect(load.utilization).toBeGreaterThan(SATURATED);
     }));

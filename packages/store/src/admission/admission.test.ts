@@ -189,8 +189,8 @@ test('a queue at a disk or link limits the window', () => {
 test('a large batch is divided, even if the window has room', () => {
   const rig = new Rig();
   const account = rig.connect();
-  expect(rig.admission.mayPropose(rig.group, account, FREE_WEIGHT)).toBe(true);
-  expect(rig.admission.mayPropose(rig.group, account, FREE_WEIGHT + 1)).toBe(false);
+  expect(rig.admission.mayPropose(rig.group, account, PART_WEIGHT)).toBe(true);
+  expect(rig.admission.mayPropose(rig.group, account, PART_WEIGHT + 1)).toBe(false);
 });
 
 test('a light connection bypasses the queue, but neither starves it nor overtakes its own writes', () => {

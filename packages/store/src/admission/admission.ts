@@ -121,7 +121,6 @@ export class Admission {
     const { accounts } = this;
     const { queue, window, bypassedWeight } = this.#group(replica);
     if (queue.length === 0) {
-      if (this.#proposedWeight + weight <= FREE_WEIGHT) return true;
       if (weight <= PART_WEIGHT && this.#hasRoom(window)) return true;
     } else if (bypassedWeight > FREE_WEIGHT || queue.has(account)) {
       // Light requests must neither starve the queue nor overtake their own connection.
