@@ -55,8 +55,7 @@ describe('fair shares', () => {
 
   test.each<Load>([
     ['counts', 10, (db) => db.count({ prefix: 'k' })],
-    // A user gets its share only while it has writes queued, so its calls must far exceed the window.
-    ['puts', 2_000, (db, caller) => db.put(`p${caller}`, 'x')],
+    ['puts', 1_000, (db, caller) => db.put(`p${caller}`, 'x')],
   ])('two users complete as many %s, although one has a second, relayed connection', (_, count, call) =>
     run(async (cluster) => {
       cluster.sim.world.links.cut(

@@ -130,7 +130,8 @@ describe('a light client stays fast', () => {
       const load = await scenario.checkLight(4, () => scenario.write(callers, followed));
       expect(load.hasQueued).toBe(false);
       expect(load.utilization).toBeGreaterThan(SATURATED);
-    }));
+    }),
+  );
 
   test('on a leader that receives only large batches', () =>
     run(1, async (scenario) => {

@@ -10,6 +10,13 @@ const cluster: Script = { test: 'test/sim/write-window.integration.sim.test.ts' 
 /** The write window and the fair queue. */
 export const admission: readonly Sabotage[] = sabotagesOf([
   [
+    'admission-small-clients-queue',
+    'the smallest window has room for a put of each connection',
+    ['a saturated store shrinks'],
+    rules,
+    window(' + connections * PUT_WEIGHT', ''),
+  ],
+  [
     'admission-window-ignores-saturation',
     'a saturated store keeps its queues short',
     ['a saturated store shrinks'],
@@ -28,14 +35,14 @@ export const admission: readonly Sabotage[] = sabotagesOf([
     'the base latency follows a longer round trip',
     ['the window recovers'],
     rules,
-    window('(!isSaturated && weightAhead < FREE_WEIGHT)', 'false'),
+    window('(!isSaturated && weightAhead < sizeMin)', 'false'),
   ],
   [
     'admission-base-latency-includes-queues',
     'the base latency excludes the queue of its own group',
     ['a queue at a disk or link'],
     rules,
-    window(' && weightAhead < FREE_WEIGHT', ''),
+    window(' && weightAhead < sizeMin', ''),
   ],
   [
     'admission-large-batch-not-divided',
@@ -49,7 +56,7 @@ export const admission: readonly Sabotage[] = sabotagesOf([
     'queued writes wait for the window',
     ['a stalled group holds'],
     rules,
-    store(' || !this.#hasRoom(group.window)', ''),
+    store(' || !group.window.hasRoom', ''),
   ],
   [
     'admission-light-writes-wait',
@@ -63,7 +70,7 @@ export const admission: readonly Sabotage[] = sabotagesOf([
     'only a limited weight bypasses the queue',
     ['a light connection bypasses'],
     rules,
-    store('bypassedWeight > FREE_WEIGHT || ', ''),
+    store('bypassedWeight > BYPASS_WEIGHT || ', ''),
   ],
   [
     'admission-light-writes-overtake-their-own',

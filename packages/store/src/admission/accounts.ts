@@ -60,6 +60,11 @@ export class Accounts {
     this.#reportedAtMs = now();
   }
 
+  /** The number of active connections. */
+  get connections(): number {
+    return this.#active.size;
+  }
+
   /** Returns the account of a connection that has sent a request. It follows changes of the user and its limits. */
   open(caller: Caller): Account {
     const record = caller.access.rights.user;

@@ -5,7 +5,7 @@ import { openAccess } from '../auth/open-access.ts';
 import type { Account } from './accounts.ts';
 import { Admission } from './admission.ts';
 import { RateLimiter } from './rate-limiter.ts';
-import { FREE_WEIGHT, PART_WEIGHT } from './write-window.ts';
+import { PART_WEIGHT } from './write-window.ts';
 
 const MIB = 1_048_576;
 
@@ -36,6 +36,8 @@ class Rig {
   fill(rounds: number, times: (position: number) => { idleMs: number; busyMs: number }): void {
     const { admission, group } = this;
     const account = this.connect();
+    // It must not count as light.
+    admission.accounts.charge(account, 100);
     for (let round = 0; round < rounds; round++) {
       const parts = [];
       while (parts.length < 1_000 && admission.mayPropose(group, account, PART_WEIGHT))
@@ -169,12 +171,15 @@ test('the window recovers after the round trip has become longer', () => {
   expect(rig.window).toBe(32 * MIB);
 });
 
-test('a saturated store shrinks the window, and still admits 200 puts of 1 KB', () => {
+test('a saturated store shrinks the window, and still admits a put of 1 KB from each of 200 connections', () => {
   const rig = new Rig();
   rig.fill(10, () => ({ idleMs: 0, busyMs: 1 }));
-  expect(rig.window).toBe(PART_WEIGHT);
-  const account = rig.connect();
-  for (let put = 0; put < 200; put++) {
+  expect(rig.window).toBeLessThan(3 * PART_WEIGHT);
+  const accounts = Array.from({ length: 200 }, () => rig.connect());
+  // None of them is light.
+  for (const account of accounts) rig.admission.accounts.charge(account, 100);
+  rig.fill(1, () => ({ idleMs: 0, busyMs: 1 }));
+  for (const account of accounts) {
     expect(rig.admission.mayPropose(rig.group, account, 2_200)).toBe(true);
     rig.admission.beginProposal(rig.group, account, 2_200);
   }
@@ -200,6 +205,6 @@ test('a light connection bypasses the queue, but neither starves it nor overtake
   for (const account of [greedy, greedy, waiting]) rig.write(group, account);
   const mayPropose = (account: Account): boolean => admission.mayPropose(group, account, 2_000);
   expect([greedy, light, waiting].map(mayPropose)).toEqual([false, true, false]);
-  admission.beginProposal(group, other, FREE_WEIGHT + 1);
+  admission.beginProposal(group, other, MIB / 2 + 1);
   expect(mayPropose(light)).toBe(false);
 });

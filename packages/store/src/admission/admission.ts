@@ -5,12 +5,14 @@ import type { StoreStats } from '../stats.ts';
 import { type Account, Accounts } from './accounts.ts';
 import { FairQueue } from './fair-queue.ts';
 import type { ReadRequest, Rejection, Request, WriteRequest } from './request.ts';
-import { FREE_WEIGHT, PART_WEIGHT, type ProposedWrites, WriteWindow } from './write-window.ts';
+import { PART_WEIGHT, type ProposedWrites, WriteWindow } from './write-window.ts';
 
 /** Reads run on arrival for this long per turn. Further ones queue. */
 const READ_TURN_MS = 4;
 /** Queued reads run for this long between two polls of the sockets. */
 const READ_STEP_MS = 1;
+/** The weight that light connections may propose between two steps of a group's queue. */
+const BYPASS_WEIGHT = 4 * PART_WEIGHT;
 /** Converts the weight of writes to a cost. Most of their real cost arises later, and on other stores. */
 const WEIGHT_PER_MS = 131_072;
 /** The least cost of a step. */
@@ -121,12 +123,12 @@ export class Admission {
     const { accounts } = this;
     const { queue, window, bypassedWeight } = this.#group(replica);
     if (queue.length === 0) {
-      if (weight <= PART_WEIGHT && this.#hasRoom(window)) return true;
-    } else if (bypassedWeight > FREE_WEIGHT || queue.has(account)) {
+      if (weight <= PART_WEIGHT && window.hasRoom) return true;
+    } else if (bypassedWeight > BYPASS_WEIGHT || queue.has(account)) {
       // Light requests must neither starve the queue nor overtake their own connection.
       return false;
     }
-    return weight <= FREE_WEIGHT * accounts.shareOf(account) && accounts.isLight(account);
+    return weight <= BYPASS_WEIGHT * accounts.shareOf(account) && accounts.isLight(account);
   }
 
   queueWrites(replica: object, request: WriteRequest): void {
@@ -147,11 +149,11 @@ export class Admission {
   }
 
   endProposal(replica: object, proposal: ProposedWrites, isApplied: boolean): void {
-    const { window } = this.#group(replica);
+    const { window, queue } = this.#group(replica);
     this.#proposedWeight -= proposal.weight;
     window.inFlight -= proposal.weight;
-    if (isApplied) window.adapt(proposal, this.#options.now(), this.#idleMs);
-    if (this.#backlogged.size > 0) this.#schedule();
+    if (isApplied) window.adapt(proposal, this.#options.now(), this.#idleMs, this.accounts.connections);
+    if (queue.length > 0) this.#schedule();
   }
 
   endTurn(): void {
@@ -178,11 +180,6 @@ export class Admission {
     for (const replica of this.#options.replicas())
       if (replica.isLeader) writeWindow += this.#groups.get(replica)?.window.size ?? 0;
     return { writeWindow };
-  }
-
-  /** Whether at least half of a part fits. */
-  #hasRoom({ inFlight, size }: WriteWindow): boolean {
-    return Math.max(size - inFlight, FREE_WEIGHT - this.#proposedWeight) >= PART_WEIGHT / 2;
   }
 
   #group(replica: object): GroupWrites {
@@ -259,7 +256,7 @@ export class Admission {
     // A group that is added again is visited again.
     for (const group of this.#backlogged) {
       if (group.queue.length === 0) this.#backlogged.delete(group);
-      if (group.queue.length === 0 || !this.#hasRoom(group.window)) continue;
+      if (group.queue.length === 0 || !group.window.hasRoom) continue;
       this.#step(group.queue, (request) => costOf(request.propose(PART_WEIGHT)));
       group.bypassedWeight = 0;
       this.#backlogged.delete(group);
