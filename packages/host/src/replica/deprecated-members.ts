@@ -21,6 +21,11 @@ interface State {
   staleness: Staleness;
 }
 
+interface WriteLag {
+  observe(log: object, now: () => number): void;
+  tick(term: number, now: number, ticksMax: number): boolean;
+}
+
 /**
  * Released members of `Replica` that now live in its subsystem state. They exist only for external callers. They are not
  * in `deprecated.ts`, because adding members from there takes a module augmentation, which bundled declarations lose.
@@ -84,6 +89,11 @@ export abstract class DeprecatedReplicaMembers {
   /** @deprecated Use `snapshotBackoffs`. */
   get snapshotRests(): SnapshotBackoffs {
     return this.snapshotBackoffs;
+  }
+
+  /** @deprecated Never reports a slow write. Use `isLogSlow` in the host's stats. */
+  get writeLag(): WriteLag {
+    return { observe: () => {}, tick: () => false };
   }
 }
 
