@@ -1,7 +1,8 @@
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeSync } from 'node:fs';
+import { closeSync, fsyncSync, openSync, renameSync, writeSync } from 'node:fs';
 import { open, rename } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { DecodeError, type StoreId } from '@flotilla/base';
+import { decodeFile } from '@flotilla/storage';
 import { type AddressEntry, readAddressBook, writeAddressBook } from '@flotilla/wire';
 import { decodeChecksummed, encodeChecksummed } from './datadir/checksummed.ts';
 
@@ -113,20 +114,14 @@ function ownVersion(entries: readonly AddressEntry[], storeId: StoreId): number 
 }
 
 function readBook(path: string): { entries: readonly AddressEntry[]; corruption: string | undefined } {
-  let bytes: Uint8Array;
   try {
-    bytes = readFileSync(path);
+    // Copy to a plain array, because a Buffer's `slice` shares memory.
+    const entries = decodeFile(path, (bytes) => decodeAddressBook(new Uint8Array(bytes)));
+    return { entries, corruption: undefined };
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === 'ENOENT') return { entries: [], corruption: undefined };
-    if (code === 'EIO') return { entries: [], corruption: message };
+    if (code === 'EIO' || error instanceof DecodeError) return { entries: [], corruption: message };
     throw error;
-  }
-  try {
-    // Copy to a plain array, because a Buffer's `slice` shares memory.
-    return { entries: decodeAddressBook(new Uint8Array(bytes)), corruption: undefined };
-  } catch (error) {
-    if (!(error instanceof DecodeError)) throw error;
-    return { entries: [], corruption: error.message };
   }
 }

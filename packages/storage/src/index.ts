@@ -27,6 +27,7 @@ export { type MemoryLsmOptions, MemoryLsmStore } from './memory/lsm-store.ts';
 export { MemoryStateStore, type StateCopy } from './memory/state-store.ts';
 export { MemoryTableView } from './memory/table-view.ts';
 export { type StateSizes, stateSizesOf } from './memory-budget.ts';
+export { decodeFile } from './read-errors/read-again.ts';
 /** @public `StoredEntryBatch` replaces a deprecated name. */
 export type { StoredEntryBatch, StoredLog } from './stored-log.ts';
 export type { SegmentedLogOptions } from './wal/segmented-log-store.ts';

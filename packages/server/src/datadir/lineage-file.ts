@@ -1,9 +1,8 @@
-import { readFileSync } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DecodeError, REBUILD_ADVICE } from '@flotilla/base';
 import type { LogSink } from '@flotilla/ports';
-import { type DataDirectory, DataDirectoryError, syncDirectory } from '@flotilla/storage';
+import { type DataDirectory, DataDirectoryError, decodeFile, syncDirectory } from '@flotilla/storage';
 import type { LineageStorage } from '@flotilla/transport';
 import { type Lineage, readLineage, writeLineage } from '@flotilla/wire';
 import { decodeChecksummed, encodeChecksummed } from './checksummed.ts';
@@ -56,7 +55,7 @@ export class LineageFile implements LineageStorage {
  */
 function readStored(path: string, log: LogSink): Lineage | undefined {
   try {
-    return decodeChecksummed(readFileSync(path), FORMAT, readLineage);
+    return decodeFile(path, (bytes) => decodeChecksummed(bytes, FORMAT, readLineage));
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
     if (cause instanceof DecodeError) log.log('error', 'lineage-corrupt', { path, why: message });

@@ -1,7 +1,7 @@
-import { readFileSync } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { LogSink } from '@flotilla/ports';
+import { decodeFile } from '@flotilla/storage';
 import type { LoadHistoryStorage } from '@flotilla/store';
 import { type LoadSample, readLoadSamples, writeLoadSamples } from '@flotilla/wire';
 import { decodeChecksummed, encodeChecksummed } from './checksummed.ts';
@@ -20,7 +20,7 @@ export class LoadHistoryFile implements LoadHistoryStorage {
     this.#path = join(directory, FILE_NAME);
     this.#log = log;
     try {
-      this.stored = decodeChecksummed(readFileSync(this.#path), FORMAT, readLoadSamples);
+      this.stored = decodeFile(this.#path, (bytes) => decodeChecksummed(bytes, FORMAT, readLoadSamples));
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
       if (code !== 'ENOENT') log.log('warn', 'load-history-unreadable', { path: this.#path, why: message });

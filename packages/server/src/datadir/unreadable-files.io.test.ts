@@ -18,10 +18,9 @@ afterEach(() => {
   rmSync(path, { recursive: true });
 });
 
-function failReads(count: number): void {
-  const read = vi.spyOn(fs, 'readFileSync');
-  for (let failed = 0; failed < count; failed++) {
-    read.mockImplementationOnce(() => {
+function failReads(): void {
+  for (const name of ['readFileSync', 'readSync'] as const) {
+    vi.spyOn(fs, name).mockImplementation(() => {
       throw Object.assign(new Error('EIO: i/o error, read'), { code: 'EIO' });
     });
   }
@@ -29,13 +28,13 @@ function failReads(count: number): void {
 }
 
 test('an unreadable address book is reset', () => {
-  failReads(1);
+  failReads();
   const book = new AddressBookFile(path, { storeId: 's1', incarnation: 'i', address: 'h:7401' }, 5_000);
   expect(book).toMatchObject({ corruption: expect.stringContaining('EIO'), ownVersion: 5 });
 });
 
 test('an unreadable lineage file ends the start, which would replace it', () => {
-  failReads(2);
+  failReads();
   expect(() => new LineageFile({ path } as DataDirectory, { log: () => {} })).toThrow(
     `${join(path, 'lineage')} cannot be read`,
   );
@@ -51,7 +50,19 @@ test.each([
 });
 
 test('an unreadable journal of a recovery is reported with its path', () => {
-  writeFileSync(join(path, 'recovery'), '');
-  failReads(1);
+  writeFileSync(join(path, 'recovery'), '{}');
+  failReads();
   expect(() => readJournal(path)).toThrow(`${join(path, 'recovery')} cannot be read`);
+});
+
+test('a wrong read does not reset the address book', () => {
+  const own = { storeId: 's1', incarnation: 'i', address: 'h:7401' };
+  const { ownVersion } = new AddressBookFile(path, own, 5_000);
+  const read = vi.spyOn(fs, 'readFileSync').mockReturnValue(Buffer.alloc(64));
+  syncBuiltinESMExports();
+  expect(new AddressBookFile(path, own, 0)).toMatchObject({
+    corruption: undefined,
+    ownVersion: ownVersion + 1,
+  });
+  expect(read).toHaveBeenCalled();
 });

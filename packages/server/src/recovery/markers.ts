@@ -1,7 +1,8 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { DataDirectoryError, pathExists, syncDirectory } from '@flotilla/storage';
+import { FlotillaError } from '@flotilla/base';
+import { DataDirectoryError, decodeFile, pathExists, syncDirectory } from '@flotilla/storage';
 import type { SurvivorReport } from '@flotilla/store';
 import { decodeReports, encodeReport } from './reports.ts';
 
@@ -20,14 +21,13 @@ export const FENCED_REASON: string =
 export function readJournal(directory: string): SurvivorReport[] | undefined {
   const path = join(directory, JOURNAL);
   if (!pathExists(path)) return undefined;
-  let text: string;
   try {
-    text = readFileSync(path, 'utf8');
+    return decodeFile(path, (bytes) => decodeReports(Buffer.from(bytes).toString(), path));
   } catch (cause) {
+    if (cause instanceof FlotillaError) throw cause;
     const message = `${path} cannot be read: ${String(cause)}. Replace it with the same file of another survivor`;
     throw new DataDirectoryError('unreadable', message, { path }, { cause });
   }
-  return decodeReports(text, path);
 }
 
 export async function writeJournal(directory: string, reports: readonly SurvivorReport[]): Promise<void> {

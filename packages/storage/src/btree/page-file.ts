@@ -1,6 +1,7 @@
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { closeSync, fstatSync, openSync } from 'node:fs';
 import { assert, CorruptionError, isReadError } from '@flotilla/base';
 import { type MetaPages, readMetaPages } from '../lmdb/meta-pages.ts';
+import { readConfirmed } from '../read-errors/read-again.ts';
 
 /** Reads the pages of an LMDB data file. Unlike a memory map, it cannot crash the process. */
 export class PageFile {
@@ -36,7 +37,7 @@ export class PageFile {
     // A read that reaches a bad sector returns the bytes before it. Only the next one reports the error.
     for (let at = 0, bytes = 0; at < into.length; at += bytes) {
       try {
-        bytes = readSync(this.#descriptor, into, at, into.length - at, number * this.pageBytes + at);
+        bytes = readConfirmed(this.#descriptor, into.subarray(at), number * this.pageBytes + at);
       } catch (cause) {
         throw readError(number, cause);
       }

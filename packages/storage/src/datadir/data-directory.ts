@@ -114,7 +114,7 @@ export async function openDataDirectory(
     const complete = { ...options, hasher };
     if (own.state !== 'established') await ensureEmptyLog(path, own.identity, complete);
     await convertLog(path, own, complete);
-    const log = openLog(path, own.identity, complete);
+    const log = await openLog(path, own.identity, complete);
     await finishConversion(path, own, complete);
     const state = await openState(path, own, opened);
     checkUnnamedTables(path, state.environment, () => replicasIn(log), options.reachesLog);

@@ -17,12 +17,15 @@ export class FileStatus {
     return this.#checkError;
   }
 
-  /** Runs the tests until one finds a change. A test that throws does not hide what a later one can prove. */
+  /**
+   * Runs the tests until one finds a change twice in a row, because a single read may be wrong. A test that throws does
+   * not hide what a later one can prove.
+   */
   check(tests: readonly (() => DataDirectoryError | undefined)[]): DataDirectoryError | undefined {
     this.#checkError = undefined;
     for (const test of tests) {
       try {
-        this.#fault ??= test();
+        this.#fault ??= test() && test();
       } catch (error) {
         this.#checkError ??= error as Error;
       }

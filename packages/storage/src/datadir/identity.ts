@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { open, readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isStoreId, REBUILD_ADVICE, type StoreId, Xxh64 } from '@flotilla/base';
+import { readUncached } from '../read-errors/system-disk.ts';
 import { DataDirectoryError } from './errors.ts';
 import { syncDirectory } from './sync-directory.ts';
 
@@ -106,7 +107,7 @@ export async function readIdentity(directory: string): Promise<IdentityFile | un
   const path = join(directory, FILE_NAME);
   let text: string;
   try {
-    text = await readFile(path, 'utf8');
+    text = await readText(path);
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw new DataDirectoryError(
@@ -133,6 +134,13 @@ export async function readIdentity(directory: string): Promise<IdentityFile | un
     );
   }
   return file;
+}
+
+/** Like `decodeFile`, but the first read does not block, because a running store repeats it. */
+async function readText(path: string): Promise<string> {
+  const text = await readFile(path, 'utf8').catch(() => '');
+  if (typeof decodeIdentity(text) !== 'string') return text;
+  return Buffer.from(readUncached(path) ?? (await readFile(path))).toString();
 }
 
 /** The identity of a directory that must already belong to a cluster. */

@@ -7,6 +7,7 @@ import { type RecoveredLog, recoverLog } from '../wal/recovery.ts';
 import { segmentNumbers } from '../wal/segment.ts';
 import { SegmentFiles } from '../wal/segment-files.ts';
 import { segmentsIn } from '../wal/segment-source.ts';
+import { keepDiscardedFrame } from './discarded-frames.ts';
 import { SampledDiskSpace } from './disk-space.ts';
 import type { IdentityFile, StoreIdentity } from './identity.ts';
 import { pathExists } from './path-exists.ts';
@@ -46,10 +47,18 @@ export async function refuseUsedLog(
   if (readIntactLog(path, hasher).last?.commits !== 0) throw noIdentity(path, segmentedLogPath(path));
 }
 
-/** Returns the contents of the segmented log, and warns of the blocks that recovery has discarded. */
-export function openLog(path: string, identity: StoreIdentity, options: OpenLogOptions): RecoveredLog {
+/** Returns the contents of the segmented log, keeps a copy of a torn frame, and warns of what recovery has found. */
+export async function openLog(
+  path: string,
+  identity: StoreIdentity,
+  options: OpenLogOptions,
+): Promise<RecoveredLog> {
   const log = readOwnLog(path, identity, options.hasher);
-  if (log.tornBlocks.length > 0) options.log?.log('warn', 'log-tail-discarded', { ...log.tornBlocks[0] });
+  for (const segment of log.misreadSegments) options.log?.log('warn', 'log-reads-differ', { segment });
+  if (log.tornFrame !== undefined) {
+    const kept = await keepDiscardedFrame(path, log.tornFrame);
+    options.log?.log('warn', 'log-tail-discarded', { ...log.tornBlocks[0], ...kept });
+  }
   const { unreadableBlocks: blocks } = log;
   if (blocks.length > 0)
     options.log?.log('warn', 'log-blocks-unreadable', { ...blocks[0], count: blocks.length });

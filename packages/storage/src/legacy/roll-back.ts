@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { must, Xxh64 } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { DataLock } from '../datadir/data-lock.ts';
+import { keepDiscardedFrame } from '../datadir/discarded-frames.ts';
 import { removeReserve } from '../datadir/disk-reserve.ts';
 import { DataDirectoryError, notConverted } from '../datadir/errors.ts';
 import {
@@ -125,6 +126,7 @@ async function convertToLmdbState(
 
 async function convertSegmentedLog(path: string, file: IdentityFile, hasher: Hasher): Promise<void> {
   const log = readOwnLog(path, file.identity, hasher);
+  if (log.tornFrame !== undefined) await keepDiscardedFrame(path, log.tornFrame);
   await removeLmdbLog(path);
   try {
     await requireSpaceForEnvironment(pathExists(lmdbLogPath(path)) ? lmdbLogPath(path) : path);

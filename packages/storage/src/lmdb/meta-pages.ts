@@ -1,6 +1,7 @@
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { closeSync, fstatSync, openSync } from 'node:fs';
 import { type ByteView, viewOf } from '@flotilla/base';
 import { META_PAGES, u64At } from '../btree/page.ts';
+import { readConfirmed } from '../read-errors/read-again.ts';
 
 /** Offsets in an LMDB meta page. The page size occupies an unused field of the free list's descriptor. */
 export const MetaField = {
@@ -70,7 +71,7 @@ export function usedBytesOf({ lastPage, pageBytes }: MetaPage): number {
 
 function readMetaPage(fd: number, number: 0 | 1, position: number): MetaPage | undefined {
   const view = views[number];
-  const bytes = readSync(fd, buffers[number], 0, META_BYTES, position);
+  const bytes = readConfirmed(fd, buffers[number], position);
   if (bytes < META_BYTES || view.getUint32(MetaField.magic, true) !== MAGIC) return undefined;
   return {
     number,

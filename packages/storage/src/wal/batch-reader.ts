@@ -2,7 +2,7 @@ import { closeSync, openSync, readSync } from 'node:fs';
 import { CorruptionError, type Entry } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { Arena } from '../arena.ts';
-import { pauseThread, probeFile } from '../read-errors/system-disk.ts';
+import { pauseThread, probeFile, readUncached } from '../read-errors/system-disk.ts';
 import { failureOf, waitForRead } from '../read-errors/wait-for-read.ts';
 import { BLOCK_BYTES, unlessInvalid } from './frame.ts';
 import { type EntryBatch, readPayload } from './records.ts';
@@ -54,25 +54,39 @@ export class BatchReader {
   }
 
   /**
-   * Returns the verified payload, or undefined if it is corrupt. Throws on an error that says nothing about the
-   * data, which includes `EIO`.
+   * Returns the verified payload, or undefined if two reads find it corrupt. Throws on an error that says nothing
+   * about the data, which includes `EIO`.
    */
   payload(batch: EntryBatch): Uint8Array | undefined {
     if (batch.bytes === 0) return undefined;
-    const bytes = this.#arena.take(batch.bytes);
-    // A read that reaches a bad sector returns the bytes before it. Only the next one reports the error.
-    for (let at = 0; at < bytes.length; ) {
-      const count = readSync(this.#fdOf(batch.segment), bytes, at, bytes.length - at, batch.offset + at);
-      if (count === 0) return undefined;
-      at += count;
-    }
-    return (this.#hasher.hash(bytes) | 0) === batch.sum ? bytes : undefined;
+    return (
+      this.#verified(batch, this.#read(batch)) ??
+      this.#verified(
+        batch,
+        readUncached(segmentPath(this.#path, batch.segment), batch.offset, batch.bytes) ?? this.#read(batch),
+      )
+    );
   }
 
   /** Closes the open file. A later read opens its file again. */
   close(): void {
     if (this.#open !== undefined) closeSync(this.#open.fd);
     this.#open = undefined;
+  }
+
+  #read(batch: EntryBatch): Uint8Array {
+    const bytes = this.#arena.take(batch.bytes);
+    // A read that reaches a bad sector returns the bytes before it. Only the next one reports the error.
+    for (let at = 0; at < bytes.length; ) {
+      const count = readSync(this.#fdOf(batch.segment), bytes, at, bytes.length - at, batch.offset + at);
+      if (count === 0) return bytes.subarray(0, at);
+      at += count;
+    }
+    return bytes;
+  }
+
+  #verified(batch: EntryBatch, bytes: Uint8Array): Uint8Array | undefined {
+    return bytes.length === batch.bytes && (this.#hasher.hash(bytes) | 0) === batch.sum ? bytes : undefined;
   }
 
   #fdOf(segment: number): number {

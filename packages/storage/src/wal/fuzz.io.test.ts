@@ -56,13 +56,8 @@ async function written(using: Hasher): Promise<Files> {
 }
 
 function recover(files: Files, using: Hasher): RecoveredLog {
-  return recoverLog(
-    {
-      numbers: [...files.keys()],
-      read: (number) => ({ bytes: must(files.get(number), 'a file'), unreadable: [] }),
-    },
-    using,
-  );
+  const read = (number: number) => ({ bytes: must(files.get(number), 'a file'), unreadable: [] });
+  return recoverLog({ numbers: [...files.keys()], read, readAgain: read }, using);
 }
 
 function contentsOf(files: Files, { record, hardState, batches }: LogGroup): string {

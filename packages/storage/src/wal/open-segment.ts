@@ -1,5 +1,6 @@
-import { closeSync, constants, fstatSync, openSync, readSync, type Stats } from 'node:fs';
+import { closeSync, constants, fstatSync, openSync, type Stats } from 'node:fs';
 import { resolve } from 'node:path';
+import { readConfirmed } from '../read-errors/read-again.ts';
 import { FRAME_HEADER_BYTES } from './frame.ts';
 import { type Segment, segmentPath } from './segment.ts';
 
@@ -19,7 +20,7 @@ export function openSegment(directory: string, segment: Segment, offset: number)
   const fd = openSync(path, constants.O_RDWR | constants.O_DSYNC);
   try {
     const head = new Uint8Array(FRAME_HEADER_BYTES);
-    readSync(fd, head, 0, head.length, offset);
+    readConfirmed(fd, head, offset);
     return { segment, path, fd, stats: fstatSync(fd), head };
   } catch (error) {
     closeSync(fd);

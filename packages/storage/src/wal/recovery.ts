@@ -1,12 +1,17 @@
 import type { Hasher } from '@flotilla/ports';
 import { BLOCK_BYTES, type Frame, type FrameHeader, FrameScanner } from './frame.ts';
 import { Replay, type ReplayedGroup } from './replay.ts';
+import { readSegmentTwice } from './reread-segment.ts';
 import { decodeSegmentHeader, type Segment, segmentName } from './segment.ts';
 import type { SegmentSource } from './segment-source.ts';
 
 interface Block {
   readonly segment: number;
   readonly offset: number;
+}
+
+export interface TornFrame extends Block {
+  readonly bytes: Uint8Array;
 }
 
 /** What the files of a log contain. */
@@ -24,6 +29,10 @@ export interface RecoveredLog {
   readonly last: FrameHeader | undefined;
   /** Blocks with a header of an incomplete last frame, which does not count. */
   readonly tornBlocks: readonly Block[];
+  /** That frame, as it was read. */
+  readonly tornFrame: TornFrame | undefined;
+  /** Segments of which two reads returned different bytes. */
+  readonly misreadSegments: readonly number[];
   /** Blocks that the disk cannot read. They count as corrupt. */
   readonly unreadableBlocks: readonly Block[];
 }
@@ -32,21 +41,28 @@ export interface RecoveredLog {
  * Reads the whole log and verifies every checksum (rules L5 and L8), without changing anything. A frame is
  * written only after its predecessor is durable, so only the last one can be torn. Any other mismatch is
  * corruption, and never shortens a log. Neither does an unreadable block, which may hold an intact frame.
+ *
+ * A wrong read can look like the end of the log, so the newest segments are always read twice. The others are read
+ * again before corruption is reported.
  */
 export function recoverLog(source: SegmentSource, hasher: Hasher): RecoveredLog {
-  return new Recovery(source, hasher).batch();
+  const first = new Recovery(source, hasher, false).batch();
+  if (first.problems.length === 0 && first.groups.every(({ damage }) => damage.length === 0)) return first;
+  return new Recovery(source, hasher, true).batch();
 }
 
 interface ScannedSegment {
   readonly segment: Segment;
   readonly frames: Frame[];
-  /** If the last frame may be torn, its blocks that hold a header. */
-  readonly tornBlocks: readonly number[] | undefined;
+  /** The last frame if it may be torn, and its blocks that hold a header. */
+  readonly torn: { readonly frame: TornFrame; readonly blocks: readonly number[] } | undefined;
 }
 
 class Recovery {
   readonly #source: SegmentSource;
   readonly #hasher: Hasher;
+  readonly #readsAllTwice: boolean;
+  readonly #misreadSegments: number[] = [];
   readonly #problems: string[] = [];
   /** The newest segments, which are scanned first. Undefined for an unreadable one. */
   readonly #scanned = new Map<number, ScannedSegment | undefined>();
@@ -58,10 +74,12 @@ class Recovery {
   #newest: { readonly segment: Segment; readonly frame: FrameHeader } | undefined;
   readonly #replay = new Replay();
   #tornBlocks: RecoveredLog['tornBlocks'] = [];
+  #tornFrame: TornFrame | undefined;
   #tornSequence: number | undefined;
   #sequence: number | undefined;
 
-  constructor(source: SegmentSource, hasher: Hasher) {
+  constructor(source: SegmentSource, hasher: Hasher, readsAllTwice: boolean) {
+    this.#readsAllTwice = readsAllTwice;
     this.#source = source;
     this.#hasher = hasher;
   }
@@ -80,7 +98,9 @@ class Recovery {
     for (const number of numbers.filter((each) => each >= oldest && each <= active)) {
       if (number !== expected) this.#problem(expected, 'is missing');
       expected = number + 1;
-      const scanned = this.#scanned.has(number) ? this.#scanned.get(number) : this.#scan(number);
+      const scanned = this.#scanned.has(number)
+        ? this.#scanned.get(number)
+        : this.#scan(number, this.#readsAllTwice);
       if (this.#headerless.has(number)) this.#problem(number, 'has no valid header');
       if (scanned === undefined) continue;
       this.#replaySegment(scanned);
@@ -107,6 +127,8 @@ class Recovery {
       released,
       last,
       tornBlocks: this.#tornBlocks,
+      tornFrame: this.#tornFrame,
+      misreadSegments: this.#misreadSegments,
       unreadableBlocks,
     };
   }
@@ -114,13 +136,14 @@ class Recovery {
   /** Finds the segment with the last frame that counts, which names the oldest segment. */
   #findTail(): ScannedSegment | undefined {
     for (const number of this.#source.numbers.toReversed()) {
-      const scanned = this.#scan(number);
+      const scanned = this.#scan(number, true);
       this.#scanned.set(number, scanned);
       if (scanned === undefined) continue;
       const frame = scanned.frames.at(-1);
       if (frame !== undefined) this.#newest ??= { segment: scanned.segment, frame };
-      if (scanned.tornBlocks !== undefined && this.#tornBlocks.length === 0) {
-        this.#tornBlocks = scanned.tornBlocks.map((offset) => ({ segment: number, offset }));
+      if (scanned.torn !== undefined && this.#tornBlocks.length === 0) {
+        this.#tornFrame = scanned.torn.frame;
+        this.#tornBlocks = scanned.torn.blocks.map((offset) => ({ segment: number, offset }));
         this.#tornSequence = scanned.frames.pop()?.sequence;
       }
       const last = scanned.frames.at(-1);
@@ -154,8 +177,10 @@ class Recovery {
       this.#problem(segment.number + 1, `may have a commit in the unreadable block at offset ${BLOCK_BYTES}`);
   }
 
-  #scan(number: number): ScannedSegment | undefined {
-    const { bytes: file, unreadable } = this.#source.read(number);
+  #scan(number: number, readsTwice: boolean): ScannedSegment | undefined {
+    const { bytes: file, unreadable } = readsTwice
+      ? readSegmentTwice(this.#source, number, this.#hasher, () => this.#misreadSegments.push(number))
+      : this.#source.read(number);
     this.#unreadable.set(number, unreadable);
     if (unreadable[0] === 0) {
       let highest = 0;
@@ -173,11 +198,18 @@ class Recovery {
     const scanner = new FrameScanner(this.#hasher, file, number, header.salt);
     const frames = [...scanner.frames()];
     const last = frames.at(-1);
-    const tornBlocks =
+    const torn =
       last !== undefined && mayBeTorn(last, file.length, unreadable)
-        ? scanner.blocksWithHeaders(last.offset)
+        ? {
+            frame: {
+              segment: number,
+              offset: last.offset,
+              bytes: file.slice(last.offset, last.offset + last.bytes),
+            },
+            blocks: scanner.blocksWithHeaders(last.offset),
+          }
         : undefined;
-    return { segment: { ...header, end: BLOCK_BYTES, batches: [] }, frames, tornBlocks };
+    return { segment: { ...header, end: BLOCK_BYTES, batches: [] }, frames, torn };
   }
 
   #replaySegment({ segment, frames }: ScannedSegment): void {

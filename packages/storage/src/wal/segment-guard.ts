@@ -3,6 +3,7 @@ import { basename, dirname, resolve } from 'node:path';
 import { equalBytes } from '@flotilla/base';
 import { changedWhileOpen, type DataDirectoryError } from '../datadir/errors.ts';
 import { FileStatus } from '../datadir/file-status.ts';
+import { readUncached } from '../read-errors/system-disk.ts';
 import { FRAME_HEADER_BYTES } from './frame.ts';
 import type { OpenSegment } from './open-segment.ts';
 import { type Segment, segmentName, segmentPath } from './segment.ts';
@@ -51,10 +52,12 @@ export class SegmentGuard {
     this.#active = undefined;
   }
 
-  #contentChange({ fd }: OpenSegment): string | undefined {
+  #contentChange({ fd, path }: OpenSegment): string | undefined {
     const bytes = readSync(fd, this.#found, 0, FRAME_HEADER_BYTES, this.#expectedAt);
     if (bytes < FRAME_HEADER_BYTES) return 'was truncated';
-    return equalBytes(this.#found, this.#expected) ? undefined : 'was overwritten';
+    if (equalBytes(this.#found, this.#expected)) return undefined;
+    const stored = readUncached(path, this.#expectedAt, FRAME_HEADER_BYTES);
+    return stored !== undefined && equalBytes(stored, this.#expected) ? undefined : 'was overwritten';
   }
 
   #closedChange(segment: Segment): string | undefined {

@@ -1,9 +1,10 @@
 import { closeSync, fstatSync, openSync, readFileSync, readSync } from 'node:fs';
 import { plainBytes } from '@flotilla/base';
+import { readUncached } from '../read-errors/system-disk.ts';
 import { BLOCK_BYTES } from './frame.ts';
 import { segmentNumbers, segmentPath } from './segment.ts';
 
-interface SegmentContents {
+export interface SegmentContents {
   readonly bytes: Uint8Array;
   /** The offsets of the blocks that the disk cannot read, ascending. `bytes` has zeros there. */
   readonly unreadable: readonly number[];
@@ -14,10 +15,17 @@ export interface SegmentSource {
   /** Ascending. */
   readonly numbers: readonly number[];
   read(number: number): SegmentContents;
+  /** Bypasses the page cache if it can. */
+  readAgain(number: number): SegmentContents;
 }
 
 export function segmentsIn(path: string): SegmentSource {
-  return { numbers: segmentNumbers(path), read: (number) => readSegment(segmentPath(path, number)) };
+  const read = (number: number): SegmentContents => readSegment(segmentPath(path, number));
+  const readAgain = (number: number): SegmentContents => {
+    const bytes = readUncached(segmentPath(path, number));
+    return bytes === undefined ? read(number) : { bytes, unreadable: [] };
+  };
+  return { numbers: segmentNumbers(path), read, readAgain };
 }
 
 /**

@@ -86,8 +86,10 @@ export class TableGuard {
     const stamp = stampOf(found);
     if (stamp === watched.stamp) return undefined;
     const change = this.#changeOf(table, found);
-    watched.stamp = stamp;
-    if (change === undefined) return undefined;
+    if (change === undefined) {
+      watched.stamp = stamp;
+      return undefined;
+    }
     const name = basename(tablePath(this.#directory, table.number));
     return changedWhileOpen(dirname(this.#directory), basename(this.#directory), name, change);
   }
