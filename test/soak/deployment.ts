@@ -36,6 +36,15 @@ const DISK_FAULTS = {
   FAILED_READS: 'failed-reads',
 };
 
+/** While this file exists, some reads of store s3 return zeros. */
+export const WRONG_READS_FLAG = 'wrong-reads';
+export const CHANGED_READS_FILE = 'changed-reads';
+const WRONG_READS = {
+  NODE_OPTIONS: `--import=${import.meta.resolve('../support/process/wrong-reads.ts')}`,
+  WRONG_READS: WRONG_READS_FLAG,
+  CHANGED_READS: CHANGED_READS_FILE,
+};
+
 /** The destination of the archiver. */
 export const ARCHIVE = 'archive';
 
@@ -101,7 +110,11 @@ export class Deployment {
       directory: application.directory,
       port,
       stores: STORES.length,
-      envOf: (id) => ({ ...settings.environment, ...(id === 's1' && DISK_FAULTS) }),
+      envOf: (id) => ({
+        ...settings.environment,
+        ...(id === 's1' && DISK_FAULTS),
+        ...(id === 's3' && WRONG_READS),
+      }),
       onFailure,
     });
     const args = [

@@ -5,6 +5,7 @@ import { limits } from '@flotilla/wire';
 import { type Activity, type Context, together } from './context.ts';
 import { DELAYED_READS_FILE, SLOW_LOG_FLAG, SLOW_READS_FLAG, STORES } from './deployment.ts';
 import { assertValue, checkRecords, makeValue } from './values.ts';
+import { wrongReads } from './wrong-reads.ts';
 
 const MIXED = 'soak/mixed/';
 const SLOW = 'soak/slow/';
@@ -137,4 +138,5 @@ export const storageActivities: Readonly<Record<string, Activity>> = {
   'mixed sizes': mixedSizes,
   'slow log': slowLog,
   'slow reads': slowReads,
+  'wrong reads': wrongReads,
 };
