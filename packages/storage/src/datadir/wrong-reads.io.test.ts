@@ -95,26 +95,22 @@ test.each<[string, (bytes: Uint8Array) => unknown]>([
   ['is all zeros', (bytes) => bytes.fill(0)],
   ['has a wrong end', (bytes) => bytes.fill(1, bytes.length >> 2)],
   ['has a wrong number near its end', (bytes) => bytes.subarray(-7, -6).fill(9)],
-])(
-  'no single read that %s changes the data or stops the store',
-  async (_, corrupt) => {
-    const expected = await useCopy();
-    // Each run corrupts one read in 13, so that 13 runs reach every position and each repeated read is correct.
-    const period = 13;
-    let [reads, phase, wrong] = [0, 0, 0];
-    interceptReads((bytes) => {
-      if (reads++ % period !== phase) return;
-      wrong++;
-      corrupt(bytes);
-    });
-    for (; phase < period; phase++) {
-      reads = 0;
-      expect(await useCopy(), `phase ${phase}`).toEqual(expected);
-    }
-    expect(wrong).toBeGreaterThan(100);
-  },
-  120_000,
-);
+])('no single read that %s changes the data or stops the store', async (_, corrupt) => {
+  const expected = await useCopy();
+  // Each run corrupts one read in 13, so that 13 runs reach every position and each repeated read is correct.
+  const period = 13;
+  let [reads, phase, wrong] = [0, 0, 0];
+  interceptReads((bytes) => {
+    if (reads++ % period !== phase) return;
+    wrong++;
+    corrupt(bytes);
+  });
+  for (; phase < period; phase++) {
+    reads = 0;
+    expect(await useCopy(), `phase ${phase}`).toEqual(expected);
+  }
+  expect(wrong).toBeGreaterThan(100);
+});
 
 describe('if the page cache holds zeros', () => {
   /** Only direct reads, which use resizable buffers, are correct. */
