@@ -1,6 +1,7 @@
 import { ConflictError, type Db, type Tx } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import { Admission } from '../../../packages/store/src/admission/admission.ts';
 
 // The public client against real stores on virtual time.
 
@@ -104,12 +105,15 @@ test('bulk calls handle more keys than the client holds at once', async () => {
 });
 
 test('a long putMany keeps its batches large', async () => {
+  using batches = vi.spyOn(Admission.prototype, 'mayPropose');
   using cluster = testCluster({ shards: 4, groups: 2, record: false });
   const db = cluster.client();
   await cluster.run(async () => {
     await db.putMany(Array.from({ length: 30_000 }, (_, at) => [`k${at}`, ''] as const));
+    expect(batches.mock.calls.length).toBeLessThan(50);
+    // The leaders divide them into entries of over 100 commands.
     const { groups } = await db.admin.status();
-    expect(groups.slice(1).reduce((sum, { commitIndex = 0 }) => sum + commitIndex, 0)).toBeLessThan(50);
+    expect(groups.slice(1).reduce((sum, { commitIndex = 0 }) => sum + commitIndex, 0)).toBeLessThan(300);
   });
 });
 

@@ -29,7 +29,7 @@ class Rig {
   }
 
   get window(): number {
-    return this.admission.storeStats().writeWindow ?? 0;
+    return this.admission.storeStats().writeWindow;
   }
 
   /** In each round, proposes as many parts as are admitted. They are applied after the times for their position. */

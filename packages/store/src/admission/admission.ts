@@ -1,7 +1,6 @@
 import { isTooLate } from '@flotilla/base';
 import type { Urgency } from '@flotilla/wire';
 import type { StoreContext } from '../node/context.ts';
-import type { StoreStats } from '../stats.ts';
 import { type Account, Accounts } from './accounts.ts';
 import { FairQueue } from './fair-queue.ts';
 import type { ReadRequest, Rejection, Request, WriteRequest } from './request.ts';
@@ -175,7 +174,7 @@ export class Admission {
     return { queuedBytes: this.#queuedBytes, proposedWeight: this.#proposedWeight };
   }
 
-  storeStats(): Partial<StoreStats> {
+  storeStats(): { readonly writeWindow: number } {
     let writeWindow = 0;
     for (const replica of this.#options.replicas())
       if (replica.isLeader) writeWindow += this.#groups.get(replica)?.window.size ?? 0;
