@@ -1,17 +1,16 @@
 import { createHash } from 'node:crypto';
-import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { TornFrame } from '../wal/recovery.ts';
 import { SampledDiskSpace } from './disk-space.ts';
 import { syncDirectory } from './sync-directory.ts';
 
 const FOLDER = 'discarded';
-const NAME = /^\d{10}-\d{10}-[0-9a-f]{8}\.frame$/;
-export const DISCARDED_FRAMES_MAX = 4;
 
 /**
  * Durably copies an incomplete last frame before it is erased, because it may have been corrupted after it was
  * acknowledged. Nearly always a crash has torn it instead, so a failure is returned and must not prevent a start.
+ * Only an operator deletes a copy, because nothing proves that another replica has its entries.
  */
 export async function keepDiscardedFrame(
   path: string,
@@ -26,8 +25,6 @@ export async function keepDiscardedFrame(
     if (disk.freeBytes() < frame.bytes.length) return { notCopied: 'the disk is nearly full' };
     await mkdir(folder, { recursive: true, mode: 0o700 });
     await writeFile(temporary, frame.bytes, { mode: 0o600, flush: true });
-    const others = (await readdir(folder)).filter((each) => NAME.test(each) && each !== name).sort();
-    for (const oldest of others.slice(0, 1 - DISCARDED_FRAMES_MAX)) await rm(join(folder, oldest));
     await rename(temporary, join(folder, name));
     for (const directory of [folder, path]) await syncDirectory(directory);
     return { copy: join(folder, name) };
@@ -37,7 +34,7 @@ export async function keepDiscardedFrame(
   }
 }
 
-/** Sorts in log order. Repeated starts give one frame the same name, so they do not displace the other copies. */
+/** Sorts in log order. Repeated starts give one frame the same name, so they add no copies. */
 function nameOf({ segment, offset, bytes }: TornFrame): string {
   const position = [segment, offset].map((number) => String(number).padStart(10, '0')).join('-');
   return `${position}-${createHash('sha256').update(bytes).digest('hex').slice(0, 8)}.frame`;

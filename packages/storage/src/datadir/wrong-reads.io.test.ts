@@ -4,8 +4,10 @@ import { basename, join } from 'node:path';
 import { must } from '@flotilla/base';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type TemporaryDirectory, temporaryDirectory } from '../lmdb/test-harness.ts';
-import { BLOCK_BYTES } from '../wal/frame.ts';
+import { BLOCK_BYTES, FRAME_HEADER_BYTES } from '../wal/frame.ts';
+import { openSegment } from '../wal/open-segment.ts';
 import { segmentPath } from '../wal/segment.ts';
+import { SegmentGuard } from '../wal/segment-guard.ts';
 import { readStoredLogs } from '../wal/stored-logs.ts';
 import {
   allEntries,
@@ -16,7 +18,7 @@ import {
   recover,
   storedBatch,
 } from '../wal/test-harness.ts';
-import { DISCARDED_FRAMES_MAX, keepDiscardedFrame } from './discarded-frames.ts';
+import { keepDiscardedFrame } from './discarded-frames.ts';
 import { digestOf, fill, keyOf, withDirectory } from './test-harness.ts';
 
 const group = { gid: 1, incarnation: 1 };
@@ -138,6 +140,17 @@ describe('if the page cache holds zeros', () => {
       await commit(logStore, { group, entries: entriesOf(14, 14) });
     }));
 
+  test('at a start, the log does not appear overwritten once the cache is correct', () => {
+    interceptReads((bytes) => isCached(bytes) && bytes.length === FRAME_HEADER_BYTES && bytes.fill(0));
+    const { segments, last } = recover(wal);
+    const file = openSegment(wal, must(segments.at(-1), 'a segment'), must(last, 'a frame').offset);
+    restoreReads();
+    const guard = new SegmentGuard(wal);
+    guard.watch(file, file.head, must(last, 'a frame').offset);
+    expect(guard.check([])).toBeUndefined();
+    fs.closeSync(file.fd);
+  });
+
   test('a rollback or a recovery finds no corrupt batch', () => {
     interceptReads((bytes) => isCached(bytes) && bytes.fill(0));
     const batches = readStoredLogs(wal).flatMap((stored) => [...stored.runs()]);
@@ -186,11 +199,12 @@ describe('an incomplete last frame', () => {
   });
 });
 
-test('only the last copies are kept, and a repeated copy displaces none', async () => {
+test('every discarded frame is kept once', async () => {
   const names = new Set<string>();
   for (const segment of [8, 9, 10, 11, 12, 12]) {
     const kept = await keepDiscardedFrame(path, { segment, offset: BLOCK_BYTES, bytes: Uint8Array.of(1) });
     names.add('copy' in kept ? basename(kept.copy) : kept.notCopied);
-    expect(readdirSync(join(path, 'discarded')).sort()).toEqual([...names].slice(-DISCARDED_FRAMES_MAX));
+    expect(readdirSync(join(path, 'discarded')).sort()).toEqual([...names]);
   }
+  expect(names.size).toBe(5);
 });

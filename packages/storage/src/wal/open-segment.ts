@@ -1,6 +1,7 @@
 import { closeSync, constants, fstatSync, openSync, type Stats } from 'node:fs';
 import { resolve } from 'node:path';
 import { readConfirmed } from '../read-errors/read-again.ts';
+import { readUncached } from '../read-errors/system-disk.ts';
 import { FRAME_HEADER_BYTES } from './frame.ts';
 import { type Segment, segmentPath } from './segment.ts';
 
@@ -21,6 +22,8 @@ export function openSegment(directory: string, segment: Segment, offset: number)
   try {
     const head = new Uint8Array(FRAME_HEADER_BYTES);
     readConfirmed(fd, head, offset);
+    // Recovery may have found this header on the disk although the page cache holds zeros.
+    if (head.every((byte) => byte === 0)) head.set(readUncached(path, offset, head.length) ?? []);
     return { segment, path, fd, stats: fstatSync(fd), head };
   } catch (error) {
     closeSync(fd);
