@@ -28,7 +28,7 @@ export const admission: readonly Sabotage[] = sabotagesOf([
     'a store with idle time tolerates jitter',
     ['jitter does not shrink'],
     rules,
-    window('(isSaturated ? 0 : JITTER_MS)', '0'),
+    window(' - JITTER_MS', ''),
   ],
   [
     'admission-base-latency-never-rises',

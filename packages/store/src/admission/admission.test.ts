@@ -208,3 +208,9 @@ test('a light connection bypasses the queue, but neither starves it nor overtake
   admission.beginProposal(group, other, MIB / 2 + 1);
   expect(mayPropose(light)).toBe(false);
 });
+
+test('a long round trip does not shrink the window of a store that is busy with reads, but not saturated', () => {
+  const rig = new Rig();
+  rig.fill(10, (position) => (position === 0 ? { idleMs: 20, busyMs: 80 } : { idleMs: 0, busyMs: 0 }));
+  expect(rig.window).toBe(32 * MIB);
+});
