@@ -2,12 +2,14 @@ import { pause } from '../../../test/support/process/waits.ts';
 import { type LocalCluster, stepOf } from '../compare/flotilla.ts';
 import { withSecondClient } from '../compare/second-client.ts';
 import { closedLoop, warmUp } from '../lib/closed-loop.ts';
-import { loadOf } from '../lib/load.ts';
+import { loadOf, type Measurement } from '../lib/load.ts';
+import { medianRound } from '../lib/ratios.ts';
 import type { Plan, Report } from './plan.ts';
 
 /** Measures a client alone, and then beside a second one. */
 
 const WRITER_CALLERS = 512;
+const WRITER_INTERVALS = 7;
 const GREEDY_CALLERS = 2_000;
 const GET_INTERVAL_MS = 500;
 /** The writer's calls share batches, so the code that runs once per batch needs more of them. */
@@ -15,18 +17,26 @@ const WRITER_WARMUP_SCALE = 5;
 /** Time for admission control to adapt to the second client. */
 const SETTLE_SECONDS = 2;
 
+/** A flush halves the writer's rate for seconds. Both cases therefore alternate, and each reports its median interval. */
 export async function measureWriter(cluster: LocalCluster, plan: Plan, report: Report): Promise<void> {
-  const timing = { ...plan.timing, warmupSeconds: SETTLE_SECONDS };
+  const timing = { warmupSeconds: SETTLE_SECONDS / 2, seconds: plan.timing.seconds / 3 };
   const put = stepOf(cluster.db, loadOf('put', WRITER_CALLERS, plan.keys));
   await warmUp(WRITER_CALLERS, WRITER_WARMUP_SCALE * plan.warmupOperations, put);
-  report('writer alone', await closedLoop(WRITER_CALLERS, timing, put));
-  await using light = await cluster.connect();
-  const get = stepOf(light, loadOf('get', 1, 1));
-  const [beside] = await Promise.all([
-    closedLoop(WRITER_CALLERS, timing, put),
-    closedLoop(1, timing, (...args) => Promise.all([get(...args), pause(GET_INTERVAL_MS)])),
-  ]);
-  report('writer beside light', beside);
+  const alone: Measurement[] = [];
+  const beside: Measurement[] = [];
+  while (beside.length < WRITER_INTERVALS) {
+    alone.push(await closedLoop(WRITER_CALLERS, timing, put));
+    await using light = await cluster.connect();
+    const get = stepOf(light, loadOf('get', 1, 1));
+    const [writer] = await Promise.all([
+      closedLoop(WRITER_CALLERS, timing, put),
+      closedLoop(1, timing, (...args) => Promise.all([get(...args), pause(GET_INTERVAL_MS)])),
+    ]);
+    beside.push(writer);
+  }
+  const rateOf = ({ opsPerSecond }: Measurement): number => opsPerSecond;
+  report('writer alone', medianRound(alone, rateOf));
+  report('writer beside light', medianRound(beside, rateOf));
 }
 
 export async function measureLight(cluster: LocalCluster, plan: Plan, report: Report): Promise<void> {
