@@ -17,26 +17,32 @@ const WRITER_WARMUP_SCALE = 5;
 /** Time for admission control to adapt to the second client. */
 const SETTLE_SECONDS = 2;
 
-/** A flush halves the writer's rate for seconds. Both cases therefore alternate, and each reports its median interval. */
+/** The mean rate of the intervals, and the latencies of the median one. */
+function combine(intervals: readonly Measurement[]): Measurement {
+  const total = intervals.reduce((sum, { opsPerSecond }) => sum + opsPerSecond, 0);
+  return { ...medianRound(intervals, ({ p99Ms }) => p99Ms), opsPerSecond: total / intervals.length };
+}
+
+/** A flush slows the writer for seconds, so the two cases alternate. The light client stays connected while it is silent. */
 export async function measureWriter(cluster: LocalCluster, plan: Plan, report: Report): Promise<void> {
-  const timing = { warmupSeconds: SETTLE_SECONDS / 2, seconds: plan.timing.seconds / 3 };
+  const timing = { warmupSeconds: SETTLE_SECONDS / 2, seconds: plan.timing.seconds / 2 };
   const put = stepOf(cluster.db, loadOf('put', WRITER_CALLERS, plan.keys));
+  await using light = await cluster.connect();
+  const get = stepOf(light, loadOf('get', 1, 1));
   await warmUp(WRITER_CALLERS, WRITER_WARMUP_SCALE * plan.warmupOperations, put);
   const alone: Measurement[] = [];
   const beside: Measurement[] = [];
-  while (beside.length < WRITER_INTERVALS) {
-    alone.push(await closedLoop(WRITER_CALLERS, timing, put));
-    await using light = await cluster.connect();
-    const get = stepOf(light, loadOf('get', 1, 1));
+  for (let interval = 0; interval < 2 * WRITER_INTERVALS; interval++) {
+    // Each case goes first in every second pair.
+    const isBeside = (interval + 1) % 4 >= 2;
     const [writer] = await Promise.all([
       closedLoop(WRITER_CALLERS, timing, put),
-      closedLoop(1, timing, (...args) => Promise.all([get(...args), pause(GET_INTERVAL_MS)])),
+      isBeside && closedLoop(1, timing, (...args) => Promise.all([get(...args), pause(GET_INTERVAL_MS)])),
     ]);
-    beside.push(writer);
+    (isBeside ? beside : alone).push(writer);
   }
-  const rateOf = ({ opsPerSecond }: Measurement): number => opsPerSecond;
-  report('writer alone', medianRound(alone, rateOf));
-  report('writer beside light', medianRound(beside, rateOf));
+  report('writer alone', combine(alone));
+  report('writer beside light', combine(beside));
 }
 
 export async function measureLight(cluster: LocalCluster, plan: Plan, report: Report): Promise<void> {
