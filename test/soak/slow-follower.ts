@@ -66,7 +66,10 @@ export async function slowFollower(db: Db, stores: readonly Store[], signal: Abo
     writeFileSync(lowSpaceFlagOf(follower.data), '');
     while ((await metric('apply_backlog_full')) === 0) await sleep(250, undefined, { signal });
     const { problems } = await db.admin.status();
-    assert.match(problems.map(({ what }) => what).join(), new RegExp(`${follower.id} is too far behind`));
+    assert.match(
+      problems.map(({ what }) => what).join(),
+      new RegExp(`${follower.id} is too far behind, and receives`),
+    );
     const before = allocatedBytes(follower.data);
     await write(MISSED_MIB);
     const grownMiB = (allocatedBytes(follower.data) - before) / MIB;

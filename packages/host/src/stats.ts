@@ -42,6 +42,8 @@ export interface HostStats {
   readonly isLogSlow?: boolean;
   /** So many entries wait for apply that leaders pause replication to this store. */
   readonly isBacklogFull?: boolean;
+  /** The store has so many unapplied entries that it could not serve as a leader. */
+  readonly isBacklogLarge?: boolean;
   readonly inboxBytes: number;
   /** Frames dropped because the inbox was full. */
   readonly inboxDropped: number;
@@ -94,6 +96,7 @@ export function collectStats(sources: StatsSources, now: number): HostStats {
     isStateSlow: sources.disks.isStateSlow,
     isLogSlow: sources.disks.isLogSlow,
     isBacklogFull: sources.disks.isBacklogFull,
+    isBacklogLarge: sources.disks.isBacklogLarge,
     inboxBytes: dispatcher.inbox.bytes,
     inboxDropped: dispatcher.inbox.dropped,
     uncommittedBytes: registry.budget.bytes,

@@ -67,7 +67,8 @@ function watchReadiness(store: RunningStore, firstReady: (text: string) => void)
   const poll = (): void => {
     const { ready, reasons } = store.node.readiness();
     timer = setTimeout(poll, ready || announced ? READY_WATCH_MS : READY_POLL_MS);
-    const now = ready ? 'ready' : reasons.join('; ');
+    // A reason that has only lasted longer is not a change.
+    const now = ready ? 'ready' : reasons.join('; ').replaceAll(/stuck for [^:]+/g, '');
     if (now === before) return;
     before = now;
     store.log.log('info', ready ? 'store-ready' : 'store-not-ready', { reasons });

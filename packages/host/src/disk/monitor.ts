@@ -49,7 +49,11 @@ export class DiskMonitor {
 
   /** Whether the state store persistently falls behind the write rate. */
   get isStateSlow(): boolean {
-    return this.#waits.isStateSlow || this.#deps.backlog.isLarge;
+    return this.#waits.isStateSlow || this.isBacklogLarge;
+  }
+
+  get isBacklogLarge(): boolean {
+    return this.#deps.backlog.isLarge;
   }
 
   /** Whether the log has recently stalled or limited the write rate. */

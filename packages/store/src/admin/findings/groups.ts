@@ -23,7 +23,7 @@ export function findInGroups(context: FindingContext): void {
     if (stuck === '') continue;
     addProblem({
       severity: gid === 0 || shards > 0 ? 'critical' : 'warning',
-      what: `${formatGroup(gid)} is making no progress`,
+      what: noProgress(gid),
       evidence: `its leader on ${leader} is ${stuck}`,
       next: 'check the disks and logs of the named stores',
       command: 'flotilla top',
@@ -118,4 +118,9 @@ function unassignedShards({ config, addProblem }: FindingContext): void {
     next: 'create a group to own them',
     command: shell`flotilla join ${gid} --stores ${ids.join(',')}`,
   });
+}
+
+/** The problem of a group whose leader is stuck. */
+export function noProgress(gid: number): string {
+  return `${formatGroup(gid)} is making no progress`;
 }

@@ -16,14 +16,20 @@ export function diskConditions(storeId: StoreId, disk: DiskSpace): StatusProblem
   ];
 }
 
-export function backlogConditions(storeId: StoreId, { isBacklogFull }: HostStats): StatusProblem[] {
-  if (isBacklogFull !== true) return [];
+export function backlogConditions(
+  storeId: StoreId,
+  { isBacklogFull, isBacklogLarge }: HostStats,
+): StatusProblem[] {
+  if (isBacklogFull !== true && isBacklogLarge !== true) return [];
+  const [effect, cause] =
+    isBacklogFull === true
+      ? ['receives new writes only where a quorum needs it', 'it has no space for more unapplied entries']
+      : ['cannot serve as a leader', 'it applies entries more slowly than it receives them'];
   return [
     {
       severity: 'warning',
-      what: `store ${storeId} is too far behind, and receives new writes only where a quorum needs it`,
-      evidence:
-        'it has no space for more unapplied entries; if another store fails, reads and writes can wait until this one has caught up',
+      what: `store ${storeId} is too far behind, and ${effect}`,
+      evidence: `${cause}; if another store fails, reads and writes can wait until this one has caught up`,
       next: 'stop no other store; reduce the write rate, or use a faster or larger disk',
       command: 'iostat -x 1',
     },

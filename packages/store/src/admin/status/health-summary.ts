@@ -1,6 +1,7 @@
 import { formatList, plural, type StoreId } from '@flotilla/base';
 import type { ClusterConfig, ClusterHealth, GroupStatus, StatusProblem, StoreStatus } from '@flotilla/wire';
 import { formatGroups } from '../findings/context.ts';
+import { noProgress } from '../findings/groups.ts';
 import { RESTORE_IN_PROGRESS } from '../findings/restore.ts';
 
 interface SummaryInputs {
@@ -26,7 +27,7 @@ export function summarizeHealth({
   observer,
 }: SummaryInputs): HealthSummary {
   const problems = found.filter(({ severity }) => severity !== 'advice');
-  const served = describeServedShards(config, groups);
+  const served = describeServedShards(config, groups, problems);
   const isRestoring = problems.some(({ what }) => what === RESTORE_IN_PROGRESS);
   if (problems.length === 0) {
     const up = plural(stores.filter((store) => store.up).length, 'store');
@@ -65,10 +66,16 @@ export function summarizeHealth({
   };
 }
 
-function describeServedShards({ shards }: ClusterConfig, groups: readonly GroupStatus[]): string {
+function describeServedShards(
+  { shards }: ClusterConfig,
+  groups: readonly GroupStatus[],
+  problems: readonly StatusProblem[],
+): string {
+  const found = new Set(problems.map(({ what }) => what));
+  const isStopped = ({ gid, leader }: GroupStatus): boolean => leader === '' || found.has(noProgress(gid));
   const unowned = shards.filter(({ owner }) => owner === 0).length;
   const unserved = groups.reduce(
-    (sum, group) => sum + (group.leader === '' ? group.shards : group.shardsNotServing.length),
+    (sum, group) => sum + (isStopped(group) ? group.shards : group.shardsNotServing.length),
     unowned,
   );
   // No thousands separator: scripts match the shard count in the headline.

@@ -101,6 +101,14 @@ test('an unserved shard is an outage unless it is moving', () => {
   expect(stuck.headline).toContain('1 of 128 shards is not served');
 });
 
+test('the shards of a stuck leader do not count as served', () => {
+  const config = configOf(1);
+  const stuck = { ...leader(1, [...config.shards.keys()]), stuck: 'stuck for 7 s' };
+  const reports = new Map([['s1', reportOf('s1', [leader(0, []), stuck])]]);
+  const { headline } = makeStatus({ clusterId: 'c', config, reports, after: '' });
+  expect(headline).toContain('128 of 128 shards are not served');
+});
+
 test('counts all unserved shards even when the list is truncated', () => {
   const missing = Array.from({ length: 100 }, (_, shard) => shard);
   const { headline, groups } = statusOf(configOf(1), missing);
