@@ -114,6 +114,21 @@ test.each<[string, (bytes: Uint8Array) => unknown]>([
   expect(wrong).toBeGreaterThan(100);
 });
 
+test('a wrong read of a batch in an earlier segment does not make its log corrupt', async () => {
+  const { segment, offset } = storedBatch(wal, group, 0);
+  await withDirectory(path, async ({ logStore }) => {
+    for (const entry of entriesOf(14, 53))
+      await commit(logStore, { group, entries: [{ ...entry, data: new Uint8Array(500_000) }] });
+  });
+  expect(storedBatch(wal, group, -1).segment).toBeGreaterThan(segment);
+  interceptReads((bytes, file) => {
+    if (file === segmentPath(wal, segment)) bytes[offset] = ~(bytes[offset] as number);
+  });
+  const { groups, misreadSegments } = recover(wal);
+  expect(groups.flatMap(({ log }) => log.corruption ?? [])).toEqual([]);
+  expect(misreadSegments).toEqual([segment]);
+});
+
 describe('if the page cache holds zeros', () => {
   /** Only direct reads, which use resizable buffers, are correct. */
   const isCached = ({ buffer }: Uint8Array): boolean => Reflect.get(buffer, 'resizable') !== true;

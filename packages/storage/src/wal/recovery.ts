@@ -47,7 +47,8 @@ export interface RecoveredLog {
  */
 export function recoverLog(source: SegmentSource, hasher: Hasher): RecoveredLog {
   const first = new Recovery(source, hasher, false).batch();
-  if (first.problems.length === 0 && first.groups.every(({ damage }) => damage.length === 0)) return first;
+  if (first.problems.length === 0 && first.groups.every(({ log }) => log.corruption === undefined))
+    return first;
   return new Recovery(source, hasher, true).batch();
 }
 
