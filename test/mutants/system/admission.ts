@@ -28,7 +28,7 @@ export const admission: readonly Sabotage[] = sabotagesOf([
     'a store with idle time tolerates jitter',
     ['jitter does not shrink'],
     rules,
-    window(' - JITTER_MS', ''),
+    window('(isSaturated ? 0 : JITTER_MS)', '0'),
   ],
   [
     'admission-base-latency-never-rises',

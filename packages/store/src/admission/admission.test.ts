@@ -211,6 +211,11 @@ test('a light connection bypasses the queue, but neither starves it nor overtake
 
 test('a long round trip does not shrink the window of a store that is busy with reads, but not saturated', () => {
   const rig = new Rig();
-  rig.fill(10, (position) => (position === 0 ? { idleMs: 20, busyMs: 80 } : { idleMs: 0, busyMs: 0 }));
+  const reader = rig.connect();
+  rig.fill(10, (position) => {
+    if (position > 0) return { idleMs: 0, busyMs: 0 };
+    rig.admission.chargeReads(reader, 80, 0);
+    return { idleMs: 20, busyMs: 80 };
+  });
   expect(rig.window).toBe(32 * MIB);
 });

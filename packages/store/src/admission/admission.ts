@@ -62,6 +62,7 @@ export class Admission {
   #proposedWeight = 0;
   /** The time that reads have taken in this turn. */
   #readMs = 0;
+  #totalReadMs = 0;
   #idleMsOfTurn: number | undefined;
   #isScheduled = false;
   #ticks = 0;
@@ -71,9 +72,9 @@ export class Admission {
     this.accounts = new Accounts(options.storeId, options.now);
   }
 
-  /** The total time for which the thread has been idle. It does not change during a turn. */
+  /** The thread's total idle time, sampled once per turn. It includes reads, which a smaller write window would not shorten. */
   get #idleMs(): number {
-    this.#idleMsOfTurn ??= this.#options.now() - this.#options.busyMs();
+    this.#idleMsOfTurn ??= this.#options.now() - this.#options.busyMs() + this.#totalReadMs;
     return this.#idleMsOfTurn;
   }
 
@@ -107,6 +108,7 @@ export class Admission {
   /** Records a step of reads, and returns its cost. */
   chargeReads(account: Account, tookMs: number, resultBytes: number): number {
     this.#readMs += tookMs;
+    this.#totalReadMs += tookMs;
     account.user.totals.bytes += resultBytes;
     account.user.limiter?.takeBytes(resultBytes);
     this.accounts.charge(account, STEP_MS + tookMs);

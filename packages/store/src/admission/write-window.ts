@@ -48,9 +48,8 @@ export class WriteWindow {
     this.#baseMs ??= idleMs;
     if (latencyMs < this.#baseMs || (!isSaturated && weightAhead < sizeMin))
       this.#baseMs += (idleMs - this.#baseMs) / BASE_SAMPLES;
-    // The base excludes the store's own work, which delays a proposal only once the store is saturated.
-    const delayMs = isSaturated ? latencyMs : idleMs - JITTER_MS;
-    if (delayMs > BASE_FACTOR * this.#baseMs) this.size -= Math.ceil(weight / 2);
+    if (latencyMs > BASE_FACTOR * this.#baseMs + (isSaturated ? 0 : JITTER_MS))
+      this.size -= Math.ceil(weight / 2);
     else if (2 * (weightAhead + weight) >= this.size) this.size += weight;
     this.size = Math.min(WINDOW_MAX, Math.max(sizeMin, this.size));
   }
