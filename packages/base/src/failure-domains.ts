@@ -51,19 +51,32 @@ export interface PlacementCandidate extends StoreLocation {
   readonly hasReadReplicas?: boolean;
 }
 
+/** Whether a group of `size` voters would lose its quorum with the node of `store`, if that store joined these members. */
+export function concentratesOnNode(
+  store: StoreLocation,
+  members: readonly StoreLocation[],
+  size: number,
+): boolean {
+  return size >= 3 && 2 * (sharing('node', store, members).length + 1) >= size;
+}
+
 /**
  * Chooses the store for a group's next replica: the one that shares a node with the fewest members, then a
- * zone, then the one with the fewest replicas, then the first. Returns undefined if all are members.
+ * zone, then the one with the fewest replicas, then the first. Returns undefined if all are members. A store with
+ * read replicas is chosen only if each other would put a quorum of the `size` voters on one node.
  */
 export function chooseStore<T extends PlacementCandidate>(
   candidates: readonly T[],
   members: readonly StoreLocation[],
+  size: number = members.length + 1,
 ): T | undefined {
+  const isUnsafe = (store: T): number => Number(concentratesOnNode(store, members, size));
   const shared = (level: Level, store: T): number => sharing(level, store, members).length;
   return candidates
     .filter(({ storeId }) => !members.some((member) => member.storeId === storeId))
     .sort(
       (left, right) =>
+        isUnsafe(left) - isUnsafe(right) ||
         Number(left.hasReadReplicas === true) - Number(right.hasReadReplicas === true) ||
         shared('node', left) - shared('node', right) ||
         shared('zone', left) - shared('zone', right) ||

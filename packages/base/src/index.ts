@@ -20,11 +20,12 @@ export {
 } from './bytes.ts';
 export { Reader, Writer } from './codec.ts';
 export { type ConfigCause, decodeCause, encodeCause } from './config-causes.ts';
+export { DISK_RESERVE_BYTES, hasRoomFor, noRoomText } from './disk-room.ts';
 export { durationText, parseDuration } from './duration.ts';
 export type { ErrorDetails, Outcome, Retry } from './errors.ts';
 export { CorruptionError, DecodeError, FlotillaError, NewerFormatError, UsageError } from './errors.ts';
 export type { FailureDomain, PlacementCandidate, StoreLocation } from './failure-domains.ts';
-export { chooseStore, quorumDomain, usualVoterCount } from './failure-domains.ts';
+export { chooseStore, concentratesOnNode, quorumDomain, usualVoterCount } from './failure-domains.ts';
 export { Fifo } from './fifo.ts';
 export { type Forecast, forecast, type HeldOutErrors, HOUR_MS, type SeriesKind } from './forecast.ts';
 export {
@@ -70,6 +71,7 @@ export { Scratch } from './scratch.ts';
 export { shell, shellWord } from './shell.ts';
 export { allocateShortLived } from './short-lived.ts';
 export { editDistance, nearest } from './spelling.ts';
+export { NODE_PREFIX, storesNamed } from './store-names.ts';
 export { parseJson, parseStrictJson, repeatedField } from './strict-json.ts';
 export { resultOf, resultsOf, runTask, type Start, type Task } from './task.ts';
 export { TokenBucket } from './token-bucket.ts';

@@ -129,7 +129,7 @@ export function chooseVoters(
     return Boolean(store[survive]) && sharing.length < minorityOf(size);
   };
   const add = (isWanted: (store: StoreLocation) => boolean): boolean => {
-    const store = current.find(isWanted) ?? chooseStore(candidates.filter(isWanted), voters);
+    const store = current.find(isWanted) ?? chooseStore(candidates.filter(isWanted), voters, size);
     if (store !== undefined) voters.push(store);
     return store !== undefined;
   };

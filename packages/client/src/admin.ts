@@ -49,6 +49,7 @@ import {
   restoreRules,
 } from './options/rules.ts';
 import type { CallOptions } from './promise-operations.ts';
+import { type DrainOptions, Drains } from './scale/drain.ts';
 import { runScale, type ScaleOptions } from './scale/run.ts';
 import type { ScalePlan } from './scale/steps.ts';
 import { forNewestStore } from './upgrade-status.ts';
@@ -124,7 +125,7 @@ export class Admin {
   scale(options: ScaleOptions = {}): Promise<ScalePlan> {
     return runScale(
       this.#core,
-      (call) => Promise.all([this.config(undefined, call), this.status(call)]),
+      (call) => this.#observe(call),
       (call) => this.moves(call),
       options,
     );
@@ -318,19 +319,22 @@ export class Admin {
     return this.#call('cancelReplace', { requestId: this.#core.requestId(), gid }, options);
   }
 
-  /** Moves all replicas off a store, a few at a time, and places no new ones on it. */
-  drain(store: string, options: PlanOptions = {}): Promise<MembersResult> {
-    return this.#call('drain', { ...this.#plannedChange(options), store }, options);
+  /**
+   * Moves all replicas off a store or a node, and places no new ones there. A name that is both means the store, and
+   * `node:NAME` always means the node. Resolves when the replacements are scheduled.
+   */
+  drain(store: string, options: DrainOptions = {}): Promise<MembersResult> {
+    return this.#drains().start(store, options);
   }
 
-  /** Returns the replacements that draining all these stores would start, and changes nothing. */
+  /** Returns the replacements that draining all these stores or nodes would start, and changes nothing. */
   planDrain(stores: readonly string[], options: CallOptions = {}): Promise<MembersResult> {
-    return this.#call('planDrain', { stores }, options);
+    return this.#drains().preview(stores, options);
   }
 
-  /** Stops draining a store. It keeps its remaining replicas. */
+  /** Stops draining a store or a node. It keeps its remaining replicas. */
   undrain(store: string, options: CallOptions = {}): Promise<MembersResult> {
-    return this.#call('undrain', { requestId: this.#core.requestId(), store }, options);
+    return this.#drains().undo(store, options);
   }
 
   /** Removes a permanently stopped store without replicas from the config. Idempotent. */
@@ -517,6 +521,14 @@ export class Admin {
       })),
       configNumber: config.number,
     };
+  }
+
+  #observe(options: CallOptions): Promise<[ClusterConfig, ClusterStatus]> {
+    return Promise.all([this.config(undefined, options), this.status(options)]);
+  }
+
+  #drains(): Drains {
+    return new Drains(this.#core, (call) => this.#observe(call));
   }
 
   #plannedChange(options: PlanOptions): { readonly requestId: string; readonly plan: boolean } {

@@ -139,6 +139,7 @@ export type {
   ReadOptions,
   WriteResult,
 } from './promise-operations.ts';
+export type { DrainOptions } from './scale/drain.ts';
 export type { ScaleOptions } from './scale/run.ts';
 export type { ScalePlan, ScaleStep, ScaleTarget } from './scale/steps.ts';
 export { EVENT_CHANNEL, OPERATION_CHANNEL, type OperationMessage } from './telemetry.ts';

@@ -1,4 +1,4 @@
-import { assert } from '@flotilla/base';
+import { assert, DISK_RESERVE_BYTES } from '@flotilla/base';
 
 /** Host settings that are safe to change at any restart. Times are in ms. */
 export interface HostTuning {
@@ -150,7 +150,7 @@ export const hostTuning: HostTuning = {
   logKeepBytes: 16_777_216,
   logHoldBytes: 1_073_741_824,
   inboxBytesMax: 67_108_864,
-  diskLowBytes: 536_870_912,
+  diskLowBytes: DISK_RESERVE_BYTES,
   diskFullBytes: 268_435_456,
   diskReserveBytes: 134_217_728,
   snapshotsInMax: 2,

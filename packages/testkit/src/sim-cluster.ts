@@ -28,6 +28,8 @@ export interface ClusterOptions {
   readonly sabotage?: DiskSabotage | undefined;
   /** Spreads the stores over this many zones, in turn. Default: none. */
   readonly zones?: number | undefined;
+  /** Spreads the stores over this many nodes, `n1`, `n2` and so on, in turn. Default: none. */
+  readonly nodes?: number | undefined;
   readonly regions?: RegionLayout | undefined;
   /** Default: true. */
   readonly clockDrift?: boolean | undefined;
@@ -75,6 +77,7 @@ export class SimCluster {
     this.stores = ids.map((id, at) => {
       return new SimStore(this.world, id, {
         zone: options.zones ? `z${1 + (at % options.zones)}` : undefined,
+        node: options.nodes ? `n${1 + (at % options.nodes)}` : undefined,
         bootstrap: initialStores.includes(id) ? initialStores : undefined,
         seeds: initialStores.map((id) => `${id}:7400`),
         shardCount: options.shards,

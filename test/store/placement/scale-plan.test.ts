@@ -1,120 +1,14 @@
 import { Prng, placementViolations, quorumDomain, type StoreLocation } from '@flotilla/base';
-import type { ScaleStep, ScaleTarget } from '@flotilla/client';
-import { entryFormats, type GroupRecord } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import { idsOf, type ScaleStatus } from '../../../packages/client/src/scale/goal.ts';
-import { planScale } from '../../../packages/client/src/scale/plan.ts';
-import { ControllerHarness, storeRecord } from '../../../packages/controller/src/testing/harness.ts';
-
-const SHARD_BYTES = 1_000;
-const SHARDS = 120;
-
-/** The production controller, with copies that end on request. */
-class Model {
-  readonly controller = new ControllerHarness();
-  readonly stores: readonly StoreLocation[];
-  readonly leaders = new Map<number, string>();
-  readonly quarantined = new Set<string>();
-  readonly down = new Set<string>();
-  freeBytes = 1e9;
-
-  constructor(count: number, locate: (at: number) => Partial<StoreLocation> = () => ({})) {
-    this.stores = Array.from({ length: count }, (_, at) => ({
-      storeId: `s${at + 1}`,
-      zone: '',
-      ...locate(at),
-    }));
-    const stores = this.stores.map(({ storeId, zone }) => ({ ...storeRecord(storeId), zone }));
-    const replicas = stores
-      .slice(0, 3)
-      .map(({ storeId, incarnation }, at) => ({ raftId: at + 1, storeId, storeIncarnation: incarnation }));
-    this.controller.ok({
-      kind: 'found',
-      clusterId: 'c',
-      shardCount: SHARDS,
-      replicas,
-      stores,
-      format: entryFormats.max,
-    });
-  }
-
-  leaderOf({ gid, replicas }: GroupRecord): string {
-    return idsOf(replicas).find((id) => id === this.leaders.get(gid)) ?? (idsOf(replicas)[0] as string);
-  }
-
-  votersOf({ replicas }: GroupRecord): StoreLocation[] {
-    return this.stores.filter(({ storeId }) => idsOf(replicas).includes(storeId));
-  }
-
-  plan(target: ScaleTarget = {}, taken: readonly ScaleStep[] = []) {
-    const sizes = this.controller.sizes();
-    const status = {
-      stores: this.stores.map((store) => ({
-        ...store,
-        up: !this.down.has(store.storeId),
-        diskFreeBytes: this.freeBytes,
-      })),
-      groups: this.controller.groups().map((group) => ({
-        gid: group.gid,
-        leader: this.leaderOf(group),
-        bytes: SHARD_BYTES * (sizes[group.gid] ?? 0),
-        shardsNotServing: [],
-        replicas: group.replicas.map((place) => ({
-          ...place,
-          role: this.down.has(place.storeId) || this.quarantined.has(place.storeId) ? 'unknown' : 'follower',
-        })),
-      })),
-    };
-    return planScale(this.controller.config, status as unknown as ScaleStatus, target, taken);
-  }
-
-  start(step: ScaleStep): void {
-    if (step.kind === 'transferLeader') this.leaders.set(step.gid, step.store);
-    else if (step.kind === 'replace') this.controller.ok({ ...step, damaged: undefined });
-    else if (step.kind !== 'join') this.controller.ok(step);
-    else {
-      const groups = Object.entries(step.groups).map(([gid, stores]) => ({ gid: Number(gid), stores }));
-      this.controller.ok({ kind: 'join', groups });
-    }
-  }
-
-  settle(): void {
-    this.controller.settleAll();
-    this.controller.endChanges();
-  }
-
-  /** With `random`, it is interrupted within its rounds. */
-  scale(target: ScaleTarget = {}, random?: Prng, afterRound = (): void => {}): ScaleStep[] {
-    const taken: ScaleStep[] = [];
-    for (let round = 0; round < 200; round++) {
-      const { next, isWaiting } = this.plan(target, taken);
-      if (next.length === 0 && !isWaiting) return taken;
-      for (const step of next.slice(0, random && 1 + random.below(4))) {
-        this.start(step);
-        taken.push(step);
-      }
-      if (random?.chance(0.3) !== true) this.settle();
-      afterRound();
-    }
-    throw new Error(`scaling does not end: ${JSON.stringify(taken.slice(-5))}`);
-  }
-}
+import { idsOf } from '../../../packages/client/src/scale/goal.ts';
+import { storeRecord } from '../../../packages/controller/src/testing/harness.ts';
+import { Model, SHARD_BYTES, SHARDS, shuffled, spread } from '../../support/store/placement-model.ts';
 
 function onThreeOf(count: number, locate?: (at: number) => Partial<StoreLocation>): Model {
   const model = new Model(count, locate);
   model.scale({ stores: ['s1', 's2', 's3'] });
   for (const store of idsOf(model.stores)) model.start({ kind: 'undrain', store });
   return model;
-}
-
-function shuffled<T>(random: Prng, items: readonly T[]): T[] {
-  const rest = [...items];
-  return items.flatMap(() => rest.splice(random.below(rest.length), 1));
-}
-
-function spread(stores: readonly string[], held: readonly string[]): number {
-  const counts = stores.map((store) => held.filter((each) => each === store).length);
-  return Math.max(...counts) - Math.min(...counts);
 }
 
 const FIRST_SEED = Number(process.env.FLOTILLA_SEED ?? 1);

@@ -1,3 +1,4 @@
+import { NODE_PREFIX } from '@flotilla/base';
 import type { Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 
@@ -36,6 +37,11 @@ export function storeIdOf(text: string, place: string): string {
   throw new CommandFailure(
     `${place}: "${text}" is not a store id: use 1 to 64 of a-z A-Z 0-9 . _ - and separate ids with commas, like s1,s2,s3`,
   );
+}
+
+/** Accepts a store ID or the name of a node. A node whose name is not a valid store ID needs the prefix `node:`. */
+export function storeOrNodeOf(text: string, place: string): string {
+  return text.startsWith(NODE_PREFIX) ? text : storeIdOf(text, place);
 }
 
 export function storeListOf(text: string, place: string): string[] {

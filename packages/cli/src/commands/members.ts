@@ -1,10 +1,11 @@
+import { storesNamed } from '@flotilla/base';
 import type { Db, MembersResult } from '@flotilla/client';
 import type { Command } from 'commander';
 import type { CommandSpec, Context } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import { placementAfter, placementWarnings, type Topology } from '../members/placement.ts';
 import { waitForReplicas } from '../members/wait.ts';
-import { gidOf, storeIdOf, storeListOf } from './arguments.ts';
+import { gidOf, storeIdOf, storeListOf, storeOrNodeOf } from './arguments.ts';
 import { printChange } from './change.ts';
 import { placement } from './placement-policy.ts';
 import { actions, maintenance } from './repair.ts';
@@ -175,36 +176,42 @@ const replicas: CommandSpec = {
 
 const drain: CommandSpec = {
   usage: 'drain <stores...>',
-  summary: 'move all replicas off stores so that they can be decommissioned',
-  examples: ['drain s4 --plan', 'drain s4 --undo'],
+  summary: 'move all replicas off stores or nodes so that they can be decommissioned',
+  examples: ['drain s4 --plan', 'drain node:m3 --undo'],
   options: (command: Command) => {
     command.option('--undo', 'stop draining; the store keeps its remaining replicas');
     planOption(command);
   },
   async run(context, args, options) {
     const { output } = context;
-    const stores = args.map((text) => storeIdOf(text, 'the store'));
+    const names = args.map((text) => storeOrNodeOf(text, 'the store'));
     const onlyPlan = options.plan === true;
     if (options.undo === true && onlyPlan)
       throw new CommandFailure('--undo and --plan are mutually exclusive');
     const database = await context.database();
     if (options.undo === true) {
-      for (const store of stores) await printResult(context, await database.admin.undrain(store), false);
+      for (const name of names) await printResult(context, await database.admin.undrain(name), false);
       return;
     }
     const before = await database.admin.status();
-    if (onlyPlan && stores.length > 1) {
-      const result = await database.admin.planDrain(stores);
+    if (onlyPlan && names.length > 1) {
+      const result = await database.admin.planDrain(names);
       warnAboutPlacement(context, result, before);
       return printResult(context, result, true);
     }
     // Mark all stores before waiting, so that replicas are not copied from one of them to the next.
-    for (const store of stores) {
-      const result = await database.admin.drain(store, { plan: onlyPlan });
+    for (const name of names) {
+      const result = await database.admin.drain(name, { plan: onlyPlan, together: names });
       warnAboutPlacement(context, result, before);
       await printResult(context, result, onlyPlan);
     }
     if (onlyPlan) return;
+    const known = (await database.admin.status()).stores;
+    if (names.some((name) => storesNamed(name, known).length === 0))
+      throw new CommandFailure(
+        'the drain has started, but the status omits its stores: run the command again to follow it',
+      );
+    const stores = [...new Set(names.flatMap((name) => storesNamed(name, known)))];
     await waitForReplicas(context, database, ...stores.map((store) => ({ store })));
     for (const store of stores) {
       const text = `store ${store} holds no replica any more: shut it down, then run: flotilla forget ${store}`;

@@ -4,14 +4,14 @@ import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { interrupted, untilSignal } from '../moves/until-signal.ts';
 import { planLines, stepText } from '../scale/text.ts';
 import { WaitProgress } from '../text/wait-progress.ts';
-import { integerOption, storeIdOf } from './arguments.ts';
+import { integerOption, storeOrNodeOf } from './arguments.ts';
 
 const GROUPS_MAX = 65_536;
 
 function targetOf(options: Options): ScaleTarget {
   const lists = (options.without ?? []) as readonly string[];
   return {
-    without: lists.flatMap((list) => list.split(',')).map((id) => storeIdOf(id.trim(), '--without')),
+    without: lists.flatMap((list) => list.split(',')).map((id) => storeOrNodeOf(id.trim(), '--without')),
     groups: options.groups === undefined ? undefined : integerOption(options, 'groups', 1, GROUPS_MAX),
   };
 }
@@ -69,7 +69,7 @@ export const scaleCommand: CommandSpec = {
   examples: ['scale --plan', 'scale --without s4'],
   options: (command) => {
     command
-      .option('--without <ids...>', 'comma-separated IDs of the stores to empty')
+      .option('--without <ids...>', 'comma-separated stores or nodes to empty; node:NAME always means a node')
       .option('--groups <n>', 'number of data groups (default: one per store, unless there are more)')
       .option('--plan', 'dry run: show the steps and the bytes to copy')
       .option('--statefulset <name>', "follow this StatefulSet's annotation flotilla/stores until stopped")

@@ -99,7 +99,8 @@ function storesOf(
   return found;
 }
 
-function votersAhead(group: GroupRecord): string[] {
+/** The stores of the voters once the open change has ended. */
+export function votersAhead(group: GroupRecord): string[] {
   const { change, replicas } = group;
   if (change === undefined || change.cancelling) return idsOf(replicas);
   return idsOf(namedReplicas({ ...group, learners: [] }).filter(({ raftId }) => raftId !== change.remove));

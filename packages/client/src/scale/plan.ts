@@ -1,8 +1,9 @@
-import { formatList, groupBy } from '@flotilla/base';
+import { formatList, groupBy, NODE_PREFIX } from '@flotilla/base';
 import { type ClusterConfig, type GroupRecord, preferredLeaders, provenFaulty } from '@flotilla/wire';
 import { checkSpace, costOf } from './cost.ts';
-import { type Goal, goalOf, groupName, idsOf, refusal, type ScaleStatus } from './goal.ts';
+import { type Goal, goalOf, groupName, idsOf, type ScaleStatus } from './goal.ts';
 import type { Replacement } from './layout.ts';
+import { locationsOf, resolveNames } from './names.ts';
 import { notesOf } from './notes.ts';
 import type { ScalePlan, ScaleStep, ScaleTarget } from './steps.ts';
 
@@ -40,14 +41,10 @@ export function planScale(
     };
     return { plan: { ...unchanged, stores: target.stores ?? [], obstacle }, next: [], isWaiting: true };
   }
-  const goal = goalOf(config, status, target);
+  const without = resolveNames(target.without ?? [], locationsOf(config, status));
+  const goal = goalOf(config, status, { ...target, without });
   const cost = costOf(config, status, goal);
   const notes = notesOf(config, goal);
-  const unknown = target.without?.filter(isUnknown) ?? [];
-  if (unknown.length > 0) {
-    const text = `the cluster has no store ${formatList(unknown)}: its stores are ${formatList(idsOf(config.stores))}`;
-    throw refusal('unknown-store', text);
-  }
   const open = openCopies(config);
   const obstacle = obstacleOf(config, status, goal);
   const isWaiting = open > 0 || obstacle !== undefined;
@@ -84,8 +81,12 @@ function openCopies({ shards, groups, controller }: ClusterConfig): number {
 }
 
 function obstacleOf(config: ClusterConfig, status: ScaleStatus, { wanted }: Goal): string | undefined {
-  const down = wanted.find(({ isUp }) => !isUp)?.storeId;
-  if (down !== undefined) return `store ${down} is down: start it, or scale without it`;
+  const down = wanted.find(({ isUp }) => !isUp);
+  if (down !== undefined) {
+    const sharing = status.stores.filter(({ node }) => node && node === down.node);
+    const isNodeDown = sharing.length > 1 && !sharing.some(({ up }) => up);
+    return `store ${down.storeId} is down: start it, or scale without ${isNodeDown ? NODE_PREFIX + down.node : 'it'}`;
+  }
   if (config.policy.maintenance === true)
     return 'maintenance mode is on: end it with flotilla maintenance off';
   if (config.extensions?.doubling !== undefined) return 'the shard count is doubling: see flotilla status';

@@ -8,6 +8,7 @@ import { scaleRules } from '../options/rules.ts';
 import type { CallOptions } from '../promise-operations.ts';
 import { wholeNumber } from '../values.ts';
 import { refusal, type ScaleStatus } from './goal.ts';
+import { ambiguityNotes, checkRemainingNodes, locationsOf, resolveNames } from './names.ts';
 import { planScale } from './plan.ts';
 import { type CopyStatus, StallDetector } from './stall.ts';
 import type { ScalePlan, ScaleStep, ScaleTarget } from './steps.ts';
@@ -43,9 +44,15 @@ export async function runScale(
 ): Promise<ScalePlan> {
   checkOptions('admin.scale', options, scaleRules);
   const { without, stores, groups, plan: isDryRun, onStep, onProgress, ...call } = options;
-  const target = checkTarget({ without, stores, groups });
+  const names = checkTarget({ without, stores, groups }).without ?? [];
   let state: ClusterState | undefined = await observe(call);
-  let { plan } = planScale(...state, target);
+  const locations = locationsOf(...state);
+  checkRemainingNodes(names, state[0], locations);
+  // Names are resolved once, because the node of a store is briefly unknown when it restarts.
+  const target = { without: resolveNames(names, locations), stores, groups };
+  const nameNotes = ambiguityNotes(names, locations);
+  const withNotes = (plan: ScalePlan): ScalePlan => ({ ...plan, notes: [...nameNotes, ...plan.notes] });
+  let plan = withNotes(planScale(...state, target).plan);
   if (isDryRun === true) return plan;
   const taken = { steps: [] as ScaleStep[], copies: 0, bytes: 0 };
   const changes = new Map<string, number>();
@@ -55,7 +62,7 @@ export async function runScale(
     // A store that lags may not know the last step yet.
     const planned =
       state && state[0].number >= configNumber ? planScale(...state, target, taken.steps) : undefined;
-    plan = planned?.plan ?? plan;
+    if (planned !== undefined) plan = withNotes(planned.plan);
     taken.copies = Math.max(taken.copies, plan.copies);
     taken.bytes = Math.max(taken.bytes, plan.bytes);
     const next = planned?.next ?? [];

@@ -10,7 +10,7 @@ export type ScaleStep =
 
 /** The stores and groups that `scale` aims for. By default it uses all stores that neither drain nor hold only read replicas. */
 export interface ScaleTarget {
-  /** Stores to empty. */
+  /** Stores or nodes to empty. A name that is both means the store, and `node:NAME` always means the node. */
   readonly without?: readonly string[] | undefined;
   /** Uses exactly these stores, even if they are draining, and empties the others. Waits until each has started. */
   readonly stores?: readonly string[] | undefined;

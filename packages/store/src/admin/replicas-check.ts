@@ -1,9 +1,9 @@
-import { formatList, type StoreId } from '@flotilla/base';
+import { formatList, hasRoomFor, noRoomText, type StoreId } from '@flotilla/base';
 import type { AdminReply, ClusterConfig, GroupRecord } from '@flotilla/wire';
 import { formatGroup } from './findings/context.ts';
 import { hasHealthyReplica } from './replace-check.ts';
 import { failure } from './replies.ts';
-import type { StoreReport } from './status/report.ts';
+import type { ReplicaReport, StoreReport } from './status/report.ts';
 
 /** What the controller's leader knows about the stores. A connected store that did not report in time is only busy. */
 export interface StoreStates {
@@ -21,6 +21,20 @@ export function unavailableMembers(group: GroupRecord, { reports, isConnected }:
     });
 }
 
+export function leaderReport(group: GroupRecord, reports: StoreStates['reports']): ReplicaReport | undefined {
+  return group.replicas
+    .flatMap(({ storeId }) => reports.get(storeId)?.replicas ?? [])
+    .find(
+      ({ gid, incarnation, role }) =>
+        gid === group.gid && incarnation === group.incarnation && role === 'leader',
+    );
+}
+
+/** The size of a group's keys and values; 0 without a leader. */
+export function groupBytes(group: GroupRecord, reports: StoreStates['reports']): number {
+  return (leaderReport(group, reports)?.serving ?? []).reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
 /** Returns the reason why the group cannot move to these stores now, or undefined. */
 export function setReplicasProblem(
   config: ClusterConfig,
@@ -36,11 +50,17 @@ export function setReplicasProblem(
     const what = `so it cannot receive a replica of ${name}`;
     if (report === undefined && !states.isConnected(storeId))
       return failure('store-down', `store ${storeId} does not answer, ${what}: start it first`);
-    if (report !== undefined && report.vitals.diskRoom !== 'enough')
+    // A read replica is promoted with its data.
+    const bytes = group.learners?.some((place) => place.storeId === storeId)
+      ? 0
+      : groupBytes(group, states.reports);
+    if (report !== undefined && !hasRoomFor(bytes, report.vitals.diskFreeBytes)) {
+      const why = noRoomText(storeId, bytes, report.vitals.diskFreeBytes);
       return failure(
         'store-full',
-        `the disk of store ${storeId} is almost full, ${what}: free some space first`,
+        `the disk is too full for a replica of ${name}: ${why}. Free some space first`,
       );
+    }
   }
   const unavailable = unavailableMembers(group, states);
   if (2 * unavailable.length >= group.replicas.length) {

@@ -57,6 +57,7 @@ import { LogClock } from '../log-clock.ts';
 import { Moves } from '../moves/moves.ts';
 import { moveTuning } from '../moves/tuning.ts';
 import { AutoRebalance, mayBalance } from '../placement/auto-rebalance.ts';
+import { KnownNodes } from '../placement/known-nodes.ts';
 import { LeaderPlacementDriver } from '../placement/leader-placement-driver.ts';
 import { LearnerDriver } from '../placement/learner-driver.ts';
 import { MemberDriver } from '../placement/member-driver.ts';
@@ -215,6 +216,7 @@ export class StoreComponents {
     register(new LearnerDriver(context));
     serveLeaderTransfers(context);
     serveDrainPlans(context);
+    const nodes = register(new KnownNodes(context, reports));
 
     // Maintenance
     this.integrity = register(
@@ -231,7 +233,7 @@ export class StoreComponents {
       new RepairDriver({
         ...context,
         proven,
-        diskLowBytes: options.tuning?.diskLowBytes ?? hostTuning.diskLowBytes,
+        nodeOf: (id) => nodes.nodeOf(id),
         survey: reports,
         propose: (command) => changes.decided(command),
       }),
@@ -356,6 +358,7 @@ export class StoreComponents {
     this.status = new StatusAdmin(context, {
       report: () => ({
         users: admission.accounts.loads,
+        ...nodes.report(),
         ...makeReport({
           storeId,
           host,
@@ -369,6 +372,7 @@ export class StoreComponents {
       }),
       usage: () => collectUsage(host, counters()),
       proven,
+      nodes,
       moves: movesAdmin.survey,
       tierStatus: (done) => tiering.admin.status(done),
     });

@@ -4,7 +4,7 @@ import type { Host } from '@flotilla/host';
 import type { LogSink, PeerLinks } from '@flotilla/ports';
 import type { ClusterConfig, GroupRecord, StatusProblem } from '@flotilla/wire';
 import { formatGroups } from '../admin/findings/context.ts';
-import { unavailableMembers } from '../admin/replicas-check.ts';
+import { groupBytes, leaderReport, unavailableMembers } from '../admin/replicas-check.ts';
 import type { StoreReport } from '../admin/status/report.ts';
 import type { ProvenStores } from '../evidence/proven-stores.ts';
 import { Downtime } from './downtime.ts';
@@ -36,8 +36,7 @@ export interface RepairDriverOptions {
   readonly log: LogSink;
   readonly proven: ProvenStores;
   readonly now: () => number;
-  /** The free space below which a store refuses new replicas. */
-  readonly diskLowBytes: number;
+  readonly nodeOf: (storeId: StoreId) => string | undefined;
   readonly survey: (done: (reports: Reports) => void) => void;
   readonly propose: (command: RepairCommand) => void;
 }
@@ -116,17 +115,17 @@ export class RepairDriver {
   }
 
   #repair(reports: Reports): void {
-    const { log, propose, diskLowBytes } = this.#options;
+    const { log, propose, nodeOf } = this.#options;
     const active = this.#observe();
     if (active === undefined) return;
     const live = new Map<StoreId, LiveStore>();
     for (const [storeId, { vitals }] of reports) {
       this.#downtime.answered(storeId);
-      live.set(storeId, { node: vitals.node, spareBytes: vitals.diskFreeBytes - diskLowBytes });
+      live.set(storeId, { freeBytes: vitals.diskFreeBytes });
     }
     const overdue = this.#overdue(active);
     const healthOf = (group: GroupRecord): GroupHealth => groupHealth(group, reports);
-    const { repairs, blocked } = planRepairs({ config: active.config, overdue, live, healthOf });
+    const { repairs, blocked } = planRepairs({ config: active.config, overdue, live, nodeOf, healthOf });
     this.#problems = [...blocked].map(([obstacle, gids]) => blockedProblem(obstacle, gids));
     for (const command of repairs) {
       const { gid, from, to, downMs } = command;
@@ -137,16 +136,10 @@ export class RepairDriver {
 }
 
 function groupHealth(group: GroupRecord, reports: Reports): GroupHealth {
-  const leader = group.replicas
-    .flatMap(({ storeId }) => reports.get(storeId)?.replicas ?? [])
-    .find(
-      ({ gid, incarnation, role }) =>
-        gid === group.gid && incarnation === group.incarnation && role === 'leader',
-    );
   const unavailable = unavailableMembers(group, { reports, isConnected: () => false });
   return {
-    hasQuorum: leader !== undefined && 2 * unavailable.length < group.replicas.length,
-    bytes: (leader?.serving ?? []).reduce((sum, { bytes }) => sum + bytes, 0),
+    hasQuorum: leaderReport(group, reports) !== undefined && 2 * unavailable.length < group.replicas.length,
+    bytes: groupBytes(group, reports),
   };
 }
 

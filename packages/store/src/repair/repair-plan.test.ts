@@ -1,8 +1,9 @@
+import { DISK_RESERVE_BYTES } from '@flotilla/base';
 import { EMPTY_CONFIG } from '@flotilla/controller';
 import { type ClusterConfig, type GroupRecord, newGroupRecord } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { Downtime } from './downtime.ts';
-import { isWidespreadOutage, type LiveStore, planRepairs, type RepairFacts } from './repair-plan.ts';
+import { isWidespreadOutage, planRepairs, type RepairFacts } from './repair-plan.ts';
 
 function group(gid: number, stores: string): GroupRecord {
   const places = stores.split(' ').map((storeId, at) => ({ raftId: at + 1, storeId, storeIncarnation: 'i' }));
@@ -29,7 +30,7 @@ function configOf(stores: string, ...groups: readonly string[]): ClusterConfig {
 /** c1 is overdue, and each group holds 100 bytes. */
 function plan(
   config: ClusterConfig,
-  stores: Readonly<Record<string, Partial<LiveStore>>> = {},
+  stores: Readonly<Record<string, { node?: string; spareBytes?: number }>> = {},
   facts: Partial<RepairFacts> = {},
 ): string[] {
   const running = config.stores.filter(({ storeId }) => storeId !== 'c1');
@@ -37,8 +38,12 @@ function plan(
     config,
     overdue: new Map([['c1', 60_000]]),
     live: new Map(
-      running.map(({ storeId }) => [storeId, { node: undefined, spareBytes: 1_000, ...stores[storeId] }]),
+      running.map(({ storeId }) => [
+        storeId,
+        { freeBytes: DISK_RESERVE_BYTES + (stores[storeId]?.spareBytes ?? 1_000) },
+      ]),
     ),
+    nodeOf: (storeId) => stores[storeId]?.node,
     healthOf: () => ({ hasQuorum: true, bytes: 100 }),
     ...facts,
   });
@@ -62,6 +67,12 @@ test('a quorum is not concentrated in one zone or node, unless it already was', 
     '1: domains',
   ]);
   expect(plan(configOf('a1 a2 a3 c1', 'a1 a2 c1'))).toEqual(['1 to a3']);
+});
+
+test('the node of a voter that is down counts too', () => {
+  const nodes = { a1: { node: 'n' }, b1: { node: 'n' }, f1: { node: 'n' } };
+  const live = new Map(['a1', 'd1', 'e1', 'f1'].map((storeId) => [storeId, { freeBytes: 1e12 }]));
+  expect(plan(configOf('a1 b1 c1 d1 e1 f1', 'a1 b1 c1 d1 e1'), nodes, { live })).toEqual(['1: domains']);
 });
 
 test('a store needs room for twice the data, including that of other repairs', () => {

@@ -1,6 +1,8 @@
 import {
   bestReplacements,
   chooseStore,
+  concentratesOnNode,
+  hasRoomFor,
   quorumDomain,
   type StoreId,
   type StoreLocation,
@@ -18,9 +20,7 @@ import { type ClusterConfig, type GroupRecord, incomingReplica } from '@flotilla
 
 /** A store that answered the survey. */
 export interface LiveStore {
-  readonly node: string | undefined;
-  /** Free space beyond the level at which the store refuses new replicas. */
-  readonly spareBytes: number;
+  readonly freeBytes: number;
 }
 
 export interface GroupHealth {
@@ -35,6 +35,7 @@ export interface RepairFacts {
   /** The stores that have been down for longer than the policy allows or have a proof against them, with their downtime in ms. */
   readonly overdue: ReadonlyMap<StoreId, number>;
   readonly live: ReadonlyMap<StoreId, LiveStore>;
+  readonly nodeOf: (storeId: StoreId) => string | undefined;
   readonly healthOf: (group: GroupRecord) => GroupHealth;
 }
 
@@ -46,14 +47,11 @@ export interface RepairPlan {
   readonly blocked: ReadonlyMap<Obstacle, readonly number[]>;
 }
 
-/** Disk space per byte of keys and values, which allows for page overhead and the log. */
-const SPACE_FACTOR = 2;
-
 /** A store's load, including the replicas that are being copied to it. */
-interface Candidate extends StoreLocation {
+interface Candidate extends StoreLocation, LiveStore {
   replicas: number;
   incoming: number;
-  spareBytes: number;
+  incomingBytes: number;
 }
 
 export function holdsReplicas({ controller, groups }: ClusterConfig, storeId: StoreId): boolean {
@@ -110,12 +108,21 @@ function mustWait({ config, overdue }: RepairFacts, group: GroupRecord, from: St
   return config.stores.some(({ storeId, draining }) => draining && staying.includes(storeId));
 }
 
-function candidatesOf({ config, overdue, live, healthOf }: RepairFacts): readonly Candidate[] {
+function candidatesOf({ config, overdue, live, nodeOf, healthOf }: RepairFacts): readonly Candidate[] {
   const candidates = new Map<StoreId, Candidate>();
   for (const { storeId, zone, region, draining } of config.stores) {
     const store = live.get(storeId);
     if (store !== undefined && !draining && !overdue.has(storeId))
-      candidates.set(storeId, { storeId, zone, region, ...store, replicas: 0, incoming: 0 });
+      candidates.set(storeId, {
+        storeId,
+        zone,
+        region,
+        node: nodeOf(storeId),
+        ...store,
+        replicas: 0,
+        incoming: 0,
+        incomingBytes: 0,
+      });
   }
   for (const group of [config.controller, ...config.groups]) {
     for (const { storeId } of group.replicas) {
@@ -132,12 +139,12 @@ function candidatesOf({ config, overdue, live, healthOf }: RepairFacts): readonl
 function reserve(candidate: Candidate, bytes: number): void {
   candidate.replicas++;
   candidate.incoming++;
-  candidate.spareBytes -= SPACE_FACTOR * bytes;
+  candidate.incomingBytes += bytes;
 }
 
 /** Obeys the placement policy. Prefers an unused node, then an unused zone, then the fewest replicas, then the most free space. */
 function chooseTarget(
-  { config, live, healthOf }: RepairFacts,
+  { config, nodeOf, healthOf }: RepairFacts,
   group: GroupRecord,
   from: StoreId,
   candidates: readonly Candidate[],
@@ -145,19 +152,22 @@ function chooseTarget(
   const intended = intendedStores(config, group);
   const members = config.stores
     .filter(({ storeId }) => intended.includes(storeId))
-    .map(({ storeId, zone, region }) => ({ storeId, zone, region, node: live.get(storeId)?.node }));
+    .map(({ storeId, zone, region }) => ({ storeId, zone, region, node: nodeOf(storeId) }));
   const staying = members.filter(({ storeId }) => storeId !== from);
   const unused = candidates.filter(({ storeId }) => !intended.includes(storeId));
   if (unused.length === 0) return 'stores';
-  const neededBytes = SPACE_FACTOR * healthOf(group).bytes;
-  const fitting = unused.filter(({ spareBytes }) => spareBytes > neededBytes);
+  const { bytes } = healthOf(group);
+  const fitting = unused.filter(({ incomingBytes, freeBytes }) =>
+    hasRoomFor(incomingBytes + bytes, freeBytes),
+  );
   if (fitting.length === 0) return 'space';
   // Replicas do not move back, so a worse placement would outlast the outage.
   const safe = fitting.filter((store) => exposure([...staying, store]) <= exposure(members));
-  safe.sort((left, right) => right.spareBytes - left.spareBytes);
+  safe.sort((left, right) => right.freeBytes - right.incomingBytes - (left.freeBytes - left.incomingBytes));
   if (safe.length === 0) return 'domains';
   const suitable = bestReplacements(policyOf(config, group.gid), members, from, safe);
-  return chooseStore(avoidLearnerStores(config, suitable), staying) ?? 'policy';
+  const spread = suitable.filter((store) => !concentratesOnNode(store, staying, members.length));
+  return chooseStore(avoidLearnerStores(config, spread.length > 0 ? spread : suitable), staying) ?? 'policy';
 }
 
 /** 2 if the loss of one node would cost the group its quorum, 1 if that of one zone would, and otherwise 0. */

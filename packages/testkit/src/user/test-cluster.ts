@@ -24,6 +24,8 @@ export interface TestClusterOptions {
   readonly regions?: RegionLayout;
   /** Spreads the stores over this many zones, in turn. Default: none. */
   readonly zones?: number | undefined;
+  /** Spreads the stores over this many nodes, `n1`, `n2` and so on, in turn. Default: none. */
+  readonly nodes?: number | undefined;
   /** Store clocks drift apart by up to 1%, so that skew moves leaders after a few minutes. Default: true. */
   readonly clockDrift?: boolean;
   /** Records all client calls for `story` and `check`. Default: true. */
@@ -86,6 +88,7 @@ export class TestCluster implements Disposable {
       shards: wholeNumber('shards', shards, groups, limits.shardCountMax),
       tuning: {},
       zones: wholeNumber('zones', options.zones ?? 0, 0, STORES_MAX),
+      nodes: wholeNumber('nodes', options.nodes ?? 0, 0, STORES_MAX),
       regions: options.regions,
       clockDrift: options.clockDrift,
       pieceBytes: limits.importPieceBytes,

@@ -40,6 +40,7 @@ export interface SimStoreOptions {
   readonly bootstrap: readonly string[] | undefined;
   readonly seeds: readonly string[];
   readonly zone?: string | undefined;
+  readonly node?: string | undefined;
   readonly shardCount: number;
   readonly tuning: Partial<HostTuning>;
   /** Chunk size for shard moves. */
@@ -262,6 +263,7 @@ export class SimStore {
         storeId: this.id,
         address: this.address,
         zone: this.#options.zone,
+        node: this.#options.node,
         region: world.links.regions?.regionOf(this.id),
         version: '1.0.0',
         bootstrap: this.#options.bootstrap,

@@ -71,7 +71,7 @@ export type StoreStatus = {
   readonly address: string;
   readonly zone: string;
   readonly region?: string | undefined;
-  /** The machine that the store runs on. Absent if it is not configured or the store did not respond. */
+  /** The machine that the store runs on. Absent if it is not configured, or if the store is down and no other remembers it. */
   readonly node?: string | undefined;
   /** The store responded, possibly through another store. Otherwise the fields below are empty or 0. */
   readonly up: boolean;

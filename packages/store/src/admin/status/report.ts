@@ -75,6 +75,16 @@ const baseReport = message(
 );
 export const encodeReport = baseReport.encode;
 
+/** The node of a store in the run that has this incarnation and address version; empty if it has none. */
+const knownNode = struct({
+  storeId: text16(64),
+  incarnation: text16(1024),
+  addressVersion: u53,
+  node: text16(1024),
+});
+export type KnownNode = ValueOf<typeof knownNode>;
+const knownNodes = message(list(knownNode, limits.storesMax));
+
 export interface StoreReport extends ValueOf<typeof baseReport> {
   readonly vitals: Vitals;
   /** Present only on request, and never in protocol format 1. Encoded separately: see `reportReply`. */
@@ -91,6 +101,8 @@ export interface StoreReport extends ValueOf<typeof baseReport> {
   readonly snapshots?: readonly SnapshotReport[];
   /** A shard that it leads has many session rows. Also encoded separately. */
   readonly sessionRows?: SessionRows;
+  /** The nodes of the stores that it cannot reach. Also encoded separately. */
+  readonly absentNodes?: readonly KnownNode[];
 }
 
 function roleOf(replica: Replica): ReplicaRole {
@@ -195,6 +207,7 @@ export function reportReply(report: StoreReport): ControlObject {
     hasBackup: report.hasBackup,
     oldClients: report.oldClients,
     snapshots: report.snapshots,
+    ...(report.absentNodes && { absentNodes: knownNodes.encode(report.absentNodes) }),
     ...(report.sessionRows && { sessionRows: sessionRowsReport.encode(report.sessionRows) }),
   };
 }
@@ -216,6 +229,9 @@ export function decodeReport(bytes: Uint8Array, fields: ControlObject = {}): Sto
     ...(usage instanceof Uint8Array ? { usage: usageReport.decode(usage) } : {}),
     ...(fields.sessionRows instanceof Uint8Array
       ? { sessionRows: sessionRowsReport.decode(fields.sessionRows) }
+      : {}),
+    ...(fields.absentNodes instanceof Uint8Array
+      ? { absentNodes: knownNodes.decode(fields.absentNodes) }
       : {}),
     ...(fields.users === undefined ? {} : { users: readUserLoads(fields.users) }),
     ...(hasSpike === true ? { hasSpike } : {}),

@@ -37,6 +37,8 @@ export interface StatusSurvey extends StartOptions {
   readonly config: ClusterConfig;
   readonly reports: ReadonlyMap<StoreId, StoreReport>;
   readonly proven?: ProvenStores;
+  /** The last known node of a store that did not report. */
+  readonly nodeOf?: (storeId: StoreId) => string | undefined;
   /** The store that collected the reports. */
   readonly observer?: StoreId;
 }
@@ -50,6 +52,7 @@ export function wholeStatus({
   reports,
   proven,
   observer,
+  nodeOf,
   ...start
 }: StatusSurvey): WholeStatus {
   const records = config.number === 0 ? [] : [config.controller, ...config.groups];
@@ -59,7 +62,7 @@ export function wholeStatus({
   const groups = records.map((record) => groupStatus(record, owned.get(record.gid) ?? [], config, reports));
   const held = groupsByStore(groups);
   const stores = config.stores.map((store) =>
-    storeStatus(store, held.get(store.storeId) ?? [], reports.get(store.storeId)),
+    storeStatus(store, held.get(store.storeId) ?? [], reports.get(store.storeId), nodeOf?.(store.storeId)),
   );
   const problems = findProblems(config, groups, reports, start, proven?.(config));
   return {
@@ -180,6 +183,7 @@ function storeStatus(
   { storeId, incarnation, address, zone, region }: StoreRecord,
   groups: readonly GroupStatus[],
   report: StoreReport | undefined,
+  lastNode: string | undefined,
 ): StoreStatus {
   const vitals = report?.vitals;
   return {
@@ -188,7 +192,7 @@ function storeStatus(
     address,
     zone,
     region,
-    node: vitals?.node,
+    node: vitals?.node ?? lastNode,
     slowCopies: vitals?.slowCopies,
     up: report !== undefined,
     replicas: groups.filter(({ replicas, learners = [] }) =>
