@@ -51,6 +51,8 @@ const suites = {
   tiering: [vitest('test/process/storage/tiering.long'), { FLOTILLA_SEED: seed }],
   // An installed cluster with cold values, through read errors on all stores and the collections of a clone.
   'last-copy': [vitest('test/process/storage/last-copy.long')],
+  // Three machines of three processes, as network namespaces, through the loss and replacement of one.
+  machines: [bootstrap('test/machines/main.ts')],
   // Pods are restarted, added and removed under heavy writes.
   pods: [vitest('test/process/deployment/kubernetes'), { FLOTILLA_REST_MS: '15' }],
   // The Kubernetes guide against a real control plane. Run `.ci/install-control-plane` first.

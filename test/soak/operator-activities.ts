@@ -14,6 +14,7 @@ import { readErrors } from './read-errors.ts';
 import { restorePoints } from './restore-points.ts';
 import { restoredPrefix } from './restored-prefix.ts';
 import { scalerAndSlowFollower } from './scaled-cluster.ts';
+import { supervisedStores } from './supervised-stores.ts';
 import { throttledBackup } from './throttled-backup.ts';
 
 /** What operators do, through the installed command. */
@@ -176,4 +177,5 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   scale: scaling,
   'moves under load': busyMove,
   restart,
+  'several processes': supervisedStores,
 };

@@ -1,3 +1,4 @@
+export { checkOmittedStores } from './datadir/omitted-stores.ts';
 export type { StaticPage, StaticPages } from './http.ts';
 export type { ProcessHooks } from './process.ts';
 export { EXIT_BROKEN, runStoreProcess } from './process.ts';

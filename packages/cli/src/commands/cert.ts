@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { formatChoices, formatList, isStoreId } from '@flotilla/base';
-import { resolvePath } from '@flotilla/server/texts';
+import { PROCESSES_MAX, processId, resolvePath } from '@flotilla/server/texts';
 import type { Issued } from '../cert/issue.ts';
 import { KeyDirectory } from '../cert/key-directory.ts';
 import type { Algorithm } from '../cert/x509.ts';
@@ -15,9 +15,9 @@ const DEFAULT_CLUSTER = 'flotilla';
 
 const optionsByAction = {
   ca: ['cluster', 'days', 'algorithm'],
-  store: ['cluster', 'days', 'hosts'],
+  store: ['cluster', 'days', 'hosts', 'processes'],
   client: ['cluster', 'days', 'hosts'],
-  renew: ['days'],
+  renew: ['days', 'processes'],
   'backup-key': [],
   'encryption-key': [],
 } as const;
@@ -43,12 +43,22 @@ function nameOf(text: string): string {
   );
 }
 
-function namesOf(action: Action, words: readonly string[]): string[] {
+function namesOf(action: Action, words: readonly string[], options: Options): string[] {
   const takesNames = action === 'store' || action === 'client' || action === 'renew';
   if (takesNames && words.length === 0) throw new CommandFailure(`cert ${action} needs one or more names`);
   if (!takesNames && words.length > 0)
     throw new CommandFailure(`cert ${action} takes no names: see cert --help`);
-  return [...new Set(words.flatMap((word) => word.split(',')).map(nameOf))];
+  const length = integerOption({ processes: 1, ...options }, 'processes', 1, PROCESSES_MAX);
+  const withProcesses = (name: string): string[] =>
+    Array.from({ length }, (_, at) => processId(name, at + 1));
+  return [
+    ...new Set(
+      words
+        .flatMap((word) => word.split(','))
+        .flatMap(withProcesses)
+        .map(nameOf),
+    ),
+  ];
 }
 
 function hostsOf(text: string | undefined): string[] {
@@ -84,7 +94,10 @@ async function perform(action: Action, names: readonly string[], options: Option
   if (action === 'backup-key') return [createBackupKey(directory)];
   if (action === 'encryption-key') return [createEncryptionKey(directory)];
   if (action === 'renew') return renewLeaves(directory, names, days);
-  return createLeaves(directory, names, { role: action, days, cluster, hosts: hostsOf(given.hosts) });
+  // A machine that gets more processes keeps the certificates that it has.
+  const missing = names.filter((name) => !directory.has(name, 'crt'));
+  const wanted = given.processes !== undefined && missing.length > 0 ? missing : names;
+  return createLeaves(directory, wanted, { role: action, days, cluster, hosts: hostsOf(given.hosts) });
 }
 
 function issuedText({ files, subject, expires }: Issued): string {
@@ -110,11 +123,15 @@ export const certCommand: CommandSpec = {
         '--hosts <names>',
         'store, client: comma-separated host names and IP addresses, for browsers and scrapers',
       )
+      .option(
+        '--processes <n>',
+        'store, renew: include NAME.2 to NAME.n, for store --processes; store skips existing certificates',
+      )
       .option('--algorithm <name>', 'ca: ecdsa (default) or ml-dsa, for the CA and all of its certificates');
   },
   async run({ output }, [text = '', ...words], options) {
     const action = actionOf(text, options);
-    for (const issued of await perform(action, namesOf(action, words), options))
+    for (const issued of await perform(action, namesOf(action, words, options), options))
       await (output.json ? output.value(issued) : output.line(issuedText(issued)));
   },
 };

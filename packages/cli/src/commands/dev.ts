@@ -6,13 +6,13 @@ import { resolveDataPath } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import type { CommandSpec, Options } from '../command-spec.ts';
 import { connector } from '../connect.ts';
+import { DevCluster } from '../dev/cluster.ts';
 import { defaultHttpPort, serveHttpApi } from '../dev/http-api.ts';
 import { checkData, type DevOptions, omittedStores, planDev } from '../dev/plan.ts';
 import { checkPortsFree } from '../dev/ports.ts';
 import { withRecoveryToken } from '../dev/recovery-token.ts';
 import { restoreIntoDev, shapeFor } from '../dev/restore.ts';
 import { securePlan } from '../dev/secure.ts';
-import { Supervisor } from '../dev/supervisor.ts';
 import { CommandFailure } from '../failure.ts';
 import { addFlags, rejectFlags } from '../flags.ts';
 import { openSource } from '../restore/open-source.ts';
@@ -117,7 +117,7 @@ export const devCommand: CommandSpec = {
     const forgotten = omittedStores(place, plan).map(
       (id) => `warning: ${place} also holds store ${id}, which is not started: increase --stores to start it`,
     );
-    const supervisor = new Supervisor({
+    const cluster = new DevCluster({
       plan,
       logDirectory: join(place, 'logs'),
       restart: options.restart === true,
@@ -128,6 +128,6 @@ export const devCommand: CommandSpec = {
       serveHttp: () => serveHttpApi(plan, httpPort, globals, (line) => output.note(line)),
       restore: backup && ((database, signal) => restoreIntoDev(database, output, backup, signal)),
     });
-    await supervisor.run();
+    await cluster.run();
   },
 };

@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 import { ownInvocation, runInForeground } from '../child-command.ts';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
+import { warnOfOtherDirectories } from '../supervisor/other-directories.ts';
 import { entryJson, entryLines, logLines, replicaLines, storeLines } from '../text/inspect.ts';
 import { gidOf, numberOf } from './arguments.ts';
 
@@ -148,6 +149,7 @@ export const inspectCommand: CommandSpec = {
       }
       return;
     }
+    warnOfOtherDirectories(resolveDataPath(directory), context.output);
     const flags = ['--from', String(choice.from), '--limit', String(choice.limit), IN_PLACE];
     if (choice.withKeys) flags.push('--keys');
     if (context.output.json) flags.push('--json');

@@ -85,7 +85,7 @@ export const recoverCommand: CommandSpec = {
     if (options.report === true && file !== undefined)
       throw new CommandFailure('--report does not take --reports');
     const recovery = await import('@flotilla/server/recovery');
-    const paths = args.map((path) => resolveDataPath(path));
+    const paths = await recovery.withProcessDirectories(args.map((path) => resolveDataPath(path)));
     const progress = new Progress(output, 'replicas');
     const onProgress = (done: number, total: number): void => progress.update(done, total, done);
     if (options.report === true) {

@@ -3,11 +3,12 @@ import { flushCompileCache } from 'node:module';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { StoreConfig } from '@flotilla/server/config';
-import { resolvePath, VARIABLE } from '@flotilla/server/texts';
+import { processDirectories, resolvePath, VARIABLE } from '@flotilla/server/texts';
 import { Option } from 'commander';
 import type { CommandSpec, Options } from '../command-spec.ts';
 import { CommandFailure, QuietExit } from '../failure.ts';
 import { type Environment, variable } from '../globals.ts';
+import { Machine } from '../supervisor/machine.ts';
 import { decodeInput } from '../transfer/decode.ts';
 
 /** The `store` command. Its flags are generated from the server's settings table. */
@@ -22,9 +23,12 @@ async function readConfigFile(path: string | undefined): Promise<{ path: string;
   }
 }
 
-async function readConfig(options: Options, environment: Environment): Promise<StoreConfig> {
+async function readConfig(
+  options: Options,
+  environment: Environment,
+  path: string | undefined,
+): Promise<StoreConfig> {
   const { loadConfig } = await import('@flotilla/server/config');
-  const path = (options.config as string | undefined) ?? variable(environment, 'FLOTILLA_CONFIG');
   try {
     const flags = options as Record<string, string | boolean | undefined>;
     return loadConfig({ flags, environment, file: await readConfigFile(path) }).config;
@@ -34,6 +38,16 @@ async function readConfig(options: Options, environment: Environment): Promise<S
     const head = mistakes.length === 1 ? '' : `${mistakes.length} settings are invalid:\n`;
     throw new CommandFailure(`${head}${mistakes.join('\n')}`);
   }
+}
+
+/** Returns the number of stores to run. Throws if that would omit one that holds replicas. */
+async function checkedCount(config: StoreConfig): Promise<number> {
+  const { processCount } = await import('@flotilla/server/config');
+  const count = processCount(config);
+  // A supervisor does not otherwise load the server.
+  if (processDirectories(config.data).some(({ number }) => number > count))
+    await (await import('@flotilla/server')).checkOmittedStores(config, count);
+  return count;
 }
 
 export const storeCommand: CommandSpec = {
@@ -56,15 +70,27 @@ export const storeCommand: CommandSpec = {
         fallback === undefined || fallback === '' || fallback === 'false' ? '' : `; default ${fallback}`;
       command.addOption(new Option(flag, `${help} (${environmentName(name)}${defaultText})`));
     }
-    command.addOption(new Option('--exit-with-parent', 'stop when standard input closes').hideHelp());
+    command.addOption(
+      new Option(
+        '--exit-with-parent',
+        'run one supervised store, and stop when standard input closes',
+      ).hideHelp(),
+    );
   },
   async run({ io, output }, _args, options) {
-    const config = await readConfig(options, io.environment);
+    const path = (options.config as string | undefined) ?? variable(io.environment, 'FLOTILLA_CONFIG');
+    const config = await readConfig(options, io.environment, path);
     // Not an error: an existing store must still start.
     for (const name of ['zone', 'node'] as const) {
       if (!VARIABLE.test(config[name] ?? '')) continue;
       const message = `the ${name} "${config[name]}" is used as written, because variables are not expanded: set FLOTILLA_${name.toUpperCase()} instead`;
       output.note(output.json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`);
+    }
+    const isSupervised = options.exitWithParent === true;
+    const count = isSupervised ? 1 : await checkedCount(config);
+    if (count > 1) {
+      const { launchesOf } = await import('../supervisor/launches.ts');
+      return new Machine(launchesOf(config, count, options, path), config.drainTimeout, output).run();
     }
     const { runStoreProcess } = await import('@flotilla/server');
     const { consolePages } = await import('@flotilla/console');
@@ -77,7 +103,7 @@ export const storeCommand: CommandSpec = {
         );
       },
       pages: consolePages(),
-      parent: options.exitWithParent === true ? io.stdin : undefined,
+      parent: isSupervised ? io.stdin : undefined,
     });
     if (exitCode !== 0) throw new QuietExit(exitCode as 1);
   },

@@ -1,6 +1,7 @@
 import { resolveDataPath } from '@flotilla/server/texts';
 import type { CommandSpec, Context } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
+import { warnOfOtherDirectories } from '../supervisor/other-directories.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
 import { finalizeUpgrade } from '../upgrade/finalize.ts';
 import { upgradeHeadline, upgradeLines } from '../upgrade/text.ts';
@@ -23,6 +24,7 @@ async function rollBack({ output }: Context, directory: string): Promise<void> {
   const path = resolveDataPath(directory);
   const oldestVersion = await rollbackVersion(path);
   if (!output.json) output.note(`Preparing ${path} for version ${oldestVersion}.`);
+  warnOfOtherDirectories(path, output);
   const progress = new LoggedProgress(output, 'converting');
   const converted = await rollBackDirectory(
     path,

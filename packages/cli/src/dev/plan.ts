@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CommandFailure } from '../failure.ts';
+import type { StoreLaunch } from '../supervisor/store-process.ts';
 
 /** Computes the layout of a local cluster before any process starts. */
 
@@ -12,14 +13,6 @@ export interface DevOptions {
   readonly shards: number;
 }
 
-export interface StorePlan {
-  readonly id: string;
-  readonly address: string;
-  readonly data: string;
-  /** The `flotilla` arguments that start this store. */
-  readonly args: readonly string[];
-}
-
 /** Paths of files. */
 export interface DevCredentials {
   readonly tlsCa: string;
@@ -29,7 +22,7 @@ export interface DevCredentials {
 }
 
 export interface DevPlan {
-  readonly stores: readonly StorePlan[];
+  readonly stores: readonly StoreLaunch[];
   readonly endpoints: readonly string[];
   /** The stores of each data group, by gid. */
   readonly groups: Readonly<Record<number, readonly string[]>>;
@@ -97,7 +90,7 @@ function identityIn(data: string): FoundIdentity | undefined {
 
 /** Rejects data directories that cannot form one cluster. Returns whether any data exists. */
 export function checkData(plan: DevPlan): boolean {
-  let first: { readonly plan: StorePlan; readonly clusterId: string } | undefined;
+  let first: { readonly plan: StoreLaunch; readonly clusterId: string } | undefined;
   for (const store of plan.stores) {
     const identity = identityIn(store.data);
     if (identity === undefined) continue;

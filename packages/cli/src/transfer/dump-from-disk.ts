@@ -3,6 +3,7 @@ import { exportRecords, withColdValues, withOfflineDirectory } from '@flotilla/s
 import { resolveDataPath } from '@flotilla/server/texts';
 import { ExitCode, QuietExit } from '../failure.ts';
 import type { Output } from '../output.ts';
+import { warnOfOtherDirectories } from '../supervisor/other-directories.ts';
 import { dumpFields } from './record.ts';
 
 /** Prints the records of a stopped store as `dump` does. Exits with 2 if corruption or the object store withheld any. */
@@ -19,7 +20,8 @@ export async function dumpFromDisk(
     isCorrupt = true;
     note(message);
   };
-  await withOfflineDirectory(resolveDataPath(directory), async ({ store }) => {
+  await withOfflineDirectory(resolveDataPath(directory), async ({ path, store }) => {
+    warnOfOtherDirectories(path, output);
     const nowMs = Date.now();
     function* selected(): ReturnType<typeof exportRecords> {
       for (const record of exportRecords(store, { note, damage }, { includeStale })) {

@@ -2,6 +2,7 @@ import { CONTROLLER_GID, parseStoreId, UsageError } from '@flotilla/base';
 import { isRegionName, limits, REGION_NAME_RULE } from '@flotilla/wire';
 import { z } from 'zod';
 import { MEMORY_BYTES_MIN } from './memory.ts';
+import { PROCESSES_MAX } from './process-names.ts';
 import {
   addressText,
   isLoopback,
@@ -67,6 +68,8 @@ export interface StoreConfig {
   readonly tierRetention?: number;
   /** Budget for anonymous memory, in bytes. Derived from the container or the machine by default. */
   readonly memory?: number | undefined;
+  /** The number of stores that `flotilla store` runs. `startStore` ignores it. */
+  readonly processes?: number | 'auto';
 }
 
 export interface Setting<T> {
@@ -138,6 +141,13 @@ const connectionCount = parsed((text) => {
   const count = Number(text);
   if (/^\d+$/.test(text) && count >= 1 && count <= limits.connections) return count;
   throw new UsageError(`"${text}" is not a number of connections: use 1 to ${limits.connections}`);
+});
+
+const processes = parsed((text): number | 'auto' => {
+  if (text === 'auto') return text;
+  const count = Number(text);
+  if (/^\d+$/.test(text) && count >= 1 && count <= PROCESSES_MAX) return count;
+  throw new UsageError(`"${text}" is not a number of processes: use 1 to ${PROCESSES_MAX}, or auto`);
 });
 
 const memoryBytes = parsed((text) => {
@@ -374,7 +384,15 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     placeholder: 'SIZE',
     help:
       'memory budget, which sizes the write buffers and the cache, like 4GiB; defaults to 75% of the ' +
-      'container limit, or else of the machine but at most 2GiB',
+      'container limit, or else of the machine but at most 2GiB per store',
+  },
+  processes: {
+    schema: processes,
+    fallback: '1',
+    placeholder: 'N|AUTO',
+    help:
+      'number of stores to run on this machine, named ID, ID.2 and so on; they use consecutive ports and ' +
+      'share --memory; auto chooses by cores and memory',
   },
 };
 

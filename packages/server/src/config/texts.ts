@@ -5,6 +5,7 @@ import { resolvePath } from './paths.ts';
 
 export { durationText, parseDuration } from '@flotilla/base';
 export { resolveDataPath, resolvePath, VARIABLE } from './paths.ts';
+export { PROCESSES_MAX, processDirectories, processId } from './process-names.ts';
 export { readTextFile } from './text-file.ts';
 
 /**

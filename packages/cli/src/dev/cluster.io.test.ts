@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Output } from '../output.ts';
+import { DevCluster } from './cluster.ts';
 import { planDev } from './plan.ts';
-import { Supervisor } from './supervisor.ts';
 
 vi.mock('node:child_process');
 
@@ -27,7 +27,7 @@ test("the cluster shuts down with an error if a restarting store's log cannot be
   const [s1, s2] = [new FakeChild(), new FakeChild()];
   for (const child of [s1, s2]) vi.mocked(spawn).mockReturnValueOnce(child as unknown as ChildProcess);
   const logDirectory = join(directory, 'logs');
-  const running = new Supervisor({
+  const running = new DevCluster({
     plan: planDev({ directory, stores: 2, port: 7401, groups: 1, shards: 1 }),
     logDirectory,
     restart: true,

@@ -1,11 +1,25 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import { ownInvocation } from '../child-command.ts';
-import type { StorePlan } from './plan.ts';
+import type { Environment } from '../globals.ts';
 
-/** A store as a child process. It logs to a file and prints lifecycle events as JSON lines. */
+/** A store as a child process. It prints lifecycle events as JSON lines. */
+
+export interface StoreLaunch {
+  readonly id: string;
+  readonly address: string;
+  readonly data: string;
+  /** The `flotilla` arguments that start this store. */
+  readonly args: readonly string[];
+  /** Overrides inherited variables. */
+  readonly environment?: Environment;
+  /** Default: the standard error of this process. */
+  readonly logFile?: string;
+}
+
+export type StoreEvent = Readonly<Record<string, unknown>>;
 
 export interface StoreExit {
   readonly code: number | undefined;
@@ -13,7 +27,7 @@ export interface StoreExit {
 }
 
 export interface StoreProcessHooks {
-  readonly onEvent: (event: Readonly<Record<string, unknown>>) => void;
+  readonly onEvent: (event: StoreEvent) => void;
   readonly onExit: (exit: StoreExit) => void;
 }
 
@@ -24,43 +38,36 @@ interface FatalLogLine {
   readonly error?: { readonly message?: unknown };
 }
 
-/** Variables that the user may have set for another cluster. Local stores must not inherit them. */
-const clearedVariables = {
-  FLOTILLA_ADVERTISE: undefined,
-  FLOTILLA_BOOTSTRAP: undefined,
-  FLOTILLA_JOIN: undefined,
-  FLOTILLA_TLS_CA: undefined,
-  FLOTILLA_TLS_CERT: undefined,
-  FLOTILLA_TLS_KEY: undefined,
-  FLOTILLA_TLS_POST_QUANTUM: undefined,
-  FLOTILLA_TOKEN_FILE: undefined,
-};
-
 /** A larger log is truncated when the store starts. */
 const LOG_BYTES_MAX = 32 * 1024 * 1024;
 
+function openLog(path: string): { readonly fd: number; readonly start: number } {
+  mkdirSync(dirname(path), { recursive: true });
+  const bytes = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+  return bytes > LOG_BYTES_MAX
+    ? { fd: openSync(path, 'w'), start: 0 }
+    : { fd: openSync(path, 'a'), start: bytes };
+}
+
 export class StoreProcess {
-  readonly plan: StorePlan;
-  readonly logFile: string;
+  readonly launch: StoreLaunch;
+  readonly startedMs: number = performance.now();
   readonly #child: ChildProcess;
   readonly #logStart: number;
   #exited = false;
 
-  constructor(plan: StorePlan, logDirectory: string, hooks: StoreProcessHooks) {
-    this.plan = plan;
-    mkdirSync(logDirectory, { recursive: true });
-    this.logFile = join(logDirectory, `${plan.id}.log`);
-    const bytes = statSync(this.logFile, { throwIfNoEntry: false })?.size ?? 0;
-    const log = openSync(this.logFile, bytes > LOG_BYTES_MAX ? 'w' : 'a');
-    this.#logStart = bytes > LOG_BYTES_MAX ? 0 : bytes;
+  constructor(launch: StoreLaunch, hooks: StoreProcessHooks) {
+    this.launch = launch;
+    const log = launch.logFile === undefined ? undefined : openLog(launch.logFile);
+    this.#logStart = log?.start ?? 0;
     // With `--exit-with-parent`, the store exits when its stdin closes. The kernel closes that pipe even if
     // the supervisor is killed, so no store is orphaned.
-    const { file, args } = ownInvocation([...plan.args, '--json', '--exit-with-parent']);
+    const { file, args } = ownInvocation([...launch.args, '--json', '--exit-with-parent']);
     this.#child = spawn(file, args, {
-      stdio: ['pipe', 'pipe', log],
-      env: { ...process.env, ...clearedVariables },
+      stdio: ['pipe', 'pipe', log?.fd ?? 'inherit'],
+      env: { ...process.env, ...launch.environment },
     });
-    closeSync(log);
+    if (log !== undefined) closeSync(log.fd);
     this.#child.stdin?.on('error', () => {});
     const { stdout } = this.#child;
     if (stdout !== null) {
@@ -86,20 +93,22 @@ export class StoreProcess {
     return !this.#exited;
   }
 
-  /** Requests a shutdown without leadership transfer, since all stores stop together. */
-  stop(): void {
+  /** Requests a shutdown without leadership transfer, for when the whole cluster stops. */
+  stopNow(): void {
     this.#child.stdin?.end();
   }
 
-  kill(): void {
-    if (!this.#exited) this.#child.kill('SIGKILL');
+  signal(signal: NodeJS.Signals): void {
+    if (!this.#exited) this.#child.kill(signal);
   }
 
-  /** Returns the last fatal error that this process logged, if any. */
+  /** Returns the last fatal error that this process wrote to its log file, if any. */
   fatalMessage(): string | undefined {
+    const { logFile } = this.launch;
+    if (logFile === undefined) return undefined;
     let text: string;
     try {
-      text = readFileSync(this.logFile).subarray(this.#logStart).toString('utf8');
+      text = readFileSync(logFile).subarray(this.#logStart).toString('utf8');
     } catch {
       return undefined;
     }
@@ -112,7 +121,7 @@ export class StoreProcess {
   }
 }
 
-function parseEvent(line: string): Readonly<Record<string, unknown>> | undefined {
+function parseEvent(line: string): StoreEvent | undefined {
   try {
     const value: unknown = JSON.parse(line);
     return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined;

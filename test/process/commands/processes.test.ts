@@ -1,0 +1,91 @@
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { connect } from '@flotilla/client';
+import { afterAll, expect, test } from 'vitest';
+import { freePorts, occupy, removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
+import { endAll, flotilla, Running } from '../../support/process/running.ts';
+import { crashStore, readyPid } from '../../support/process/supervised.ts';
+
+afterAll(async () => {
+  await endAll();
+  removeDirectories();
+});
+
+async function machine(): Promise<{ cwd: string; port: number; args: string[] }> {
+  const [cwd, port] = [temporaryDirectory(), await freePorts(2)];
+  writeFileSync(
+    join(cwd, 's1.yaml'),
+    `id: s1\nlisten: ${port}\ndata: data\nbootstrap: s1\nshards: 2\ndrain-timeout: 100ms\n`,
+  );
+  return { cwd, port, args: ['store', '--config', 's1.yaml', '--json'] };
+}
+
+test('a single store becomes the first of two, and runs alone again only when the second is empty', async () => {
+  const { cwd, port, args } = await machine();
+  const start = (count?: string): Running => new Running(args, { cwd, env: { FLOTILLA_PROCESSES: count } });
+  let running = start();
+  await running.event('ready');
+  await using db = await connect({ endpoints: `127.0.0.1:${port}`, timeoutMs: 60_000 });
+  await db.admin.join({ 1: ['s1'] });
+  await db.put('key', 'value');
+  await running.stop();
+
+  running = start('2');
+  for (const id of ['s1', 's1.2']) await readyPid(running, id);
+  await db.admin.scale();
+  expect((await db.admin.status()).stores).toMatchObject([
+    { storeId: 's1', node: 'node-s1' },
+    { storeId: 's1.2', node: 'node-s1', address: `127.0.0.1:${port + 1}` },
+  ]);
+  process.kill(running.pid, 'SIGHUP');
+  await running.line(/"store":"s1\.2".*hangup-ignored/);
+  await crashStore(running, 's1.2');
+  // The stores share the supervisor's standard error, so this also waits for their exit.
+  await running.stop('SIGKILL');
+  expect(running.err.filter((line) => line.includes('"store-stopped"'))).toHaveLength(2);
+
+  expect(await flotilla(args, { cwd })).toMatchObject({
+    code: 1,
+    err: expect.stringContaining(
+      'store s1.2 in data/processes/2 holds replicas. Start with --processes 2, and run flotilla scale --without s1.2',
+    ),
+  });
+  expect((await flotilla(['recover', 'data', '--plan'], { cwd })).out).toContain(
+    'once you start s1 and s1.2',
+  );
+  expect((await flotilla(['dump', '--from-disk', 'data'], { cwd })).err).toContain(
+    'repeat the command for data/processes/2',
+  );
+
+  running = start('2');
+  for (const id of ['s1', 's1.2']) await readyPid(running, id);
+  await db.admin.scale({ without: ['s1.2'] });
+  await running.line(/"store":"s1\.2".*(?:group-dismantled|replica-replaced)/);
+  expect((await running.stop()).code).toBe(0);
+  await start().event('ready');
+  expect((await db.get('key'))?.text()).toBe('value');
+  expect(readdirSync(join(cwd, 'data/processes/2'))).toContain('identity.json');
+});
+
+test('a port in use stops all stores', async () => {
+  const { cwd, port, args } = await machine();
+  const other = (await occupy(port + 1)).on('connection', (socket) => socket.destroy());
+  const { code, err } = await flotilla([...args, '--processes', '2'], { cwd });
+  other.close();
+  expect(code).toBe(1);
+  expect(err).toContain(`listen on 127.0.0.1:${port + 1}`);
+  expect(err).toContain('store s1.2 ended with exit code 1 before it was ready');
+});
+
+test('a missing certificate is reported with the command that adds it', async () => {
+  const { cwd, args } = await machine();
+  const run = (line: string) => flotilla(line.split(' '), { cwd });
+  await run('cert ca');
+  await run('cert store s1');
+  const advice = 'cert store s1 --processes 2';
+  const tls = '--tls-ca certs/ca.crt --tls-cert certs/s1.crt --tls-key certs/s1.key';
+  expect((await run(`${args.join(' ')} ${tls} --processes 2`)).err).toContain(advice);
+  expect((await run(advice)).out).toMatch(
+    /^wrote certs\/s1\.2\.crt and certs\/s1\.2\.key for \S+\/store\/s1\.2,.*$/,
+  );
+});
