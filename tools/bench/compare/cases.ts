@@ -8,11 +8,19 @@ import type { Records } from './records.ts';
 export const RELEASE = '0.2.0';
 /** The first release with tables. */
 export const TABLES_RELEASE = '0.3.0';
+/** The last release without a range cache. */
+export const SCANS_RELEASE = '0.4.0';
 
 /** One cluster per round. */
 export interface Subject {
   readonly name: string;
-  readonly system: 'flotilla' | typeof RELEASE | typeof TABLES_RELEASE | 'etcd' | 'fio';
+  readonly system:
+    | 'flotilla'
+    | typeof RELEASE
+    | typeof TABLES_RELEASE
+    | typeof SCANS_RELEASE
+    | 'etcd'
+    | 'fio';
   /** Ignored by etcd and fio. */
   readonly layout: Layout;
   /** Every key of this load is stored before the first case. */
@@ -34,6 +42,8 @@ export interface Case {
   readonly warmupScale?: number;
   /** By default, the page cache is left to the kernel. */
   readonly disk?: DiskMode;
+  /** Scans that run before the warm-up, to fill the range cache. */
+  readonly cachedBy?: Load | undefined;
   /** The load of a second client. */
   readonly beside?: Load;
 }

@@ -15,7 +15,7 @@ import { type Records, randomRecords } from './records.ts';
 
 /** Starts, fills and measures a local cluster of any checkout, through the client of that checkout. */
 
-/** A scan reads the keys that differ only in their last two digits. */
+/** The default size of a scan. */
 export const SCAN_RECORDS = 100;
 const SCAN_DIGITS = 2;
 const FILL_RECORDS = 50_000;
@@ -122,7 +122,7 @@ export function expectRecords(found: number, expected: number): void {
 }
 
 export function stepOf(db: Db, load: Load, records: Records = randomRecords(load)): Step {
-  const { workload, keys } = load;
+  const { workload, keys, scanDigits = SCAN_DIGITS } = load;
   switch (workload) {
     case 'put':
       return (random) => {
@@ -135,8 +135,8 @@ export function stepOf(db: Db, load: Load, records: Records = randomRecords(load
     case 'scan':
       return async (random) => {
         let found = 0;
-        for await (const _ of db.scan({ prefix: benchKey(random(keys)).subarray(0, -SCAN_DIGITS) })) found++;
-        expectRecords(found, SCAN_RECORDS);
+        for await (const _ of db.scan({ prefix: benchKey(random(keys)).subarray(0, -scanDigits) })) found++;
+        expectRecords(found, 10 ** scanDigits);
       };
     default:
       throw new Error(`only puts, gets and scans are compared, not ${workload}`);

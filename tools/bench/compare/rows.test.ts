@@ -12,11 +12,6 @@ test('the plan measures both sides of every row, and nothing else', () => {
 });
 
 test('selected rows measure a shared reference once', () => {
-  expect(measured('scan64', 'scan256')).toEqual([
-    'Flotilla: scan x 16',
-    'etcd: scan x 16',
-    '256 shards: scan x 16',
-  ]);
   expect(measured('large')).toEqual([
     'Flotilla with 1,000 keys: put x 512',
     'Flotilla with 2,000 keys: put x 512',

@@ -12,6 +12,7 @@ import {
   usual,
 } from './cases.ts';
 import { type LargeOptions, largePlanOf } from './large-rows.ts';
+import { scanPlanOf } from './scan-rows.ts';
 
 /** The rows of the table: what is measured on which cluster, and what it is divided by. */
 
@@ -59,7 +60,6 @@ function fewKeysCases(base: Subject): Record<'put' | 'largePut', Case> {
 export function planOf(keys: number, largeKeys: readonly number[], options: LargeOptions = {}): Plan {
   const data = loadOf('put', 1, keys);
   const flotilla: Subject = { name: 'Flotilla', system: 'flotilla', layout, data };
-  const sharded: Subject = { ...flotilla, name: '256 shards', layout: { ...layout, shards: 256 } };
   const release: Subject = { name: RELEASE, system: RELEASE, layout, data };
   const etcd: Subject = { name: 'etcd', system: 'etcd', layout, data };
   const caseOf = (subject: Subject, workload: Load['workload'], callers: number): Case => ({
@@ -78,18 +78,17 @@ export function planOf(keys: number, largeKeys: readonly number[], options: Larg
   });
   const [ours, theirs, released] = [casesOf(flotilla), casesOf(etcd), casesOf(release)];
   const [ourFew, releasedFew] = [fewKeysCases(flotilla), fewKeysCases(release)];
-  const shardedScan = caseOf(sharded, 'scan', 16);
+  const scans = scanPlanOf(keys);
   const large = largePlanOf(keys, largeKeys, options);
   const [three, nine] = [spreadCases(3, keys), spreadCases(9, keys)];
 
   const rate = 'opsPerSecond';
-  const scans = (shards: number): string => `Scans/s, 16 callers, ${shards} shards, to etcd`;
   return {
     cases: [
       ...Object.values(released),
       ...Object.values(ours),
-      ...Object.values(theirs),
-      shardedScan,
+      ...Object.values(theirs).filter((each) => each !== theirs.scan),
+      ...scans.cases,
       ...Object.values(releasedFew),
       ...Object.values(ourFew),
       ...large.cases,
@@ -109,8 +108,7 @@ export function planOf(keys: number, largeKeys: readonly number[], options: Larg
           ['Scans/s, 16 callers', ours.scan, released.scan],
         ] as const
       ).map(([name, of, to]) => row('release', `${name}, to ${RELEASE}`, rate, of, to, { least: 0.9 })),
-      row('scan64', scans(64), rate, ours.scan, theirs.scan, { least: 1.2 }),
-      row('scan256', scans(256), rate, shardedScan, theirs.scan, { least: 0.7 }),
+      ...scans.rows,
       row(
         'overwrite',
         `Puts/s on ${formatCount(FEW_KEYS)} keys, to ${RELEASE}`,

@@ -11,7 +11,7 @@ import type { Timing } from '../lib/load.ts';
 import { progress } from '../lib/program.ts';
 import { ratesDuring } from '../lib/rates.ts';
 import { diskReadBytes } from '../lib/vitals.ts';
-import { type Case, RELEASE, type Subject, TABLES_RELEASE } from './cases.ts';
+import { type Case, RELEASE, SCANS_RELEASE, type Subject, TABLES_RELEASE } from './cases.ts';
 import { dataSetOf, loadOnce, tableBytes } from './data-set.ts';
 import { DiskControl } from './disk-control.ts';
 import { measureFio, writeFioFile } from './fio.ts';
@@ -47,7 +47,7 @@ export class Runner {
     if (needs('fio')) requirePrograms(['fio'], 'fio');
     if (needs('etcd')) this.#driver = await EtcdDriver.build();
     if (cases.some(({ disk }) => disk !== undefined)) this.#disk = await DiskControl.build();
-    for (const release of ([RELEASE, TABLES_RELEASE] as const).filter(needs)) {
+    for (const release of ([RELEASE, TABLES_RELEASE, SCANS_RELEASE] as const).filter(needs)) {
       progress(`installing ${release}`);
       this.#checkouts.set(release, installRelease(release, join(this.#dataDirectory, `release-${release}`)));
     }
@@ -106,7 +106,11 @@ export class Runner {
       if (isReused) return withEtcd(directory, run);
       return withLoadedEtcd(directory, (cluster) => (this.#driver as EtcdDriver).fill(cluster, data), run);
     }
-    const env = { ...this.#disk?.environment, ...(memory === undefined ? {} : { FLOTILLA_MEMORY: memory }) };
+    const env = {
+      ...layout.env,
+      ...this.#disk?.environment,
+      ...(memory === undefined ? {} : { FLOTILLA_MEMORY: memory }),
+    };
     const size = records === undefined ? {} : { tableBytes: tableBytes(directory) / layout.stores };
     return withCluster(
       this.#checkouts.get(system) as Checkout,
@@ -115,6 +119,8 @@ export class Runner {
       async (cluster) => {
         if (!isReused) await fill(cluster.db, data, records);
         await use(async (each, timing) => {
+          if (each.cachedBy !== undefined)
+            await warmUp(each.cachedBy.callers, this.#warmupOperations, stepOf(cluster.db, each.cachedBy));
           await warmUp(each.load.callers, this.#warmupOf(each), stepOf(cluster.db, each.load, records));
           const run = (): Promise<Found> => this.#measureStores(cluster, each, timing);
           if (each.beside === undefined) return { ...(await run()), ...size };

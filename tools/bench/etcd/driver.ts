@@ -64,8 +64,14 @@ export class EtcdDriver {
   }
 
   #run({ endpoints }: EtcdCluster, load: EtcdLoad, more: Record<string, string | number>): Promise<string> {
-    const { valueBytes, ...named } = load;
-    const flags = { endpoints: endpoints.join(), ...named, 'value-size': valueBytes, ...more };
+    const { valueBytes, scanDigits = 2, ...named } = load;
+    const flags = {
+      endpoints: endpoints.join(),
+      ...named,
+      'value-size': valueBytes,
+      'scan-digits': scanDigits,
+      ...more,
+    };
     const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
     return outputOf(this.#program, args);
   }

@@ -9,6 +9,7 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"math"
 	"math/rand"
 	"os"
 	"sort"
@@ -30,6 +31,7 @@ var (
 	callers     = flag.Int("callers", 128, "concurrent operations")
 	connections = flag.Int("connections", 1, "clients that the callers are divided among, each with its own TCP connection")
 	trace       = flag.String("trace", "", "file with the requests of the workload ycsb")
+	scanDigits  = flag.Int("scan-digits", 2, "a scan reads the keys that differ only in this many last digits")
 	keys        = flag.Int("keys", 100000, "number of 16-byte keys")
 	valueSize   = flag.Int("value-size", 128, "bytes per value")
 	warmup      = flag.Duration("warmup", time.Second, "time before the measurement")
@@ -40,10 +42,7 @@ const (
 	// etcd's default limit on the operations of a transaction.
 	preloadBatch   = 128
 	preloadWriters = 4
-	// Omits the last two digits, so a scan covers 100 keys.
-	scanPrefixBytes = 14
-	scanRecords     = 100
-	setupTimeout    = 5 * time.Minute
+	setupTimeout   = 5 * time.Minute
 )
 
 type operation func(ctx context.Context, client *clientv3.Client, random *rand.Rand) error
@@ -163,7 +162,8 @@ func prepare(client *clientv3.Client) (operation, error) {
 		}, nil
 	case "scan":
 		return func(ctx context.Context, client *clientv3.Client, random *rand.Rand) error {
-			return read(ctx, client, scanRecords, plainKey(random.Intn(*keys))[:scanPrefixBytes], clientv3.WithPrefix())
+			key := plainKey(random.Intn(*keys))
+			return read(ctx, client, int(math.Pow10(*scanDigits)), key[:len(key)-*scanDigits], clientv3.WithPrefix())
 		}, nil
 	case "txn":
 		if *keys < 2 {

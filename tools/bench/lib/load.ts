@@ -4,6 +4,8 @@ export interface Load {
   readonly callers: number;
   readonly keys: number;
   readonly valueBytes: number;
+  /** A scan reads the keys that differ only in this many last digits. Default: 2. */
+  readonly scanDigits?: number;
 }
 
 export interface Timing {
