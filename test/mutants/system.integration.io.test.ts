@@ -16,6 +16,7 @@ const sample = [
   'owner-without-a-new-epoch',
   'progress-backup-keeps-its-marks',
   'progress-expired-records-deadlock',
+  'range-cache-misses-writes',
   'tier-offload-any-version',
   'tier-command-on-a-stub',
   'tier-collect-without-events',

@@ -111,6 +111,7 @@ export class Deployment {
       port,
       stores: STORES.length,
       envOf: (id) => ({
+        FLOTILLA_RANGE_CACHE: 'verify',
         ...settings.environment,
         ...(id === 's1' && DISK_FAULTS),
         ...(id === 's3' && WRONG_READS),

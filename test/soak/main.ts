@@ -14,6 +14,7 @@ import { startArchiver } from '../support/process/archiver.ts';
 import { removeDirectories } from '../support/process/resources.ts';
 import { endAll } from '../support/process/running.ts';
 import { applicationActivities } from './application-activities.ts';
+import { cachedScans } from './cached-scans.ts';
 import type { Activity, Context } from './context.ts';
 import { ARCHIVE, Deployment, SERVERS, STORES } from './deployment.ts';
 import { checkEvidence } from './evidence.ts';
@@ -99,6 +100,7 @@ function allActivities(): [string, Activity][] {
     ...httpActivities,
     ...shellActivities,
     ...typedActivities,
+    'cached scans': cachedScans,
     'request IDs': requestIds,
     ...storageActivities,
     ...tierActivities,

@@ -32,6 +32,8 @@ import { KeySpace } from './records/keys.ts';
 import { RecordTable } from './records/record-table.ts';
 import { RestoreApplier } from './restore/applier.ts';
 import { loadMarker } from './restore/marker.ts';
+import { RangeCache } from './scans/range-cache.ts';
+import type { RangeCachePool } from './scans/range-cache-pool.ts';
 import { Evictions } from './sessions/evictions.ts';
 import { SessionCutoffs } from './sessions/session-cutoffs.ts';
 import { SessionTable } from './sessions/session-table.ts';
@@ -78,6 +80,8 @@ export interface DataGroupOptions {
   readonly pieceBytes?: number;
   /** Counters to increment, shared by the groups of a store. */
   readonly transactionCounts?: TransactionCounts;
+  /** Shared by the groups of a store. Without it, no scan is cached. */
+  readonly rangeCaches?: RangeCachePool | undefined;
 }
 
 const ROW_CACHE_BYTES = 8 * 1024 * 1024;
@@ -90,6 +94,7 @@ export class DataGroup {
   readonly backups: BackupTable;
   readonly journals: JournalTable;
   readonly prefetcher: Prefetcher;
+  readonly ranges: RangeCache | undefined;
   readonly tier: TierReader;
   readonly wanted: WantedValues;
   readonly evictions: Evictions;
@@ -195,7 +200,9 @@ export class DataGroup {
     this.locks = locks;
     this.backups = backups;
     this.journals = journals;
-    this.prefetcher = new Prefetcher(store, shards, group);
+    this.ranges = options.rangeCaches && new RangeCache(gid, options.rangeCaches, store, hasher, shards);
+    this.#reader = new GroupReader(store, group, lookup, records, this.ranges);
+    this.prefetcher = new Prefetcher(store, shards, group, this.#reader);
     this.tier = new TierReader(store, group, shards, items, wanted);
     this.wanted = wanted;
     this.evictions = new Evictions(store, shards, sessions, cutoffs);
@@ -225,7 +232,6 @@ export class DataGroup {
       splits,
       tiers: new TierApplier({ store, hasher, writer, group, shards, items }),
     });
-    this.#reader = new GroupReader(store, group, lookup, records);
   }
 
   /** Rebuilds in-memory state from storage, discarding unflushed changes. Must be called first. */

@@ -22,6 +22,8 @@ export type { StoredCopy, StoredRecord } from './offline/offline-shards.ts';
 export { assignShards, recordRange, storedCopies, storedRecords } from './offline/offline-shards.ts';
 export { WrittenKeys } from './offline/written-keys.ts';
 export { GROUP_SHARD } from './records/keys.ts';
+export type { ScanSteps } from './scans/merged-scan.ts';
+export { type RangeCacheOptions, RangeCachePool, type RangeCacheStats } from './scans/range-cache-pool.ts';
 export type { RowSummary } from './sessions/evictions.ts';
 export { ShardState } from './shards/shard.ts';
 export type { ShardNames } from './shards/shard-record.ts';

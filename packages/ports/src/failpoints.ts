@@ -67,6 +67,7 @@ export const failpointDescriptions = {
   'reply-at-once': 'a reply is sent before the turn ends',
   'read-page-cut': 'a reply omits the last reads of its batch',
   'reads-queued': 'a batch of reads waits for its share of the time',
+  'scan-paused': 'a scan of several shards continues in a later step',
   'writes-divided': 'a batch of writes waits, and each command becomes an entry',
   'question-unsent': 'a request to another store cannot be sent',
   'answer-lost': 'a response to another store is lost',

@@ -41,7 +41,7 @@ import { resolveLocation } from './kubernetes-location.ts';
 import { openListener } from './listen.ts';
 import { ObjectStores } from './objects/object-stores.ts';
 import { checkNotFenced, checkNotRecovering, FENCED_REASON, markFenced } from './recovery/markers.ts';
-import { applyTuningOf, hostTuningOf, tierBytesOf, tierTuningOf } from './tuning.ts';
+import { applyTuningOf, borrowedMemoryOf, hostTuningOf, tierTuningOf } from './tuning.ts';
 
 const { version } = createRequire(import.meta.url)('../package.json') as { readonly version: string };
 
@@ -242,10 +242,7 @@ async function compose(
       tuning: { ...hostTuningOf(config), ...applyTuningOf(stateSizesOf(config.memory)) },
       integrityTuning: config.scrubInterval === undefined ? {} : { scrubIntervalMs: config.scrubInterval },
       tierTuning: tierTuningOf(config),
-      onTiering: () => {
-        const sizes = stateSizesOf(config.memory);
-        directory.stateStore.limitIndexCache((sizes.indexCacheBytes ?? 0) - tierBytesOf(sizes));
-      },
+      ...borrowedMemoryOf(config, (bytes) => directory.stateStore.limitIndexCache(bytes)),
       onClusterId: (newClusterId, done) => {
         identityStored = directory.establish(newClusterId).then(
           () => {

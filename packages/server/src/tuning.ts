@@ -1,6 +1,6 @@
 import { type HostTuning, hostTuning } from '@flotilla/host';
 import { type StateSizes, stateSizesOf } from '@flotilla/storage';
-import { type TierTuning, tierTuning } from '@flotilla/store';
+import { type StoreOptions, type TierTuning, tierTuning } from '@flotilla/store';
 import type { StoreConfig } from './config/settings.ts';
 
 /** Identical on all stores, because a leader's lease relies on its followers' vote promises. */
@@ -42,6 +42,29 @@ const TIER_BYTES_MAX = 268_435_456;
 /** The memory of tiered storage. The index cache gives it up when tiering is initialized, so other clusters lose nothing. */
 export function tierBytesOf({ indexCacheBytes = 0 }: StateSizes): number {
   return Math.min(TIER_BYTES_MAX, Math.floor(indexCacheBytes / 2));
+}
+
+/** Keeps the list of a group's chunks short. */
+const RANGE_CACHE_BYTES_MAX = 1_073_741_824;
+
+/** The options of the features that take memory from the index cache. They take it only when they are used. */
+export function borrowedMemoryOf(
+  { memory, rangeCache }: Pick<StoreConfig, 'rangeCache'> & { readonly memory: number },
+  limitIndexCache: (bytes: number) => void,
+): Pick<StoreOptions, 'rangeCache' | 'onRangeCacheSize' | 'onTiering'> {
+  const sizes = stateSizesOf(memory);
+  const { indexCacheBytes = 0 } = sizes;
+  const bytesMax = Math.min(RANGE_CACHE_BYTES_MAX, Math.floor(indexCacheBytes / 3));
+  const borrowed = { tier: 0, ranges: 0 };
+  const borrow = (feature: keyof typeof borrowed, bytes: number): void => {
+    borrowed[feature] = bytes;
+    limitIndexCache(indexCacheBytes - borrowed.tier - borrowed.ranges);
+  };
+  return {
+    rangeCache: rangeCache === 'off' ? undefined : { bytesMax, verifies: rangeCache === 'verify' },
+    onRangeCacheSize: (bytes) => borrow('ranges', bytes),
+    onTiering: () => borrow('tier', tierBytesOf(sizes)),
+  };
 }
 
 /** Samples and the grace period shrink with the setting that they would otherwise outlast. */

@@ -1,5 +1,6 @@
 import type { StoreId } from '@flotilla/base';
 import type { HostOptions, HostPorts, HostTuning } from '@flotilla/host';
+import type { RangeCacheOptions } from '@flotilla/kv';
 import type { Compressor, ControlCodec, OpenObjectStore, Signing, StateCompactor } from '@flotilla/ports';
 import type { ConditionSource } from './admin/conditions.ts';
 import type { ProcessUsage } from './admin/status/usage.ts';
@@ -57,6 +58,10 @@ export interface StoreOptions {
   readonly moveTuning?: Partial<MoveTuning>;
   readonly integrityTuning?: Partial<IntegrityTuning>;
   readonly tierTuning?: Partial<TierTuning>;
+  /** Without it, no scan is cached. */
+  readonly rangeCache?: RangeCacheOptions | undefined;
+  /** Called when the memory of the range cache has changed. */
+  readonly onRangeCacheSize?: (bytes: number) => void;
   /** Called once, when the store finds tiering initialized. Its buffers need memory from then on. */
   readonly onTiering?: () => void;
   /** Called when an empty store bootstraps or joins a cluster. Must persist the ID, then call `done`. */

@@ -1,6 +1,6 @@
 import type { StoreId } from '@flotilla/base';
 import type { Host, HostStats } from '@flotilla/host';
-import type { TransactionCounts } from '@flotilla/kv';
+import type { RangeCacheStats, TransactionCounts } from '@flotilla/kv';
 import type { ClusterConfig } from '@flotilla/wire';
 import type { MoveStallDetector } from './admin/moves/stall-detector.ts';
 import type { GroupRate, LoadMeter } from './admin/status/load-meter.ts';
@@ -52,6 +52,7 @@ export interface StoreStats {
   readonly writesThrottled: number;
   /** The sum of the write windows of the groups that this store leads. */
   readonly writeWindow?: number;
+  readonly rangeCache?: Readonly<RangeCacheStats>;
   readonly configNumber: number;
   /** How far the clock is ahead of the median of all stores, ms. */
   readonly clockAheadMs: number;

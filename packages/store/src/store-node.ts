@@ -247,6 +247,7 @@ export class StoreNode {
           hasher,
           shardCount: this.#shardCount,
           transactionCounts: this.#components.transactions.counts,
+          rangeCaches: this.#components.rangeCaches,
           ...(this.#options.pieceBytes === undefined ? {} : { pieceBytes: this.#options.pieceBytes }),
         });
   }

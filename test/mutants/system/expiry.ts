@@ -29,7 +29,7 @@ export const expiry: readonly Sabotage[] = sabotagesOf([
     'a merged scan also waits for log time',
     ['a merged scan does not see'],
     reads,
-    changeOf('kv/commands/merged-scan.ts')('if (!this.#isStopped) noteExpired(', 'if (false) noteExpired('),
+    changeOf('kv/scans/merged-page.ts')('noteExpired(this', 'if (false) noteExpired(this'),
   ],
   [
     'expiry-by-the-clock-of-a-follower',

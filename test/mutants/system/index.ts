@@ -13,6 +13,7 @@ import { members } from './members.ts';
 import { moves } from './moves.ts';
 import { placements } from './placement.ts';
 import { progress } from './progress.ts';
+import { rangeCache } from './range-cache.ts';
 import { repairs } from './repair.ts';
 import type { Sabotage } from './sabotage.ts';
 import { sessions } from './sessions.ts';
@@ -42,6 +43,7 @@ export const sabotages: readonly Sabotage[] = [
   ...transactions,
   ...contention,
   ...expiry,
+  ...rangeCache,
   ...watches,
   ...backups,
   ...tiering,

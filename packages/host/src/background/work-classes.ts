@@ -1,4 +1,13 @@
-export type WorkClass = 'snapshot' | 'verify' | 'move' | 'export' | 'backup' | 'merge' | 'tier' | 'scrub';
+export type WorkClass =
+  | 'snapshot'
+  | 'verify'
+  | 'move'
+  | 'export'
+  | 'backup'
+  | 'merge'
+  | 'cache'
+  | 'tier'
+  | 'scrub';
 
 interface WorkClassRules {
   /** Classes that wait at the same time get steps in proportion to their weights. */
@@ -19,6 +28,8 @@ export const workClasses: Readonly<Record<WorkClass, WorkClassRules>> = {
   backup: { weight: 4, shareMin: 0.25 },
   /** Only the merges that no writer waits for. */
   merge: { weight: 4, shareMin: 0.4 },
+  /** Filling the range cache, which relieves the clients that it competes with. */
+  cache: { weight: 4, shareMin: 0.25 },
   /** Offloads, recalls by rule and collections. */
   tier: { weight: 2, shareMin: 0.05 },
   scrub: { weight: 1, shareMin: 0.05 },

@@ -1,4 +1,4 @@
-import { DecodeError, Reader, Writer } from '@flotilla/base';
+import { DecodeError, Reader } from '@flotilla/base';
 import type { DryRun, StateStore } from '@flotilla/ports';
 import {
   CheckKind,
@@ -8,7 +8,6 @@ import {
   emptyCommand,
   emptyRead,
   entryBodyOf,
-  everyShard,
   isFeedOp,
   isKeyRead,
   isSupportedFormat,
@@ -17,7 +16,6 @@ import {
   Op,
   type Part,
   partsOf,
-  type Read,
   ReadKind,
   readBatchHead,
   readCommand,
@@ -26,15 +24,13 @@ import {
   readTimeBody,
   shardOfField,
 } from '@flotilla/wire';
+import type { GroupReader } from '../group/group-reader.ts';
 import type { GroupRecord } from '../group/group-record.ts';
 import { expiredNames } from '../records/expiry.ts';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
 import { type Shard, ShardState } from '../shards/shard.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
-import { executeCount } from './count.ts';
 import { rangeDeleteKeys } from './executor.ts';
-import { MergedScan } from './merged-scan.ts';
-import { executeScan } from './shard-reads.ts';
 
 interface Wanted {
   readonly keys: Uint8Array[];
@@ -49,11 +45,13 @@ export class Prefetcher {
   readonly #store: StateStore;
   readonly #shards: ShardTable;
   readonly #group: GroupRecord;
+  readonly #reader: GroupReader;
 
-  constructor(store: StateStore, shards: ShardTable, group: GroupRecord) {
+  constructor(store: StateStore, shards: ShardTable, group: GroupRecord, reader: GroupReader) {
     this.#store = store;
     this.#shards = shards;
     this.#group = group;
+    this.#reader = reader;
   }
 
   get isActive(): boolean {
@@ -90,7 +88,7 @@ export class Prefetcher {
         const key = keyUnder(shard.recordHead, read.key);
         if (read.kind === ReadKind.exists) dryRuns.push((view) => view.getHead?.(key));
         else if (isKeyRead(read.kind)) keys.push(key);
-        else dryRuns.push(this.#scan(shard, { ...read }));
+        else dryRuns.push(this.#reader.dryRun({ ...read }));
       }
     });
   }
@@ -123,22 +121,6 @@ export class Prefetcher {
   #serving(field: number): Shard | undefined {
     const shard = this.#shards.get(shardOfField(field));
     return shard?.state === ShardState.serving ? shard : undefined;
-  }
-
-  #scan(first: Shard, read: Read): DryRun {
-    const timeOf = (shard: Shard): number => this.#group.timeOf(shard);
-    return (view) => {
-      const context = { clock: () => 0, isStale: true, isDryRun: true, holes: [] };
-      const shards: Shard[] = [];
-      const add = (field: number): boolean => {
-        const shard = this.#serving(field);
-        return shard !== undefined && shards.push(shard) > 0;
-      };
-      if (read.kind === ReadKind.count) executeCount(view, first, read, timeOf(first), context, new Writer());
-      else if (read.otherShards === undefined)
-        executeScan(view, first, read, timeOf(first), context, undefined, new Writer());
-      else if (everyShard(read, add)) new MergedScan(view, read, timeOf, context).run(shards, new Writer());
-    };
   }
 
   #addCommand(wanted: Wanted, command: Command): void {

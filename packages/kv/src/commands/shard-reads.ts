@@ -1,10 +1,8 @@
 import { compareBytes, EMPTY_BYTES, Writer } from '@flotilla/base';
-import type { StateStore, StateView } from '@flotilla/ports';
+import type { StateView } from '@flotilla/ports';
 import {
   beginPage,
   endPage,
-  isKeyRead,
-  isScanRead,
   limits,
   type Read,
   ReadKind,
@@ -27,6 +25,7 @@ import {
   recordVersion,
 } from '../records/record-format.ts';
 import type { RecordTable } from '../records/record-table.ts';
+import type { ScanSteps } from '../scans/merged-scan.ts';
 import type { Shard } from '../shards/shard.ts';
 import { type ColdHole, noteHole, valueOrPlaceholder } from '../tiering/stub.ts';
 import type { ShardTransactions } from '../transactions/shard-transactions.ts';
@@ -51,6 +50,8 @@ export interface ReadContext {
   readonly expiry?: ReadExpiry;
   /** Receives the places in the output that await cold values. Required if the group may have any. */
   readonly holes?: ColdHole[];
+  /** Without it, every read is complete after one call. */
+  readonly steps?: ScanSteps;
 }
 
 /**
@@ -83,9 +84,8 @@ export function locksOf(
   return transactions?.isUncontended === false && context?.isStale !== true ? transactions : undefined;
 }
 
-/** Executes a get or a scan on a serving shard at shard time `now`. */
-export function executeRead(
-  store: StateStore,
+/** Executes a get on a serving shard at shard time `now`. */
+export function executeGet(
   records: RecordTable,
   shard: Shard,
   read: Read,
@@ -94,20 +94,6 @@ export function executeRead(
   out: Writer,
 ): void {
   const locks = locksOf(shard, context);
-  if (isKeyRead(read.kind)) executeGet(records, shard, read, now, context, locks, out);
-  else if (isScanRead(read.kind)) executeScan(store, shard, read, now, context, locks, out);
-  else writeRefused(out, `a read of kind ${read.kind}`);
-}
-
-function executeGet(
-  records: RecordTable,
-  shard: Shard,
-  read: Read,
-  now: number,
-  context: ReadContext | undefined,
-  locks: ShardTransactions | undefined,
-  out: Writer,
-): void {
   if (read.key.length === 0 || read.key.length > limits.keyBytes) {
     writeRefused(out, `a key of ${read.key.length} bytes (1 to ${limits.keyBytes} are allowed)`);
     return;
@@ -142,9 +128,9 @@ export function executeScan(
   read: Read,
   now: number,
   context: ReadContext | undefined,
-  locks: ShardTransactions | undefined,
   out: Writer,
 ): void {
+  const locks = locksOf(shard, context);
   const head = shard.recordHead;
   const from = keyUnder(head, read.key);
   const to = read.hasEnd ? keyUnder(head, read.to) : kindPrefixEnd(head);

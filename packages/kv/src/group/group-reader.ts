@@ -1,19 +1,26 @@
-import type { Writer } from '@flotilla/base';
-import type { StateStore } from '@flotilla/ports';
+import { compareBytes, Writer } from '@flotilla/base';
+import type { DryRun, StateStore, StateView } from '@flotilla/ports';
 import {
   depthOfField,
   everyShard,
+  isKeyRead,
+  isScanRead,
   type Read,
   ReadKind,
   Status,
   shardOfField,
+  writeRefused,
   writeStatus,
 } from '@flotilla/wire';
 import { writeRestoring } from '../commands/batch.ts';
 import { executeCount } from '../commands/count.ts';
-import { MergedScan } from '../commands/merged-scan.ts';
-import { discardFrom, executeRead, type ReadContext } from '../commands/shard-reads.ts';
+import { discardFrom, executeGet, executeScan, type ReadContext } from '../commands/shard-reads.ts';
 import type { RecordTable } from '../records/record-table.ts';
+import { CachedReads } from '../scans/cached-reads.ts';
+import { MergedPage } from '../scans/merged-page.ts';
+import { MergedScan } from '../scans/merged-scan.ts';
+import type { RangeCache } from '../scans/range-cache.ts';
+import { endOf } from '../scans/scan-bounds.ts';
 import type { Shard } from '../shards/shard.ts';
 import type { ShardLookup } from '../shards/shard-lookup.ts';
 import type { GroupRecord } from './group-record.ts';
@@ -24,25 +31,48 @@ export class GroupReader {
   readonly #group: GroupRecord;
   readonly #lookup: ShardLookup;
   readonly #records: RecordTable;
+  readonly #cached: CachedReads | undefined;
 
-  constructor(store: StateStore, group: GroupRecord, lookup: ShardLookup, records: RecordTable) {
+  constructor(
+    store: StateStore,
+    group: GroupRecord,
+    lookup: ShardLookup,
+    records: RecordTable,
+    ranges: RangeCache | undefined,
+  ) {
     this.#store = store;
     this.#group = group;
     this.#lookup = lookup;
     this.#records = records;
+    this.#cached = ranges && new CachedReads(ranges);
   }
 
   read(read: Read, out: Writer, context: ReadContext | undefined): void {
+    this.#read(this.#store, read, out, context);
+  }
+
+  /** Returns the reads that a scan or count will make. */
+  dryRun(read: Read): DryRun {
+    return (view) =>
+      this.#read(view, read, new Writer(), { clock: () => 0, isStale: true, isDryRun: true, holes: [] });
+  }
+
+  #read(store: StateView, read: Read, out: Writer, context: ReadContext | undefined): void {
     if (read.otherShards !== undefined) {
-      this.#readMerged(read, out, context);
+      this.#readMerged(store, read, out, context);
       return;
     }
     const shard = this.#admitRead(read.shard, read.epoch, out);
     if (shard === undefined) return;
     const before = out.length;
     const now = this.#group.timeOf(shard);
-    if (read.kind === ReadKind.count) executeCount(this.#store, shard, read, now, context, out);
-    else executeRead(this.#store, this.#records, shard, read, now, context, out);
+    if (isKeyRead(read.kind)) {
+      executeGet(this.#records, shard, read, now, context, out);
+    } else if (isScanRead(read.kind) || read.kind === ReadKind.count) {
+      const view = this.#cached?.viewFor(store, read, shard, context) ?? store;
+      (read.kind === ReadKind.count ? executeCount : executeScan)(view, shard, read, now, context, out);
+    } else writeRefused(out, `a read of kind ${read.kind}`);
+    if (context?.isDryRun === true) return;
     shard.operations++;
     shard.trafficBytes += read.key.length + out.length - before;
   }
@@ -57,22 +87,40 @@ export class GroupReader {
    *
    * By the time of a failure, `out` may hold the redirect of one shard or part of a page. Both are discarded.
    */
-  #readMerged(read: Read, out: Writer, context: ReadContext | undefined): void {
-    const before = out.length;
+  #readMerged(store: StateView, read: Read, out: Writer, context: ReadContext | undefined): void {
+    const steps = context?.steps;
+    const paused = steps?.paused;
+    if (steps !== undefined) steps.paused = undefined;
+    const before = paused?.page.begin ?? out.length;
     const shards: Shard[] = [];
     const isAdmitted = everyShard(read, (field, epoch) => {
       const shard = this.#admitRead(field, epoch, out);
       return shard !== undefined && shards.push(shard) > 0;
     });
-    if (
-      isAdmitted &&
-      new MergedScan(this.#store, read, (shard) => this.#group.timeOf(shard), context).run(shards, out)
-    ) {
+    // A snapshot replaces the shards of a paused scan.
+    const isCurrent = isAdmitted && (paused === undefined || paused.shards[0] === shards[0]);
+    if (!isCurrent || !(paused?.run(steps) ?? this.#beginPage(store, read, shards, out, context))) {
+      discardFrom(out, before, context);
+      writeStatus(out, Status.notMerged);
+    } else if (steps?.paused === undefined && context?.isDryRun !== true) {
       for (const shard of shards) shard.operations++;
-      return;
     }
-    discardFrom(out, before, context);
-    writeStatus(out, Status.notMerged);
+  }
+
+  /** Returns false if the output must be discarded. */
+  #beginPage(
+    store: StateView,
+    read: Read,
+    shards: readonly Shard[],
+    out: Writer,
+    context: ReadContext | undefined,
+  ): boolean {
+    const page = new MergedPage(store, this.#group, read, context, out);
+    if (compareBytes(read.key, endOf(read)) >= 0) return page.end(false);
+    const more = this.#cached?.merge(page, shards, context);
+    if (more !== undefined) return page.end(more);
+    discardFrom(out, page.begin, context);
+    return new MergedScan(new MergedPage(store, this.#group, read, context, out), shards).run(context?.steps);
   }
 
   /** Returns the shard that a read names, or writes why it cannot be read here. */

@@ -32,7 +32,7 @@ import { ItemHandle } from './item-handle.ts';
  * 1. Move (`openExport`). The item's entry in the change index moves to the new revision. The former entry is found by the
  *    former revision, so this comes before step 3.
  * 2. Backup (`mark`). The former bytes are saved as an image. They are read from the store, so this too comes before step 3.
- * 3. The item is stored or deleted. The digests, the counts, the expiry index and the handle are updated with it.
+ * 3. The item is stored or deleted. The digests, the counts, the expiry index, the handle and the range cache are updated with it.
  * 4. Split (`split`). If the copy has passed the item, step 3 is repeated in the halves. The other steps are not: a half has
  *    no export or mark, and it receives the parent's events as items.
  * 5. Watch (`feeds`). A change of a matching record appends an event. Two events cannot share a revision, so an event may
@@ -126,6 +126,7 @@ export class ItemWriter {
     if (openExport !== undefined) this.#changes.record(openExport, item, stored, shard.revision);
     if (mark !== undefined) mark.saveImage(this.#store, item);
     this.#replaceIn(shard, item, stored);
+    if (item.kind === ItemKind.record) shard.ranges?.set(shard, item.name, stored);
     if (split !== undefined) this.#mirror(split, item, stored);
     shard.journal?.append(item, stored, shard.revision);
   }
@@ -137,6 +138,7 @@ export class ItemWriter {
   convert(shard: Shard, item: ItemHandle, stored: Uint8Array): void {
     shard.dirty = true;
     this.#replaceIn(shard, item, stored);
+    shard.ranges?.set(shard, item.name, stored);
     if (shard.split?.hasPassed(item.kind, item.name) === true) this.#mirror(shard.split, item, stored);
   }
 
@@ -144,6 +146,7 @@ export class ItemWriter {
   insert(shard: Shard, sorted: SortedRecords): void {
     if (shard.openExport === undefined && shard.mark === undefined && shard.split === undefined) {
       shard.dirty = true;
+      shard.ranges = undefined;
       this.insertUnobserved(shard, sorted);
       return;
     }

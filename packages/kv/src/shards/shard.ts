@@ -4,6 +4,7 @@ import type { Journal } from '../backup/journal.ts';
 import { Mark, type MarkFields } from '../backup/mark.ts';
 import type { ShardQueues } from '../locks/shard-queues.ts';
 import { GROUP_SHARD, GroupKind, type KeySpace, Kind } from '../records/keys.ts';
+import type { RangeCache } from '../scans/range-cache.ts';
 import { Split } from '../split/split.ts';
 import type { ShardTransactions } from '../transactions/shard-transactions.ts';
 import type { ShardFeeds } from '../watch/shard-feeds.ts';
@@ -142,6 +143,10 @@ export class Shard extends ShardCopy {
   trafficBytes = 0;
   /** The journal of a frozen copy, so that restore points need not wait for its move. A restart forgets it. */
   frozenJournal: Journal | undefined = undefined;
+  /** The range cache of the group, if it is valid for this copy. Otherwise the next scan of the shard resets the cache. */
+  ranges: RangeCache | undefined = undefined;
+  /** The number of the last read of the range cache that named the shard. */
+  lastCachedRead = 0;
   /** Whether the stored shard record is out of date. Every change of a replicated field must set it. */
   dirty = false;
   /** The key of the shard record. */
@@ -376,6 +381,7 @@ export class Shard extends ShardCopy {
     this.rowCount = 0;
     this.backupAttempt = 0;
     this.frozenJournal = undefined;
+    this.ranges = undefined;
     this.openExport = undefined;
     this.staging = undefined;
     this.nextDue = Number.POSITIVE_INFINITY;

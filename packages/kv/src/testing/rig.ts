@@ -23,6 +23,7 @@ import { prepareBatch } from '../commands/prepare.ts';
 import { DataGroup } from '../data-group.ts';
 import { moveEntry, timeEntry } from '../entries.ts';
 import { KeySpace } from '../records/keys.ts';
+import type { RangeCachePool } from '../scans/range-cache-pool.ts';
 import { Shard } from '../shards/shard.ts';
 import { readShard, writeShard } from '../shards/shard-record.ts';
 
@@ -47,6 +48,7 @@ export interface RigOptions {
   readonly prefix?: Uint8Array;
   readonly shardCount?: number;
   readonly rowCacheBytes?: number;
+  readonly rangeCaches?: RangeCachePool;
 }
 
 export function bytes(text: string): Uint8Array {
@@ -95,6 +97,7 @@ export class Rig {
   readonly gid: number;
   readonly prefix: Uint8Array;
   readonly #rowCacheBytes: number | undefined;
+  readonly #rangeCaches: RangeCachePool | undefined;
   group: DataGroup;
   index = 0;
   /** Default timestamp of entries. */
@@ -107,6 +110,7 @@ export class Rig {
     this.gid = options.gid ?? 7;
     this.prefix = options.prefix ?? PREFIX;
     this.#rowCacheBytes = options.rowCacheBytes;
+    this.#rangeCaches = options.rangeCaches;
     this.group = this.open();
   }
 
@@ -124,6 +128,7 @@ export class Rig {
       prefix: this.prefix,
       hasher: this.hasher,
       shardCount: this.shardCount,
+      rangeCaches: this.#rangeCaches,
       ...(this.#rowCacheBytes === undefined ? {} : { rowCacheBytes: this.#rowCacheBytes }),
     });
     group.load();

@@ -63,6 +63,7 @@ export interface StoreConfig {
   readonly drainTimeout: number;
   /** 0 disables the background scrub. */
   readonly scrubInterval?: number;
+  readonly rangeCache?: 'on' | 'off' | 'verify';
   readonly tierInterval?: number;
   readonly tierUploadTimeout?: number;
   readonly tierRetention?: number;
@@ -359,6 +360,12 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     fallback: '24h',
     placeholder: 'TIME',
     help: 'time between background integrity checks of all replicas; 0s disables them',
+  },
+  rangeCache: {
+    schema: z.enum(['on', 'off', 'verify']),
+    fallback: 'on',
+    placeholder: 'MODE',
+    help: 'cache for repeated scans: on, off, or verify, which compares each cached scan with the stored records and exits if they differ',
   },
   tierInterval: {
     schema: duration.refine((ms) => ms >= 1_000, 'use at least 1s'),

@@ -112,6 +112,17 @@ export const metricAreas: readonly MetricArea[] = [
       'Sum of the write windows of the groups that this store leads. A command counts as its size plus 1 KiB.',
       ({ stats }) => stats.writeWindow ?? 0,
     ],
+    ['range_cache_bytes', 'Memory of the range cache.', ({ stats }) => stats.rangeCache?.bytes ?? 0],
+    [
+      'range_cache_hits_total',
+      'Reads of scans and counts that the range cache has answered.',
+      ({ stats }) => stats.rangeCache?.hits ?? 0,
+    ],
+    [
+      'range_cache_misses_total',
+      'Reads of scans and counts that the range cache could not answer.',
+      ({ stats }) => stats.rangeCache?.misses ?? 0,
+    ],
     ['snapshots_sent_total', 'Snapshots sent successfully.', ({ stats }) => stats.host.snapshotsSent],
     [
       'snapshots_failed_total',

@@ -6,9 +6,9 @@ import { FairQueue } from './fair-queue.ts';
 import type { ReadRequest, Rejection, Request, WriteRequest } from './request.ts';
 import { PART_WEIGHT, type ProposedWrites, WriteWindow } from './write-window.ts';
 
-/** Reads run on arrival for this long per turn. Further ones queue. */
+/** Gets run on arrival for this long per turn. Further ones queue. */
 const READ_TURN_MS = 4;
-/** Queued reads run for this long between two polls of the sockets. */
+/** Scans and queued reads run for this long between two polls of the sockets. */
 const READ_STEP_MS = 1;
 /** The weight that light connections may propose between two steps of a group's queue. */
 const BYPASS_WEIGHT = 4 * PART_WEIGHT;
@@ -98,11 +98,16 @@ export class Admission {
   }
 
   /** Returns for how long reads of the connection may run now. Those that remain must be queued. */
-  readTimeMs(account: Account): number {
+  readTimeMs(account: Account, isScan: boolean): number {
     if (this.#options.failpoints?.take('reads-queued') === true) return 0;
-    const leftMs = this.#reads.length === 0 ? READ_TURN_MS - this.#readMs : 0;
+    const leftMs = this.#reads.length === 0 ? (isScan ? READ_STEP_MS : READ_TURN_MS) - this.#readMs : 0;
     if (leftMs > 0) return leftMs;
     return this.accounts.isLight(account) && !this.#reads.has(account) ? READ_STEP_MS : 0;
+  }
+
+  /** Whether a scan must leave the rest of its page to a later step. */
+  pausesScan(stopAtMs: number): boolean {
+    return this.#options.now() >= stopAtMs || this.#options.failpoints?.take('scan-paused') === true;
   }
 
   /** Records a step of reads, and returns its cost. */

@@ -21,7 +21,7 @@ export interface Request extends Queued {
 
 /** Reads whose consistency has been established, so that they need nothing but the store's time. */
 export interface ReadRequest extends Request {
-  /** Evaluates at least one read, and more for up to `limitMs`. Returns the cost. */
+  /** Makes some progress, and goes on for up to `limitMs`. Returns the cost. */
   resume(limitMs: number): number;
 }
 

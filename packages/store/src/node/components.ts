@@ -1,4 +1,5 @@
 import { hostTuning } from '@flotilla/host';
+import { RangeCachePool } from '@flotilla/kv';
 import type { Socket, SocketHandler } from '@flotilla/ports';
 import type { StoreCounters } from '@flotilla/wire';
 import { Changes, type ChangesOptions } from '../admin/changes.ts';
@@ -66,6 +67,7 @@ import { ClientRelay } from '../relay/client-relay.ts';
 import { RepairDriver } from '../repair/repair-driver.ts';
 import { serveAdminFrames } from '../rpc/admin-frame.ts';
 import { ClientRouter } from '../rpc/client-router.ts';
+import { RangeCacheDriver } from '../rpc/range-cache-driver.ts';
 import { RpcService } from '../rpc/service.ts';
 import { sessionIssuer } from '../rpc/session-issuer.ts';
 import { SessionEvictor } from '../sessions/session-evictor.ts';
@@ -103,6 +105,7 @@ export class StoreComponents {
   readonly integrity: Integrity;
   readonly evidence: Evidence;
   readonly service: RpcService;
+  readonly rangeCaches: RangeCachePool | undefined;
   readonly transactions: TransactionRecovery;
   readonly loads: LoadMeter;
   readonly moveStalls: MoveStallDetector;
@@ -291,6 +294,8 @@ export class StoreComponents {
         knownShards: () => holder.config.shards.length * (holder.config.extensions?.doubling ? 2 : 1),
       }),
     );
+    this.rangeCaches = options.rangeCache && new RangeCachePool(options.rangeCache);
+    if (this.rangeCaches !== undefined) register(new RangeCacheDriver(context, this.rangeCaches));
     const relay = register(new ClientRelay(context, acceptClient));
     this.transactions = register(new TransactionRecovery(context, logTime));
     const polls = register(new PollService({ ...context, logTime, coldReads: tiering.reads }));

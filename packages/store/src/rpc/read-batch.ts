@@ -1,12 +1,13 @@
 import { allocateShortLived, DecodeError, isTooLate, Reader, Writer } from '@flotilla/base';
 import type { ReadBatch, Refusal } from '@flotilla/host';
-import type { ColdHole } from '@flotilla/kv';
+import type { ColdHole, ReadContext, ScanSteps } from '@flotilla/kv';
 import {
   BatchStatus,
   beginResults,
   emptyRead,
   endResults,
   isKeyRead,
+  type Read,
   type ReadHead,
   ReadLevel,
   readRead,
@@ -44,6 +45,13 @@ interface Evaluation {
   readonly expiry: { readonly cutoff: number; awaited: number };
   /** The results that have holes. */
   readonly cold: { readonly from: number; readonly to: number; readonly holes: readonly ColdHole[] }[];
+  readonly context: ReadContext & { readonly holes: ColdHole[] };
+  /** The current read, and the offset of its result. */
+  readonly read: Read;
+  resultAt: number;
+  /** The limits of the current step. */
+  stopAtMs: number;
+  bytesMax: number;
   remaining: number;
   executed: number;
   /** The reads that the client must send again. */
@@ -55,10 +63,11 @@ interface Evaluation {
  * encoded bytes. Reads for which the store has no time continue later, without another confirmation: the applied state
  * only advances, so it remains at least as new as when the batch was confirmed.
  */
-export class ClientReadBatch implements ReadBatch, ReadRequest {
+export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
   readonly account: Account;
   readonly deadlineMs: number;
   readonly urgency = 'normal';
+  paused: ScanSteps['paused'];
   readonly #owner: BatchOwner;
   readonly #replica: DataReplica;
   readonly #connection: ClientConnection;
@@ -119,7 +128,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest {
 
   evaluate(): void {
     this.#begin();
-    const limitMs = this.#owner.admission.readTimeMs(this.account);
+    const limitMs = this.#owner.admission.readTimeMs(this.account, !isKeyRead(this.#body[this.#bodyAt] ?? 0));
     if (limitMs > 0 || this.isDone) this.#step(limitMs, this.#bytesMax);
   }
 
@@ -139,15 +148,28 @@ export class ClientReadBatch implements ReadBatch, ReadRequest {
     return costMs;
   }
 
+  shouldPause(heldBytes: number): boolean {
+    const { stopAtMs, bytesMax } = this.#evaluation as Evaluation;
+    return heldBytes <= bytesMax && this.#owner.admission.pausesScan(stopAtMs);
+  }
+
   #begin(): void {
     const capacity = Math.min(RESULT_BYTES * Math.max(1, this.#head.count), INITIAL_BYTES_MAX);
     const out = new Writer(capacity, allocateShortLived);
     this.#cutoff = Math.min(this.#cutoff, this.#leaderTime ?? this.#owner.logTime());
+    const expiry = { cutoff: this.#cutoff, awaited: 0 };
+    const isStale = this.#head.level === ReadLevel.stale;
+    this.paused = undefined;
     this.#evaluation = {
       from: new Reader(this.#body, this.#bodyAt),
       out,
       lengthAt: beginResults(out, this.#head.request),
-      expiry: { cutoff: this.#cutoff, awaited: 0 },
+      expiry,
+      context: { clock: this.#owner.logTime, isStale, expiry, holes: [], steps: this },
+      read: emptyRead(),
+      resultAt: 0,
+      stopAtMs: 0,
+      bytesMax: 0,
       cold: [],
       remaining: this.#head.count,
       executed: 0,
@@ -161,8 +183,10 @@ export class ClientReadBatch implements ReadBatch, ReadRequest {
     const { out } = evaluation;
     const startMs = this.#owner.now();
     const startBytes = out.length;
+    evaluation.stopAtMs = startMs + limitMs;
+    evaluation.bytesMax = this.#connection.isCrowded() ? 0 : bytesMax;
     try {
-      this.#execute(evaluation, startMs + limitMs, this.#connection.isCrowded() ? 0 : bytesMax);
+      this.#execute(evaluation);
     } catch (cause) {
       if (!(cause instanceof DecodeError)) throw cause;
       evaluation.remaining = 0;
@@ -178,27 +202,19 @@ export class ClientReadBatch implements ReadBatch, ReadRequest {
     );
   }
 
-  /** Reads that exceed `bytesMax` get a retryable status. */
-  #execute(evaluation: Evaluation, stopAtMs: number, bytesMax: number): void {
-    const { from, out, expiry } = evaluation;
+  #execute(evaluation: Evaluation): void {
+    const { from, out, read, context, stopAtMs } = evaluation;
     const { machine } = this.#replica;
-    const read = emptyRead();
     const timedFrom = out.length + machine.expiredBytesRead + UNTIMED_BYTES;
-    const holes: ColdHole[] = [];
-    const isStale = this.#head.level === ReadLevel.stale;
-    const context = { clock: this.#owner.logTime, isStale, expiry, holes };
+    const { holes } = context;
     while (evaluation.remaining > 0) {
+      const isAdmitted = this.paused !== undefined || this.#nextRead(evaluation);
+      if (isAdmitted) machine.read(read, out, context);
+      if (this.paused !== undefined) return;
       evaluation.remaining--;
-      readRead(from, read);
-      if (out.length > bytesMax) {
-        writeNotReady(out, 'deferred');
-        evaluation.deferred++;
-        continue;
-      }
-      if (!checkRead(this.#connection, read, out)) continue;
-      const resultAt = out.length;
-      machine.read(read, out, context);
-      if (holes.length > 0) evaluation.cold.push({ from: resultAt, to: out.length, holes: holes.splice(0) });
+      if (!isAdmitted) continue;
+      if (holes.length > 0)
+        evaluation.cold.push({ from: evaluation.resultAt, to: out.length, holes: holes.splice(0) });
       const isTimed =
         ++evaluation.executed % UNTIMED_GETS === 0 ||
         !isKeyRead(read.kind) ||
@@ -208,6 +224,17 @@ export class ClientReadBatch implements ReadBatch, ReadRequest {
     from.expectEnd();
     if (this.#head.count > 0) this.#connection.vouch();
     endResults(out, evaluation.lengthAt);
+  }
+
+  /** Decodes the next read. Returns false if it has been answered: it is denied, or must be sent again because the reply is full. */
+  #nextRead(evaluation: Evaluation): boolean {
+    const { from, out, read, bytesMax } = evaluation;
+    readRead(from, read);
+    evaluation.resultAt = out.length;
+    if (out.length <= bytesMax) return checkRead(this.#connection, read, out);
+    writeNotReady(out, 'deferred');
+    evaluation.deferred++;
+    return false;
   }
 
   /** Replaces all results by a retryable status if the client has too many unread replies. */

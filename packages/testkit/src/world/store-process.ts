@@ -34,6 +34,9 @@ export interface StoreProcessParts {
   readonly afterClusterId?: ((done: () => void) => void) | undefined;
 }
 
+/** Small, so that the few keys of a simulation divide, join and evict chunks. */
+const RANGE_CACHE = { bytesMax: 131_072, chunkRecords: 8, verifies: true } as const;
+
 /** A store and its peer mesh on simulated ports, connected as `startStore` connects them in production. */
 export class StoreProcess {
   readonly mesh: PeerMesh;
@@ -68,6 +71,7 @@ export class StoreProcess {
     this.node = new StoreNode(
       { signing: nodeSigning, ...ports, links: parts.observeLinks?.(mesh) ?? mesh },
       {
+        rangeCache: RANGE_CACHE,
         ...options,
         incarnation,
         clusterId: metadata.clusterId,

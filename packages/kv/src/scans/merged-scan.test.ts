@@ -19,6 +19,7 @@ import {
 import { describe, expect, test } from 'vitest';
 import { recoveryEntry, upgradeEntry } from '../entries.ts';
 import { bytes, EPOCH, Rig, read, sessionOf } from '../testing/rig.ts';
+import type { ScanSteps } from './merged-scan.ts';
 
 const NOT_MERGED = { status: Status.notMerged };
 
@@ -100,6 +101,38 @@ test('a merged scan reads only the shards that it names, and counts as an operat
   ]);
 });
 
+/** Pauses the scan at every chance. */
+function inSteps(rig: Rig, part: Partial<Read>, between: () => void) {
+  const steps: ScanSteps = { shouldPause: () => true, paused: undefined };
+  const args = [read(part), new Writer(), { clock: () => 0, isStale: false, steps }] as const;
+  for (rig.group.read(...args); steps.paused !== undefined; rig.group.read(...args)) between();
+  return readResult(new Reader(args[1].finish()));
+}
+
+describe('a merged scan in steps', () => {
+  test('returns the same page, although other scans run between them', () => {
+    const shards = [...Array(16).keys()];
+    const rig = Rig.serving(shards, { shardCount: 16 });
+    for (let at = 0; at < 200; at++) rig.put(`k${at}`, `v${at}`, { shard: at % 16 });
+    const all = merging(shards.slice(1));
+    let pauses = 0;
+    expect(inSteps(rig, all, () => rig.read({ ...all, reverse: true, limit: ++pauses }))).toEqual(
+      rig.read(all),
+    );
+    expect(pauses).toBe(10);
+  });
+
+  test('is declined once a shard is frozen, or the state is replaced', () => {
+    const rig = filled();
+    expect(inSteps(rig, merging([1, 2]), () => rig.restart())).toEqual(NOT_MERGED);
+    const move = { shard: 2, moveId: 9, epoch: EPOCH + 1 };
+    rig.step({ step: MoveStep.beginExport, ...move });
+    const freeze = () =>
+      rig.step({ step: MoveStep.freeze, ...move, pos: rig.group.shard(2)?.revision ?? 0, target: 9 });
+    expect(inSteps(rig, merging([1, 2]), freeze)).toEqual(NOT_MERGED);
+  });
+});
+
 describe('a merged scan is declined', () => {
   test.each([
     ['another epoch', { shard: 1, epoch: EPOCH + 1 }],
@@ -175,6 +208,21 @@ describe('a merged scan and a prepared transaction', () => {
       expect(rig.read(merging([1, 2], { reverse, limit: limit + 1 }))).toEqual(NOT_MERGED);
     }
     expect(staleStatus(rig)).toBe(Status.page);
+  });
+
+  test('a page is declined although the transaction has committed by its last step', () => {
+    const rig = filled();
+    prepare(rig, { shard: 1, checks: [], writes: [{ key: bytes('c'), value: bytes('new'), ttl: 0 }] });
+    const commit = (): void => {
+      const attempt = { session: sessionOf(rig.now), floor: 0, seq: 0 };
+      rig.apply(
+        recoveryEntry([
+          { ...transactionFields(1, { op: Op.resolve, attempt, commits: true }), epoch: EPOCH },
+        ]),
+      );
+    };
+    expect(inSteps(rig, merging([1, 2]), commit)).toEqual(NOT_MERGED);
+    expect(rig.get('c', 1)).toMatchObject({ value: bytes('new') });
   });
 
   test('a pending insert after the last record stops the last page', () => {
