@@ -32,6 +32,9 @@ import { type Shard, ShardState } from '../shards/shard.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
 import { rangeDeleteKeys } from './executor.ts';
 
+/** A few milliseconds of work for all dry runs of a batch. */
+const CACHE_BUDGET_BYTES = 4_194_304;
+
 interface Wanted {
   readonly keys: Uint8Array[];
   readonly dryRuns: DryRun[];
@@ -81,6 +84,7 @@ export class Prefetcher {
     return this.#prefetch(done, ({ keys, dryRuns }) => {
       const from = new Reader(body, at);
       const read = emptyRead();
+      const cacheBudget = { bytes: CACHE_BUDGET_BYTES };
       for (let left = count; left > 0; left--) {
         readRead(from, read);
         const shard = this.#serving(read.shard);
@@ -88,7 +92,7 @@ export class Prefetcher {
         const key = keyUnder(shard.recordHead, read.key);
         if (read.kind === ReadKind.exists) dryRuns.push((view) => view.getHead?.(key));
         else if (isKeyRead(read.kind)) keys.push(key);
-        else dryRuns.push(this.#reader.dryRun({ ...read }));
+        else dryRuns.push(this.#reader.dryRun({ ...read }, cacheBudget));
       }
     });
   }

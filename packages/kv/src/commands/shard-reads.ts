@@ -46,6 +46,8 @@ export interface ReadContext {
   readonly isStale: boolean;
   /** The results serve only to prefetch, and do not count as traffic. */
   readonly isDryRun?: boolean;
+  /** The work left for reading the range cache. The store bounds only the work that a dry run does on its view. */
+  readonly cacheBudget?: { bytes: number };
   /** Decides which records have expired for the read. Without it, records expire by log time alone. */
   readonly expiry?: ReadExpiry;
   /** Receives the places in the output that await cold values. Required if the group may have any. */

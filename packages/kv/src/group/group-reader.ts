@@ -52,9 +52,9 @@ export class GroupReader {
   }
 
   /** Returns the reads that a scan or count will make. */
-  dryRun(read: Read): DryRun {
-    return (view) =>
-      this.#read(view, read, new Writer(), { clock: () => 0, isStale: true, isDryRun: true, holes: [] });
+  dryRun(read: Read, cacheBudget: { bytes: number }): DryRun {
+    const context = { clock: () => 0, isStale: true, isDryRun: true, cacheBudget };
+    return (view) => this.#read(view, read, new Writer(), { ...context, holes: [] });
   }
 
   #read(store: StateView, read: Read, out: Writer, context: ReadContext | undefined): void {

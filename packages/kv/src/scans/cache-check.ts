@@ -21,33 +21,32 @@ function expect(condition: boolean, what: string): void {
 
 /** Compares the records that a read took from the range cache with an uncached scan of the same keys. */
 export class CacheCheck {
-  readonly #reverse: boolean;
+  readonly #read: Read;
   readonly #visited = new Map<string, Visited>();
-  #from: Uint8Array;
-  #to: Uint8Array | undefined;
   #last: Uint8Array | undefined;
 
-  constructor({ key, hasEnd, to, reverse }: Read) {
-    this.#reverse = reverse;
-    this.#from = key;
-    this.#to = hasEnd ? to : undefined;
+  constructor(read: Read) {
+    this.#read = read;
   }
 
-  add(shard: Shard, name: Uint8Array, record: Uint8Array, goesOn: boolean): void {
-    const direction = this.#reverse ? -1 : 1;
+  add(shard: Shard, name: Uint8Array, record: Uint8Array): void {
+    const direction = this.#read.reverse ? -1 : 1;
     expect(this.#last === undefined || direction * compareBytes(this.#last, name) < 0, 'it is out of order');
     this.#last = name;
     this.#visited.set(binaryText(name), { shard, held: heldOf(record).slice(), storedBytes: record.length });
-    if (goesOn) return;
-    if (this.#reverse) this.#from = name;
-    else this.#to = keyAfter(name);
   }
 
-  compare(store: StateView, shards: readonly Shard[]): void {
+  /** Unless the read has seen its whole range, the comparison ends at its last record. */
+  compare(store: StateView, shards: readonly Shard[], isWhole: boolean): void {
+    const { key: start, hasEnd, to: readEnd, reverse } = this.#read;
+    const last = isWhole ? undefined : this.#last;
+    if (!isWhole && last === undefined) return;
+    const from = reverse ? (last ?? start) : start;
+    const end = !reverse && last !== undefined ? keyAfter(last) : hasEnd ? readEnd : undefined;
     let storedCount = 0;
     for (const shard of shards) {
       const head = shard.recordHead;
-      const to = this.#to === undefined ? kindPrefixEnd(head) : keyUnder(head, this.#to);
+      const to = end === undefined ? kindPrefixEnd(head) : keyUnder(head, end);
       const visit = (key: Uint8Array, stored: Uint8Array, readWhole?: () => Uint8Array): boolean => {
         const cached = this.#visited.get(binaryText(key.subarray(head.length)));
         expect(cached?.shard === shard, `it omits a key of shard ${shard.number}`);
@@ -58,7 +57,7 @@ export class CacheCheck {
         storedCount++;
         return true;
       };
-      store.scan(keyUnder(head, this.#from), to, visit, { isLazy: true });
+      store.scan(keyUnder(head, from), to, visit, { isLazy: true });
     }
     expect(storedCount === this.#visited.size, 'it has a key that is not stored');
   }

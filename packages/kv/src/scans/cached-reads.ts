@@ -1,4 +1,4 @@
-import { compareBytes, must, Scratch, startsWithBytes } from '@flotilla/base';
+import { compareBytes, keyAfter, must, Scratch, startsWithBytes } from '@flotilla/base';
 import type { StateView } from '@flotilla/ports';
 import type { Read } from '@flotilla/wire';
 import type { ReadContext } from '../commands/shard-reads.ts';
@@ -10,10 +10,12 @@ import type { MergedPage } from './merged-page.ts';
 import type { RangeCache } from './range-cache.ts';
 import { endOf } from './scan-bounds.ts';
 
-/** A read of one shard skips the items of all others. Beyond this many chunks, a seek is cheaper. */
-const SHARD_READ_CHUNKS_MAX = 16;
-/** Bounds the work of a page whose shards have few of the group's records. */
-const SKIPPED_ITEMS_MAX = 65_536;
+/** A read skips the items of the shards that it does not name. Beyond this many for each that it names, seeks are cheaper. */
+const SKIPS_PER_SHARD = 2_048;
+const SKIPS_MAX = 65_536;
+/** The work of visiting a record and of skipping one, in bytes. */
+const VISIT_BYTES = 256;
+const SKIP_BYTES = 4;
 
 /** As for a lazy scan of the store, a large record has the right length, but only its head is valid. */
 type Visitor = (shard: Shard, name: Uint8Array, record: Uint8Array, isLarge: boolean) => boolean;
@@ -46,23 +48,21 @@ export class CachedReads {
     return more;
   }
 
-  /** Returns the view on which to execute a scan or count of one shard: the cached range of that read, or else `store`. */
+  /** Returns a view for the one scan of the store that a read of one shard makes. It continues in `store` where the cache ends. */
   viewFor(store: StateView, read: Read, shard: Shard, context: ReadContext | undefined): StateView {
     if (hasOneKeyAtMost(read)) return store;
-    this.#select([shard]);
-    let chunks = 0;
-    const gap = this.#cache.walk(read, () => ++chunks <= SHARD_READ_CHUNKS_MAX);
-    if (gap !== undefined || chunks > SHARD_READ_CHUNKS_MAX) {
-      this.#noteMiss(read, gap, 1, context);
-      return store;
-    }
     return {
       get: (key) => store.get(key),
-      scan: (_from, _to, visit) => {
-        this.#visit(store, read, [shard], context, (_shard, name, record, isLarge) => {
+      scan: (from, to, visit, options) => {
+        let last: Uint8Array | undefined;
+        const isCached = this.#visit(store, read, [shard], context, (_shard, name, record, isLarge) => {
           const key = keyUnder(shard.recordHead, name);
+          last = key;
           return visit(key, record, isLarge ? () => must(store.get(key), 'a cached record') : undefined);
         });
+        if (isCached) return;
+        if (read.reverse) store.scan(from, last ?? to, visit, options);
+        else store.scan(last === undefined ? from : keyAfter(last), to, visit, options);
       },
     };
   }
@@ -86,15 +86,18 @@ export class CachedReads {
     context: ReadContext | undefined,
     visit: Visitor,
   ): boolean {
-    if (!this.#select(shards)) return false;
+    const budget = context?.cacheBudget ?? { bytes: Number.POSITIVE_INFINITY };
+    if (budget.bytes <= 0 || !this.#select(shards)) return false;
     const { pool } = this.#cache;
     const id = this.#lastRead;
     const isDryRun = context?.isDryRun === true;
     const check = pool.verifies && !isDryRun ? new CacheCheck(read) : undefined;
-    let skipsLeft = SKIPPED_ITEMS_MAX;
+    let skipsLeft = Math.min(SKIPS_PER_SHARD * shards.length, SKIPS_MAX);
+    let isStopped = false;
     const gap = this.#cache.walk(read, (chunk, begin, end) => {
       chunk.isUsed = true;
       chunk.unreadItems = 0;
+      budget.bytes -= SKIP_BYTES * (end - begin);
       for (let at = begin; at < end; at++) {
         const index = read.reverse ? begin + end - 1 - at : at;
         const shard = chunk.shards[index] as Shard;
@@ -107,30 +110,19 @@ export class CachedReads {
         const isLarge = held.length < chunk.storedBytes(index);
         const record = isLarge ? largeRecord.take(chunk.storedBytes(index)) : held;
         if (isLarge) record.set(held);
-        const goesOn = visit(shard, name, record, isLarge);
-        check?.add(shard, name, record, goesOn);
-        if (!goesOn) return false;
+        budget.bytes -= VISIT_BYTES + held.length;
+        check?.add(shard, name, record);
+        isStopped = !visit(shard, name, record, isLarge);
+        if (isStopped) return false;
       }
       return true;
     });
-    if (gap !== undefined || skipsLeft === 0) {
-      this.#noteMiss(read, gap, shards.length, context);
-      return false;
-    }
-    check?.compare(store, shards);
-    if (!isDryRun) pool.stats.hits++;
-    return true;
-  }
-
-  #noteMiss(
-    { reverse }: Read,
-    gap: Uint8Array | undefined,
-    seeks: number,
-    context: ReadContext | undefined,
-  ): void {
-    if (context?.isDryRun === true) return;
-    this.#cache.pool.stats.misses++;
-    if (gap !== undefined) this.#cache.noteMiss(gap, reverse, seeks);
+    const isCached = gap === undefined && skipsLeft > 0;
+    check?.compare(store, shards, isCached && !isStopped);
+    if (isDryRun) return isCached;
+    pool.stats[isCached ? 'hits' : 'misses']++;
+    if (gap !== undefined) this.#cache.noteMiss(read, gap, shards.length);
+    return isCached;
   }
 }
 

@@ -22,8 +22,8 @@ const CHUNK_RECORDS = 128;
 const FILL_BYTES_MAX = 2_097_152;
 /** The places at which scans have recently missed. */
 const PLACES_MAX = 4_096;
-/** A fill costs about ten uncached scans. A full cache allows one per this many, so data that does not fit is scanned about as fast as without a cache. */
-const SCANS_PER_FILL = 512;
+/** In a full cache, scans must miss for this many times the work of a fill before the next one. This bounds the waste on data that does not fit. */
+const MISSES_PER_FILL = 32;
 
 /** The memory that the range caches of a store share. It decides when a range is added, and which chunks are evicted. */
 export class RangeCachePool {
@@ -39,7 +39,7 @@ export class RangeCachePool {
   /** In the order of the eviction clock. */
   readonly #chunks = new Map<RangeChunk, RangeCache>();
   readonly #missedSeeks = new Map<number, number>();
-  #seeksSinceFill = 0;
+  #seeksUntilFill = 0;
 
   constructor({ bytesMax, chunkRecords = CHUNK_RECORDS, verifies = false }: RangeCacheOptions) {
     this.chunkRecords = chunkRecords;
@@ -60,13 +60,20 @@ export class RangeCachePool {
     if (missedSeeks.size === PLACES_MAX) missedSeeks.clear();
     const total = seeks + (missedSeeks.get(place) ?? 0);
     missedSeeks.set(place, total);
-    this.#seeksSinceFill += seeks;
-    if (total < 2 * shards || this.filling !== undefined) return false;
-    const isFull = this.stats.bytes + this.fillLimits.bytes > this.#chunkBytesMax;
-    if (isFull && this.#seeksSinceFill < SCANS_PER_FILL * shards) return false;
+    this.#seeksUntilFill = Math.max(0, this.#seeksUntilFill - seeks);
+    if (total < 2 * shards || this.filling !== undefined || (this.isFull && this.#seeksUntilFill > 0))
+      return false;
     missedSeeks.delete(place);
-    this.#seeksSinceFill = 0;
     return true;
+  }
+
+  get isFull(): boolean {
+    return this.stats.bytes + this.fillLimits.bytes > this.#chunkBytesMax;
+  }
+
+  /** Records the work of a fill. A record costs about as much as a seek. */
+  chargeFill(seeks: number): void {
+    this.#seeksUntilFill = MISSES_PER_FILL * seeks;
   }
 
   add(chunk: RangeChunk, cache: RangeCache): void {

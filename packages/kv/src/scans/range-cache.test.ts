@@ -1,4 +1,5 @@
-import { keyAfter, must, Prng, utf8Decode } from '@flotilla/base';
+import { keyAfter, must, Prng, utf8Decode, Writer } from '@flotilla/base';
+import type { StateStore } from '@flotilla/ports';
 import {
   encodeOtherShards,
   encodeRestoreCommand,
@@ -10,10 +11,11 @@ import {
   type RestoreRequest,
   RestoreStep,
   Status,
+  writeRead,
 } from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
 import { upgradeEntry } from '../entries.ts';
-import { bytes, EPOCH, Rig } from '../testing/rig.ts';
+import { bytes, EPOCH, Rig, read } from '../testing/rig.ts';
 import { type RangeCacheOptions, RangeCachePool } from './range-cache-pool.ts';
 
 // The pool verifies each cached read against the stored records. The simulator covers moves, splits, snapshots and cold values.
@@ -94,7 +96,7 @@ test.each([1, 2, 3, 4, 5, 6])(
       if (step < 100 * (seed - 1) || step % 3 > 0) continue;
       const isCount = random.chance(0.1);
       const isMerged = !isCount && random.chance(0.8);
-      const read = {
+      const request = {
         ...(isMerged ? naming(cached.shards.slice(random.below(8))) : { shard: swept }),
         kind: isCount ? ReadKind.count : pick([ReadKind.scan, ReadKind.scanKeys, ReadKind.scanWithTtl]),
         key: pick(bounds),
@@ -104,10 +106,10 @@ test.each([1, 2, 3, 4, 5, 6])(
         limit: random.below(20),
       };
       const [found, expected] = [cached, plain].map(({ rig }) => {
-        const result = rig.read(read);
+        const result = rig.read(request);
         if (result.status !== Status.page) return JSON.stringify(result);
         // A full uncached page does not always know that it is the last.
-        const more = result.more || (read.limit > 0 && result.records.length === read.limit);
+        const more = result.more || (request.limit > 0 && result.records.length === request.limit);
         return `${more} ${result.records.map((each) => [each.key, each.version, each.ttl, rig.hasher.hash(each.value)]).join(' ')}`;
       });
       expect(found).toBe(expected);
@@ -169,7 +171,23 @@ test('a full cache fills rarely, and keeps the range that is in use', () => {
     expect(cached.isCached('a1000')).toBe(true);
   }
   expect(fills).toBeGreaterThan(2);
-  expect(fills).toBeLessThan(15);
+  expect(fills).toBeLessThan(3_000 / 32);
+});
+
+test('the dry runs of a batch read a bounded part of the cache', () => {
+  const cached = new Cached(4, { chunkRecords: 128 });
+  cached.load('a', 1_000);
+  cached.warm('a');
+  const body = new Writer();
+  for (let at = 0; at < 100; at++) writeRead(body, read({ ...naming(cached.shards), key: bytes('a') }));
+  const view = { get: vi.fn(), scan: vi.fn() };
+  const prefetch: StateStore['prefetch'] = (_keys, _done, dryRuns = []) => {
+    for (const run of dryRuns) run(view);
+    return false;
+  };
+  Object.assign(cached.rig.store, { isCold: true, prefetch });
+  cached.rig.group.prefetcher.reads(body.finish(), 0, 100, vi.fn());
+  expect(100 - view.scan.mock.calls.length / cached.shards.length).toBe(13);
 });
 
 test('a restore into a cached range is seen', () => {

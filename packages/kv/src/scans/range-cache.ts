@@ -97,16 +97,21 @@ export class RangeCache {
     }
   }
 
-  /** Records that a read of `seeks` shards got `bound` from `walk`. This may start a fill there. */
-  noteMiss(bound: Uint8Array, reverse: boolean, seeks: number): void {
+  /**
+   * Records that a read of `seeks` shards got `bound` from `walk`. This may start a fill there. The fill continues beyond the
+   * range of the read only while memory is free.
+   */
+  noteMiss(read: Read, bound: Uint8Array, seeks: number): void {
     const { pool } = this;
+    const { reverse } = read;
     this.#hasher.hash(bound);
     if (!pool.admits(this.#hasher.low ^ this.gid, seeks, this.#shards.length)) return;
     const index = this.#search(bound, reverse);
-    const start = bound === KEYS_END ? bound : Uint8Array.from(bound);
     const gap = reverse
-      ? new RangeChunk(this.#chunks[index - 1]?.to ?? EMPTY_BYTES, start)
-      : new RangeChunk(start, this.#chunks[index]?.from ?? KEYS_END);
+      ? new RangeChunk(this.#chunks[index - 1]?.to ?? EMPTY_BYTES, retained(bound))
+      : new RangeChunk(retained(bound), this.#chunks[index]?.from ?? KEYS_END);
+    if (pool.isFull && gap.covers(read.key)) gap.from = retained(read.key);
+    if (pool.isFull && gap.covers(endOf(read))) gap.to = retained(endOf(read));
     this.#fill = new RangeFill(this.#store, this.#shards, gap, reverse, pool.fillLimits);
     pool.filling = this;
     pool.caches.add(this);
@@ -123,6 +128,7 @@ export class RangeCache {
     fill.step();
     if (!fill.isDone) return;
     this.#endFill();
+    this.pool.chargeFill(this.#shards.length + fill.chunk.length);
     this.#replace(this.#search(fill.chunk.from, false), 0, this.#divide(fill.chunk));
     this.pool.trim();
   }
@@ -165,6 +171,11 @@ export class RangeCache {
     }
     return low;
   }
+}
+
+/** The bounds of a read are views of its request. */
+function retained(bound: Uint8Array): Uint8Array {
+  return bound === KEYS_END ? bound : Uint8Array.from(bound);
 }
 
 /** Whether the chunk has the keys that follow `bound` in scan order. */

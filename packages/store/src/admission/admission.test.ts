@@ -92,7 +92,7 @@ test('a stalled group holds at most its share of the queue, blocks no other grou
   ]);
   expect(rig.write({ commitMs: 1 }, other).state).toBe('proposed');
   expect(rig.write({ commitMs: 1 }, greedy).state).toBe('proposed');
-  expect(rig.admission.readTimeMs(greedy)).toBeGreaterThan(0);
+  expect(rig.admission.readTimeMs(greedy, false)).toBeGreaterThan(0);
   rig.time.advance(1e6);
   for (let tick = 0; tick < 5; tick++) rig.admission.tick();
   expect(writes[1]?.state).toBe('queue-delay');

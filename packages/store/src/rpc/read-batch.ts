@@ -150,7 +150,8 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
 
   shouldPause(heldBytes: number): boolean {
     const { stopAtMs, bytesMax } = this.#evaluation as Evaluation;
-    return heldBytes <= bytesMax && this.#owner.admission.pausesScan(stopAtMs);
+    const { admission } = this.#owner;
+    return bytesMax > 0 && heldBytes <= admission.resultBytesMax && admission.pausesScan(stopAtMs);
   }
 
   #begin(): void {
