@@ -33,6 +33,7 @@ async function scaledTo(count: number) {
   const runs: (ScaleOptions & { finish(): void; fail(error: Error): void })[] = [];
   const admin = {
     config: vi.fn(async () => config),
+    status: async () => config,
     scale: (options: ScaleOptions) =>
       new Promise((resolve, fail) => {
         options.signal?.addEventListener('abort', fail);
@@ -102,6 +103,28 @@ test.each([{ replicas: [store(4)] }, { learners: [store(4)] }, { change: { add: 
     Object.assign(group, fields);
     await rounds(1);
     expect(api).toMatchObject({ replicas: 5, state: { minReplicas: '5' } });
+  },
+);
+
+test.each([
+  ['zone', 'aabc', [0, 2, 3], 3, 'zone a (flotilla-0 and flotilla-1)'],
+  ['node', 'abbc', [0, 2, 3], 3, 'node b (flotilla-1 and flotilla-2)'],
+  ['zone', 'aaabcb', [1, 2, 3, 4, 5], 5, 'zone a (flotilla-0, flotilla-1 and flotilla-2)'],
+  ['zone', 'abca', [1, 2, 3], 3, undefined],
+  ['zone', 'aabca', [2, 3, 4], 4, undefined],
+  ['zone', 'aabb', [0, 2, 3], 3, undefined],
+  ['zone', 'aabc', [0, 1, 2], 3, undefined],
+])(
+  'with the %ss %s and voters %j, shrinking to %i waits for: %s',
+  async (level, labels, voters, target, domain) => {
+    const { api, stores, group, runs, log, rounds } = await scaledTo(labels.length);
+    for (const [at, each] of stores.entries()) Object.assign(each, { [level]: labels[at] });
+    group.replicas = voters.map((ordinal) => store(ordinal));
+    api.target = `${target}`;
+    await rounds(2);
+    expect(log).toEqual(domain ? [expect.stringContaining(`a quorum would depend on ${domain}: keep`)] : []);
+    expect(runs).toHaveLength(domain ? 0 : 1);
+    expect(api).toMatchObject({ replicas: labels.length, state: { stores: '' } });
   },
 );
 

@@ -221,6 +221,24 @@ async function evictScalerDuringMoves(db: Db): Promise<void> {
   await db.admin.policy({ moveBytesPerSecond: 0 });
 }
 
+/** Flux takes over the fields of kubectl's managers, so that its next apply removes those that the overlay lacks. */
+async function applyAsFlux(): Promise<void> {
+  type Entry = { manager: string; subresource?: string };
+  const path = '/apis/apps/v1/namespaces/shop/statefulsets/flotilla';
+  const manager = 'kustomize-controller';
+  for (;;) {
+    const { metadata } = await plane.call<{ metadata: { managedFields: Entry[] } }>('GET', path);
+    const managedFields = metadata.managedFields.filter((entry) => entry.manager !== manager);
+    const taken = managedFields.find((entry) => entry.manager.startsWith('kubectl') && !entry.subresource);
+    if (taken === undefined) return;
+    Object.assign(taken, { manager, operation: 'Apply' });
+    await plane.call('PATCH', path, { metadata: { managedFields } });
+    await run(
+      `kubectl apply --server-side --force-conflicts --field-manager=${manager} -k shop/stores -l app.kubernetes.io/component=store`,
+    );
+  }
+}
+
 test('the API server accepts every overlay and job', async () => {
   await run('kubectl create namespace shop');
   const overlays = ['dev', 'scaled', 'three-zone', 'three-zone-tls'].map((name) => `deploy/overlays/${name}`);
@@ -242,8 +260,9 @@ test('only the scaler may remove pods, also after a second installation', async 
   await kubectl('create namespace shop');
   await kubectl('apply -k shop/stores');
   await kubectl(`patch configmap flotilla-scaler -p '{"data":{"minReplicas":"6"}}'`);
-  await kubectl('delete statefulset flotilla');
-  await refused('apply -k shop/stores', 'create');
+  await kubectl('delete statefulset flotilla --cascade=orphan');
+  await refused('apply -k deploy/base', 'create');
+  await kubectl('apply -k shop/stores');
   await kubectl('delete -k shop/stores --ignore-not-found');
   // The API server reloads its policies every second.
   await pause(3_000);
@@ -253,6 +272,19 @@ test('only the scaler may remove pods, also after a second installation', async 
   await refused('scale statefulset/flotilla --replicas=0', 'change');
   await refused(`patch statefulset flotilla -p '{"spec":{"ordinals":{"start":3}}}'`, 'change');
   await refused(`patch statefulset/flotilla -p '{"spec":{"replicas":null}}'`, 'change');
+  const asAutoscaler = '--as=system:serviceaccount:kube-system:horizontal-pod-autoscaler';
+  const scale = {
+    apiVersion: 'autoscaling/v1',
+    kind: 'Scale',
+    metadata: { name: 'flotilla' },
+    spec: { replicas: 7 },
+  };
+  writeFileSync(join(workspace, 'scale.json'), JSON.stringify(scale));
+  await expect(
+    kubectl(
+      `replace --raw /apis/apps/v1/namespaces/shop/statefulsets/flotilla/scale -f scale.json ${asAutoscaler}`,
+    ),
+  ).rejects.toThrow('Flotilla uses 6 pods: change');
   const asScaler = '--as=system:serviceaccount:shop:flotilla-scaler';
   await kubectl(`scale statefulset/flotilla --replicas=5 ${asScaler}`);
   await expect(kubectl(`rollout restart statefulset/flotilla ${asScaler}`)).rejects.toThrow('forbidden');
@@ -260,10 +292,75 @@ test('only the scaler may remove pods, also after a second installation', async 
   await kubectl('scale statefulset/flotilla --replicas=0');
 }, 300_000);
 
+test('forced applies keep the pods, and the unchanged overlay can be applied after any deletion', async () => {
+  // No pod runs in this namespace, so the test takes the steps of the scaler.
+  await run('kubectl create namespace shop');
+  await run('kubectl config set-context --current --namespace=shop');
+  const stores = '--selector=app.kubernetes.io/component=store';
+  const livePods = () =>
+    run(
+      `kubectl get pods ${stores} -o 'jsonpath={.items[*].metadata.uid}{.items[*].metadata.deletionTimestamp}'`,
+    );
+  const setCount = async (): Promise<void> => {
+    await run('kubectl scale statefulset/flotilla --replicas=6');
+    await run('kubectl wait --for=jsonpath={.status.observedGeneration}=2 --timeout=5m statefulset/flotilla');
+    await run('kubectl wait --for=jsonpath={.status.replicas}=6 --timeout=5m statefulset/flotilla');
+  };
+  await run('kubectl apply -k shop/stores');
+  await run(`kubectl patch configmap flotilla-scaler -p '{"data":{"minReplicas":"6"}}'`);
+  await setCount();
+  await eventually('the policies', async () =>
+    (await run('kubectl delete statefulset flotilla --dry-run=server').catch(String)).includes(
+      'would stop all',
+    ),
+  );
+  const before = await livePods();
+  const manifest = await run('kubectl kustomize shop/stores');
+  for (const [command, text, refusal] of [
+    ['apply --force', manifest.replace('  serviceName:', '  replicas: 3\n$&'), 'uses 6 pods'],
+    ['apply --force', manifest.replace('200Gi', '300Gi'), 'would stop all'],
+    [
+      'apply --force',
+      manifest.replace('operator: Exists', 'operator: NotIn\n      values: [x]'),
+      'would stop all',
+    ],
+    ['replace', manifest, 'uses 6 pods'],
+    ['replace --force', manifest, 'would stop all'],
+  ] as const) {
+    const set = text.split('\n---\n').find((each) => each.includes('\nkind: StatefulSet'));
+    writeFileSync(join(workspace, 'set.yaml'), set ?? '');
+    await expect(run(`kubectl ${command} -f set.yaml`)).rejects.toThrow(refusal);
+  }
+
+  await run('kubectl delete statefulset flotilla --cascade=orphan');
+  await run('kubectl apply -k shop/stores');
+  await run('kubectl wait --for=jsonpath={.status.observedGeneration}=1 --timeout=5m statefulset/flotilla');
+  await setCount();
+  await applyAsFlux();
+  expect(await livePods()).toBe(before);
+
+  for (const command of recipe('Recreating the StatefulSet').slice(0, -1))
+    await run(command.replace('deploy/overlays/scaled', 'shop/stores'));
+  await applyAsFlux();
+  expect(await livePods()).toBe(before);
+  await run('kubectl delete pod flotilla-5 --dry-run=server');
+
+  await run('kubectl delete rolebinding flotilla-scaler');
+  await run('kubectl delete statefulset flotilla');
+  expect(await run('kubectl apply -k shop/stores')).toContain('statefulset.apps/flotilla created');
+}, 600_000);
+
 test('one number takes a cluster from three stores to six, to three, and to six on the retained volumes', async () => {
   await follow('Installing');
   await underLoad(async (db) => {
     await expectEven(db, 3);
+    const pods = () => run('kubectl get pods -o jsonpath={.items[*].metadata.uid}');
+    const original = await pods();
+    await run('kubectl delete statefulset flotilla --cascade=orphan');
+    await run('kubectl apply -k deploy/overlays/scaled');
+    await run('kubectl wait --for=jsonpath={.status.observedGeneration}=2 --timeout=5m statefulset/flotilla');
+    await follow('Installing');
+    expect(await pods()).toBe(original);
     await Promise.all([evictScalerDuringMoves(db), follow('Scaling')]);
     await expectEven(db, 6);
     const incarnations = async () => (await db.admin.config()).stores.map(({ incarnation }) => incarnation);

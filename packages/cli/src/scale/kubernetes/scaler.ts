@@ -12,6 +12,7 @@ import {
   targetOf,
 } from './pods.ts';
 import { ScaleRun } from './run.ts';
+import { checkSpread } from './spread.ts';
 
 const TARGET_AGE_MS_MAX = 15_000;
 
@@ -87,8 +88,9 @@ export class Scaler {
     if (isReached && needed === target && config.groups.length > 0)
       return this.#finish(this.#db, state, set, surplus);
     await this.#objects.record(state, { stores: '' });
+    const stores = Array.from({ length: target }, (_, ordinal) => `${set.metadata.name}-${ordinal}`);
+    if (needed > target) checkSpread(await this.#db.admin.status(), stores);
     if (this.#run === undefined || isReached) {
-      const stores = Array.from({ length: target }, (_, ordinal) => `${set.metadata.name}-${ordinal}`);
       this.#run = new ScaleRun(
         this.#db,
         stores,
