@@ -19,6 +19,7 @@ function sixtyStores(view: ClusterView): ClusterView {
     storeId: `flotilla-${n}`,
     address: `flotilla-${n}.flotilla.default.svc.cluster.local:7401`,
     zone: `eu-west-1${'abc'[n % 3]}`,
+    node: `ip-10-0-${n}-100.eu-west-1.compute.internal`,
     up: n !== 40,
   }));
   const groups = numbers.map((gid) => {
@@ -68,7 +69,7 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     for (const width of [390, 1_280]) {
       await page.setViewportSize({ width, height: 900 });
       await screenshot(page, `${name}-${width}`);
-      const overflowing = `[...document.querySelectorAll('html, :has(> .rows), #key-table, #moves')]
+      const overflowing = `[...document.querySelectorAll('html, .scroll, #key-table, #moves')]
         .filter((each) => each.scrollWidth > each.clientWidth).map((each) => each.textContent.slice(0, 80))`;
       expect(await page.evaluate(overflowing), `${width} px`).toEqual([]);
     }
@@ -85,6 +86,73 @@ describe.skipIf(executablePath === undefined)('the console', () => {
       ),
     ).toEqual([]);
     await expectToFit('three');
+  });
+
+  test('says what can fail, as disks fill', async () => {
+    const store = small.cluster.store('s3');
+    for (const [freeBytes, text] of [
+      [0, 'no store'],
+      [store.freeBytes, '1 store'],
+    ] as const) {
+      store.freeBytes = freeBytes;
+      small.cluster.run(2_000);
+      await show(small.nextView());
+      expect(await texts('#tolerance')).toEqual([expect.stringContaining(`Can fail now: ${text}`)]);
+    }
+  });
+
+  test('shows a load that adds up to the throughput during scans, on the selected range', async () => {
+    const fixture = new ConsoleFixture(ClusterFixture.start({ groups: TWO_GROUPS }));
+    await fixture.cluster.drive(async (cluster) => {
+      const db = await cluster.connect();
+      while (fixture.views.length < 17) {
+        await Array.fromAsync(db.scan({ prefix: 'k' }));
+        await new Promise<void>((resolve) => cluster.time.set(500, resolve));
+      }
+    });
+    await show({
+      ...fixture.nextView(),
+      loads: fixture.views.flatMap(({ loads }) => loads),
+    });
+    const sumOf = async (selector: string): Promise<number> =>
+      (await texts(selector)).reduce((sum, text) => sum + Number.parseFloat(text), 0);
+    const throughput = await sumOf('#charts [data-chart=throughput] b');
+    expect(throughput).toBeGreaterThan(1);
+    expect(await sumOf('#stores td.load')).toBeCloseTo(throughput, 0);
+
+    expect(await page.locator('#span :checked').textContent()).toBe('last 5 minutes');
+    await page.locator('#span').selectOption('last hour');
+    // The history fills less than the last percent of the axis.
+    expect(await page.locator('#charts path.series-0').first().getAttribute('d')).toMatch(/^M99\./);
+  });
+
+  test('groups stores by node, and fits users and the last restore point', async () => {
+    const view = small.nextView();
+    const stores = view.status.stores.map((store, at) => ({ ...store, node: `node-${at % 2}` }));
+    const load = { connections: 120, operations: 45_000, bytes: 5e7, costMs: 800, refused: 12 };
+    const users = ['checkout-service', 'reports'].map((user) => ({
+      ...load,
+      user,
+      storeId: 's1',
+      busiest: '192.168.100.200:54321',
+    }));
+    const tolerance = { stores: 2, nodes: 1, zones: 1, regions: 0 };
+    await show({
+      ...view,
+      status: { ...view.status, stores, users, tolerance, lastRestorePointMs: view.atMs - 8_000 },
+    });
+    expect(await texts('#stores tbody tr > :first-child')).toEqual([
+      'Node node-0',
+      's1',
+      's3',
+      'Node node-1',
+      's2',
+    ]);
+    expect(await texts('#tolerance, #restore-point')).toEqual([
+      'Can fail now: 2 stores, 1 node or 1 zone, but no region',
+      'Last restore point: 8 s ago',
+    ]);
+    await expectToFit('users');
   });
 
   test('marks a running store whose voter does not report', async () => {
@@ -157,6 +225,7 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     expect(await texts('#stores h2')).toEqual(['Stores 1 down · 1 warning · 58 up']);
     expect(await names('stores')).toEqual([40, 55, 1, 2, 3, 4, 5, 6, 7, 8].map((n) => `flotilla-${n}`));
     expect((await names('groups')).slice(0, 4)).toEqual(['40', '38', '39', '1']);
+    expect(await texts('#stores tbody th')).toEqual([]);
     expect(await texts('#findings-count')).toEqual(['1 more finding']);
     await expectToFit('sixty');
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Lease, Mirror } from '@flotilla/client';
+import type { ClusterView } from '@flotilla/wire';
 import { type Context, RECORDS } from './context.ts';
 import { checkKeyBrowser } from './key-browser.ts';
 
@@ -14,13 +15,18 @@ export class Observers {
   readonly #lock: Lease;
   readonly #console: WebSocket;
   #viewAtMs = performance.now();
+  #view: ClusterView | undefined;
 
   private constructor(context: Context, mirror: Mirror, lock: Lease) {
     this.#context = context;
     this.#mirror = mirror;
     this.#lock = lock;
     this.#console = new WebSocket(`ws://${context.deployment.addressOf('s1')}/console/live`, 'flotilla.v1');
-    this.#console.addEventListener('message', () => (this.#viewAtMs = performance.now()));
+    this.#console.binaryType = 'arraybuffer';
+    this.#console.addEventListener('message', ({ data }) => {
+      this.#viewAtMs = performance.now();
+      this.#view = JSON.parse(Buffer.from(data).toString());
+    });
   }
 
   static async open(context: Context): Promise<Observers> {
@@ -46,6 +52,20 @@ export class Observers {
       assert.equal(response.status, 200, `/${path}: ${await response.text()}`);
     }
     await checkKeyBrowser(this.#context, signal);
+    await this.#checkProtection(signal);
+  }
+
+  /** Waits until the status and the console both show that a store can fail, and a new restore point. */
+  async #checkProtection(signal: AbortSignal): Promise<void> {
+    const sinceMs = Date.now();
+    for (; ; await sleep(1_000)) {
+      const facts = [await this.#context.db.admin.status(), this.#view?.status].map((status) => ({
+        stores: status?.tolerance?.stores,
+        pointMs: status?.lastRestorePointMs ?? 0,
+      }));
+      if (facts.every(({ stores, pointMs }) => stores === 1 && pointMs >= sinceMs)) return;
+      assert(!signal.aborted, `since ${sinceMs}, the status and the console show ${JSON.stringify(facts)}`);
+    }
   }
 
   async close(): Promise<void> {

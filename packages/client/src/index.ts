@@ -9,6 +9,7 @@ export type {
   ConfigSummary,
   ContendedKey,
   CopyLimit,
+  FaultTolerance,
   GroupStatus,
   HotShard,
   Identity,

@@ -32,7 +32,7 @@ const columns = [
   },
   numberColumn('Shards', ({ shards }) => shards, countText, 'medium'),
   numberColumn('Data', ({ usage }) => usage?.bytes, sizeText, 'wide'),
-  numberColumn('Load', ({ usage }) => usage?.operations, rateText),
+  numberColumn('Shard load', ({ usage }) => usage?.operations, rateText),
 ];
 
 const table = new Table(byId('groups'), 'groups', columns, SHORT_ROWS);

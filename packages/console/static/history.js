@@ -13,8 +13,7 @@ const COLUMN_MS = 5_000;
 /** Columns further apart than this have a gap between them, for which no store has a history. */
 const GAP_MS = 3 * COLUMN_MS;
 const MINUTE_MS = 60_000;
-/** The axis grows with the available history, up to the store's retention. */
-const spans = [1, 2, 5, 10, 15, 30, 60].map((minutes) => minutes * MINUTE_MS);
+/** The store's retention. */
 const SPAN_MS_MAX = 60 * MINUTE_MS;
 const EVENTS_MAX = 100;
 
@@ -36,17 +35,16 @@ export function extendHistory(history, view) {
 }
 
 /**
- * Returns the part of a history that fits on an axis of at most `spanMsMax`.
+ * Returns the part of a history that fits on an axis of `spanMs`.
  * @param {readonly LoadColumn[]} all
  * @param {readonly ClusterEvent[]} events
  * @param {number} viewMs
- * @param {number} spanMsMax
+ * @param {number} spanMs
  * @returns {History}
  */
-export function historyOf(all, events, viewMs, spanMsMax) {
+export function historyOf(all, events, viewMs, spanMs) {
   const nowMs = Math.max(viewMs, all.at(-1)?.atMs ?? 0);
-  const columns = all.filter(({ atMs }) => atMs > nowMs - spanMsMax);
-  const spanMs = spans.find((span) => span > nowMs - (columns[0]?.atMs ?? nowMs)) ?? spanMsMax;
+  const columns = all.filter(({ atMs }) => atMs > nowMs - spanMs);
   return { columns, events, nowMs, spanMs };
 }
 

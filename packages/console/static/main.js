@@ -86,7 +86,17 @@ function focusOn(page, id) {
   byId(id).focus();
 }
 
+/**
+ * Selects the shortest range that shows the whole history.
+ * @param {ClusterView} first
+ */
+function selectSpan({ atMs, loads }) {
+  const ageMs = atMs - (loads[0]?.atMs ?? atMs);
+  span.value = [...span.options].find(({ value }) => Number(value) > ageMs)?.value ?? span.value;
+}
+
 connect((next, isFirst) => {
+  if (view === undefined) selectSpan(next);
   view = next;
   past = extendHistory(isFirst ? undefined : past, next);
   showOnline(next);

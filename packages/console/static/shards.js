@@ -94,7 +94,7 @@ function select(shard) {
 function describe() {
   const line = byId('shard');
   if (view === undefined || selected < 0) {
-    line.textContent = 'Hover over a shard, or select one with the arrow keys.';
+    line.textContent = 'Select a shard to see its size and load.';
     return;
   }
   const { owners, operations, bytes, keys, moves } = view;

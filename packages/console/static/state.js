@@ -1,4 +1,4 @@
-/** @import { ClusterView, StatusProblem } from '@flotilla/wire' */
+/** @import { ClusterView, FaultTolerance, StatusProblem } from '@flotilla/wire' */
 /** @import { History } from './history.js' */
 import { byId, make, progressBar, renderIfChanged, setText } from './dom.js';
 import { groupAttributes } from './palette.js';
@@ -10,9 +10,19 @@ import { durationText, listText, pluralText, sentence, sizeText, timeText } from
 /** The loss of a zone causes dozens of problems, which would fill the page. */
 const PROBLEMS_SHOWN = 2;
 
+const choices = new Intl.ListFormat('en-GB', { type: 'disjunction' });
+
 /** @param {ClusterView} view */
 export function showState({ status, storeId, moves, lastBackup, tiering, atMs }) {
-  const { health, headline, clusterId, configNumber, problems } = status;
+  const {
+    health,
+    headline,
+    clusterId,
+    configNumber,
+    problems,
+    tolerance,
+    lastRestorePointMs: pointMs,
+  } = status;
   byId('state').dataset.health = health;
   setText(byId('health'), health);
   byId('state').title = headline;
@@ -24,9 +34,24 @@ export function showState({ status, storeId, moves, lastBackup, tiering, atMs })
   showProblems(problems);
   byId('moves-card').hidden = moves.length === 0;
   renderIfChanged(byId('moves'), moves, () => moves.map(moveLine));
+  setText(byId('tolerance'), tolerance ? `Can fail now: ${toleranceText(tolerance)}` : '');
+  byId('tolerance').dataset.stores = `${tolerance?.stores}`;
+  setText(
+    byId('restore-point'),
+    pointMs ? `Last restore point: ${durationText(Math.max(0, atMs - pointMs))} ago` : '',
+  );
   setText(byId('backup'), backupText(lastBackup, atMs));
   byId('tiering').hidden = tiering === undefined;
   if (tiering !== undefined) setText(byId('tiering'), tieringText(tiering));
+}
+
+/** @param {FaultTolerance} tolerance */
+function toleranceText({ stores, nodes, zones, regions }) {
+  if (stores === 0) return 'no store';
+  const counts = Object.entries({ store: stores, node: nodes, zone: zones, region: regions });
+  const some = counts.flatMap(([noun, count]) => (count ? pluralText(count, noun) : []));
+  const none = counts.flatMap(([noun, count]) => (count === 0 ? noun : []));
+  return choices.format(some) + (none.length > 0 ? `, but no ${choices.format(none)}` : '');
 }
 
 /** @param {NonNullable<ClusterView['tiering']>} tiering */
@@ -62,10 +87,11 @@ export function showOmissions({ status, counters = [] }, { columns }) {
   setText(byId('older'), `Stores of an older version report no errors, key counts, CPU or memory: ${names}.`);
   // The stores of a new cluster start at slightly different times.
   const partial = columns.slice(1).findLast(({ isPartial }) => isPartial);
-  const cause = 'a store has no history because it started later, is down or runs an older version';
   setText(
     byId('partial'),
-    partial ? `Until ${timeText(partial.atMs)}, totals may be too low: ${cause}.` : '',
+    partial
+      ? `Until ${timeText(partial.atMs)}, the charts omit stores that have no history, such as those started later.`
+      : '',
   );
 }
 

@@ -48,6 +48,17 @@ const columns = [
   numberColumn('Free disk', ({ usage }) => usage?.free, sizeText, 'medium'),
 ];
 
+/**
+ * Returns the heading for each store's node, unless no stores share a node.
+ * @param {readonly StoreRow[]} rows
+ * @returns {((row: StoreRow) => string) | undefined}
+ */
+function nodeHeadings(rows) {
+  const nodes = rows.flatMap(({ store }) => store.node || []);
+  if (new Set(nodes).size === nodes.length) return undefined;
+  return ({ store }) => (store.node ? `Node ${store.node}` : 'Unknown node');
+}
+
 /** A card with one row per store. For many stores, it also has one bar for the load of each. */
 export class StoreList {
   #counts = make('span', { class: 'quiet' });
@@ -75,7 +86,7 @@ export class StoreList {
       ([state, { length }]) => `${length} ${state}`,
     );
     setText(this.#counts, counts.join(' · '));
-    this.#table.show(sorted);
+    this.#table.show(sorted, nodeHeadings(rows));
     const loads = rows.flatMap(({ usage }) => usage?.operations ?? []);
     const most = Math.max(0, ...loads);
     this.#figure.hidden = rows.length <= SHORT_ROWS || most === 0;

@@ -28,6 +28,9 @@ export function storeRows(view, traffic) {
     ({ storeId }) => storeId,
   );
   const cpu = new Map(traffic?.cpu.map(({ storeId, percent }) => [storeId, percent]));
+  // Like the throughput chart, this falls back to the load of the groups unless all stores were measured.
+  const measured = traffic?.reads === null ? [] : traffic?.cpu;
+  const accepted = new Map(measured?.map(({ storeId, operations }) => [storeId, operations]));
   const memory = new Map(counters.map(({ storeId, memoryBytes }) => [storeId, memoryBytes]));
   const findings = findingsByStore(view);
   const rows = status.stores.map((store) => {
@@ -35,7 +38,9 @@ export function storeRows(view, traffic) {
     const own = replicas.get(id) ?? [];
     const finding = findings.get(id) ?? '';
     const state = stateOf(store, own, finding !== '', changes?.draining.includes(id) === true);
-    const operations = own.reduce((sum, { group }) => sum + (group.leader === id ? group.operations : 0), 0);
+    const operations =
+      accepted.get(id) ??
+      own.reduce((sum, { group }) => sum + (group.leader === id ? group.operations : 0), 0);
     const held = own.filter(({ kind, group }) => kind !== 'new' && group.shards > 0);
     const bytes = held.reduce((sum, { group }) => sum + (sizes.get(group.gid) ?? 0), 0);
     return {

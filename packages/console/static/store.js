@@ -21,9 +21,9 @@ let traffic = { storeId: '', askedAtMs: 0, columns: [] };
  * @param {ClusterView} view
  * @param {readonly StoreRow[]} stores
  * @param {string} storeId
- * @param {number} spanMsMax
+ * @param {number} spanMs
  */
-export function showStore(view, stores, storeId, spanMsMax) {
+export function showStore(view, stores, storeId, spanMs) {
   const store = stores.find(({ id }) => id === storeId);
   setText(byId('store-finding'), sentence(store?.finding ?? ''));
   setText(
@@ -38,7 +38,7 @@ export function showStore(view, stores, storeId, spanMsMax) {
   byId('replicas-card').hidden = rows.length === 0;
   renderIfChanged(byId('store-replicas'), rows, () => rows.map(replicaRow));
   if (traffic.storeId !== storeId) traffic = { storeId, askedAtMs: 0, columns: [] };
-  const draw = () => charts.show(historyOf(traffic.columns, [], view.atMs, spanMsMax));
+  const draw = () => charts.show(historyOf(traffic.columns, [], view.atMs, spanMs));
   draw();
   if (Math.abs(Date.now() - traffic.askedAtMs) >= REFRESH_MS) void refresh().then(draw);
 }

@@ -37,6 +37,8 @@ export class Table {
   #elements = new Map();
   /** @type {{ column: Column<Row>, sign: number } | undefined} */
   #order;
+  /** @type {((row: Row) => string) | undefined} */
+  #headingOf;
   #isExpanded = false;
 
   /**
@@ -69,8 +71,12 @@ export class Table {
     this.#draw();
   }
 
-  /** @param {readonly Row[]} rows in the default order */
-  show(rows) {
+  /**
+   * @param {readonly Row[]} rows in the default order
+   * @param {(row: Row) => string} [headingOf] groups the shown rows, unless they are sorted by a column
+   */
+  show(rows, headingOf) {
+    this.#headingOf = headingOf;
     this.#rows = rows;
     this.#draw();
   }
@@ -116,7 +122,12 @@ export class Table {
     }
     this.#elements = new Map(shown.map((row) => [row.id, this.#elementOf(row)]));
     const focus = document.activeElement;
-    renderIfChanged(this.#body, [...this.#elements.keys()], () => [...this.#elements.values()]);
+    const headings = shown.map((row) => (this.#order === undefined ? this.#headingOf?.(row) : undefined));
+    renderIfChanged(this.#body, [[...this.#elements.keys()], headings], () =>
+      [...Map.groupBy(this.#elements.values(), (_, at) => headings[at])].flatMap(([heading, elements]) =>
+        heading === undefined ? elements : [this.#headingRow(heading), ...elements],
+      ),
+    );
     // The focus follows its row to a new position.
     if (focus instanceof HTMLElement && this.#body.contains(focus)) focus.focus({ preventScroll: true });
     this.#filter.hidden = this.#rows.length <= SHORT_ROWS && this.#filter.value === '';
@@ -124,6 +135,11 @@ export class Table {
     this.#footer.hidden = this.#more.hidden && shown.length === this.#rows.length;
     setText(this.#more, this.#isExpanded ? 'Show fewer' : `Show all ${countText(matching.length)}`);
     setText(this.#count, `${countText(shown.length)} of ${countText(this.#rows.length)} ${this.#noun}`);
+  }
+
+  /** @param {string} text */
+  #headingRow(text) {
+    return make('tr', {}, Object.assign(make('th', {}, text), { colSpan: this.#columns.length }));
   }
 
   /** @param {Row} row */

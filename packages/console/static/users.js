@@ -10,13 +10,13 @@ export function showUsers({ status: { users = [] } }) {
   byId('users').hidden = users.length === 0;
   const rows = users.map(({ user, storeId, busiest, connections, operations, bytes, costMs, refused }) => ({
     names: [user || '(none)', storeId, busiest || NO_VALUE],
-    figures: [
-      countText(connections),
-      rateText(operations),
-      `${sizeText(Math.round(bytes))}/s`,
-      `${(costMs / 10).toFixed(1)} %`,
-      rateText(refused),
-    ],
+    figures: {
+      connections: countText(connections),
+      operations: rateText(operations),
+      data: `${sizeText(Math.round(bytes))}/s`,
+      cost: `${(costMs / 10).toFixed(1)} %`,
+      refused: rateText(refused),
+    },
   }));
   renderIfChanged(byId('user-rows'), rows, () =>
     rows.map(({ names, figures }) =>
@@ -24,7 +24,9 @@ export function showUsers({ status: { users = [] } }) {
         'tr',
         {},
         ...names.map((text) => make('td', { class: 'text' }, text)),
-        ...figures.map((text) => make('td', { class: 'number' }, text)),
+        ...Object.entries(figures).map(([label, text]) =>
+          make('td', { class: 'number', data: { label } }, text),
+        ),
       ),
     ),
   );

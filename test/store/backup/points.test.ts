@@ -177,11 +177,15 @@ test('an idle cluster stays quiesced and adds no file, and its last point stays 
     }
     expect([...rig.files.keys()]).toEqual(names);
     expect(Date.now() - rig.lastPointMs).toBeLessThan(3 * EVERY_MS);
+    const { lastPointMs } = rig;
+    const { lastRestorePointMs } = await rig.db.admin.status();
+    expect([lastPointMs, rig.lastPointMs]).toContain(lastRestorePointMs);
     expect(await rig.pointAfter({ a: '2' })).not.toContain('gap');
     await rig.db.admin.unfollow();
     await expect(ended).rejects.toMatchObject({ reason: 'archiver-replaced' });
     await rig.pointAfter({ a: '3' });
     for (const { journals } of rig.stats()) expect(journals).toEqual({ bytes: 0, lastPointMs: undefined });
+    expect((await rig.db.admin.status()).lastRestorePointMs).toBeUndefined();
   });
 });
 

@@ -42,6 +42,27 @@ test('status tables list down stores first and mark leaders', () => {
   expect(lines.find((line) => line.trim().startsWith('1 '))).toMatch(/s1\* \(10\) {2}s2 \(10\)/);
 });
 
+test('status lists the stores of a node together, and a node with a down store first', () => {
+  const stores = ['a', 'b', undefined, 'a', 'b'].map((node, at) => ({ ...store(`s${at}`, at !== 4), node }));
+  expect(statusLines(status({ stores })).join('\n').match(/^s\d/gm)).toEqual(['s4', 's1', 's0', 's3', 's2']);
+});
+
+test.each([
+  [{ stores: 0, zones: 0 }, 'no store'],
+  [{ stores: 1 }, '1 store'],
+  [{ stores: 2, nodes: 2, zones: 1 }, '2 stores, 2 nodes or 1 zone'],
+  [{ stores: 1, nodes: 1, zones: 0, regions: 0 }, '1 store or 1 node, but no zone or region'],
+])('status describes the tolerance %j', (tolerance, text) => {
+  expect(statusLines(status({ tolerance }))).toContain(`can fail now: ${text}`);
+});
+
+test('status shows the last restore point only if there is one', () => {
+  expect(statusLines(status({ lastRestorePointMs: 1_000 }), 9_000)).toContain(
+    'last restore point: 1970-01-01T00:00:01.000Z (8 s ago)',
+  );
+  expect(statusLines(status()).join()).not.toMatch(/restore point|can fail/);
+});
+
 test('status shows only the count of active moves', () => {
   const moves = Array.from({ length: 21 }, (_, shard) => ({ shard }));
   expect(statusLines(status({ moves })).filter((line) => line.includes('mov'))).toEqual([

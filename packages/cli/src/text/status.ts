@@ -1,5 +1,5 @@
-import { formatBytes, plural } from '@flotilla/base';
-import type { UserLoad } from '@flotilla/client';
+import { formatBytes, formatChoices, formatRoundedDuration, groupBy, plural } from '@flotilla/base';
+import type { FaultTolerance, UserLoad } from '@flotilla/client';
 import { ExitCode } from '../failure.ts';
 import { type SlowCopyInput, slowCopyLines } from './slow-copies.ts';
 import { tableLines } from './table.ts';
@@ -27,6 +27,8 @@ export interface StatusInput {
   readonly configNumber: number;
   readonly shardCount: number;
   readonly splitShards?: number | undefined;
+  readonly tolerance?: FaultTolerance | undefined;
+  readonly lastRestorePointMs?: number | undefined;
   readonly problems: readonly ProblemInput[];
   readonly users?: readonly UserLoad[] | undefined;
   readonly stores: readonly {
@@ -75,18 +77,31 @@ export const exitCodes: Readonly<Record<StatusInput['health'], ExitCode>> = {
   unavailable: ExitCode.unavailable,
 };
 
-export function statusLines(status: StatusInput): string[] {
+export function statusLines(status: StatusInput, nowMs: number = Date.now()): string[] {
   const lines = [status.headline, ''];
   const problems = status.problems.filter(({ severity }) => severity !== 'advice');
   for (const problem of problems) lines.push(...problemLines(problem), '');
   if (problems.length < status.problems.length)
     lines.push('Recommendations are available: see flotilla doctor.', '');
-  const { clusterId, configNumber, shardCount, splitShards, moves } = status;
+  const { clusterId, configNumber, shardCount, splitShards, moves, tolerance, lastRestorePointMs } = status;
   lines.push(`cluster ${clusterId}, config ${configNumber}, ${plural(shardCount, 'shard')}`);
+  if (tolerance !== undefined) lines.push(`can fail now: ${toleranceText(tolerance)}`);
+  if (lastRestorePointMs !== undefined) {
+    const age = formatRoundedDuration(Math.max(0, nowMs - lastRestorePointMs));
+    lines.push(`last restore point: ${new Date(lastRestorePointMs).toISOString()} (${age} ago)`);
+  }
   if (splitShards !== undefined) lines.push(doublingText(shardCount, splitShards));
   if (moves.length > 0) lines.push(`moving ${plural(moves.length, 'shard')}: see flotilla moves`);
   lines.push(...slowCopyLines(status.stores), '', ...storeTable(status), '', ...groupTable(status));
   return lines;
+}
+
+function toleranceText({ stores, nodes, zones, regions }: FaultTolerance): string {
+  if (stores === 0) return 'no store';
+  const counts = Object.entries({ store: stores, node: nodes, zone: zones, region: regions });
+  const some = counts.flatMap(([noun, count]) => (count ? plural(count, noun) : []));
+  const none = counts.flatMap(([noun, count]) => (count === 0 ? noun : []));
+  return formatChoices(some) + (none.length > 0 ? `, but no ${formatChoices(none)}` : '');
 }
 
 function doublingText(shardCount: number, splitShards: number): string {
@@ -106,13 +121,14 @@ function sentence(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 }
 
-/** Lists down stores first, then sorts by ID in natural order. */
+/** Lists down stores first, then sorts by ID in natural order. The other stores of a node follow its first one. */
 function storeTable(status: StatusInput): string[] {
-  const stores = [...status.stores].sort(
+  const sorted = [...status.stores].sort(
     (left, right) =>
       Number(left.up) - Number(right.up) ||
       left.storeId.localeCompare(right.storeId, 'en', { numeric: true }),
   );
+  const stores = [...groupBy(sorted, (store) => store.node || store).values()].flat();
   const hasRegions = stores.some(({ region }) => region !== undefined);
   return tableLines(
     [

@@ -44,7 +44,7 @@ function activeMoves(moves: readonly MoveProgress[]): readonly MoveProgress[] {
   return open.sort((one, other) => waits(one) - waits(other)).slice(0, MOVES_MAX);
 }
 
-/** The page shows only the latest CPU time of each store. An hour of it would grow with the number of stores. */
+/** The page shows only the latest CPU time and load of each store. An hour of it would grow with the number of stores. */
 function withLatestCpu(columns: readonly LoadColumn[]): readonly LoadColumn[] {
   return columns.map((column, at) =>
     column.traffic === undefined || at === columns.length - 1

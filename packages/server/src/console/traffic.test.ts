@@ -33,8 +33,8 @@ test('rates are summed over the stores, and latency is that of the slowest', () 
     overloaded: 0.2,
     expired: 0,
     cpu: [
-      { storeId: 's1', percent: 50 },
-      { storeId: 's2', percent: 150 },
+      { storeId: 's1', percent: 50, operations: 110 },
+      { storeId: 's2', percent: 150, operations: 1 },
     ],
     memoryBytes: 2,
   });

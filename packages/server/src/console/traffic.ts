@@ -35,7 +35,11 @@ export function trafficBetween(earlier: TrafficSource | undefined, later: Traffi
     notLeader: total('notLeader'),
     overloaded: total('overloaded'),
     expired: total('expired'),
-    cpu: measured.map(({ storeId, cpuMs }) => ({ storeId, percent: Math.round(cpuMs / 10) })),
+    cpu: measured.map(({ storeId, cpuMs, reads, writes }) => ({
+      storeId,
+      percent: Math.round(cpuMs / 10),
+      operations: rounded(reads + writes),
+    })),
     memoryBytes: (later.counters ?? []).reduce((sum, { memoryBytes }) => sum + memoryBytes, 0),
   };
 }

@@ -305,7 +305,7 @@ export class StoreComponents {
     const holds = register(new WriteHolds(context));
     new BackupService({ ...context, logTime, holds, coldReads: tiering.reads }).serve();
     register(new ImageLimiter(context));
-    register(new JournalService({ ...context, logTime, holds }));
+    const journals = register(new JournalService({ ...context, logTime, holds }));
     register(new JournalLimiter(context));
 
     // Monitoring and administration
@@ -364,6 +364,7 @@ export class StoreComponents {
       report: () => ({
         users: admission.accounts.loads,
         ...nodes.report(),
+        lastPointMs: journals.storeStats().journals.lastPointMs,
         ...makeReport({
           storeId,
           host,

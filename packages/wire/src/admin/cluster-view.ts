@@ -41,8 +41,12 @@ export interface Traffic {
   readonly notLeader: number | null;
   readonly overloaded: number | null;
   readonly expired: number | null;
-  /** 100 percent is one core. */
-  readonly cpu: readonly { readonly storeId: StoreId; readonly percent: number }[];
+  /** 100 percent is one core. `operations` is the store's part of `reads` and `writes`. */
+  readonly cpu: readonly {
+    readonly storeId: StoreId;
+    readonly percent: number;
+    readonly operations?: number;
+  }[];
   /** The resident memory of the stores that report it. */
   readonly memoryBytes?: number;
 }

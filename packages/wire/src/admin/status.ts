@@ -153,6 +153,17 @@ export type HotShard = {
 
 export const HOT_SHARDS_MAX = 20;
 
+/**
+ * How many more stores can fail, whichever they are, while every group keeps a quorum. The other counts are alternatives to
+ * it. Each is absent unless all working voters have that label.
+ */
+export type FaultTolerance = {
+  readonly stores: number;
+  readonly nodes?: number | undefined;
+  readonly zones?: number | undefined;
+  readonly regions?: number | undefined;
+};
+
 /** One page of the status. The client requests the next with `after: next` and concatenates the lists. */
 export type StatusPage = {
   readonly health: ClusterHealth;
@@ -163,6 +174,10 @@ export type StatusPage = {
   readonly shardCount: number;
   /** During a doubling, how many of the `shardCount` shards are known to have split. */
   readonly splitShards?: number | undefined;
+  /** Absent until a group has shards, and before version 0.5.0. */
+  readonly tolerance?: FaultTolerance | undefined;
+  /** The latest time to which restore points can restore the cluster. Absent if it is not followed, and before version 0.5.0. */
+  readonly lastRestorePointMs?: number | undefined;
   readonly problems: readonly StatusProblem[];
   readonly stores: readonly StoreStatus[];
   readonly groups: readonly GroupStatus[];
@@ -270,6 +285,15 @@ export const readStatusPage: (value: ControlValue) => StatusPage = resultOf<Stat
   configNumber: count,
   shardCount: countUpTo(limits.shardCountMax),
   splitShards: optionalOf(count),
+  tolerance: optionalOf(
+    record<FaultTolerance>({
+      stores: count,
+      nodes: optionalOf(count),
+      zones: optionalOf(count),
+      regions: optionalOf(count),
+    }),
+  ),
+  lastRestorePointMs: optionalOf(finiteNumber),
   problems: listOf(limits.groupsMax, problem),
   stores: listOf(limits.storesMax, storeStatus),
   groups: listOf(limits.groupsMax, groupStatus),

@@ -95,6 +95,8 @@ export interface StoreReport extends ValueOf<typeof baseReport> {
   readonly hasSpike?: true;
   /** A group that it leads is marked for a backup. Also encoded separately. */
   readonly hasBackup?: true;
+  /** The last restore point that its replicas know. Also encoded separately. */
+  readonly lastPointMs?: number | undefined;
   /** The addresses of some of its protocol 1 clients. Also encoded separately. */
   readonly oldClients?: readonly string[];
   /** The snapshots that its leaders are sending. Also encoded separately. */
@@ -205,6 +207,7 @@ export function reportReply(report: StoreReport): ControlObject {
     ...(report.hasSpike === true ? { hasSpike: true } : {}),
     ...(report.users === undefined ? {} : { users: report.users }),
     hasBackup: report.hasBackup,
+    lastPointMs: report.lastPointMs,
     oldClients: report.oldClients,
     snapshots: report.snapshots,
     ...(report.absentNodes && { absentNodes: knownNodes.encode(report.absentNodes) }),
@@ -236,6 +239,7 @@ export function decodeReport(bytes: Uint8Array, fields: ControlObject = {}): Sto
     ...(fields.users === undefined ? {} : { users: readUserLoads(fields.users) }),
     ...(hasSpike === true ? { hasSpike } : {}),
     ...(hasBackup === true ? { hasBackup } : {}),
+    ...(typeof fields.lastPointMs === 'number' ? { lastPointMs: fields.lastPointMs } : {}),
     ...(snapshots === undefined ? {} : { snapshots: readSnapshotReports(snapshots) }),
     ...(Array.isArray(oldClients)
       ? { oldClients: oldClients.filter((each) => typeof each === 'string') }

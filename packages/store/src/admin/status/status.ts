@@ -23,6 +23,7 @@ import { findProblems } from '../findings/problems.ts';
 import { shardReports } from '../moves/move-plan.ts';
 import { summarizeHealth } from './health-summary.ts';
 import type { ReplicaReport, StoreReport } from './report.ts';
+import { faultTolerance } from './tolerance.ts';
 
 /** Groups and stores per page. Keeps the worst-case page below the control codec's element limit. */
 const ITEMS_PER_PAGE = 25;
@@ -65,12 +66,15 @@ export function wholeStatus({
     storeStatus(store, held.get(store.storeId) ?? [], reports.get(store.storeId), nodeOf?.(store.storeId)),
   );
   const problems = findProblems(config, groups, reports, start, proven?.(config));
+  const writable = stores.filter(({ storeId, up }) => up && reports.get(storeId)?.vitals.diskRoom !== 'none');
   return {
     ...summarizeHealth({ config, groups, stores, problems, observer }),
     clusterId,
     configNumber: config.number,
     shardCount: config.shards.length,
     ...doublingProgress(config, reports),
+    tolerance: faultTolerance(groups, writable),
+    ...lastRestorePoint(reports),
     problems: problems.slice(0, PROBLEMS_SHOWN_MAX),
     stores,
     groups: groups.map(shown),
@@ -104,6 +108,14 @@ function doublingProgress(
   const served = shardReports(reports);
   const split = shards.filter(({ owner }, shard) => !pending.has(owner) || served.has(shard + shards.length));
   return { splitShards: split.length };
+}
+
+/** The archiver tells a group the time of a point only after it has stored the whole point. */
+function lastRestorePoint(
+  reports: ReadonlyMap<StoreId, StoreReport>,
+): Pick<StatusPage, 'lastRestorePointMs'> {
+  const times = [...reports.values()].flatMap(({ lastPointMs }) => lastPointMs ?? []);
+  return times.length === 0 ? {} : { lastRestorePointMs: Math.max(...times) };
 }
 
 function shown(group: GroupStatus): GroupStatus {

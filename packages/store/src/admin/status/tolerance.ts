@@ -1,0 +1,44 @@
+import { groupBy, type StoreLocation } from '@flotilla/base';
+import type { FaultTolerance, GroupStatus } from '@flotilla/wire';
+
+type Group = Pick<GroupStatus, 'gid' | 'shards' | 'leader' | 'replicas'>;
+
+/** Counts the failures that the weakest group survives. `writable` are the stores that can append to their logs. */
+export function faultTolerance(
+  groups: readonly Group[],
+  writable: readonly StoreLocation[],
+): FaultTolerance | undefined {
+  if (groups.every(({ shards }) => shards === 0)) return undefined;
+  const stores = new Map(writable.map((store) => [store.storeId, store]));
+  const needed = groups
+    .filter(({ gid, shards }) => gid === 0 || shards > 0)
+    .map(({ leader, replicas }) => {
+      const working = replicas
+        .filter(({ role, snapshot }) => (role === 'leader' || role === 'follower') && snapshot === undefined)
+        .flatMap(({ storeId }) => stores.get(storeId) ?? []);
+      const quorum = Math.floor(replicas.length / 2) + 1;
+      return { working, spare: leader === '' ? 0 : working.length - quorum };
+    });
+  const countAt = (level: keyof StoreLocation): number =>
+    Math.min(...needed.map(({ working, spare }) => domainsWithin(spare, working, level)));
+  const voters = needed.flatMap(({ working }) => working);
+  const isKnown = (level: keyof StoreLocation): boolean =>
+    voters.length > 0 && voters.every((store) => store[level]);
+  return {
+    stores: countAt('storeId'),
+    ...(isKnown('node') && { nodes: countAt('node') }),
+    ...(isKnown('zone') && { zones: countAt('zone') }),
+    ...(isKnown('region') && { regions: countAt('region') }),
+  };
+}
+
+/** Returns how many of the largest domains together hold at most `spare` voters. */
+function domainsWithin(spare: number, voters: readonly StoreLocation[], level: keyof StoreLocation): number {
+  const sizes = [...groupBy(voters, (store) => store[level]).values()].map(({ length }) => length);
+  let [count, lost] = [0, 0];
+  for (const size of sizes.sort((one, other) => other - one)) {
+    lost += size;
+    if (lost <= spare) count++;
+  }
+  return count;
+}
