@@ -182,6 +182,7 @@ test('dump --from-backup is sorted, and load plans it and adds its absent keys',
     { key: 'p/c', value: '3' },
     { key: 'p/d', value: '4', expiresAt },
   ]);
+  expect((await run('dump p/')).out).toBe(out);
   expect(await run('dump p/ --id x')).toMatchObject(refusal('--id needs --from-backup'));
   await db.deleteRange({ prefix: '' });
   await db.put('p/a', 'newer');

@@ -11,6 +11,8 @@ const NOW = Date.parse('2030-01-01T00:00:00Z');
 const values = new Map<string, string>();
 const ttls = new Map<string, number | undefined>();
 const scan = vi.fn<Db['scan']>();
+const get = vi.fn<Db['get']>();
+const expiry = vi.fn<Db['expiry']>();
 
 async function put(key: Uint8Array, value: Uint8Array, conditions: WriteOptions = {}): Promise<void> {
   const name = Buffer.from(key).toString();
@@ -21,7 +23,13 @@ async function put(key: Uint8Array, value: Uint8Array, conditions: WriteOptions 
 
 beforeEach(() => {
   vi.spyOn(Date, 'now').mockReturnValue(NOW);
-  vi.spyOn(connector, 'open').mockResolvedValue({ put, scan, close: async () => {} } as unknown as Db);
+  vi.spyOn(connector, 'open').mockResolvedValue({
+    put,
+    scan,
+    get,
+    expiry,
+    close: async () => {},
+  } as unknown as Db);
 });
 afterEach(() => void vi.restoreAllMocks());
 
@@ -382,10 +390,30 @@ describe('conditions and expiry', () => {
     scan.mockImplementation(
       () => Readable.from([found('a', 60_000), found('b', Number.POSITIVE_INFINITY)]) as never,
     );
+    expiry.mockResolvedValue({ ttl: 60_000, at: undefined, version: 1 });
     const { out } = await runInProcess(['dump', '']);
     vi.spyOn(Date, 'now').mockReturnValue(NOW + 10_000);
     await load(out);
     expect(Object.fromEntries(ttls)).toStrictEqual({ a: 50_000, b: undefined });
+  });
+
+  test.each([
+    [
+      'is unchanged',
+      { ttl: 1, at: NOW + 7, version: 1 },
+      '{"key":"a","value":"v","expiresAt":"2030-01-01T00:00:00.007Z"}\n',
+    ],
+    [
+      'was replaced',
+      { ttl: Number.POSITIVE_INFINITY, at: undefined, version: 2 },
+      '{"key":"a","value":"new"}\n',
+    ],
+    ['has expired', undefined, ''],
+  ])('dump ignores the TTL of an old page if the record %s', async (_, current, line) => {
+    scan.mockImplementation(() => Readable.from([found('a', 60_000)]) as never);
+    expiry.mockResolvedValue(current);
+    get.mockResolvedValue(new KeyRecord('a', Buffer.from('a'), Buffer.from('new'), 2, 1));
+    expect(await runInProcess(['dump', ''])).toMatchObject({ code: 0, out: line });
   });
 
   test('dump continues with a warning when it meets a store that does not report TTLs', async () => {

@@ -1,8 +1,7 @@
 import { formatBytes, formatCount, formatDuration, plural } from '@flotilla/base';
-import type { Db, KeyRecord } from '@flotilla/client';
 import { Option } from 'commander';
-import type { CommandSpec, Context, Options } from '../command-spec.ts';
-import { CommandFailure, failureOf } from '../failure.ts';
+import type { CommandSpec, Options } from '../command-spec.ts';
+import { CommandFailure } from '../failure.ts';
 import { addFlags, rejectFlags } from '../flags.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
@@ -10,10 +9,11 @@ import { sourceFlags } from '../restore/source-flags.ts';
 import { inputBytes, inputName, openInput } from '../stdin.ts';
 import { bytesOfArgument } from '../text/bytes.ts';
 import { Progress } from '../text/progress.ts';
+import { dumpFromCluster } from '../transfer/dump-from-cluster.ts';
 import type { InputOptions } from '../transfer/formats.ts';
 import { type LoadSummary, loadEntries, loadFailure } from '../transfer/load.ts';
 import { LoadPlan, planFailure } from '../transfer/load-plan.ts';
-import { dumpFields, IGNORED_FIELD } from '../transfer/record.ts';
+import { IGNORED_FIELD } from '../transfer/record.ts';
 
 /** Bulk import and export. */
 
@@ -216,26 +216,6 @@ const load: CommandSpec = {
   },
 };
 
-/** Scans with TTLs. If a store is too old to report them, continues without. */
-async function* dumpedRecords(
-  database: Db,
-  prefix: Uint8Array,
-  { globals, output }: Context,
-): AsyncGenerator<KeyRecord> {
-  let after: Uint8Array | undefined;
-  try {
-    for await (const record of database.scan({ prefix, withTtl: true, ...globals.read })) {
-      after = record.keyBytes;
-      yield record;
-    }
-  } catch (error) {
-    if (failureOf(error).report.code !== 'FLOTILLA_UNSUPPORTED') throw error;
-    const message = 'the dump omits expiry times, because some stores are too old to report them';
-    output.note(output.json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`);
-    yield* database.scan({ prefix, ...(after === undefined ? {} : { after }), ...globals.read });
-  }
-}
-
 const dump: CommandSpec = {
   usage: 'dump [prefix]',
   summary: 'export the records with a key prefix as JSON Lines, for use with load',
@@ -269,10 +249,7 @@ const dump: CommandSpec = {
     if (args.length === 0)
       throw new CommandFailure('missing required argument \'prefix\': use "" for all keys');
     const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : LOAD_TIMEOUT_MS);
-    for await (const { keyBytes: key, value, ttl } of dumpedRecords(database, prefix, context)) {
-      if (output.closed) break;
-      await output.value(dumpFields({ key, value, ttl }, Date.now()));
-    }
+    await dumpFromCluster(database, prefix, context);
   },
 };
 

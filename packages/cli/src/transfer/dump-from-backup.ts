@@ -14,9 +14,9 @@ export async function dumpFromBackup(
   using sorter = new RecordSorter();
   await readSource(output, dest, options, { prefix, take: (records) => sorter.add(records) });
   for await (const batch of sorter.sorted()) {
-    for (const { key, value, expiresAt } of batch) {
+    for (const record of batch) {
       if (output.closed) return;
-      await output.value(dumpFields({ key, value, ttl: expiresAt === 0 ? undefined : 0 }, expiresAt));
+      await output.value(dumpFields(record));
     }
   }
 }

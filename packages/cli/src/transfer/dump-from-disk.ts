@@ -29,10 +29,9 @@ export async function dumpFromDisk(
         if (isLive && startsWithBytes(record.key, prefix)) yield record;
       }
     }
-    for await (const { key, value, expiresAt } of withColdValues(selected(), store, damage)) {
+    for await (const record of withColdValues(selected(), store, damage)) {
       if (output.closed) break;
-      const ttl = expiresAt === 0 ? Number.POSITIVE_INFINITY : expiresAt - nowMs;
-      await output.value(dumpFields({ key, value, ttl }, nowMs));
+      await output.value(dumpFields(record));
     }
   });
   if (isCorrupt) throw new QuietExit(ExitCode.degraded);

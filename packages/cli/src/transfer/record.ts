@@ -1,5 +1,6 @@
 import type { Child } from '@flotilla/base';
 import { shellWord } from '@flotilla/base';
+import type { SavedRecord } from '@flotilla/client';
 import { parseDuration } from '@flotilla/server/texts';
 import { CommandFailure } from '../failure.ts';
 import { parseOption } from '../globals.ts';
@@ -232,15 +233,8 @@ function ifAbsentOf(given: unknown): boolean {
 const EXPIRY_MS_MAX = Date.UTC(9999, 11, 31);
 
 /** Returns a line of `dump`. The expiry is absolute, so that the time until the load counts against it. */
-export function dumpFields(
-  {
-    key,
-    value,
-    ttl,
-  }: { readonly key: Uint8Array; readonly value: Uint8Array; readonly ttl?: number | undefined },
-  nowMs: number,
-): Fields {
+export function dumpFields({ key, value, expiresAt }: SavedRecord): Fields {
   const fields = { ...jsonField('key', key), ...jsonField('value', value) };
-  if (ttl === undefined || !Number.isFinite(ttl)) return fields;
-  return { ...fields, expiresAt: new Date(Math.min(nowMs + ttl, EXPIRY_MS_MAX)).toISOString() };
+  if (expiresAt === 0) return fields;
+  return { ...fields, expiresAt: new Date(Math.min(expiresAt, EXPIRY_MS_MAX)).toISOString() };
 }

@@ -128,6 +128,8 @@ export interface Expiry {
   readonly ttl: number;
   /** The Unix time in ms by the cluster's clock. Undefined without an expiry, and until the upgrade to 0.4.0 is finalized. */
   readonly at: number | undefined;
+  /** The version of the record that has this expiry. */
+  readonly version?: number;
 }
 
 /** Scans the range of one key, because a get does not report the TTL. */
@@ -141,7 +143,7 @@ export async function expiryOf(
   const expiries = supports(core.routes.config?.format ?? 0, 'exactExpiry');
   const choice = { ...scanOptions(options, true), withTtl: true, expiries, shardKey };
   const open = (): ScanCursor => new ScanCursor(core, boundedRange(shardKey, keyAfter(shardKey)), choice);
-  for await (const { ttl, value } of iterate(open, options, (record) => record))
-    return { ttl: ttl as number, at: (expiries && new Reader(value).u53()) || undefined };
+  for await (const { ttl, value, version } of iterate(open, options, (record) => record))
+    return { ttl: ttl as number, at: (expiries && new Reader(value).u53()) || undefined, version };
   return undefined;
 }
