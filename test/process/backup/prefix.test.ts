@@ -100,14 +100,39 @@ describe('restore --prefix', () => {
     await db.put('p/renewed', 'new');
     await until('the expiry', async () => !(await db.exists('p/short')) || undefined);
 
-    expect(await events(`restore ${dest} --prefix p/ --overwrite --delete-extra`)).toMatchObject([
+    const { code, out, err } = await run(`restore ${dest} --prefix p/ --overwrite --delete-extra --json`);
+    expect([code, JSON.parse(out)]).toMatchObject([
+      0,
       { created: 1, overwritten: 3, unchanged: 1, deleted: 0, expired: 2, locks: 2 },
+    ]);
+    expect(
+      err
+        .split('\n')
+        .sort()
+        .map((line) => JSON.parse(line)),
+    ).toEqual([
+      { event: 'skipped', reason: 'expired', key: 'p/renewed' },
+      { event: 'skipped', reason: 'expired', key: 'p/short' },
+      { event: 'skipped', reason: 'lock', key: 'p/flotilla/lock/new' },
+      { event: 'skipped', reason: 'lock', key: 'p/flotilla/lock/old' },
     ]);
     expect(await times()).toEqual(expected);
     expect(await contents('p/re')).toEqual({ 'p/renewed': 'new' });
     expect(await Array.fromAsync(db.keys({ prefix: 'p/flotilla/' }))).toMatchObject([
       { createVersion: held.token },
     ]);
+  });
+
+  test('treats keys that only resemble locks and receipts as data', async () => {
+    await db.put('p/flotilla/request/1', 'timed', { ttl: HOUR_MS });
+    const dest = await backUp({ 'p/flotilla/lock/2': 'old', 'p/flotilla/election/3': 'old' });
+    const saved = await contents();
+    await db.deleteRange({ prefix: 'p/' });
+    await db.putMany({ 'p/flotilla/lock/2': 'new', 'p/flotilla/lock/4': 'new' });
+    expect(await events(`restore ${dest} --prefix p/ --overwrite --delete-extra`)).toMatchObject([
+      { created: 2, overwritten: 1, deleted: 1, locks: 0 },
+    ]);
+    expect(await contents()).toEqual(saved);
   });
 
   test('lists and keeps the keys that change after the scan has read them', async () => {

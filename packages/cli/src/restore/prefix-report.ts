@@ -54,10 +54,24 @@ export class PrefixReport {
         ? output.value({ event: 'conflict', ...jsonField('key', key, hex) })
         : output.line(`conflict: ${printable(key, hex)}`);
     }
+    if (outcome === 'locks' || outcome === 'expired')
+      return this.#skipped(outcome === 'locks' ? 'lock' : outcome, key);
     const action = plan ? actions[outcome] : undefined;
     if (action === undefined) return undefined;
     if (output.json) return output.value({ event: 'planned', action, ...jsonField('key', key, hex) });
     return count > PLANNED_KEYS_SHOWN ? undefined : output.line(`would ${action} ${printable(key, hex)}`);
+  }
+
+  #skipped(reason: 'lock' | 'expired', key: Uint8Array): Promise<void> {
+    const output = this.#output;
+    const { hex } = this.#mode;
+    this.#progress.clear();
+    output.note(
+      output.json
+        ? JSON.stringify({ event: 'skipped', reason, ...jsonField('key', key, hex) })
+        : `skipped ${reason === 'lock' ? 'lock' : 'expired record'}: ${printable(key, hex)}`,
+    );
+    return output.notesFlushed();
   }
 
   async finish(id: string, complete: boolean, elapsedMs: number): Promise<void> {

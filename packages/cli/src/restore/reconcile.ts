@@ -71,16 +71,22 @@ function put(database: Db, { key, value, expiresAt }: SavedRecord, version: numb
   });
 }
 
+/** Locks and receipts always expire, so a record with such a key and no expiry is ordinary data. */
+async function isLiveLock(database: Db, key: Uint8Array): Promise<boolean> {
+  return isLockKey(key) && (await database.ttl(key)) !== Number.POSITIVE_INFINITY;
+}
+
 async function restoreKey(
   database: Db,
   saved: SavedRecord,
   live: LiveRecord | undefined,
   { overwrite, plan }: ReconcileOptions,
 ): Promise<KeyOutcome> {
-  if (isLockKey(saved.key)) return 'locks';
+  if (saved.expiresAt !== 0 && isLockKey(saved.key)) return 'locks';
   // A key that was renewed after the backup is therefore neither overwritten nor deleted.
   if (saved.expiresAt !== 0 && saved.expiresAt <= Date.now()) return 'expired';
   if (live !== undefined && !overwrite) return 'existing';
+  if (live !== undefined && (await isLiveLock(database, saved.key))) return 'locks';
   if (live !== undefined && (await isSame(database, saved, live))) return 'unchanged';
   if (!plan) await put(database, saved, live?.version ?? 0);
   return live === undefined ? 'created' : 'overwritten';
@@ -91,7 +97,7 @@ async function removeKey(
   { keyBytes, version }: LiveRecord,
   { deleteExtra, plan }: ReconcileOptions,
 ): Promise<KeyOutcome> {
-  if (isLockKey(keyBytes)) return 'locks';
+  if (await isLiveLock(database, keyBytes)) return 'locks';
   if (!deleteExtra) return 'extra';
   try {
     if (!plan) await database.delete(keyBytes, { ifVersion: version });

@@ -1,10 +1,10 @@
 import { binaryText } from '@flotilla/base';
 
-/** Any text can be a namespace. Every version of the client has used these keys. */
-const LOCK_KEY = /flotilla\/(?:lock|election|request)\//;
+/** Any text can be the namespace of a lock or an election, but receipts are stored at the root. Every version of the client has used these keys. */
+const LOCK_KEY = /flotilla\/(?:lock|election)\/|^flotilla\/request\//;
 
 /**
- * Whether a stored key is that of a lock, an election or a request ID, in any namespace.
+ * Whether a stored key has the form of a lock, an election or a request ID, in any namespace.
  * @internal
  */
 export function isLockKey(key: Uint8Array): boolean {
