@@ -8,7 +8,7 @@ vi.setConfig({ testTimeout: 60_000 });
 const start = () => ClusterFixture.start({ shardCount: 4, groups: TWO_GROUPS });
 
 test.each([false, true])(
-  'a range delete with keepLocks: %s is audited once per leader, without its keys',
+  'a range delete with keepLocks: %s is audited once per leader, with its prefix and count but without its keys',
   (keepLocks) =>
     start().drive(async (cluster) => {
       await secure(cluster);
@@ -21,7 +21,15 @@ test.each([false, true])(
       );
       expect(Math.max(...records.map(({ length }) => length))).toBe(1);
       expect(records.join()).toContain('user alice');
-      expect(records.join()).not.toContain('secret');
+      expect(records.join()).toContain('a/secret');
+      await cluster.sleep(2_000);
+      expect(JSON.stringify(cluster.lines('audit'))).not.toMatch(/secret[12/]/);
+      const counts = cluster
+        .lines('audit')
+        .filter(({ action, result }) => action === 'deleteRange' && result === 'ok')
+        .map(({ details }) => (details as { deleted: number }).deleted);
+      if (keepLocks) expect(counts).toEqual([]);
+      else expect(counts.reduce((sum, count) => sum + count)).toBe(3);
     }),
 );
 

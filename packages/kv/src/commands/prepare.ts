@@ -51,8 +51,8 @@ export interface Gates {
   readonly admits?: ((shard: number, bytes: number) => boolean) | undefined;
   /** Decides whether to admit a range delete, given the maximum number of keys that it removes. */
   readonly admitsRange?: (shard: number, keysMax: number) => boolean;
-  /** Called for each range delete that is admitted. The command is valid only during the call. */
-  readonly onRangeDelete?: (command: Command) => void;
+  /** Called for each range delete that is admitted, with its position in the batch. The command is valid only during the call. */
+  readonly onRangeDelete?: (command: Command, position: number) => void;
   /** Protects operations that transactions would starve. `now` returns the log time. */
   readonly reservations?: { readonly gate: ReservationGate; readonly now: () => number };
 }
@@ -119,7 +119,7 @@ function validateCommands(
         scratch.op !== Op.deleteRange ||
         admitsRange(shardOfField(scratch.shard), rangeDeleteKeys(scratch)));
     if (!isAdmitted) refuseCommand(entry, head, at);
-    else if (scratch.op === Op.deleteRange) gates.onRangeDelete?.(scratch);
+    else if (scratch.op === Op.deleteRange) gates.onRangeDelete?.(scratch, at);
   }
   from.expectEnd();
 }

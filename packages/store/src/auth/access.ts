@@ -1,5 +1,6 @@
 import type { Credential, LogFields } from '@flotilla/ports';
 import type { AuditLog } from './audit-log.ts';
+import type { CountDeleted, RangeCommand } from './range-delete-audit.ts';
 import { Level, type Rights, type RightsTable } from './rights.ts';
 import type { Need } from './rules.ts';
 
@@ -86,9 +87,9 @@ export class Access {
     return `permission denied for ${identity}: ${action} needs ${needTexts[needs]}; ask an admin for access`;
   }
 
-  /** Records a command of a range delete. All its commands have the same `end`. */
-  recordRangeDelete(end: Uint8Array): void {
-    this.#source.audit.rangeDelete({ identity: this.identity, from: this.address }, end);
+  /** Records a command of a range delete. */
+  recordRangeDelete(range: RangeCommand): CountDeleted {
+    return this.#source.audit.rangeDelete({ identity: this.identity, from: this.address }, range);
   }
 
   /** Records an administrative action. */

@@ -1,5 +1,5 @@
-import { binaryText } from '@flotilla/base';
 import type { LogFields, LogSink } from '@flotilla/ports';
+import { type CountDeleted, type RangeCommand, RangeDeleteAudit } from './range-delete-audit.ts';
 
 export const AUDIT_EVENT = 'audit';
 
@@ -8,7 +8,7 @@ const WINDOW_MS = 1_000;
 const RECORDS_PER_IDENTITY = 10;
 const RECORDS_MAX = 100;
 
-/** A record of the audit log. No field may hold a key, a value, a token or a token's hash. The log sink adds the time. */
+/** A record of the audit log. It holds no value, token or hash, and no key except the bounds of a range delete. The log sink adds the time. */
 export type AuditRecord = {
   readonly identity: string;
   readonly from: string;
@@ -23,7 +23,6 @@ class LimitedLog {
   readonly #now: () => number;
   /** The records of this window, by identity. */
   readonly #counts = new Map<string, number>();
-  readonly #subjects = new Set<string>();
   #recorded = 0;
   #omitted = 0;
   #windowEndsAt = 0;
@@ -33,25 +32,23 @@ class LimitedLog {
     this.#now = now;
   }
 
-  /** Adds a record, within the limit of its identity. A window has one record for each `subject`. */
-  add(record: LogFields & Pick<AuditRecord, 'identity'>, subject?: string): void {
-    if (subject !== undefined && this.#subjects.has(subject)) return;
+  /** Adds a record. Returns false if it exceeds a limit. */
+  add(record: LogFields & Pick<AuditRecord, 'identity'>): boolean {
     const count = this.#counts.get(record.identity) ?? 0;
     if (count >= RECORDS_PER_IDENTITY || this.#recorded >= RECORDS_MAX) {
       this.#omitted++;
-      return;
+      return false;
     }
     if (this.#recorded++ === 0) this.#windowEndsAt = this.#now() + WINDOW_MS;
     this.#counts.set(record.identity, count + 1);
-    if (subject !== undefined) this.#subjects.add(subject);
     this.#write(record);
+    return true;
   }
 
   tick(): void {
     if (this.#recorded === 0 || this.#now() < this.#windowEndsAt) return;
     if (this.#omitted > 0) this.#write({ omitted: this.#omitted });
     this.#counts.clear();
-    this.#subjects.clear();
     this.#recorded = 0;
     this.#omitted = 0;
   }
@@ -61,7 +58,8 @@ class LimitedLog {
 export class AuditLog {
   readonly #log: LogSink;
   readonly #denials: LimitedLog;
-  readonly #rangeDeletes: LimitedLog;
+  readonly #rangeStarts: LimitedLog;
+  readonly #rangeDeletes: RangeDeleteAudit;
 
   constructor(log: LogSink, now: () => number) {
     this.#log = log;
@@ -69,8 +67,15 @@ export class AuditLog {
       (fields) => log.log('warn', AUDIT_EVENT, { ...fields, result: 'denied' }),
       now,
     );
-    this.#rangeDeletes = new LimitedLog(
+    this.#rangeStarts = new LimitedLog(
       (fields) => log.log('info', AUDIT_EVENT, { ...fields, action: 'deleteRange', result: 'allowed' }),
+      now,
+    );
+    this.#rangeDeletes = new RangeDeleteAudit(
+      {
+        started: (record) => this.#rangeStarts.add(record),
+        counted: (record) => log.log('info', AUDIT_EVENT, { action: 'deleteRange', ...record }),
+      },
       now,
     );
   }
@@ -83,12 +88,13 @@ export class AuditLog {
     this.#denials.add(record);
   }
 
-  rangeDelete(client: Pick<AuditRecord, 'identity' | 'from'>, end: Uint8Array): void {
-    this.#rangeDeletes.add(client, `${client.identity} ${client.from} ${binaryText(end)}`);
+  rangeDelete(client: Pick<AuditRecord, 'identity' | 'from'>, range: RangeCommand): CountDeleted {
+    return this.#rangeDeletes.add(client, range);
   }
 
   tick(): void {
     this.#denials.tick();
+    this.#rangeStarts.tick();
     this.#rangeDeletes.tick();
   }
 }

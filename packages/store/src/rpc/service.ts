@@ -18,6 +18,7 @@ import {
 import type { Account } from '../admission/accounts.ts';
 import type { Admission } from '../admission/admission.ts';
 import { COMMAND_WEIGHT, type Rejection } from '../admission/request.ts';
+import { AuditedDeletes } from '../auth/audited-deletes.ts';
 import { checkWrites } from '../auth/check-writes.ts';
 import type { WaitingReads } from '../expiry/waiting-reads.ts';
 import type { WriteThrottle } from '../moves/throttle/write-throttle.ts';
@@ -246,6 +247,7 @@ export class RpcService implements BatchOwner {
     const placement = { shardCount: shardCount(), knownShards: knownShards(), hasher };
     const ranges = this.#rangeDeletes;
     const keysBefore = ranges.keys;
+    let deletes: AuditedDeletes | undefined;
     const malformed = prepareBatch(
       entry,
       0,
@@ -253,13 +255,17 @@ export class RpcService implements BatchOwner {
       {
         admits: this.#options.throttle.admitsFor(replica.group.gid),
         admitsRange: (shard, keysMax) => ranges.admit(group, shard, keysMax),
-        onRangeDelete: ({ value }) => connection.access.recordRangeDelete(value),
+        onRangeDelete: (command, position) => {
+          deletes ??= new AuditedDeletes();
+          deletes.add(connection.access, command, position);
+        },
         reservations: { gate: group.reservations, now: this.logTime },
       },
       group.format,
     );
     if (malformed !== undefined) {
       ranges.keys = keysBefore;
+      deletes?.refused();
       writeMalformed(target.replies, request, malformed);
       target.replied();
       return;
@@ -270,7 +276,7 @@ export class RpcService implements BatchOwner {
     const part = this.admission.beginProposal(replica, account, weightOf(entry));
     this.#options.host.propose(
       replica,
-      new WriteBatch(this, replica, target, request, entry, rangeKeys, part, account, denials),
+      new WriteBatch(this, replica, target, request, entry, rangeKeys, part, account, denials, deletes),
     );
   }
 

@@ -13,6 +13,7 @@ import {
 import type { Account } from '../admission/accounts.ts';
 import type { Admission } from '../admission/admission.ts';
 import type { ProposedWrites } from '../admission/write-window.ts';
+import type { AuditedDeletes } from '../auth/audited-deletes.ts';
 import { type Denials, insertDenials } from '../auth/check-writes.ts';
 import type { DataReplica } from '../node/data-replicas.ts';
 import type { ColdReads } from '../tiering/cold-reads.ts';
@@ -52,6 +53,7 @@ export class WriteBatch implements Proposal {
   readonly #request: number;
   readonly #rangeKeys: number;
   readonly #denials: Denials | undefined;
+  readonly #deletes: AuditedDeletes | undefined;
   readonly #part: ProposedWrites;
   readonly #account: Account;
   #resultsAt = -1;
@@ -66,6 +68,7 @@ export class WriteBatch implements Proposal {
     part: ProposedWrites,
     account: Account,
     denials?: Denials,
+    deletes?: AuditedDeletes,
   ) {
     this.#owner = owner;
     this.#replica = replica;
@@ -74,6 +77,7 @@ export class WriteBatch implements Proposal {
     this.data = entry;
     this.#rangeKeys = rangeKeys;
     this.#denials = denials;
+    this.#deletes = deletes;
     this.#part = part;
     this.#account = account;
   }
@@ -96,12 +100,14 @@ export class WriteBatch implements Proposal {
     const { replies } = this.#target;
     if (!this.#replica.machine.wanted.isEmpty)
       replaceResults(replies, this.#owner.recalls.start(this.#replica, this.#part.sentAtMs));
+    this.#deletes?.applied(replies.bytes.subarray(this.#resultsAt + 4, replies.length));
     if (this.#denials !== undefined) insertDenials(replies, this.#resultsAt + 4, this.#denials);
     endResults(replies, this.#resultsAt);
     this.#replied(true);
   }
 
   refused(refusal: Refusal): void {
+    this.#deletes?.refused();
     this.#owner.writeRefused(refusal, this.#account, this.data);
     const { replies } = this.#target;
     if (refusal.kind === 'not-leader') this.#owner.writeNotLeader(replies, this.#request, this.#replica);
@@ -113,6 +119,7 @@ export class WriteBatch implements Proposal {
   }
 
   lost(): void {
+    this.#deletes?.lost();
     const { replies } = this.#target;
     // A state machine that stopped during this entry may have written a partial reply.
     if (this.#resultsAt >= 0) discardResults(replies, this.#resultsAt);
