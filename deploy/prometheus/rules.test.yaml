@@ -114,6 +114,26 @@ tests:
               summary: "Snapshots from s1 keep failing: a replica cannot catch up"
               runbook: docs/runbooks/snapshots-fail.md
 
+  - name: an hour without a first backup is an alert, unless a store knows of one
+    interval: 1m
+    input_series:
+      - series: 'flotilla_backup_never_completed{namespace="restored", instance="s1"}'
+        values: 0x9 1x70 0x10
+      - series: 'flotilla_backup_never_completed{namespace="b", instance="s1"}'
+        values: 0x90
+      - series: 'flotilla_backup_never_completed{namespace="b", instance="s2"}'
+        values: 1x90
+    alert_rule_test:
+      - { eval_time: 65m, alertname: FlotillaNeverBackedUp, exp_alerts: [] }
+      - eval_time: 75m
+        alertname: FlotillaNeverBackedUp
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: restored }
+            exp_annotations:
+              summary: The cluster has never been backed up
+              runbook: docs/runbooks/never-backed-up.md
+      - { eval_time: 85m, alertname: FlotillaNeverBackedUp, exp_alerts: [] }
+
   - name: a backup older than 26 hours is an alert, unless a store knows of a later one
     interval: 1m
     input_series:

@@ -146,6 +146,15 @@ groups:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           runbook: docs/runbooks/certificate-expires.md
 
+      - alert: FlotillaNeverBackedUp
+        # A store that has just joined may not know of the last backup yet.
+        expr: min by (namespace, job) (flotilla_backup_never_completed) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The cluster has never been backed up"
+          runbook: docs/runbooks/never-backed-up.md
+
       - alert: FlotillaBackupTooOld
         # 26 hours, for daily backups. The metric is absent in a cluster that has never been backed up.
         # An archiver takes no backups of an idle cluster. It has an hour to take one after the journals change.

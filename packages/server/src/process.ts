@@ -29,6 +29,8 @@ export interface ProcessHooks {
   readonly parent: NodeJS.ReadStream | undefined;
   /** Console files by path. */
   readonly pages: StaticPages;
+  /** `flotilla dev` started the store. */
+  readonly isDev?: boolean;
 }
 
 /** Runs until a signal; resolves to the exit code. Rejects if the store cannot start. */
@@ -43,6 +45,7 @@ export async function runStoreProcess(config: StoreConfig, hooks: ProcessHooks):
   const store = await startStore(config, {
     log,
     pages: hooks.pages,
+    isDev: hooks.isDev === true,
     onFatal: (reason, code) => die(log, withDescriptorAdvice(reason), code),
   });
   const { address } = store;

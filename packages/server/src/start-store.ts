@@ -54,6 +54,8 @@ export interface StartHooks {
   readonly log?: LogSink;
   /** Console files by path. */
   readonly pages?: StaticPages;
+  /** `flotilla dev` started the store. */
+  readonly isDev?: boolean;
 }
 
 export interface RunningStore {
@@ -86,7 +88,7 @@ export async function startStore(config: StoreConfig, hooks: StartHooks): Promis
     checkNotRecovering(directory.path);
     return await compose(
       { ...config, memory },
-      { pages: new Map(), ...hooks, log },
+      { pages: new Map(), isDev: false, ...hooks, log },
       directory,
       timers,
       hasher,
@@ -100,7 +102,7 @@ export async function startStore(config: StoreConfig, hooks: StartHooks): Promis
 
 async function compose(
   config: StoreConfig & { readonly memory: number },
-  { onFatal, log, pages }: Required<StartHooks>,
+  { onFatal, log, pages, isDev }: Required<StartHooks>,
   directory: DataDirectory,
   timers: NodeTimers,
   hasher: Awaited<ReturnType<typeof createWasmHasher>>,
@@ -233,6 +235,7 @@ async function compose(
       zone,
       region,
       node: config.node,
+      isDev,
       accessFlags: (otherId) => accessFlagsOf(config, otherId),
       version,
       clusterId,

@@ -42,6 +42,8 @@ export interface StoreOptions {
   readonly node?: string | undefined;
   /** The TLS and token flags with which another store probably runs, for the command that restarts it. */
   readonly accessFlags?: AccessFlags | undefined;
+  /** `flotilla dev` started the store. */
+  readonly isDev?: boolean;
   /** The software version, for display. */
   readonly version: string;
   /** Undefined until the store has bootstrapped or joined a cluster. */

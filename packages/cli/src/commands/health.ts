@@ -1,5 +1,6 @@
 import { parseDuration } from '@flotilla/server/texts';
 import type { Command } from 'commander';
+import { backupAdvice } from '../backup/advice.ts';
 import type { CommandSpec } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { untilSignal } from '../moves/until-signal.ts';
@@ -52,6 +53,7 @@ const doctor: CommandSpec = {
         ...advice,
         ...contentionAdvice(contended),
         ...(await scaleAdvice(database, cluster)),
+        ...(await backupAdvice(database, cluster)),
       ],
     };
     if (output.json) for (const problem of found.problems) await output.value(problem);

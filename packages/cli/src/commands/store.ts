@@ -76,6 +76,7 @@ export const storeCommand: CommandSpec = {
         'run one supervised store, and stop when standard input closes',
       ).hideHelp(),
     );
+    command.addOption(new Option('--dev', 'the store belongs to flotilla dev').hideHelp());
   },
   async run({ io, output }, _args, options) {
     const path = (options.config as string | undefined) ?? variable(io.environment, 'FLOTILLA_CONFIG');
@@ -104,6 +105,7 @@ export const storeCommand: CommandSpec = {
       },
       pages: consolePages(),
       parent: isSupervised ? io.stdin : undefined,
+      isDev: options.dev === true,
     });
     if (exitCode !== 0) throw new QuietExit(exitCode as 1);
   },

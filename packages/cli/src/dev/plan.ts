@@ -58,7 +58,7 @@ export function planDev(options: DevOptions): DevPlan {
       if (others.length > 0) args.push('--join', others.join(','));
       if (bootstrapIds.includes(id))
         args.push('--bootstrap', bootstrapIds.join(','), '--shards', String(shards));
-      return { id, address, data, args };
+      return { id, address, data, args: [...args, '--dev'] };
     }),
   };
 }

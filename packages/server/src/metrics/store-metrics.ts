@@ -296,6 +296,11 @@ export const metricAreas: readonly MetricArea[] = [
       ({ stats }) => inSeconds(stats.backups?.lastSuccessMs) ?? [],
     ],
     [
+      'backup_never_completed',
+      '1 until the first backup of this cluster completes, also after a restore.',
+      ({ stats }) => Number(stats.backups?.lastSuccessMs === undefined),
+    ],
+    [
       'backup_marks',
       'Shard replicas on this store that a backup has yet to copy.',
       ({ stats }) => stats.backups?.marks ?? 0,

@@ -172,6 +172,8 @@ export type StatusPage = {
   readonly clusterId: string;
   readonly configNumber: number;
   readonly shardCount: number;
+  /** True if `flotilla dev` started the store that answered. */
+  readonly isDev?: boolean | undefined;
   /** During a doubling, how many of the `shardCount` shards are known to have split. */
   readonly splitShards?: number | undefined;
   /** Absent until a group has shards, and before version 0.5.0. */
@@ -284,6 +286,7 @@ export const readStatusPage: (value: ControlValue) => StatusPage = resultOf<Stat
   clusterId: text,
   configNumber: count,
   shardCount: countUpTo(limits.shardCountMax),
+  isDev: optionalOf(flag),
   splitShards: optionalOf(count),
   tolerance: optionalOf(
     record<FaultTolerance>({

@@ -42,6 +42,7 @@ export interface StatusSurvey extends StartOptions {
   readonly nodeOf?: (storeId: StoreId) => string | undefined;
   /** The store that collected the reports. */
   readonly observer?: StoreId;
+  readonly isDev?: boolean | undefined;
 }
 
 export type WholeStatus = Omit<StatusPage, 'next'>;
@@ -54,6 +55,7 @@ export function wholeStatus({
   proven,
   observer,
   nodeOf,
+  isDev,
   ...start
 }: StatusSurvey): WholeStatus {
   const records = config.number === 0 ? [] : [config.controller, ...config.groups];
@@ -72,6 +74,7 @@ export function wholeStatus({
     clusterId,
     configNumber: config.number,
     shardCount: config.shards.length,
+    ...(isDev === true && { isDev }),
     ...doublingProgress(config, reports),
     tolerance: faultTolerance(groups, writable),
     ...lastRestorePoint(reports),
