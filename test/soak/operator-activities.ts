@@ -10,6 +10,7 @@ import { busyMove } from './busy-move.ts';
 import { type Activity, type Context, RECORDS } from './context.ts';
 import { importFormats } from './import-formats.ts';
 import { exportCorruptCopy } from './offline-export.ts';
+import { prefixHistory } from './prefix-history.ts';
 import { readErrors } from './read-errors.ts';
 import { restorePoints } from './restore-points.ts';
 import { restoredPrefix } from './restored-prefix.ts';
@@ -173,6 +174,7 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   'pruning with a missing file': pruneWithMissingFile,
   'restore of a prefix from an encrypted backup': restoredPrefix,
   'restore points': restorePoints,
+  'history of a prefix': prefixHistory,
   'join and leave': joinAndLeave,
   scale: scaling,
   'moves under load': busyMove,

@@ -70,6 +70,7 @@ export { encryptedBackupStore } from './backup/encryption.ts';
 export { isBackupId } from './backup/names.ts';
 export { type OpenBackupOptions, openBackup } from './backup/open-backup.ts';
 export { listRestorePoints, type RestorePoint } from './backup/points/catalog.ts';
+export { countChanges } from './backup/points/count-changes.ts';
 export type { FollowEvent, FollowOptions } from './backup/points/follow-options.ts';
 export { type OpenPointOptions, openRestorePoint } from './backup/points/open-point.ts';
 export { ChangeSorter } from './backup/points/sort-changes.ts';

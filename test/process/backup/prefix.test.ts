@@ -266,6 +266,7 @@ describe('--encryption-key', () => {
     const commands = [
       'backup create',
       'backup list',
+      'backup history --prefix a',
       'backup verify',
       'backup prune --keep 1',
       'restore',

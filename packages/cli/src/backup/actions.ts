@@ -3,6 +3,7 @@ import type { BackupInfo } from '@flotilla/client';
 import type { Context, Options } from '../command-spec.ts';
 import { numberOf } from '../commands/arguments.ts';
 import { CommandFailure } from '../failure.ts';
+import { history } from '../history/history.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import { openSource } from '../restore/open-source.ts';
 import { type Column, tableLines } from '../text/table.ts';
@@ -135,10 +136,11 @@ const prune: Action = async ({ output }, location, options) => {
 };
 
 export const backupActions: Readonly<
-  Record<'create' | 'list' | 'verify' | 'prune' | 'follow' | 'unfollow', Action>
+  Record<'create' | 'list' | 'history' | 'verify' | 'prune' | 'follow' | 'unfollow', Action>
 > = {
   create,
   list,
+  history,
   verify,
   prune,
   follow,

@@ -7,6 +7,7 @@ import { flagOf } from './arguments.ts';
 const optionsByAction = {
   create: ['incremental', 'signKey'],
   list: [],
+  history: ['prefix', 'hex', 'since'],
   verify: ['id', 'at', 'verifyKey'],
   prune: ['keep', 'keepFor', 'plan'],
   follow: ['every', 'fullEvery', 'signKey'],
@@ -21,7 +22,7 @@ type Action = keyof typeof optionsByAction;
 function actionOf(text: string, options: Options): Action {
   if (!Object.hasOwn(optionsByAction, text))
     throw new CommandFailure(
-      `unknown action "${text}": use backup create, list, verify or prune, or backup follow or unfollow`,
+      `unknown action "${text}": use backup create, list, verify or prune, or backup follow, unfollow or history`,
     );
   const own: readonly string[] = optionsByAction[text as Action];
   for (const [action, names] of Object.entries(optionsByAction)) {
@@ -34,7 +35,7 @@ function actionOf(text: string, options: Options): Action {
 
 export const backupCommand: CommandSpec = {
   usage: 'backup <action> [dest]',
-  summary: 'create, list, verify or prune backups in a directory or S3; follow or unfollow',
+  summary: 'create, list, verify or prune backups in a directory or S3; follow, unfollow, history',
   examples: [
     'backup create s3://backups/flotilla --incremental',
     'backup prune /mnt/backups --keep 7 --plan',
@@ -46,6 +47,12 @@ export const backupCommand: CommandSpec = {
       .option('--sign-key <file>', 'create, follow: sign with this private key from cert backup-key')
       .option('--every <duration>', 'follow: the interval between restore points (default: 10s)')
       .option('--full-every <duration>', 'follow: the interval between full backups (default: 24h)')
+      .option(
+        '--prefix <prefix>',
+        'history: list the restore points that wrote or deleted keys with this prefix',
+      )
+      .option('--hex', 'history: the prefix is hexadecimal')
+      .option('--since <duration>', 'history: read only the points of this last period, like 2h')
       .option('--id <id>', 'verify: the backup to check (default: the latest)')
       .option('--at <time>', 'verify: check the last restore point at or before this time, or latest')
       .option('--verify-key <file>', 'verify: require a signature by this public key')

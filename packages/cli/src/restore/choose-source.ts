@@ -50,7 +50,7 @@ async function latestBackup(output: Output, store: Destination, liveId: string |
   const last = output.json ? undefined : (await listRestorePoints(store, id)).at(-1);
   if (last !== undefined)
     output.note(
-      `warning: restore points continue this backup until ${timeText(last.time)}: --at latest uses them`,
+      `warning: restore points continue this backup until ${timeText(last.time)}: --at TIME uses them, and flotilla backup history finds the time before a delete`,
     );
   return id;
 }

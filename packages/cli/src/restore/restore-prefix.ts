@@ -2,6 +2,7 @@ import { concatBytes, equalBytes, plural, startsWithBytes } from '@flotilla/base
 import type { SavedRecord } from '@flotilla/client';
 import type { Context, Options } from '../command-spec.ts';
 import { CommandFailure, ExitCode, failureOf } from '../failure.ts';
+import { historyAdvice } from '../history/advice.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import { bytesOfArgument, printable } from '../text/bytes.ts';
 import { KEY_BYTES_MAX } from '../transfer/record.ts';
@@ -47,10 +48,14 @@ function renamed(record: SavedRecord, { from, to, hex }: Request): SavedRecord {
   );
 }
 
+function changedKeys({ counts }: PrefixReport): number {
+  return counts.created + counts.overwritten + counts.deleted;
+}
+
 /** The error of one call would describe only its own key. */
-function unfinished(error: unknown, { counts }: PrefixReport, again: string): CommandFailure {
+function unfinished(error: unknown, changed: number, again: string): CommandFailure {
   const { exitCode, report } = failureOf(error);
-  const outcome = counts.created + counts.overwritten + counts.deleted > 0 ? 'unknown' : report.outcome;
+  const outcome = changed > 0 ? 'unknown' : report.outcome;
   const message = `the restore is unfinished: ${report.message}. To continue, ${again}`;
   return new CommandFailure(message, exitCode, report.code, { retry: report.retry, outcome });
 }
@@ -80,7 +85,7 @@ export async function restorePrefix(
     });
     if (sorter.count === 0) {
       throw new CommandFailure(
-        `backup ${backupId} has no key with the prefix "${printable(from, hex)}", so nothing was changed: check the prefix, or choose an earlier backup from flotilla backup list`,
+        `backup ${backupId} has no key with the prefix "${printable(from, hex)}", so nothing was changed: check the prefix. ${historyAdvice(dest, options)}`,
       );
     }
     // A relative time, or the latest backup, would select a later state in the next run.
@@ -96,9 +101,13 @@ export async function restorePrefix(
       });
       isComplete = report.counts.conflicts === 0;
     } catch (error) {
-      throw plan ? error : unfinished(error, report, again);
+      throw plan ? error : unfinished(error, changedKeys(report), again);
     } finally {
       await report.finish(backupId, isComplete, performance.now() - startedAt);
+    }
+    if (isComplete && changedKeys(report) === 0 && !output.json) {
+      await output.flush();
+      output.note(`note: there is nothing to restore from this state. ${historyAdvice(dest, options)}`);
     }
     if (isComplete) return;
     throw new CommandFailure(

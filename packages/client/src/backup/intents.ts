@@ -7,6 +7,11 @@ import type { RestoreSource } from './ports.ts';
 /** The command of an intent follows its time. */
 const INTENT_COMMAND_AT = 8;
 
+export function writesOfIntent(payload: Uint8Array): readonly TransactionWrite[] {
+  const command = decodeTransactionCommand(Op.prepare, payload.subarray(INTENT_COMMAND_AT));
+  return command.op === Op.prepare ? command.part.writes : [];
+}
+
 /** Adds the IDs of the transactions that a shard records as committed. */
 export async function addDecisions(
   source: RestoreSource,
@@ -26,8 +31,6 @@ export async function* committedWrites(
 ): AsyncGenerator<readonly TransactionWrite[]> {
   if (committed.size === 0) return;
   for await (const { type, id, payload } of source.systemItems(shard)) {
-    if (type !== 'intent' || !committed.has(binaryText(id))) continue;
-    const command = decodeTransactionCommand(Op.prepare, payload.subarray(INTENT_COMMAND_AT));
-    if (command.op === Op.prepare) yield command.part.writes;
+    if (type === 'intent' && committed.has(binaryText(id))) yield writesOfIntent(payload);
   }
 }

@@ -18,7 +18,7 @@ import { readAhead } from './read-ahead.ts';
 import { byTypeAndKey, overlay, type SortedChanges, sortChanges } from './sort-changes.ts';
 import { type Extent, Spool, type TemporaryFile } from './spool.ts';
 
-const FILES_AT_ONCE = 8;
+export const FILES_AT_ONCE = 8;
 
 /** The options of `openRestorePoint`. */
 export interface OpenPointOptions {
@@ -88,7 +88,7 @@ export async function openRestorePoint(
 }
 
 /** Returns the IDs of the points from the first of the backup to `id`. */
-async function chainOf(store: ArchiveStore, backupId: string, id: string): Promise<string[]> {
+export async function chainOf(store: ArchiveStore, backupId: string, id: string): Promise<string[]> {
   let point = linkPoints(await listFiles(store, backupId)).find((each) => each.id === id);
   if (point === undefined)
     throw new BackupError('not-found', `restore point ${id} does not exist: see flotilla backup list`);

@@ -1,0 +1,61 @@
+import { formatCount, plural } from '@flotilla/base';
+import { isPoint, timeText } from '../backup/periods.ts';
+import type { Output } from '../output.ts';
+import type { Deletion } from './largest-deletion.ts';
+import type { Change, Unseen } from './read-history.ts';
+
+/** The output of `backup history`. Rows are printed as they are read, so the columns have fixed widths. */
+
+function row(point: string, writes: string, deletes: string, before: string): string {
+  return `${point.padEnd(24)}  ${writes.padStart(10)}  ${deletes.padStart(10)}  ${before}`;
+}
+
+export async function printHeader(
+  output: Output,
+  clusterId: string,
+  from: number,
+  to: number,
+): Promise<void> {
+  if (output.json) return output.value({ event: 'cluster', clusterId, from, to });
+  await output.line(`Cluster ${clusterId}`);
+  await output.line(`Changes before ${timeText(from)} and after ${timeText(to)} are not listed.`);
+  await output.line(row('POINT', 'WRITES', 'DELETES', 'STATE BEFORE (--at)'));
+}
+
+export function printEntry(output: Output, entry: Change | Unseen): Promise<void> {
+  if (entry.event === 'unseen') {
+    const { from, to, message } = entry;
+    return output.json
+      ? output.value(entry)
+      : output.line(`Not listed from ${timeText(from)} to ${timeText(to)}: ${message}`);
+  }
+  const { event, point, before, writes, deletes } = entry;
+  const at = timeText(before.time);
+  if (output.json)
+    return output.value({ event, id: point.id, time: point.time, writes, deletes, at, beforeId: before.id });
+  const remark = isPoint(before) ? '' : '  (a backup, which may already have some of these changes)';
+  return output.line(row(timeText(point.time), formatCount(writes), formatCount(deletes), at + remark));
+}
+
+/** `flags` select the state before the deletion. */
+export async function printDeletion(
+  output: Output,
+  { before, last, deletes, earlierDeletes }: Deletion,
+  flags: readonly string[],
+): Promise<void> {
+  if (output.json)
+    return output.value({
+      event: 'largest-deletion',
+      from: before.time,
+      to: last.time,
+      deletes,
+      earlierDeletes,
+      flags,
+    });
+  await output.line(`The largest deletion removed ${plural(deletes, 'key')} by ${timeText(last.time)}.`);
+  await output.line(`To restore the state before it, use ${flags.join(' ')}`);
+  if (earlierDeletes > 0)
+    await output.line(
+      `That point has ${plural(earlierDeletes, 'delete')} too. If the mistake began there, then also restore the state before that point.`,
+    );
+}

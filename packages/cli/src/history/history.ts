@@ -1,0 +1,83 @@
+import { BackupError } from '@flotilla/client';
+import { listBackups } from '../backup/catalog.ts';
+import { durationOption } from '../backup/follow.ts';
+import { openDestination } from '../backup/open-store.ts';
+import { type Instant, instantAt, isPoint, listInstants, timeText } from '../backup/periods.ts';
+import type { Context, Options } from '../command-spec.ts';
+import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
+import { bytesOfArgument } from '../text/bytes.ts';
+import { LoggedProgress } from '../text/logged-progress.ts';
+import { printDeletion, printEntry, printHeader } from './history-report.ts';
+import { LargestDeletion } from './largest-deletion.ts';
+import { type Change, readHistory, type Unseen, unreadableBackups } from './read-history.ts';
+
+/** Returns the flags that select an instant: its time if a restore would choose it by that, and otherwise its ID. */
+function flagsFor(instants: readonly Instant[], { id, time }: Instant): string[] {
+  try {
+    if (instantAt(instants, time).id === id) return ['--at', timeText(time)];
+  } catch (error) {
+    if (!(error instanceof BackupError)) throw error;
+  }
+  return ['--id', id];
+}
+
+function progressOf(progress: LoggedProgress, points: readonly Instant[]): (point?: Instant) => void {
+  const totalBytes = points.reduce((sum, { fileBytes }) => sum + fileBytes, 0);
+  let [bytes, count] = [0, 0];
+  return (point) => {
+    if (point !== undefined) [bytes, count] = [bytes + point.fileBytes, count + 1];
+    progress.update(bytes, totalBytes, count);
+  };
+}
+
+/** `backup history`. It exits with 2 if a file could not be read. */
+export async function history({ output }: Context, location: string, options: Options): Promise<void> {
+  if (options.prefix === undefined)
+    throw new CommandFailure(
+      'backup history needs --prefix, like --prefix orders/, or --prefix "" for all keys',
+    );
+  const prefix = bytesOfArgument(String(options.prefix), '--prefix', options.hex === true);
+  const since = Date.now() - (durationOption(options, 'since') ?? Number.POSITIVE_INFINITY);
+  const store = await openDestination(output, location, options);
+  const backups = await listBackups(store);
+  if (backups.every(({ state }) => state === 'incomplete'))
+    throw new BackupError(
+      'not-found',
+      `there is no complete backup in ${store.location}: check the location`,
+    );
+  const instants = await listInstants(store, backups);
+  const progress = new LoggedProgress(output, 'reading', 'points');
+  using _ = { [Symbol.dispose]: () => progress.clear() };
+  const points = instants.filter((each) => isPoint(each) && each.time >= since);
+  const request = { store, prefix, since, onProgress: progressOf(progress, points) };
+  let isComplete = true;
+  const print = async (entry: Change | Unseen): Promise<void> => {
+    if (entry.event === 'unseen') isComplete &&= entry.reason !== 'unreadable';
+    else if (entry.writes + entry.deletes === 0) return;
+    progress.clear();
+    await printEntry(output, entry);
+    await output.flush();
+  };
+  for (const [clusterId, own] of Map.groupBy(instants, (each) => each.clusterId)) {
+    const from = own.reduce((first, { time }) => Math.min(first, time), Number.POSITIVE_INFINITY);
+    const to = own.reduce((last, { time }) => Math.max(last, time), 0);
+    await printHeader(output, clusterId, Math.min(to, Math.max(from, since)), to);
+    const deletion = new LargestDeletion();
+    for await (const entry of readHistory(request, own)) {
+      if (output.closed) return;
+      if (entry.event === 'changes') deletion.add(entry);
+      await print(entry);
+    }
+    progress.clear();
+    const { found } = deletion;
+    if (found !== undefined) await printDeletion(output, found, flagsFor(instants, found.before));
+    else if (!output.json)
+      await output.line(
+        own.some(isPoint)
+          ? 'No listed point deletes a key with this prefix. A recent delete appears with the next point.'
+          : 'This cluster has no restore points. Choose a backup from flotilla backup list.',
+      );
+  }
+  for await (const entry of unreadableBackups(request, backups)) await print(entry);
+  if (!isComplete) throw new QuietExit(ExitCode.degraded);
+}
