@@ -25,6 +25,7 @@ import { until } from '../../support/process/waits.ts';
 
 // Takes backups of one cluster, and restores them into new ones.
 
+const NEVER = 'flotilla_backup_never_completed';
 let source: Cluster;
 
 beforeAll(async () => {
@@ -67,6 +68,9 @@ function refusal(text: string): object {
 
 test('the backup and restore guides work, and unusable backups and targets are refused', async () => {
   const shell = makeShellContext(source.endpoints);
+  expect(await metricOf(NEVER)).toBe(1);
+  // The source is a cluster of `dev`.
+  expect((await call(['doctor', '--endpoints', source.endpoints.join()])).out).not.toContain('backed up');
   for (const step of stepsOf('operations/backup.md')) {
     if (step.command.includes('--incremental')) await change(1);
     await runStep(step, shell);
@@ -117,10 +121,16 @@ test('the backup and restore guides work, and unusable backups and targets are r
     refusal('start a new cluster'),
   );
   expect(await contentsOf([target])).toBe(contents);
+
+  const doctor = () => call(['doctor', '--endpoints', target]);
+  expect([await metricOf(NEVER), await metricOf(NEVER, target)]).toEqual([0, 1]);
+  expect(await doctor()).toMatchObject({ code: 0, out: expect.stringContaining('has never been backed up') });
+  await call(['backup', 'create', backups, '--endpoints', target]);
+  expect((await doctor()).out).not.toContain('backed up');
 });
 
-async function metricOf(name: string): Promise<number> {
-  const metrics = await (await fetch(`http://${source.endpoints[0]}/metrics`)).text();
+async function metricOf(name: string, address = source.endpoints[0]): Promise<number> {
+  const metrics = await (await fetch(`http://${address}/metrics`)).text();
   return Number(new RegExp(`^${name} (.*)$`, 'm').exec(metrics)?.[1]);
 }
 
