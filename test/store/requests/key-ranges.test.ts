@@ -22,7 +22,7 @@ test.each([false, true])(
       expect(Math.max(...records.map(({ length }) => length))).toBe(1);
       expect(records.join()).toContain('user alice');
       expect(records.join()).toContain('a/secret');
-      await cluster.sleep(2_000);
+      cluster.run(2_000);
       expect(JSON.stringify(cluster.lines('audit'))).not.toMatch(/secret[12/]/);
       const counts = cluster
         .lines('audit')
