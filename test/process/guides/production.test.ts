@@ -5,13 +5,13 @@ import { connect } from '@flotilla/client';
 import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
 import { loadConfig } from '../../../packages/server/src/config/index.ts';
 import { snippetsOf } from '../../../tools/tidy/doc-snippets.ts';
+import { openDataset } from '../../compat/upgrade/dataset.ts';
 import { outputOf } from '../../support/process/application.ts';
-import { nextPoint, startArchiver } from '../../support/process/archiver.ts';
 import { call } from '../../support/process/in-process.ts';
 import { freePorts, removeDirectories } from '../../support/process/resources.ts';
-import { endAll, Running, root, testedBinary } from '../../support/process/running.ts';
-import { Server } from '../../support/process/server.ts';
+import { endAll, Running, root } from '../../support/process/running.ts';
 import { makeShellContext, runProgram, type ShellContext } from '../../support/process/shell.ts';
+import { until } from '../../support/process/waits.ts';
 
 // Follows `docs/operations/production.md` on loopback. Neither systemd nor a container engine runs, so the tests
 // start the commands that the unit and the Compose file describe.
@@ -29,6 +29,9 @@ const has = (program: string): boolean => spawnSync(program, ['--version']).stat
 const guide = read('docs/operations/production.md');
 const settings = read('deploy/systemd/store.yaml');
 const unit = read('deploy/systemd/flotilla@.service');
+const archiverUnit = read('deploy/systemd/flotilla-archiver.service');
+/** The long suite waits for points at the default interval, and deletes the whole dataset. */
+const isFullSize = process.env.FLOTILLA_FULL_SIZE === '1';
 const INSTALLED = '/usr/local/bin/flotilla';
 
 let port: number;
@@ -100,6 +103,12 @@ test('the guide quotes the settings, which are valid with and without the lines 
   );
 });
 
+test("the archiver's unit has the command and the variables of the guide", () => {
+  const values = archiverUnit.match(/(?<=^(?:ExecStart|Environment)=).*/gm) ?? [];
+  expect(values).toHaveLength(3);
+  for (const value of values) expect(guide).toContain(value.replace(INSTALLED, 'flotilla'));
+});
+
 test("the settings and the unit's command start a secured cluster", async () => {
   await outputOf(paste(block('2. Create certificates')));
   const ownPaths = (text: string): string =>
@@ -129,26 +138,75 @@ async function expectRunbookRestoresKeys(): Promise<void> {
     JSON.parse(
       (await call(['backup', 'create', ...flags, '--tls-cert', cert, '--tls-key', key, '--json'])).out,
     ).id;
-  await call(['cert', 'encryption-key', '--dir', certs]);
-  await orders.deleteRange({ prefix: '' });
-  await orders.putMany(Object.entries({ a: 'tea', b: 'rice' }));
-  const id = await backUp();
-  await orders.deleteRange({ prefix: '' });
-  await orders.putMany(Object.entries({ b: 'newer', c: 'newer' }));
-  await backUp();
+  const blocks = snippetsOf(read('docs/runbooks/keys-deleted.md'), 'sh').map(({ code }) => code);
+  expect(blocks).toHaveLength(9);
+  const [
+    setup = '',
+    history = '',
+    time = '',
+    plan = '',
+    restore = '',
+    reset = '',
+    select = '',
+    list = '',
+    byId = '',
+  ] = blocks;
+  const historyWith = (pattern: RegExp): Promise<string> =>
+    until(
+      `a history like ${pattern}`,
+      async () => pattern.exec(await outputOf(paste(setup, history)))?.[0],
+      120_000,
+    );
 
-  const runbook = read('docs/runbooks/keys-deleted.md').replace(/^ID=.*/m, `ID=${id}`);
-  const blocks = snippetsOf(runbook, 'sh').map(({ code }) => code);
-  expect(blocks).toHaveLength(8);
-  const [setup = '', list = '', choice = '', plan = '', restore = '', reset = '', select = '', toTime = ''] =
-    blocks;
-  expect(await outputOf(paste(setup, list, choice, plan, restore))).toContain('would create orders/a');
-  expect(await contents()).toEqual(['a=tea', 'b=newer', 'c=newer']);
+  await orders.deleteRange({ prefix: '' });
+  const step = block('7. Record restore points');
+  const archiver = paste(
+    `trap 'kill $(jobs -p); wait' EXIT`,
+    /^export .*/.exec(block('4. Create the data groups'))?.[0] ?? '',
+    isFullSize ? step : step.replace('backup follow', 'backup follow --every 200ms'),
+    'wait',
+  );
+  await archiver.line(/^verified backup/);
+  const packages = [...openDataset(isFullSize ? undefined : 100).records];
+  await orders.putMany(packages.map(([name, value]) => [name, JSON.stringify(value)] as const));
+  await orders.putMany({ a: 'tea', b: 'rice' });
+  const saved = await contents();
+  await until(
+    'a point with all records',
+    async () => {
+      const { out } = await call(['backup', 'history', ...source, '--prefix', 'orders/', '--json']);
+      return (
+        out.split('\n').reduce((sum, line) => sum + (JSON.parse(line).writes ?? 0), 0) === saved.length ||
+        undefined
+      );
+    },
+    120_000,
+  );
+  await orders.deleteRange({ prefix: '' });
+  await orders.putMany({ b: 'newer', c: 'newer' });
+
+  // Only the output of the runbook's command tells the time.
+  const advice = await historyWith(
+    new RegExp(`removed ${saved.length.toLocaleString('en-US')} keys.*\n.* --at \\S+`),
+  );
+  const choice = time.replace(/=.*/, `=${advice.split(' ').at(-1)}`);
+  expect(await outputOf(paste(setup, choice, plan, restore))).toContain('would create orders/a');
+  expect(await contents()).toEqual(['a=tea', 'b=newer', 'c=newer', ...saved.slice(2)]);
   await outputOf(paste(setup, choice, reset));
-  expect(await contents()).toEqual(['a=tea', 'b=rice']);
+  expect(await contents()).toEqual(saved);
   await orders.deleteRange({ prefix: '' });
   await outputOf(paste(setup, choice, select));
-  expect(await contents()).toEqual(['a=tea']);
+  expect(await contents()).toEqual(saved.filter((line) => line.includes('tea')));
+  await archiver.stop('SIGTERM');
+
+  await orders.deleteRange({ prefix: '' });
+  await orders.putMany({ a: 'tea', b: 'rice' });
+  const id = await backUp();
+  await orders.deleteRange({ prefix: '' });
+  await backUp();
+  await outputOf(paste(setup, list, byId.replace(/^ID=.*/, `ID=${id}`)));
+  expect(await contents()).toEqual(['a=tea', 'b=rice']);
+  await orders.delete('b');
 
   const asShop = [
     'restore',
@@ -165,35 +223,14 @@ async function expectRunbookRestoresKeys(): Promise<void> {
   );
   expect(await call(asShop)).toMatchObject({ code: 0 });
   expect(await contents()).toEqual(['a=tea', 'b=rice']);
-
-  const args = [
-    'backup',
-    'follow',
-    ...flags,
-    '--tls-cert',
-    cert,
-    '--tls-key',
-    key,
-    '--every',
-    '200ms',
-    '--json',
-  ];
-  const archiver = new Server({ id: 'archiver', binary: testedBinary, args });
-  await startArchiver(archiver);
-  await orders.put('d', 'salt');
-  const time = await nextPoint(archiver, () => orders.put('a', 'tea'));
-  await nextPoint(archiver, () => orders.deleteRange({ prefix: '' }));
-  await outputOf(paste(setup, toTime.replace(/^TIME=.*/m, `TIME=${time}`)));
-  expect(await contents()).toEqual(['a=tea', 'b=rice', 'd=salt']);
-  await archiver.stop();
 }
 
 test('the commands for one machine start a secured cluster, where the runbook restores deleted keys', async () => {
   await expectSecuredCluster(`${block('2. Create certificates')}${block('On one machine')}`);
   await expectRunbookRestoresKeys();
-});
+}, 600_000);
 
-test.skipIf(!has('systemd-analyze'))('systemd accepts the unit without a warning', () => {
+test.skipIf(!has('systemd-analyze'))('systemd accepts the units without a warning', () => {
   const verify = (text: string): object => {
     const path = join(shell.cwd, 'flotilla@s1.service');
     // The check requires the program to exist.
@@ -201,6 +238,7 @@ test.skipIf(!has('systemd-analyze'))('systemd accepts the unit without a warning
     return spawnSync('systemd-analyze', ['verify', '--man=no', path], { encoding: 'utf8' });
   };
   expect(verify(unit)).toMatchObject({ status: 0, stderr: '' });
+  expect(verify(archiverUnit)).toMatchObject({ status: 0, stderr: '' });
   expect(verify(unit.replace('Restart=', 'Restar='))).toMatchObject({
     stderr: expect.stringContaining('Restar'),
   });
