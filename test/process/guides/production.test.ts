@@ -129,7 +129,7 @@ async function expectRunbookRestoresKeys(): Promise<void> {
   const certs = join(shell.cwd, 'certs');
   const [ca, cert, key] = [join(certs, 'ca.crt'), join(certs, 'admin.crt'), join(certs, 'admin.key')];
   const tls = { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key) };
-  await using db = await connect({ endpoints: address(1), tls });
+  await using db = await connect({ endpoints: address(1), tls, timeout: 60_000 });
   const orders = db.namespace('orders/');
   const contents = () => Array.fromAsync(orders.scan(), (record) => `${record.key}=${record.text()}`);
   const source = [join(shell.cwd, 'backups'), '--encryption-key', join(certs, 'backup-encryption.key')];
