@@ -1,16 +1,20 @@
 import { FlotillaError, formatDuration } from '@flotilla/base';
-import {
-  type ClientCore,
-  type JournalPositions,
-  type JournalSurvey,
-  Journals,
-  journalsContinue,
-} from '../../core/index.ts';
+import { type ClientCore, type JournalSurvey, Journals, journalsContinue } from '../../core/index.ts';
 import { InvalidArgumentError, UnavailableError } from '../../errors.ts';
 import { BackupError } from '../backup-error.ts';
 import type { BackupCluster } from '../create-backup.ts';
 import { signerOf } from '../signature.ts';
+import {
+  afterJournalLoss,
+  baseEnd,
+  baseOf,
+  chainsOf,
+  currentOf,
+  nextStep,
+  type Phase,
+} from './archiver-phase.ts';
 import { BaseBackup } from './base-backup.ts';
+import { ChainChecker } from './chain-checker.ts';
 import { checkStart, logTimeOf } from './check-start.ts';
 import type { FollowOptions } from './follow-options.ts';
 import { answerOf, finished, readJournals } from './journal-calls.ts';
@@ -28,9 +32,6 @@ const BASE_PAUSE_MS_MIN = 1_000;
 const BASE_PAUSE_MS_MAX = 300_000;
 /** How long points give way to the start of a full backup. */
 const CUT_WAIT_MS = 1_000;
-/** The pause between checks of the current chain, as a multiple of the time that one takes. */
-const CHECK_PAUSE_FACTOR = 50;
-const CHECK_PAUSE_MS_MAX = 600_000;
 const CLOCK_AHEAD_MS_MAX = 60_000;
 const STORE_METHODS = ['write', 'read', 'directories', 'files', 'delete', 'deleteDirectory'] as const;
 
@@ -55,23 +56,12 @@ export class Archiver {
   readonly #everyMs: number;
   readonly #fullEveryMs: number;
   readonly #journals: Journals;
-  /** The chain of the last complete backup. */
-  #current: PointChain | undefined;
-  #base: BaseBackup | undefined;
-  /** The chain of `#base`. */
-  #next: PointChain | undefined;
-  /** Where that chain will start, until `#base` has its instant. Nothing is acknowledged meanwhile. */
-  #nextFrom: JournalPositions | undefined;
-  /** The result of a failed check, until the next step. */
-  #problem: { readonly chain: PointChain; readonly why: string } | undefined;
-  #checkNotBeforeMs = 0;
-  /** Why there is no current chain. Undefined until the store has been searched for one. */
-  #whyNone: string | undefined;
+  readonly #checker: ChainChecker;
+  #phase: Phase = { kind: 'starting' };
   #wasFollowed = true;
   /** Until the store has worked once, its failure is taken for a wrong setting and ends the archiver. */
   #hasStoreWorked = false;
-  #baseNotBeforeMs = 0;
-  #basePauseMs = BASE_PAUSE_MS_MIN;
+  #basePause = { untilMs: 0, nextMs: BASE_PAUSE_MS_MIN };
   #auth = { configNumber: 0, policy: '' };
   #isEnded = false;
   #wake = (): void => {};
@@ -102,6 +92,11 @@ export class Archiver {
     this.#everyMs = every;
     this.#fullEveryMs = fullEvery;
     this.#journals = new Journals(core);
+    this.#checker = new ChainChecker({
+      nowMs: () => this.#nowMs,
+      pauseMsMin: every / 2,
+      onProblem: () => this.#wake(),
+    });
   }
 
   /** Resolves when the signal has fired. */
@@ -110,7 +105,7 @@ export class Archiver {
     const end = (): void => {
       this.#isEnded = true;
       this.#journals.close();
-      this.#base?.abort();
+      baseOf(this.#phase)?.abort();
       this.#wake();
     };
     const removeListener = this.#core.onClosed(end);
@@ -126,7 +121,7 @@ export class Archiver {
       end();
       removeListener();
       signal?.removeEventListener('abort', end);
-      await this.#base?.discard();
+      await baseOf(this.#phase)?.discard();
     }
   }
 
@@ -136,7 +131,7 @@ export class Archiver {
       try {
         await this.#step();
         retryMs = RETRY_MS_MIN;
-        if (this.#base?.outcome !== undefined) dueMs = 0;
+        if (baseOf(this.#phase)?.outcome !== undefined) dueMs = 0;
       } catch (error) {
         if (!(error instanceof FlotillaError) || this.#isEnded || !this.#canRetry(error)) throw error;
         if (error.details.reason === 'journal-lost') this.#abandon(error.message);
@@ -156,7 +151,7 @@ export class Archiver {
   }
 
   async #step(): Promise<void> {
-    if (this.#whyNone === undefined) await this.#resume();
+    if (this.#phase.kind === 'starting') await this.#resume();
     await this.#settleBase();
     const continues = ({ shards }: JournalSurvey): boolean =>
       this.#chains.every(({ positions }) => journalsContinue(positions, shards));
@@ -170,11 +165,22 @@ export class Archiver {
     checkClock(survey);
     this.#checkChain();
     const auth = await this.#authAt(survey);
-    const chains = this.#chains;
-    if (chains.length > 0 && chains.every((chain) => chain.matches(survey, auth)))
-      return this.#noteUnchanged(survey);
-    await this.#startBaseIfDue();
-    if (this.#chains.length > 0) await this.#takePoint();
+    const step = nextStep(this.#phase, {
+      isUnchanged: this.#chains.every((chain) => chain.matches(survey, auth)),
+      isPausing: this.#nowMs < this.#basePause.untilMs,
+      dueTime: this.#core.ports.clock.wallMs() - this.#fullEveryMs,
+    });
+    switch (step.kind) {
+      case 'wait':
+        return;
+      case 'note-unchanged':
+        return this.#noteUnchanged(survey);
+      case 'point':
+        return this.#takePoint();
+      case 'full-backup':
+        await this.#startBase(step.current, step.why);
+        if (this.#chains.length > 0) await this.#takePoint();
+    }
   }
 
   async #resume(): Promise<void> {
@@ -185,41 +191,26 @@ export class Archiver {
     // The files are listed afterwards, when an earlier archiver can no longer acknowledge any.
     const opened = await answerOf(this.#journals.open());
     const chain = await PointChain.resume(this.#chainOptions, this.#core.clusterId, signKey);
-    this.#whyNone =
-      typeof chain === 'string' ? chain : 'the journal does not continue the last restore point';
-    if (typeof chain === 'string' || !journalsContinue(chain.positions, opened.shards)) return;
-    chain.currentAt = Math.max(chain.currentAt, before.archivedAt);
-    this.#current = chain;
+    const current =
+      typeof chain === 'string' || journalsContinue(chain.positions, opened.shards)
+        ? chain
+        : 'the journal does not continue the last restore point';
+    this.#phase = { kind: 'following', current };
+    if (typeof current === 'string') return;
+    current.currentAt = Math.max(current.currentAt, before.archivedAt);
     this.#hasStoreWorked = true;
-    onEvent?.({ event: 'resumed', id: chain.backupId });
+    onEvent?.({ event: 'resumed', id: current.backupId });
   }
 
-  /** The check runs beside the points, because it lists all files of the chain. */
   #checkChain(): void {
-    const chain = this.#current;
-    if (chain === undefined) return;
-    if (this.#problem?.chain === chain) {
-      [this.#current, this.#whyNone, this.#problem] = [undefined, this.#problem.why, undefined];
-      return;
-    }
-    const startMs = this.#nowMs;
-    if (startMs < this.#checkNotBeforeMs) return;
-    this.#checkNotBeforeMs = startMs + CHECK_PAUSE_MS_MAX;
-    void chain
-      .findProblem()
-      // The next point reports a store that keeps failing.
-      .catch(() => undefined)
-      .then((why) => {
-        const pauseMs = Math.max(this.#everyMs / 2, CHECK_PAUSE_FACTOR * (this.#nowMs - startMs));
-        this.#checkNotBeforeMs = startMs + Math.min(CHECK_PAUSE_MS_MAX, pauseMs);
-        if (why === undefined) return;
-        this.#problem = { chain, why };
-        this.#wake();
-      });
+    const phase = this.#phase;
+    if (phase.kind === 'starting' || typeof phase.current === 'string') return;
+    const problem = this.#checker.poll(phase.current);
+    if (problem !== undefined) this.#phase = { ...phase, current: problem };
   }
 
   async #acknowledge(point: JournalSurvey): Promise<void> {
-    if (this.#nextFrom === undefined)
+    if (this.#phase.kind !== 'cutting')
       await finished(this.#journals.acknowledge(point, this.#current?.currentAt ?? 0));
   }
 
@@ -255,69 +246,56 @@ export class Archiver {
     return this.#auth.policy;
   }
 
-  async #startBaseIfDue(): Promise<void> {
-    const { clock } = this.#core.ports;
-    const current = this.#current;
-    if (this.#base !== undefined || this.#nowMs < this.#baseNotBeforeMs) return;
-    if (current !== undefined && clock.wallMs() - current.backupTime < this.#fullEveryMs) return;
-    const positions = current?.positions ?? (await answerOf(this.#journals.open())).shards;
-    const why = current === undefined ? this.#whyNone : 'it is due';
+  async #startBase(current: PointChain | string, why: string): Promise<void> {
+    const hasChain = typeof current !== 'string';
+    const from = hasChain ? current.positions : (await answerOf(this.#journals.open())).shards;
     this.#options.onEvent?.({ event: 'full-backup', message: `taking a full backup, because ${why}` });
     const base = new BaseBackup(this.#clusterOf, this.#options);
-    this.#base = base;
+    this.#phase = { kind: 'cutting', current, base, from };
     void base.ended.then(() => this.#wake());
-    this.#nextFrom = positions;
     void base.started.then(() => this.#wake());
-    await (current === undefined ? base.started : this.#sleep(CUT_WAIT_MS));
+    await (hasChain ? this.#sleep(CUT_WAIT_MS) : base.started);
     this.#hasStoreWorked ||= base.id !== '';
     await this.#settleBase();
   }
 
   /** Starts the chain of a backup that has its instant, switches to it once the backup is complete, or gives it up. */
   async #settleBase(): Promise<void> {
-    if (this.#base?.hasCut === true && this.#nextFrom !== undefined) {
+    if (this.#phase.kind === 'cutting' && this.#phase.base.hasCut) {
+      const { current, base, from } = this.#phase;
       const time = Math.floor(this.#core.ports.clock.wallMs());
-      this.#next = new PointChain(this.#chainOptions, this.#base.id, time, this.#nextFrom);
-      this.#nextFrom = undefined;
+      const next = new PointChain(this.#chainOptions, base.id, time, from);
+      this.#phase = { kind: 'copying', current, base, next };
     }
-    const outcome = this.#base?.outcome;
-    if (outcome === undefined) return;
-    if ('error' in outcome) {
-      const { error } = outcome;
+    const end = baseEnd(this.#phase);
+    if (end === undefined) return;
+    if (end.kind === 'failed') {
+      const { error } = end;
       if (!(error instanceof FlotillaError) || !this.#hasStoreWorked || this.#isEnded) throw error;
       this.#options.onEvent?.({ event: 'retrying', message: `the full backup failed: ${error.message}` });
-      await this.#discardBase();
-    } else if (this.#next === undefined) {
-      this.#options.onEvent?.({ event: 'created', ...outcome.info });
-      await this.#discardBase();
-    } else if (!this.#next.isEmpty) {
-      // Both chains now have a point after the new backup, so their periods overlap.
-      [this.#current, this.#next, this.#base] = [this.#next, undefined, undefined];
-      this.#options.onEvent?.({ event: 'created', ...outcome.info });
-    }
+      await baseOf(this.#phase)?.discard();
+    } else this.#options.onEvent?.({ event: 'created', ...end.info });
+    this.#phase = end.phase;
+    if (end.kind !== 'complete') this.#delayBase();
   }
 
-  /** A running backup continues without a chain. Otherwise none would ever complete while journals keep being lost. */
   #abandon(why: string): void {
-    [this.#current, this.#next, this.#nextFrom] = [undefined, undefined, undefined];
-    this.#whyNone = why;
-    if (this.#base === undefined) this.#delayBase();
-  }
-
-  async #discardBase(): Promise<void> {
-    await this.#base?.discard();
-    [this.#base, this.#next, this.#nextFrom] = [undefined, undefined, undefined];
-    this.#delayBase();
+    this.#phase = afterJournalLoss(this.#phase, why);
+    if (this.#phase.kind === 'following') this.#delayBase();
   }
 
   #delayBase(): void {
-    if (this.#nowMs > this.#baseNotBeforeMs + BASE_PAUSE_MS_MAX) this.#basePauseMs = BASE_PAUSE_MS_MIN;
-    this.#baseNotBeforeMs = this.#nowMs + this.#basePauseMs;
-    this.#basePauseMs = Math.min(BASE_PAUSE_MS_MAX, 2 * this.#basePauseMs);
+    const { untilMs, nextMs } = this.#basePause;
+    const pauseMs = this.#nowMs > untilMs + BASE_PAUSE_MS_MAX ? BASE_PAUSE_MS_MIN : nextMs;
+    this.#basePause = { untilMs: this.#nowMs + pauseMs, nextMs: Math.min(BASE_PAUSE_MS_MAX, 2 * pauseMs) };
+  }
+
+  get #current(): PointChain | undefined {
+    return currentOf(this.#phase);
   }
 
   get #chains(): PointChain[] {
-    return [this.#current, this.#next].filter((chain) => chain !== undefined);
+    return chainsOf(this.#phase);
   }
 
   get #nowMs(): number {
