@@ -137,9 +137,10 @@ export async function createBackup(cluster: BackupCluster, options: BackupOption
   const sign = options.signKey === undefined ? undefined : signerOf(options.signKey);
   checkSignal(signal);
   const id = newBackupId(new Date());
+  // The caller needs the ID to clean up, and even a failed write can leave a directory.
+  onProgress?.({ id, phase: 'copying', records: 0, totalRecords: 0 });
   // This also finds an unwritable store before the cluster is involved.
   await writeStart(store, id, baseId);
-  onProgress?.({ id, phase: 'copying', records: 0, totalRecords: 0 });
   const base = baseId === undefined ? undefined : await readBase(options, baseId);
   const moving = await cluster.movingShards();
 

@@ -1,6 +1,6 @@
 import { FlotillaError, formatDuration } from '@flotilla/base';
 import { type ClientCore, type JournalSurvey, Journals, journalsContinue } from '../../core/index.ts';
-import { InvalidArgumentError, UnavailableError } from '../../errors.ts';
+import { InvalidArgumentError, RefusedError, UnavailableError } from '../../errors.ts';
 import { BackupError } from '../backup-error.ts';
 import type { BackupCluster } from '../create-backup.ts';
 import { signerOf } from '../signature.ts';
@@ -33,6 +33,13 @@ const BASE_PAUSE_MS_MAX = 300_000;
 /** How long points give way to the start of a full backup. */
 const CUT_WAIT_MS = 1_000;
 const CLOCK_AHEAD_MS_MAX = 60_000;
+/** The other refusals and failures of the store can end while the archiver runs. */
+const FINAL_REASONS: ReadonlySet<unknown> = new Set([
+  'archiver-replaced',
+  'already-followed',
+  'wrong-key',
+  'newer-format',
+]);
 const STORE_METHODS = ['write', 'read', 'directories', 'files', 'delete', 'deleteDirectory'] as const;
 
 /** The times of a chain never decrease, so one point that is dated in the future would misdate all until then. */
@@ -133,7 +140,7 @@ export class Archiver {
         retryMs = RETRY_MS_MIN;
         if (baseOf(this.#phase)?.outcome !== undefined) dueMs = 0;
       } catch (error) {
-        if (!(error instanceof FlotillaError) || this.#isEnded || !this.#canRetry(error)) throw error;
+        if (!this.#canRetry(error)) throw error;
         if (error.details.reason === 'journal-lost') this.#abandon(error.message);
         // A single failed attempt is normal under load.
         else if (retryMs > RETRY_MS_MIN)
@@ -145,9 +152,11 @@ export class Archiver {
     }
   }
 
-  #canRetry(error: FlotillaError): boolean {
+  #canRetry(error: unknown): error is FlotillaError {
+    if (!(error instanceof FlotillaError) || this.#isEnded) return false;
+    if (FINAL_REASONS.has(error.details.reason)) return false;
     if (error instanceof BackupError) return this.#hasStoreWorked;
-    return error.retry !== 'never' || error.details.reason === 'journal-lost';
+    return error instanceof RefusedError || error.retry !== 'never';
   }
 
   async #step(): Promise<void> {
@@ -255,7 +264,7 @@ export class Archiver {
     void base.ended.then(() => this.#wake());
     void base.started.then(() => this.#wake());
     await (hasChain ? this.#sleep(CUT_WAIT_MS) : base.started);
-    this.#hasStoreWorked ||= base.id !== '';
+    this.#hasStoreWorked ||= base.hasWritten;
     await this.#settleBase();
   }
 
@@ -271,7 +280,7 @@ export class Archiver {
     if (end === undefined) return;
     if (end.kind === 'failed') {
       const { error } = end;
-      if (!(error instanceof FlotillaError) || !this.#hasStoreWorked || this.#isEnded) throw error;
+      if (!this.#canRetry(error)) throw error;
       this.#options.onEvent?.({ event: 'retrying', message: `the full backup failed: ${error.message}` });
       await baseOf(this.#phase)?.discard();
     } else this.#options.onEvent?.({ event: 'created', ...end.info });

@@ -7,6 +7,8 @@ import type { FollowOptions } from './follow-options.ts';
 /** A full backup that runs beside the points of an archiver. */
 export class BaseBackup {
   id = '';
+  /** Whether the store has accepted a file. */
+  hasWritten = false;
   /** Undefined while it runs. */
   outcome: { readonly info: BackupInfo } | { readonly error: unknown } | undefined;
   /** Whether the instant of the backup has passed. */
@@ -34,9 +36,10 @@ export class BaseBackup {
       onStarted();
       return cut;
     };
-    const write: BackupStore['write'] = (name, data) => {
+    const write: BackupStore['write'] = async (name, data) => {
       this.#mayBeComplete ||= name === manifestName(this.id);
-      return to.write(name, data);
+      await to.write(name, data);
+      this.hasWritten = true;
     };
     this.ended = createBackup(
       { ...cluster, openCut },

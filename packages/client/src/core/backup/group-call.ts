@@ -93,7 +93,8 @@ class GroupCall<T> extends UnbatchedCall {
 
   protected onDeadline(): void {
     const message = `group ${this.#options.gid} is unavailable: ${this.#problem}; see \`flotilla status\``;
-    this.end({ failure: failure('unavailable', message) });
+    const permanent = this.#core.links.permanentFailure();
+    this.end({ failure: failure(permanent?.code ?? 'unavailable', permanent?.message ?? message) });
   }
 
   #stores(): readonly StoreId[] {
