@@ -63,7 +63,7 @@ export {
   readBackupInfo,
   readBackupRevisions,
 } from './backup/backup-info.ts';
-export { BACKUP_INCREMENTS_MAX } from './backup/chain.ts';
+export { BACKUP_INCREMENTS_MAX, needsOldKey } from './backup/chain.ts';
 export type { BackupOptions } from './backup/create-backup.ts';
 export type { BackupProgress } from './backup/each-shard.ts';
 export { encryptedBackupStore } from './backup/encryption.ts';

@@ -1,4 +1,4 @@
-import { BackupError, type BackupInfo, type BackupProgress, type Db } from '@flotilla/client';
+import { BackupError, type BackupInfo, type BackupProgress, type Db, needsOldKey } from '@flotilla/client';
 import type { Output } from '../output.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
 import { chooseBase, listBackups } from './catalog.ts';
@@ -48,6 +48,8 @@ export async function createBackup(task: Task, incremental: boolean): Promise<Ba
   const [{ clusterId }, { shards }] = await Promise.all([database.admin.status(), database.admin.config()]);
   const choice = chooseBase(await listBackups(store), { clusterId, shardCount: shards.length });
   if ('reason' in choice) note(`taking a full backup, because ${choice.reason}`);
+  else if (await needsOldKey(store, choice.base))
+    note('taking a full backup, because the encryption key has changed');
   else {
     try {
       return await attempt(task, choice.base);

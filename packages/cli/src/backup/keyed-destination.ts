@@ -1,4 +1,4 @@
-import { BackupError, encryptedBackupStore, readBackupInfo } from '@flotilla/client';
+import { BackupError, type BackupStore, encryptedBackupStore, readBackupInfo } from '@flotilla/client';
 import { backupIds } from './catalog.ts';
 import type { Destination } from './destination.ts';
 import { readEncryptionKeys } from './encryption-keys.ts';
@@ -42,7 +42,7 @@ async function checkKey(destination: Destination): Promise<void> {
  * wrong key cannot add a backup that nobody can read, nor a forgotten flag one that anybody can.
  */
 export async function withKeyFile(plain: Destination, keyFile: string | undefined): Promise<Destination> {
-  const store =
+  const store: BackupStore =
     keyFile === undefined ? plain : encryptedBackupStore(plain, await readEncryptionKeys(keyFile));
   let isChecked = false;
   const destination: Destination = {
@@ -53,6 +53,7 @@ export async function withKeyFile(plain: Destination, keyFile: string | undefine
       isChecked = true;
     },
     read: (name) => store.read(name),
+    hasOldKey: async (name) => (await store.hasOldKey?.(name)) === true,
     directories: plain.directories.bind(plain),
     files: plain.files.bind(plain),
     delete: plain.delete.bind(plain),

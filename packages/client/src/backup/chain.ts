@@ -2,12 +2,25 @@ import { BackupError, corruptFile, isNotFound } from './backup-error.ts';
 import { type Manifest, readManifest } from './manifest.ts';
 import { manifestName } from './names.ts';
 import type { BackupStore } from './ports.ts';
+import { callStore } from './store-io.ts';
 
 /** Incremental backups that may follow one full backup. */
 export const BACKUP_INCREMENTS_MAX = 32;
 
 /** A backup, its base, and so on back to a full backup. */
 type Chain = readonly [Manifest, ...Manifest[]];
+
+/**
+ * Whether a backup or one of its bases needs an encryption key that the store no longer writes with.
+ * @internal
+ */
+export async function needsOldKey(store: BackupStore, id: string): Promise<boolean> {
+  for (const manifest of await readChain(store, id)) {
+    const name = manifestName(manifest.id);
+    if (await callStore(`read the backup file ${name}`, async () => store.hasOldKey?.(name))) return true;
+  }
+  return false;
+}
 
 export async function readChain(store: BackupStore, id: string): Promise<Chain> {
   let last = await readManifest(store, id);

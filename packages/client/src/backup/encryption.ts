@@ -164,5 +164,10 @@ export function encryptedBackupStore<Store extends BackupStore>(
     deleteDirectory: archive.deleteDirectory?.bind(store),
     write: (name, data) => store.write(name, encrypt(current, name, data)),
     read: (name) => decrypt(known, name, store.read(name)),
+    async hasOldKey(name) {
+      for await (const header of piecesOf(store.read(name), HEADER_BYTES))
+        return keyFor(known, name, header) !== current;
+      return false;
+    },
   } as BackupStore as Store;
 }

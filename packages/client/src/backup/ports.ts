@@ -8,6 +8,8 @@ export interface BackupStore {
   write(name: string, data: AsyncIterable<Uint8Array>): Promise<void>;
   /** Reads a file. Fails with an error whose `code` is `ENOENT` if the file is absent. */
   read(name: string): AsyncIterable<Uint8Array>;
+  /** Whether a file is encrypted with another key than new files. `encryptedBackupStore` provides it. */
+  hasOldKey?(name: string): Promise<boolean>;
 }
 
 /** A backup store whose files can also be listed and deleted. It has one level of directories. */

@@ -84,6 +84,7 @@ export function nextStep(phase: Phase, { isUnchanged, isPausing, dueTime }: Fact
   if (phase.kind === 'following' && !isPausing) {
     const { current } = phase;
     if (typeof current === 'string') return { kind: 'full-backup', current, why: current };
+    if (current.hasOldKey) return { kind: 'full-backup', current, why: 'the encryption key has changed' };
     if (!isUnchanged && current.backupTime <= dueTime)
       return { kind: 'full-backup', current, why: 'it is due' };
   }

@@ -208,7 +208,7 @@ export class Archiver {
     if (typeof current === 'string') return;
     current.currentAt = Math.max(current.currentAt, before.archivedAt);
     this.#hasStoreWorked = true;
-    onEvent?.({ event: 'resumed', id: current.backupId });
+    if (!current.hasOldKey) onEvent?.({ event: 'resumed', id: current.backupId });
   }
 
   #checkChain(): void {

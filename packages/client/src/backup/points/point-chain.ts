@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { JournalPositions, JournalSurvey } from '../../core/index.ts';
 import { BackupError, isNotFound } from '../backup-error.ts';
+import { needsOldKey } from '../chain.ts';
 import { type Manifest, readManifest, signatureError } from '../manifest.ts';
 import { isBackupId, shardFileName } from '../names.ts';
 import type { ArchiveStore } from '../ports.ts';
@@ -69,6 +70,8 @@ export class PointChain {
   positions: JournalPositions;
   /** The latest time at which the cluster is known to have matched the last point. */
   currentAt: number;
+  /** The backup has an earlier encryption key. The chain continues only until a new backup is complete. */
+  hasOldKey = false;
   readonly #options: ChainOptions;
   #last: { readonly name: PointName; readonly sha256: string; readonly authSha256: string } | undefined;
 
@@ -101,6 +104,7 @@ export class PointChain {
     const chain = new PointChain(options, manifest.id, manifest.time, file.header.shards);
     chain.#last = { name, sha256: file.sha256, authSha256: file.header.authSha256 };
     chain.currentAt = name.time;
+    chain.hasOldKey = await needsOldKey(options.store, manifest.id);
     return chain;
   }
 
