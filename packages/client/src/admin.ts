@@ -469,7 +469,8 @@ export class Admin {
 
   /**
    * Archives the cluster continuously: takes full backups, and restore points between them. It continues the points in the
-   * store if it can, retries after failures, and resolves when the signal fires. It rejects if another call replaces it.
+   * store if it can, retries after failures, and resolves when the signal fires. It rejects if a retry cannot help, as when
+   * another call replaces it or the endpoints belong to another cluster.
    */
   async follow(options: FollowOptions): Promise<void> {
     checkOptions('admin.follow', options, followRules);

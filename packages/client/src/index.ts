@@ -61,6 +61,7 @@ export {
   type BackupInfo,
   readBackupBase,
   readBackupInfo,
+  readBackupPosition,
   readBackupRevisions,
 } from './backup/backup-info.ts';
 export { BACKUP_INCREMENTS_MAX, needsOldKey } from './backup/chain.ts';
@@ -85,6 +86,7 @@ export type { CompactOptions, CompactProgress, CompactResult } from './compact.t
 export { type ConnectOptions, connect, connectOver, parseEndpoints, type TlsOptions } from './connect.ts';
 export type { ClientEvent } from './core/client-event.ts';
 export type { ClientPorts } from './core/index.ts';
+export { LOG_TIME_SKEW_MS } from './core/index.ts';
 export { Db, type DeletedRange, type ExpireOptions } from './db.ts';
 export {
   AbortedError,

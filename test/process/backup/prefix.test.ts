@@ -248,6 +248,13 @@ describe('--encryption-key', () => {
         Buffer.from(`\ufeff# New\r\n ${second.toUpperCase()}\r\n\r\n${first} # old\r\n`, 'utf16le'),
       );
       await backUp({ b: '2' }, `${both} --incremental`, dest);
+      await backUp({}, `${both} --incremental`, dest);
+      // The first backup with the new key is a full one.
+      expect((await events(`backup list ${dest} ${both}`)).map((each) => 'base' in each)).toEqual([
+        false,
+        false,
+        true,
+      ]);
       await db.deleteRange({ prefix: '' });
       await events(`restore ${dest} --prefix "" --all ${both}`);
       expect(await contents()).toEqual({ a: '1', b: '2' });

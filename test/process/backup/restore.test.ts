@@ -225,7 +225,7 @@ test('pruning removes nothing while the backup that would remain is unusable, or
 
 test('pruning keeps a backup from a clock that was behind, because it has the latest writes', async () => {
   const location = temporaryDirectory();
-  await backUp(location);
+  const older = await backUp(location);
   await change(4);
   vi.useFakeTimers({ toFake: ['Date'], now: Date.now() - 86_400_000, shouldAdvanceTime: true });
   const created = await call(['backup', 'create', location, '--endpoints', source.endpoints.join()]).finally(
@@ -233,7 +233,6 @@ test('pruning keeps a backup from a clock that was behind, because it has the la
   );
   expect(created.code).toBe(0);
   expect(await call(['backup', 'prune', location, '--keep', '1'])).toMatchObject({
-    out: 'removed 0 of 2 backups',
-    err: expect.stringContaining('has writes that later backups lack'),
+    out: `removed ${older.id}\nremoved 1 of 2 backups`,
   });
 });

@@ -15,9 +15,10 @@ function idOf(number: number): string {
 }
 
 async function addBackup(store: BackupStore, number: number): Promise<void> {
-  const mark = { shard: 0, revision: 1, time: 1, recordDigest: { hi: 0, lo: 0 }, records: 0, bytes: 0 };
+  const time = Date.UTC(2026, 0);
+  const mark = { shard: 0, revision: 1, time, recordDigest: { hi: 0, lo: 0 }, records: 0, bytes: 0 };
   const shards = [{ mark, records: { bytes: 0, sha256: '0'.repeat(64) } }];
-  await writeManifest(store, { id: idOf(number), clusterId: 'a'.repeat(32), time: 1, shards }, undefined);
+  await writeManifest(store, { id: idOf(number), clusterId: 'a'.repeat(32), time, shards }, undefined);
 }
 
 beforeEach(async () => {

@@ -6,7 +6,7 @@ import {
   openRestorePoint,
   readBackupRevisions,
 } from '@flotilla/client';
-import { Journals, journalReads } from '@flotilla/client/core';
+import { ClientCore, Journals, journalReads } from '@flotilla/client/core';
 import { hostTuning } from '@flotilla/host';
 import { limits } from '@flotilla/wire';
 import { afterEach, expect, test, vi } from 'vitest';
@@ -314,18 +314,19 @@ test('a cluster of format 3 cannot be followed', async () => {
   await rig.run(() => expect(rig.follow().ended).rejects.toMatchObject({ code: 'FLOTILLA_UNSUPPORTED' }));
 });
 
-test('a clock that was ahead dates neither the later points nor the metric', async () => {
+test('the clock of an archiver dates neither the points nor the metric', async () => {
   const rig = new Rig({ stores: 1 });
   await rig.run(async () => {
     rig.follow();
     const backupId = await rig.next('created');
-    for (const aheadMs of [3_600_000, 20_000, 0]) {
+    for (const aheadMs of [3_600_000, 20_000, -3_600_000, 0]) {
       rig.aheadMs = aheadMs;
       await rig.db.put('a', `${aheadMs}`);
       await rig.sleep(3_000);
-      expect(rig.lastPointMs).toBeLessThan(Date.now() + EVERY_MS);
+      expect(rig.lastPointMs).toBeLessThan(rig.trueTime + EVERY_MS);
+      const { time } = must((await listRestorePoints(rig.store, backupId)).at(-1), 'a point');
+      expect(Math.abs(rig.trueTime - time)).toBeLessThan(4_000);
     }
-    expect((await listRestorePoints(rig.store, backupId)).at(-1)?.time).toBeLessThan(Date.now() + 20_000);
   });
 });
 
@@ -444,4 +445,60 @@ test.each([
   });
   expect(failed).toContain(file);
   expect(rig.files.has(failed)).toBe(isKept);
+});
+
+test('a new encryption key starts one full backup, even of an idle cluster, and points continue meanwhile', async () => {
+  const rig = new Rig({ stores: 1 });
+  const [oldKey, newKey] = [new Uint8Array(32), new Uint8Array(32).fill(1)];
+  let isSlow = true;
+  const write: typeof rig.store.write = async (name, data) => {
+    while (isSlow && name.endsWith('.records')) await rig.sleep(100);
+    await rig.store.write(name, data);
+  };
+  const to = encryptedBackupStore({ ...rig.store, write }, [newKey, oldKey]);
+  let id = '';
+  await rig.run(async () => {
+    rig.follow({ to: encryptedBackupStore(rig.store, [oldKey]) });
+    const old = await rig.next('created');
+    rig.follow({ to });
+    await rig.sleep(2_000);
+    expect(await to.directories()).toHaveLength(2);
+    await rig.db.put('a', '1');
+    expect(await rig.next('point')).toContain(old);
+    isSlow = false;
+    const created = await rig.next('created');
+    rig.follow({ to });
+    expect(await rig.next('resumed')).toBe(created);
+    id = await rig.pointAfter({ b: '2' });
+  });
+  await openRestorePoint(encryptedBackupStore(rig.store, [newKey]), id, { temporaryFile });
+});
+
+test('an archiver outlasts an outage, and exits when another cluster has its endpoints', async () => {
+  const rig = new Rig({ stores: 1 });
+  const store = rig.cluster.store('s1');
+  await rig.run(async () => {
+    const { ended } = rig.follow();
+    await rig.next('created');
+    store.crash();
+    await rig.sleep(10_000);
+    store.start();
+    await Promise.all([rig.db.put('a', '1'), rig.next('point')]);
+    vi.spyOn(ClientCore.prototype, 'onWelcome').mockReturnValue({ refusal: 'wrong-cluster', reason: '' });
+    store.crash();
+    store.start();
+    await expect(Promise.race([ended, rig.sleep(20_000)])).rejects.toMatchObject({
+      code: 'FLOTILLA_CLUSTER_MISMATCH',
+    });
+  });
+});
+
+test('a backup whose first write fails leaves no directory', async () => {
+  const rig = new Rig({ stores: 1 });
+  const write = async (name: string): Promise<void> => {
+    rig.files.set(`${name}.tmp`, new Uint8Array());
+    throw new Error('no space left');
+  };
+  await rig.run(() => expect(rig.follow({ to: { ...rig.store, write } }).ended).rejects.toThrow('no space'));
+  expect(await rig.store.directories()).toEqual([]);
 });

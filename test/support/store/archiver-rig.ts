@@ -25,7 +25,7 @@ export class Rig {
   readonly files: Map<string, Uint8Array> = new Map();
   readonly store: ArchiveStore = memoryStore(this.files);
   readonly events: FollowEvent[] = [];
-  /** The error of the archivers' clocks. */
+  /** The error of the archivers' clocks, and of `Date.now`. */
   aheadMs = 0;
   #clients = 0;
 
@@ -35,7 +35,12 @@ export class Rig {
     this.cluster.bootstrap();
     const { core } = this.cluster.addClient('app', 20_000);
     this.db = new Db(core);
-    vi.spyOn(Date, 'now').mockImplementation(() => Math.floor(this.cluster.world.time.wallMs()));
+    vi.spyOn(Date, 'now').mockImplementation(() => this.trueTime + this.aheadMs);
+  }
+
+  /** The clock of the first store. Each simulated machine has its own offset. */
+  get trueTime(): number {
+    return Math.floor(this.cluster.store('s1').clock.wallMs());
   }
 
   /** Advances virtual time until the program ends. */

@@ -1,4 +1,4 @@
-import type { ArchiveStore } from '@flotilla/client';
+import type { ArchiveStore, TemporaryFile } from '@flotilla/client';
 
 export function memoryStore(files: Map<string, Uint8Array> = new Map()): ArchiveStore {
   const within = (directory: string): [string, Uint8Array][] =>
@@ -16,5 +16,15 @@ export function memoryStore(files: Map<string, Uint8Array> = new Map()): Archive
     async deleteDirectory(directory) {
       for (const [name] of within(directory)) files.delete(name);
     },
+  };
+}
+
+/** Holds up to 64 KiB. Virtual time would advance during the reads of a real file. */
+export function memoryFile(): TemporaryFile {
+  const file = new Uint8Array(65_536);
+  return {
+    write: (position, bytes) => file.set(bytes, position),
+    read: async (position, into) => into.set(file.subarray(position, position + into.length)),
+    close() {},
   };
 }

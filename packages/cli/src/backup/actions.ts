@@ -13,8 +13,8 @@ import { durationOption, follow, unfollow } from './follow.ts';
 import { readKeyFile } from './key-file.ts';
 import { printPeriods } from './list-periods.ts';
 import { openDestination } from './open-store.ts';
-import { forksOf, listInstants } from './periods.ts';
-import { planPrune, readEnds, removeBackup, retainedBackups, verifySuccessor } from './prune.ts';
+import { listInstants } from './periods.ts';
+import { readPrunePlan, removeBackup, verifySuccessor } from './prune.ts';
 
 /** The actions of `flotilla backup`. */
 
@@ -104,18 +104,8 @@ const prune: Action = async ({ output }, location, options) => {
   const plan = options.plan === true;
   const store = await openDestination(output, location, options);
   const backups = await listBackups(store);
-  const now = Date.now();
-  const instants = await listInstants(store, backups);
-  const forked = forksOf(instants).flatMap((pair) => pair.map(({ id }) => id));
-  const retained = retainedBackups(instants, keepForMs === undefined ? undefined : now - keepForMs);
-  const planned = planPrune(
-    backups,
-    await readEnds(store, instants),
-    keep,
-    now,
-    new Set([...retained, ...forked]),
-  );
-  for (const id of new Set([...planned.diverged, ...forked])) {
+  const planned = await readPrunePlan(store, backups, keep, keepForMs);
+  for (const id of planned.diverged) {
     const message =
       `backup ${id} is kept, because it has writes that later backups lack. ` +
       'Check for a clone of the cluster, restored disks or a wrong clock';

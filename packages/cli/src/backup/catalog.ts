@@ -1,6 +1,7 @@
 import {
   BACKUP_INCREMENTS_MAX,
   BackupError,
+  type BackupErrorReason,
   type BackupInfo,
   isBackupId,
   readBackupBase,
@@ -22,14 +23,19 @@ export type Listed =
       /** The time of the last write; 0 if there are no files. */
       readonly modifiedAt: number;
     }
-  | { readonly state: 'unreadable'; readonly id: string; readonly problem: string };
+  | {
+      readonly state: 'unreadable';
+      readonly id: string;
+      readonly reason: BackupErrorReason;
+      readonly problem: string;
+    };
 
-/** The time at which a backup started. Its directory exists briefly before its first file. */
+/** The time at which a backup started, by the clock of its command. Its directory exists briefly before its first file. */
 export function startTime(id: string): number {
   return Date.parse(id.replace(/^(....)(..)(..)T(..)(..)(.{6}Z).*/, '$1-$2-$3T$4:$5:$6'));
 }
 
-/** Returns the IDs of the backups, oldest first. Other directories in the destination are ignored. */
+/** Returns the IDs of the backups, sorted. Other directories in the destination are ignored. */
 export async function backupIds(store: Destination): Promise<string[]> {
   return (await store.directories()).filter(isBackupId).sort();
 }
@@ -41,17 +47,6 @@ async function infoIfComplete(store: Destination, id: string): Promise<BackupInf
     if (error instanceof BackupError && error.reason === 'not-found') return undefined;
     throw error;
   }
-}
-
-/** The newest backup that has a manifest. A corrupt one is an error, never a reason to choose an older one. */
-export async function latestBackupId(store: Destination): Promise<string> {
-  for (const id of (await backupIds(store)).reverse()) {
-    if ((await infoIfComplete(store, id)) !== undefined) return id;
-  }
-  throw new BackupError(
-    'not-found',
-    `there is no complete backup in ${store.location}: check the location, or run flotilla backup create`,
-  );
 }
 
 async function describe(store: Destination, id: string, wrongKeys: BackupError[]): Promise<Listed> {
@@ -70,7 +65,7 @@ async function describe(store: Destination, id: string, wrongKeys: BackupError[]
   } catch (error) {
     if (!(error instanceof BackupError) || error.reason === 'storage') throw error;
     if (error.reason === 'wrong-key') wrongKeys.push(error);
-    return { state: 'unreadable', id, problem: error.message };
+    return { state: 'unreadable', id, reason: error.reason, problem: error.message };
   }
 }
 
@@ -92,6 +87,8 @@ export async function listBackups(store: Destination): Promise<Listed[]> {
   for (const id of await backupIds(store)) backups.push(await describe(store, id, wrongKeys));
   const wrongKey = wrongKeys.at(-1);
   if (wrongKey !== undefined && !backups.some(({ state }) => state === 'complete')) throw wrongKey;
+  const timeOf = (backup: Listed): number => ('time' in backup ? backup.time : startTime(backup.id));
+  backups.sort((left, right) => timeOf(left) - timeOf(right));
   return backups.map((backup) => {
     if (backup.state !== 'complete') return backup;
     const chain = chainOf(backup, backups);

@@ -24,7 +24,7 @@ export function timeText(time: number): string {
   return new Date(time).toISOString();
 }
 
-export function isPoint({ id, backupId }: Instant): boolean {
+export function isPoint({ id, backupId }: Pick<Instant, 'id' | 'backupId'>): boolean {
   return id !== backupId;
 }
 

@@ -58,7 +58,10 @@ test('broken backups and those of another cluster do not displace usable ones', 
 
 test('a backup dated in the future does not displace those taken after it', () => {
   const future = backup(9, undefined, { id: '20300101T000000.000Z-00000009' });
-  expect(removed([backup(1), backup(2), future], 1)).toEqual([1]);
+  const ends = new Map(
+    [future, backup(1), backup(2)].map(({ id }, at) => [id, { time: at, revisions: [at] }]),
+  );
+  expect(planPrune([backup(1), backup(2), future], ends, 1, NOW).removed).toEqual([backup(1)]);
 });
 
 test('a clock that is ahead does not remove the backup in progress', () => {
@@ -89,7 +92,12 @@ test('the backups of an idle clone do not displace those of its original, also a
 });
 
 test('an unreadable manifest stops pruning', () => {
-  const unreadable: Listed = { state: 'unreadable', id: idOf(2), problem: 'it is not JSON' };
+  const unreadable: Listed = {
+    state: 'unreadable',
+    id: idOf(2),
+    reason: 'damaged',
+    problem: 'it is not JSON',
+  };
   expect(() => removed([backup(1), unreadable, backup(3)], 1)).toThrow(/nothing was pruned.*it is not JSON/);
 });
 

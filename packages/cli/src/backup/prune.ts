@@ -1,10 +1,11 @@
-import { BackupError, type BackupInfo, openBackup, readBackupRevisions } from '@flotilla/client';
+import { BackupError, type BackupInfo, openBackup, readBackupPosition } from '@flotilla/client';
 import { CommandFailure, ExitCode } from '../failure.ts';
 import type { Output } from '../output.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
 import { chainOf, type Listed, startTime } from './catalog.ts';
 import type { Destination } from './destination.ts';
-import { type Instant, isPoint } from './periods.ts';
+import { forksOf, type Instant, isPoint, listInstants } from './periods.ts';
+import { continues } from './positions.ts';
 
 /** An incomplete backup counts as in progress until nothing has been written to it for this long. */
 export const ABANDONED_AFTER_MS: number = 24 * 3_600_000;
@@ -21,13 +22,13 @@ interface PrunePlan {
   readonly diverged: readonly string[];
 }
 
-export async function readEnds(store: Destination, instants: readonly Instant[]): Promise<Ends> {
+async function readEnds(store: Destination, instants: readonly Instant[]): Promise<Ends> {
   const ends = new Map<string, { time: number; revisions: number[] }>();
   for (const instant of instants.toReversed()) {
-    const { id, backupId, time, isBroken } = instant;
+    const { id, backupId, isBroken } = instant;
     if (ends.has(backupId) || (isBroken && isPoint(instant))) continue;
     try {
-      ends.set(backupId, { time, revisions: await readBackupRevisions(store, id) });
+      ends.set(backupId, await readBackupPosition(store, id));
     } catch (error) {
       if (!(error instanceof BackupError) || error.reason !== 'damaged' || !isPoint(instant)) throw error;
     }
@@ -35,13 +36,32 @@ export async function readEnds(store: Destination, instants: readonly Instant[])
   return ends;
 }
 
-/**
- * Whether a backup has all revisions of an earlier one. IDs follow a clock, and a clone shares the cluster ID, so
- * neither shows that one backup continues another. After a doubling, the lower half of a shard has its number and
- * its revision.
- */
-function continues(later: readonly number[] = [], earlier: readonly number[] = []): boolean {
-  return earlier.every((revision, shard) => (later[shard] ?? -1) >= revision);
+/** Plans a prune from the files of a destination. */
+export async function readPrunePlan(
+  store: Destination,
+  backups: readonly Listed[],
+  keep: number,
+  keepForMs: number | undefined,
+): Promise<PrunePlan> {
+  const instants = await listInstants(store, backups);
+  const ends = await readEnds(store, instants);
+  // Time has passed only if both this machine and the cluster say so.
+  const now = Math.min(Date.now(), Math.max(0, ...Array.from(ends.values(), ({ time }) => time)));
+  const since = keepForMs === undefined ? undefined : now - keepForMs;
+  // Release 0.4.0 named points by the archiver's clock, so what either time needs is kept.
+  const lasts = new Set(new Map(instants.map((each) => [each.backupId, each])).values());
+  const corrected = instants.map((each) => {
+    const end = ends.get(each.backupId)?.time ?? each.time;
+    return lasts.has(each) || each.time > end ? { ...each, time: end } : each;
+  });
+  const forked = forksOf(instants).flatMap((pair) => pair.map(({ id }) => id));
+  const retained = new Set([
+    ...retainedBackups(instants, since),
+    ...retainedBackups(corrected, since),
+    ...forked,
+  ]);
+  const plan = planPrune(backups, ends, keep, now, retained);
+  return { ...plan, diverged: [...new Set([...plan.diverged, ...forked])] };
 }
 
 /**
@@ -86,8 +106,7 @@ export function planPrune(
     if (backup.state === 'incomplete') {
       if (now - Math.max(backup.modifiedAt, startTime(backup.id)) > ABANDONED_AFTER_MS)
         successor = counted[0];
-    } else if (startTime(backup.id) <= now) {
-      // A backup from a clock that was ahead is kept without counting. Otherwise it would displace all later ones.
+    } else {
       const end = ends.get(backup.id);
       const later = counted.filter(({ clusterId }) => clusterId === backup.clusterId);
       const continuing = later.filter(({ id }) => continues(ends.get(id)?.revisions, end?.revisions));

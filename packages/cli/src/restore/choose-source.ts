@@ -1,14 +1,28 @@
 import { formatDuration } from '@flotilla/base';
-import { BackupError, listRestorePoints, readBackupInfo } from '@flotilla/client';
-import { latestBackupId, listBackups, startTime } from '../backup/catalog.ts';
+import { BackupError, readBackupInfo, readBackupPosition } from '@flotilla/client';
+import { listBackups } from '../backup/catalog.ts';
 import type { Destination } from '../backup/destination.ts';
-import { instantAt, isPoint, listInstants, timeText } from '../backup/periods.ts';
+import { type Instant, instantAt, isPoint, listInstants, timeText } from '../backup/periods.ts';
+import { instantText, newestOf, positionsAt } from '../backup/positions.ts';
 import type { Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import type { Output } from '../output.ts';
 import { parseTime } from './parse-time.ts';
+import { checkNotNewer, listUnusable } from './unusable-backups.ts';
 
-/** Returns the ID of the backup or the restore point that `--id` and `--at` select. Among several clusters, it prefers `liveId`. */
+const LATEST = Number.POSITIVE_INFINITY;
+
+interface Choice {
+  readonly chosen: Pick<Instant, 'id' | 'backupId' | 'clusterId' | 'time'>;
+  /** The value of `--at`. */
+  readonly time?: number | undefined;
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Returns the ID of the backup or the restore point that `--id` and `--at` select, and prints its time. It fails if anything
+ * that may be newer cannot be read or ordered. Among several clusters, it prefers `liveId`.
+ */
 export async function chooseSource(
   output: Output,
   store: Destination,
@@ -16,41 +30,76 @@ export async function chooseSource(
   liveId?: string,
 ): Promise<string> {
   const { id, at } = options as Readonly<Record<string, string | undefined>>;
-  if (at === undefined) return id ?? latestBackup(output, store, liveId);
-  if (id?.includes('/point-'))
+  if (at !== undefined && id?.includes('/point-'))
     throw new CommandFailure('--id names a restore point, which has its own time: omit --at');
-  const time = parseTime(at, Date.now());
+  const choice =
+    id !== undefined && at === undefined ? await named(store, id) : await newest(store, id, at, liveId);
+  report(output, choice);
+  return choice.chosen.id;
+}
+
+async function named(store: Destination, id: string): Promise<Choice> {
+  const { id: backupId, clusterId } = await readBackupInfo(store, id.split('/point-')[0] as string);
+  const { time } = await readBackupPosition(store, id);
+  return { chosen: { id, backupId, clusterId, time }, warnings: [] };
+}
+
+/** Points are candidates only with `at`. */
+async function newest(
+  store: Destination,
+  id: string | undefined,
+  at: string | undefined,
+  liveId: string | undefined,
+): Promise<Choice> {
   const backups = (await listBackups(store)).filter((backup) => id === undefined || backup.id === id);
   if (id !== undefined && backups.length === 0)
     throw new BackupError('not-found', `backup ${id} does not exist: see flotilla backup list`);
-  const newest = backups.findLast((backup) => backup.state !== 'incomplete' && startTime(backup.id) <= time);
-  if (newest?.state === 'unreadable')
-    throw new BackupError('damaged', `${newest.problem}. --id limits --at to the points of one backup`);
-  const chosen = instantAt(await listInstants(store, backups), time, liveId);
-  const age = Number.isFinite(time)
-    ? `${formatDuration(time - chosen.time)} before the given time`
-    : `${formatDuration(Math.max(0, Date.now() - chosen.time))} ago`;
-  output.note(
-    output.json
-      ? JSON.stringify({ event: 'chosen', id: chosen.id, time: chosen.time, clusterId: chosen.clusterId })
-      : `using the ${isPoint(chosen) ? 'restore point' : 'backup'} of ${timeText(chosen.time)}, ${age}, from cluster ${chosen.clusterId}`,
-  );
-  return chosen.id;
+  // Listed first, because a running archiver stores each point with the complete backup before the incomplete one.
+  const unusable = await listUnusable(store, backups);
+  const instants = await listInstants(store, backups);
+  const lastTime = instants.reduce((last, { time }) => Math.max(last, time), 0);
+  const time = at === undefined ? undefined : parseTime(at, Date.now(), lastTime);
+  const unreadable = backups.filter((backup) => backup.state === 'unreadable');
+  const last = instants.findLast(({ clusterId }) => clusterId === liveId) ?? instants.at(-1);
+  if (last === undefined) {
+    const none = `there is no complete backup in ${store.location}: check the location, or run flotilla backup create`;
+    const { reason = 'not-found', problem = none } = unreadable.at(-1) ?? {};
+    throw new BackupError(reason, problem);
+  }
+
+  const { clusterId } = time === undefined ? last : instantAt(instants, time, liveId);
+  const own = instants.filter((instant) => instant.clusterId === clusterId);
+  const candidates = time === undefined ? own.filter((instant) => !isPoint(instant)) : own;
+  const chosen = newestOf(await positionsAt(store, candidates, time ?? LATEST));
+  for (const backup of unusable) checkNotNewer(backup, chosen, time);
+
+  const warnings = unreadable.map((backup) => `backup ${backup.id} was skipped, because ${backup.problem}`);
+  if (time === undefined) {
+    const ends = await positionsAt(store, own.filter(isPoint), LATEST);
+    const end = Math.max(
+      ...ends.map((each) => each.time),
+      ...unusable.map((each) => each.pointTimes.at(-1) ?? 0),
+    );
+    if (end > chosen.time)
+      warnings.push(
+        `restore points continue until ${timeText(end)}: --at latest uses them, and flotilla backup history finds the time before a delete`,
+      );
+  }
+  return { chosen, time, warnings };
 }
 
-async function latestBackup(output: Output, store: Destination, liveId: string | undefined): Promise<string> {
-  let id = await latestBackupId(store);
-  if (liveId !== undefined && (await readBackupInfo(store, id)).clusterId !== liveId) {
-    // An unreadable backup may be this cluster's, and is never a reason to choose an older one.
-    const backups = await listBackups(store);
-    const own = backups.findLast((each) => 'clusterId' in each && each.clusterId === liveId);
-    if (own !== undefined)
-      id = (backups.findLast((each) => each.state === 'unreadable' && each.id > own.id) ?? own).id;
+function report(output: Output, { chosen, time, warnings }: Choice): void {
+  const { id, clusterId } = chosen;
+  if (output.json) {
+    // Programs may expect nothing on standard error from the restore of a backup.
+    if (time !== undefined || warnings.length > 0)
+      output.note(JSON.stringify({ event: 'chosen', id, time: chosen.time, clusterId, warnings }));
+    return;
   }
-  const last = output.json ? undefined : (await listRestorePoints(store, id)).at(-1);
-  if (last !== undefined)
-    output.note(
-      `warning: restore points continue this backup until ${timeText(last.time)}: --at TIME uses them, and flotilla backup history finds the time before a delete`,
-    );
-  return id;
+  const age =
+    time === undefined || time === LATEST
+      ? `${formatDuration(Math.max(0, Date.now() - chosen.time))} ago`
+      : `${formatDuration(time - chosen.time)} before the given time`;
+  output.note(`using ${instantText(chosen)}, ${age}, from cluster ${clusterId}`);
+  for (const warning of warnings) output.note(`warning: ${warning}`);
 }

@@ -1,3 +1,4 @@
+import { correctedTime } from '../core/index.ts';
 import { BackupError, isNotFound } from './backup-error.ts';
 import { type ManifestContents, readManifest } from './manifest.ts';
 import { isBackupId, startName } from './names.ts';
@@ -11,7 +12,7 @@ export interface BackupInfo {
   readonly id: string;
   readonly clusterId: string;
   readonly shardCount: number;
-  /** The instant of the backup, in ms since 1970. */
+  /** The instant of the backup, in ms since 1970, by the cluster's clock. */
   readonly time: number;
   /** The ID of the base of an incremental backup. */
   readonly base?: string;
@@ -26,7 +27,10 @@ export function infoOf({ id, clusterId, time, base, shards }: ManifestContents):
     id,
     clusterId,
     shardCount: shards.length,
-    time,
+    time: correctedTime(
+      time,
+      shards.map(({ mark }) => mark),
+    ),
     ...(base === undefined ? {} : { base: base.id }),
     records: shards.reduce((sum, { mark }) => sum + mark.records, 0),
     fileBytes: shards.reduce((sum, { records, system }) => sum + records.bytes + (system?.bytes ?? 0), 0),
@@ -40,9 +44,24 @@ export async function readBackupInfo(store: BackupStore, id: string): Promise<Ba
 
 /** Returns the revision of each shard in a complete backup or a restore point. Within one history of a cluster, revisions never decrease. */
 export async function readBackupRevisions(store: BackupStore, id: string): Promise<number[]> {
-  if (parsePointId(id) !== undefined)
-    return (await readPointFile(store, id)).header.shards.map(({ revision }) => revision);
-  return (await readManifest(store, id)).shards.map(({ mark }) => mark.revision);
+  return (await readBackupPosition(store, id)).revisions;
+}
+
+/**
+ * Returns the cluster's time and revisions at a complete backup or a restore point.
+ * @internal
+ */
+export async function readBackupPosition(
+  store: BackupStore,
+  id: string,
+): Promise<{ readonly time: number; readonly revisions: number[] }> {
+  const point = parsePointId(id);
+  if (point === undefined) {
+    const manifest = await readManifest(store, id);
+    return { time: infoOf(manifest).time, revisions: manifest.shards.map(({ mark }) => mark.revision) };
+  }
+  const { shards } = (await readPointFile(store, id)).header;
+  return { time: correctedTime(point.time, shards), revisions: shards.map(({ revision }) => revision) };
 }
 
 /** The first file of a backup. It names the base, so that pruning keeps the base while the backup runs. */

@@ -1,5 +1,6 @@
 import type { Hasher } from '@flotilla/ports';
 import { type BackupPage, RecordDigest, type ShardMark } from '@flotilla/wire';
+import { clusterTimeOf } from '../core/index.ts';
 import { InvalidArgumentError, UnavailableError } from '../errors.ts';
 import { checkSignal } from '../promise-operations.ts';
 import { BackupError } from './backup-error.ts';
@@ -136,7 +137,7 @@ export async function createBackup(cluster: BackupCluster, options: BackupOption
   if (baseId !== undefined) checkBackupId(baseId);
   const sign = options.signKey === undefined ? undefined : signerOf(options.signKey);
   checkSignal(signal);
-  const id = newBackupId(new Date());
+  const id = newBackupId(Date.now());
   // The caller needs the ID to clean up, and even a failed write can leave a directory.
   onProgress?.({ id, phase: 'copying', records: 0, totalRecords: 0 });
   // This also finds an unwritable store before the cluster is involved.
@@ -145,7 +146,7 @@ export async function createBackup(cluster: BackupCluster, options: BackupOption
   const moving = await cluster.movingShards();
 
   const cut = await cluster.openCut();
-  const time = Date.now();
+  const time = clusterTimeOf(cut.shards);
   let completed: { readonly id: string } | undefined;
   try {
     // A client that missed a doubling would not notice new shards that have since moved to new groups.

@@ -5,9 +5,9 @@ import { InvalidArgumentError } from '../errors.ts';
 
 const ID = /^\d{8}T\d{6}\.\d{3}Z-[0-9a-f]{8}$/;
 
-/** Returns a new backup ID. IDs sort by time: `20260115T020000.123Z-9f86d081`. */
-export function newBackupId(now: Date): string {
-  return `${now.toISOString().replaceAll(/[-:]/g, '')}-${randomBytes(4).toString('hex')}`;
+/** Returns a new backup ID. It starts with the client's time: `20260115T020000.123Z-9f86d081`. */
+export function newBackupId(nowMs: number): string {
+  return `${new Date(nowMs).toISOString().replaceAll(/[-:]/g, '')}-${randomBytes(4).toString('hex')}`;
 }
 
 /** Returns whether a value has the form of a backup ID, such as `20260115T020000.123Z-9f86d081`. */

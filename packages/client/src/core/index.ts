@@ -1,3 +1,4 @@
+export { clusterTimeOf, correctedTime, LOG_TIME_SKEW_MS } from './backup/cluster-time.ts';
 export { Cut } from './backup/cut.ts';
 export type { Answer } from './backup/group-call.ts';
 export { type JournalPositions, journalReads, journalsContinue } from './backup/journal-positions.ts';

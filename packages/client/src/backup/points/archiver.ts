@@ -1,6 +1,6 @@
-import { FlotillaError, formatDuration } from '@flotilla/base';
+import { FlotillaError } from '@flotilla/base';
 import { type ClientCore, type JournalSurvey, Journals, journalsContinue } from '../../core/index.ts';
-import { InvalidArgumentError, RefusedError, UnavailableError } from '../../errors.ts';
+import { InvalidArgumentError, RefusedError } from '../../errors.ts';
 import { BackupError } from '../backup-error.ts';
 import type { BackupCluster } from '../create-backup.ts';
 import { signerOf } from '../signature.ts';
@@ -15,7 +15,7 @@ import {
 } from './archiver-phase.ts';
 import { BaseBackup } from './base-backup.ts';
 import { ChainChecker } from './chain-checker.ts';
-import { checkStart, logTimeOf } from './check-start.ts';
+import { checkStart } from './check-start.ts';
 import type { FollowOptions } from './follow-options.ts';
 import { answerOf, finished, readJournals } from './journal-calls.ts';
 import { type ChainOptions, PointChain } from './point-chain.ts';
@@ -32,7 +32,6 @@ const BASE_PAUSE_MS_MIN = 1_000;
 const BASE_PAUSE_MS_MAX = 300_000;
 /** How long points give way to the start of a full backup. */
 const CUT_WAIT_MS = 1_000;
-const CLOCK_AHEAD_MS_MAX = 60_000;
 /** The other refusals and failures of the store can end while the archiver runs. */
 const FINAL_REASONS: ReadonlySet<unknown> = new Set([
   'archiver-replaced',
@@ -41,15 +40,6 @@ const FINAL_REASONS: ReadonlySet<unknown> = new Set([
   'newer-format',
 ]);
 const STORE_METHODS = ['write', 'read', 'directories', 'files', 'delete', 'deleteDirectory'] as const;
-
-/** The times of a chain never decrease, so one point that is dated in the future would misdate all until then. */
-function checkClock({ time, shards }: JournalSurvey): void {
-  const aheadMs = time - logTimeOf(shards);
-  if (aheadMs > CLOCK_AHEAD_MS_MAX)
-    throw new UnavailableError(
-      `this machine's clock is ${formatDuration(aheadMs)} ahead of the cluster's: correct the clock that is wrong`,
-    );
-}
 
 /**
  * Keeps a store up to date with a cluster (decision 133). While a full backup runs, each point is appended to both its chain
@@ -171,13 +161,12 @@ export class Archiver {
       this.#abandon(
         'the journal has ended: it outgrew its limit or was stopped, the shard count doubled, or writes were lost',
       );
-    checkClock(survey);
     this.#checkChain();
     const auth = await this.#authAt(survey);
     const step = nextStep(this.#phase, {
       isUnchanged: this.#chains.every((chain) => chain.matches(survey, auth)),
       isPausing: this.#nowMs < this.#basePause.untilMs,
-      dueTime: this.#core.ports.clock.wallMs() - this.#fullEveryMs,
+      dueTime: survey.time - this.#fullEveryMs,
     });
     switch (step.kind) {
       case 'wait':
@@ -236,8 +225,10 @@ export class Archiver {
 
   async #takePoint(): Promise<void> {
     const journals = this.#journals;
-    const point = await answerOf(journals.point());
-    checkClock(point);
+    const confirmed = await answerOf(journals.point());
+    // A new leader's log time may be slightly earlier. The point gets the same time in both chains.
+    const time = Math.max(confirmed.time, ...this.#chains.map(({ lastTime }) => lastTime + 1));
+    const point = { ...confirmed, time };
     const auth = await this.#authAt(point);
     for (const chain of this.#chains) {
       // The next step starts a new backup.
@@ -270,9 +261,9 @@ export class Archiver {
 
   /** Starts the chain of a backup that has its instant, switches to it once the backup is complete, or gives it up. */
   async #settleBase(): Promise<void> {
-    if (this.#phase.kind === 'cutting' && this.#phase.base.hasCut) {
+    const time = baseOf(this.#phase)?.time;
+    if (this.#phase.kind === 'cutting' && time !== undefined) {
       const { current, base, from } = this.#phase;
-      const time = Math.floor(this.#core.ports.clock.wallMs());
       const next = new PointChain(this.#chainOptions, base.id, time, from);
       this.#phase = { kind: 'copying', current, base, next };
     }

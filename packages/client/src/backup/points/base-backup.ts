@@ -1,3 +1,4 @@
+import { clusterTimeOf } from '../../core/index.ts';
 import type { BackupInfo } from '../backup-info.ts';
 import { type BackupCluster, createBackup } from '../create-backup.ts';
 import { manifestName } from '../names.ts';
@@ -11,8 +12,8 @@ export class BaseBackup {
   hasWritten = false;
   /** Undefined while it runs. */
   outcome: { readonly info: BackupInfo } | { readonly error: unknown } | undefined;
-  /** Whether the instant of the backup has passed. */
-  hasCut = false;
+  /** The instant of the backup, once it has passed. */
+  time: number | undefined;
   /** Resolves once the instant of the backup has passed, or the backup has failed. */
   readonly started: Promise<void>;
   readonly ended: Promise<void>;
@@ -32,7 +33,7 @@ export class BaseBackup {
     });
     const openCut: BackupCluster['openCut'] = async () => {
       const cut = await cluster.openCut();
-      this.hasCut = true;
+      this.time = clusterTimeOf(cut.shards);
       onStarted();
       return cut;
     };

@@ -18,7 +18,7 @@ const NO_TAG = '00000000';
 export interface RestorePoint {
   /** The name of its file, which starts with the ID of the backup. */
   readonly id: string;
-  /** In ms since 1970, by the archiver's clock. */
+  /** In ms since 1970, by the cluster's clock. Release 0.4.0 used the archiver's. */
   readonly time: number;
   /** The cluster was not observed for a long time before this point. */
   readonly followsGap: boolean;

@@ -1,16 +1,10 @@
-import type { JournalSurvey } from '../../core/index.ts';
+import { clusterTimeOf, type JournalSurvey, LOG_TIME_SKEW_MS } from '../../core/index.ts';
 import { RefusedError, UnavailableError } from '../../errors.ts';
 import type { ArchiveStore } from '../ports.ts';
-import { lastPointOf, manifestsOf } from './point-chain.ts';
+import { backupsOf, lastPointOf } from './point-chain.ts';
 
 /** An archiver whose last point is more recent counts as running. */
 const RUNNING_MS = 300_000;
-/** The log times of groups differ, and so do two measurements of the age of one point. */
-const SAME_POINT_MS = 5_000;
-
-export function logTimeOf(shards: readonly { readonly time: number }[]): number {
-  return Math.max(...shards.map(({ time }) => time));
-}
 
 /**
  * Checks that a store and a cluster belong together, before the archiver changes anything. A running archiver advances both, so
@@ -24,11 +18,10 @@ export async function checkStart(
 ): Promise<void> {
   const last = await lastPointOf(store, clusterId);
   const stored = last?.file?.header.shards ?? [];
-  // In log time if possible, because the clocks of two archivers may differ.
-  const ageMs = stored.length > 0 ? logTimeOf(shards) - logTimeOf(stored) : time - (last?.name.time ?? 0);
+  const ageMs = time - (stored.length > 0 ? clusterTimeOf(stored) : (last?.name.time ?? 0));
   const isBehind =
     last === undefined ||
-    (ageMs > time - archivedAt + SAME_POINT_MS &&
+    (ageMs > time - archivedAt + LOG_TIME_SKEW_MS &&
       shards.some(({ shard, isOpen, floor }) => isOpen && (stored[shard]?.position ?? 0) < floor));
   if (isBehind && archivedAt > 0 && time - archivedAt < RUNNING_MS) {
     throw new RefusedError(
@@ -51,10 +44,6 @@ export async function checkStart(
 }
 
 async function hasOnlyOthers(store: ArchiveStore, clusterId: string): Promise<boolean> {
-  let hasOthers = false;
-  for await (const manifest of manifestsOf(store)) {
-    if (manifest.clusterId === clusterId) return false;
-    hasOthers = true;
-  }
-  return hasOthers;
+  const backups = await backupsOf(store);
+  return backups.length > 0 && backups.every((backup) => backup.clusterId !== clusterId);
 }

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { JournalPositions, JournalSurvey } from '../../core/index.ts';
 import { BackupError, isNotFound } from '../backup-error.ts';
+import { type BackupInfo, infoOf, readBackupInfo } from '../backup-info.ts';
 import { needsOldKey } from '../chain.ts';
 import { type Manifest, readManifest, signatureError } from '../manifest.ts';
 import { isBackupId, shardFileName } from '../names.ts';
@@ -29,19 +30,19 @@ function unlessUnusable(error: unknown): undefined {
   if (!isUnusable(error)) throw error;
 }
 
-/** Yields the readable manifests of a store, newest first. Only the newest must have been written with the store's key. */
-export async function* manifestsOf(store: ArchiveStore): AsyncGenerator<Manifest> {
+/** Returns the readable backups of a store, newest first. Only the one with the last ID must have a key of the store. */
+export async function backupsOf(store: ArchiveStore): Promise<BackupInfo[]> {
   const names = await callStore('list the backups', () => store.directories());
-  let hasKeyFitted = false;
+  const backups: BackupInfo[] = [];
   for (const id of names.filter(isBackupId).sort().reverse()) {
     try {
-      yield await readManifest(store, id);
-      hasKeyFitted = true;
+      backups.push(await readBackupInfo(store, id));
     } catch (error) {
-      const hasOtherKey = hasKeyFitted && error instanceof BackupError && error.reason === 'wrong-key';
-      if (!hasOtherKey && !isUnusable(error)) throw error;
+      const isSkipped = backups.length > 0 && error instanceof BackupError && error.reason !== 'storage';
+      if (!isSkipped && !isUnusable(error)) throw error;
     }
   }
+  return backups.sort((left, right) => right.time - left.time);
 }
 
 interface LastPoint {
@@ -53,11 +54,12 @@ interface LastPoint {
 
 /** Finds the end of a cluster's newest chain. */
 export async function lastPointOf(store: ArchiveStore, clusterId: string): Promise<LastPoint | undefined> {
-  for await (const manifest of manifestsOf(store)) {
+  for (const backup of await backupsOf(store)) {
     const name =
-      manifest.clusterId === clusterId ? linkPoints(await listFiles(store, manifest.id)).at(-1) : undefined;
-    if (name !== undefined)
-      return { manifest, name, file: await readPointFile(store, name.id).catch(unlessUnusable) };
+      backup.clusterId === clusterId ? linkPoints(await listFiles(store, backup.id)).at(-1) : undefined;
+    if (name === undefined) continue;
+    const manifest = await readManifest(store, backup.id);
+    return { manifest, name, file: await readPointFile(store, name.id).catch(unlessUnusable) };
   }
   return undefined;
 }
@@ -101,7 +103,7 @@ export class PointChain {
         ? manifest.signature === undefined
         : signatureError(manifest, signKey) === undefined && isSignedBy(file, signKey);
     if (!hasSameKey) return 'the signing key has changed';
-    const chain = new PointChain(options, manifest.id, manifest.time, file.header.shards);
+    const chain = new PointChain(options, manifest.id, infoOf(manifest).time, file.header.shards);
     chain.#last = { name, sha256: file.sha256, authSha256: file.header.authSha256 };
     chain.currentAt = name.time;
     chain.hasOldKey = await needsOldKey(options.store, manifest.id);
@@ -137,6 +139,10 @@ export class PointChain {
     return undefined;
   }
 
+  get lastTime(): number {
+    return this.#last?.name.time ?? this.backupTime;
+  }
+
   get isEmpty(): boolean {
     return this.#last === undefined;
   }
@@ -149,7 +155,7 @@ export class PointChain {
     );
   }
 
-  /** Stores a point. `journals` are the changes since {@link positions}. */
+  /** Stores a point, which must be later than {@link lastTime}. `journals` are the changes since {@link positions}. */
   async append(
     point: JournalSurvey,
     auth: string,
@@ -157,8 +163,7 @@ export class PointChain {
   ): Promise<{ readonly id: string; readonly time: number; readonly fileBytes: number }> {
     const { store, sign, gapMs } = this.#options;
     const last = this.#last;
-    // The times keep their order even if the clock is set back.
-    const time = Math.max(point.time, (last?.name.time ?? this.backupTime) + 1);
+    const { time } = point;
     const name = newPointName(this.backupId, last?.name, time, time - this.currentAt > gapMs);
     const authSha256 = sha256Of(auth);
     const header = {

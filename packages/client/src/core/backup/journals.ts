@@ -14,6 +14,7 @@ import {
 } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, failure } from '../failure.ts';
+import { clusterTimeOf } from './cluster-time.ts';
 import { archiverReplaced, journalLost } from './failures.ts';
 import { type Answer, GroupCalls } from './group-call.ts';
 
@@ -34,7 +35,7 @@ const DOUBLING = 'the shard count is doubling';
 export interface JournalSurvey {
   /** Indexed by shard number. */
   readonly shards: readonly (JournalState & { readonly gid: number })[];
-  /** The client's clock when the step began. For a confirmed point, this is its instant. */
+  /** The earliest log time among the shards. For a confirmed point, this is its instant. */
   readonly time: number;
   /** The highest values among the groups. */
   readonly configNumber: number;
@@ -53,8 +54,6 @@ export class Journals {
   #gids: readonly number[] = [];
   /** The groups that answered for that report, including the targets of moves. */
   #reporters: readonly number[] = [];
-  /** Log time less the client's clock. Stores keep `archivedAt` in log time, so that a wrong clock cannot silence the alert. */
-  #clockOffsetMs = 0;
   #ended: ClientFailure | undefined;
 
   constructor(core: ClientCore) {
@@ -89,7 +88,7 @@ export class Journals {
     return yield* this.#report(gids, {
       step: JournalStep.survey,
       archiver: this.#archiver,
-      archivedAt: shifted(archivedAt, this.#clockOffsetMs),
+      archivedAt,
     });
   }
 
@@ -179,7 +178,7 @@ export class Journals {
     const head = {
       step: JournalStep.acknowledge,
       archiver: this.#archiver,
-      archivedAt: shifted(archivedAt, this.#clockOffsetMs),
+      archivedAt,
     };
     yield* this.#propose(this.#byGroup(advanced).map(([gid, positions]) => [gid, { ...head, positions }]));
   }
@@ -194,7 +193,6 @@ export class Journals {
   /** Succeeds if every shard is reported. The other group of a move need not answer. */
   *#report(groups: readonly number[], request: JournalRequest): Task<Answer<JournalSurvey>> {
     const gids = [...new Set(groups)];
-    const time = Math.floor(this.#core.ports.clock.wallMs());
     const answers = yield* resultsOf(gids.map((gid) => this.#call(gid, request, journalReport.read)));
     const shards: JournalSurvey['shards'][number][] = [];
     const imports = new Set(
@@ -202,7 +200,7 @@ export class Journals {
         .flatMap((answer) => (answer.failure === undefined ? answer.value.imports : []))
         .map(({ shard, moveId }) => `${shard} ${moveId}`),
     );
-    const survey = { shards, time, configNumber: 0, archivedAt: 0 };
+    const survey = { shards, configNumber: 0, archivedAt: 0 };
     for (const [at, answer] of answers.entries()) {
       if (answer.failure !== undefined) continue;
       survey.configNumber = Math.max(survey.configNumber, answer.value.configNumber);
@@ -224,8 +222,7 @@ export class Journals {
       return answers.find((answer) => answer.failure !== undefined) ?? notServed(missing);
     this.#gids = shards.map(({ gid }) => gid);
     this.#reporters = gids.filter((_, at) => answers[at]?.failure === undefined);
-    this.#clockOffsetMs = Math.min(...shards.map((state) => state.time)) - time;
-    return { value: { ...survey, archivedAt: shifted(survey.archivedAt, -this.#clockOffsetMs) } };
+    return { value: { ...survey, time: clusterTimeOf(shards) } };
   }
 
   #byGroup<T extends { readonly shard: number }>(items: readonly T[]): [gid: number, items: T[]][] {
@@ -249,11 +246,6 @@ export class Journals {
       else this.#calls.start({ gid, request: { journal }, timeoutMs, decode }, done);
     };
   }
-}
-
-/** A time of 0 stands for none. */
-function shifted(time: number, byMs: number): number {
-  return time === 0 ? 0 : Math.max(1, time + byMs);
 }
 
 function unavailable(message: string): Answer<never> {

@@ -1,0 +1,27 @@
+import { PassThrough } from 'node:stream';
+import { encryptedBackupStore } from '@flotilla/client';
+import type { Destination } from '../../../packages/cli/src/backup/destination.ts';
+import type { Options } from '../../../packages/cli/src/command-spec.ts';
+import { Output } from '../../../packages/cli/src/output.ts';
+import { chooseSource } from '../../../packages/cli/src/restore/choose-source.ts';
+import { memoryStore } from './memory-backup-store.ts';
+
+export function memoryDestination(files: Map<string, Uint8Array>, keys?: readonly Uint8Array[]): Destination {
+  const store = memoryStore(files);
+  return {
+    ...(keys === undefined ? store : encryptedBackupStore(store, keys)),
+    location: 'memory',
+    files: async (directory) => (await store.files(directory)).map((file) => ({ ...file, modifiedAt: 0 })),
+  };
+}
+
+/** Returns the source that the commands would read, and what they would print about it. */
+export async function choose(store: Destination, options: Options): Promise<{ id: string; notes: string }> {
+  const stderr = new PassThrough();
+  const id = await chooseSource(
+    new Output({ json: false, stdout: new PassThrough(), stderr }),
+    store,
+    options,
+  );
+  return { id, notes: String(stderr.read()) };
+}
