@@ -45,8 +45,9 @@ const WRONG_READS = {
   CHANGED_READS: CHANGED_READS_FILE,
 };
 
-/** The destination of the archiver. */
-export const ARCHIVE = 'archive';
+export const ARCHIVE_KEYS = 'archive.key';
+/** The arguments that open the destination of the archiver. */
+export const ARCHIVE: readonly string[] = ['archive', '--encryption-key', ARCHIVE_KEYS];
 
 export const STORES = ['s1', 's2', 's3', 's4'] as const;
 export type ServerName = (typeof STORES)[number] | 'gateway';
@@ -126,10 +127,11 @@ export class Deployment {
       `${HOST}:${port + HTTP_PORT_OFFSET}`,
     ];
     const gateway = new Server({ id: 'gateway', binary, args, env: settings.environment, onFailure });
+    application.write(ARCHIVE_KEYS, '0'.repeat(64));
     const archiver = new Server({
       id: 'archiver',
       binary: application.binary(),
-      args: ['backup', 'follow', ARCHIVE, '--every', '5s', '--json'],
+      args: ['backup', 'follow', ...ARCHIVE, '--every', '5s', '--json'],
       onFailure,
     });
     return new Deployment(application, library, cluster, gateway, archiver, settings);
