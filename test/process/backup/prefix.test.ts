@@ -247,8 +247,8 @@ describe('--encryption-key', () => {
       const both = keyFlag(
         Buffer.from(`\ufeff# New\r\n ${second.toUpperCase()}\r\n\r\n${first} # old\r\n`, 'utf16le'),
       );
+      expect((await run(`backup create ${dest} ${both} --incremental`)).err).toContain('key has changed');
       await backUp({ b: '2' }, `${both} --incremental`, dest);
-      await backUp({}, `${both} --incremental`, dest);
       // The first backup with the new key is a full one.
       expect((await events(`backup list ${dest} ${both}`)).map((each) => 'base' in each)).toEqual([
         false,

@@ -1,6 +1,6 @@
 import { FlotillaError, Prng } from '@flotilla/base';
 import { isBackupId, openBackup, openRestorePoint, readBackupInfo } from '@flotilla/client';
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { listBackups } from '../../../packages/cli/src/backup/catalog.ts';
 import type { Destination } from '../../../packages/cli/src/backup/destination.ts';
 import { readPrunePlan, removeBackup } from '../../../packages/cli/src/backup/prune.ts';
@@ -178,22 +178,23 @@ async function restore(store: Destination, at: unknown): Promise<{ records: numb
   return { records: recordsOf(source), notes };
 }
 
+const successes: boolean[] = [];
+// Intact files are refused for a time in a gap, or one that was pruned.
+afterAll(() => expect(successes.filter(Boolean).length).toBeGreaterThanOrEqual(0.75 * successes.length));
+
 test.each(Array.from({ length: SEEDS }, (_, at) => FIRST_SEED + at))(
   'a restore returns the newest state at or before its time, or fails: seed %i',
   async (seed) => {
     const scenario = new Scenario(seed);
     const { rig } = scenario;
-    let restored = 0;
     await rig.run(async () => {
       scenario.follow();
       await rig.next('created');
       for (let round = 0; round < ROUNDS; round++) {
         await scenario.round();
-        restored += Number(await scenario.checkRestore(false));
+        successes.push(await scenario.checkRestore(false));
         await scenario.checkRestore(true);
       }
     });
-    // Intact files are refused for a time in a gap, or one that was pruned.
-    expect(restored).toBeGreaterThan(ROUNDS / 2);
   },
 );
