@@ -24,7 +24,7 @@ export async function prefixHistory({ deployment, db, random, scale }: Context):
   const text = await deployment.flotilla(
     'backup',
     'history',
-    ARCHIVE,
+    ...ARCHIVE,
     '--prefix',
     prefix,
     '--since',
@@ -43,7 +43,7 @@ export async function prefixHistory({ deployment, db, random, scale }: Context):
       text,
     );
   const at = changes.find(({ deletes }) => deletes > 0)?.at ?? '';
-  await deployment.flotilla('restore', ARCHIVE, '--prefix', prefix, '--at', at);
+  await deployment.flotilla('restore', ...ARCHIVE, '--prefix', prefix, '--at', at);
   await checkRecords(db, prefix, records);
   await db.deleteRange({ prefix });
 }

@@ -80,9 +80,11 @@ async function newest(
       ...ends.map((each) => each.time),
       ...unusable.map((each) => each.pointTimes.at(-1) ?? 0),
     );
+    // The latest point of a live cluster already lacks the keys that were deleted.
+    const flag = liveId === undefined ? '--at latest' : '--at TIME';
     if (end > chosen.time)
       warnings.push(
-        `restore points continue until ${timeText(end)}: --at latest uses them, and flotilla backup history finds the time before a delete`,
+        `restore points continue until ${timeText(end)}: ${flag} uses them, and flotilla backup history finds the time before a delete`,
       );
   }
   return { chosen, time, warnings };
