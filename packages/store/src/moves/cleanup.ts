@@ -16,7 +16,10 @@ const OPEN_MAX = 256;
  * Whether the config shows a later owner than this copy's. A higher config number alone does not, because the controller
  * may have continued from an older copy of its disks.
  */
-export function isSuperseded({ shard, epoch }: ShardStatus, config: ClusterConfig): boolean {
+export function isSuperseded(
+  { shard, epoch }: Pick<ShardStatus, 'shard' | 'epoch'>,
+  config: ClusterConfig,
+): boolean {
   return (config.shards[shard]?.epoch ?? 0) > epoch;
 }
 

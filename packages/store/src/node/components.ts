@@ -4,7 +4,7 @@ import type { Socket, SocketHandler } from '@flotilla/ports';
 import type { StoreCounters } from '@flotilla/wire';
 import { Changes, type ChangesOptions } from '../admin/changes.ts';
 import { serveChanges } from '../admin/changes-admin.ts';
-import { latestConfig, serveConfigs } from '../admin/configs.ts';
+import { configHistory, latestConfig, serveConfigs } from '../admin/configs.ts';
 import { restoreConditions } from '../admin/findings/restore.ts';
 import { Forwarding } from '../admin/forwarding.ts';
 import { MovesAdmin } from '../admin/moves/moves-admin.ts';
@@ -201,7 +201,9 @@ export class StoreComponents {
     register(new Registrar({ ...context, self, format }));
 
     // Placement of shards, leaders and replicas
-    const replicas = register(new ReplicaReconciler(context));
+    const replicas = register(
+      new ReplicaReconciler({ ...context, history: (from, done) => configHistory(admin, from, done) }),
+    );
     this.moves = register(
       new Moves({
         ...context,

@@ -1,7 +1,14 @@
 import { type GroupName, groupNameText } from '@flotilla/base';
 import { EMPTY_CONFIG } from '@flotilla/controller';
 import type { Host } from '@flotilla/host';
-import { type ClusterConfig, type GroupRecord, newGroupRecord } from '@flotilla/wire';
+import { DataGroup } from '@flotilla/kv';
+import {
+  type ClusterConfig,
+  type GroupRecord,
+  MovePhase,
+  newGroupRecord,
+  type ShardRecord,
+} from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { ReplicaReconciler } from './replica-reconciler.ts';
 
@@ -34,7 +41,10 @@ class FakeHost {
     return this.broken.map((group) => ({ group, raftId: group.raftId ?? 1 }));
   }
 
-  replica() {}
+  replica(gid: number) {
+    const machine: unknown = Object.assign(Object.create(DataGroup.prototype), { shards: () => [] });
+    return this.here.some((group) => group.gid === gid) ? { machine } : undefined;
+  }
 
   learnMembers() {}
 
@@ -66,7 +76,7 @@ class FakeHost {
   }
 }
 
-function reconcilerOf(clusterId = 'c') {
+function reconcilerOf(clusterId = 'c', history: readonly ClusterConfig[] = []) {
   const host = new FakeHost();
   const world = { config: EMPTY_CONFIG };
   const reconciler = new ReplicaReconciler({
@@ -76,12 +86,14 @@ function reconcilerOf(clusterId = 'c') {
     log: { log() {} },
     clusterId: () => clusterId,
     config: () => world.config,
+    now: () => 0,
+    history: (_, done) => done(history),
   });
   const see = (config: ClusterConfig): void => {
     world.config = config;
     reconciler.reconcile();
   };
-  return { host, see };
+  return { host, see, reconciler };
 }
 
 describe('the reconciler', () => {
@@ -101,6 +113,7 @@ describe('the reconciler', () => {
       { gid: 1, incarnation: 2 },
     ];
     host.broken = [{ gid: 2, incarnation: 3 }];
+    see(configOf(6, [record(1, 2), record(2, 3)]));
     see(configOf(7, []));
     expect(host.finish()).toEqual(['removed 1.2', 'removed 2.3']);
     expect(host.here).toEqual([{ gid: 0, incarnation: 0 }]);
@@ -122,6 +135,45 @@ describe('the reconciler', () => {
     empty.host.here = [here];
     empty.see(configOf(9, []));
     expect(empty.host.finish()).toEqual([]);
+  });
+});
+
+describe('an unopened replica of a removed group', () => {
+  const intent = { moveId: 4, target: 1, phase: MovePhase.moving, paused: false, next: 0 };
+  const shard = (owner: number, epoch: number): ShardRecord => ({
+    owner,
+    epoch,
+    pinned: false,
+    intent: undefined,
+  });
+
+  test.each([
+    ['is removed once its shard has a later epoch', shard(1, 2), 3, ['removed 1.2']],
+    ['is kept while its shard has the same epoch', shard(1, 2), 2, []],
+    ['is kept if no config has named its shards', undefined, 3, []],
+  ])('%s', (_, listed, epoch, expected) => {
+    const { host, see } = reconcilerOf();
+    host.here = [{ gid: 0, incarnation: 0 }];
+    host.broken = [{ gid: 1, incarnation: 2 }];
+    if (listed !== undefined) see({ ...configOf(5, [record(1, 2)]), shards: [listed] });
+    see({ ...configOf(9, []), shards: [shard(2, epoch)] });
+    expect(host.finish()).toEqual(expected);
+  });
+
+  const moving = { ...configOf(5, [record(1, 2)]), shards: [{ ...shard(2, 2), intent }] };
+
+  test.each([
+    ['is removed after a move to it was cancelled', [moving], ['removed 1.2'], 0],
+    ['is kept if the controller has lost a move to it', [{ ...moving, atMs: 1 }], [], 1],
+    ['waits until the controller says what became of a move to it', [], [], 0],
+  ])('%s', (_, history, expected, warnings) => {
+    const { host, see, reconciler } = reconcilerOf('c', history);
+    host.here = [{ gid: 0, incarnation: 0 }];
+    host.broken = [{ gid: 1, incarnation: 2 }];
+    see(moving);
+    see({ ...configOf(9, []), shards: [shard(2, 2)] });
+    reconciler.tick();
+    expect([host.finish(), reconciler.conditions().length]).toEqual([expected, warnings]);
   });
 });
 

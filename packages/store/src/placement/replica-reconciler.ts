@@ -11,6 +11,10 @@ import {
 } from '@flotilla/wire';
 import { isSuperseded } from '../moves/cleanup.ts';
 import { isDataReplica } from '../node/data-replicas.ts';
+import { PeriodicTask } from '../node/periodic-task.ts';
+import { type HeldShards, type ReadHistory, UnopenedShards } from './unopened-shards.ts';
+
+const HISTORY_CHECK_MS = 500;
 
 export interface ReplicaReconcilerOptions {
   readonly storeId: StoreId;
@@ -19,6 +23,8 @@ export interface ReplicaReconcilerOptions {
   readonly log: LogSink;
   readonly clusterId: () => string;
   readonly config: () => ClusterConfig;
+  readonly now: () => number;
+  readonly history: ReadHistory;
 }
 
 /** A replica on this store. */
@@ -40,9 +46,21 @@ export class ReplicaReconciler {
   readonly #busy = new Set<number>();
   /** The replicas of unlisted groups that may hold the only copy of a shard, by gid. */
   readonly #kept = new Map<number, StatusProblem>();
+  readonly #unopened = new UnopenedShards();
+  readonly #historyCheck: PeriodicTask;
 
   constructor(options: ReplicaReconcilerOptions) {
     this.#options = options;
+    this.#historyCheck = new PeriodicTask(options.now, HISTORY_CHECK_MS);
+  }
+
+  tick(): void {
+    this.#historyCheck.runIfDue((done) =>
+      this.#unopened.checkHistory(this.#options.history, (isAnswered) => {
+        done();
+        if (isAnswered) this.reconcile();
+      }),
+    );
   }
 
   /** Called with each new config, and as the store starts. */
@@ -58,8 +76,10 @@ export class ReplicaReconciler {
     for (const { group, raftId, broken } of host.replicas()) {
       localReplicas.set(group.gid, { group, raftId, isHealthy: broken === undefined });
     }
-    for (const { group, raftId } of host.unopened())
+    for (const { group, raftId } of host.unopened()) {
       localReplicas.set(group.gid, { group, raftId, isHealthy: false });
+      if (records.get(group.gid)?.incarnation === group.incarnation) this.#unopened.listed(group, newest);
+    }
     for (const local of localReplicas.values()) {
       const record = records.get(local.group.gid);
       if (isGroupRemoved(local.group, record, newest.number)) this.#dismantle(local.group, newest);
@@ -75,16 +95,17 @@ export class ReplicaReconciler {
   #dismantle(group: GroupName, config: ClusterConfig): void {
     const { host, log, storeId } = this.#options;
     const replica = host.replica(group.gid);
-    const needed = [...(isDataReplica(replica) ? replica.machine.shards() : [])].find(
-      (shard) =>
-        (shard.state === ShardState.serving || shard.state === ShardState.frozen) &&
-        !isSuperseded(shard, config),
-    );
-    if (needed === undefined) {
+    const held = isDataReplica(replica)
+      ? [...replica.machine.shards()].filter(
+          ({ state }) => state === ShardState.serving || state === ShardState.frozen,
+        )
+      : this.#unopened.of(group, config);
+    if (held === 'pending') return;
+    const why = reasonToKeep(held, config);
+    if (why === undefined) {
       this.#kept.delete(group.gid);
       this.#remove(group, 0, 'group-dismantled');
     } else if (!this.#kept.has(group.gid)) {
-      const why = `config ${config.number} has no later owner of its shard ${needed.shard}`;
       log.log('error', 'replica-kept', { group: groupNameText(group), why });
       this.#kept.set(group.gid, {
         severity: 'warning',
@@ -119,6 +140,7 @@ export class ReplicaReconciler {
     if (this.#busy.has(gid)) return;
     const { host, log, config } = this.#options;
     this.#busy.add(gid);
+    this.#unopened.removed(group);
     log.log('info', event, { group: groupNameText(group), config: config().number });
     const ended = (refused: string | undefined): void => {
       assert(refused === undefined, () => `removal of a local replica was refused: ${refused}`);
@@ -150,6 +172,13 @@ export class ReplicaReconciler {
     this.#busy.delete(gid);
     this.reconcile();
   }
+}
+
+/** Returns undefined if the config has a later epoch for every shard that a replica may hold. */
+function reasonToKeep(held: Exclude<HeldShards, 'pending'>, config: ClusterConfig): string | undefined {
+  if (held === 'unknown') return 'the replica cannot be opened, and its shards are unknown';
+  const needed = held.find((shard) => !isSuperseded(shard, config));
+  return needed && `config ${config.number} has no later owner of its shard ${needed.shard}`;
 }
 
 /** The Raft ID of the group's voter on a store. During a rebuild, it is still that of the former replica. */
