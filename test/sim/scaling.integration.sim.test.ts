@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/base';
+import { DISK_RESERVE_BYTES, FlotillaError } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
@@ -10,6 +10,7 @@ const SEEDS = Number(process.env.FLOTILLA_SCALING_SEEDS ?? 2);
 const STORE_COUNTS = [4, 9, 5, 3];
 const ACCOUNTS = Array.from({ length: 6 }, (_, at) => `account/${at}`);
 const RECORDS = Array.from({ length: 40 }, (_, at) => [`record/${at}`, `${at}`.repeat(at ** 2)] as const);
+const NODES = 3;
 const STORM_MS = 1_200;
 const STEP_MS_MAX = 60_000;
 
@@ -50,17 +51,48 @@ async function scaleUnderFaults(cluster: TestCluster, operator: Db, count: numbe
   ]);
   // A step of the dead scaler may have arrived late.
   await operator.admin.scale({ stores });
-  const { controller, groups } = await operator.admin.config();
+  const { controller, groups, shards } = await operator.admin.config();
   const used = new Set(
     [controller, ...groups].flatMap(({ replicas }) => replicas.map(({ storeId }) => storeId)),
   );
   expect([groups.length, [...used].sort()]).toEqual([count, stores]);
+  const sizes = groups.map(({ gid }) => shards.filter(({ owner }) => owner === gid).length);
+  expect(Math.max(...sizes) - Math.min(...sizes)).toBeLessThanOrEqual(1);
+}
+
+/** The drain is still copying when the first faults begin. */
+async function avoidFullStore(cluster: TestCluster, { admin }: Db): Promise<void> {
+  const at = Math.floor(cluster.random() * NODES);
+  const [drained, full] = [`s${at + 1}`, `s${at + 1 + NODES}`];
+  cluster.freeSpace(full, DISK_RESERVE_BYTES);
+  await expect(admin.scale({ stores: cluster.stores })).rejects.toMatchObject({ reason: 'disk-space' });
+  const { replicas } = await admin.drain(drained);
+  expect(replicas.map(({ to }) => to === full)).toEqual([false, false]);
+  cluster.recover();
+}
+
+async function expectSeparateNodes({ admin }: Db): Promise<void> {
+  for (let { number } = await admin.config(); number > 0; number--) {
+    const { controller, groups } = await admin.config(number);
+    for (const { gid, replicas } of [controller, ...groups]) {
+      const nodes = new Set(replicas.map(({ storeId }) => Number(storeId.slice(1)) % NODES));
+      expect(nodes.size, `group ${gid} in config ${number}`).toBe(replicas.length);
+    }
+  }
 }
 
 test.each(Array.from({ length: SEEDS }, (_, at) => FIRST_SEED + at))(
   'scaling under faults, FLOTILLA_SEED=%i',
   async (seed) => {
-    using cluster = testCluster({ seed, stores: 9, groups: 1, shards: 12, zones: seed % 2 === 0 ? 3 : 0 });
+    const nodes = seed % 3 === 0 ? 0 : NODES;
+    using cluster = testCluster({
+      seed,
+      stores: 9,
+      groups: 1,
+      shards: 12,
+      zones: seed % 2 === 0 ? 3 : 0,
+      nodes,
+    });
     const operator = cluster.client({ timeout: STEP_MS_MAX });
     const end = new AbortController();
     await cluster.run(
@@ -68,9 +100,11 @@ test.each(Array.from({ length: SEEDS }, (_, at) => FIRST_SEED + at))(
         await operator.putMany(RECORDS);
         expect((await operator.admin.config()).stores[2]?.zone).toBe(seed % 2 === 0 ? 'z3' : '');
         const workers = Promise.all([1, 2].map(() => work(cluster, cluster.client(), end.signal)));
+        await avoidFullStore(cluster, operator);
         for (const count of STORE_COUNTS)
           await cluster.run(() => scaleUnderFaults(cluster, operator, count), { withinMs: STEP_MS_MAX });
         end.abort();
+        if (nodes > 0) await expectSeparateNodes(operator);
         expect(Math.min(...(await workers))).toBeGreaterThan(0);
         for (const store of cluster.stores.slice(3)) if (cluster.isUp(store)) cluster.kill(store);
         const accounts = await operator.transaction((tx) => tx.getMany(ACCOUNTS));

@@ -114,6 +114,8 @@ export class Deployment {
       envOf: (id) => ({
         FLOTILLA_RANGE_CACHE: 'verify',
         ...settings.environment,
+        // Each store has its own node, so that every placement of the activities is safe.
+        FLOTILLA_NODE: `node-${id}`,
         ...(id === 's1' && DISK_FAULTS),
         ...(id === 's3' && WRONG_READS),
       }),

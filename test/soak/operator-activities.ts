@@ -106,11 +106,13 @@ function joinAndLeave(context: Context): Promise<void> {
 function scaleOutAndIn(context: Context): Promise<void> {
   const { deployment, db } = context;
   return duringWrites(context, async () => {
-    await deployment.flotilla('scale');
-    const { groups } = await db.admin.config();
+    assert.match(await deployment.flotilla('scale'), /scaled to 4 groups on 4 stores/);
+    const { groups, shards } = await db.admin.config();
+    const sizes = groups.map(({ gid }) => shards.filter(({ owner }) => owner === gid).length);
+    assert(Math.max(...sizes) - Math.min(...sizes) <= 1, `the groups hold ${sizes.join()} shards`);
     assert.equal(groups.filter(({ replicas }) => replicas.some(({ storeId }) => storeId === 's4')).length, 3);
-    await deployment.flotilla('scale', '--without', 's4', '--groups', '1');
-    await deployment.flotilla('drain', 's4', '--undo');
+    await deployment.flotilla('scale', '--without', 'node-s4', '--groups', '1');
+    await deployment.flotilla('drain', 'node:node-s4', '--undo');
     assert.deepEqual(
       (await db.admin.config()).groups.map(({ gid }) => gid),
       [1],

@@ -180,8 +180,8 @@ test('a cluster without groups is degraded, and the report shows how to create o
       severity: 'warning',
       what: '16 of 16 shards belong to no group yet',
       evidence: 'there is no data group',
-      next: 'create a group to own them',
-      command: 'flotilla join 1 --stores s1,s2,s3',
+      next: 'create groups to own them',
+      command: 'flotilla scale',
     },
   ]);
 });

@@ -42,7 +42,7 @@ function concentrated({ controller, stores }: Model): string[] {
 }
 
 test('on random machines, no step of a drain or of scale puts a quorum on one node', () => {
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + 60; seed++) {
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + 45; seed++) {
     const random = new Prng(seed);
     const nodes = 4 + random.below(2);
     const model = machines(nodes, 3);

@@ -1,6 +1,13 @@
-import { Prng, placementViolations, quorumDomain, type StoreLocation } from '@flotilla/base';
+import {
+  DISK_RESERVE_BYTES,
+  Prng,
+  placementViolations,
+  quorumDomain,
+  type StoreLocation,
+} from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { idsOf } from '../../../packages/client/src/scale/goal.ts';
+import { planScale } from '../../../packages/client/src/scale/plan.ts';
 import { storeRecord } from '../../../packages/controller/src/testing/harness.ts';
 import { Model, SHARD_BYTES, SHARDS, shuffled, spread } from '../../support/store/placement-model.ts';
 
@@ -162,8 +169,43 @@ test.each([
   [{}, 'disk-space'],
 ])('%j is refused before the first step: %s', (target, reason) => {
   const model = onThreeOf(4);
-  model.freeBytes = SHARDS * SHARD_BYTES;
+  model.freeBytes = DISK_RESERVE_BYTES + SHARDS * SHARD_BYTES;
   expect(() => model.plan(target)).toThrow(expect.objectContaining({ reason }));
+});
+
+test('a full store gets no group, even an empty one, but can be emptied', () => {
+  const empty = new Model(4);
+  empty.full.add('s4');
+  expect(() => empty.plan()).toThrow(/^store s4 has .* free, .* scale without s4$/);
+  const model = onThreeOf(4);
+  model.full.add('s1');
+  expect(model.scale({ without: ['s1'] })).toContainEqual({ kind: 'drain', store: 's1' });
+});
+
+test('the moves that a dry run does not list count with their mean size', () => {
+  const model = onThreeOf(6);
+  const moves = { moves: [{ shard: 0, from: 1, to: 4, bytes: 1e6 }], count: 60, bytes: 1e6 + 59, seconds: 1 };
+  expect(planScale(model.controller.config, model.status(), {}, [], moves).plan).toMatchObject({
+    copies: 60,
+    bytes: 3 * moves.bytes,
+  });
+});
+
+test('it evens out the shards after cancelled moves, and says if placed shards prevent that', () => {
+  const model = new Model(3);
+  const { controller } = model;
+  model.scale({ groups: 1 });
+  controller.join({ 2: 's1 s2 s3', 3: 's1 s2 s3' });
+  controller.ok({ kind: 'cancel', moveId: controller.config.number, shard: undefined });
+  model.settle();
+  expect(model.scale()).toContainEqual({ kind: 'rebalance' });
+  expect([controller.sizes(), model.plan().plan.notes]).toEqual([{ 1: 40, 2: 40, 3: 40 }, []]);
+  for (let shard = 0; shard < 60; shard++) controller.ok({ kind: 'move', shard, gid: 1 });
+  model.scale();
+  expect([controller.sizes(), model.plan().plan.notes]).toEqual([
+    { 1: 60, 2: 30, 3: 30 },
+    [expect.stringContaining('uneven')],
+  ]);
 });
 
 test('no data moves to a group with fewer voters', () => {

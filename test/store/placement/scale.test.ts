@@ -1,6 +1,8 @@
+import { DISK_RESERVE_BYTES } from '@flotilla/base';
 import { testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
 import { scaleHints } from '../../../packages/cli/src/scale/advice.ts';
+import { planLines } from '../../../packages/cli/src/scale/text.ts';
 import { type CopyStatus, StallDetector } from '../../../packages/client/src/scale/stall.ts';
 import { ClusterFixture, TWO_GROUPS } from '../../support/store/cluster.ts';
 
@@ -45,6 +47,32 @@ test('scale names the full disks that stop its copies', async () => {
     });
     await expect(scaling).rejects.toMatchObject({ code: 'FLOTILLA_ABORTED' });
     expect(stop.signal.reason).toMatch(/^nothing was copied.*store s\d/);
+  });
+});
+
+test('scale, replicas and drain need the same space for the one shard that holds all data', async () => {
+  using cluster = testCluster({ stores: 4, groups: 1, shards: 8 });
+  const db = cluster.client();
+  const { admin } = db;
+  await cluster.run(async () => {
+    // A join moves the lowest shards.
+    let key = 'k';
+    while ((await admin.where(key)).shard !== 0) key += 'k';
+    await db.put(key, 'x'.repeat(102_400 - key.length));
+    const calls = [
+      () => admin.scale({ groups: 2, plan: true }),
+      () => admin.setReplicas(1, ['s1', 's2', 's4'], { plan: true }),
+      () => admin.drain('s3', { plan: true }),
+    ] as const;
+    cluster.freeSpace('s4', DISK_RESERVE_BYTES + 204_800);
+    for (const call of calls) await expect(call()).rejects.toThrow(/store s4 has .* to receive 100 KiB/);
+    cluster.freeSpace('s4', DISK_RESERVE_BYTES + 204_801);
+    for (const call of calls) await call();
+    expect(planLines(await calls[0]()).slice(0, 3)).toEqual([
+      'plan: create group 2 on s1, s2 and s4, and spread the shards over all groups',
+      'plan: wait for the copies, then balance the leaders',
+      'result: 2 groups on 4 stores, after copying about 300 KiB',
+    ]);
   });
 });
 

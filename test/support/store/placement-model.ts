@@ -75,6 +75,7 @@ export class Model {
   start(step: ScaleStep): void {
     if (step.kind === 'transferLeader') this.leaders.set(step.gid, step.store);
     else if (step.kind === 'replace') this.controller.ok({ ...step, damaged: undefined });
+    else if (step.kind === 'rebalance') this.controller.ok({ ...step, loads: new Uint8Array(0) });
     else if (step.kind !== 'join') this.controller.ok(step);
     else {
       const groups = Object.entries(step.groups).map(([gid, stores]) => ({ gid: Number(gid), stores }));

@@ -1,8 +1,8 @@
-import { formatList, plural } from '@flotilla/base';
+import { formatBytes, formatList } from '@flotilla/base';
 import type { ScalePlan, ScaleTarget } from '@flotilla/client';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { interrupted, untilSignal } from '../moves/until-signal.ts';
-import { planLines, stepText } from '../scale/text.ts';
+import { outcomeText, planLines, stepText } from '../scale/text.ts';
 import { WaitProgress } from '../text/wait-progress.ts';
 import { integerOption, storeOrNodeOf } from './arguments.ts';
 
@@ -22,8 +22,8 @@ async function follow(
   signal: AbortSignal,
 ): Promise<ScalePlan> {
   const { admin } = await database();
-  const progress = new WaitProgress(output, 'transfer');
-  let total = 0;
+  const progress = new WaitProgress(output, 'move');
+  let [total, totalBytes] = [0, 0];
   try {
     return await admin.scale({
       ...target,
@@ -32,14 +32,17 @@ async function follow(
         progress.clear();
         output.note(stepText(step));
       },
-      onProgress({ copies, obstacle }) {
+      onProgress({ copies, bytes, obstacle }) {
+        if (totalBytes === 0 && bytes > 0) progress.note(`about ${formatBytes(bytes)} to copy`);
         total = Math.max(total, copies);
+        totalBytes = Math.max(totalBytes, bytes);
         const done = total - copies;
+        const share = done / Math.max(1, total);
         progress.update({
           done,
           total,
-          share: done / Math.max(1, total),
-          bytes: 0,
+          share,
+          bytes: Math.round(share * totalBytes),
           obstacle: obstacle && `waiting: ${obstacle}`,
         });
       },
@@ -53,8 +56,9 @@ async function follow(
   }
 }
 
-function resultLines({ steps, groups, stores, emptied, notes }: ScalePlan): string[] {
-  const state = `${plural(groups, 'group')} on ${plural(stores.length, 'store')}`;
+function resultLines(result: ScalePlan): string[] {
+  const { steps, emptied, notes } = result;
+  const state = outcomeText(result);
   const stop = `empty: ${formatList(emptied)}. Shut down each, then run: flotilla forget ${emptied.join(' ')}`;
   return [
     steps.length === 0 ? `nothing left to change: ${state}` : `scaled to ${state}`,

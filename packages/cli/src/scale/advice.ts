@@ -14,7 +14,7 @@ export async function scaleAdvice(
   const most = Math.max(...counts.values());
   const light = [...counts].filter(([, count]) => count < Math.max(1, most - 1));
   if (health !== 'healthy' || most === 0 || light.length === 0) return [];
-  const plan = await admin.scale({ plan: true }).catch(withoutAdvice);
+  const plan = await admin.scale({ plan: true, estimate: true }).catch(withoutAdvice);
   const receivers = new Set(
     plan?.steps.flatMap((step) => {
       if (step.kind === 'join') return Object.values(step.groups).flat();

@@ -1,38 +1,53 @@
-import { formatBytes, plural } from '@flotilla/base';
+import { formatBytes, formatList, plural } from '@flotilla/base';
 import type { ScalePlan, ScaleStep } from '@flotilla/client';
 
-/** Returns the arguments of the command that has the effect of the step. */
+function groupName(gid: number): string {
+  return gid === 0 ? 'the controller group' : `group ${gid}`;
+}
+
+function groupNames(gids: readonly (number | string)[]): string {
+  return `${gids.length === 1 ? 'group' : 'groups'} ${formatList(gids)}`;
+}
+
 export function stepText(step: ScaleStep): string {
   switch (step.kind) {
-    case 'join':
-      return ['join', ...Object.entries(step.groups).map(([gid, stores]) => `${gid}=${stores.join()}`)].join(
-        ' ',
-      );
+    case 'join': {
+      const groups = Object.entries(step.groups);
+      const stores = formatList([...new Set(groups.flatMap(([, ids]) => ids))].sort());
+      return `create ${groupNames(groups.map(([gid]) => gid))} on ${stores}, and spread the shards over all groups`;
+    }
     case 'leave':
-      return `leave ${step.gids.join(' ')}`;
+      return `remove ${groupNames(step.gids)}, and spread the shards over the other groups`;
+    case 'rebalance':
+      return 'spread the shards evenly over the groups';
     case 'replace':
-      return `replace ${step.gid} --from ${step.from} --to ${step.to}`;
+      return `move a replica of ${groupName(step.gid)} from ${step.from} to ${step.to}`;
     case 'cancelReplace':
-      return `replace ${step.gid} --cancel`;
+      return `stop moving a replica of ${groupName(step.gid)}`;
     case 'setLearners':
-      return `replicas ${step.gid} --learners ${step.stores.join()}`;
+      return `add read replicas of ${groupName(step.gid)} on ${formatList(step.stores)}`;
     case 'drain':
-      return `drain ${step.store}`;
+      return `keep new replicas off ${step.store}`;
     case 'undrain':
-      return `drain ${step.store} --undo`;
+      return `allow new replicas on ${step.store} again`;
     case 'transferLeader':
-      return `transfer-leader ${step.gid} ${step.store}`;
+      return `make ${step.store} the leader of ${groupName(step.gid)}`;
   }
 }
 
-export function planLines({ steps, groups, stores, copies, bytes, obstacle, notes }: ScalePlan): string[] {
-  const state = `${plural(groups, 'group')} on ${plural(stores.length, 'store')}`;
+/** `4 groups on 4 stores, after copying about 12 MiB`. */
+export function outcomeText({ groups, stores, bytes }: ScalePlan): string {
   const cost = bytes > 0 ? `, after copying about ${formatBytes(bytes)}` : '';
+  return `${plural(groups, 'group')} on ${plural(stores.length, 'store')}${cost}`;
+}
+
+export function planLines(plan: ScalePlan): string[] {
+  const { steps, copies, obstacle, notes } = plan;
   return [
     ...(obstacle === undefined ? [] : [`plan: wait, because ${obstacle}`]),
     ...steps.map((step) => `plan: ${stepText(step)}`),
     ...(copies > 0 ? ['plan: wait for the copies, then balance the leaders'] : []),
-    steps.length + copies === 0 ? `nothing to change: ${state}` : `result: ${state}${cost}`,
+    `${steps.length + copies === 0 ? 'nothing to change' : 'result'}: ${outcomeText(plan)}`,
     ...notes.map((note) => `note: ${note}`),
   ];
 }

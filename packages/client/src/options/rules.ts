@@ -318,8 +318,8 @@ export const followRules: OptionRules = {
 };
 
 export const scaleRules: OptionRules = {
-  names: ['without', 'stores', 'groups', 'plan', 'onStep', 'onProgress', ...call],
-  booleans: ['plan'],
+  names: ['without', 'stores', 'groups', 'plan', 'estimate', 'onStep', 'onProgress', ...call],
+  booleans: ['plan', 'estimate'],
   essential: ['without', 'stores', 'groups', 'plan'],
   harmful: adviceByName({ 'use plan: true': PREVIEWS, 'use "without"': 'exclude except remove drain' }),
 };

@@ -1,49 +1,104 @@
-import { formatBytes } from '@flotilla/base';
-import type { ClusterConfig } from '@flotilla/wire';
-import { type Goal, refusal, type ScaleStatus } from './goal.ts';
+import { groupBy, hasRoomFor, noRoomText } from '@flotilla/base';
+import type { ClusterConfig, MovePlan } from '@flotilla/wire';
+import { type Goal, idsOf, refusal, type ScaleStatus, shardsByHome } from './goal.ts';
 import type { LayoutStore } from './layout.ts';
 
-/** Estimates what scaling copies. It assumes that the shards have equal sizes. */
-
-/** Disk space per byte of keys and values, which allows for merges and the log. */
-const SPACE_FACTOR = 2;
+/** Computes what scaling copies, from the sizes of the groups and of the shards that the controller would move. */
 
 export interface Cost {
   readonly copies: number;
-  /** The bytes that each store receives. */
+  /** The bytes that each store receives. A store that receives only empty replicas has 0. */
   readonly received: ReadonlyMap<string, number>;
 }
 
-export function costOf({ shards }: ClusterConfig, status: ScaleStatus, goal: Goal): Cost {
-  const { groups, surplus, replacements } = goal;
-  const totalBytes = status.groups.reduce((sum, { gid, bytes = 0 }) => sum + (gid === 0 ? 0 : bytes), 0);
-  // Replacements run after a join and before a leave, when the groups are smallest.
-  const smallestShare = 1 / (groups.length + surplus.length);
+/** Shards that enter or leave a group. */
+interface Flow {
+  readonly gid: number;
+  readonly shards: number;
+  readonly bytes: number;
+}
+
+interface Flows {
+  readonly incoming: readonly Flow[];
+  readonly outgoing: readonly Flow[];
+}
+
+/** `moves` is a dry run of the step that moves shards. */
+export function costOf(
+  config: ClusterConfig,
+  status: ScaleStatus,
+  goal: Goal,
+  moves: MovePlan | undefined,
+): Cost {
+  const { groups, replacements } = goal;
+  const sizes = new Map(status.groups.map(({ gid, bytes = 0 }) => [gid, bytes]));
+  const estimate = estimatedFlows(config, sizes, goal);
+  const incoming = moves === undefined ? estimate.incoming : measured(estimate.incoming, moves, 'to');
+  const outgoing = moves === undefined ? estimate.outgoing : measured(estimate.outgoing, moves, 'from');
   const received = new Map<string, number>();
-  const add = ({ storeId }: LayoutStore, share: number): void =>
-    void received.set(storeId, (received.get(storeId) ?? 0) + Math.round(share * totalBytes));
-  let movedShare = 0;
-  for (const { isNew, voters } of groups) {
-    const share = 1 / groups.length - (isNew ? 0 : smallestShare);
-    movedShare += share;
-    for (const store of voters) add(store, share);
-  }
-  for (const { group, to } of replacements) if (group.gid !== 0) add(to, smallestShare);
-  return { copies: Math.round(movedShare * shards.length) + replacements.length, received };
+  const add = ({ storeId }: LayoutStore, bytes: number): void =>
+    void received.set(storeId, (received.get(storeId) ?? 0) + Math.max(0, Math.round(bytes)));
+  const voters = new Map(groups.map((group) => [group.gid, group.voters]));
+  for (const { gid, bytes } of incoming) for (const store of voters.get(gid) ?? []) add(store, bytes);
+  // Replacements follow a join, unless a store is down.
+  const joinsFirst = groups.some(({ isNew }) => isNew) && replacements.every(({ from }) => from.isUp);
+  const moved = groupBy(joinsFirst ? outgoing : [], ({ gid }) => gid);
+  for (const { group, to } of replacements)
+    add(to, (sizes.get(group.gid) ?? 0) - sum(moved.get(group.gid) ?? [], 'bytes'));
+  return { copies: Math.round(sum(incoming, 'shards')) + replacements.length, received };
+}
+
+function sum(flows: readonly Flow[], field: 'shards' | 'bytes'): number {
+  return flows.reduce((total, flow) => total + flow[field], 0);
+}
+
+/** Assumes that the shards of one group have equal sizes. */
+function estimatedFlows(config: ClusterConfig, sizes: ReadonlyMap<number, number>, goal: Goal): Flows {
+  const { groups, surplus, needsRebalance } = goal;
+  if (!needsRebalance && surplus.length === 0 && !groups.some(({ isNew }) => isNew))
+    return { incoming: [], outgoing: [] };
+  const homes = shardsByHome(config);
+  const share = config.shards.length / groups.length;
+  const excesses = [...groups, ...surplus].map(({ gid }, at) => {
+    const held = homes.get(gid)?.length ?? 0;
+    const shards = at < groups.length ? held - share : held;
+    return { gid, shards, bytes: ((sizes.get(gid) ?? 0) * shards) / Math.max(1, held) };
+  });
+  const outgoing = excesses.filter(({ shards }) => shards > 0);
+  const shardBytes = sum(outgoing, 'bytes') / (sum(outgoing, 'shards') || 1);
+  const incoming = excesses.flatMap(({ gid, shards }) =>
+    shards < 0 ? { gid, shards: -shards, bytes: -shards * shardBytes } : [],
+  );
+  return { incoming, outgoing };
+}
+
+/** A dry run lists only its first moves. The others are shared among the groups that the estimate expects to have more. */
+function measured(estimate: readonly Flow[], plan: MovePlan, side: 'from' | 'to'): Flow[] {
+  const listed = plan.moves.map((move) => ({ gid: move[side], shards: 1, bytes: move.bytes }));
+  if (listed.length === plan.count) return listed;
+  const byGroup = groupBy(listed, ({ gid }) => gid);
+  const rest = estimate
+    .map((flow) => ({ ...flow, shards: flow.shards - (byGroup.get(flow.gid)?.length ?? 0) }))
+    .filter(({ shards }) => shards > 0);
+  const shardBytes = (plan.bytes - sum(listed, 'bytes')) / sum(rest, 'shards');
+  return [...listed, ...rest.map((flow) => ({ ...flow, bytes: flow.shards * shardBytes }))];
 }
 
 /** Throws `RefusedError` if a store lacks the space for what it would receive. */
 export function checkSpace({ received }: Cost, status: ScaleStatus, { groups }: Goal): void {
   for (const { storeId, up, diskFreeBytes } of status.stores) {
-    const neededBytes = SPACE_FACTOR * (received.get(storeId) ?? 0);
-    if (!up || neededBytes <= diskFreeBytes) continue;
-    const existing = groups.filter(({ isNew }) => !isNew).length;
-    const remedy =
-      existing < groups.length ? `first move only replicas with --groups ${existing}` : 'use more stores';
+    const bytes = received.get(storeId);
+    if (!up || bytes === undefined || hasRoomFor(bytes, diskFreeBytes)) continue;
+    const existing = groups.filter(({ isNew }) => !isNew);
+    const canGive =
+      existing.length < groups.length &&
+      status.groups.some(({ gid, replicas }) => gid !== 0 && idsOf(replicas).includes(storeId));
+    const remedy = canGive
+      ? `first move only replicas with --groups ${existing.length}`
+      : `scale without ${storeId}`;
     throw refusal(
       'disk-space',
-      `store ${storeId} needs ${formatBytes(neededBytes)} for the data that it would receive, but has ` +
-        `${formatBytes(diskFreeBytes)} free: enlarge its disk, or ${remedy}`,
+      `${noRoomText(storeId, bytes, diskFreeBytes)}: enlarge its disk, or ${remedy}`,
     );
   }
 }

@@ -1,13 +1,21 @@
 import {
   formatList,
   formatPlacement,
+  groupBy,
   must,
   placementOf,
   planPlacement,
   plural,
   usualVoterCount,
 } from '@flotilla/base';
-import { type ClusterConfig, type GroupRecord, limits, namedReplicas, type StatusPage } from '@flotilla/wire';
+import {
+  type ClusterConfig,
+  type GroupRecord,
+  limits,
+  namedReplicas,
+  type ShardRecord,
+  type StatusPage,
+} from '@flotilla/wire';
 import { RefusedError } from '../errors.ts';
 import { type LayoutGroup, type LayoutStore, planLayout, type Replacement } from './layout.ts';
 import type { ScaleTarget } from './steps.ts';
@@ -24,6 +32,8 @@ export interface Goal {
   readonly controller: LayoutGroup;
   readonly surplus: readonly LayoutGroup[];
   readonly replacements: readonly Replacement[];
+  /** The shard counts are uneven, and no join or leave will even them out. */
+  readonly needsRebalance: boolean;
 }
 
 export function refusal(reason: string, message: string): RefusedError {
@@ -76,7 +86,22 @@ export function goalOf(config: ClusterConfig, status: ScaleStatus, target: Scale
   const stuck = [controller, ...groups].find((group) => unwanted(group) > 0);
   if (stuck !== undefined) throw policyRefusal(stuck, wanted);
   const departing = [...stores.values()].filter(({ isWanted }) => !isWanted);
-  return { wanted, departing, groups, controller, surplus, replacements };
+  const needsRebalance =
+    surplus.length === 0 && groups.length === staying.length && canRebalance(config, groups);
+  return { wanted, departing, groups, controller, surplus, replacements, needsRebalance };
+}
+
+/** Groups the shards by their owner after the open moves. */
+export function shardsByHome({ shards }: ClusterConfig): ReadonlyMap<number, readonly ShardRecord[]> {
+  return groupBy(shards, ({ owner, intent }) => intent?.target ?? owner);
+}
+
+/** A rebalance does not move the shards that an operator has placed. */
+function canRebalance(config: ClusterConfig, groups: readonly LayoutGroup[]): boolean {
+  const homes = shardsByHome(config);
+  const held = groups.map(({ gid }) => homes.get(gid) ?? []);
+  const least = Math.min(...held.map(({ length }) => length));
+  return held.some((shards) => shards.length > least + 1 && shards.some(({ pinned }) => !pinned));
 }
 
 /** Leaves out the stores that hold only read replicas, unless the target names them. */

@@ -1,12 +1,14 @@
 import { formatList, plural, quorumDomain } from '@flotilla/base';
 import type { ClusterConfig } from '@flotilla/wire';
-import type { Goal } from './goal.ts';
+import { type Goal, shardsByHome } from './goal.ts';
 
 /** With fewer shards, one more or less changes the size of a group by over 10%. */
 const SHARDS_PER_GROUP_MIN = 10;
 
 /** Describes what is left to improve once the goal is reached. */
-export function notesOf({ shards }: ClusterConfig, { wanted, groups, controller, surplus }: Goal): string[] {
+export function notesOf(config: ClusterConfig, goal: Goal): string[] {
+  const { shards } = config;
+  const { wanted, groups, controller, surplus } = goal;
   const notes: string[] = [];
   const domains = new Set([controller, ...groups].flatMap(({ voters }) => quorumDomain(voters)?.name ?? []));
   if (domains.size > 0)
@@ -23,8 +25,15 @@ export function notesOf({ shards }: ClusterConfig, { wanted, groups, controller,
     const sizes = `${plural(shards.length, 'shard')} for ${plural(groups.length, 'group')}`;
     notes.push(`there are only ${sizes}: flotilla shards double allows a finer balance`);
   }
-  const homes = new Set(shards.map(({ owner, intent }) => intent?.target ?? owner));
-  if (surplus.length === 0 && !groups.some(({ isNew }) => isNew) && homes.size < groups.length)
-    notes.push('some groups have no shards: run flotilla rebalance');
+  const homes = shardsByHome(config);
+  const share = Math.ceil(shards.length / groups.length);
+  const shardCounts = groups.map(({ gid }) => homes.get(gid)?.length ?? 0);
+  const isUneven = goal.needsRebalance
+    ? [...homes.values()].some((held) => held.filter(({ pinned }) => pinned).length > share)
+    : Math.max(...shardCounts) - Math.min(...shardCounts) > 1;
+  if (isUneven && surplus.length === 0 && !groups.some(({ isNew }) => isNew))
+    notes.push(
+      'the groups hold uneven numbers of shards, because shards placed with flotilla move stay: move them to the smaller groups',
+    );
   return notes;
 }

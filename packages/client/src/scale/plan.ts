@@ -1,5 +1,11 @@
 import { formatList, groupBy, NODE_PREFIX } from '@flotilla/base';
-import { type ClusterConfig, type GroupRecord, preferredLeaders, provenFaulty } from '@flotilla/wire';
+import {
+  type ClusterConfig,
+  type GroupRecord,
+  type MovePlan,
+  preferredLeaders,
+  provenFaulty,
+} from '@flotilla/wire';
 import { checkSpace, costOf } from './cost.ts';
 import { type Goal, goalOf, groupName, idsOf, type ScaleStatus } from './goal.ts';
 import type { Replacement } from './layout.ts';
@@ -26,9 +32,9 @@ export function planScale(
   status: ScaleStatus,
   target: ScaleTarget,
   taken: readonly ScaleStep[] = [],
+  moves?: MovePlan,
 ): Planned {
-  const isUnknown = (storeId: string): boolean => !config.stores.some((store) => store.storeId === storeId);
-  const absent = target.stores?.filter(isUnknown) ?? [];
+  const absent = absentStores(config, target);
   if (absent.length > 0) {
     const obstacle = `${formatList(absent)} must start and join the cluster`;
     const unchanged = {
@@ -43,7 +49,7 @@ export function planScale(
   }
   const without = resolveNames(target.without ?? [], locationsOf(config, status));
   const goal = goalOf(config, status, { ...target, without });
-  const cost = costOf(config, status, goal);
+  const cost = costOf(config, status, goal, moves);
   const notes = notesOf(config, goal);
   const open = openCopies(config);
   const obstacle = obstacleOf(config, status, goal);
@@ -69,6 +75,23 @@ export function planScale(
     notes,
   };
   return { plan, next: isWaiting || immediate.length > 0 ? immediate : (rounds[0] ?? []), isWaiting };
+}
+
+/** Returns the step whose dry run gives `planScale` its `moves`, if one step moves all shards and no copy is open. */
+export function shardStep(
+  config: ClusterConfig,
+  status: ScaleStatus,
+  target: ScaleTarget,
+): ScaleStep | undefined {
+  if (openCopies(config) > 0 || absentStores(config, target).length > 0) return undefined;
+  const steps = copyRounds(goalOf(config, status, target))
+    .flat()
+    .filter(({ kind }) => kind !== 'replace');
+  return steps.length === 1 ? steps[0] : undefined;
+}
+
+function absentStores(config: ClusterConfig, { stores = [] }: ScaleTarget): string[] {
+  return stores.filter((storeId) => !config.stores.some((store) => store.storeId === storeId));
 }
 
 function isDraining({ stores }: ClusterConfig, store: string): boolean {
@@ -157,7 +180,7 @@ function learnerSteps(
 }
 
 /** Replicas are copied while the groups are smallest, unless one must be replaced because its store is down. */
-function copyRounds({ groups, surplus, replacements }: Goal): ScaleStep[][] {
+function copyRounds({ groups, surplus, replacements, needsRebalance }: Goal): ScaleStep[][] {
   const joins = batches(groups.filter(({ isNew }) => isNew)).map((batch): ScaleStep[] => [
     { kind: 'join', groups: Object.fromEntries(batch.map(({ gid, voters }) => [gid, idsOf(voters)])) },
   ]);
@@ -168,6 +191,7 @@ function copyRounds({ groups, surplus, replacements }: Goal): ScaleStep[][] {
     ...joins,
     ...replaceRounds(replacements.slice(urgent)),
     ...leaves,
+    needsRebalance ? [{ kind: 'rebalance' }] : [],
   ];
 }
 

@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/base';
-import type { ClusterConfig, MoveProgress } from '@flotilla/wire';
+import type { ClusterConfig, MovePlan, MoveProgress } from '@flotilla/wire';
 import { adminCall } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
 import { InvalidArgumentError, RefusedError } from '../errors.ts';
@@ -9,7 +9,7 @@ import type { CallOptions } from '../promise-operations.ts';
 import { wholeNumber } from '../values.ts';
 import { refusal, type ScaleStatus } from './goal.ts';
 import { ambiguityNotes, checkRemainingNodes, locationsOf, resolveNames } from './names.ts';
-import { planScale } from './plan.ts';
+import { type Planned, planScale, shardStep } from './plan.ts';
 import { type CopyStatus, StallDetector } from './stall.ts';
 import type { ScalePlan, ScaleStep, ScaleTarget } from './steps.ts';
 
@@ -27,6 +27,8 @@ const CONFLICT =
 export interface ScaleOptions extends ScaleTarget, CallOptions {
   /** Dry run: returns the plan and changes nothing. */
   readonly plan?: boolean;
+  /** Assumes that the shards of a group have equal sizes. Reading their sizes needs the admin role. */
+  readonly estimate?: boolean;
   /** Called when the cluster has accepted a step. */
   readonly onStep?: (step: ScaleStep) => void;
   /** Called about twice a second with the remaining plan. */
@@ -43,7 +45,7 @@ export async function runScale(
   options: ScaleOptions,
 ): Promise<ScalePlan> {
   checkOptions('admin.scale', options, scaleRules);
-  const { without, stores, groups, plan: isDryRun, onStep, onProgress, ...call } = options;
+  const { without, stores, groups, plan: isDryRun, estimate, onStep, onProgress, ...call } = options;
   const names = checkTarget({ without, stores, groups }).without ?? [];
   let state: ClusterState | undefined = await observe(call);
   const locations = locationsOf(...state);
@@ -52,16 +54,19 @@ export async function runScale(
   const target = { without: resolveNames(names, locations), stores, groups };
   const nameNotes = ambiguityNotes(names, locations);
   const withNotes = (plan: ScalePlan): ScalePlan => ({ ...plan, notes: [...nameNotes, ...plan.notes] });
-  let plan = withNotes(planScale(...state, target).plan);
-  if (isDryRun === true) return plan;
   const taken = { steps: [] as ScaleStep[], copies: 0, bytes: 0 };
+  const planFrom = async (current: ClusterState): Promise<Planned> => {
+    const step = estimate === true ? undefined : shardStep(...current, target);
+    return planScale(...current, target, taken.steps, step && (await previewMoves(core, step, call)));
+  };
+  let plan = withNotes((await planFrom(state)).plan);
+  if (isDryRun === true) return plan;
   const changes = new Map<string, number>();
   const stalls = new StallDetector();
   let [configNumber, leaderRounds] = [0, 0];
   for (let failure: string | undefined; ; ) {
     // A store that lags may not know the last step yet.
-    const planned =
-      state && state[0].number >= configNumber ? planScale(...state, target, taken.steps) : undefined;
+    const planned = state && state[0].number >= configNumber ? await planFrom(state) : undefined;
     if (planned !== undefined) plan = withNotes(planned.plan);
     taken.copies = Math.max(taken.copies, plan.copies);
     taken.bytes = Math.max(taken.bytes, plan.bytes);
@@ -142,12 +147,30 @@ function isTemporary(error: unknown): error is FlotillaError {
   );
 }
 
+/** Returns undefined if the cluster does not allow the step yet, or not to this user. The plan then estimates the sizes. */
+async function previewMoves(
+  core: ClientCore,
+  step: ScaleStep,
+  call: CallOptions,
+): Promise<MovePlan | undefined> {
+  try {
+    const result = await start(core, step, call, true);
+    return 'plan' in result ? result.plan : undefined;
+  } catch (error) {
+    if (!(error instanceof FlotillaError) || call.signal?.aborted === true) throw error;
+    return undefined;
+  }
+}
+
 function start(
   core: ClientCore,
   step: ScaleStep,
   call: CallOptions,
-): Promise<{ readonly configNumber: number } | { readonly leader: string }> {
-  const change = { requestId: core.requestId(), plan: false };
+  plan = false,
+): Promise<
+  { readonly configNumber: number; readonly plan?: MovePlan | undefined } | { readonly leader: string }
+> {
+  const change = { requestId: core.requestId(), plan };
   if (step.kind === 'join') {
     const groups = Object.entries(step.groups).map(([gid, stores]) => ({ gid: Number(gid), stores }));
     return adminCall(core, 'join', { ...change, groups }, call);

@@ -3,6 +3,7 @@ export type ScaleStep =
   | { readonly kind: 'undrain' | 'drain'; readonly store: string }
   | { readonly kind: 'join'; readonly groups: Readonly<Record<number, readonly string[]>> }
   | { readonly kind: 'leave'; readonly gids: readonly number[] }
+  | { readonly kind: 'rebalance' }
   | { readonly kind: 'replace'; readonly gid: number; readonly from: string; readonly to: string }
   | { readonly kind: 'cancelReplace'; readonly gid: number }
   | { readonly kind: 'setLearners'; readonly gid: number; readonly stores: readonly string[] }

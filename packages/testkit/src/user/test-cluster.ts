@@ -241,6 +241,15 @@ export class TestCluster implements Disposable {
     }, `the disk of ${store} takes ${ms} ms longer`);
   }
 
+  /** Sets the free space of the store's disk, which writes do not change. `recover` restores it. */
+  freeSpace(store: string, bytes: number): void {
+    const victim = this.#store(store);
+    const freeBytes = wholeNumber('free space', bytes, 1, Number.MAX_SAFE_INTEGER);
+    this.#act(() => {
+      victim.freeBytes = freeBytes;
+    }, `the disk of ${store} has ${bytes} bytes left`);
+  }
+
   /** Removes all network partitions and delays. Messages in flight are delivered. */
   heal(): void {
     const { links, hub } = this.#cluster.world;

@@ -94,7 +94,7 @@ function lostReplicas(context: FindingContext): void {
 
 /** Reports shards without an owner. A shard that has never had an owner indicates incomplete setup, not an outage. */
 function unassignedShards({ config, addProblem }: FindingContext): void {
-  const { shards, stores, groups } = config;
+  const { shards, groups } = config;
   const unowned = shards.filter(({ owner }) => owner === 0);
   if (unowned.length === 0 || config.number === 0) return;
   const what = `${unowned.length} of ${shards.length} shards belong to no group yet`;
@@ -109,14 +109,12 @@ function unassignedShards({ config, addProblem }: FindingContext): void {
     });
     return;
   }
-  const gid = 1 + Math.max(0, ...groups.map((group) => group.gid));
-  const ids = stores.slice(0, 3).map(({ storeId }) => storeId);
   addProblem({
     severity: 'warning',
     what,
     evidence: groups.length === 0 ? 'there is no data group' : '',
-    next: 'create a group to own them',
-    command: shell`flotilla join ${gid} --stores ${ids.join(',')}`,
+    next: 'create groups to own them',
+    command: 'flotilla scale',
   });
 }
 
