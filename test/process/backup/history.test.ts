@@ -145,6 +145,10 @@ test('names the periods that have no points or an unreadable file', async () => 
       (copy: string) => truncateSync(join(copy, id, '..', 'manifest.json'), 100),
       { unseen: [{ reason: 'unreadable' }] },
     ],
+    [
+      (copy: string) => rmSync(join(copy, id, '..', 'manifest.json')),
+      { code: 0, unseen: [{ reason: 'no-manifest' }] },
+    ],
   ] as const) {
     const copy = temporaryDirectory();
     cpSync(dest, copy, { recursive: true });

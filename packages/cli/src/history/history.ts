@@ -1,24 +1,30 @@
 import { BackupError } from '@flotilla/client';
 import { listBackups } from '../backup/catalog.ts';
+import type { Destination } from '../backup/destination.ts';
 import { durationOption } from '../backup/follow.ts';
 import { openDestination } from '../backup/open-store.ts';
-import { type Instant, instantAt, isPoint, listInstants, timeText } from '../backup/periods.ts';
+import { type Instant, isPoint, listInstants, timeText } from '../backup/periods.ts';
 import type { Context, Options } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
+import { newestSource } from '../restore/choose-source.ts';
+import { listUnusable } from '../restore/unusable-backups.ts';
 import { bytesOfArgument } from '../text/bytes.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
 import { printDeletion, printEntry, printHeader } from './history-report.ts';
 import { LargestDeletion } from './largest-deletion.ts';
-import { type Change, readHistory, type Unseen, unreadableBackups } from './read-history.ts';
+import { type Change, readHistory, type Unseen, unusablePeriods } from './read-history.ts';
 
 /** Returns the flags that select an instant: its time if a restore would choose it by that, and otherwise its ID. */
-function flagsFor(instants: readonly Instant[], { id, time }: Instant): string[] {
+async function flagsFor(store: Destination, before: Instant): Promise<string[]> {
+  const at = timeText(before.time);
   try {
-    if (instantAt(instants, time).id === id) return ['--at', timeText(time)];
+    const { chosen } = await newestSource(store, undefined, at, undefined);
+    // A point that was taken during a full backup has two files.
+    if (chosen.time === before.time && isPoint(chosen) === isPoint(before)) return ['--at', at];
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
   }
-  return ['--id', id];
+  return ['--id', before.id];
 }
 
 function progressOf(progress: LoggedProgress, points: readonly Instant[]): (point?: Instant) => void {
@@ -45,6 +51,7 @@ export async function history({ output }: Context, location: string, options: Op
       'not-found',
       `there is no complete backup in ${store.location}: check the location`,
     );
+  const unusable = await listUnusable(store, backups);
   const instants = await listInstants(store, backups);
   const progress = new LoggedProgress(output, 'reading', 'points');
   using _ = { [Symbol.dispose]: () => progress.clear() };
@@ -70,7 +77,7 @@ export async function history({ output }: Context, location: string, options: Op
     }
     progress.clear();
     const { found } = deletion;
-    if (found !== undefined) await printDeletion(output, found, flagsFor(instants, found.before));
+    if (found !== undefined) await printDeletion(output, found, await flagsFor(store, found.before));
     else if (!output.json)
       await output.line(
         own.some(isPoint)
@@ -78,6 +85,6 @@ export async function history({ output }: Context, location: string, options: Op
           : 'This cluster has no restore points. Choose a backup from flotilla backup list.',
       );
   }
-  for await (const entry of unreadableBackups(request, backups)) await print(entry);
+  for (const entry of unusablePeriods(unusable, instants)) if (entry.to >= since) await print(entry);
   if (!isComplete) throw new QuietExit(ExitCode.degraded);
 }

@@ -1,8 +1,9 @@
 import { must, plural } from '@flotilla/base';
-import { BackupError, countChanges, listRestorePoints } from '@flotilla/client';
-import { type Listed, startTime } from '../backup/catalog.ts';
+import { BackupError, countChanges } from '@flotilla/client';
+import { startTime } from '../backup/catalog.ts';
 import type { Destination } from '../backup/destination.ts';
 import type { Instant } from '../backup/periods.ts';
+import type { Unusable } from '../restore/unusable-backups.ts';
 
 /** Joins the restore points of all backups into the history of one prefix (decision 142). */
 
@@ -18,7 +19,7 @@ export interface Change {
 /** A period whose changes are not listed. */
 export interface Unseen {
   readonly event: 'unseen';
-  readonly reason: 'no-points' | 'branch' | 'unreadable';
+  readonly reason: 'no-points' | 'no-manifest' | 'branch' | 'unreadable';
   readonly from: number;
   readonly to: number;
   readonly message: string;
@@ -37,17 +38,18 @@ function unseen(reason: Unseen['reason'], from: number, to: number, message: str
   return { event: 'unseen', reason, from, to, message };
 }
 
-/** Yields the period of each backup whose manifest cannot be read. Its cluster is unknown. */
-export async function* unreadableBackups(
-  { store, since }: Request,
-  backups: readonly Listed[],
-): AsyncGenerator<Unseen> {
-  for (const backup of backups) {
-    if (backup.state !== 'unreadable') continue;
-    const from = startTime(backup.id);
-    const to = (await listRestorePoints(store, backup.id)).at(-1)?.time ?? from;
-    if (to >= since) yield unseen('unreadable', from, to, backup.problem);
-  }
+/** Returns the periods of the backups without a readable manifest, whose cluster is unknown. */
+export function unusablePeriods(unusable: readonly Unusable[], instants: readonly Instant[]): Unseen[] {
+  const listed = new Set(instants.map(({ time }) => time));
+  return unusable.flatMap((backup) => {
+    const { id, pointTimes } = backup;
+    const from = pointTimes[0] ?? startTime(id);
+    const to = pointTimes.at(-1) ?? from;
+    if (backup.state === 'unreadable') return unseen('unreadable', from, to, backup.problem);
+    // The points of a running backup are normally also stored with the previous one.
+    if (pointTimes.every((time) => listed.has(time))) return [];
+    return unseen('no-manifest', from, to, `backup ${id} is still running, or has lost its manifest`);
+  });
 }
 
 /** `chain` is a backup and its points. `states` has the points that were listed with an earlier backup. */

@@ -33,7 +33,7 @@ export async function chooseSource(
   if (at !== undefined && id?.includes('/point-'))
     throw new CommandFailure('--id names a restore point, which has its own time: omit --at');
   const choice =
-    id !== undefined && at === undefined ? await named(store, id) : await newest(store, id, at, liveId);
+    id !== undefined && at === undefined ? await named(store, id) : await newestSource(store, id, at, liveId);
   report(output, choice);
   return choice.chosen.id;
 }
@@ -45,7 +45,7 @@ async function named(store: Destination, id: string): Promise<Choice> {
 }
 
 /** Points are candidates only with `at`. */
-async function newest(
+export async function newestSource(
   store: Destination,
   id: string | undefined,
   at: string | undefined,

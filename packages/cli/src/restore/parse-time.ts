@@ -49,6 +49,8 @@ export function parseTime(given: string, now: number, lastTime = 0): number {
   const time =
     Date.parse(iso) - (sign === '-' ? -60_000 : 60_000) * (60 * Number(zoneHours) + Number(zoneMinutes));
   if (time > Math.max(now, lastTime) + FUTURE_MS_MAX)
-    throw new CommandFailure(`--at: ${quoted} is in the future: check its time zone, or use --at latest`);
+    throw new CommandFailure(
+      `--at: ${quoted} is in the future: check its time zone, or see flotilla backup list`,
+    );
   return time;
 }

@@ -5,7 +5,7 @@ import { type Instant, timeText } from '../backup/periods.ts';
 import { instantText } from '../backup/positions.ts';
 
 /** A backup without a readable manifest. Only the names of its points have the cluster's time; its ID does not. */
-type Unusable = Extract<Listed, { state: 'incomplete' | 'unreadable' }> & {
+export type Unusable = Extract<Listed, { state: 'incomplete' | 'unreadable' }> & {
   readonly pointTimes: readonly number[];
 };
 
