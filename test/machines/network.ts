@@ -14,7 +14,8 @@ export function createBridge(): void {
   // `ip netns` keeps its names in /run.
   execFileSync('mount', ['-t', 'tmpfs', 'none', '/run']);
   ip('link set lo up');
-  ip('link add switch type bridge');
+  // Otherwise the bridge takes the MAC address of a port, and changes it when that port is removed.
+  ip('link add switch address 02:00:00:00:00:01 type bridge');
   ip(`address add ${hostOf(254)}/24 dev switch`);
   ip('link set switch up');
 }

@@ -63,8 +63,10 @@ async function checkPlacement({ admin }: Db): Promise<void> {
   const { number: last } = await admin.config();
   for (let number = 1; number <= last; number++) {
     const { controller, groups } = await admin.config(number);
-    for (const { gid, replicas } of [controller, ...groups]) {
-      const voters = replicas.map(({ storeId }) => storeId);
+    for (const { gid, replicas, change } of [controller, ...groups]) {
+      // A new replica votes before the config lists it.
+      const places = change === undefined ? replicas : [...replicas, change.add];
+      const voters = [...new Set(places.map(({ storeId }) => storeId))];
       const machines = new Set(voters.map((id) => id.split('.')[0]));
       assert.equal(machines.size, voters.length, `config ${number} has group ${gid} on ${voters.join()}`);
     }
