@@ -215,11 +215,7 @@ describe('a merged scan and a prepared transaction', () => {
     prepare(rig, { shard: 1, checks: [], writes: [{ key: bytes('c'), value: bytes('new'), ttl: 0 }] });
     const commit = (): void => {
       const attempt = { session: sessionOf(rig.now), floor: 0, seq: 0 };
-      rig.apply(
-        recoveryEntry([
-          { ...transactionFields(1, { op: Op.resolve, attempt, commits: true }), epoch: EPOCH },
-        ]),
-      );
+      rig.apply(recoveryEntry([transactionFields(1, { op: Op.resolve, attempt, commits: true })]));
     };
     expect(inSteps(rig, merging([1, 2]), commit)).toEqual(NOT_MERGED);
     expect(rig.get('c', 1)).toMatchObject({ value: bytes('new') });
