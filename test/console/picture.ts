@@ -15,7 +15,7 @@ const WIDTH = 1_280;
 
 const options = readOptions('Takes a picture of the console. Run it on an idle machine.', {
   out: { fallback: 'docs/images/console.png', help: 'the file to write' },
-  seconds: { fallback: '270', help: 'length of the load; the charts show five minutes' },
+  seconds: { fallback: '310', help: 'length of the load; the charts show five minutes' },
 });
 
 async function startCluster(): Promise<Cluster> {
@@ -42,8 +42,9 @@ try {
   const loadMs = 1_000 * positiveOption(options, 'seconds');
   await using browser = await launchChromium(must(findChromium(), 'Chromium on PATH'));
   const page = await browser.newPage({ viewport: { width: WIDTH, height: 900 } });
+  page.setDefaultTimeout(120_000);
   const { endpoints } = await startCluster();
-  await using db = await connect({ endpoints });
+  await using db = await connect({ endpoints, timeoutMs: 60_000 });
   await db.putMany(Array.from({ length: KEYS }, (_, at) => [`orders/${at}`, VALUE] as const));
   await testedBinary
     .spawn(['backup', 'follow', temporaryDirectory(), '--json', '--endpoints', endpoints.join()])
