@@ -416,6 +416,18 @@ describe('conditions and expiry', () => {
     expect(await runInProcess(['dump', ''])).toMatchObject({ code: 0, out: line });
   });
 
+  test.each([
+    ['a', '{"key":"a","value":"v","expiresAt":"2030-01-01T00:00:00.009Z"}\n'],
+    ['ab', ''],
+  ])('dump scans a key again if it keeps changing, and finds %s', async (key, line) => {
+    scan.mockImplementation(
+      ({ limit } = {}) => Readable.from([limit === 1 ? found(key, 9) : found('a', 60_000)]) as never,
+    );
+    expiry.mockResolvedValue({ ttl: 7, at: NOW + 7, version: 2 });
+    get.mockResolvedValue(new KeyRecord('a', Buffer.from('a'), Buffer.from('new'), 3, 1));
+    expect(await runInProcess(['dump', ''])).toMatchObject({ code: 0, out: line });
+  });
+
   test('dump continues with a warning when it meets a store that does not report TTLs', async () => {
     scan.mockImplementation(async function* ({ withTtl, after } = {}) {
       if (after === undefined) yield found('a');

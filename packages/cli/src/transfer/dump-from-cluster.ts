@@ -27,6 +27,23 @@ async function* dumpedRecords(
   }
 }
 
+function endOf(ttl: number | undefined, now: number): number {
+  return ttl !== undefined && Number.isFinite(ttl) ? now + ttl : 0;
+}
+
+/** Reads a value and its TTL atomically. This asks every shard, and the expiry is early by up to the duration of the call. */
+async function scanOne(database: Db, key: Uint8Array, read: ReadOptions): Promise<SavedRecord | undefined> {
+  const now = Date.now();
+  for await (const { keyBytes, value, ttl } of database.scan({
+    prefix: key,
+    limit: 1,
+    withTtl: true,
+    ...read,
+  }))
+    if (keyBytes.length === key.length) return { key, value, expiresAt: endOf(ttl, now) };
+  return undefined;
+}
+
 /**
  * Reads the time at which a scanned record expires. Its TTL counts from the read of its page, which can be long ago if the
  * output is slow. Returns undefined if the record is gone.
@@ -38,15 +55,12 @@ async function withExpiry(
 ): Promise<SavedRecord | undefined> {
   const key = scanned.keyBytes;
   if (!Number.isFinite(scanned.ttl)) return { key, value: scanned.value, expiresAt: 0 };
-  const first = await database.expiry(key, read);
-  // The old value must not get the expiry of a new one.
-  const [record, expiry] =
-    first === undefined || first.version === scanned.version
-      ? [scanned, first]
-      : await Promise.all([database.get(key, read), database.expiry(key, read)]);
-  if (record === undefined || expiry === undefined) return undefined;
-  const expiresAt = Number.isFinite(expiry.ttl) ? (expiry.at ?? Date.now() + expiry.ttl) : 0;
-  return { key, value: record.value, expiresAt };
+  const expiry = await database.expiry(key, read);
+  if (expiry === undefined) return undefined;
+  // A value must not get the expiry of another version.
+  const record = expiry.version === scanned.version ? scanned : await database.get(key, read);
+  if (record?.version !== expiry.version) return scanOne(database, key, read);
+  return { key, value: record.value, expiresAt: expiry.at ?? endOf(expiry.ttl, Date.now()) };
 }
 
 /** Prints the records of a prefix in key order. */
