@@ -109,6 +109,22 @@ test("the archiver's unit has the command and the variables of the guide", () =>
   for (const value of values) expect(guide).toContain(value.replace(INSTALLED, 'flotilla'));
 });
 
+test("the archiver's unit restarts it without limit during an outage, but not after a final error", async () => {
+  const follow = [
+    'backup',
+    'follow',
+    join(shell.cwd, 'backups'),
+    '--endpoints',
+    address(1),
+    '--timeout',
+    '200ms',
+  ];
+  expect((await call(follow)).code).toBe(3);
+  const { code } = await call([...follow, '--encryption-key', join(shell.cwd, 'absent.key')]);
+  expect(archiverUnit).toContain(`\nRestartPreventExitStatus=${code}\n`);
+  expect(archiverUnit).toContain('\nStartLimitIntervalSec=0\n');
+});
+
 test("the settings and the unit's command start a secured cluster", async () => {
   await outputOf(paste(block('2. Create certificates')));
   const ownPaths = (text: string): string =>
