@@ -68,7 +68,7 @@ export { BACKUP_INCREMENTS_MAX, needsOldKey } from './backup/chain.ts';
 export type { BackupOptions } from './backup/create-backup.ts';
 export type { BackupProgress } from './backup/each-shard.ts';
 export { encryptedBackupStore } from './backup/encryption.ts';
-export { isBackupId } from './backup/names.ts';
+export { backupStartTime, isBackupId, isLongBefore } from './backup/names.ts';
 export { type OpenBackupOptions, openBackup } from './backup/open-backup.ts';
 export { listRestorePoints, type RestorePoint } from './backup/points/catalog.ts';
 export { countChanges } from './backup/points/count-changes.ts';

@@ -1,13 +1,16 @@
 import { Readable } from 'node:stream';
 import { beforeEach, expect, test } from 'vitest';
 import { listBackups } from '../../../packages/cli/src/backup/catalog.ts';
+import type { Destination } from '../../../packages/cli/src/backup/destination.ts';
 import { readPrunePlan } from '../../../packages/cli/src/backup/prune.ts';
 import { writeManifest } from '../../../packages/client/src/backup/manifest.ts';
 import { newBackupId } from '../../../packages/client/src/backup/names.ts';
 import { newPointName, type PointName } from '../../../packages/client/src/backup/points/catalog.ts';
+import { backupsOf } from '../../../packages/client/src/backup/points/point-chain.ts';
 import { writePointFile } from '../../../packages/client/src/backup/points/point-file.ts';
 import { choose, memoryDestination } from '../../support/store/choose-source.ts';
 
+const DAY = 86_400;
 const files = new Map<string, Uint8Array>();
 const store = memoryDestination(files);
 beforeEach(() => files.clear());
@@ -69,12 +72,11 @@ test("files that were dated by a wrong clock are ordered and pruned by the clust
   expect(removed).toMatchObject([{ id: oldest }]);
 });
 
-test.each([
-  [30, 115],
-  [-30, 85],
-])('a point that is misdated by %i s is not chosen or skipped by its name', async (ahead, second) => {
-  const [, point] = await add([10, 100], { ahead });
-  await expect(choose(store, { at: at(second) })).rejects.toThrow(`--id ${point}`);
+test.each([-35, 0, 35])('points that are misdated by %i s are chosen by their real time', async (ahead) => {
+  const ids = await add([0, 10, 20, 30, 40, 50, 60, 70], { ahead });
+  for (let second = 0; second < 80; second += 5)
+    expect((await choose(store, { at: at(second) })).id).toBe(ids[Math.floor(second / 10)]);
+  await expect(choose(store, { at: at(-1) })).rejects.toThrow(`earliest recoverable time is ${at(0)}`);
 });
 
 test('revisions decide within the skew of log times, and contradict the times beyond it', async () => {
@@ -90,7 +92,7 @@ test.each<[[number, ...number[]], string | undefined]>([
   [[10, 15, 30], 'has a restore point of'],
   [[10], 'may have later writes'],
 ])(
-  'an unreadable backup is skipped only if its points show that it is older: %j',
+  'a recent unreadable backup is skipped only if its points show that it is older: %j',
   async (seconds, problem) => {
     const [unreadable] = await add(seconds);
     files.set(`${unreadable}/manifest.json`, Uint8Array.of(0));
@@ -101,3 +103,76 @@ test.each<[[number, ...number[]], string | undefined]>([
     expect(await choose(store, { at: 'latest', id })).toMatchObject({ id });
   },
 );
+
+async function addCorrupt(seconds: [number, ...number[]]): Promise<string | undefined> {
+  const [id] = await add(seconds);
+  files.set(`${id}/manifest.json`, Uint8Array.of(0));
+  return id;
+}
+
+/** The store, with a storage error for each name that has the prefix. */
+function denying(prefix = ''): Destination {
+  const allowed = (name: string): string => {
+    if (name.startsWith(prefix)) throw new Error('permission denied');
+    return name;
+  };
+  return { ...store, read: (name) => store.read(allowed(name)), files: (name) => store.files(allowed(name)) };
+}
+
+test('an unreadable backup is skipped if its ID is over a day older than the ID and the time of the choice', async () => {
+  const old = await addCorrupt([0]);
+  for (const [second, ahead] of [
+    [DAY, 900],
+    [DAY + 10, -10],
+  ] as const) {
+    const [id] = await add([second], { ahead });
+    await expect(choose(store, {})).rejects.toThrow(`add --id ${id}`);
+  }
+  const [id] = await add([DAY + 20]);
+  for (const options of [{}, { at: 'latest' }])
+    expect(await choose(store, options)).toEqual({
+      id,
+      notes: expect.stringContaining(`${old} was skipped`),
+    });
+});
+
+test('a later unreadable backup blocks only the times that the chosen points do not cover', async () => {
+  const [id, point] = await add([10, 20, 30]);
+  await addCorrupt([4 * DAY, 4 * DAY + 10]);
+  expect((await choose(store, { at: at(25) })).id).toBe(point);
+  for (const options of [{}, { at: at(35) }, { at: 'latest' }])
+    await expect(choose(store, options)).rejects.toThrow(`add --id ${id}`);
+  const [manual] = await add([40]);
+  expect((await choose(store, { at: at(40) })).id).toBe(manual);
+});
+
+test('a storage error stops restores and the archiver only for a recent backup, and pruning for any', async () => {
+  const [old, point] = await add([0, 10]);
+  const [recent] = await add([20]);
+  await expect(choose(denying(old), {})).rejects.toThrow(`permission denied. To use the backup of ${at(20)}`);
+  await expect(choose(denying(point), { at: 'latest' })).rejects.toThrow(`add --id ${recent}`);
+  await expect(backupsOf(denying(old))).rejects.toMatchObject({ reason: 'storage' });
+  expect((await choose(denying(old), { at: 'latest', id: recent })).id).toBe(recent);
+  expect((await choose(denying(point), {})).id).toBe(recent);
+
+  const [id] = await add([2 * DAY]);
+  expect(await choose(denying(old), {})).toEqual({
+    id,
+    notes: expect.stringContaining(`${old} was skipped`),
+  });
+  expect(await backupsOf(denying(old))).toMatchObject([{ id }, { id: recent }]);
+  for (const denied of [denying(old), denying(point)]) {
+    expect((await choose(denied, { at: 'latest' })).id).toBe(id);
+    const plan = listBackups(denied).then((backups) => readPrunePlan(denied, backups, 1, undefined));
+    await expect(plan).rejects.toMatchObject({ reason: 'storage' });
+  }
+});
+
+test('an incomplete backup is named if its ID is later', async () => {
+  const [earlier, later] = [newBackupId(timeOf(10)), newBackupId(timeOf(30))];
+  for (const id of [earlier, later]) files.set(`${id}/start.json`, Buffer.from('{}'));
+  await add([20]);
+  const { notes } = await choose(store, {});
+  expect(notes).toContain(`${later} was skipped`);
+  expect(notes).not.toContain(earlier);
+});

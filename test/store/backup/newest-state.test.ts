@@ -1,5 +1,5 @@
 import { FlotillaError, Prng } from '@flotilla/base';
-import { isBackupId, openBackup, openRestorePoint, readBackupInfo } from '@flotilla/client';
+import { backupStartTime, isBackupId, openBackup, openRestorePoint, readBackupInfo } from '@flotilla/client';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { listBackups } from '../../../packages/cli/src/backup/catalog.ts';
 import type { Destination } from '../../../packages/cli/src/backup/destination.ts';
@@ -92,8 +92,19 @@ class Scenario {
     const result = await restore(store, at).catch(expectKnown);
     if (result === undefined) return false;
 
-    const { records, notes } = result;
-    const candidates = present.filter(
+    const { id, records, notes } = result;
+    // The two cases in which decision 141 skips an unreadable backup without points.
+    const isExcused = ({ name: file, storedAt }: Stored): boolean => {
+      const backupId = file.split('/')[0] as string;
+      if (!notes.includes(`${backupId} was skipped, because it is unreadable`) || file !== manifestOf(file))
+        return false;
+      const isContinued = present.some(
+        (each) => manifestOf(each.name) === manifestOf(`${id}/`) && each.storedAt > (time ?? LATEST),
+      );
+      return isContinued || storedAt - backupStartTime(backupId) > 86_400_000;
+    };
+    const required = present.filter((each) => !isExcused(each));
+    const candidates = required.filter(
       (each) => at !== undefined || (each.name.endsWith('.json') && files.has(each.name)),
     );
     const written = this.#roundEnds.filter((end) => end <= (time ?? LATEST)).length;
@@ -102,7 +113,7 @@ class Scenario {
       newestAt(candidates, time ?? LATEST),
     );
     expect(records, `a later state for ${what}`).toBeLessThanOrEqual(written);
-    if (at === undefined && records < newestAt(present, LATEST)) expect(notes).toContain('--at latest');
+    if (at === undefined && records < newestAt(required, LATEST)) expect(notes).toContain('--at latest');
     return true;
   }
 
@@ -170,12 +181,15 @@ function expectKnown(error: unknown): undefined {
   if (!(error instanceof FlotillaError || error instanceof CommandFailure)) throw error;
 }
 
-async function restore(store: Destination, at: unknown): Promise<{ records: number; notes: string }> {
+async function restore(
+  store: Destination,
+  at: unknown,
+): Promise<{ id: string; records: number; notes: string }> {
   const { id, notes } = await choose(store, { at });
   const source = await (isBackupId(id)
     ? openBackup(store, id)
     : openRestorePoint(store, id, { temporaryFile: memoryFile }));
-  return { records: recordsOf(source), notes };
+  return { id, records: recordsOf(source), notes };
 }
 
 const successes: boolean[] = [];

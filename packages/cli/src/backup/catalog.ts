@@ -3,6 +3,7 @@ import {
   BackupError,
   type BackupErrorReason,
   type BackupInfo,
+  backupStartTime,
   isBackupId,
   readBackupBase,
   readBackupInfo,
@@ -30,11 +31,6 @@ export type Listed =
       readonly problem: string;
     };
 
-/** The time at which a backup started, by the clock of its command. Its directory exists briefly before its first file. */
-export function startTime(id: string): number {
-  return Date.parse(id.replace(/^(....)(..)(..)T(..)(..)(.{6}Z).*/, '$1-$2-$3T$4:$5:$6'));
-}
-
 /** Returns the IDs of the backups, sorted. Other directories in the destination are ignored. */
 export async function backupIds(store: Destination): Promise<string[]> {
   return (await store.directories()).filter(isBackupId).sort();
@@ -49,7 +45,11 @@ async function infoIfComplete(store: Destination, id: string): Promise<BackupInf
   }
 }
 
-async function describe(store: Destination, id: string, wrongKeys: BackupError[]): Promise<Listed> {
+async function describe(
+  store: Destination,
+  id: string,
+  onError: (error: BackupError) => void,
+): Promise<Listed> {
   try {
     const info = await infoIfComplete(store, id);
     if (info !== undefined) return { state: 'complete', ...info };
@@ -63,8 +63,8 @@ async function describe(store: Destination, id: string, wrongKeys: BackupError[]
       modifiedAt: files.reduce((last, { modifiedAt }) => Math.max(last, modifiedAt), 0),
     };
   } catch (error) {
-    if (!(error instanceof BackupError) || error.reason === 'storage') throw error;
-    if (error.reason === 'wrong-key') wrongKeys.push(error);
+    if (!(error instanceof BackupError)) throw error;
+    onError(error);
     return { state: 'unreadable', id, reason: error.reason, problem: error.message };
   }
 }
@@ -80,14 +80,24 @@ export function chainOf(backup: Listed, backups: readonly Listed[]): Listed[] {
   return chain;
 }
 
-/** Describes the backups, oldest first. A wrong key is an error only if it opens none of them. */
-export async function listBackups(store: Destination): Promise<Listed[]> {
+/**
+ * Describes the backups, oldest first. A wrong key is an error only if it opens none of them. `storageErrors` says whether a
+ * failed read ends the listing, or makes that backup unreadable.
+ */
+export async function listBackups(
+  store: Destination,
+  storageErrors: 'fail' | 'unreadable' = 'fail',
+): Promise<Listed[]> {
   const backups: Listed[] = [];
   const wrongKeys: BackupError[] = [];
-  for (const id of await backupIds(store)) backups.push(await describe(store, id, wrongKeys));
+  const onError = (error: BackupError): void => {
+    if (error.reason === 'storage' && storageErrors === 'fail') throw error;
+    if (error.reason === 'wrong-key') wrongKeys.push(error);
+  };
+  for (const id of await backupIds(store)) backups.push(await describe(store, id, onError));
   const wrongKey = wrongKeys.at(-1);
   if (wrongKey !== undefined && !backups.some(({ state }) => state === 'complete')) throw wrongKey;
-  const timeOf = (backup: Listed): number => ('time' in backup ? backup.time : startTime(backup.id));
+  const timeOf = (backup: Listed): number => ('time' in backup ? backup.time : backupStartTime(backup.id));
   backups.sort((left, right) => timeOf(left) - timeOf(right));
   return backups.map((backup) => {
     if (backup.state !== 'complete') return backup;

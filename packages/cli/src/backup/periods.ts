@@ -116,7 +116,8 @@ export function instantAt(all: readonly Instant[], time: number, liveId?: string
     .at(-1);
   const periods = periodsOf(instants);
   const next = periods.find(({ from }) => from > time);
-  if (chosen === undefined) {
+  // A misdated point can have an earlier time than its backup.
+  if (chosen === undefined || !instants.some((each) => !isPoint(each) && each.time <= time)) {
     throw new BackupError(
       'not-found',
       next === undefined

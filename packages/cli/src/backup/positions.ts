@@ -7,6 +7,8 @@ import { type Instant, isPoint, timeText } from './periods.ts';
 export interface Positioned extends Instant {
   /** Absent if the file of a point is unreadable. The time is then that of its name. */
   readonly revisions?: readonly number[];
+  /** Why the file is unreadable. */
+  readonly error?: BackupError;
 }
 
 /**
@@ -21,33 +23,41 @@ async function withPosition(store: Destination, instant: Instant): Promise<Posit
   try {
     return { ...instant, ...(await readBackupPosition(store, instant.id)) };
   } catch (error) {
-    if (!(error instanceof BackupError) || error.reason === 'storage') throw error;
-    return instant;
+    if (!(error instanceof BackupError)) throw error;
+    return { ...instant, error };
   }
 }
 
-/** Returns the last instant of each backup at or before a time. The files on both sides of the time must agree with their names. */
+/**
+ * Searches a backup and its points by the times in their files, because release 0.4.0 named points by the archiver's clock. It
+ * starts with the two whose names surround the time, which normally suffice.
+ */
+async function searchChain(
+  store: Destination,
+  chain: readonly Instant[],
+  time: number,
+): Promise<Positioned | undefined> {
+  const named = chain.findLastIndex((instant) => instant.time <= time);
+  let found: Positioned | undefined;
+  for (let [low, high] = [0, named < 0 ? 0 : chain.length]; low < high; ) {
+    const at = [named, named + 1].find((each) => low <= each && each < high) ?? (low + high) >>> 1;
+    const position = await withPosition(store, chain[at] as Instant);
+    if (position.time <= time) [found, low] = [position, at + 1];
+    else high = at;
+  }
+  return found;
+}
+
+/** Returns the last instant of each backup at or before a time. */
 export async function positionsAt(
   store: Destination,
   instants: readonly Instant[],
   time: number,
 ): Promise<Positioned[]> {
-  const read = async (named: Instant): Promise<Positioned> => {
-    const found = await withPosition(store, named);
-    if (found.time <= time === named.time <= time) return found;
-    throw new BackupError(
-      'not-found',
-      `the archiver's clock was wrong: the restore point listed at ${timeText(named.time)} has the cluster's state of ${timeText(found.time)}. ` +
-        `Select a point by the name of its file instead of --at, like --id ${named.id}`,
-    );
-  };
   const positions: Positioned[] = [];
   for (const chain of Map.groupBy(instants, ({ backupId }) => backupId).values()) {
-    const at = chain.findLastIndex((instant) => instant.time <= time);
-    const [last, next] = [chain[at], chain[at + 1]];
-    if (last === undefined) continue;
-    positions.push(await read(last));
-    if (next !== undefined) await read(next);
+    const found = await searchChain(store, chain, time);
+    if (found !== undefined) positions.push(found);
   }
   return positions;
 }

@@ -1,8 +1,14 @@
-import { BackupError, type BackupInfo, openBackup, readBackupPosition } from '@flotilla/client';
+import {
+  BackupError,
+  type BackupInfo,
+  backupStartTime,
+  openBackup,
+  readBackupPosition,
+} from '@flotilla/client';
 import { CommandFailure, ExitCode } from '../failure.ts';
 import type { Output } from '../output.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
-import { chainOf, type Listed, startTime } from './catalog.ts';
+import { chainOf, type Listed } from './catalog.ts';
 import type { Destination } from './destination.ts';
 import { forksOf, type Instant, isPoint, listInstants } from './periods.ts';
 import { continues } from './positions.ts';
@@ -104,7 +110,7 @@ export function planPrune(
     }
     let successor: BackupInfo | undefined;
     if (backup.state === 'incomplete') {
-      if (now - Math.max(backup.modifiedAt, startTime(backup.id)) > ABANDONED_AFTER_MS)
+      if (now - Math.max(backup.modifiedAt, backupStartTime(backup.id)) > ABANDONED_AFTER_MS)
         successor = counted[0];
     } else {
       const end = ends.get(backup.id);

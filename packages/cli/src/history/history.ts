@@ -45,7 +45,7 @@ export async function history({ output }: Context, location: string, options: Op
   const prefix = bytesOfArgument(String(options.prefix), '--prefix', options.hex === true);
   const since = Date.now() - (durationOption(options, 'since') ?? Number.POSITIVE_INFINITY);
   const store = await openDestination(output, location, options);
-  const backups = await listBackups(store);
+  const backups = await listBackups(store, 'unreadable');
   if (backups.every(({ state }) => state === 'incomplete'))
     throw new BackupError(
       'not-found',

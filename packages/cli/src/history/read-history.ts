@@ -1,6 +1,5 @@
 import { must, plural } from '@flotilla/base';
-import { BackupError, countChanges } from '@flotilla/client';
-import { startTime } from '../backup/catalog.ts';
+import { BackupError, backupStartTime, countChanges } from '@flotilla/client';
 import type { Destination } from '../backup/destination.ts';
 import type { Instant } from '../backup/periods.ts';
 import type { Unusable } from '../restore/unusable-backups.ts';
@@ -43,7 +42,7 @@ export function unusablePeriods(unusable: readonly Unusable[], instants: readonl
   const listed = new Set(instants.map(({ time }) => time));
   return unusable.flatMap((backup) => {
     const { id, pointTimes } = backup;
-    const from = pointTimes[0] ?? startTime(id);
+    const from = pointTimes[0] ?? backupStartTime(id);
     const to = pointTimes.at(-1) ?? from;
     if (backup.state === 'unreadable') return unseen('unreadable', from, to, backup.problem);
     // The points of a running backup are normally also stored with the previous one.
@@ -78,7 +77,7 @@ async function* readChain(
       states.add(state);
     }
   } catch (error) {
-    if (!(error instanceof BackupError) || error.reason === 'storage') throw error;
+    if (!(error instanceof BackupError)) throw error;
     yield unseen('unreadable', readUntil, end.time, error.message);
     return;
   }

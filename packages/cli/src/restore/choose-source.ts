@@ -8,7 +8,7 @@ import type { Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import type { Output } from '../output.ts';
 import { parseTime } from './parse-time.ts';
-import { checkNotNewer, listUnusable } from './unusable-backups.ts';
+import { checkCompared, checkUnusable, listUnusable } from './unusable-backups.ts';
 
 const LATEST = Number.POSITIVE_INFINITY;
 
@@ -44,6 +44,10 @@ async function named(store: Destination, id: string): Promise<Choice> {
   return { chosen: { id, backupId, clusterId, time }, warnings: [] };
 }
 
+function lastTimeOf(instants: readonly Instant[]): number {
+  return instants.reduce((last, { time }) => Math.max(last, time), 0);
+}
+
 /** Points are candidates only with `at`. */
 export async function newestSource(
   store: Destination,
@@ -51,33 +55,33 @@ export async function newestSource(
   at: string | undefined,
   liveId: string | undefined,
 ): Promise<Choice> {
-  const backups = (await listBackups(store)).filter((backup) => id === undefined || backup.id === id);
+  const backups = (await listBackups(store, 'unreadable')).filter(
+    (backup) => id === undefined || backup.id === id,
+  );
   if (id !== undefined && backups.length === 0)
     throw new BackupError('not-found', `backup ${id} does not exist: see flotilla backup list`);
   // Listed first, because a running archiver stores each point with the complete backup before the incomplete one.
   const unusable = await listUnusable(store, backups);
   const instants = await listInstants(store, backups);
-  const lastTime = instants.reduce((last, { time }) => Math.max(last, time), 0);
-  const time = at === undefined ? undefined : parseTime(at, Date.now(), lastTime);
-  const unreadable = backups.filter((backup) => backup.state === 'unreadable');
+  const time = at === undefined ? undefined : parseTime(at, Date.now(), lastTimeOf(instants));
   const last = instants.findLast(({ clusterId }) => clusterId === liveId) ?? instants.at(-1);
   if (last === undefined) {
     const none = `there is no complete backup in ${store.location}: check the location, or run flotilla backup create`;
-    const { reason = 'not-found', problem = none } = unreadable.at(-1) ?? {};
+    const { reason = 'not-found', problem = none } =
+      backups.findLast((backup) => backup.state === 'unreadable') ?? {};
     throw new BackupError(reason, problem);
   }
 
   const { clusterId } = time === undefined ? last : instantAt(instants, time, liveId);
   const own = instants.filter((instant) => instant.clusterId === clusterId);
   const candidates = time === undefined ? own.filter((instant) => !isPoint(instant)) : own;
-  const chosen = newestOf(await positionsAt(store, candidates, time ?? LATEST));
-  for (const backup of unusable) checkNotNewer(backup, chosen, time);
-
-  const warnings = unreadable.map((backup) => `backup ${backup.id} was skipped, because ${backup.problem}`);
+  const positions = await positionsAt(store, candidates, time ?? LATEST);
+  const chosen = newestOf(positions);
+  checkCompared(positions, chosen);
+  const warnings = checkUnusable(unusable, own, chosen, time);
   if (time === undefined) {
-    const ends = await positionsAt(store, own.filter(isPoint), LATEST);
     const end = Math.max(
-      ...ends.map((each) => each.time),
+      lastTimeOf(own.filter(isPoint)),
       ...unusable.map((each) => each.pointTimes.at(-1) ?? 0),
     );
     // The latest point of a live cluster already lacks the keys that were deleted.
@@ -93,7 +97,7 @@ export async function newestSource(
 function report(output: Output, { chosen, time, warnings }: Choice): void {
   const { id, clusterId } = chosen;
   if (output.json) {
-    // Programs may expect nothing on standard error from the restore of a backup.
+    // Without `--at`, only a warning is reported, because earlier releases left standard error empty.
     if (time !== undefined || warnings.length > 0)
       output.note(JSON.stringify({ event: 'chosen', id, time: chosen.time, clusterId, warnings }));
     return;

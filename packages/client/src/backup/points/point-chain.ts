@@ -4,7 +4,7 @@ import { BackupError, isNotFound } from '../backup-error.ts';
 import { type BackupInfo, infoOf, readBackupInfo } from '../backup-info.ts';
 import { needsOldKey } from '../chain.ts';
 import { type Manifest, readManifest, signatureError } from '../manifest.ts';
-import { isBackupId, shardFileName } from '../names.ts';
+import { backupStartTime, isBackupId, isLongBefore, shardFileName } from '../names.ts';
 import type { ArchiveStore } from '../ports.ts';
 import { callStore } from '../store-io.ts';
 import { type LinkedPoint, linkPoints, listFiles, newPointName, type PointName } from './catalog.ts';
@@ -30,7 +30,10 @@ function unlessUnusable(error: unknown): undefined {
   if (!isUnusable(error)) throw error;
 }
 
-/** Returns the readable backups of a store, newest first. Only the one with the last ID must have a key of the store. */
+/**
+ * Returns the readable backups of a store, newest first. Only the one with the last ID must have a key of the store. The store
+ * may fail to read much older ones, as it does in an archival storage class.
+ */
 export async function backupsOf(store: ArchiveStore): Promise<BackupInfo[]> {
   const names = await callStore('list the backups', () => store.directories());
   const backups: BackupInfo[] = [];
@@ -38,7 +41,9 @@ export async function backupsOf(store: ArchiveStore): Promise<BackupInfo[]> {
     try {
       backups.push(await readBackupInfo(store, id));
     } catch (error) {
-      const isSkipped = backups.length > 0 && error instanceof BackupError && error.reason !== 'storage';
+      const isSkipped =
+        error instanceof BackupError &&
+        backups.some((later) => error.reason !== 'storage' || isLongBefore(backupStartTime(id), later));
       if (!isSkipped && !isUnusable(error)) throw error;
     }
   }
