@@ -118,6 +118,7 @@ test('counts each change once across full backups in S3, and leads from an empty
   expect(history).toMatchObject({ code: 0, writes: 51, deletes: 50, unseen: [] });
   const flags = history.of('largest-deletion').flatMap((line) => line.flags);
   expect((await run('restore', dest, '--prefix', 'p/', ...flags)).out).toContain('created 50 keys');
+  expect((await run('restore', dest, '--prefix', 'p/', ...flags)).err).toContain('add --overwrite');
 });
 
 test('names the periods that have no points or an unreadable file', async () => {
@@ -127,7 +128,7 @@ test('names the periods that have no points or an unreadable file', async () => 
   expect(err).toContain('backup history');
   expect(err).not.toContain('--at latest');
   await run('backup', 'create', dest);
-  const history = await historyOf(dest, '--prefix', 'p/', '--since', '1h');
+  const history = await historyOf(dest, '--prefix', 'p/', '--since', '1h30m');
   expect(history).toMatchObject({ code: 0, deletes: 50, unseen: [{ reason: 'no-points' }] });
   const { id, at } = history.of('changes').find(({ deletes }) => deletes > 0) as Line;
   expect(history.of('largest-deletion')).toMatchObject([{ flags: ['--at', at] }]);

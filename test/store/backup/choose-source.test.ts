@@ -26,15 +26,15 @@ function at(second: number): string {
 /** Writes a backup and its points as release 0.4.0 did, with a clock that is `ahead` by seconds. Returns their IDs. */
 async function add(
   [first, ...points]: [number, ...number[]],
-  { ahead = 0, lost = 0 } = {},
+  { ahead = 0, lost = 0, clusterId = 'one', records = 0 } = {},
 ): Promise<string[]> {
-  const empty = { shard: 0, recordDigest: { hi: 0, lo: 0 }, records: 0, bytes: 0 };
-  const markAt = (second: number) => ({ ...empty, revision: second - lost, time: timeOf(second) });
+  const totals = { shard: 0, recordDigest: { hi: 0, lo: 0 }, records, bytes: 0 };
+  const markAt = (second: number) => ({ ...totals, revision: second - lost, time: timeOf(second) });
   const time = timeOf(first + ahead);
   const id = newBackupId(time);
   await writeManifest(store, {
     id,
-    clusterId: 'one',
+    clusterId,
     time,
     shards: [{ mark: markAt(first), records: { bytes: 0, sha256: '0'.repeat(64) } }],
   });
@@ -175,4 +175,32 @@ test('an incomplete backup is named if its ID is later', async () => {
   const { notes } = await choose(store, {});
   expect(notes).toContain(`${later} was skipped`);
   expect(notes).not.toContain(earlier);
+});
+
+test('a named backup warns of its points, and needs no listing', async () => {
+  const [id] = await add([10, 30]);
+  expect((await choose(store, { id })).notes).toContain(`until ${at(30)}: --at latest`);
+  expect((await choose({ ...store, files: (name) => denying().files(name) }, { id })).id).toBe(id);
+});
+
+test('the advice for an unreadable point is the last readable one', async () => {
+  const [, readable, ...later] = await add([10, 20, 30, 40]);
+  for (const id of later) files.set(id, Uint8Array.of(0));
+  await addCorrupt([35, 50]);
+  await expect(choose(store, { at: 'latest' })).rejects.toThrow(`replace --at with --id ${readable}`);
+});
+
+test('the empty backup of a replacement cluster names the backup of the lost one', async () => {
+  const [id] = await add([10], { records: 1 });
+  await add([20], { clusterId: 'two' });
+  expect((await choose(store, {})).notes).toContain(`add --id ${id}`);
+});
+
+test('pruning keeps lost writes after the revisions have caught up', async () => {
+  const [oldest] = await add([1]);
+  const [lost] = await add([10, 30]);
+  await add([40, 100], { lost: 20 });
+  await add([110, 120], { lost: 20 });
+  const plan = await readPrunePlan(store, await listBackups(store), 1, undefined);
+  expect(plan).toMatchObject({ removed: [{ id: oldest }], diverged: [lost] });
 });

@@ -62,6 +62,32 @@ export async function positionsAt(
   return positions;
 }
 
+/** Fails if the file of `chosen` is unreadable, and names the last instant of its backup that is not. */
+export async function checkReadable(
+  store: Destination,
+  instants: readonly Instant[],
+  chosen: Positioned,
+): Promise<void> {
+  const { error } = chosen;
+  if (error === undefined) return;
+  if (error.reason === 'storage') throw error;
+  const earlier = instants.slice(
+    0,
+    instants.findIndex(({ id }) => id === chosen.id),
+  );
+  for (const instant of earlier.reverse()) {
+    if (instant.backupId !== chosen.backupId || instant.isBroken) continue;
+    const found = await withPosition(store, instant);
+    if (found.error?.reason === 'storage') break;
+    if (found.error === undefined)
+      throw new BackupError(
+        error.reason,
+        `${error.message}. To use ${instantText(found)} instead, replace --at with --id ${found.id}`,
+      );
+  }
+  throw error;
+}
+
 function isIntact({ isBroken, revisions }: Positioned): boolean {
   return !isBroken && revisions !== undefined;
 }
@@ -71,8 +97,7 @@ export function instantText(instant: Pick<Instant, 'id' | 'backupId' | 'time'>):
 }
 
 /**
- * Returns the instant that has the writes of all others; there must be at least one. If the latest is unreadable, it is returned,
- * and fails when it is opened.
+ * Returns the instant that has the writes of all others; there must be at least one. If the latest is unreadable, it is returned.
  */
 export function newestOf(positions: readonly Positioned[]): Positioned {
   const ordered = positions

@@ -1,7 +1,9 @@
+import { must } from '@flotilla/base';
 import {
   BackupError,
   type BackupInfo,
   backupStartTime,
+  LOG_TIME_SKEW_MS,
   openBackup,
   readBackupPosition,
 } from '@flotilla/client';
@@ -42,6 +44,28 @@ async function readEnds(store: Destination, instants: readonly Instant[]): Promi
   return ends;
 }
 
+/**
+ * Returns each backup whose last writes are missing at the start of the next one, with the ID of that one. Later revisions do not
+ * show the loss once the cluster has written as much again, so both must stay.
+ */
+async function readLosses(
+  store: Destination,
+  instants: readonly Instant[],
+  ends: Ends,
+): Promise<Map<string, string>> {
+  const backups = instants.filter((each) => !isPoint(each));
+  const losses = new Map<string, string>();
+  for (const { id, clusterId } of backups) {
+    const end = must(ends.get(id), 'the end of a backup');
+    const next = backups.find(
+      (each) => each.clusterId === clusterId && each.time > end.time + LOG_TIME_SKEW_MS,
+    );
+    if (next !== undefined && !continues((await readBackupPosition(store, next.id)).revisions, end.revisions))
+      losses.set(id, next.id);
+  }
+  return losses;
+}
+
 /** Plans a prune from the files of a destination. */
 export async function readPrunePlan(
   store: Destination,
@@ -61,13 +85,15 @@ export async function readPrunePlan(
     return lasts.has(each) || each.time > end ? { ...each, time: end } : each;
   });
   const forked = forksOf(instants).flatMap((pair) => pair.map(({ id }) => id));
+  const losses = await readLosses(store, instants, ends);
   const retained = new Set([
     ...retainedBackups(instants, since),
     ...retainedBackups(corrected, since),
     ...forked,
+    ...[...losses].flat(),
   ]);
   const plan = planPrune(backups, ends, keep, now, retained);
-  return { ...plan, diverged: [...new Set([...plan.diverged, ...forked])] };
+  return { ...plan, diverged: [...new Set([...plan.diverged, ...forked, ...losses.keys()])] };
 }
 
 /**

@@ -1,5 +1,5 @@
 import { formatCount, plural } from '@flotilla/base';
-import { isPoint, timeText } from '../backup/periods.ts';
+import { type Instant, isPoint, timeText } from '../backup/periods.ts';
 import type { Output } from '../output.ts';
 import type { Deletion } from './largest-deletion.ts';
 import type { Change, Unseen } from './read-history.ts';
@@ -37,12 +37,16 @@ export function printEntry(output: Output, entry: Change | Unseen): Promise<void
   return output.line(row(timeText(point.time), formatCount(writes), formatCount(deletes), at + remark));
 }
 
-/** `flags` select the state before the deletion. */
+/** `flags` select the state before the deletion. `instants` are those of its cluster. */
 export async function printDeletion(
   output: Output,
-  { before, last, deletes, earlierDeletes }: Deletion,
+  { before, last, deletes, writes, earlierDeletes }: Deletion,
   flags: readonly string[],
+  instants: readonly Instant[],
 ): Promise<void> {
+  const backups = instants
+    .filter((each) => !isPoint(each) && before.time < each.time && each.time < last.time)
+    .map(({ id }) => id);
   if (output.json)
     return output.value({
       event: 'largest-deletion',
@@ -51,9 +55,16 @@ export async function printDeletion(
       deletes,
       earlierDeletes,
       flags,
+      writes,
+      backups,
     });
   await output.line(`The largest deletion removed ${plural(deletes, 'key')} by ${timeText(last.time)}.`);
   await output.line(`To restore the state before it, use ${flags.join(' ')}`);
+  if (writes > 0) {
+    await output.line(`That state lacks ${plural(writes, 'write')} from the same period as the deletion.`);
+    for (const id of backups)
+      await output.line(`A backup from that period may have more keys: compare with --id ${id} --plan`);
+  }
   if (earlierDeletes > 0)
     await output.line(
       `That point has ${plural(earlierDeletes, 'delete')} too. If the mistake began there, then also restore the state before that point.`,

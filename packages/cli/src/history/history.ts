@@ -1,12 +1,13 @@
 import { BackupError } from '@flotilla/client';
 import { listBackups } from '../backup/catalog.ts';
 import type { Destination } from '../backup/destination.ts';
-import { durationOption } from '../backup/follow.ts';
 import { openDestination } from '../backup/open-store.ts';
 import { type Instant, isPoint, listInstants, timeText } from '../backup/periods.ts';
 import type { Context, Options } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
+import { parseOption } from '../globals.ts';
 import { newestSource } from '../restore/choose-source.ts';
+import { parseAge } from '../restore/parse-time.ts';
 import { listUnusable } from '../restore/unusable-backups.ts';
 import { bytesOfArgument } from '../text/bytes.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
@@ -43,7 +44,10 @@ export async function history({ output }: Context, location: string, options: Op
       'backup history needs --prefix, like --prefix orders/, or --prefix "" for all keys',
     );
   const prefix = bytesOfArgument(String(options.prefix), '--prefix', options.hex === true);
-  const since = Date.now() - (durationOption(options, 'since') ?? Number.POSITIVE_INFINITY);
+  const since =
+    options.since === undefined
+      ? 0
+      : Date.now() - parseOption('--since', () => parseAge(String(options.since)));
   const store = await openDestination(output, location, options);
   const backups = await listBackups(store, 'unreadable');
   if (backups.every(({ state }) => state === 'incomplete'))
@@ -77,11 +81,11 @@ export async function history({ output }: Context, location: string, options: Op
     }
     progress.clear();
     const { found } = deletion;
-    if (found !== undefined) await printDeletion(output, found, await flagsFor(store, found.before));
+    if (found !== undefined) await printDeletion(output, found, await flagsFor(store, found.before), own);
     else if (!output.json)
       await output.line(
         own.some(isPoint)
-          ? 'No listed point deletes a key with this prefix. A recent delete appears with the next point.'
+          ? `No listed point deletes a key with this prefix. A recent delete appears with the next point${since > from ? ', and an earlier one with a longer --since' : ''}.`
           : 'This cluster has no restore points. Choose a backup from flotilla backup list.',
       );
   }

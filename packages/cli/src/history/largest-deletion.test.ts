@@ -1,6 +1,9 @@
+import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
 import type { Instant } from '../backup/periods.ts';
-import { LargestDeletion } from './largest-deletion.ts';
+import { Output } from '../output.ts';
+import { printDeletion } from './history-report.ts';
+import { type Deletion, LargestDeletion } from './largest-deletion.ts';
 
 // A point is written as seconds/writes/deletes. The result is the second before, the deletes, and those of that point.
 test.each([
@@ -20,4 +23,15 @@ test.each([
   }
   const { found } = largest;
   expect(found && [found.before.time / 1_000, found.deletes, found.earlierDeletes]).toEqual(expected);
+});
+
+test('the advice names the writes that its state lacks, and the backups that may have them', async () => {
+  const at = (time: number): Instant => ({ id: `b${time}`, backupId: `b${time}`, time }) as Instant;
+  const largest = new LargestDeletion();
+  largest.add({ event: 'changes', before: at(1), point: at(3), writes: 500, deletes: 610 });
+  const stdout = new PassThrough();
+  const output = new Output({ json: false, stdout, stderr: stdout });
+  await printDeletion(output, largest.found as Deletion, [], [1, 2, 4].map(at));
+  await output.flush();
+  expect(String(stdout.read())).toMatch(/lacks 500 writes .*\n.* --id b2 --plan\n$/);
 });

@@ -8,6 +8,8 @@ export interface Deletion {
   readonly before: Instant;
   readonly last: Instant;
   readonly deletes: number;
+  /** The writes in the same points, which `before` lacks. */
+  readonly writes: number;
   /** The deletes of the point `before`, which may be the start of the same mistake. */
   readonly earlierDeletes: number;
 }
@@ -19,7 +21,7 @@ export class LargestDeletion {
   #previous: Change | undefined;
 
   add(change: Change): void {
-    const { point, before, deletes } = change;
+    const { point, before, deletes, writes } = change;
     const previous = this.#previous;
     this.#previous = change;
     if (deletes === 0) return;
@@ -30,8 +32,8 @@ export class LargestDeletion {
       point.time - previous.point.time <= PAUSE_MS_MAX;
     this.#current =
       continues && current !== undefined
-        ? { ...current, last: point, deletes: current.deletes + deletes }
-        : { before, last: point, deletes, earlierDeletes: previous?.deletes ?? 0 };
+        ? { ...current, last: point, deletes: current.deletes + deletes, writes: current.writes + writes }
+        : { before, last: point, deletes, writes, earlierDeletes: previous?.deletes ?? 0 };
     if (this.#current.deletes >= (this.found?.deletes ?? 0)) this.found = this.#current;
   }
 }

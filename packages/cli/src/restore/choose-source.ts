@@ -1,9 +1,9 @@
 import { formatDuration } from '@flotilla/base';
-import { BackupError, readBackupInfo, readBackupPosition } from '@flotilla/client';
-import { listBackups } from '../backup/catalog.ts';
+import { BackupError, listRestorePoints, readBackupInfo, readBackupPosition } from '@flotilla/client';
+import { type Listed, listBackups } from '../backup/catalog.ts';
 import type { Destination } from '../backup/destination.ts';
 import { type Instant, instantAt, isPoint, listInstants, timeText } from '../backup/periods.ts';
-import { instantText, newestOf, positionsAt } from '../backup/positions.ts';
+import { checkReadable, instantText, newestOf, positionsAt } from '../backup/positions.ts';
 import type { Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import type { Output } from '../output.ts';
@@ -33,15 +33,41 @@ export async function chooseSource(
   if (at !== undefined && id?.includes('/point-'))
     throw new CommandFailure('--id names a restore point, which has its own time: omit --at');
   const choice =
-    id !== undefined && at === undefined ? await named(store, id) : await newestSource(store, id, at, liveId);
+    id !== undefined && at === undefined
+      ? await named(store, id, liveId)
+      : await newestSource(store, id, at, liveId);
   report(output, choice);
   return choice.chosen.id;
 }
 
-async function named(store: Destination, id: string): Promise<Choice> {
+function laterPointsWarning(end: number, time: number, liveId: string | undefined): string[] {
+  if (end <= time) return [];
+  // The latest point of a live cluster already lacks the keys that were deleted.
+  const flag = liveId === undefined ? '--at latest' : '--at TIME';
+  return [
+    `restore points continue until ${timeText(end)}: ${flag} uses them, and flotilla backup history finds the time before a delete`,
+  ];
+}
+
+/** A schedule may back up the replacement of a lost cluster before it is restored. */
+function emptyBackupWarning(backups: readonly Listed[], chosen: Instant): string[] {
+  const complete = backups.filter((backup) => 'clusterId' in backup);
+  const other = complete.findLast(({ clusterId, records }) => clusterId !== chosen.clusterId && records > 0);
+  if (other === undefined || complete.find(({ id }) => id === chosen.id)?.records !== 0) return [];
+  return [`this backup is empty: to use the last one of cluster ${other.clusterId}, add --id ${other.id}`];
+}
+
+async function named(store: Destination, id: string, liveId: string | undefined): Promise<Choice> {
   const { id: backupId, clusterId } = await readBackupInfo(store, id.split('/point-')[0] as string);
   const { time } = await readBackupPosition(store, id);
-  return { chosen: { id, backupId, clusterId, time }, warnings: [] };
+  const chosen = { id, backupId, clusterId, time };
+  if (isPoint(chosen)) return { chosen, warnings: [] };
+  const points = await listRestorePoints(store, id).catch((error: unknown) => {
+    // A named backup needs no permission to list.
+    if (error instanceof BackupError) return [];
+    throw error;
+  });
+  return { chosen, warnings: laterPointsWarning(points.at(-1)?.time ?? 0, time, liveId) };
 }
 
 function lastTimeOf(instants: readonly Instant[]): number {
@@ -77,6 +103,7 @@ export async function newestSource(
   const candidates = time === undefined ? own.filter((instant) => !isPoint(instant)) : own;
   const positions = await positionsAt(store, candidates, time ?? LATEST);
   const chosen = newestOf(positions);
+  await checkReadable(store, candidates, chosen);
   checkCompared(positions, chosen);
   const warnings = checkUnusable(unusable, own, chosen, time);
   if (time === undefined) {
@@ -84,12 +111,7 @@ export async function newestSource(
       lastTimeOf(own.filter(isPoint)),
       ...unusable.map((each) => each.pointTimes.at(-1) ?? 0),
     );
-    // The latest point of a live cluster already lacks the keys that were deleted.
-    const flag = liveId === undefined ? '--at latest' : '--at TIME';
-    if (end > chosen.time)
-      warnings.push(
-        `restore points continue until ${timeText(end)}: ${flag} uses them, and flotilla backup history finds the time before a delete`,
-      );
+    warnings.push(...laterPointsWarning(end, chosen.time, liveId), ...emptyBackupWarning(backups, chosen));
   }
   return { chosen, time, warnings };
 }

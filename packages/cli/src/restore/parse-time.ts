@@ -12,7 +12,7 @@ const UNITS: ReadonlyMap<string, string> = new Map(
 );
 
 /** Parses a sum of durations, such as `1h30m` or `1 hour 30 minutes`. */
-function parseAge(text: string): number {
+export function parseAge(text: string): number {
   return text
     .split(/(?<=[a-z]) *(?=\d)/)
     .map((part) =>

@@ -107,7 +107,11 @@ export async function restorePrefix(
     }
     if (isComplete && changedKeys(report) === 0 && !output.json) {
       await output.flush();
-      output.note(`note: there is nothing to restore from this state. ${historyAdvice(dest, options)}`);
+      const why =
+        report.counts.existing > 0
+          ? 'no key of this state is missing. To reset the values of existing keys, add --overwrite'
+          : 'there is nothing to restore from this state';
+      output.note(`note: ${why}. ${historyAdvice(dest, options)}`);
     }
     if (isComplete) return;
     throw new CommandFailure(

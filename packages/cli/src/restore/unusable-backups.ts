@@ -68,8 +68,7 @@ export function checkUnusable(
 }
 
 /** Fails if the store did not return the revisions of a candidate, unless that is much older than `chosen`. */
-export function checkCompared(positions: readonly Positioned[], chosen: Positioned): void {
-  if (chosen.error?.reason === 'storage') throw chosen.error;
+export function checkCompared(positions: readonly Positioned[], chosen: Instant): void {
   for (const { backupId, time, error } of positions) {
     if (error?.reason !== 'storage' || isLongBefore(time, chosen)) continue;
     throw new BackupError(

@@ -59,7 +59,8 @@ async function withExpiry(
   if (expiry === undefined) return undefined;
   // A value must not get the expiry of another version.
   const record = expiry.version === scanned.version ? scanned : await database.get(key, read);
-  if (record?.version !== expiry.version) return scanOne(database, key, read);
+  if (record === undefined) return undefined;
+  if (record.version !== expiry.version) return scanOne(database, key, read);
   return { key, value: record.value, expiresAt: expiry.at ?? endOf(expiry.ttl, Date.now()) };
 }
 
