@@ -90,3 +90,17 @@ test('every finding quotes the values in its command and has no placeholder', ()
     );
   }
 });
+
+test('the start command of a supervised store starts its whole machine', () => {
+  const config = configOf({ s1: 'h:7401', 's1.2': 'h:7402', 's1.3': 'other:7403' });
+  const words = (id: string) =>
+    argumentsOf(startCommand({ config, nodeOf: () => 'm1' }, id), {
+      DATA_OF_s1: '/a',
+      DATA_OF_s1_3: '/b',
+    })?.join(' ');
+  for (const id of ['s1', 's1.2'])
+    expect(words(id)).toBe(
+      'store --id s1 --listen h:7401 --data /a --processes 2 --node m1 --join other:7403',
+    );
+  expect(words('s1.3')).toBe('store --id s1.3 --listen other:7403 --data /b --node m1 --join h:7401,h:7402');
+});

@@ -2,11 +2,14 @@ import { formatList, type StoreId, shell, shellWord } from '@flotilla/base';
 import type { ClusterConfig, GroupStatus, StatusProblem } from '@flotilla/wire';
 import type { AccessFlags } from '../../ports.ts';
 import type { StoreReport } from '../status/report.ts';
+import { processesOf } from './processes.ts';
 
 export interface StartOptions {
   readonly accessFlags?: AccessFlags | undefined;
   /** Whether findings may name files. Only admins learn where private keys and tokens are kept. */
   readonly showsPaths?: boolean;
+  /** The last known node of a store that did not report. */
+  readonly nodeOf?: (storeId: StoreId) => string | undefined;
 }
 
 /** The input to findings: the desired state and the reports of the stores that responded. */
@@ -33,12 +36,13 @@ export function formatGroups(gids: readonly number[]): string {
  * Returns the command that restarts a store. Its data directory is not known here, and any other directory
  * would start an empty store, so the command takes it from a variable and fails while that is unset. The same
  * applies to paths that are not shown. Kubernetes restarts pods itself, so for a pod the command shows why
- * it is not starting.
+ * it is not starting. For a store of `--processes`, the command starts all stores of its machine.
  */
 export function startCommand(
-  { config: { stores }, accessFlags, showsPaths }: StartOptions & Pick<FindingContext, 'config'>,
-  storeId: StoreId,
+  { config: { stores }, accessFlags, showsPaths, nodeOf }: StartOptions & Pick<FindingContext, 'config'>,
+  down: StoreId,
 ): string {
+  const { first: storeId, count, ids } = processesOf(stores, down);
   const address = stores.find((store) => store.storeId === storeId)?.address;
   if (address === undefined) return '';
   const [, pod, namespace] = /^(\w[\w-]*)\.[^.:]+\.(\w[\w-]*)\.svc[.:]/.exec(address) ?? [];
@@ -52,7 +56,10 @@ export function startCommand(
     shell`flotilla store --id ${storeId} --listen ${address}`,
     fromVariable('--data', 'the existing data directory'),
   ];
-  const others = stores.filter((store) => store.storeId !== storeId).slice(0, 3);
+  if (count > 1) words.push(`--processes ${count}`);
+  const node = nodeOf?.(down);
+  if (node) words.push(shell`--node ${node}`);
+  const others = stores.filter((store) => !ids.includes(store.storeId)).slice(0, 3);
   if (others.length > 0) words.push(shell`--join ${others.map((store) => store.address).join(',')}`);
   const access = accessFlags?.(storeId) ?? { files: {}, others: [] };
   for (const [flag, path] of Object.entries(access.files))

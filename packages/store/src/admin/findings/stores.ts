@@ -3,6 +3,7 @@ import { type GroupStatus, LINEAGE_CONFLICT } from '@flotilla/wire';
 import type { Vitals } from '../status/vitals.ts';
 import { groupsByStore, type IncomingLink, linksToSilentStores } from './by-store.ts';
 import { type FindingContext, formatGroups, startCommand } from './context.ts';
+import { processesOf } from './processes.ts';
 
 const CLOCK_AHEAD_MAX_MS = 2_000;
 /** Pings are sent every second, so a link that is silent for this long has failed. */
@@ -62,11 +63,13 @@ function unresponsive(
     facts.push(`${formatGroups(atRisk.map(({ gid }) => gid))} cannot tolerate another failure`);
   const { how, next, details } = diagnoseSilence(seen);
   if (details !== '') facts.push(details);
+  const { first, count } = processesOf(config.stores, storeId);
+  const supervised = `. It runs under --processes: restart the service of ${first}, or stop its other stores before this command`;
   addProblem({
     severity: 'warning',
     what: `store ${storeId} (${address}) ${how}`,
     evidence: facts.join('; '),
-    next,
+    next: count > 1 ? next + supervised : next,
     command: startCommand(context, storeId),
   });
 }

@@ -38,8 +38,6 @@ export interface StatusSurvey extends StartOptions {
   readonly config: ClusterConfig;
   readonly reports: ReadonlyMap<StoreId, StoreReport>;
   readonly proven?: ProvenStores;
-  /** The last known node of a store that did not report. */
-  readonly nodeOf?: (storeId: StoreId) => string | undefined;
   /** The store that collected the reports. */
   readonly observer?: StoreId;
   readonly isDev?: boolean | undefined;
@@ -54,7 +52,6 @@ export function wholeStatus({
   reports,
   proven,
   observer,
-  nodeOf,
   isDev,
   ...start
 }: StatusSurvey): WholeStatus {
@@ -65,7 +62,12 @@ export function wholeStatus({
   const groups = records.map((record) => groupStatus(record, owned.get(record.gid) ?? [], config, reports));
   const held = groupsByStore(groups);
   const stores = config.stores.map((store) =>
-    storeStatus(store, held.get(store.storeId) ?? [], reports.get(store.storeId), nodeOf?.(store.storeId)),
+    storeStatus(
+      store,
+      held.get(store.storeId) ?? [],
+      reports.get(store.storeId),
+      start.nodeOf?.(store.storeId),
+    ),
   );
   const problems = findProblems(config, groups, reports, start, proven?.(config));
   const writable = stores.filter(({ storeId, up }) => up && reports.get(storeId)?.vitals.diskRoom !== 'none');
