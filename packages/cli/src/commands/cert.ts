@@ -100,6 +100,14 @@ async function perform(action: Action, names: readonly string[], options: Option
   return createLeaves(directory, wanted, { role: action, days, cluster, hosts: hostsOf(given.hosts) });
 }
 
+/** The other stores of the named machines that have a certificate. */
+function omittedProcesses(names: readonly string[], options: Options): string[] {
+  const directory = new KeyDirectory(resolvePath(String(options.dir)));
+  return names
+    .flatMap((name) => Array.from({ length: PROCESSES_MAX }, (_, at) => processId(name, at + 1)))
+    .filter((id) => !names.includes(id) && directory.has(id, 'crt'));
+}
+
 function issuedText({ files, subject, expires }: Issued): string {
   const validity = expires === undefined ? '' : `, valid until ${expires.slice(0, 10)}`;
   return `wrote ${formatList(files)} for ${subject}${validity}`;
@@ -131,7 +139,12 @@ export const certCommand: CommandSpec = {
   },
   async run({ output }, [text = '', ...words], options) {
     const action = actionOf(text, options);
-    for (const issued of await perform(action, namesOf(action, words, options), options))
+    const names = namesOf(action, words, options);
+    for (const issued of await perform(action, names, options))
       await (output.json ? output.value(issued) : output.line(issuedText(issued)));
+    const omitted = action === 'renew' ? omittedProcesses(names, options) : [];
+    if (omitted.length === 0) return;
+    const message = `${formatList(omitted)} must be renewed too: set --processes to the number of stores per machine`;
+    output.note(output.json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`);
   },
 };
