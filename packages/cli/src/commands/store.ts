@@ -8,7 +8,7 @@ import { Option } from 'commander';
 import type { CommandSpec, Options } from '../command-spec.ts';
 import { CommandFailure, QuietExit } from '../failure.ts';
 import { type Environment, variable } from '../globals.ts';
-import { Machine } from '../supervisor/machine.ts';
+import { Machine, supervisedFailure } from '../supervisor/machine.ts';
 import { decodeInput } from '../transfer/decode.ts';
 
 /** The `store` command. Its flags are generated from the server's settings table. */
@@ -106,6 +106,8 @@ export const storeCommand: CommandSpec = {
       pages: consolePages(),
       parent: isSupervised ? io.stdin : undefined,
       isDev: options.dev === true,
+    }).catch((error: unknown) => {
+      throw isSupervised && options.dev !== true ? supervisedFailure(error) : error;
     });
     if (exitCode !== 0) throw new QuietExit(exitCode as 1);
   },

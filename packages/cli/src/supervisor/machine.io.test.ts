@@ -46,15 +46,24 @@ test('a store stays down after ten failures in ten minutes, and the supervisor e
   await expect(running).rejects.toMatchObject({ exitCode: 70 });
 });
 
-test('a store that fails before it is ready is not restarted, and one that does not stop is killed', async () => {
+test('a store that fails before it is ready stays down alone', async () => {
+  const { a, b, running } = start();
+  a[0]?.emit('exit', 70);
+  vi.advanceTimersByTime(60_000);
+  expect([a.length, b[0]?.kill.mock.calls]).toEqual([1, []]);
+  b[0]?.emit('exit', 70);
+  await expect(running).rejects.toMatchObject({ exitCode: 70 });
+});
+
+test('a misconfigured store stops the others, and one that does not stop is killed', async () => {
   const { a, b, running } = start();
   a[0]?.stdout.emit('data', '{"event":"listening"}\n');
-  a[0]?.emit('exit', 70);
+  a[0]?.emit('exit', 1);
   vi.advanceTimersByTime(22_999);
   expect(b[0]?.kill.mock.calls).toEqual([['SIGTERM']]);
   vi.advanceTimersByTime(1);
   expect(b[0]?.kill).toHaveBeenLastCalledWith('SIGKILL');
   b[0]?.emit('exit', undefined, 'SIGKILL');
-  await expect(running).rejects.toThrow('store a ended with exit code 70 before it was ready');
+  await expect(running).rejects.toThrow('store a ended with exit code 1 before it was ready');
   expect(a).toHaveLength(1);
 });

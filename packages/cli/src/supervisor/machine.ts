@@ -1,5 +1,5 @@
 import { onShutdownSignal } from '@flotilla/server/signals';
-import { CommandFailure, ExitCode } from '../failure.ts';
+import { CommandFailure, ExitCode, failureOf } from '../failure.ts';
 import type { Output } from '../output.ts';
 import {
   exitText,
@@ -14,6 +14,9 @@ import { Supervisor } from './supervisor.ts';
 const CLOSE_MS = 15_000;
 /** As in the systemd unit. Self-repair would never replace a store that keeps returning. */
 const FAILURE_LIMIT = { count: 10, minutes: 10 };
+const STORAGE_CODES = ['FLOTILLA_DATA_DIRECTORY', 'FLOTILLA_CORRUPTION', 'EIO', 'EROFS', 'ENOSPC'];
+/** The problems of a data directory that show a wrong command. */
+const USAGE_PROBLEMS = ['in-use', 'other-store', 'network-file-system', 'recovering'];
 
 /** Runs the stores of `flotilla store --processes` (decision 139). */
 export class Machine {
@@ -37,7 +40,7 @@ export class Machine {
     });
   }
 
-  /** Resolves after a signal has stopped all stores. Rejects if one fails to start or to stop, or if none is left. */
+  /** Resolves after a signal has stopped all stores. Rejects if one is misconfigured or fails to stop, or if none is left. */
   async run(): Promise<void> {
     const supervisor = this.#supervisor;
     const unlisten = onShutdownSignal(['SIGINT', 'SIGTERM'], {
@@ -84,8 +87,11 @@ export class Machine {
         void supervisor.report({ event: 'stopped', id, address, pid: store.pid }, `store ${id} stopped`);
       else supervisor.stop(failure(`${ended} during the shutdown. It recovers at its next start`));
     } else if (!isClean && exit.signal === undefined && !this.#started.has(id)) {
-      const message = `${ended} before it was ready, so all stores were stopped. Correct the error that it logged above`;
-      supervisor.stop(failure(message, exit.code === ExitCode.refused ? ExitCode.refused : ExitCode.broken));
+      const early = `${ended} before it was ready`;
+      if (exit.code === ExitCode.refused) {
+        const message = `${early}, so all stores were stopped. Correct the error that it logged above`;
+        supervisor.stop(failure(message, ExitCode.refused));
+      } else this.#abandon(id, exit, early);
     } else if (isClean || this.#countFailure(id) < FAILURE_LIMIT.count) {
       supervisor.restart(store);
       void supervisor.report(
@@ -93,13 +99,20 @@ export class Machine {
         `${ended}. Restarting it.`,
       );
     } else {
-      const text = `${ended}. It failed ${FAILURE_LIMIT.count} times in ${FAILURE_LIMIT.minutes} minutes and stays down: fix the cause, and restart this command.`;
-      void supervisor.report({ event: 'store-ended', id, ...exit, restart: false }, text);
-      if (++this.#abandoned === supervisor.stores.length)
-        supervisor.stop(
-          failure('all stores have failed repeatedly. Correct the errors that they logged above'),
-        );
+      this.#abandon(
+        id,
+        exit,
+        `${ended}. It failed ${FAILURE_LIMIT.count} times in ${FAILURE_LIMIT.minutes} minutes`,
+      );
     }
+  }
+
+  #abandon(id: string, exit: StoreExit, why: string): void {
+    const supervisor = this.#supervisor;
+    const text = `${why} and stays down: fix the cause, and restart this command.`;
+    void supervisor.report({ event: 'store-ended', id, ...exit, restart: false }, text);
+    if (++this.#abandoned === supervisor.stores.length)
+      supervisor.stop(failure('all stores have failed. Correct the errors that they logged above'));
   }
 
   /** Returns the number of recent failures, including this one. */
@@ -111,6 +124,14 @@ export class Machine {
     this.#failures.set(id, recent);
     return recent.length;
   }
+}
+
+/** Gives a supervised store's storage failure the exit code that leaves the other stores running. */
+export function supervisedFailure(error: unknown): unknown {
+  const { code = '', problem = '' } = error as { code?: string; problem?: string };
+  if (!STORAGE_CODES.includes(code) || USAGE_PROBLEMS.includes(problem)) return error;
+  const { report } = failureOf(error);
+  return new CommandFailure(report.message, ExitCode.broken, report.code, report);
 }
 
 function failure(message: string, exitCode: ExitCode = ExitCode.broken): CommandFailure {
