@@ -1,4 +1,4 @@
-import { formatBytes } from './format.ts';
+import { formatBytes, formatList } from './format.ts';
 
 /** The rule for free space that `scale`, `replicas`, `drain` and self-repair share. */
 
@@ -11,12 +11,43 @@ function neededBytes(dataBytes: number): number {
   return DISK_RESERVE_BYTES + SPACE_FACTOR * dataBytes;
 }
 
-/** Whether a store can receive this many bytes of keys and values. */
-export function hasRoomFor(dataBytes: number, freeBytes: number): boolean {
-  return freeBytes > neededBytes(dataBytes);
+export interface StoreDisk {
+  readonly storeId: string;
+  readonly node?: string | undefined;
+  readonly diskFreeBytes: number;
+  readonly diskTotalBytes: number;
 }
 
-export function noRoomText(storeId: string, dataBytes: number, freeBytes: number): string {
-  const needs = `needs more than ${formatBytes(neededBytes(dataBytes))} to receive ${formatBytes(dataBytes)} of data`;
-  return `store ${storeId} has ${formatBytes(freeBytes)} free, but ${needs}`;
+/** Stores do not report which disk they use. Those of one node whose disks have the same size are assumed to share one. */
+function diskOf({ storeId, node, diskTotalBytes }: StoreDisk): string {
+  return node ? `${diskTotalBytes} ${node}` : storeId;
+}
+
+/** The bytes of keys and values that a plan copies to each disk. */
+export class IncomingData {
+  readonly #disks = new Map<string, { bytes: number; readonly stores: Set<string> }>();
+
+  add(store: StoreDisk, bytes: number): void {
+    const disk = this.#disks.get(diskOf(store)) ?? { bytes: 0, stores: new Set<string>() };
+    disk.bytes += bytes;
+    disk.stores.add(store.storeId);
+    this.#disks.set(diskOf(store), disk);
+  }
+
+  bytesOf(store: StoreDisk): number {
+    return this.#disks.get(diskOf(store))?.bytes ?? 0;
+  }
+
+  hasRoom(store: StoreDisk, moreBytes = 0): boolean {
+    return store.diskFreeBytes > neededBytes(this.bytesOf(store) + moreBytes);
+  }
+
+  noRoomText(store: StoreDisk, moreBytes = 0): string {
+    const bytes = this.bytesOf(store) + moreBytes;
+    const others = [...(this.#disks.get(diskOf(store))?.stores ?? [])].filter((id) => id !== store.storeId);
+    const shared = others.length === 0 ? '' : ` together with ${formatList(others)} on its node`;
+    const what = bytes === 0 ? 'a replica' : `${formatBytes(bytes)} of data`;
+    const needs = `needs more than ${formatBytes(neededBytes(bytes))} to receive ${what}`;
+    return `store ${store.storeId} has ${formatBytes(store.diskFreeBytes)} free, but ${needs}${shared}`;
+  }
 }

@@ -90,3 +90,9 @@ export function usualVoterCount(groups: readonly { readonly replicas: readonly u
   bySize.sort(([size, some], [otherSize, others]) => others.length - some.length || otherSize - size);
   return bySize[0]?.[0] ?? 3;
 }
+
+/** Whether some stores share a node, and others are elsewhere. */
+export function sharesNodes(stores: readonly Pick<StoreLocation, 'node'>[]): boolean {
+  const { size } = new Set(stores.map((store) => store.node || store));
+  return size > 1 && size < stores.length;
+}

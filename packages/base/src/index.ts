@@ -20,12 +20,18 @@ export {
 } from './bytes.ts';
 export { Reader, Writer } from './codec.ts';
 export { type ConfigCause, decodeCause, encodeCause } from './config-causes.ts';
-export { DISK_RESERVE_BYTES, hasRoomFor, noRoomText } from './disk-room.ts';
+export { DISK_RESERVE_BYTES, IncomingData, type StoreDisk } from './disk-room.ts';
 export { durationText, parseDuration } from './duration.ts';
 export type { ErrorDetails, Outcome, Retry } from './errors.ts';
 export { CorruptionError, DecodeError, FlotillaError, NewerFormatError, UsageError } from './errors.ts';
 export type { FailureDomain, PlacementCandidate, StoreLocation } from './failure-domains.ts';
-export { chooseStore, concentratesOnNode, quorumDomain, usualVoterCount } from './failure-domains.ts';
+export {
+  chooseStore,
+  concentratesOnNode,
+  quorumDomain,
+  sharesNodes,
+  usualVoterCount,
+} from './failure-domains.ts';
 export { Fifo } from './fifo.ts';
 export { type Forecast, forecast, type HeldOutErrors, HOUR_MS, type SeriesKind } from './forecast.ts';
 export {
@@ -66,7 +72,7 @@ export { Prng } from './prng.ts';
 export type { ConfState, Entry, HardState, Message, RaftId, SnapshotMeta } from './raft-values.ts';
 export { APPEND_THREAD, APPLY_THREAD, EntryKind, MessageKind } from './raft-values.ts';
 export { isReadError, READ_ERROR_ADVICE } from './read-error.ts';
-export { REBUILD_ADVICE } from './rebuild-advice.ts';
+export { KEEP_PROCESSES_ADVICE, REBUILD_ADVICE } from './rebuild-advice.ts';
 export { Scratch } from './scratch.ts';
 export { shell, shellWord } from './shell.ts';
 export { allocateShortLived } from './short-lived.ts';

@@ -1,4 +1,4 @@
-import { readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@flotilla/client';
 import { afterAll, expect, test } from 'vitest';
@@ -67,6 +67,32 @@ test('a single store becomes the first of two, and runs alone again only when th
   expect(readdirSync(join(cwd, 'data/processes/2'))).toContain('identity.json');
 });
 
+test('the second store serves while the first is damaged, and keeps its data when that is rebuilt', async () => {
+  const { cwd, port, args } = await machine();
+  const start = (): Running => new Running([...args, '--processes', '2'], { cwd });
+  const settings = `id: s1\nlisten: ${port}\ndata: data\ndrain-timeout: 100ms\n`;
+  writeFileSync(join(cwd, 's1.yaml'), `${settings}join: 127.0.0.1:${port + 1}\nbootstrap: s1.2\nshards: 2\n`);
+  let running = start();
+  for (const id of ['s1', 's1.2']) await readyPid(running, id);
+  await using db = await connect({ endpoints: `127.0.0.1:${port + 1}`, timeoutMs: 60_000 });
+  await db.admin.join({ 1: ['s1.2'] });
+  await running.stop();
+
+  writeFileSync(join(cwd, 'data/identity.json'), 'damaged');
+  running = start();
+  expect(await running.event('store-ended')).toMatchObject({ id: 's1', restart: false });
+  await running.line(/Leave any subdirectory .+processes/);
+  await db.put('key', 'value');
+  await running.stop();
+
+  for (const name of readdirSync(join(cwd, 'data')))
+    if (name !== 'processes') rmSync(join(cwd, 'data', name), { recursive: true });
+  await readyPid(start(), 's1');
+  expect((await db.get('key'))?.text()).toBe('value');
+  const { err } = await flotilla(['forget', 's9,node-s1', '--endpoints', `127.0.0.1:${port}`]);
+  expect(err).toContain('store s1 is still connected');
+});
+
 test('a port in use stops all stores', async () => {
   const { cwd, port, args } = await machine();
   const other = (await occupy(port + 1)).on('connection', (socket) => socket.destroy());
@@ -88,4 +114,5 @@ test('a missing certificate is reported with the command that adds it', async ()
   expect((await run(advice)).out).toMatch(
     /^wrote certs\/s1\.2\.crt and certs\/s1\.2\.key for \S+\/store\/s1\.2,.*$/,
   );
+  expect((await run('cert renew s1')).err).toContain('s1.2 must be renewed too');
 });

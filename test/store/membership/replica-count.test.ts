@@ -133,6 +133,15 @@ test('stores that are down or full are refused', () => {
   expect(() => setReplicas(cluster, 9, 's1')).toThrow('unknown-group');
 });
 
+test('a repeated command does not need the space for its copy again', () => {
+  const cluster = serving(4);
+  setReplicas(cluster, 1, 's1 s2 s4');
+  cluster.store('s4').freeBytes = 400_000_000;
+  expect(setReplicas(cluster, 1, 's1 s2 s4')).toMatchObject({
+    result: { message: expect.stringContaining('is moving to') },
+  });
+});
+
 test('format 2 changes are refused before the upgrade is finalized', () => {
   const cluster = new ClusterFixture();
   for (const store of cluster.stores) store.formatMax = 1;

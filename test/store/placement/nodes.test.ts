@@ -1,11 +1,13 @@
-import { Prng, planPlacement, quorumDomain, type StoreLocation } from '@flotilla/base';
-import type { Db } from '@flotilla/client';
+import { DISK_RESERVE_BYTES, Prng, planPlacement, quorumDomain, type StoreLocation } from '@flotilla/base';
+import { type Db, InvalidArgumentError } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
+import { entryFormats } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import { drainTargets } from '../../../packages/client/src/scale/drain-targets.ts';
+import { drainTargets, unplannedNotes } from '../../../packages/client/src/scale/drain-targets.ts';
 import { idsOf } from '../../../packages/client/src/scale/goal.ts';
 import { ambiguityNotes, resolveNames } from '../../../packages/client/src/scale/names.ts';
-import { Model, shuffled, spread } from '../../support/store/placement-model.ts';
+import { storeRecord } from '../../../packages/controller/src/testing/harness.ts';
+import { Model, SHARD_BYTES, SHARDS, shuffled, spread } from '../../support/store/placement-model.ts';
 
 const FIRST_SEED = Number(process.env.FLOTILLA_SEED ?? 1);
 
@@ -101,6 +103,46 @@ test('a drain is refused while another replacement prevents it from choosing the
   expect(() => drain(model, ['s3'])).toThrow(expect.objectContaining({ reason: 'change-open' }));
 });
 
+test('stores of one node share their free space, unless their disks differ', () => {
+  const model = machines(3, 3);
+  for (const gid of [1, 2]) model.start({ kind: 'join', groups: { [gid]: ['s1', 's2', 's3'] } });
+  model.settle();
+  model.freeBytes = DISK_RESERVE_BYTES + 1.5 * SHARDS * SHARD_BYTES;
+  const targets = () => drainTargets(model.controller.config, model.status(), ['s3']);
+  const plan = () => model.plan({ without: ['s3'], groups: 2 });
+  for (const call of [targets, plan]) expect(call).toThrow(/together with s. on its node/);
+  for (const store of ['s7', 's8', 's9']) model.ownDisks.add(store);
+  for (const call of [targets, plan]) expect(call).not.toThrow();
+});
+
+test('without shared nodes, a drain sets no target for a group that lacks a quorum', () => {
+  const model = new Model(7);
+  model.start({ kind: 'join', groups: { 1: ['s3', 's4', 's5'] } });
+  model.full.add('s6');
+  model.down.add('s4').add('s5');
+  expect(drainTargets(model.controller.config, model.status(), ['s3'])).toMatchObject([{ gid: 0 }]);
+});
+
+test('a drain during a rebuild advises scale, which separates the voters', () => {
+  const model = machines(3, 2);
+  const { controller } = model;
+  controller.ok({
+    kind: 'registerStore',
+    ...storeRecord('s3'),
+    incarnation: 'empty',
+    format: entryFormats.max,
+  });
+  model.down.add('s3');
+  const targets = drainTargets(controller.config, model.status(), ['s3']);
+  expect(unplannedNotes(controller.config, model.stores, ['s3'], targets)).toEqual([
+    expect.stringMatching(/the controller group.*run flotilla scale/),
+  ]);
+  drain(model, ['s3']);
+  model.settle();
+  model.scale();
+  expect(quorumDomain(model.votersOf(controller.config.controller))).toBeUndefined();
+});
+
 test('a new group uses a store with read replicas rather than one node twice', () => {
   const stores = machines(3, 2).stores.map((store) => ({
     ...store,
@@ -158,9 +200,13 @@ test('the plan of a drain changes nothing, and undrain cancels its copies', asyn
     expect((await admin.drain('n3', { plan: true })).message).toBe(
       'the controller group goes from s3 to s4\ngroup 1 goes from s3 to s8',
     );
+    for (const options of [{ plan: 'true' }, { paln: true }, { dryRun: true }, true, 's5', ['s5'], null])
+      await expect(admin.drain('s3', options as never)).rejects.toBeInstanceOf(InvalidArgumentError);
+    await expect(admin.drain('x', { together: ['x'] })).rejects.toThrow('no store or node x:');
     expect((await admin.config()).number).toBe(number);
     await admin.drain('n3');
     for (const store of ['s4', 's8']) cluster.kill(store);
+    await expect(admin.cancelReplace(1)).rejects.toMatchObject({ reason: 'store-draining' });
     await admin.undrain('n3');
     const { stores, extensions } = await admin.config();
     expect([stores.filter(({ draining }) => draining), extensions?.replicaTargets]).toEqual([[], undefined]);

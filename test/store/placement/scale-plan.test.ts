@@ -182,6 +182,16 @@ test('a full store gets no group, even an empty one, but can be emptied', () => 
   expect(model.scale({ without: ['s1'] })).toContainEqual({ kind: 'drain', store: 's1' });
 });
 
+test('a refusal for space advises only what is possible', () => {
+  const model = new Model(3);
+  model.scale({ groups: 1 });
+  model.full.add('s3');
+  expect(() => model.plan()).toThrow(/enlarge its disk, or add a store$/);
+  const growing = onThreeOf(4);
+  growing.full.add('s1');
+  expect(() => growing.plan({ groups: 8 })).toThrow(/--groups 3$/);
+});
+
 test('the moves that a dry run does not list count with their mean size', () => {
   const model = onThreeOf(6);
   const moves = { moves: [{ shard: 0, from: 1, to: 4, bytes: 1e6 }], count: 60, bytes: 1e6 + 59, seconds: 1 };

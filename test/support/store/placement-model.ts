@@ -16,6 +16,7 @@ export class Model {
   readonly quarantined = new Set<string>();
   readonly down = new Set<string>();
   readonly full = new Set<string>();
+  readonly ownDisks = new Set<string>();
   freeBytes = 1e9;
 
   constructor(count: number, locate: (at: number) => Partial<StoreLocation> = () => ({})) {
@@ -53,6 +54,7 @@ export class Model {
         ...store,
         up: !this.down.has(store.storeId),
         diskFreeBytes: this.full.has(store.storeId) ? 1e8 : this.freeBytes,
+        diskTotalBytes: this.ownDisks.has(store.storeId) ? 2e9 : 1e9,
       })),
       groups: this.controller.groups().map((group) => ({
         gid: group.gid,

@@ -39,9 +39,10 @@ export function storeIdOf(text: string, place: string): string {
   );
 }
 
-/** Accepts a store ID or the name of a node. A node whose name is not a valid store ID needs the prefix `node:`. */
-export function storeOrNodeOf(text: string, place: string): string {
-  return text.startsWith(NODE_PREFIX) ? text : storeIdOf(text, place);
+/** Accepts lists of store IDs and node names. A node whose name is not a valid store ID needs the prefix `node:`. */
+export function storesOrNodesOf(lists: readonly string[], place: string): string[] {
+  const names = lists.flatMap((list) => list.split(',')).map((name) => name.trim());
+  return names.map((name) => (name.startsWith(NODE_PREFIX) ? name : storeIdOf(name, place)));
 }
 
 export function storeListOf(text: string, place: string): string[] {

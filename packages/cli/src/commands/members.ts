@@ -1,11 +1,11 @@
-import { storesNamed } from '@flotilla/base';
+import { NODE_PREFIX, storesNamed } from '@flotilla/base';
 import type { Db, MembersResult } from '@flotilla/client';
 import type { Command } from 'commander';
 import type { CommandSpec, Context } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import { placementAfter, placementWarnings, type Topology } from '../members/placement.ts';
 import { waitForReplicas } from '../members/wait.ts';
-import { gidOf, storeIdOf, storeListOf, storeOrNodeOf } from './arguments.ts';
+import { gidOf, storeIdOf, storeListOf, storesOrNodesOf } from './arguments.ts';
 import { printChange } from './change.ts';
 import { placement } from './placement-policy.ts';
 import { actions, maintenance } from './repair.ts';
@@ -184,7 +184,7 @@ const drain: CommandSpec = {
   },
   async run(context, args, options) {
     const { output } = context;
-    const names = args.map((text) => storeOrNodeOf(text, 'the store'));
+    const names = storesOrNodesOf(args, 'the store');
     const onlyPlan = options.plan === true;
     if (options.undo === true && onlyPlan)
       throw new CommandFailure('--undo and --plan are mutually exclusive');
@@ -225,8 +225,16 @@ const forget: CommandSpec = {
   summary: 'remove drained and stopped stores from the cluster',
   examples: ['forget s4', 'forget s4 --json'],
   async run(context, args) {
-    const stores = args.map((text) => storeIdOf(text, 'the store'));
+    const names = storesOrNodesOf(args, 'the store');
     const database = await context.database();
+    const known = (await database.admin.status()).stores;
+    const stores = names.flatMap((name) => {
+      const named = storesNamed(name, known);
+      if (named.length > 0) return named;
+      if (name.startsWith(NODE_PREFIX))
+        throw new CommandFailure(`${name} is not known: name its stores instead`);
+      return name;
+    });
     for (const store of stores) await printChange(context, await database.admin.forget(store), false);
   },
 };

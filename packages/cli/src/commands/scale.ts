@@ -4,14 +4,14 @@ import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { interrupted, untilSignal } from '../moves/until-signal.ts';
 import { outcomeText, planLines, stepText } from '../scale/text.ts';
 import { WaitProgress } from '../text/wait-progress.ts';
-import { integerOption, storeOrNodeOf } from './arguments.ts';
+import { integerOption, storesOrNodesOf } from './arguments.ts';
 
 const GROUPS_MAX = 65_536;
 
 function targetOf(options: Options): ScaleTarget {
   const lists = (options.without ?? []) as readonly string[];
   return {
-    without: lists.flatMap((list) => list.split(',')).map((id) => storeOrNodeOf(id.trim(), '--without')),
+    without: storesOrNodesOf(lists, '--without'),
     groups: options.groups === undefined ? undefined : integerOption(options, 'groups', 1, GROUPS_MAX),
   };
 }

@@ -323,3 +323,5 @@ export const scaleRules: OptionRules = {
   essential: ['without', 'stores', 'groups', 'plan'],
   harmful: adviceByName({ 'use plan: true': PREVIEWS, 'use "without"': 'exclude except remove drain' }),
 };
+
+export const drainRules: OptionRules = { ...adminPlanRules, names: [...adminPlanRules.names, 'together'] };

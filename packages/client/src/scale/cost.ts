@@ -1,7 +1,9 @@
-import { groupBy, hasRoomFor, noRoomText } from '@flotilla/base';
+import { groupBy, IncomingData } from '@flotilla/base';
 import type { ClusterConfig, MovePlan } from '@flotilla/wire';
-import { type Goal, idsOf, refusal, type ScaleStatus, shardsByHome } from './goal.ts';
+import { RefusedError } from '../errors.ts';
+import { type Goal, goalOf, refusal, type ScaleStatus, shardsByHome } from './goal.ts';
 import type { LayoutStore } from './layout.ts';
+import type { ScaleTarget } from './steps.ts';
 
 /** Computes what scaling copies, from the sizes of the groups and of the shards that the controller would move. */
 
@@ -85,20 +87,47 @@ function measured(estimate: readonly Flow[], plan: MovePlan, side: 'from' | 'to'
 }
 
 /** Throws `RefusedError` if a store lacks the space for what it would receive. */
-export function checkSpace({ received }: Cost, status: ScaleStatus, { groups }: Goal): void {
-  for (const { storeId, up, diskFreeBytes } of status.stores) {
-    const bytes = received.get(storeId);
-    if (!up || bytes === undefined || hasRoomFor(bytes, diskFreeBytes)) continue;
-    const existing = groups.filter(({ isNew }) => !isNew);
-    const canGive =
-      existing.length < groups.length &&
-      status.groups.some(({ gid, replicas }) => gid !== 0 && idsOf(replicas).includes(storeId));
-    const remedy = canGive
-      ? `first move only replicas with --groups ${existing.length}`
-      : `scale without ${storeId}`;
-    throw refusal(
-      'disk-space',
-      `${noRoomText(storeId, bytes, diskFreeBytes)}: enlarge its disk, or ${remedy}`,
+export function checkSpace(
+  config: ClusterConfig,
+  status: ScaleStatus,
+  target: ScaleTarget,
+  cost: Cost,
+): void {
+  const shortage = shortageOf(cost, status);
+  if (shortage === undefined) return;
+  const { storeId, text } = shortage;
+  const groups = config.groups.length;
+  const givesReplica =
+    groups > 0 &&
+    feasibleGoal(config, status, { ...target, groups })?.replacements.some(
+      ({ from }) => from.storeId === storeId,
     );
+  const without =
+    target.stores === undefined
+      ? { without: [...(target.without ?? []), storeId] }
+      : { stores: target.stores.filter((id) => id !== storeId) };
+  let remedy = 'add a store';
+  if (givesReplica) remedy = `first move only replicas with --groups ${groups}`;
+  else if (feasibleGoal(config, status, { ...target, ...without }) !== undefined)
+    remedy = `scale without ${storeId}`;
+  throw refusal('disk-space', `${text}: enlarge its disk, or ${remedy}`);
+}
+
+function shortageOf({ received }: Cost, status: ScaleStatus): { storeId: string; text: string } | undefined {
+  const receivers = status.stores.filter(({ storeId, up }) => up && received.has(storeId));
+  const incoming = new IncomingData();
+  for (const store of receivers) incoming.add(store, received.get(store.storeId) ?? 0);
+  const full = receivers.find((store) => !incoming.hasRoom(store));
+  return full && { storeId: full.storeId, text: incoming.noRoomText(full) };
+}
+
+/** Returns undefined if this target would be refused too. */
+function feasibleGoal(config: ClusterConfig, status: ScaleStatus, target: ScaleTarget): Goal | undefined {
+  try {
+    const goal = goalOf(config, status, target);
+    return shortageOf(costOf(config, status, goal, undefined), status) === undefined ? goal : undefined;
+  } catch (error) {
+    if (error instanceof RefusedError) return undefined;
+    throw error;
   }
 }

@@ -2,13 +2,16 @@ import {
   bestReplacements,
   chooseStore,
   concentratesOnNode,
-  hasRoomFor,
+  formatList,
+  IncomingData,
   must,
-  noRoomText,
   type PlacementCandidate,
   type PlacementPolicy,
   placementOf,
   quorumDomain,
+  type StoreDisk,
+  type StoreLocation,
+  sharesNodes,
 } from '@flotilla/base';
 import type { ClusterConfig, GroupRecord, MembersResult, ReplicaPlace } from '@flotilla/wire';
 import type { RefusedError } from '../errors.ts';
@@ -23,13 +26,11 @@ export interface DrainTarget {
   readonly replacements: MembersResult['replicas'];
 }
 
-interface DrainStore extends PlacementCandidate {
+interface DrainStore extends PlacementCandidate, StoreDisk {
   readonly isLeaving: boolean;
   readonly isUp: boolean;
-  readonly freeBytes: number;
-  /** These two grow as the plan proceeds. */
+  /** Grows as the plan proceeds. */
   replicas: number;
-  incomingBytes: number;
 }
 
 /** Returns no target if every choice of the controller is safe. Throws `RefusedError`. */
@@ -44,32 +45,38 @@ export function drainTargets(
   const reports = new Map(status.groups.map((group) => [group.gid, group]));
   const bytesOf = ({ gid }: GroupRecord): number => reports.get(gid)?.bytes ?? 0;
   const groups = [config.controller, ...config.groups];
+  const incoming = new IncomingData();
   for (const group of groups) {
     for (const store of intendedVoters(config, group).map(storeOf)) {
       store.replicas++;
-      if (!idsOf(group.replicas).includes(store.storeId)) store.incomingBytes += bytesOf(group);
+      if (!idsOf(group.replicas).includes(store.storeId)) incoming.add(store, bytesOf(group));
     }
   }
-  const moving = groups.filter(
-    (group) =>
-      intendedVoters(config, group).some((storeId) => drained.includes(storeId)) &&
-      2 * group.replicas.filter((place) => isLost(config, place)).length < group.replicas.length,
+  const unavailableOf = ({ gid }: GroupRecord): string[] =>
+    idsOf(reports.get(gid)?.replicas.filter(({ role }) => role === 'unknown') ?? []);
+  const hasSharedNodes = sharesNodes([...stores.values()]);
+  // The cluster refuses the target of a group without a quorum. Only shared nodes justify refusing the drain for that.
+  const moving = movingGroups(config, drained).filter(
+    (group) => hasSharedNodes || 2 * unavailableOf(group).length < group.replicas.length,
   );
   const totalBytes = moving.reduce((sum, group) => sum + bytesOf(group), 0);
-  if (!sharesNodes([...stores.values()]) && candidates.every((store) => fits(store, totalBytes))) return [];
+  if (!hasSharedNodes && candidates.every((store) => fits(incoming, store, totalBytes))) return [];
   return moving.flatMap((group) => {
     if (!takesTarget(config, group, (storeId) => storeOf(storeId).isLeaving)) return [];
     const policy = placementOf(config.extensions?.placements, group.gid);
     let voters = intendedVoters(config, group).map(storeOf);
     for (const from of voters.filter(({ isLeaving }) => isLeaving)) {
-      const to = receiverOf({ gid: group.gid, policy, voters, bytes: bytesOf(group) }, from, candidates);
+      const to = receiverOf(
+        { gid: group.gid, policy, voters, bytes: bytesOf(group) },
+        from,
+        candidates,
+        incoming,
+      );
       to.replicas++;
-      to.incomingBytes += bytesOf(group);
+      incoming.add(to, bytesOf(group));
       voters = voters.with(voters.indexOf(from), to);
     }
-    const unavailable = idsOf(
-      reports.get(group.gid)?.replicas.filter(({ role }) => role === 'unknown') ?? [],
-    );
+    const unavailable = unavailableOf(group);
     const inRemovalOrder = (ids: readonly string[]): DrainStore[] =>
       ids
         .toSorted((left, right) => Number(unavailable.includes(right)) - Number(unavailable.includes(left)))
@@ -83,6 +90,30 @@ export function drainTargets(
   });
 }
 
+/** Names the groups that could not be given a target, if the controller's choice for them can be unsafe. */
+export function unplannedNotes(
+  config: ClusterConfig,
+  stores: readonly StoreLocation[],
+  drained: readonly string[],
+  targets: readonly DrainTarget[],
+): string[] {
+  const names = movingGroups(config, drained)
+    .filter(({ replicas }) => idsOf(replicas).some((storeId) => drained.includes(storeId)))
+    .flatMap(({ gid }) => (targets.some((target) => target.gid === gid) ? [] : groupName(gid)));
+  if (names.length === 0 || !sharesNodes(stores)) return [];
+  return [
+    `the new stores of ${formatList(names)} are chosen without regard to nodes: run flotilla scale after the drain to separate the voters`,
+  ];
+}
+
+function movingGroups(config: ClusterConfig, drained: readonly string[]): GroupRecord[] {
+  return [config.controller, ...config.groups].filter(
+    (group) =>
+      intendedVoters(config, group).some((storeId) => drained.includes(storeId)) &&
+      2 * group.replicas.filter((place) => isLost(config, place)).length < group.replicas.length,
+  );
+}
+
 function storesOf(
   config: ClusterConfig,
   status: ScaleStatus,
@@ -92,10 +123,10 @@ function storesOf(
   const remote = new Set(config.groups.flatMap(({ learners = [] }) => idsOf(learners)));
   return new Map(
     config.stores.map(({ storeId, zone, region, draining }) => {
-      const { up: isUp = false, node, diskFreeBytes: freeBytes = 0 } = reports.get(storeId) ?? {};
+      const { up: isUp = false, node, diskFreeBytes = 0, diskTotalBytes = 0 } = reports.get(storeId) ?? {};
       const isLeaving = draining || drained.includes(storeId);
-      const load = { hasReadReplicas: remote.has(storeId), replicas: 0, incomingBytes: 0 };
-      return [storeId, { storeId, zone, region, node, isUp, isLeaving, freeBytes, ...load }];
+      const load = { hasReadReplicas: remote.has(storeId), replicas: 0, diskFreeBytes, diskTotalBytes };
+      return [storeId, { storeId, zone, region, node, isUp, isLeaving, ...load }];
     }),
   );
 }
@@ -115,15 +146,9 @@ function isLost({ stores }: ClusterConfig, place: ReplicaPlace): boolean {
   return stores.find(({ storeId }) => storeId === place.storeId)?.incarnation !== place.storeIncarnation;
 }
 
-/** Whether some stores share a node, and others are elsewhere. */
-function sharesNodes(stores: readonly DrainStore[]): boolean {
-  const { size } = new Set(stores.map((store) => store.node || store));
-  return size > 1 && size < stores.length;
-}
-
 /** The space of a store that did not answer is unknown. The controller's leader checks it before it accepts a target. */
-function fits({ isUp, incomingBytes, freeBytes }: DrainStore, bytes: number): boolean {
-  return !isUp || hasRoomFor(incomingBytes + bytes, freeBytes);
+function fits(incoming: IncomingData, store: DrainStore, bytes: number): boolean {
+  return !store.isUp || incoming.hasRoom(store, bytes);
 }
 
 /** The controller accepts no first target during a change. Throws `RefusedError` if the drain must wait for that change. */
@@ -173,13 +198,14 @@ function receiverOf(
   { gid, policy, voters, bytes }: MovingGroup,
   from: DrainStore,
   candidates: readonly DrainStore[],
+  incoming: IncomingData,
 ): DrainStore {
   const staying = voters.filter(({ isLeaving }) => !isLeaving);
   const unused = candidates.filter((store) => !voters.includes(store));
   const allowed = bestReplacements(policy, voters, from.storeId, unused);
   const safe = preferring(allowed, (store) => !concentratesOnNode(store, staying, voters.length));
   const usable = preferring(
-    preferring(safe, (store) => fits(store, bytes)),
+    preferring(safe, (store) => fits(incoming, store, bytes)),
     ({ isUp }) => isUp,
   );
   const to = chooseStore(usable, staying, voters.length);
@@ -192,8 +218,8 @@ function receiverOf(
           `${what}, because its placement policy allows no other: see flotilla placement`,
         );
   }
-  if (fits(to, bytes)) return to;
-  const why = noRoomText(to.storeId, to.incomingBytes + bytes, to.freeBytes);
+  if (fits(incoming, to, bytes)) return to;
+  const why = incoming.noRoomText(to, bytes);
   throw refusal('disk-space', `${what}, because ${why}: add disk space or a store`);
 }
 

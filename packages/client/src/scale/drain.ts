@@ -3,8 +3,10 @@ import { type ClusterConfig, clusterFormat, type MembersResult, supports } from 
 import { adminCall } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
+import { checkOptions } from '../options/check.ts';
+import { adminChangeRules, drainRules } from '../options/rules.ts';
 import type { CallOptions } from '../promise-operations.ts';
-import { type DrainTarget, drainTargets, targetStores } from './drain-targets.ts';
+import { type DrainTarget, drainTargets, targetStores, unplannedNotes } from './drain-targets.ts';
 import { groupName, idsOf, type ScaleStatus } from './goal.ts';
 import { ambiguityNotes, checkRemainingNodes, locationsOf, resolveNames } from './names.ts';
 
@@ -35,7 +37,9 @@ export class Drains {
     this.#observe = observe;
   }
 
-  async start(name: string, { plan, together = [], ...call }: DrainOptions): Promise<MembersResult> {
+  async start(name: string, options: DrainOptions): Promise<MembersResult> {
+    checkOptions('admin.drain', options, drainRules);
+    const { plan, together = [], ...call } = options;
     const { locations, stores, targets, notes } = await this.#prepare([name].concat(together), call);
     const own = resolveNames([name], locations);
     const drain = (store: string, isDryRun: boolean): Promise<MembersResult> =>
@@ -58,6 +62,7 @@ export class Drains {
 
   async undo(name: string, call: CallOptions): Promise<MembersResult> {
     const core = this.#core;
+    checkOptions('admin.undrain', call, adminChangeRules);
     checkNames([name]);
     const [config, status] = await this.#observe(call);
     const locations = locationsOf(config, status);
@@ -90,7 +95,11 @@ export class Drains {
       ? drainTargets(config, status, stores)
       : [];
     await this.#setTargets(targets, true, call);
-    return { locations, stores, targets, notes: ambiguityNotes([...new Set(names)], locations) };
+    const notes = [
+      ...ambiguityNotes([...new Set(names)], locations),
+      ...unplannedNotes(config, locations, stores, targets),
+    ];
+    return { locations, stores, targets, notes };
   }
 
   async #setTargets(targets: readonly DrainTarget[], plan: boolean, call: CallOptions): Promise<void> {

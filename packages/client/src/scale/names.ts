@@ -18,7 +18,7 @@ export function locationsOf({ stores }: ClusterConfig, status: ScaleStatus): Sto
 
 /** Throws `RefusedError` for an unknown name. */
 export function resolveNames(names: readonly string[], stores: readonly StoreLocation[]): string[] {
-  const unknown = names.filter((name) => storesNamed(name, stores).length === 0);
+  const unknown = [...new Set(names)].filter((name) => storesNamed(name, stores).length === 0);
   if (unknown.length === 0) return [...new Set(names.flatMap((name) => storesNamed(name, stores)))];
   const nodes = [...new Set(stores.flatMap(({ node }) => node || []))];
   const known = `${formatList(unknown)}: its stores are ${formatList(idsOf(stores))}`;

@@ -55,7 +55,7 @@ export function planScale(
   const obstacle = obstacleOf(config, status, goal);
   const isWaiting = open > 0 || obstacle !== undefined;
   // An open move counts in two groups.
-  if (!isWaiting) checkSpace(cost, status, goal);
+  if (!isWaiting) checkSpace(config, status, { ...target, without }, cost);
   const immediate = [...reversals(config, status, goal), ...learnerSteps(config, goal, taken)];
   const rounds = [
     ...copyRounds(goal),

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { FlotillaError } from '@flotilla/base';
+import { FlotillaError, KEEP_PROCESSES_ADVICE } from '@flotilla/base';
 import { DataDirectoryError, decodeFile, pathExists, syncDirectory } from '@flotilla/storage';
 import type { SurvivorReport } from '@flotilla/store';
 import { decodeReports, encodeReport } from './reports.ts';
@@ -16,7 +16,7 @@ const FENCED = 'fenced';
 export const FENCED_REASON: string =
   'this store is fenced, because its cluster was recovered without this data directory. Save any records that ' +
   'you need with flotilla dump --from-disk. To join again, confirm with flotilla status that every group has a quorum ' +
-  'on the other stores, and only then move the directory away and start the store empty';
+  `on the other stores, and only then move the directory away and start the store empty. ${KEEP_PROCESSES_ADVICE}`;
 
 export function readJournal(directory: string): SurvivorReport[] | undefined {
   const path = join(directory, JOURNAL);

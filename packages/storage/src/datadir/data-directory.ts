@@ -1,6 +1,6 @@
 import { chmodSync, mkdirSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { assert, type StoreId, Xxh64 } from '@flotilla/base';
+import { assert, KEEP_PROCESSES_ADVICE, type StoreId, Xxh64 } from '@flotilla/base';
 import type { DiskSpace, Hasher, LogSink, Timers } from '@flotilla/ports';
 import { convertLog, finishConversion } from '../legacy/convert.ts';
 import { statePaceMsOf } from '../limits.ts';
@@ -283,7 +283,7 @@ function checkIdentity(path: string, found: StoreIdentity, expected: DirectoryEx
       'other-cluster',
       `${path} belongs to cluster "${found.clusterId}", not to "${expected.clusterId}". Check the join ` +
         'addresses and the directory. To use this store in the other cluster, first drain it from its own and confirm ' +
-        'that the other stores have a quorum; then give it an empty directory',
+        `that the other stores have a quorum; then give it an empty directory. ${KEEP_PROCESSES_ADVICE}`,
       { directory: path, found: found.clusterId, expected: expected.clusterId },
     );
   }

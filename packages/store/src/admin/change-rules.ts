@@ -18,7 +18,7 @@ import { doublingEstimate, doublingProblem } from '../doubling/doubling-check.ts
 import { learnerRemovalProblem } from './learners-check.ts';
 import { shardLoads } from './moves/move-plan.ts';
 import { downTargetWarning, replaceProblem } from './replace-check.ts';
-import { type StoreStates, setReplicasProblem, unavailableMembers } from './replicas-check.ts';
+import { cancelProblem, type StoreStates, setReplicasProblem, unavailableMembers } from './replicas-check.ts';
 import { failure, success } from './replies.ts';
 
 /** The admin methods that become the controller command of the same name. A compaction has its own survey. */
@@ -32,6 +32,7 @@ export interface ChangeContext extends StoreStates {
   readonly configBeforeSurvey: ClusterConfig;
   /** The controller has stored its response to this request. */
   readonly isRetry: boolean;
+  readonly nodeOf: (storeId: string) => string | undefined;
 }
 
 /** What the leader does for one method besides proposing it. `Changes` describes the order of the steps. */
@@ -120,7 +121,13 @@ const rules: ChangeRules = {
     lists: (params, { gid }) => gid === params.gid,
   },
 
-  cancelReplace: { lists: (params, { gid }) => gid === params.gid },
+  cancelReplace: {
+    precheck({ gid }, { config, nodeOf }) {
+      const group = groupOf(config, gid);
+      return group && cancelProblem(config, group, nodeOf);
+    },
+    lists: (params, { gid }) => gid === params.gid,
+  },
 
   setReplicas: {
     surveys: true,

@@ -70,6 +70,7 @@ export interface ChangesOptions {
   readonly codec: ControlCodec;
   readonly relay: Relay;
   readonly log: LogSink;
+  readonly nodeOf: ChangeContext['nodeOf'];
   readonly stampFor: (replica: Replica) => number;
   /** Surveys all stores, or `only` some. The map contains those that responded. */
   readonly reports: (done: (reports: Reports) => void, only?: readonly StoreId[]) => void;
@@ -130,6 +131,7 @@ export class Changes {
       config: machine.config,
       configBeforeSurvey,
       isRetry: machine.hasAnswered(params.requestId),
+      nodeOf: this.#options.nodeOf,
       reports: reports ?? new Map(),
       isConnected: (storeId) => this.#options.host.peer(storeId) !== undefined,
     };

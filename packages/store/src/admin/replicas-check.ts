@@ -1,4 +1,4 @@
-import { formatList, hasRoomFor, noRoomText, type StoreId } from '@flotilla/base';
+import { formatList, IncomingData, type StoreId, sharesNodes } from '@flotilla/base';
 import type { AdminReply, ClusterConfig, GroupRecord } from '@flotilla/wire';
 import { formatGroup } from './findings/context.ts';
 import { hasHealthyReplica } from './replace-check.ts';
@@ -44,18 +44,24 @@ export function setReplicasProblem(
 ): AdminReply | undefined {
   const name = formatGroup(group.gid);
   const added = stores.filter((storeId) => !group.replicas.some((place) => place.storeId === storeId));
+  const incoming = new IncomingData();
+  const copyingTo = group.change?.cancelling === false ? group.change.add.storeId : undefined;
   // The controller itself reports unknown stores.
   for (const { storeId } of config.stores.filter((store) => added.includes(store.storeId))) {
     const report = states.reports.get(storeId);
     const what = `so it cannot receive a replica of ${name}`;
     if (report === undefined && !states.isConnected(storeId))
       return failure('store-down', `store ${storeId} does not answer, ${what}: start it first`);
+    // A copy in progress has already used some of the space that it needs.
+    if (report === undefined || storeId === copyingTo) continue;
     // A read replica is promoted with its data.
     const bytes = group.learners?.some((place) => place.storeId === storeId)
       ? 0
       : groupBytes(group, states.reports);
-    if (report !== undefined && !hasRoomFor(bytes, report.vitals.diskFreeBytes)) {
-      const why = noRoomText(storeId, bytes, report.vitals.diskFreeBytes);
+    const disk = { ...report.vitals, storeId };
+    incoming.add(disk, bytes);
+    if (!incoming.hasRoom(disk)) {
+      const why = incoming.noRoomText(disk);
       return failure(
         'store-full',
         `the disk is too full for a replica of ${name}: ${why}. Free some space first`,
@@ -71,4 +77,22 @@ export function setReplicasProblem(
   if (kept.length === 0 || 2 * kept.length < stores.length) return undefined;
   const what = `${name} has no healthy replica on ${formatList(kept)}, so it would have no quorum on ${formatList(stores)}`;
   return failure('quorum-endangered', `${what}: repair that store first, or name other stores`);
+}
+
+/** Without its target, a group would continue a drain on stores that the controller chooses without regard to nodes. */
+export function cancelProblem(
+  config: ClusterConfig,
+  group: GroupRecord,
+  nodeOf: (storeId: StoreId) => string | undefined,
+): AdminReply | undefined {
+  const hasTarget = config.extensions?.replicaTargets?.some(({ gid }) => gid === group.gid) === true;
+  const draining = config.stores
+    .filter((store) => store.draining && group.replicas.some(({ storeId }) => storeId === store.storeId))
+    .map(({ storeId }) => storeId);
+  if (!hasTarget || draining.length === 0) return undefined;
+  if (!sharesNodes(config.stores.map(({ storeId }) => ({ node: nodeOf(storeId) })))) return undefined;
+  return failure(
+    'store-draining',
+    `${formatGroup(group.gid)} is moving because of a drain: stop that with flotilla drain ${draining.join(' ')} --undo, or choose other stores with flotilla replicas`,
+  );
 }

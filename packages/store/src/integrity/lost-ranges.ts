@@ -1,4 +1,4 @@
-import { startsWithBytes } from '@flotilla/base';
+import { KEEP_PROCESSES_ADVICE, startsWithBytes } from '@flotilla/base';
 import { generationPrefix, REPLICAS_END } from '@flotilla/host';
 import type { LostRange } from '@flotilla/ports';
 import type { StatusProblem } from '@flotilla/wire';
@@ -32,7 +32,7 @@ export function lostMetadata(context: IntegrityContext): StatusProblem[] {
       severity: 'warning',
       what: `the metadata of store ${context.storeId} is corrupt`,
       evidence: lost.why,
-      next: 'check its disk; if this persists, drain the store and start it with an empty data directory',
+      next: `check its disk; if this persists, drain the store and start it with an empty data directory. ${KEEP_PROCESSES_ADVICE}`,
       command: '',
     },
   ];

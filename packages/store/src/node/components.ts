@@ -155,7 +155,12 @@ export class StoreComponents {
 
     // Reading and changing the config
     const reports: ChangesOptions['reports'] = (done, only) => this.status.survey({}, done, only);
-    const changes = new Changes({ ...context, relay: admin.relay, reports });
+    const changes = new Changes({
+      ...context,
+      relay: admin.relay,
+      reports,
+      nodeOf: (id) => nodes.nodeOf(id),
+    });
     this.changes = changes;
     serveChanges(context, changes);
     serveConfigs(context);

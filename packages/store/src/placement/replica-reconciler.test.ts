@@ -174,6 +174,7 @@ describe('an unopened replica of a removed group', () => {
     see({ ...configOf(9, []), shards: [shard(2, 2)] });
     reconciler.tick();
     expect([host.finish(), reconciler.conditions().length]).toEqual([expected, warnings]);
+    for (const { next } of reconciler.conditions()) expect(next).toMatch(/rebuild.*empty data directory/);
   });
 });
 

@@ -1,4 +1,12 @@
-import { assert, type GroupName, groupNameText, type RaftId, type StoreId, sameGroup } from '@flotilla/base';
+import {
+  assert,
+  type GroupName,
+  groupNameText,
+  type RaftId,
+  REBUILD_ADVICE,
+  type StoreId,
+  sameGroup,
+} from '@flotilla/base';
 import type { Host } from '@flotilla/host';
 import { ShardState } from '@flotilla/kv';
 import type { LogSink } from '@flotilla/ports';
@@ -111,7 +119,9 @@ export class ReplicaReconciler {
         severity: 'warning',
         what: `store ${storeId} keeps a replica of group ${group.gid}, which the config does not list`,
         evidence: why,
-        next: 'the controller may run on older copies of its disks: stop this store, and save its records with flotilla dump --from-disk',
+        next: isDataReplica(replica)
+          ? 'the controller may run on older copies of its disks: stop this store, and save its records with flotilla dump --from-disk'
+          : `only a rebuild of the store removes it; keep the old files if records are missing. ${REBUILD_ADVICE}`,
         command: '',
       });
     }

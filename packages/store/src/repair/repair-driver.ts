@@ -121,7 +121,7 @@ export class RepairDriver {
     const live = new Map<StoreId, LiveStore>();
     for (const [storeId, { vitals }] of reports) {
       this.#downtime.answered(storeId);
-      live.set(storeId, { freeBytes: vitals.diskFreeBytes });
+      live.set(storeId, { diskFreeBytes: vitals.diskFreeBytes, diskTotalBytes: vitals.diskTotalBytes });
     }
     const overdue = this.#overdue(active);
     const healthOf = (group: GroupRecord): GroupHealth => groupHealth(group, reports);

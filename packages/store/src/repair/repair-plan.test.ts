@@ -40,7 +40,7 @@ function plan(
     live: new Map(
       running.map(({ storeId }) => [
         storeId,
-        { freeBytes: DISK_RESERVE_BYTES + (stores[storeId]?.spareBytes ?? 1_000) },
+        { diskTotalBytes: 1e12, diskFreeBytes: DISK_RESERVE_BYTES + (stores[storeId]?.spareBytes ?? 1_000) },
       ]),
     ),
     nodeOf: (storeId) => stores[storeId]?.node,
@@ -71,7 +71,9 @@ test('a quorum is not concentrated in one zone or node, unless it already was', 
 
 test('the node of a voter that is down counts too', () => {
   const nodes = { a1: { node: 'n' }, b1: { node: 'n' }, f1: { node: 'n' } };
-  const live = new Map(['a1', 'd1', 'e1', 'f1'].map((storeId) => [storeId, { freeBytes: 1e12 }]));
+  const live = new Map(
+    ['a1', 'd1', 'e1', 'f1'].map((storeId) => [storeId, { diskTotalBytes: 1e12, diskFreeBytes: 1e12 }]),
+  );
   expect(plan(configOf('a1 b1 c1 d1 e1 f1', 'a1 b1 c1 d1 e1'), nodes, { live })).toEqual(['1: domains']);
 });
 
@@ -117,4 +119,12 @@ test('a pause of the observer does not count as downtime', () => {
   const downtime = new Downtime();
   for (const nowMs of [1_000, 1_050, 600_000]) downtime.observe(nowMs, ['c1']);
   expect(downtime.byStore.get('c1')).toBe(300);
+});
+
+test('stores that share a disk share its free space', () => {
+  const store = { node: 'n', spareBytes: 300 };
+  expect(plan(configOf('a1 b1 c1 c2 c3', spread, spread), { c2: store, c3: store })).toEqual([
+    '1 to c2',
+    '2: space',
+  ]);
 });

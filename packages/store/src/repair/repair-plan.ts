@@ -2,7 +2,7 @@ import {
   bestReplacements,
   chooseStore,
   concentratesOnNode,
-  hasRoomFor,
+  IncomingData,
   quorumDomain,
   type StoreId,
   type StoreLocation,
@@ -20,7 +20,8 @@ import { type ClusterConfig, type GroupRecord, incomingReplica } from '@flotilla
 
 /** A store that answered the survey. */
 export interface LiveStore {
-  readonly freeBytes: number;
+  readonly diskFreeBytes: number;
+  readonly diskTotalBytes: number;
 }
 
 export interface GroupHealth {
@@ -51,7 +52,6 @@ export interface RepairPlan {
 interface Candidate extends StoreLocation, LiveStore {
   replicas: number;
   incoming: number;
-  incomingBytes: number;
 }
 
 export function holdsReplicas({ controller, groups }: ClusterConfig, storeId: StoreId): boolean {
@@ -75,7 +75,8 @@ export function isWidespreadOutage(config: ClusterConfig, down: readonly StoreId
  */
 export function planRepairs(facts: RepairFacts): RepairPlan {
   const { config, overdue, healthOf } = facts;
-  const candidates = candidatesOf(facts);
+  const data = new IncomingData();
+  const candidates = candidatesOf(facts, data);
   const repairs: RepairCommand[] = [];
   const blocked = new Map<Obstacle, number[]>();
   for (const group of [config.controller, ...config.groups]) {
@@ -83,11 +84,11 @@ export function planRepairs(facts: RepairFacts): RepairPlan {
     if (from === undefined) continue;
     const { hasQuorum, bytes } = healthOf(group);
     if (hasQuorum && mustWait(facts, group, from)) continue;
-    const choice = hasQuorum ? chooseTarget(facts, group, from, candidates) : 'quorum';
+    const choice = hasQuorum ? chooseTarget(facts, group, from, candidates, data) : 'quorum';
     if (typeof choice === 'string') {
       blocked.set(choice, [...(blocked.get(choice) ?? []), group.gid]);
     } else if (choice.incoming < INCOMING_PER_STORE_MAX) {
-      reserve(choice, bytes);
+      reserve(data, choice, bytes);
       repairs.push({
         kind: 'repair',
         gid: group.gid,
@@ -108,7 +109,10 @@ function mustWait({ config, overdue }: RepairFacts, group: GroupRecord, from: St
   return config.stores.some(({ storeId, draining }) => draining && staying.includes(storeId));
 }
 
-function candidatesOf({ config, overdue, live, nodeOf, healthOf }: RepairFacts): readonly Candidate[] {
+function candidatesOf(
+  { config, overdue, live, nodeOf, healthOf }: RepairFacts,
+  data: IncomingData,
+): readonly Candidate[] {
   const candidates = new Map<StoreId, Candidate>();
   for (const { storeId, zone, region, draining } of config.stores) {
     const store = live.get(storeId);
@@ -121,7 +125,6 @@ function candidatesOf({ config, overdue, live, nodeOf, healthOf }: RepairFacts):
         ...store,
         replicas: 0,
         incoming: 0,
-        incomingBytes: 0,
       });
   }
   for (const group of [config.controller, ...config.groups]) {
@@ -131,15 +134,15 @@ function candidatesOf({ config, overdue, live, nodeOf, healthOf }: RepairFacts):
     }
     const receiver = candidates.get(incomingReplica(group.change)?.storeId ?? '');
     // The change of a group without a quorum would occupy the store forever.
-    if (receiver !== undefined && healthOf(group).hasQuorum) reserve(receiver, healthOf(group).bytes);
+    if (receiver !== undefined && healthOf(group).hasQuorum) reserve(data, receiver, healthOf(group).bytes);
   }
   return [...candidates.values()];
 }
 
-function reserve(candidate: Candidate, bytes: number): void {
+function reserve(data: IncomingData, candidate: Candidate, bytes: number): void {
   candidate.replicas++;
   candidate.incoming++;
-  candidate.incomingBytes += bytes;
+  data.add(candidate, bytes);
 }
 
 /** Obeys the placement policy. Prefers an unused node, then an unused zone, then the fewest replicas, then the most free space. */
@@ -148,6 +151,7 @@ function chooseTarget(
   group: GroupRecord,
   from: StoreId,
   candidates: readonly Candidate[],
+  data: IncomingData,
 ): Candidate | Obstacle {
   const intended = intendedStores(config, group);
   const members = config.stores
@@ -157,13 +161,12 @@ function chooseTarget(
   const unused = candidates.filter(({ storeId }) => !intended.includes(storeId));
   if (unused.length === 0) return 'stores';
   const { bytes } = healthOf(group);
-  const fitting = unused.filter(({ incomingBytes, freeBytes }) =>
-    hasRoomFor(incomingBytes + bytes, freeBytes),
-  );
+  const fitting = unused.filter((store) => data.hasRoom(store, bytes));
   if (fitting.length === 0) return 'space';
   // Replicas do not move back, so a worse placement would outlast the outage.
   const safe = fitting.filter((store) => exposure([...staying, store]) <= exposure(members));
-  safe.sort((left, right) => right.freeBytes - right.incomingBytes - (left.freeBytes - left.incomingBytes));
+  const spareBytes = (store: Candidate): number => store.diskFreeBytes - data.bytesOf(store);
+  safe.sort((left, right) => spareBytes(right) - spareBytes(left));
   if (safe.length === 0) return 'domains';
   const suitable = bestReplacements(policyOf(config, group.gid), members, from, safe);
   const spread = suitable.filter((store) => !concentratesOnNode(store, staying, members.length));

@@ -1,4 +1,4 @@
-import { isStoreId, type StoreId } from '@flotilla/base';
+import { isStoreId, KEEP_PROCESSES_ADVICE, type StoreId } from '@flotilla/base';
 import { Lane } from '@flotilla/ports';
 import { type AddressEntry, type Hello, isRecoveredFrom, Role } from '@flotilla/wire';
 
@@ -118,7 +118,7 @@ function validateIdentity(
   if (isRecoveredFrom(self.clusterId, theirs.clusterId)) {
     const message =
       `${theirs.storeId} runs on a data directory from before the recovery: save any records that you need from it, ` +
-      'confirm that the other stores have a quorum, and only then restart it with an empty one';
+      `confirm that the other stores have a quorum, and only then restart it with an empty one. ${KEEP_PROCESSES_ADVICE}`;
     return { code: 'cluster-recovered', message };
   }
   if (theirs.storeId === self.storeId) {
