@@ -1,7 +1,7 @@
 export { NewerFormatError } from '@flotilla/base';
 export type { Gates, Placement } from './commands/prepare.ts';
 export { prepareBatch } from './commands/prepare.ts';
-export type { ReadContext } from './commands/shard-reads.ts';
+export type { ReadContext, ScanSteps } from './commands/shard-reads.ts';
 export type { DataGroupOptions } from './data-group.ts';
 export { DataGroup } from './data-group.ts';
 export {
@@ -22,7 +22,6 @@ export type { StoredCopy, StoredRecord } from './offline/offline-shards.ts';
 export { assignShards, recordRange, storedCopies, storedRecords } from './offline/offline-shards.ts';
 export { WrittenKeys } from './offline/written-keys.ts';
 export { GROUP_SHARD } from './records/keys.ts';
-export type { ScanSteps } from './scans/merged-scan.ts';
 export { type RangeCacheOptions, RangeCachePool, type RangeCacheStats } from './scans/range-cache-pool.ts';
 export type { RowSummary } from './sessions/evictions.ts';
 export { ShardState } from './shards/shard.ts';

@@ -25,7 +25,6 @@ import {
   recordVersion,
 } from '../records/record-format.ts';
 import type { RecordTable } from '../records/record-table.ts';
-import type { ScanSteps } from '../scans/merged-scan.ts';
 import type { Shard } from '../shards/shard.ts';
 import { type ColdHole, noteHole, valueOrPlaceholder } from '../tiering/stub.ts';
 import type { ShardTransactions } from '../transactions/shard-transactions.ts';
@@ -54,6 +53,20 @@ export interface ReadContext {
   readonly holes?: ColdHole[];
   /** Without it, every read is complete after one call. */
   readonly steps?: ScanSteps;
+}
+
+/** Lets the caller of a read divide a merge into steps. */
+export interface ScanSteps {
+  /** Whether to end this step. A paused merge holds `heldBytes` of memory. */
+  shouldPause(heldBytes: number): boolean;
+  /** Set while a read is incomplete. The caller must then repeat it, with the same arguments, before any other. */
+  paused: PausedScan | undefined;
+}
+
+interface PausedScan {
+  readonly page: { readonly begin: number };
+  readonly shards: readonly Shard[];
+  run(steps: ScanSteps | undefined): boolean;
 }
 
 /**

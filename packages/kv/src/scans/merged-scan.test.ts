@@ -17,9 +17,9 @@ import {
   transactionFields,
 } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
+import type { ScanSteps } from '../commands/shard-reads.ts';
 import { recoveryEntry, upgradeEntry } from '../entries.ts';
 import { bytes, EPOCH, Rig, read, sessionOf } from '../testing/rig.ts';
-import type { ScanSteps } from './merged-scan.ts';
 
 const NOT_MERGED = { status: Status.notMerged };
 

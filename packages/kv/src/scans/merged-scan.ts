@@ -1,7 +1,7 @@
 import { keyAfter, Scratch, Writer } from '@flotilla/base';
 import { type ScanOptions, VALUE_HEAD_BYTES } from '@flotilla/ports';
 import { limits, type Read } from '@flotilla/wire';
-import { returnsValues } from '../commands/shard-reads.ts';
+import { returnsValues, type ScanSteps } from '../commands/shard-reads.ts';
 import { getU32 } from '../records/fields.ts';
 import { kindPrefixEnd } from '../records/keys.ts';
 import { recordValueBytes } from '../records/record-format.ts';
@@ -19,14 +19,6 @@ const UNTIMED_SHARDS = 4;
 const UNTIMED_RECORDS = 32;
 
 const spareBuffers: Writer[] = [];
-
-/** Lets the caller of a read divide a merge into steps. */
-export interface ScanSteps {
-  /** Whether to end this step. A paused merge holds `heldBytes` of memory. */
-  shouldPause(heldBytes: number): boolean;
-  /** Set while a read is incomplete. The caller must then repeat it, with the same arguments, before any other. */
-  paused: MergedScan | undefined;
-}
 
 const fromScratch = new Scratch();
 const toScratch = new Scratch();

@@ -1,4 +1,3 @@
-import type { RangeCache } from './range-cache.ts';
 import type { RangeChunk } from './range-chunk.ts';
 import type { FillLimits } from './range-fill.ts';
 
@@ -18,6 +17,15 @@ export interface RangeCacheStats {
   misses: number;
 }
 
+/** What the pool and its owner need of a `RangeCache`. */
+interface PooledCache {
+  readonly gid: number;
+  clear(): void;
+  evict(chunk: RangeChunk): void;
+  prefetchFill(done: () => void): boolean;
+  continueFill(): void;
+}
+
 const CHUNK_RECORDS = 128;
 const FILL_BYTES_MAX = 2_097_152;
 /** The places at which scans have recently missed. */
@@ -32,12 +40,12 @@ export class RangeCachePool {
   readonly fillLimits: FillLimits;
   readonly verifies: boolean;
   /** The caches that may hold memory. The owner must clear those whose groups it has closed. */
-  readonly caches: Set<RangeCache> = new Set();
+  readonly caches: Set<PooledCache> = new Set();
   /** The only cache that has a fill. The owner must run its steps. */
-  filling: RangeCache | undefined;
+  filling: PooledCache | undefined;
   readonly #chunkBytesMax: number;
   /** In the order of the eviction clock. */
-  readonly #chunks = new Map<RangeChunk, RangeCache>();
+  readonly #chunks = new Map<RangeChunk, PooledCache>();
   readonly #missedSeeks = new Map<number, number>();
   #seeksUntilFill = 0;
 
@@ -76,7 +84,7 @@ export class RangeCachePool {
     this.#seeksUntilFill = MISSES_PER_FILL * seeks;
   }
 
-  add(chunk: RangeChunk, cache: RangeCache): void {
+  add(chunk: RangeChunk, cache: PooledCache): void {
     this.#chunks.set(chunk, cache);
     this.stats.bytes += chunk.memoryBytes;
   }

@@ -4,7 +4,6 @@ import type { Journal } from '../backup/journal.ts';
 import { Mark, type MarkFields } from '../backup/mark.ts';
 import type { ShardQueues } from '../locks/shard-queues.ts';
 import { GROUP_SHARD, GroupKind, type KeySpace, Kind } from '../records/keys.ts';
-import type { RangeCache } from '../scans/range-cache.ts';
 import { Split } from '../split/split.ts';
 import type { ShardTransactions } from '../transactions/shard-transactions.ts';
 import type { ShardFeeds } from '../watch/shard-feeds.ts';
@@ -40,6 +39,10 @@ export interface OpenExport {
   /** `tallied` is the weight of the entries after this revision. Neither field is replicated. */
   talliedTo: number;
   tallied: number;
+}
+
+interface RecordObserver {
+  set(shard: Shard, name: Uint8Array, stored: Uint8Array | undefined): void;
 }
 
 /** Import progress on the target. */
@@ -144,7 +147,7 @@ export class Shard extends ShardCopy {
   /** The journal of a frozen copy, so that restore points need not wait for its move. A restart forgets it. */
   frozenJournal: Journal | undefined = undefined;
   /** The range cache of the group, if it is valid for this copy. Otherwise the next scan of the shard resets the cache. */
-  ranges: RangeCache | undefined = undefined;
+  ranges: RecordObserver | undefined = undefined;
   /** The number of the last read of the range cache that named the shard. */
   lastCachedRead = 0;
   /** Whether the stored shard record is out of date. Every change of a replicated field must set it. */
