@@ -502,3 +502,21 @@ test('a backup whose first write fails leaves no directory', async () => {
   await rig.run(() => expect(rig.follow({ to: { ...rig.store, write } }).ended).rejects.toThrow('no space'));
   expect(await rig.store.directories()).toEqual([]);
 });
+
+test('the last point of an idle cluster does not advance while the destination fails', async () => {
+  const rig = new Rig({ stores: 1 });
+  await rig.run(async () => {
+    rig.follow();
+    await rig.next('created');
+    const files = vi.spyOn(rig.store, 'files').mockRejectedValue(new Error('no such bucket'));
+    await rig.sleep(10 * EVERY_MS);
+    expect(rig.events.at(-1)).toMatchObject({
+      event: 'retrying',
+      message: expect.stringContaining('no such bucket'),
+    });
+    expect(Date.now() - rig.lastPointMs).toBeGreaterThan(6 * EVERY_MS);
+    files.mockRestore();
+    await rig.sleep(8 * EVERY_MS);
+    expect(Date.now() - rig.lastPointMs).toBeLessThan(3 * EVERY_MS);
+  });
+});

@@ -214,6 +214,8 @@ export class Archiver {
 
   /** Proposes an entry only if an acknowledgement is missing, so that an idle cluster stays quiesced. */
   async #noteUnchanged(survey: JournalSurvey): Promise<void> {
+    // An idle cluster has no point whose failure would show that the store is gone.
+    if (this.#checker.storageError !== undefined) throw this.#checker.storageError;
     for (const chain of this.#chains) chain.currentAt = survey.time;
     const archivedAt = this.#current?.currentAt ?? 0;
     if (

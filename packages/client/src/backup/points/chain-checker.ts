@@ -1,3 +1,4 @@
+import { BackupError } from '../backup-error.ts';
 import type { PointChain } from './point-chain.ts';
 
 /** The pause between checks, as a multiple of the time that one takes. */
@@ -15,6 +16,8 @@ export class ChainChecker {
   readonly #options: CheckerOptions;
   readonly #problems = new WeakMap<PointChain, string>();
   #notBeforeMs = 0;
+  /** Why the store failed in the last check. */
+  storageError: BackupError | undefined;
 
   constructor(options: CheckerOptions) {
     this.#options = options;
@@ -31,9 +34,16 @@ export class ChainChecker {
     const { nowMs, pauseMsMin, onProblem } = this.#options;
     const startMs = nowMs();
     this.#notBeforeMs = startMs + PAUSE_MS_MAX;
-    // The next point reports a store that keeps failing.
-    const problem = await chain.findProblem().catch(() => undefined);
-    const pauseMs = Math.max(pauseMsMin, PAUSE_FACTOR * (nowMs() - startMs));
+    let storageError: BackupError | undefined;
+    const problem = await chain.findProblem().catch((error: unknown): undefined => {
+      if (error instanceof BackupError && error.reason === 'storage') storageError = error;
+    });
+    this.storageError = storageError;
+    // A failure may have taken long, and its end should be noticed soon.
+    const pauseMs = Math.max(
+      pauseMsMin,
+      (storageError === undefined ? PAUSE_FACTOR : 1) * (nowMs() - startMs),
+    );
     this.#notBeforeMs = startMs + Math.min(PAUSE_MS_MAX, pauseMs);
     if (problem === undefined) return;
     this.#problems.set(chain, problem);
