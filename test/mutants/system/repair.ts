@@ -90,8 +90,8 @@ const rows: readonly Row[] = [
     ['without a quorum'],
     decisions,
     plan(
-      "hasQuorum ? chooseTarget(facts, group, from, candidates) : 'quorum'",
-      'chooseTarget(facts, group, from, candidates)',
+      "hasQuorum ? chooseTarget(facts, group, from, candidates, data) : 'quorum'",
+      'chooseTarget(facts, group, from, candidates, data)',
     ),
   ],
 ];
