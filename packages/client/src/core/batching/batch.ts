@@ -39,8 +39,8 @@ export interface BatchOwner {
   onLost(batch: Batch, operations: readonly Operation[]): void;
 }
 
-/** Even a cached scan of several shards costs a store as much as a dozen gets. */
-const EARLY_MERGED_SCANS = 8;
+/** A scan of several shards costs a store as much as dozens of gets, and two full pages fill a reply. */
+const EARLY_MERGED_SCANS = 2;
 
 /** How many reads like this one justify a frame and a system call of their own. */
 export function largeReadCount({ otherShards }: ReadOperation): number {
