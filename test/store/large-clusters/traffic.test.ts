@@ -154,7 +154,10 @@ test('a status is built once for all its pages, and a first page is never reused
     clusterId: () => 'c',
     config: () => config,
   };
-  new StatusAdmin(context as unknown as FeatureContext, { proven } as unknown as StatusSources);
+  new StatusAdmin(
+    context as unknown as FeatureContext,
+    { proven, nodes: { learn() {}, nodeOf() {} } } as unknown as StatusSources,
+  );
   const builds = ['', '25', '50', '75', '0'].map((after) => {
     serve.mock.calls[0]?.[1]({ params: { after }, reply() {} });
     return proven.mock.calls.length;

@@ -115,7 +115,7 @@ function answerTo(kinds: readonly ReadKind[], junk = new Uint8Array(0), expiredB
 test('slow scans continue in later turns, and all are answered', () => {
   const { get, scan } = ReadKind;
   const statuses = new Array(5).fill(Status.absent);
-  expect(answerTo([scan, scan, scan, scan, get])).toMatchObject({ statuses, steps: [2, 3, 4, 5] });
+  expect(answerTo([scan, scan, scan, scan, get])).toMatchObject({ statuses, steps: [1, 2, 3, 4, 5] });
   expect(answerTo([get, get, get, scan, get])).toMatchObject({ statuses, steps: [4, 5] });
 });
 
