@@ -15,7 +15,7 @@ export function scanPlanOf(keys: number): Plan {
   });
   const scans = loadOf('scan', 16, keys);
   const shortScans: Load = { ...scans, scanDigits: 1 };
-  const scanCase = (subject: Subject, load: Load, warmupScale = 1): Case => ({
+  const scanCase = (subject: Subject, load: Load, warmupScale = 2): Case => ({
     subject,
     load,
     stretch: subject.system === 'etcd' ? compiled : usual,
@@ -38,7 +38,7 @@ export function scanPlanOf(keys: number): Plan {
   const small = {
     ...subjectOf('256 shards with 512 MiB', 256),
     memory: '512MiB',
-    data: loadOf('put', 1, 5 * keys),
+    data: loadOf('put', 1, 2 * keys),
   };
   const ours = scanCases(standard);
   const etcd = scanCases({ name: 'etcd', system: 'etcd', layout, data });
