@@ -236,6 +236,7 @@ export class DataGroup {
 
   /** Rebuilds in-memory state from storage, discarding unflushed changes. Must be called first. */
   load(): void {
+    this.#reader.invalidate();
     this.#sessions.clear();
     this.transactions.clear();
     this.#watches.clear();
@@ -287,6 +288,7 @@ export class DataGroup {
    */
   apply(index: number, entry: Uint8Array, out: Writer | undefined): void {
     if (this.transactions.committed.length > 0) this.transactions.committed = [];
+    this.#reader.invalidate();
     this.#entries.apply(index, entry, out);
   }
 

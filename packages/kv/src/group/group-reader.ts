@@ -1,4 +1,4 @@
-import { compareBytes, Writer } from '@flotilla/base';
+import { compareBytes, equalBytes, Writer } from '@flotilla/base';
 import type { DryRun, StateStore, StateView } from '@flotilla/ports';
 import {
   depthOfField,
@@ -25,6 +25,12 @@ import type { Shard } from '../shards/shard.ts';
 import type { ShardLookup } from '../shards/shard-lookup.ts';
 import type { GroupRecord } from './group-record.ts';
 
+interface AdmittedShards {
+  readonly epoch: number;
+  readonly otherShards: Uint8Array;
+  readonly shards: readonly Shard[];
+}
+
 /** Finds the shards that a read names, and executes it on the applied state. */
 export class GroupReader {
   readonly #store: StateStore;
@@ -32,6 +38,8 @@ export class GroupReader {
   readonly #lookup: ShardLookup;
   readonly #records: RecordTable;
   readonly #cached: CachedReads | undefined;
+  /** The lists of merged scans since the last entry, by first shard. All clients send the same few. */
+  readonly #admitted = new Map<number, AdmittedShards>();
 
   constructor(
     store: StateStore,
@@ -49,6 +57,11 @@ export class GroupReader {
 
   read(read: Read, out: Writer, context: ReadContext | undefined): void {
     this.#read(this.#store, read, out, context);
+  }
+
+  /** Must be called whenever the state may change. */
+  invalidate(): void {
+    if (this.#admitted.size > 0) this.#admitted.clear();
   }
 
   /** Returns the reads that a scan or count will make. */
@@ -92,13 +105,9 @@ export class GroupReader {
     const paused = steps?.paused;
     if (steps !== undefined) steps.paused = undefined;
     const before = paused?.page.begin ?? out.length;
-    const shards: Shard[] = [];
-    const isAdmitted = everyShard(read, (field, epoch) => {
-      const shard = this.#admitRead(field, epoch, out);
-      return shard !== undefined && shards.push(shard) > 0;
-    });
+    const shards = this.#admitAll(read, out);
     // A snapshot replaces the shards of a paused scan.
-    const isCurrent = isAdmitted && (paused === undefined || paused.shards[0] === shards[0]);
+    const isCurrent = shards !== undefined && (paused === undefined || paused.shards[0] === shards[0]);
     if (!isCurrent || !(paused?.run(steps) ?? this.#beginPage(store, read, shards, out, context))) {
       discardFrom(out, before, context);
       writeStatus(out, Status.notMerged);
@@ -121,6 +130,20 @@ export class GroupReader {
     if (more !== undefined) return page.end(more);
     discardFrom(out, page.begin, context);
     return new MergedScan(new MergedPage(store, this.#group, read, context, out), shards).run(context?.steps);
+  }
+
+  #admitAll(read: Read, out: Writer): readonly Shard[] | undefined {
+    const otherShards = read.otherShards as Uint8Array;
+    const known = this.#admitted.get(read.shard);
+    if (known?.epoch === read.epoch && equalBytes(known.otherShards, otherShards)) return known.shards;
+    const shards: Shard[] = [];
+    const isAdmitted = everyShard(read, (field, epoch) => {
+      const shard = this.#admitRead(field, epoch, out);
+      return shard !== undefined && shards.push(shard) > 0;
+    });
+    if (!isAdmitted) return undefined;
+    this.#admitted.set(read.shard, { epoch: read.epoch, otherShards: new Uint8Array(otherShards), shards });
+    return shards;
   }
 
   /** Returns the shard that a read names, or writes why it cannot be read here. */

@@ -1,4 +1,4 @@
-import { DecodeError, EMPTY_BYTES, type Reader, type Writer } from '@flotilla/base';
+import { DecodeError, EMPTY_BYTES, putU53, type Reader, type Writer } from '@flotilla/base';
 import { limits } from '../limits.ts';
 import { protocolSupports } from '../versions.ts';
 import { type WaitReason, waitDelays } from './wait-reasons.ts';
@@ -293,10 +293,16 @@ export function writePageRecord(
   createVersion: number,
   value: Uint8Array,
 ): void {
-  out.bytes16(key);
-  out.u53(version);
-  out.u53(createVersion);
-  out.bytes32(value);
+  // One reservation, because a cached scan does little else.
+  const at = out.reserve(key.length + value.length + 22);
+  const { bytes } = out;
+  const keyEnd = at + 2 + key.length;
+  out.patchU16(at, key.length);
+  bytes.set(key, at + 2);
+  putU53(bytes, keyEnd, version);
+  putU53(bytes, keyEnd + 8, createVersion);
+  out.patchU32(keyEnd + 16, value.length);
+  bytes.set(value, keyEnd + 20);
 }
 
 export function endPage(out: Writer, countAt: number, count: number, more: boolean): void {
