@@ -65,7 +65,7 @@ test('an empty history is rejected', async () => {
 
 /** The lines of each code block in the guide. */
 function blocksOfGuide(): string[][] {
-  const text = readFileSync(join(root, 'docs', 'guide', 'histories.md'), 'utf8');
+  const text = readFileSync(join(root, 'docs', 'reference', 'histories.md'), 'utf8');
   return [...text.matchAll(/```\w+\n(.+?)\n```/gs)].map(([, block = '']) => block.split('\n'));
 }
 
