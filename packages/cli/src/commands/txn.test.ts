@@ -8,9 +8,10 @@ afterEach(() => void vi.restoreAllMocks());
 /** Returns the values of the checks and writes that were sent. */
 async function txn(input: string) {
   const values: string[] = [];
-  const atomic = async ({ checks = [], writes = [] }: AtomicRequest): Promise<void> => {
+  const atomic = async ({ checks = [], writes = [] }: AtomicRequest) => {
     for (const item of [...checks, ...writes])
       if ('value' in item) values.push(Buffer.from(item.value as Uint8Array).toString());
+    return { repeated: false, increments: [] };
   };
   vi.spyOn(connector, 'open').mockResolvedValue({ atomic, close: async () => {} } as unknown as Db);
   return { ...(await runInProcess(['txn'], { stdin: inputOf([input]) })), values };
@@ -38,7 +39,27 @@ test('numbers may be written as text', async () => {
   expect(atomic.mock.calls[0]?.[0]).toMatchObject({ checks: [{ version: 7 }], writes: [{ ttl: 5000 }] });
 });
 
+test('a request ID and results work as in the HTTP API', async () => {
+  const atomic = vi.fn().mockResolvedValue({ repeated: true, increments: [] });
+  atomic.mockResolvedValueOnce({ repeated: false, increments: [{ text: '7' }] });
+  vi.spyOn(connector, 'open').mockResolvedValue({ atomic, close: async () => {} } as unknown as Db);
+  const input =
+    '{"requestId":"order/7","requestTtl":"2h","results":true,"writes":[{"type":"increment","key":"n"}]}';
+  const run = async (...flags: string[]) =>
+    (await runInProcess(['txn', ...flags], { stdin: inputOf([input]) })).out;
+  expect(await run()).toBe('committed 1 write after 0 checks\n7\n');
+  expect(await run()).toBe('nothing changed: this request ID was already applied\n');
+  expect(JSON.parse(await run('--json'))).toMatchObject({ committed: true, repeated: true, increments: [] });
+  expect(atomic.mock.calls[0]?.[1]).toEqual({
+    applyOnce: true,
+    requestId: 'order/7',
+    requestTtl: 7_200_000,
+    results: true,
+  });
+});
+
 test.each([
+  ['{"writes":[],"requestTtl":"2h"}', /"requestTtl" needs a "requestId"/],
   ['{"checks":[{"key":"b","value":"1"}],"checks":[]}', /"checks" appears twice/],
   ['{"writes":[{"type":"put","key":"a","key":"b","value":""}]}', /"key" appears twice/],
   ['{"writes":[],\n}', /line 1, column 13: not JSON: remove the comma/],

@@ -29,11 +29,13 @@ export const txnCommand: CommandSpec = {
         throw new CommandFailure(`${name} is larger than any transaction: split it`);
     }
     if (text.trim() === '') throw new CommandFailure(`${name}: the input is empty: expected ${SHAPE}`);
-    const { parseAtomicRequest } = await import('@flotilla/gateway/atomic-request');
+    const { commitAtomicRequest, parseAtomicRequest } = await import('@flotilla/gateway/atomic-request');
     const request = parseOption(name, () => parseAtomicRequest(text));
-    await (await context.database()).atomic(request);
+    const result = await commitAtomicRequest(await context.database(), request);
     const [checks, writes] = [request.checks.length, request.writes.length];
-    if (output.json) await output.value({ committed: true, checks, writes });
-    else await output.line(`committed ${plural(writes, 'write')} after ${plural(checks, 'check')}`);
+    if (output.json) return output.value({ ...result, checks, writes });
+    if (result.repeated) return output.line('nothing changed: this request ID was already applied');
+    await output.line(`committed ${plural(writes, 'write')} after ${plural(checks, 'check')}`);
+    for (const value of result.increments) await output.line(value);
   },
 };

@@ -1,15 +1,18 @@
-import type { AtomicRequest, Check, Write } from '@flotilla/client';
+import { type AtomicRequest, type Check, type Db, InvalidArgumentError, type Write } from '@flotilla/client';
 import * as z from 'zod';
 import { limits } from '../limits.ts';
 import {
+  duration,
   expectedVersion,
   expiryFields,
+  flag,
   incrementFields,
   keyFields,
   list,
   type Optional,
   object,
   optional,
+  text,
   ttl,
   valueFields,
 } from './fields.ts';
@@ -46,12 +49,43 @@ const write: z.ZodType<Write> = z.discriminatedUnion(
   },
 );
 
-export const atomicFields: { checks: Optional<Check[]>; writes: Optional<Write[]> } = {
+interface AtomicFields extends Partial<AtomicRequest> {
+  readonly requestId?: string;
+  readonly requestTtl?: number;
+  readonly results?: boolean;
+}
+
+export const requestTtl: Optional<number> = optional(
+  duration(1),
+  'How long the cluster remembers the ID. Default and minimum: one hour.',
+);
+
+export const atomicRequest: z.ZodType<AtomicFields> = object({
   checks: optional(list(check, limits.transactionKeys), 'Conditions that must all hold.'),
   writes: optional(list(write, limits.transactionKeys), 'Applied together, or not at all.'),
-};
+  requestId: optional(
+    text,
+    'Requests with the same ID are applied once. With access control, it starts with a granted prefix.',
+  ),
+  requestTtl,
+  results: optional(flag, 'Returns the results of the increments, of which there can then be at most 100.'),
+});
 
 /** Throws an `InvalidArgumentError` that names the invalid field. */
-export function parseAtomicRequest(json: string): Required<AtomicRequest> {
-  return { checks: [], writes: [], ...parseRequest(object(atomicFields), json) };
+export function parseAtomicRequest(json: string): AtomicFields & Required<AtomicRequest> {
+  return { checks: [], writes: [], ...parseRequest(atomicRequest, json) };
+}
+
+/** Commits a parsed request, at most once if it has an ID. */
+export async function commitAtomicRequest(
+  db: Db,
+  { checks = [], writes = [], results = false, requestId, ...options }: AtomicFields,
+): Promise<{ committed: true; repeated: boolean; increments: string[] }> {
+  if (requestId === undefined && options.requestTtl !== undefined)
+    throw new InvalidArgumentError('"requestTtl" needs a "requestId": add one');
+  const { repeated, increments } = await db.atomic(
+    { checks, writes },
+    requestId === undefined ? { results } : { ...options, applyOnce: true, requestId, results },
+  );
+  return { committed: true, repeated, increments: increments.map((each) => each.text) };
 }

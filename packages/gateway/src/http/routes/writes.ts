@@ -1,8 +1,6 @@
-import { InvalidArgumentError } from '@flotilla/client';
 import * as z from 'zod';
-import { atomicFields } from '../../requests/atomic-request.ts';
+import { atomicRequest, commitAtomicRequest, requestTtl } from '../../requests/atomic-request.ts';
 import {
-  duration,
   expectedVersion,
   expiryFields,
   flag,
@@ -64,23 +62,10 @@ const increment = route({
   },
 });
 
-const requestTtl = optional(
-  duration(1),
-  'How long the cluster remembers the ID. Default and minimum: one hour.',
-);
-
 const atomic = route({
   name: 'atomic',
   summary: 'Apply all writes if all checks hold',
-  request: object({
-    ...atomicFields,
-    requestId: optional(
-      text,
-      'Requests with the same ID are applied once. With access control, it starts with a granted prefix.',
-    ),
-    requestTtl,
-    results: optional(flag, 'Returns the results of the increments, of which there can then be at most 100.'),
-  }),
+  request: atomicRequest,
   example: {
     requestId: 'app/7f3a9c',
     checks: [{ key: 'app/closed', version: 0 }],
@@ -95,15 +80,7 @@ const atomic = route({
       .array(counter)
       .describe('With `results`, the value after each increment, in order. Empty for a repeat.'),
   }),
-  async run({ checks = [], writes = [], results = false, requestId, ...options }, { db }) {
-    if (requestId === undefined && options.requestTtl !== undefined)
-      throw new InvalidArgumentError('"requestTtl" needs a "requestId": add one');
-    const { repeated, increments } = await db.atomic(
-      { checks, writes },
-      requestId === undefined ? { results } : { ...options, applyOnce: true, requestId, results },
-    );
-    return { committed: true as const, repeated, increments: increments.map((each) => each.text) };
-  },
+  run: (request, { db }) => commitAtomicRequest(db, request),
 });
 
 const settle = route({
