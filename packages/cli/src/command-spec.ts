@@ -25,6 +25,15 @@ export interface Context {
   database(timeoutMs?: number): Promise<Db>;
 }
 
+/** One value of a command's first argument. */
+export interface ActionSpec {
+  /** What follows the action, e.g. `<dest>`. */
+  readonly argument?: string;
+  readonly summary: string;
+  /** The options that it takes, by their names in {@link Options}. */
+  readonly options: readonly string[];
+}
+
 export interface CommandSpec {
   /** Name and arguments, e.g. `put <key> [value]`. */
   readonly usage: string;
@@ -33,6 +42,10 @@ export interface CommandSpec {
   readonly examples: readonly [string, string];
   /** The values of the first argument, for completion. */
   readonly choices?: readonly string[];
+  /** Describes the choices of a command whose actions differ in their arguments or options. */
+  readonly actions?: Readonly<Record<string, ActionSpec>>;
+  /** The format of the input, as lines of the help. */
+  readonly input?: readonly string[];
   readonly options?: (command: Command) => void;
   /** Adds options that are slow to load. Called only for the selected command. */
   readonly prepare?: (command: Command) => Promise<void>;

@@ -1,17 +1,21 @@
 import { Command } from 'commander';
 import type { CommandSpec, Commands } from './command-spec.ts';
 import { addGlobals } from './globals.ts';
+import { commandHelp, fullHelp, overview } from './text/help.ts';
 import { version } from './version.ts';
 import { parseWords } from './words.ts';
 
 /** Turns the command table into the parser's tree of commands. */
 
-const EXIT_CODES =
-  'Exit codes: 0 success, 1 usage error or request rejected, 2 cluster degraded, 3 unavailable.';
-
 export interface CommandTree {
   readonly program: Command;
   readonly specs: ReadonlyMap<Command, CommandSpec>;
+}
+
+/** Returns `create` for `backup create --help` and for `help backup create`. */
+function actionWord(program: Command, argv: readonly string[]): string | undefined {
+  const { name, roles } = parseWords(program, argv);
+  return argv.filter((_, at) => roles[at]?.kind === 'argument')[name === 'help' ? 1 : 0];
 }
 
 /**
@@ -24,22 +28,20 @@ export async function commandTree(
   invoked = 'flotilla',
 ): Promise<CommandTree> {
   const program = new Command('flotilla')
-    .description(
-      'Flotilla: a sharded multi-Raft key-value store.\n\n' +
-        'Keys are hashed to shards. Each shard belongs to a data group (a Raft group, identified by its gid), ' +
-        'whose replicas run on stores (server processes). Group 0, the controller, holds the cluster config.',
-    )
     .version(version, '--version', 'print the version')
-    .configureHelp({ showGlobalOptions: true })
-    .addHelpText('after', `\nExamples:\n  ${invoked} dev\n  ${invoked} put greeting hello\n\n${EXIT_CODES}`);
+    .helpOption('-h, --help', 'show the help of a command')
+    .configureHelp({
+      formatHelp: (program, help) => (argv.includes('--all') ? fullHelp : overview)(program, help, invoked),
+    });
   addGlobals(program);
   const specs = new Map<Command, CommandSpec>();
   const add = async (spec: CommandSpec): Promise<void> => {
     const command = program.command(spec.usage).summary(spec.summary).description(spec.summary);
     spec.options?.(command);
     if (argv.includes(command.name())) await spec.prepare?.(command);
-    const examples = spec.examples.map((example) => `  ${invoked} ${example}`).join('\n');
-    command.addHelpText('after', `\nExamples:\n${examples}\n\n${EXIT_CODES}`);
+    command.configureHelp({
+      formatHelp: (_, help) => commandHelp(command, spec, actionWord(program, argv), help, invoked),
+    });
     specs.set(command, spec);
   };
 
@@ -53,7 +55,12 @@ export async function commandTree(
       program.commandsGroup(`${heading}:`);
       for (const spec of commands) await add(spec);
     }
-    program.helpCommand('help [command]', 'show the options and examples of a command');
+    program.addHelpCommand(
+      new Command('help')
+        .arguments('[command] [action]')
+        .description('show the options, input and examples of a command')
+        .option('--all', 'describe every command and the global options'),
+    );
   }
   return { program, specs };
 }

@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { Options } from './command-spec.ts';
 import { flagOf } from './commands/arguments.ts';
 import { CommandFailure } from './failure.ts';
@@ -8,8 +8,10 @@ export type Flags = Readonly<Record<string, readonly [flag: string, help: string
 
 /** `needed` is the flag without which these have no meaning. */
 export function addFlags(command: Command, flags: Flags, needed?: string): void {
-  for (const [flag, help] of Object.values(flags))
-    command.option(flag, needed === undefined ? help : `with ${needed}: ${help}`);
+  for (const [flag, help] of Object.values(flags)) {
+    const option = new Option(flag, help);
+    command.addOption(needed === undefined ? option : option.helpGroup(`With ${needed}:`));
+  }
 }
 
 /** Fails if one of the flags is given. The message is the flag followed by `problem`. */

@@ -6,12 +6,13 @@ import type { Surface } from './surface.ts';
 
 /** Lists commands with their actions, the flags and environment variables in their help, store settings, and error codes. */
 export async function collectCommands(checkout: Checkout): Promise<Surface> {
-  const overview = await checkout.output(['--help']);
+  // Versions before 0.5.0 ignore --all: their help is always complete.
+  const overview = await checkout.output(['--help', '--all']);
   const surface: Surface = new Map([['command flotilla', optionsIn(overview)]]);
   const commands = overview.slice(0, overview.indexOf('\nExamples:')).match(/(?<=^ {2})[a-z][\w-]*/gm) ?? [];
   for (const command of commands.filter((name) => name !== 'help')) {
     const help = await helpOf(checkout, command);
-    surface.set(`command flotilla ${command}`, optionsIn(help));
+    surface.set(`command flotilla ${command}`, [...optionsIn(help), ...globalsIn(help, overview)]);
     if (/^Usage: .*<action>/.test(help)) {
       surface.set(`actions of flotilla ${command}`, await actionsOf(checkout, command, help));
     }
@@ -36,6 +37,11 @@ async function actionsOf(checkout: Checkout, command: string, help: string): Pro
   const { err } = await checkout.run([command, ...required.map(() => 'unknown')]);
   const list = must(/unknown action "unknown": use (.*)/.exec(err)?.[1], `the actions of ${command}`);
   return list.split(/,? /).filter((word) => word !== command && word !== 'or');
+}
+
+/** The help of a command only names the global options. The overview has their variables. */
+function globalsIn(help: string, overview: string): string[] {
+  return help.includes('\nGlobal options') ? optionsIn(overview) : [];
 }
 
 function optionsIn(help: string): string[] {

@@ -32,7 +32,7 @@ const commands = [
 
 describe('help', () => {
   test('lists every command and the exit codes', async () => {
-    const { code, out } = await flotilla(['--help']);
+    const { code, out } = await flotilla(['help', '--all']);
     expect(code).toBe(0);
     for (const command of commands) expect(out).toMatch(new RegExp(`^ {2}${command}\\b`, 'm'));
     expect(out.split('\n').at(-1)).toBe(

@@ -8,6 +8,8 @@ import { jsonField, printable } from '../text/bytes.ts';
 import { tableLines } from '../text/table.ts';
 import { actionOf, actions, repeated } from './arguments.ts';
 
+const accessOptions = ['prefix', 'allKeys', 'access', 'hex'];
+
 function grantsOf(options: Options): RoleGrants {
   const { access = 'read-write', prefix = [] } = options as { access?: string; prefix?: string[] };
   if (!['read', 'write', 'read-write'].includes(access))
@@ -43,9 +45,16 @@ async function listRoles({ output }: Context, auth: AuthAdmin, isHex: boolean): 
 
 export const roleCommand: CommandSpec = {
   usage: 'role <action> [name]',
-  summary: 'list, add or remove roles; grant or revoke their access to key prefixes',
+  summary: 'manage roles',
   examples: ['role add orders --prefix orders/', 'role grant orders --prefix catalog/ --access read'],
   choices: actions,
+  actions: {
+    list: { summary: 'list the roles', options: ['hex'] },
+    add: { argument: '<name>', summary: 'create a role', options: accessOptions },
+    grant: { argument: '<name>', summary: 'add access to key prefixes', options: accessOptions },
+    revoke: { argument: '<name>', summary: 'remove access to key prefixes', options: accessOptions },
+    remove: { argument: '<name>', summary: 'delete a role', options: [] },
+  },
   options: (command) => {
     command
       .option('--prefix <prefix>', 'the keys, locks and elections that start with this; repeatable', repeated)

@@ -18,7 +18,8 @@ interface UserOptions {
 }
 
 const userActions = [...actions, 'limit'];
-const grantOptions = ['role', 'cert', 'newToken', 'tokensFrom', 'tokenId'];
+const credentialOptions = ['role', 'cert', 'tokensFrom'];
+const grantOptions = [...credentialOptions, 'newToken', 'tokenId'];
 
 function limitsText({ operationsPerSecond, bytesPerSecond }: RateLimits = {}): string {
   const rates = [
@@ -77,10 +78,25 @@ function change(
 
 export const userCommand: CommandSpec = {
   usage: 'user <action> [name]',
-  summary:
-    'list, add or remove users; grant or revoke their roles, certificates and tokens; limit their rates',
+  summary: 'manage users',
   examples: ['user add root --role admin --new-token root.token', 'user list'],
   choices: userActions,
+  actions: {
+    list: { summary: 'list the users', options: [] },
+    add: { argument: '<name>', summary: 'create a user', options: [...credentialOptions, 'newToken'] },
+    grant: {
+      argument: '<name>',
+      summary: 'add roles, certificates or tokens',
+      options: [...credentialOptions, 'newToken'],
+    },
+    revoke: {
+      argument: '<name>',
+      summary: 'remove roles, certificates or tokens',
+      options: [...credentialOptions, 'tokenId'],
+    },
+    remove: { argument: '<name>', summary: 'delete a user', options: [] },
+    limit: { argument: '<name>', summary: "limit a user's rates", options: ['operations', 'bytes'] },
+  },
   options: (command) => {
     command
       .option(
@@ -100,8 +116,8 @@ export const userCommand: CommandSpec = {
         'the token to revoke, as shown by user list; repeatable or comma-separated',
         repeatedList,
       )
-      .option('--operations <n>', 'with limit: operations per second on each store; 0 for no limit')
-      .option('--bytes <size>', 'with limit: bytes per second on each store, such as 10MiB; 0 for no limit');
+      .option('--operations <n>', 'operations per second on each store; 0 for no limit')
+      .option('--bytes <size>', 'bytes per second on each store, such as 10MiB; 0 for no limit');
   },
   async run(context, args, options) {
     if (args[0] === 'limit') return limitUser(context, args[1], options);

@@ -4,7 +4,7 @@ import { PROCESSES_MAX, processId, resolvePath } from '@flotilla/server/texts';
 import type { Issued } from '../cert/issue.ts';
 import { KeyDirectory } from '../cert/key-directory.ts';
 import type { Algorithm } from '../cert/x509.ts';
-import type { CommandSpec, Options } from '../command-spec.ts';
+import type { ActionSpec, CommandSpec, Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import { integerOption } from './arguments.ts';
 
@@ -13,24 +13,32 @@ const LEAF_DAYS = 365;
 const DAYS_MAX = 36_500;
 const DEFAULT_CLUSTER = 'flotilla';
 
-const optionsByAction = {
-  ca: ['cluster', 'days', 'algorithm'],
-  store: ['cluster', 'days', 'hosts', 'processes'],
-  client: ['cluster', 'days', 'hosts'],
-  renew: ['days', 'processes'],
-  'backup-key': [],
-  'encryption-key': [],
-} as const;
-type Action = keyof typeof optionsByAction;
+const NAMES = '<names...>';
+
+const actions = {
+  ca: { summary: 'create a certificate authority', options: ['dir', 'cluster', 'days', 'algorithm'] },
+  store: {
+    argument: NAMES,
+    summary: 'issue store certificates',
+    options: ['dir', 'cluster', 'days', 'hosts', 'processes'],
+  },
+  client: {
+    argument: NAMES,
+    summary: 'issue client certificates',
+    options: ['dir', 'cluster', 'days', 'hosts'],
+  },
+  renew: { argument: NAMES, summary: 'issue certificates again', options: ['dir', 'days', 'processes'] },
+  'backup-key': { summary: 'create keys that sign and verify backups', options: ['dir'] },
+  'encryption-key': { summary: 'create a key that encrypts backups', options: ['dir'] },
+} satisfies Record<string, ActionSpec>;
+type Action = keyof typeof actions;
 
 function actionOf(text: string, options: Options): Action {
-  if (!Object.hasOwn(optionsByAction, text))
-    throw new CommandFailure(
-      `unknown action "${text}": use cert ${formatChoices(Object.keys(optionsByAction))}`,
-    );
-  const allowed: readonly string[] = optionsByAction[text as Action];
-  const stray = Object.values(optionsByAction)
-    .flat()
+  if (!Object.hasOwn(actions, text))
+    throw new CommandFailure(`unknown action "${text}": use cert ${formatChoices(Object.keys(actions))}`);
+  const allowed = actions[text as Action].options;
+  const stray = Object.values(actions)
+    .flatMap((action) => action.options)
     .find((name) => options[name] !== undefined && !allowed.includes(name));
   if (stray !== undefined) throw new CommandFailure(`--${stray} is not an option of cert ${text}`);
   return text as Action;
@@ -44,7 +52,7 @@ function nameOf(text: string): string {
 }
 
 function namesOf(action: Action, words: readonly string[], options: Options): string[] {
-  const takesNames = action === 'store' || action === 'client' || action === 'renew';
+  const takesNames = 'argument' in actions[action];
   if (takesNames && words.length === 0) throw new CommandFailure(`cert ${action} needs one or more names`);
   if (!takesNames && words.length > 0)
     throw new CommandFailure(`cert ${action} takes no names: see cert --help`);
@@ -115,10 +123,10 @@ function issuedText({ files, subject, expires }: Issued): string {
 
 export const certCommand: CommandSpec = {
   usage: 'cert <action> [names...]',
-  summary:
-    'create certificates and keys; the actions are ca, store, client, renew, backup-key and encryption-key',
+  summary: 'create certificates and keys',
   examples: ['cert ca --cluster shop', 'cert store s1 s2 s3 --hosts localhost'],
-  choices: Object.keys(optionsByAction),
+  choices: Object.keys(actions),
+  actions,
   options: (command) => {
     command
       .option('--dir <directory>', 'directory of the CA and the new files', 'certs')
@@ -127,15 +135,12 @@ export const certCommand: CommandSpec = {
         `cluster name in the identities (default: the CA's, or "${DEFAULT_CLUSTER}" for a new CA)`,
       )
       .option('--days <n>', `validity (default: ${LEAF_DAYS}, or ${CA_DAYS} for a CA)`)
-      .option(
-        '--hosts <names>',
-        'store, client: comma-separated host names and IP addresses, for browsers and scrapers',
-      )
+      .option('--hosts <names>', 'comma-separated host names and IP addresses, for browsers and scrapers')
       .option(
         '--processes <n>',
-        'store, renew: include NAME.2 to NAME.n, for store --processes; store skips existing certificates',
+        'include NAME.2 to NAME.n, for store --processes; store skips existing certificates',
       )
-      .option('--algorithm <name>', 'ca: ecdsa (default) or ml-dsa, for the CA and all of its certificates');
+      .option('--algorithm <name>', 'ecdsa (default) or ml-dsa, for the CA and all of its certificates');
   },
   async run({ output }, [text = '', ...words], options) {
     const action = actionOf(text, options);

@@ -20,6 +20,7 @@ const join: CommandSpec = {
   usage: 'join <groups...>',
   summary: 'create data groups and move a share of the shards to them',
   examples: ['join 3 --plan', 'join 3=s1,s2,s3 4=s2,s3,s4 --wait'],
+  input: ['Each group is a gid, like 3, or a gid with its stores, like 3=s1,s2,s3.'],
   options: (command: Command) => {
     command.option(
       '--stores <ids>',

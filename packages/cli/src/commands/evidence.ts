@@ -77,9 +77,14 @@ const actions = ['list', 'export', 'verify'];
 
 export const evidenceCommand: CommandSpec = {
   usage: 'evidence <action> [id-or-file]',
-  summary: 'list proofs and suspicions against stores; export a proof; verify an exported one offline',
+  summary: 'examine the evidence against stores that misbehave',
   examples: ['evidence list', 'evidence verify proof.txt'],
   choices: actions,
+  actions: {
+    list: { summary: 'list proofs and suspicions', options: [] },
+    export: { argument: '<id>', summary: 'print a proof', options: [] },
+    verify: { argument: '<file>', summary: 'check an exported proof offline', options: [] },
+  },
   async run(context, [action = '', argument]) {
     if (!actions.includes(action))
       throw new CommandFailure(`unknown action "${action}": use evidence ${formatChoices(actions)}`);

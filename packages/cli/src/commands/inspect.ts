@@ -125,11 +125,19 @@ export const inspectCommand: CommandSpec = {
   summary: 'show the log or state of a stopped store, read-only; exits 2 on corruption',
   examples: ['inspect log ./s1', 'inspect log ./s1 1 --from 100 --json'],
   choices: ['log', 'state'],
+  actions: {
+    log: {
+      argument: '<dir> [gid]',
+      summary: 'check the logs; with a group ID, list its entries',
+      options: ['from', 'limit', 'keys'],
+    },
+    state: { argument: '<dir> [gid]', summary: 'check the state of the replicas', options: [] },
+  },
   options: (command: Command) => {
     command
-      .option('--from <index>', 'first entry to list (with log and a group ID)', '0')
-      .option('--limit <count>', 'maximum entries to list (with log and a group ID)', '100')
-      .option('--keys', 'show the keys in each entry (with log and a group ID)')
+      .option('--from <index>', 'first entry to list', '0')
+      .option('--limit <count>', 'maximum entries to list', '100')
+      .option('--keys', 'show the keys in each entry')
       .addOption(command.createOption(IN_PLACE).hideHelp());
   },
   async run(context, args, options) {

@@ -126,8 +126,16 @@ function summaryText(summary: LoadSummary, elapsedMs: number, plan: LoadPlan | u
 
 const load: CommandSpec = {
   usage: 'load <file>',
-  summary: 'import records from JSON Lines, JSON, CSV, TSV, etcd or Consul; - is standard input',
+  summary: 'import JSON, CSV, TSV, etcd or Consul records; - is standard input',
   examples: ['load records.jsonl', 'load users.csv.gz --key-field id'],
+  input: [
+    'JSON Lines or a JSON array   {"key": "a", "value": "1", "ttl": "7d"}',
+    'A JSON map                   {"a": "1", "b": "2"}',
+    'CSV or TSV with a header     key,value,expiresAt',
+    'The output of etcdctl get -w json, or of consul kv export',
+    'Optional fields: ttl (ms, or with a unit), expiresAt (2030-01-31T12:00:00Z)',
+    'and ifAbsent. keyHex and valueHex hold bytes. The file may be gzip-compressed.',
+  ],
   options: (command) => {
     command
       .option('--if-absent', 'skip the records whose keys exist')
@@ -218,7 +226,7 @@ const load: CommandSpec = {
 
 const dump: CommandSpec = {
   usage: 'dump [prefix]',
-  summary: 'export the records with a key prefix as JSON Lines, for use with load',
+  summary: 'export the records with a key prefix as JSON Lines, for load',
   examples: ['dump user: > users.jsonl', 'dump "" | gzip > everything.jsonl.gz'],
   options: (command) => {
     command

@@ -62,6 +62,7 @@ function onMove(verb: 'pause' | 'resume' | 'cancel', summary: string): CommandSp
     usage: `${verb} <move>`,
     summary,
     examples: [`${verb} 17`, `${verb} 17/4`],
+    input: ['17 means all moves of config 17, and 17/4 its move of shard 4.'],
     async run(context, args) {
       const name = moveOf(args[0] as string);
       const database = await context.database();

@@ -4,6 +4,7 @@ export const shellCommand: CommandSpec = {
   usage: 'shell',
   summary: 'run commands on one connection, with history and completion, or from standard input',
   examples: ['shell', 'shell --json < commands.txt'],
+  input: ['One command per line. Quotes, backslashes and # work as in a POSIX shell.'],
   options: (command) => {
     command
       .option('--no-history', 'do not read or write the history file')

@@ -57,9 +57,19 @@ export const storeCommand: CommandSpec = {
     'store --id s4 --listen 127.0.0.1:7404 --data ./s4 --join 127.0.0.1:7401',
     'store --config s4.yaml --log-level debug',
   ],
+  input: [
+    'The file of --config has the names of the flags, including region, tls-ca,',
+    'tls-cert, tls-key, tls-post-quantum and token-file:',
+    '  id: s4',
+    '  data: /var/lib/flotilla',
+    '  join: [10.0.0.1:7401, 10.0.0.2:7401]',
+  ],
   async prepare(command) {
     const { environmentName, kebab, settingNames, settings } = await import('@flotilla/server/config');
-    command.option('--config <file>', 'YAML settings file (FLOTILLA_CONFIG)');
+    command.option(
+      '--config <file>',
+      'YAML settings file; variables override it, and flags override both (FLOTILLA_CONFIG)',
+    );
     for (const name of settingNames) {
       // The region, TLS and token flags already exist as global options, with the same environment variables.
       if (command.parent?.options.some(({ long }) => long === `--${kebab(name)}`)) continue;

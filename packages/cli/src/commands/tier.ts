@@ -1,36 +1,34 @@
 import { formatChoices } from '@flotilla/base';
-import type { CommandSpec, Options } from '../command-spec.ts';
+import type { ActionSpec, CommandSpec, Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import { flagOf } from './arguments.ts';
 
-interface Syntax {
-  readonly argument?: string;
-  readonly options: readonly string[];
-}
+const argumentTexts: Readonly<Record<string, string>> = {
+  '<dest>': 'a destination: s3://BUCKET/PREFIX or a directory',
+  '<prefix>': "a prefix, or '' for all keys",
+};
 
-const PREFIX = "a prefix, or '' for all keys";
-
-const syntaxes = {
-  init: { argument: 'a destination: s3://BUCKET/PREFIX or a directory', options: ['plan'] },
-  set: { argument: PREFIX, options: ['after', 'plan'] },
-  unset: { argument: PREFIX, options: ['plan'] },
-  run: { options: ['wait', 'plan'] },
-  recall: { argument: PREFIX, options: ['wait', 'plan'] },
-  'take-over': { options: ['plan'] },
-  status: { options: [] },
-} as const satisfies Record<string, Syntax>;
-type Action = keyof typeof syntaxes;
+const actions = {
+  init: { argument: '<dest>', summary: 'set the destination', options: ['plan'] },
+  set: { argument: '<prefix>', summary: 'add or change a rule', options: ['after', 'plan'] },
+  unset: { argument: '<prefix>', summary: 'remove a rule', options: ['plan'] },
+  run: { summary: 'start a pass now', options: ['wait', 'plan'] },
+  recall: { argument: '<prefix>', summary: 'bring cold values back', options: ['wait', 'plan'] },
+  'take-over': { summary: 'let a recovered cluster upload and delete objects', options: ['plan'] },
+  status: { summary: 'show the rules and their progress', options: [] },
+} satisfies Record<string, ActionSpec>;
+type Action = keyof typeof actions;
 
 /**
  * Parses the action, and rejects arguments that it does not take. An ignored argument would mislead: `run logs/`
  * would offload under every rule.
  */
 function actionOf(text: string, given: string | undefined, options: Options): Action {
-  if (!Object.hasOwn(syntaxes, text))
-    throw new CommandFailure(`unknown action "${text}": use tier ${formatChoices(Object.keys(syntaxes))}`);
-  const { argument, options: known }: Syntax = syntaxes[text as Action];
+  if (!Object.hasOwn(actions, text))
+    throw new CommandFailure(`unknown action "${text}": use tier ${formatChoices(Object.keys(actions))}`);
+  const { argument, options: known }: ActionSpec = actions[text as Action];
   if ((argument === undefined) !== (given === undefined))
-    throw new CommandFailure(`tier ${text} takes ${argument ?? 'no argument'}`);
+    throw new CommandFailure(`tier ${text} takes ${argumentTexts[argument ?? ''] ?? 'no argument'}`);
   const other = ['after', 'wait', 'plan'].find(
     (name) => options[name] !== undefined && !known.includes(name),
   );
@@ -40,14 +38,14 @@ function actionOf(text: string, given: string | undefined, options: Options): Ac
 
 export const tierCommand: CommandSpec = {
   usage: 'tier <action> [argument]',
-  summary:
-    'keep old values in an object store: init DEST, set, unset or recall PREFIX, run, take-over, status',
+  summary: 'keep old values in an object store',
   examples: ['tier init s3://cold/flotilla', 'tier set logs/ --after 30d'],
-  choices: Object.keys(syntaxes),
+  choices: Object.keys(actions),
+  actions,
   options: (command) => {
     command
-      .option('--after <time>', 'set: offload values that have not been written for this long, like 30d')
-      .option('--wait', 'run, recall: show progress until the pass has finished')
+      .option('--after <time>', 'offload values that have not been written for this long, like 30d')
+      .option('--wait', 'show progress until the pass has finished')
       .option('--plan', 'dry run: check the change and describe it');
   },
   async run(context, [text = '', argument], options) {

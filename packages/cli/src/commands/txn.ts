@@ -18,6 +18,21 @@ export const txnCommand: CommandSpec = {
   summary:
     'apply JSON checks and writes atomically (default: standard input); exits 1 if a check or a bound fails',
   examples: ['txn transfer.json', 'txn --json < transfer.json'],
+  input: [
+    '{',
+    '  "checks": [{"key": "a", "version": 0}, {"key": "b", "value": "old"}],',
+    '  "writes": [',
+    '    {"type": "put", "key": "a", "value": "1", "ttl": "30s"},',
+    '    {"type": "delete", "key": "b"},',
+    '    {"type": "append", "key": "c", "value": "more"},',
+    '    {"type": "increment", "key": "d", "by": -1, "min": 0, "max": 9}',
+    '  ],',
+    '  "requestId": "order/7", "requestTtl": "24h", "results": true',
+    '}',
+    'A check has version (0: absent), createVersion or value. keyHex and valueHex',
+    'hold bytes. Optional: requestId applies the request only once within requestTtl',
+    '(default 1h), and results prints the value after each increment.',
+  ],
   async run(context, [file = STANDARD_INPUT]) {
     const { output, io } = context;
     const name = inputName(file);

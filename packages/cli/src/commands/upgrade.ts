@@ -40,9 +40,14 @@ async function rollBack({ output }: Context, directory: string): Promise<void> {
 
 export const upgradeCommand: CommandSpec = {
   usage: 'upgrade <action> [dir]',
-  summary: 'status of a rolling upgrade; finalize it (irreversible); rollback of a stopped store in dir',
+  summary: 'manage a rolling upgrade',
   examples: ['upgrade status', 'upgrade finalize'],
   choices: ['status', 'finalize', 'rollback'],
+  actions: {
+    status: { summary: 'show its progress', options: [] },
+    finalize: { summary: 'enable the new formats (irreversible)', options: [] },
+    rollback: { argument: '<dir>', summary: 'prepare a stopped store for the older version', options: [] },
+  },
   async run(context, [action, directory]) {
     if (action === 'rollback') {
       if (directory === undefined)

@@ -4,6 +4,6 @@ import { commands } from '../program.ts';
 import { referencePage } from './reference.ts';
 
 test('docs/reference/cli.md matches the help text', async () => {
-  const { program } = await commandTree(commands, ['help', 'store', 'sim']);
-  await expect(referencePage(program)).toMatchFileSnapshot('../../../../docs/reference/cli.md');
+  const tree = await commandTree(commands, ['help', 'store', 'sim']);
+  await expect(referencePage(tree)).toMatchFileSnapshot('../../../../docs/reference/cli.md');
 });
