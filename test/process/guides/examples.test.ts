@@ -6,7 +6,7 @@ import { Cluster } from '../../support/process/cluster.ts';
 import { call } from '../../support/process/in-process.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll, Running, root } from '../../support/process/running.ts';
-import { makeShellContext, runProgram } from '../../support/process/shell.ts';
+import { makeShellContext } from '../../support/process/shell.ts';
 
 // Runs the examples from --help verbatim.
 
@@ -63,12 +63,13 @@ test('every example in the help and the README is a valid command', async () => 
   expect(out.split('\n')).toEqual(['user:1', 'user:2']);
 });
 
-test('the first program in the README prints the documented output', async () => {
-  const [, program = ''] =
-    /^```js\n([\s\S]*?)^```$/m.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? [];
-  const endpoints = cluster.endpoints.map((endpoint) => `'${endpoint}'`).join(', ');
-  const text = program.replace(/endpoints: \[.*?\]/, `endpoints: [${endpoints}]`);
-  expect(text).not.toBe(program);
-  const output = await runProgram(makeShellContext(cluster.endpoints), text);
-  expect(output).toEqual(['7', "{ item: 'tea', count: 3 }"]);
+test('npm run example runs the program of the README, which prints the documented output', async () => {
+  const [, program] = /^```js\n([\s\S]*?)^```$/m.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? [];
+  // In a checkout, the client has the name of its own package.
+  const example = readFileSync(join(root, 'examples', 'order.ts'), 'utf8');
+  expect(program).toBe(example.replace("'@flotilla/client'", "'flotilla/client'"));
+  const env = { FLOTILLA_ENDPOINTS: cluster.endpoints.join(',') };
+  const running = new Running(['run', '--silent', 'example'], { file: 'npm', env });
+  const { code } = await running.exit;
+  expect([code, running.out], running.err.join('\n')).toEqual([0, ['7', "{ item: 'tea', count: 3 }"]]);
 });
