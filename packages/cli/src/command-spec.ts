@@ -49,6 +49,11 @@ export interface CommandSpec {
   readonly options?: (command: Command) => void;
   /** Adds options that are slow to load. Called only for the selected command. */
   readonly prepare?: (command: Command) => Promise<void>;
+  /**
+   * Runs before `run`, and throws if the action is unknown, or if the arguments or options do not fit it. Performs no
+   * I/O, because a test calls it for every command in the manual.
+   */
+  readonly check?: (args: readonly string[], options: Options) => void;
   readonly run: (context: Context, args: readonly string[], options: Options) => Promise<void>;
 }
 

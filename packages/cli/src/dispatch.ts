@@ -97,8 +97,10 @@ async function runSpec(spec: CommandSpec, command: Command, surroundings: Surrou
   };
   try {
     // A variadic argument (`<gids...>`) arrives as an array.
-    const args = command.processedArgs.flat().filter((argument) => argument !== undefined);
-    await spec.run(context, args.map(String), options);
+    const given = command.processedArgs.flat().filter((argument) => argument !== undefined);
+    const args = given.map(String);
+    spec.check?.(args, options);
+    await spec.run(context, args, options);
   } finally {
     for (const database of open) await connections.release(database);
   }

@@ -5,7 +5,7 @@ import { CommandFailure } from '../failure.ts';
 /** Arguments that `user` and `role` share. */
 
 export const actions = ['list', 'add', 'grant', 'revoke', 'remove'] as const;
-type Action = (typeof actions)[number];
+export type Action = (typeof actions)[number];
 
 /** Collects a repeatable option. */
 export function repeated(value: string, earlier: readonly string[] = []): string[] {
@@ -18,16 +18,16 @@ export function repeatedList(list: string, earlier: readonly string[] = []): str
 }
 
 /**
- * Parses the action and the name of a user or role command. `grants` names the options that say what to grant or
- * revoke. The name is empty for `list`.
+ * Checks the action and the name of a user or role command. `grants` names the options that say what to grant or
+ * revoke.
  */
-export function actionOf(
+export function checkAction(
   noun: 'user' | 'role',
   [given, name]: readonly string[],
   options: Options,
   grants: readonly string[],
   choices: readonly string[] = actions,
-): { readonly action: Action; readonly name: string } {
+): void {
   const action = actions.find((each) => each === given);
   if (action === undefined)
     throw new CommandFailure(`unknown action "${given}": use ${formatChoices(choices)}`);
@@ -41,5 +41,4 @@ export function actionOf(
     throw new CommandFailure(`${command} takes no grants: to take one away, use ${noun} revoke`);
   if (!hasGrants && (action === 'grant' || action === 'revoke'))
     throw new CommandFailure(`${command} needs something to ${action}: see flotilla ${noun} --help`);
-  return { action, name: name ?? '' };
 }

@@ -6,7 +6,7 @@ import { bytesOf } from '../commands/data-arguments.ts';
 import { CommandFailure } from '../failure.ts';
 import { jsonField, printable } from '../text/bytes.ts';
 import { tableLines } from '../text/table.ts';
-import { actionOf, actions, repeated } from './arguments.ts';
+import { type Action, actions, checkAction, repeated } from './arguments.ts';
 
 const accessOptions = ['prefix', 'allKeys', 'access', 'hex'];
 
@@ -62,8 +62,9 @@ export const roleCommand: CommandSpec = {
       .option('--access <kind>', 'read, write or read-write (default)')
       .option('--hex', 'prefixes are hexadecimal');
   },
-  async run(context, args, options) {
-    const { action, name } = actionOf('role', args, options, ['prefix', 'allKeys']);
+  check: (args, options) => checkAction('role', args, options, ['prefix', 'allKeys']),
+  async run(context, [text, name = ''], options) {
+    const action = text as Action;
     const grants = grantsOf(options);
     const { auth } = (await context.database()).admin;
     if (action === 'list') return listRoles(context, auth, options.hex === true);

@@ -6,7 +6,7 @@ import { numberOf } from '../commands/arguments.ts';
 import { printChange } from '../commands/change.ts';
 import { CommandFailure } from '../failure.ts';
 import { tableLines } from '../text/table.ts';
-import { actionOf, actions, repeated, repeatedList } from './arguments.ts';
+import { type Action, actions, checkAction, repeated, repeatedList } from './arguments.ts';
 import { readTokens, withNewToken } from './token-files.ts';
 
 interface UserOptions {
@@ -29,11 +29,15 @@ function limitsText({ operationsPerSecond, bytesPerSecond }: RateLimits = {}): s
   return rates.filter(Boolean).join(', ') || '-';
 }
 
-async function limitUser(context: Context, name: string | undefined, options: Options): Promise<void> {
-  const { operations, bytes } = options as { operations?: string; bytes?: string };
+function checkLimit(name: string | undefined, options: Options): void {
+  const { operations, bytes } = options;
   if (name === undefined) throw new CommandFailure('user limit needs the name of a user');
   if ((operations ?? bytes) === undefined || grantOptions.some((option) => options[option] !== undefined))
     throw new CommandFailure('user limit needs --operations, --bytes or both, and takes no grants');
+}
+
+async function limitUser(context: Context, name: string, options: Options): Promise<void> {
+  const { operations, bytes } = options as { operations?: string; bytes?: string };
   const limits = {
     operationsPerSecond:
       operations === undefined ? undefined : numberOf(operations, 'a number of operations'),
@@ -119,11 +123,12 @@ export const userCommand: CommandSpec = {
       .option('--operations <n>', 'operations per second on each store; 0 for no limit')
       .option('--bytes <size>', 'bytes per second on each store, such as 10MiB; 0 for no limit');
   },
-  async run(context, args, options) {
-    if (args[0] === 'limit') return limitUser(context, args[1], options);
+  check(args, options) {
+    const [action, name] = args;
+    if (action === 'limit') return checkLimit(name, options);
     if ((options.operations ?? options.bytes) !== undefined)
       throw new CommandFailure('--operations and --bytes are only for user limit');
-    const { action, name } = actionOf('user', args, options, grantOptions, userActions);
+    checkAction('user', args, options, grantOptions, userActions);
     if (action === 'revoke' && options.newToken !== undefined)
       throw new CommandFailure('--new-token is for user add and user grant: revoke a token with --token-id');
     if (action !== 'revoke' && options.tokenId !== undefined)
@@ -133,6 +138,10 @@ export const userCommand: CommandSpec = {
       throw new CommandFailure(
         `--cert ${file}: give the NAME in flotilla://CLUSTER/client/NAME, not a file or URI`,
       );
+  },
+  async run(context, [text, name = ''], options) {
+    const action = text as Action | 'limit';
+    if (action === 'limit') return limitUser(context, name, options);
     const { auth } = (await context.database()).admin;
     if (action === 'list') await listUsers(context, auth);
     else await printChange(context, await change(auth, action, name, options), false);

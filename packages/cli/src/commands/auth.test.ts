@@ -18,5 +18,9 @@ test.each<[string, CommandSpec, string, Options]>([
   ['only for user limit', userCommand, 'add web', { operations: '5' }],
   ['unknown action', userCommand, 'delete web', {}],
 ])('a mistake is reported before connecting: %s', async (message, command, line, options) => {
-  await expect(command.run({} as Context, line.split(' '), options)).rejects.toThrow(message);
+  const run = async (): Promise<void> => {
+    command.check?.(line.split(' '), options);
+    await command.run({} as Context, line.split(' '), options);
+  };
+  await expect(run()).rejects.toThrow(message);
 });

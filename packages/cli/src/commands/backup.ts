@@ -65,14 +65,16 @@ export const backupCommand: CommandSpec = {
       .option('--plan', 'dry run; show which backups would be removed');
     addFlags(command, destinationFlags);
   },
-  async run(context, [text = '', location], options) {
+  check([text = '', location], options) {
     const action = actionOf(text, options);
     if (action === 'unfollow' && location !== undefined)
       throw new CommandFailure('backup unfollow takes no destination: it changes only the cluster');
     if (action !== 'unfollow' && location === undefined)
       throw new CommandFailure(`backup ${action} needs a destination: a directory or s3://BUCKET/PREFIX`);
+  },
+  async run(context, [action, location], options) {
     // Loaded lazily, because it imports the client.
     const { backupActions } = await import('../backup/actions.ts');
-    await backupActions[action](context, location ?? '', options);
+    await backupActions[action as Action](context, location ?? '', options);
   },
 };

@@ -51,11 +51,7 @@ function nameOf(text: string): string {
   );
 }
 
-function namesOf(action: Action, words: readonly string[], options: Options): string[] {
-  const takesNames = 'argument' in actions[action];
-  if (takesNames && words.length === 0) throw new CommandFailure(`cert ${action} needs one or more names`);
-  if (!takesNames && words.length > 0)
-    throw new CommandFailure(`cert ${action} takes no names: see cert --help`);
+function namesOf(words: readonly string[], options: Options): string[] {
   const length = integerOption({ processes: 1, ...options }, 'processes', 1, PROCESSES_MAX);
   const withProcesses = (name: string): string[] =>
     Array.from({ length }, (_, at) => processId(name, at + 1));
@@ -142,9 +138,16 @@ export const certCommand: CommandSpec = {
       )
       .option('--algorithm <name>', 'ecdsa (default) or ml-dsa, for the CA and all of its certificates');
   },
-  async run({ output }, [text = '', ...words], options) {
+  check([text = '', ...words], options) {
     const action = actionOf(text, options);
-    const names = namesOf(action, words, options);
+    const takesNames = 'argument' in actions[action];
+    if (takesNames && words.length === 0) throw new CommandFailure(`cert ${action} needs one or more names`);
+    if (!takesNames && words.length > 0)
+      throw new CommandFailure(`cert ${action} takes no names: see cert --help`);
+  },
+  async run({ output }, [text, ...words], options) {
+    const action = text as Action;
+    const names = namesOf(words, options);
     for (const issued of await perform(action, names, options))
       await (output.json ? output.value(issued) : output.line(issuedText(issued)));
     const omitted = action === 'renew' ? omittedProcesses(names, options) : [];

@@ -85,12 +85,14 @@ export const evidenceCommand: CommandSpec = {
     export: { argument: '<id>', summary: 'print a proof', options: [] },
     verify: { argument: '<file>', summary: 'check an exported proof offline', options: [] },
   },
-  async run(context, [action = '', argument]) {
+  check([action = '', argument]) {
     if (!actions.includes(action))
       throw new CommandFailure(`unknown action "${action}": use evidence ${formatChoices(actions)}`);
-    if (action === 'list' && argument === undefined) await list(context);
-    else if (action === 'export' && argument !== undefined) await exportProof(context, argument);
-    else if (action === 'verify' && argument !== undefined) await verify(context, argument);
-    else throw new CommandFailure('use evidence list, evidence export ID or evidence verify FILE');
+    if ((action === 'list') !== (argument === undefined))
+      throw new CommandFailure('use evidence list, evidence export ID or evidence verify FILE');
+  },
+  async run(context, [action, argument = '']) {
+    if (action === 'list') await list(context);
+    else await (action === 'export' ? exportProof : verify)(context, argument);
   },
 };

@@ -10,6 +10,7 @@ export const maintenance: CommandSpec = {
   usage: 'maintenance [switch]',
   summary: 'show maintenance mode, or turn it on or off; it suspends self-repair and automatic compaction',
   examples: ['maintenance on', 'maintenance off'],
+  choices: ['on', 'off'],
   async run(context, args) {
     const { output } = context;
     const wanted = args[0] === undefined ? undefined : switchOf('maintenance', args[0]);

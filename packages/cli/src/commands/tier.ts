@@ -20,10 +20,10 @@ const actions = {
 type Action = keyof typeof actions;
 
 /**
- * Parses the action, and rejects arguments that it does not take. An ignored argument would mislead: `run logs/`
+ * Rejects an unknown action, and arguments that an action does not take. An ignored argument would mislead: `run logs/`
  * would offload under every rule.
  */
-function actionOf(text: string, given: string | undefined, options: Options): Action {
+function checkAction([text = '', given]: readonly string[], options: Options): void {
   if (!Object.hasOwn(actions, text))
     throw new CommandFailure(`unknown action "${text}": use tier ${formatChoices(Object.keys(actions))}`);
   const { argument, options: known }: ActionSpec = actions[text as Action];
@@ -33,7 +33,6 @@ function actionOf(text: string, given: string | undefined, options: Options): Ac
     (name) => options[name] !== undefined && !known.includes(name),
   );
   if (other !== undefined) throw new CommandFailure(`${flagOf(other)} is not an option of tier ${text}`);
-  return text as Action;
 }
 
 export const tierCommand: CommandSpec = {
@@ -48,9 +47,9 @@ export const tierCommand: CommandSpec = {
       .option('--wait', 'show progress until the pass has finished')
       .option('--plan', 'dry run: check the change and describe it');
   },
-  async run(context, [text = '', argument], options) {
-    const action = actionOf(text, argument, options);
+  check: checkAction,
+  async run(context, [action, argument], options) {
     const { tierActions } = await import('../tier/actions.ts');
-    await tierActions[action](context, argument ?? '', options);
+    await tierActions[action as Action](context, argument ?? '', options);
   },
 };

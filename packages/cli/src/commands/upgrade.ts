@@ -48,17 +48,20 @@ export const upgradeCommand: CommandSpec = {
     finalize: { summary: 'enable the new formats (irreversible)', options: [] },
     rollback: { argument: '<dir>', summary: 'prepare a stopped store for the older version', options: [] },
   },
-  async run(context, [action, directory]) {
+  check([action, directory]) {
     if (action === 'rollback') {
       if (directory === undefined)
         throw new CommandFailure('upgrade rollback needs the data directory of a stopped store');
-      await rollBack(context, directory);
     } else if (action !== 'status' && action !== 'finalize') {
       throw new CommandFailure(
         `unknown action "${action}": use upgrade status, upgrade finalize or upgrade rollback`,
       );
     } else if (directory !== undefined) {
       throw new CommandFailure(`upgrade ${action} takes no directory: select the cluster with --endpoints`);
-    } else await (action === 'status' ? showStatus : finalize)(context);
+    }
+  },
+  async run(context, [action, directory = '']) {
+    if (action === 'rollback') await rollBack(context, directory);
+    else await (action === 'status' ? showStatus : finalize)(context);
   },
 };
