@@ -83,7 +83,7 @@ export class ConfigHolder {
     } catch (cause) {
       if (!(cause instanceof CorruptionError)) throw cause;
       throw new CorruptionError(
-        `the stored cluster config is corrupt (${cause.message}). Check the disk, and run flotilla inspect on the directory. ${REBUILD_ADVICE}`,
+        `the stored cluster config is corrupt (${cause.message}). Check the disk, and run flotilla inspect state DIR. ${REBUILD_ADVICE}`,
         cause.details,
         { cause },
       );
