@@ -1,5 +1,5 @@
-import { Reader, VirtualTime, Writer } from '@flotilla/base';
-import { DataGroup } from '@flotilla/kv';
+import { must, Reader, VirtualTime, Writer } from '@flotilla/base';
+import { DataGroup, type ReadContext } from '@flotilla/kv';
 import {
   BatchStatus,
   emptyRead,
@@ -24,13 +24,22 @@ import type { BatchOwner } from './write-batch.ts';
 class SlowGroup extends DataGroup {
   nowMs = 0;
   expiredBytesEach = 0;
+  /** The calls that the first read needs, as a scan that pauses. */
+  firstSteps = 1;
 
   override get expiredBytesRead(): number {
     return (this.nowMs / 3) * this.expiredBytesEach;
   }
 
-  override read(_read: Read, out: Writer): void {
+  override read(_read: Read, out: Writer, context?: ReadContext): void {
+    const steps = must(context?.steps, 'steps');
     this.nowMs += 3;
+    const isPaused = this.nowMs / 3 < this.firstSteps;
+    steps.paused = isPaused ? ({} as never) : undefined;
+    if (isPaused) return;
+    // The last step ends early, which leaves time for the next read.
+    if (this.firstSteps > 1) this.nowMs -= 3;
+    this.firstSteps = 1;
     writeStatus(out, Status.absent);
   }
 }
@@ -43,11 +52,17 @@ interface Answer {
   readonly steps: readonly number[];
 }
 
-function answerTo(kinds: readonly ReadKind[], junk = new Uint8Array(0), expiredBytesEach = 0): Answer {
+function answerTo(
+  kinds: readonly ReadKind[],
+  junk = new Uint8Array(0),
+  expiredBytesEach = 0,
+  firstSteps = 1,
+): Answer {
   const nothing = {} as never;
   const parts = { store: nothing, hasher: nothing, prefix: new Uint8Array(1) };
   const machine = new SlowGroup({ gid: 1, shardCount: 1, ...parts });
   machine.expiredBytesEach = expiredBytesEach;
+  machine.firstSteps = firstSteps;
   const out = new Writer();
   for (const kind of kinds) writeRead(out, { ...emptyRead(), kind });
   out.raw(junk);
@@ -128,6 +143,13 @@ test('slow gets yield after 64 records, or after 256 KiB of expired ones', () =>
 test('a batch that would miss its deadline returns the results that it has', () => {
   const { statuses } = answerTo(new Array(400).fill(ReadKind.scan));
   expect(statuses).toEqual([...new Array(251).fill(Status.absent), ...new Array(149).fill(Status.notReady)]);
+});
+
+test('a late batch completes its paused scan, and begins no other', () => {
+  const statusesAfter = (steps: number) =>
+    answerTo([ReadKind.scan, ReadKind.scan], undefined, 0, steps).statuses;
+  expect(statusesAfter(200)).toEqual([Status.absent, Status.absent]);
+  expect(statusesAfter(300)).toEqual([Status.absent, Status.notReady]);
 });
 
 test('only valid reads lift the rate limit of a connection', () => {

@@ -135,8 +135,8 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
   resume(limitMs: number): number {
     const owner = this.#owner;
     // A batch that takes most of its time returns what it has, and the client sends the rest again.
-    const isLate =
-      this.#evaluation?.executed !== 0 && isTooLate(owner.now() - this.#arrivedAt, this.#head.timeLeftMs);
+    const hasBegun = this.#evaluation?.executed !== 0 || this.paused !== undefined;
+    const isLate = hasBegun && isTooLate(owner.now() - this.#arrivedAt, this.#head.timeLeftMs);
     const bytesMax =
       isLate || !this.#connection.isOpen ? 0 : Math.min(this.#bytesMax, owner.admission.resultBytesMax);
     let costMs = 0;
