@@ -18,8 +18,8 @@ const LARGE = new Uint8Array(100_000);
 type Load = [name: string, callers: number, call: (db: Db, caller: number) => Promise<unknown>];
 
 /** Runs a program on a cluster with 1,000 keys under `k`, and the users `a` and `b`. */
-function run(program: (cluster: ApiCluster, db: Db) => Promise<void>): Promise<void> {
-  const cluster = new ApiCluster(SEED, 8);
+function run(program: (cluster: ApiCluster, db: Db) => Promise<void>, verifiesCache = true): Promise<void> {
+  const cluster = new ApiCluster(SEED, 8, 2, { verifiesCache });
   cluster.sim.bootstrap();
   return cluster.programs.run(async () => {
     const { db } = cluster.client('main');
@@ -102,6 +102,7 @@ describe('fair shares', () => {
 
 const timeout = 1_500;
 
+// The keys exceed the range cache. Verifying its partial hits would count as wasted work of the stores.
 test.each<Load>([
   ['scans', 4, (db) => Array.fromAsync(db.scan({ prefix: 'k', timeout }))],
   ['counts', 4, (db) => db.count({ prefix: 'k', timeout })],
@@ -138,7 +139,7 @@ test.each<Load>([
       ({ code, outcome }) => code === 'FLOTILLA_OVERLOADED' && outcome === 'not-applied',
     );
     expect(refused.length).toBeGreaterThan(many.errors.length / 2);
-  }),
+  }, false),
 );
 
 describe('a rate limit', () => {

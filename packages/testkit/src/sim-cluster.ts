@@ -25,6 +25,7 @@ export interface ClusterOptions {
   readonly tiering?: Pick<TierShape, 'tuning'> | undefined;
   readonly checkpointMs?: number | undefined;
   readonly hasTinyTables?: SimStoreOptions['hasTinyTables'];
+  readonly verifiesCache?: SimStoreOptions['verifiesCache'];
   readonly sabotage?: DiskSabotage | undefined;
   /** Spreads the stores over this many zones, in turn. Default: none. */
   readonly zones?: number | undefined;
@@ -90,6 +91,7 @@ export class SimCluster {
           this.entries.applied(store, replica, entry, records, stubs),
         checkpointMs: options.checkpointMs,
         hasTinyTables: options.hasTinyTables,
+        verifiesCache: options.verifiesCache,
         sabotage: options.sabotage,
         disk: diskOf(0.5 + random.unit()),
         clockRate: 1 + (random.unit() - 0.5) * (options.clockDrift === false ? 0 : CLOCK_RATE_SPREAD),

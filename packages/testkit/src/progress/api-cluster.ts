@@ -5,7 +5,7 @@ import type { ClientCore } from '@flotilla/client/core';
 import { DataGroup } from '@flotilla/kv';
 import type { ClusterConfig } from '@flotilla/wire';
 import { asFailure, CheckFailure } from '../checkers/failure.ts';
-import { SimCluster } from '../sim-cluster.ts';
+import { type ClusterOptions, SimCluster } from '../sim-cluster.ts';
 import { Programs, WakingGate } from '../user/programs.ts';
 
 const STORES = 4;
@@ -28,10 +28,10 @@ export class ApiCluster {
   readonly sim: SimCluster;
   readonly programs: Programs;
 
-  constructor(seed: number, shards: number, groups = 2) {
+  constructor(seed: number, shards: number, groups = 2, options: Pick<ClusterOptions, 'verifiesCache'> = {}) {
     const clocks = { clockDrift: false, wallSpreadMs: 0 };
     const shape = { stores: STORES, groups, shards, tuning: {}, pieceBytes: PIECE_BYTES };
-    this.sim = new SimCluster(seed, { ...shape, ...clocks });
+    this.sim = new SimCluster(seed, { ...shape, ...clocks, ...options });
     this.programs = new Programs(this.sim.world.time, () => 'its clients', asFailure);
   }
 

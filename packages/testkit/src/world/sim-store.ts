@@ -25,7 +25,7 @@ import type { SimWorld } from './sim-world.ts';
 import { PlainDisk } from './state-disks/plain-disk.ts';
 import type { IoErrors, StateDisk } from './state-disks/state-disk.ts';
 import { drawTinyTables, TableDisk } from './state-disks/table-disk.ts';
-import { emptyMetadata, type StoreMetadata, StoreProcess } from './store-process.ts';
+import { emptyMetadata, RANGE_CACHE, type StoreMetadata, StoreProcess } from './store-process.ts';
 import { StoreWatch } from './store-watch.ts';
 
 /** Latency of a disk, which holds both the log store and the state store. */
@@ -54,6 +54,8 @@ export interface SimStoreOptions {
   readonly checkpointMs?: number | undefined;
   /** Runs the engine at tiny sizes from the seed, and lets some of its writes fail. Default: the sizes of production. */
   readonly hasTinyTables?: boolean | undefined;
+  /** Compares each cached scan with the stored records, which takes the store as long as an uncached scan. Default: true. */
+  readonly verifiesCache?: boolean | undefined;
   readonly clockRate: number;
   readonly wallOffsetMs: number;
   readonly sabotage?: DiskSabotage | undefined;
@@ -280,6 +282,7 @@ export class SimStore {
           rebuildDelayMs: 2_000,
           rebuildCooldownMs: 1_000,
         },
+        rangeCache: { ...RANGE_CACHE, verifies: this.#options.verifiesCache ?? true },
         formatMax: this.formatMax,
         onFatal: (reason, code) => this.#exit(gate, reason, code),
         onApplied: (replica, entry) => {

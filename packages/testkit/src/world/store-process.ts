@@ -35,7 +35,7 @@ export interface StoreProcessParts {
 }
 
 /** Small, so that the few keys of a simulation divide, join and evict chunks. */
-const RANGE_CACHE = { bytesMax: 131_072, chunkRecords: 8, verifies: true } as const;
+export const RANGE_CACHE = { bytesMax: 131_072, chunkRecords: 8, verifies: true } as const;
 
 /** A store and its peer mesh on simulated ports, connected as `startStore` connects them in production. */
 export class StoreProcess {
