@@ -1,15 +1,12 @@
 import { createRequire } from 'node:module';
-import { Xxh64 } from '@flotilla/base';
-import { reachesLog } from '@flotilla/host';
-import type { LogSink, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
-import { type DataDirectory, openDataDirectory, openFilesLimit, stateSizesOf } from '@flotilla/storage';
+import type { Hasher, LogSink, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
+import { type DataDirectory, openFilesLimit, stateSizesOf } from '@flotilla/storage';
 import { StoreNode } from '@flotilla/store';
 import {
-  createWasmHasher,
   MsgpackControlCodec,
   NodeClock,
   NodeRandom,
-  NodeTimers,
+  type NodeTimers,
   nodeJitter,
   nodeSigning,
   PeerMesh,
@@ -22,7 +19,6 @@ import { Authenticator, type AuthenticatorOptions } from './access/authenticator
 import { readRecoveryTokens } from './access/recovery-tokens.ts';
 import { Secrets } from './access/secrets.ts';
 import { PinoSink } from './adapters/pino-sink.ts';
-import { AddressBookFile } from './address-book-file.ts';
 import { defaultMemoryBytes } from './config/memory.ts';
 import type { StoreConfig } from './config/settings.ts';
 import { electionsSince } from './console/elections.ts';
@@ -31,8 +27,9 @@ import { KeyBrowser } from './console/key-browser.ts';
 import { membershipChanges } from './console/membership-changes.ts';
 import { processUsage } from './console/process-usage.ts';
 import { consoleRoutes } from './console/routes.ts';
-import { LineageFile } from './datadir/lineage-file.ts';
 import { LoadHistoryFile } from './datadir/load-history-file.ts';
+import { openStorage } from './datadir/open-storage.ts';
+import { PeerFiles } from './datadir/peer-files.ts';
 import { DescriptorBudget } from './health/descriptor-budget.ts';
 import { DirectoryMonitor } from './health/directory-monitor.ts';
 import { type HttpHandlers, type StaticPages, serveHttp } from './http.ts';
@@ -73,16 +70,9 @@ export interface RunningStore {
 export async function startStore(config: StoreConfig, hooks: StartHooks): Promise<RunningStore> {
   const { id: storeId } = config;
   const log = hooks.log ?? new PinoSink({ level: config.logLevel, storeId });
-  // WebAssembly reserves gigabytes of address space, which `ulimit -v` may not allow.
-  const hasher = await createWasmHasher().catch(() => new Xxh64());
-  const timers = new NodeTimers();
   const memory = config.memory ?? defaultMemoryBytes();
   const stateSizes = stateSizesOf(memory);
-  const directory = await openDataDirectory(
-    config.data,
-    { storeId },
-    { timers, hasher, log, stateSizes, reachesLog },
-  );
+  const { directory, timers, hasher } = await openStorage(config.data, { storeId }, log, { stateSizes });
   try {
     checkNotFenced(directory.path);
     checkNotRecovering(directory.path);
@@ -105,7 +95,7 @@ async function compose(
   { onFatal, log, pages, isDev }: Required<StartHooks>,
   directory: DataDirectory,
   timers: NodeTimers,
-  hasher: Awaited<ReturnType<typeof createWasmHasher>>,
+  hasher: Hasher,
 ): Promise<RunningStore> {
   const { id: storeId } = config;
   const { zone, region } = await resolveLocation(config, log);
@@ -113,7 +103,6 @@ async function compose(
   const clusterId = directory.identity?.clusterId;
   const storageFormat = directory.identity?.formatVersion ?? entryFormats.min;
   const clock = new NodeClock();
-  const lineage = new LineageFile(directory, log);
   const loadHistory = new LoadHistoryFile(directory.path, log);
 
   // Listen first, because the OS may choose the port and other components need it. Connections are refused
@@ -157,9 +146,7 @@ async function compose(
   );
   const address = config.advertise ?? listener.address;
 
-  const book = new AddressBookFile(directory.path, { storeId, incarnation, address }, clock.wallMs());
-  if (book.corruption !== undefined) log.log('warn', 'address-book-damaged', { why: book.corruption });
-  if (book.saveError !== undefined) log.log('warn', 'address-book-not-saved', { error: book.saveError });
+  const peerFiles = new PeerFiles(directory, { storeId, incarnation, address }, clock.wallMs(), log);
   const fatal = (reason: string, exitCode: number): void => {
     // Disconnect peers now, because exit may block on a hung disk. A close frame fits only the first
     // sentence.
@@ -172,10 +159,7 @@ async function compose(
     clusterId: clusterId ?? '',
     formats: [storageFormat, entryFormats.max],
     seeds: config.join,
-    addressBook: book.entries,
-    onAddressBook: (entries) =>
-      book.save(entries, (error) => log.log('warn', 'address-book-not-saved', { error })),
-    lineage,
+    ...peerFiles.meshOptions,
     onTwin: (reason) => fatal(reason, 70),
     onFenced: () => {
       try {
@@ -195,7 +179,7 @@ async function compose(
     log,
   });
   // Commits of this start must not count towards the previous one.
-  await lineage.flushed();
+  await peerFiles.flushed();
   const monitor: DirectoryMonitor = new DirectoryMonitor({
     storeId,
     health: directory.health,
@@ -231,7 +215,7 @@ async function compose(
       storeId,
       incarnation,
       address,
-      addressVersion: book.ownVersion,
+      addressVersion: peerFiles.addressVersion,
       zone,
       region,
       node: config.node,
@@ -348,9 +332,8 @@ async function compose(
     mesh.stop();
     await new Promise<void>((resolve) => listener.close(resolve));
     timers.stop();
-    await book.flushed();
+    await peerFiles.flushed();
     await loadHistory.flushed();
-    await lineage.flushed();
     // A stop during bootstrap must wait for the identity to be written.
     await identityStored;
     await directory.close();

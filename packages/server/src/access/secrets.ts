@@ -1,11 +1,12 @@
 import { statSync } from 'node:fs';
 import { UsageError } from '@flotilla/base';
-import { TlsIdentity, type TlsMaterial } from '@flotilla/transport';
+import type { TlsIdentity } from '@flotilla/transport';
 import type { StatusProblem } from '@flotilla/wire';
 import type { StoreConfig } from '../config/settings.ts';
 import { expiryProblems } from './certificate-expiry.ts';
 import { checkHandshake, describeRejections, isUntimely } from './handshake-check.ts';
 import { SecretWatcher, type SecretWatcherPorts } from './secret-watcher.ts';
+import { storeIdentity } from './store-identity.ts';
 import { TokenList } from './tokens.ts';
 import type { WatchedFiles } from './watched-files.ts';
 
@@ -82,15 +83,4 @@ export class Secrets {
       this.#options.log.log('warn', 'secret-exposed', { path, advice });
     }
   }
-}
-
-/** Checks that the certificate names this store, since peers would reject it otherwise. */
-function storeIdentity(id: string, material: TlsMaterial): TlsIdentity {
-  const identity = new TlsIdentity(material);
-  const { name } = identity;
-  if (name?.role === 'store' && name.id === id) return identity;
-  throw new UsageError(
-    `the certificate identifies ${name?.role} ${name?.id}, but this is store ${id}: it needs the URI ` +
-      `flotilla://${name?.cluster}/store/${id}`,
-  );
 }

@@ -1,8 +1,7 @@
-import { must, type StoreId } from '@flotilla/base';
+import { type GroupName, must, type StoreId } from '@flotilla/base';
 import { type Host, type Replica, settlingChange } from '@flotilla/host';
 import type { LogSink } from '@flotilla/ports';
-import type { ClusterConfig, GroupRecord, MemberChange } from '@flotilla/wire';
-import type { InternalCommand } from '../admin/changes.ts';
+import type { GroupRecord, MemberChange } from '@flotilla/wire';
 import { type MemberStep, nextMemberStep } from './member-step.ts';
 
 /**
@@ -20,14 +19,28 @@ interface Probe {
   readonly expiresAtMs: number;
 }
 
+type Group = Pick<GroupRecord, 'gid' | 'incarnation' | 'replicas' | 'change'>;
+
+/** The part of a config that orders changes. */
+interface Groups {
+  readonly controller: Group;
+  readonly groups: readonly Group[];
+}
+
+/** Tells the owner of the config how the change `id` has ended. */
+interface ChangeReport extends GroupName {
+  readonly kind: ReportKind;
+  readonly id: number;
+}
+
 export interface MemberDriverOptions {
   readonly storeId: StoreId;
   readonly incarnation: string;
   readonly host: Host;
   readonly log: LogSink;
-  readonly config: () => ClusterConfig;
+  readonly config: () => Groups;
   readonly now: () => number;
-  readonly command: (command: InternalCommand, done: () => void) => void;
+  readonly command: (command: ChangeReport, done: () => void) => void;
   /** Whether a failed rebuild on this store may be reported now, which makes the controller order another. */
   readonly mayRestartRebuild: (gid: number) => boolean;
 }
@@ -39,9 +52,9 @@ export class MemberDriver {
   readonly #nextReportAt = new Map<number, number>();
   /** By gid. */
   readonly #probes = new Map<number, Probe>();
-  #config: ClusterConfig | undefined;
+  #config: Groups | undefined;
   /** The groups with a pending change, cached per config because they are usually few. */
-  #changing: readonly GroupRecord[] = [];
+  #changing: readonly Group[] = [];
 
   constructor(options: MemberDriverOptions) {
     this.#options = options;
@@ -86,7 +99,7 @@ export class MemberDriver {
     );
   }
 
-  #advance(replica: Replica, record: GroupRecord, change: MemberChange): void {
+  #advance(replica: Replica, record: Group, change: MemberChange): void {
     const { host, log, now } = this.#options;
     const step = stepOf(replica, change, this.#probes.get(record.gid));
     switch (step.kind) {
@@ -114,7 +127,7 @@ export class MemberDriver {
     }
   }
 
-  #report({ gid, incarnation }: GroupRecord, { id }: MemberChange, kind: ReportKind): void {
+  #report({ gid, incarnation }: Group, { id }: MemberChange, kind: ReportKind): void {
     const { now, command } = this.#options;
     if ((this.#nextReportAt.get(gid) ?? Number.NEGATIVE_INFINITY) > now()) return;
     this.#nextReportAt.set(gid, now() + REPEAT_MS);
