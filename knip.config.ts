@@ -20,7 +20,7 @@ export default {
     // Tools load these by path.
     '{*.config.ts,test/support/process/bundle.ts}': ['exports'],
     // Applications import the published libraries.
-    'packages/{client,testkit}/src/index.ts': ['exports', 'types'],
+    'packages/{client,library,testkit}/src/index.ts': ['exports', 'types'],
     'packages/client/src/otel.ts': ['types'],
     // Knip resolves imports of these to the compiler's output, and finds sources only under src/.
     'packages/*/contract/{index,deprecated}.ts': ['exports', 'types'],

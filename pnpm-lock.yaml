@@ -202,6 +202,33 @@ importers:
         specifier: workspace:*
         version: link:../wire
 
+  packages/library:
+    dependencies:
+      '@flotilla/base':
+        specifier: workspace:*
+        version: link:../base
+      '@flotilla/host':
+        specifier: workspace:*
+        version: link:../host
+      '@flotilla/ports':
+        specifier: workspace:*
+        version: link:../ports
+      '@flotilla/server':
+        specifier: workspace:*
+        version: link:../server
+      '@flotilla/store':
+        specifier: workspace:*
+        version: link:../store
+      '@flotilla/transport':
+        specifier: workspace:*
+        version: link:../transport
+      '@flotilla/wire':
+        specifier: workspace:*
+        version: link:../wire
+      msgpackr:
+        specifier: 2.1.3
+        version: 2.1.3
+
   packages/ports:
     dependencies:
       '@flotilla/base':
@@ -414,6 +441,9 @@ importers:
       '@flotilla/kv':
         specifier: workspace:*
         version: link:../packages/kv
+      '@flotilla/library':
+        specifier: workspace:*
+        version: link:../packages/library
       '@flotilla/ports':
         specifier: workspace:*
         version: link:../packages/ports

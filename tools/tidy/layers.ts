@@ -36,6 +36,7 @@ export const layers: Readonly<Record<string, LayerRow>> = {
   client: impure(['base', 'ports', 'wire', 'transport'], ['@opentelemetry/api']),
   gateway: impure(['base', 'client'], ['lua-redis-wasm', 'p-queue', 'zod']),
   server: impure(stores, ['@aws-sdk/client-s3', 'pino', 'prom-client', 'zod', 'yaml']),
+  library: impure(['base', 'ports', 'wire', 'transport', 'host', 'store', 'server'], ['msgpackr']),
   console: impure(['wire'], []),
   cli: impure(
     ['base', 'client', 'server', 'gateway', 'console', 'testkit'],
@@ -57,6 +58,7 @@ export const layers: Readonly<Record<string, LayerRow>> = {
 /** Folders inside a package with a stricter row than the package. */
 export const folders: Readonly<Record<string, LayerRow>> = {
   'client/src/core': pure('base', 'ports', 'wire'),
+  'library/src/core': { ...pure('base', 'ports', 'wire', 'host', 'store'), externals: ['msgpackr'] },
 };
 
 /** Folders that other code may import only through the listed files. Tests may import any file. */

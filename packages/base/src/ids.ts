@@ -14,6 +14,9 @@ export interface GroupName {
 export const CONTROLLER_GID = 0;
 export const GID_MAX = 0xffff_fffe;
 
+/** The ID of a cluster of the Raft library begins with this. That of a cluster of stores never does. */
+export const LIBRARY_CLUSTER_PREFIX = 'library-';
+
 export function groupNameText(group: GroupName): string {
   return `${group.gid}.${group.incarnation}`;
 }

@@ -51,6 +51,7 @@ export {
   GID_MAX,
   groupNameText,
   isStoreId,
+  LIBRARY_CLUSTER_PREFIX,
   parseGid,
   parseStoreId,
   sameGroup,

@@ -172,6 +172,7 @@ export {
   entryFormats,
   features,
   isSupportedFormat,
+  libraryProtocol,
   protocol,
   protocolFeatures,
   protocolSupports,

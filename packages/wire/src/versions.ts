@@ -1,6 +1,9 @@
 /** The client and peer protocols that this version speaks. A connection negotiates one in its handshake. */
 export const protocol = { min: 1, max: 2 } as const;
 
+/** The protocols between nodes of the Raft library. No store speaks them, so the two refuse each other. */
+export const libraryProtocol = { min: 1_001, max: 1_001 } as const;
+
 /** Formats that this version can apply. `ClusterConfig.format` is the newest that it may write. */
 export const entryFormats = { min: 1, max: 4 } as const;
 

@@ -1,6 +1,6 @@
 import { chmodSync, mkdirSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { assert, KEEP_PROCESSES_ADVICE, type StoreId, Xxh64 } from '@flotilla/base';
+import { assert, KEEP_PROCESSES_ADVICE, LIBRARY_CLUSTER_PREFIX, type StoreId, Xxh64 } from '@flotilla/base';
 import type { DiskSpace, Hasher, LogSink, Timers } from '@flotilla/ports';
 import { convertLog, finishConversion } from '../legacy/convert.ts';
 import { statePaceMsOf } from '../limits.ts';
@@ -42,6 +42,8 @@ export interface DirectoryExpectations {
   readonly storeId: StoreId;
   /** Omitted if not known yet. */
   readonly clusterId?: string;
+  /** Whether a node of the Raft library opens the directory, instead of a store. */
+  readonly isLibrary?: boolean;
 }
 
 export interface DirectoryOptions {
@@ -270,6 +272,16 @@ async function prepareDirectory(path: string): Promise<void> {
 }
 
 function checkIdentity(path: string, found: StoreIdentity, expected: DirectoryExpectations): void {
+  const isLibrary = found.clusterId.startsWith(LIBRARY_CLUSTER_PREFIX);
+  if (isLibrary !== (expected.isLibrary === true)) {
+    const kinds = ['a store', 'a node of flotilla/raft'];
+    const [owner, opener] = isLibrary ? kinds.reverse() : kinds;
+    throw new DataDirectoryError(
+      'other-store',
+      `${path} belongs to ${owner}, so ${opener} cannot use it. Choose another directory`,
+      { directory: path, found: found.storeId, expected: expected.storeId },
+    );
+  }
   if (found.storeId !== expected.storeId) {
     throw new DataDirectoryError(
       'other-store',

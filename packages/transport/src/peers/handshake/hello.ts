@@ -1,6 +1,6 @@
 import { isStoreId, KEEP_PROCESSES_ADVICE, type StoreId } from '@flotilla/base';
 import { Lane } from '@flotilla/ports';
-import { type AddressEntry, type Hello, isRecoveredFrom, Role } from '@flotilla/wire';
+import { type AddressEntry, type Hello, isRecoveredFrom, libraryProtocol, Role } from '@flotilla/wire';
 
 /**
  * Pure validation of peer handshakes. A rejected peer receives only a code; the rejecting store logs the
@@ -82,6 +82,10 @@ export function validateHello(
   if (theirs.role !== Role.peer) {
     return { code: 'wrong-role', message: 'a client connected to /peer: clients must use /client' };
   }
+  if (isLibrary(theirs.protocolMin) !== isLibrary(self.protocol.min)) {
+    const message = 'a store and a node of flotilla/raft cannot be peers: check the addresses of both';
+    return { code: 'wrong-protocol', message };
+  }
   if (theirs.protocolMax < self.protocol.min || theirs.protocolMin > self.protocol.max) {
     const message =
       `it speaks protocols ${theirs.protocolMin}-${theirs.protocolMax}, this store ${self.protocol.min}-` +
@@ -99,6 +103,10 @@ export function validateHello(
     return { code: 'bad-store-id', message: 'its store id or incarnation is invalid' };
   }
   return validateIdentity(self, theirs, lane);
+}
+
+function isLibrary(protocol: number): boolean {
+  return protocol >= libraryProtocol.min;
 }
 
 /** Checks that the hello names the same store as the certificate. `proven` is undefined without TLS. */

@@ -1,0 +1,185 @@
+/** The public types of `flotilla/raft`. */
+
+/**
+ * The keys that `scan` returns. All bounds apply together, and keys are ordered by their UTF-8 bytes.
+ */
+export interface ScanRange {
+  readonly prefix?: string | undefined;
+  /** The lowest key, inclusive. */
+  readonly start?: string | undefined;
+  /** The upper bound, exclusive. */
+  readonly end?: string | undefined;
+  /** Returns the highest keys first. */
+  readonly reverse?: boolean | undefined;
+  /** The maximum number of entries. Without it, the whole range is loaded into memory. */
+  readonly limit?: number | undefined;
+}
+
+/** An ordered map on disk. It is valid only until the function that received it returns. Values are copies. */
+export interface ReadonlyState<Value = unknown> {
+  get(key: string): Value | undefined;
+  scan(range?: ScanRange): [key: string, value: Value][];
+}
+
+/**
+ * The map as `apply` sees it. A key has at most 1,024 bytes and an encoded value at most 1 MiB. One command may write
+ * 16 MiB.
+ */
+export interface State<Value = unknown> extends ReadonlyState<Value> {
+  put(key: string, value: Value): void;
+  delete(key: string): void;
+}
+
+/** Facts about a command that are the same on every node. */
+export interface ApplyContext {
+  /** The command's position among all commands of the cluster, from 1. Commands that throw count too. */
+  readonly index: number;
+  /** The leader's clock when it received the command, in Unix milliseconds. It never decreases. */
+  readonly timeMs: number;
+}
+
+/**
+ * A state machine whose state is an ordered map on disk.
+ *
+ * Commands and values are stored as MessagePack. They may consist of null, booleans, numbers, strings, `Uint8Array`,
+ * `Date`, arrays and plain objects.
+ */
+export interface MapMachine<Command, Result, Value = unknown> {
+  /**
+   * Runs on every node, for every command, in the same order. It must be synchronous, and depend only on its arguments.
+   * If it throws, its writes are undone and `propose` rejects.
+   */
+  apply(state: State<Value>, command: Command, context: ApplyContext): Result;
+}
+
+/**
+ * A state machine whose state is an object in memory. Its snapshot should stay below 16 MiB, because taking one blocks
+ * the event loop. Results and reads must not expose mutable parts of the state.
+ */
+export interface MemoryMachine<Command, Result, Memory, Snapshot = Memory> {
+  /** Returns a new, empty state. */
+  initial(): Memory;
+  /**
+   * Changes the state in place, under the rules of {@link MapMachine.apply}. If it throws, the node rebuilds the state
+   * from the last snapshot, which is slow: report expected refusals as results.
+   */
+  apply(state: Memory, command: Command, context: ApplyContext): Result;
+  /** Converts the state to plain data, as in a command. Needed, with `restore`, unless the state is plain data. */
+  snapshot?(state: Memory): Snapshot;
+  restore?(snapshot: Snapshot): Memory;
+}
+
+/** The settings of a node. */
+export interface NodeOptions<Command = unknown, Result = unknown> {
+  /** Created if it is missing. Each node needs its own, on a local disk. */
+  readonly dataDir: string;
+  /** The node's permanent name: 1 to 64 of `a-z A-Z 0-9 . _ -`. Required with `peers`. Default: `node`. */
+  readonly id?: string | undefined;
+  /**
+   * The `host:port` of each node by ID, including this one. Empty nodes with the same IDs here form a cluster once all
+   * are connected. An empty node that finds a cluster waits for `addMember`, or replaces the member with its ID.
+   * Afterwards the list only supplies addresses. Without it, the node forms a cluster of one.
+   */
+  readonly peers?: Readonly<Record<string, string>> | undefined;
+  /** The `host:port` to listen on. Default: this node's address in `peers`. Without both, it opens no port. */
+  readonly listen?: string | undefined;
+  /** PEM texts for mutual TLS. The certificate names the node as a store's does: `flotilla://CLUSTER/store/ID`. */
+  readonly tls?: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
+  /** Allows listening beyond loopback without TLS. Anyone who reaches the port can then read and change the state. */
+  readonly insecure?: boolean | undefined;
+  /** Receives the node's events. Without it, the node writes no output. */
+  readonly log?:
+    | ((
+        level: 'debug' | 'info' | 'warn' | 'error',
+        event: string,
+        fields: Readonly<Record<string, unknown>>,
+      ) => void)
+    | undefined;
+  /**
+   * Runs on every node after a command has succeeded, outside `apply`, for side effects. It can repeat after a restart,
+   * and it skips the commands that the node receives as a snapshot. An exception is logged.
+   */
+  readonly onApplied?: ((command: Command, result: Result, context: ApplyContext) => void) | undefined;
+  /**
+   * Runs when this node becomes the leader. The signal aborts when the node learns that it no longer leads, which may be
+   * after another has taken over. An exception is logged.
+   */
+  readonly onLeader?: ((signal: AbortSignal) => void) | undefined;
+}
+
+export interface CallOptions {
+  /** Default: 10 seconds, and 10 minutes for `addMember`. */
+  readonly timeoutMs?: number | undefined;
+}
+
+export interface MemberStatus {
+  readonly id: string;
+  /** Undefined until this node has learned it. */
+  readonly address: string | undefined;
+  /** False while the member catches up. */
+  readonly isVoter: boolean;
+  /** Whether this node has a connection to it. True for the node itself. */
+  readonly isConnected: boolean;
+}
+
+/** What one node knows. It may be out of date. */
+export interface NodeStatus {
+  readonly id: string;
+  /** A node is `joining` until it is a voter. */
+  readonly role: 'joining' | 'follower' | 'candidate' | 'leader' | 'closed';
+  readonly leader: string | undefined;
+  readonly term: number;
+  /** The index of the last command that this node has applied. */
+  readonly appliedIndex: number;
+  readonly members: readonly MemberStatus[];
+  /** Why the node cannot serve calls, and what to do; undefined if it knows no reason. */
+  readonly problem: string | undefined;
+}
+
+/** One member of a cluster. Every method works on every node, and waits for a leader until its timeout. */
+export interface RaftNode<Command, Result, View> extends AsyncDisposable {
+  /**
+   * Replicates a command of at most 1 MiB, and resolves to its result once this node has applied it. It applies at most
+   * once, also if leaders change. The commands of one node apply in the order of the calls.
+   */
+  propose(command: Command, options?: CallOptions): Promise<Result>;
+  /** Runs a synchronous query on a state that includes every command that completed before the call. */
+  read<Answer>(query: (state: View) => Answer, options?: CallOptions): Promise<Answer>;
+  /** Adds a running, empty node, and resolves once it has caught up and votes. A cluster has at most 7 members. */
+  addMember(id: string, address: string, options?: CallOptions): Promise<void>;
+  /** Removes a member, which may be down. If it runs, it closes with `FLOTILLA_REMOVED`. */
+  removeMember(id: string, options?: CallOptions): Promise<void>;
+  /** Resolves once that member leads. */
+  transferLeadership(id: string, options?: CallOptions): Promise<void>;
+  status(): NodeStatus;
+  /** Hands over the leadership, gives open calls a second to finish, and releases the port and the directory. */
+  close(): Promise<void>;
+  /** Resolves after `close`. Rejects, once everything is released, if the node has stopped by itself. */
+  readonly closed: Promise<void>;
+}
+
+/**
+ * The `code` of a `RaftError`.
+ *
+ * - `FLOTILLA_TIMEOUT`: the call did not finish in time. `outcome` says whether it may still take effect.
+ * - `FLOTILLA_OVERLOADED`: too many calls wait on this node.
+ * - `FLOTILLA_TOO_LARGE`: a command, key or value exceeds its limit.
+ * - `FLOTILLA_COMMAND_FAILED`: `apply` threw the error in `cause`, and changed nothing.
+ * - `FLOTILLA_RESULT_LOST`: the node caught up from a snapshot, and did not see the command apply.
+ * - `FLOTILLA_MEMBERSHIP`: a change of the members or of the leader is not possible.
+ * - `FLOTILLA_DIVERGED`: the nodes computed different states. `details.index` names the command.
+ * - `FLOTILLA_REMOVED`: the node is no longer a member.
+ * - `FLOTILLA_NODE_FAILED`: the node stopped because of its disk, its data or an internal error.
+ * - `FLOTILLA_CLOSED`: the node is closed. If it stopped by itself, `cause` says why.
+ */
+export type RaftErrorCode =
+  | 'FLOTILLA_TIMEOUT'
+  | 'FLOTILLA_OVERLOADED'
+  | 'FLOTILLA_TOO_LARGE'
+  | 'FLOTILLA_COMMAND_FAILED'
+  | 'FLOTILLA_RESULT_LOST'
+  | 'FLOTILLA_MEMBERSHIP'
+  | 'FLOTILLA_DIVERGED'
+  | 'FLOTILLA_REMOVED'
+  | 'FLOTILLA_NODE_FAILED'
+  | 'FLOTILLA_CLOSED';

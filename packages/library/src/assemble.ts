@@ -1,0 +1,140 @@
+import { parseStoreId, UsageError } from '@flotilla/base';
+import type { HostPorts, HostTuning } from '@flotilla/host';
+import type { Compressor, Network, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
+import { PeerMesh, type PeerMeshOptions, parseAddress } from '@flotilla/transport';
+import { libraryProtocol } from '@flotilla/wire';
+import type { CallOptions, NodeOptions, RaftNode } from './api.ts';
+import { Callbacks } from './callbacks.ts';
+import type { Done } from './core/calls.ts';
+import { DEFAULT_TIMEOUT_MS, STORAGE_FORMAT } from './core/limits.ts';
+import { type AnyMachine, NodeCore } from './core/node-core.ts';
+
+/** Builds a node from ports. It loads no native module, and is deterministic if the ports are. */
+
+export type * from './api.ts';
+export { RaftError } from './core/errors.ts';
+export type { AnyMachine } from './core/node-core.ts';
+
+const ADD_MEMBER_TIMEOUT_MS = 600_000;
+
+export interface NodePorts
+  extends Omit<HostPorts, 'links'>,
+    Pick<PeerMeshOptions, 'addressBook' | 'onAddressBook' | 'lineage'> {
+  /** Used for dialling. The owner listens, and passes the sockets to `accept`. */
+  readonly network: Network;
+  readonly compressor: Compressor;
+  /** New for each empty data directory. */
+  readonly incarnation: string;
+  /** Empty until `storeClusterId` has completed once. */
+  readonly clusterId: string;
+  /** Stores the ID durably. */
+  storeClusterId(clusterId: string, done: (failure?: Error) => void): void;
+  /** Closes the listener and the stores, after the node has stopped. */
+  release(): Promise<void>;
+}
+
+export interface NodeSettings extends Pick<NodeOptions, 'onApplied' | 'onLeader'> {
+  readonly id: string;
+  /** Includes this node, unless it has no port. */
+  readonly peers: Readonly<Record<string, string>>;
+  readonly machine: AnyMachine;
+  readonly tuning?: Partial<HostTuning> | undefined;
+}
+
+export interface AssembledNode {
+  readonly node: RaftNode<unknown, unknown, unknown>;
+  readonly start: () => void;
+  readonly accept: (socket: Socket, path: SocketPath) => SocketHandler | undefined;
+  /** Stops the node at once. Its open calls and `closed` reject. */
+  readonly fail: (reason: string) => void;
+}
+
+export function assembleNode(ports: NodePorts, settings: NodeSettings): AssembledNode {
+  const { id, peers, machine, tuning } = settings;
+  const { incarnation, clusterId } = ports;
+  let settleClosed: (outcome: Promise<void>) => void;
+  const closed = new Promise<void>((resolve) => {
+    settleClosed = resolve;
+  });
+  // An application need not await it, and an unhandled rejection would end the process.
+  const released = closed.catch(() => {});
+  const callbacks = new Callbacks(settings, ports.log);
+  const mesh = new PeerMesh({
+    ...ports,
+    identity: { storeId: id, incarnation },
+    // A node without a port never sends its address.
+    address: peers[id] ?? 'localhost:0',
+    seeds: Object.values(peers).filter((address) => address !== peers[id]),
+    formats: [STORAGE_FORMAT, STORAGE_FORMAT],
+    protocol: libraryProtocol,
+    onTwin: (reason) => core.fail(reason),
+  });
+  const core: NodeCore = new NodeCore(
+    { ...ports, links: mesh },
+    {
+      id,
+      incarnation,
+      clusterId,
+      peers,
+      machine,
+      tuning,
+      onApplied: callbacks.onApplied,
+      onLeadership: (leads) => callbacks.onLeadership(leads),
+      onClusterId: (newId, done) =>
+        ports.storeClusterId(newId, (failure) => {
+          if (failure !== undefined)
+            return core.fail(`its identity could not be stored: ${failure.message}`, failure);
+          mesh.setClusterId(newId);
+          done();
+        }),
+      onStopped: (error) => {
+        mesh.stop(error === undefined ? 'in-order' : 'at-once');
+        // The node may stop inside a callback of a store, which must return before that store closes.
+        const release = Promise.resolve().then(() => ports.release());
+        settleClosed(error === undefined ? release : release.finally(() => Promise.reject(error)));
+      },
+    },
+  );
+  const close = (): Promise<void> => {
+    core.close();
+    return released;
+  };
+  const node: AssembledNode['node'] = {
+    propose: (command, options) => call(options, (ms, done) => core.propose(command, ms, done)),
+    read: (query, options) => call(options, (ms, done) => core.read(query, ms, done)),
+    addMember: (member, address, options) =>
+      call({ timeoutMs: options?.timeoutMs ?? ADD_MEMBER_TIMEOUT_MS }, (ms, done) => {
+        parseAddress(address);
+        core.addMember(parseStoreId(member), address, ms, done);
+      }),
+    removeMember: (member, options) =>
+      call(options, (ms, done) => core.removeMember(parseStoreId(member), ms, done)),
+    transferLeadership: (member, options) =>
+      call(options, (ms, done) => core.transferLeadership(parseStoreId(member), ms, done)),
+    status: () => core.status(),
+    close,
+    closed,
+    [Symbol.asyncDispose]: close,
+  };
+  return {
+    node,
+    start: () => {
+      core.start();
+      if (core.status().role !== 'closed') mesh.start();
+    },
+    accept: (socket, path) => (path === '/peer' ? mesh.acceptPeer(socket) : undefined),
+    fail: (reason) => core.fail(reason),
+  };
+}
+
+function call<T>(
+  options: CallOptions | undefined,
+  begin: (timeoutMs: number, done: Done) => void,
+): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const timeoutMs = options?.timeoutMs ?? DEFAULT_TIMEOUT_MS;
+    if (typeof timeoutMs !== 'number' || !(timeoutMs > 0))
+      throw new UsageError('timeoutMs must be a positive number');
+    begin(timeoutMs, (settled) => (settled.isOk ? resolve(settled.value as T) : reject(settled.cause)));
+  });
+}

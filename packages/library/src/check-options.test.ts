@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest';
+import { checkOptions, checkRuntime } from './check-options.ts';
+
+const valid = { dataDir: 'data', apply: () => {} };
+const eight = Object.fromEntries([...'abcdefgh'].map((id, at) => [id, `127.0.0.1:${at + 1}`]));
+
+test.each([
+  [{ dataDir: undefined }, 'dataDir is missing'],
+  [{ apply: undefined }, 'apply is missing'],
+  [{ apply: async () => {} }, 'must be synchronous'],
+  [{ snapshot: () => 0, restore: () => 0 }, 'needs initial'],
+  [{ initial: () => 0, snapshot: () => 0 }, 'both snapshot and restore'],
+  [{ peers: { a: '127.0.0.1:1' } }, 'id is missing'],
+  [{ id: 'a', peers: ['127.0.0.1:1'] }, 'must map IDs to addresses'],
+  [{ id: 'a', peers: { b: '127.0.0.1:1' } }, 'peers lacks this node'],
+  [{ id: 'a', peers: { a: '127.0.0.1:1', b: '127.0.0.1:1' } }, 'to both a and b'],
+  [{ id: 'a', peers: { a: '127.0.0.1' } }, 'is not an address'],
+  [{ id: 'a', peers: { a: '127.0.0.1:0' } }, 'a fixed host and port'],
+  [{ id: 'a', peers: eight }, 'at most 7'],
+  [{ id: 'a', peers: { a: 'a.example:1' } }, 'set tls'],
+  [{ id: 'a', peers: { a: '127.0.0.1:1' }, listen: '0.0.0.0:1' }, 'set tls'],
+  [{ listen: '0.0.0.0:1', insecure: true }, 'cannot dial'],
+])('%j is refused: %s', (changes, text) => {
+  expect(() => checkOptions({ ...valid, ...changes } as never)).toThrow(text);
+});
+
+test('a node listens on its address in peers, and beyond loopback only on request', () => {
+  expect(checkOptions(valid)).toEqual({ id: 'node', listen: undefined });
+  const exposed = { ...valid, id: 'a', peers: { a: 'a.example:1' }, insecure: true };
+  expect(checkOptions(exposed)).toEqual({ id: 'a', listen: 'a.example:1' });
+});
+
+test('only Node.js 24 and later is accepted', () => {
+  expect(() => checkRuntime({ node: '24.0.0' })).not.toThrow();
+  expect(() => checkRuntime({ node: '22.11.0' })).toThrow('this is Node.js 22.11.0');
+  expect(() => checkRuntime({ node: '24.3.0', bun: '1.3.0' })).toThrow('this is bun');
+});

@@ -1,0 +1,66 @@
+import { parseStoreId, UsageError } from '@flotilla/base';
+import { isLoopback, isWildcard } from '@flotilla/server/texts';
+import { parseAddress } from '@flotilla/transport';
+import type { NodeOptions } from './api.ts';
+import { MEMBERS_MAX } from './core/limits.ts';
+import type { AnyMachine } from './core/node-core.ts';
+
+const NODE_VERSION_MIN = 24;
+
+export function checkRuntime(versions: Readonly<Record<string, string | undefined>>): void {
+  const other = ['bun', 'deno'].find((name) => name in versions);
+  if (other === undefined && Number.parseInt(versions.node ?? '', 10) >= NODE_VERSION_MIN) return;
+  const found = other ?? `Node.js ${versions.node}`;
+  throw new UsageError(`flotilla/raft needs Node.js ${NODE_VERSION_MIN} or later, but this is ${found}`);
+}
+
+/** Throws `UsageError` for invalid options. Returns the ID, and the address to listen on. */
+export function checkOptions(options: NodeOptions & AnyMachine): { id: string; listen: string | undefined } {
+  if (typeof options?.dataDir !== 'string' || options.dataDir === '')
+    throw new UsageError('dataDir is missing: name a directory for this node');
+  checkMachine(options);
+  const { peers, tls, insecure } = options;
+  if (peers !== undefined && options.id === undefined)
+    throw new UsageError('id is missing: say which of the peers this node is');
+  const id = parseStoreId(options.id ?? 'node');
+  if (peers !== undefined) checkPeers(id, peers);
+  const listen = options.listen ?? peers?.[id];
+  if (listen === undefined) return { id, listen };
+  const { host } = parseAddress(listen);
+  if (peers === undefined && isWildcard(host))
+    throw new UsageError(`other nodes cannot dial ${listen}: give this node's address in peers`);
+  if (!isLoopback(host) && tls === undefined && insecure !== true) {
+    throw new UsageError(
+      `anyone who reaches ${listen} could read and change the state: set tls, or set insecure on a trusted network`,
+    );
+  }
+  return { id, listen };
+}
+
+function checkMachine(machine: AnyMachine): void {
+  const { apply, initial, snapshot, restore } = machine as unknown as Readonly<Record<string, unknown>>;
+  if (typeof apply !== 'function') throw new UsageError('apply is missing: pass a function');
+  if (apply.constructor.name === 'AsyncFunction')
+    throw new UsageError('apply must be synchronous: do asynchronous work before propose, or in onApplied');
+  if (('initial' in machine || snapshot !== undefined) && typeof initial !== 'function')
+    throw new UsageError('a state in memory needs initial: pass a function that returns the empty state');
+  if (typeof snapshot !== typeof restore) throw new UsageError('pass both snapshot and restore, or neither');
+}
+
+function checkPeers(id: string, peers: Readonly<Record<string, string>>): void {
+  if (typeof peers !== 'object' || peers === null || Array.isArray(peers))
+    throw new UsageError("peers must map IDs to addresses, like { a: '127.0.0.1:7501' }");
+  const entries = Object.entries(peers);
+  if (!Object.hasOwn(peers, id)) throw new UsageError(`peers lacks this node: add the address of ${id}`);
+  if (entries.length > MEMBERS_MAX)
+    throw new UsageError(`peers lists ${entries.length} nodes, but a cluster has at most ${MEMBERS_MAX}`);
+  for (const [peer, address] of entries) {
+    parseStoreId(peer);
+    const { host, port } = parseAddress(address);
+    if (port === 0 || isWildcard(host))
+      throw new UsageError(`other nodes cannot dial ${address}: give ${peer} a fixed host and port in peers`);
+    const [first] = entries.find(([, each]) => each === address) ?? [];
+    if (first !== peer)
+      throw new UsageError(`peers gives ${address} to both ${first} and ${peer}: correct one`);
+  }
+}

@@ -1,0 +1,137 @@
+import { Fifo, putU32, u32At } from '@flotilla/base';
+import type { Replica } from '@flotilla/host';
+import { isVoter, machineOf } from './context.ts';
+import { RaftError, REBUILD_NODE } from './errors.ts';
+import { type DigestReport, REPORT_DIGESTS_MAX } from './formats.ts';
+import type { DigestHistory } from './state/digest-history.ts';
+
+/** The reason of a replica that was stopped for divergence begins with this. */
+export const DIVERGED = 'the state of this node differs';
+const CAUSES = 'apply is not deterministic, or the nodes run different versions of it';
+/** Reports for commands that this node has not applied yet are dropped beyond this size. */
+const WAITING_BYTES_MAX = 1_048_576;
+
+/** The comparison with one connected node. */
+class Comparison {
+  raftId = 0;
+  /** The first command whose digest the peer has not been sent. */
+  unsentIndex = 0;
+  agreedIndex = 0;
+  /** The lowest command after which the digests are known to differ; undefined while they agree. */
+  differingIndex: number | undefined;
+  /** The peer's own comparisons. */
+  agreements: DigestReport['agreements'] = [];
+  readonly #waiting = new Fifo<{ readonly firstIndex: number; readonly digests: Uint8Array; at: number }>();
+  #waitingBytes = 0;
+
+  receive({ firstIndex, digests, agreements }: DigestReport): void {
+    this.agreements = agreements;
+    if (this.#waitingBytes + digests.length > WAITING_BYTES_MAX) return;
+    this.#waiting.push({ firstIndex, digests: new Uint8Array(digests), at: 0 });
+    this.#waitingBytes += digests.length;
+  }
+
+  compare(history: DigestHistory): void {
+    for (let next = this.#waiting.peek(); next !== undefined; next = this.#waiting.peek()) {
+      for (; 4 * next.at + 4 <= next.digests.length; next.at++) {
+        const index = next.firstIndex + next.at;
+        if (index > history.lastIndex) return;
+        if (index < history.firstIndex) continue;
+        if (u32At(next.digests, 4 * next.at) === history.at(index)) {
+          this.agreedIndex = index;
+          this.differingIndex = undefined;
+        } else this.differingIndex ??= index;
+      }
+      this.#waiting.shift();
+      this.#waitingBytes -= next.digests.length;
+    }
+  }
+}
+
+export interface Verdict {
+  /** Whether a majority agrees on another state. Otherwise no state is known to have a majority. */
+  readonly isOutvoted: boolean;
+  readonly error: RaftError;
+}
+
+/** Compares the running digest with that of each connected node, after every command. */
+export class DivergenceCheck {
+  readonly #comparisons = new Map<string, Comparison>();
+  #history: DigestHistory | undefined;
+
+  /** Called when a connection ends, because the peer may return with another state. */
+  forget(id: string): void {
+    this.#comparisons.delete(id);
+  }
+
+  /** Returns the digests that the peer has not been sent, and at least the last one. */
+  reportFor(replica: Replica, id: string): DigestReport {
+    const history = this.#historyOf(replica);
+    const comparison = this.#comparisonWith(id);
+    const { lastIndex } = history;
+    const oldestIndex = Math.max(history.firstIndex, lastIndex - REPORT_DIGESTS_MAX + 1);
+    const firstIndex = Math.min(lastIndex, Math.max(comparison.unsentIndex, oldestIndex));
+    comparison.unsentIndex = lastIndex + 1;
+    const digests = new Uint8Array(4 * (lastIndex - firstIndex + 1));
+    for (let index = firstIndex; index <= lastIndex; index++)
+      putU32(digests, 4 * (index - firstIndex), history.at(index));
+    const agreements = [...this.#comparisons.values()]
+      .filter(({ raftId }) => isVoter(replica, raftId))
+      .map(({ raftId, agreedIndex }) => ({ raftId, index: agreedIndex }));
+    return { firstIndex, digests, agreements };
+  }
+
+  receive(replica: Replica, id: string, raftId: number, report: DigestReport): void {
+    this.#historyOf(replica);
+    const comparison = this.#comparisonWith(id);
+    comparison.raftId = raftId;
+    comparison.receive(report);
+  }
+
+  /** Returns undefined unless this node must stop serving. */
+  check(replica: Replica): Verdict | undefined {
+    const history = this.#historyOf(replica);
+    for (const comparison of this.#comparisons.values()) comparison.compare(history);
+    const isMajority = (count: number): boolean => 2 * count > replica.confState.voters.length;
+    const voters = [...this.#comparisons].filter(([, { raftId }]) => isVoter(replica, raftId));
+    const differing = voters.filter(([, { differingIndex }]) => differingIndex !== undefined);
+    for (const [id, comparison] of differing) {
+      const { agreements, differingIndex = 0 } = comparison;
+      const allies = agreements.filter(
+        ({ raftId, index }) =>
+          raftId !== replica.raftId && isVoter(replica, raftId) && index >= differingIndex,
+      );
+      if (isMajority(1 + allies.length)) return verdictOf(id, comparison, true);
+    }
+    const [first] = differing;
+    const possibleAllies = voters.length - differing.length + (isVoter(replica, replica.raftId) ? 1 : 0);
+    return first === undefined || isMajority(possibleAllies) ? undefined : verdictOf(...first, false);
+  }
+
+  /** A snapshot replaces the state, which voids all comparisons. */
+  #historyOf(replica: Replica): DigestHistory {
+    const { history } = machineOf(replica);
+    if (history !== this.#history) this.#comparisons.clear();
+    this.#history = history;
+    return history;
+  }
+
+  #comparisonWith(id: string): Comparison {
+    const comparison = this.#comparisons.get(id) ?? new Comparison();
+    this.#comparisons.set(id, comparison);
+    return comparison;
+  }
+}
+
+function verdictOf(
+  id: string,
+  { agreedIndex, differingIndex: index }: Comparison,
+  isOutvoted: boolean,
+): Verdict {
+  const since = `since command ${index}${agreedIndex + 1 === index ? '' : ' or an earlier one'}`;
+  const message = isOutvoted
+    ? `${DIVERGED} from that of the majority ${since}: ${CAUSES}. Correct it. ${REBUILD_NODE}`
+    : `${DIVERGED} from that of node ${id} ${since}, and no majority agrees: ${CAUSES}. Correct it and start all ` +
+      'nodes. If they still differ, open one at a time with an empty data directory, until a majority agrees';
+  return { isOutvoted, error: new RaftError('FLOTILLA_DIVERGED', message, { details: { index } }) };
+}

@@ -1,0 +1,41 @@
+import { type ErrorDetails, FlotillaError, type Outcome, type Retry } from '@flotilla/base';
+import type { RaftErrorCode } from '../api.ts';
+
+const TRANSIENT: readonly RaftErrorCode[] = ['FLOTILLA_TIMEOUT', 'FLOTILLA_OVERLOADED'];
+
+/** The failure of a call, or the reason why a node has stopped. */
+export class RaftError extends FlotillaError {
+  override readonly code: RaftErrorCode;
+  override readonly retry: Retry;
+  override readonly outcome: Outcome;
+
+  constructor(
+    code: RaftErrorCode,
+    message: string,
+    options: { readonly outcome?: Outcome; readonly details?: ErrorDetails; readonly cause?: unknown } = {},
+  ) {
+    super(message, options.details, options.cause === undefined ? undefined : { cause: options.cause });
+    this.code = code;
+    this.retry = TRANSIENT.includes(code) ? 'backoff' : 'never';
+    this.outcome = options.outcome ?? 'not-applied';
+  }
+}
+
+export const REBUILD_NODE: string =
+  'Check that a majority of the other nodes runs, move the data directory away and open the node again: it then ' +
+  'copies the state from them';
+
+/** Describes whatever application code has thrown, without throwing. */
+export function messageOf(cause: unknown): string {
+  try {
+    return String(cause instanceof Error ? cause.message : cause);
+  } catch {
+    return 'an exception without a message';
+  }
+}
+
+export function checkSize(what: string, bytes: number, bytesMax: number): void {
+  if (bytes <= bytesMax) return;
+  const message = `${what} of ${bytes} bytes exceeds the limit of ${bytesMax}: use smaller ones`;
+  throw new RaftError('FLOTILLA_TOO_LARGE', message, { details: { bytes, bytesMax } });
+}

@@ -1,0 +1,31 @@
+import type { HostTuning } from '@flotilla/host';
+
+const MIB = 1_048_576;
+
+/** Apply depends on these limits, so they are part of the format. */
+export const KEY_BYTES_MAX = 1_024;
+export const VALUE_BYTES_MAX: number = MIB;
+export const WRITE_BYTES_MAX: number = 16 * MIB;
+export const COMMAND_BYTES_MAX: number = MIB;
+export const BATCH_COMMANDS_MAX = 1_024;
+export const MEMBERS_MAX = 7;
+
+/** The format of the data directory, and of the host's snapshots. */
+export const STORAGE_FORMAT = 4;
+
+export const DEFAULT_TIMEOUT_MS = 10_000;
+
+/** The differences from a store, whose process runs no application code. */
+export const libraryTuning: Partial<HostTuning> = {
+  electionMs: 2_000,
+  leaseEnabled: false,
+  // A follower answers its callers from its own apply, so it must learn of each commit at once.
+  noticeMs: 0,
+  // Only many idle groups are worth quiescing.
+  quiesceMs: Number.POSITIVE_INFINITY,
+  // A stall of the application is indistinguishable from a stuck commit.
+  commitStuckMs: Number.POSITIVE_INFINITY,
+  stateStuckMs: Number.POSITIVE_INFINITY,
+  // A follower that needs a snapshot loses the results of its callers.
+  logKeepBytes: 64 * MIB,
+};

@@ -1,0 +1,12 @@
+import type { PeerLinks } from '@flotilla/ports';
+import { REBUILD_NODE } from '../errors.ts';
+
+/** Names a node that is not connected, with its address and the last error. */
+export function describeUnreachable(links: PeerLinks, id: string): string {
+  const peer = links.peers().find(({ storeId }) => storeId === id);
+  const why =
+    peer?.lineageConflict?.outdated === 'self'
+      ? `it refuses this node, whose data directory is an older copy. ${REBUILD_NODE}`
+      : peer?.trouble || 'no answer';
+  return `node ${id} at ${peer?.address ?? 'an unknown address'} (${why})`;
+}

@@ -1,0 +1,365 @@
+import { UsageError, utf8Decode, utf8Encode } from '@flotilla/base';
+import { Host, type HostPorts, type HostTuning, isWaitingForUpgrade, type Replica } from '@flotilla/host';
+import { Lane } from '@flotilla/ports';
+import type { MapMachine, MemoryMachine, NodeStatus } from '../api.ts';
+import { Call, type Done } from './calls.ts';
+import { GROUP, isVoter, machineOf, type NodeContext } from './context.ts';
+import { DIVERGED, DivergenceCheck } from './divergence.ts';
+import { checkSize, messageOf, RaftError, REBUILD_NODE } from './errors.ts';
+import { entryMessage, LibraryFrame } from './formats.ts';
+import { type Guard, guardedPorts } from './guarded-ports.ts';
+import { COMMAND_BYTES_MAX, DEFAULT_TIMEOUT_MS, libraryTuning } from './limits.ts';
+import { Bootstrap } from './members/bootstrap.ts';
+import { MemberChanges } from './members/changes.ts';
+import { Reports } from './members/reports.ts';
+import { Transfers } from './members/transfers.ts';
+import { describeUnreachable } from './members/unreachable.ts';
+import { isAllowedOnFullDisk, proposeEntry } from './proposals/leader.ts';
+import { Session } from './proposals/session.ts';
+import { Reads } from './reads.ts';
+import { LibraryMachine, type MachineOptions } from './state/machine.ts';
+import { mapProgram } from './state/map-program.ts';
+import { MemoryProgram } from './state/memory-program.ts';
+import { isRemoved, placesOf } from './state/roster.ts';
+import { encodeValue } from './value-codec.ts';
+
+const TICK_MS = 50;
+const REPORT_TICKS = 4;
+const PROBLEM_TICKS = 100;
+const DRAIN_MS = 1_000;
+const CALLS_MAX = 100_000;
+
+export type AnyMachine = MapMachine<unknown, unknown> | MemoryMachine<unknown, unknown, unknown, unknown>;
+
+/** The callbacks run inside the host, so they must not run code of the application. */
+export interface CoreOptions {
+  readonly id: string;
+  readonly incarnation: string;
+  /** Empty if the directory belongs to no cluster. */
+  readonly clusterId: string;
+  /** Includes this node, unless it has no port. */
+  readonly peers: Readonly<Record<string, string>>;
+  readonly machine: AnyMachine;
+  readonly tuning: Partial<HostTuning> | undefined;
+  /** Stores the cluster ID durably, and then calls back. */
+  readonly onClusterId: (clusterId: string, done: () => void) => void;
+  readonly onApplied: MachineOptions['onApplied'];
+  readonly onLeadership: (leads: boolean) => void;
+  /** Called once. The error is undefined after `close`. */
+  readonly onStopped: (error: RaftError | undefined) => void;
+}
+
+/** One node: a host with one replica, and the components around it. All I/O goes through ports. */
+export class NodeCore {
+  readonly #options: CoreOptions;
+  readonly #context: NodeContext;
+  readonly #calls = new Set<Call>();
+  readonly #divergence = new DivergenceCheck();
+  readonly #session: Session;
+  readonly #reads: Reads;
+  readonly #reports: Reports;
+  readonly #bootstrap: Bootstrap;
+  readonly #changes: MemberChanges;
+  readonly #transfers: Transfers;
+  #clusterId: string;
+  #ticks = 0;
+  #loggedProblem: string | undefined;
+  /** Set while the replicas differ and none has a majority. */
+  #diverged: RaftError | undefined;
+  /** Set by `close`. */
+  #closeAtMs: number | undefined;
+  #isStopped = false;
+  #failure: RaftError | undefined;
+
+  constructor(rawPorts: HostPorts, options: CoreOptions) {
+    this.#options = options;
+    this.#clusterId = options.clusterId;
+    const ports = guardedPorts(rawPorts, this.#guard);
+    const host = new Host(ports, {
+      machines: (_group, prefix) => this.#createMachine(rawPorts, prefix),
+      spares: (_group, data) => isAllowedOnFullDisk(data),
+      tuning: { ...libraryTuning, ...options.tuning },
+      onFatal: (reason) => this.fail(reason),
+      onTurnEnd: () => this.#session.advance(),
+      onFrame: (id, _lane, kind, body) => this.#onFrame(id, kind, body),
+      onPeer: (id, isUp) => (isUp ? this.#reports.sendTo(id) : this.#reports.forget(id)),
+      onLeadership: (_replica, leads) => options.onLeadership(leads),
+    });
+    const context: NodeContext = {
+      id: options.id,
+      incarnation: options.incarnation,
+      peerIds: Object.keys(options.peers).sort(),
+      ports,
+      host,
+      now: () => ports.clock.monoMs(),
+      clusterId: () => this.#clusterId,
+      replica: () => host.replica(GROUP.gid),
+      openCall: (done) => new Call(this.#calls, context.now() + DEFAULT_TIMEOUT_MS, done),
+    };
+    this.#context = context;
+    this.#session = new Session(context);
+    this.#reads = new Reads(context);
+    this.#reports = new Reports(context, this.#divergence);
+    this.#bootstrap = new Bootstrap(context, this.#reports, (clusterId, done) =>
+      this.#adopt(clusterId, done),
+    );
+    this.#changes = new MemberChanges(context, this.#session, this.#reports);
+    this.#transfers = new Transfers(context, this.#reads);
+  }
+
+  start(): void {
+    this.#guard(() => {
+      const { id, peers } = this.#options;
+      // With version 0, any address that a node has announced itself takes precedence.
+      for (const [peer, address] of Object.entries(peers))
+        if (peer !== id) this.#context.ports.links.learn(peer, address, 0);
+      this.#context.host.start();
+      this.#tick();
+    })();
+  }
+
+  // Each of these calls throws if it cannot begin.
+
+  propose(command: unknown, timeoutMs: number, done: Done): void {
+    const encoded = encodeValue(command);
+    checkSize('a command', encoded.length, COMMAND_BYTES_MAX);
+    this.#session.submit(encoded, this.#openStateCall(timeoutMs, done));
+  }
+
+  read(query: (state: unknown) => unknown, timeoutMs: number, done: Done): void {
+    this.#reads.submit(query, this.#openStateCall(timeoutMs, done));
+  }
+
+  addMember(id: string, address: string, timeoutMs: number, done: Done): void {
+    if (this.#context.peerIds.length === 0)
+      throw new UsageError('this node has no port, so it cannot have other members: open it with peers');
+    this.#changes.add(id, address, this.#openCall(timeoutMs, done));
+  }
+
+  removeMember(id: string, timeoutMs: number, done: Done): void {
+    this.#changes.remove(id, this.#openCall(timeoutMs, done));
+  }
+
+  transferLeadership(id: string, timeoutMs: number, done: Done): void {
+    this.#transfers.submit(id, this.#openCall(timeoutMs, done));
+  }
+
+  status(): NodeStatus {
+    const { id, ports } = this.#context;
+    const replica = this.#context.replica();
+    const members = [...new Set(replica?.members.map(({ storeId }) => storeId))].map((member) => ({
+      id: member,
+      address: this.#context.peerIds.length === 0 ? undefined : ports.links.addressOf(member),
+      isVoter: replica !== undefined && isVoter(replica, replica.membership.raftIdOn(member) ?? 0),
+      isConnected: member === id || (!this.#isStopped && ports.links.isUp(member)),
+    }));
+    return {
+      id,
+      role: this.#isStopped ? 'closed' : roleOf(replica),
+      leader: this.#isStopped ? undefined : replica?.leaderStore(),
+      term: replica?.raft.term ?? 0,
+      appliedIndex: replica === undefined ? 0 : machineOf(replica).history.lastIndex,
+      members,
+      problem: this.#problem(),
+    };
+  }
+
+  /** Refuses new calls, and stops once the open ones have finished and another node leads. */
+  close(): void {
+    this.#closeAtMs ??= this.#context.now() + DRAIN_MS;
+  }
+
+  /** Stops at once, because the node can no longer be trusted. */
+  fail(reason: string, cause?: unknown): void {
+    this.#stop(
+      new RaftError('FLOTILLA_NODE_FAILED', `node ${this.#options.id} has stopped: ${reason}`, { cause }),
+    );
+  }
+
+  readonly #guard: Guard =
+    (callback) =>
+    (...args) => {
+      if (this.#isStopped) return;
+      try {
+        callback(...args);
+      } catch (cause) {
+        this.fail(messageOf(cause), cause);
+      }
+    };
+
+  #stop(failure: RaftError | undefined): void {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+    this.#failure = failure;
+    this.#context.host.stop();
+    if (failure !== undefined) this.#context.ports.log.log('error', 'node-stopped', { error: failure });
+    for (const call of this.#calls) call.reject(this.#closedError(call));
+    this.#options.onLeadership(false);
+    this.#options.onStopped(failure);
+  }
+
+  #closedError(call?: Call): RaftError {
+    const message = this.#failure?.message ?? `node ${this.#options.id} is closed: use another node`;
+    return new RaftError('FLOTILLA_CLOSED', message, {
+      outcome: call?.outcome ?? 'not-applied',
+      cause: this.#failure,
+    });
+  }
+
+  #openStateCall(timeoutMs: number, done: Done): Call {
+    if (this.#diverged !== undefined && !this.#isStopped) throw this.#diverged;
+    return this.#openCall(timeoutMs, done);
+  }
+
+  #openCall(timeoutMs: number, done: Done): Call {
+    if (this.#isStopped || this.#closeAtMs !== undefined) throw this.#closedError();
+    if (this.#calls.size >= CALLS_MAX)
+      throw new RaftError('FLOTILLA_OVERLOADED', `${CALLS_MAX} calls wait on this node: try again later`);
+    return new Call(this.#calls, this.#context.now() + timeoutMs, done);
+  }
+
+  #createMachine({ stateStore, hasher, log }: HostPorts, prefix: Uint8Array): LibraryMachine {
+    const { machine, onApplied } = this.#options;
+    return new LibraryMachine({
+      store: stateStore,
+      prefix,
+      hasher,
+      program: 'initial' in machine ? new MemoryProgram(machine, log) : mapProgram(machine),
+      members: () => this.#context.replica()?.members ?? [],
+      takeCalls: (sessionId, sequence) => this.#session.takeCalls(sessionId, sequence),
+      onApplied,
+    });
+  }
+
+  #adopt(clusterId: string, done: () => void): void {
+    const adopted = (): void => {
+      this.#clusterId = clusterId;
+      this.#context.ports.log.log('info', 'cluster-joined', { clusterId });
+      done();
+    };
+    this.#options.onClusterId(clusterId, this.#guard(adopted));
+  }
+
+  #onFrame(from: string, kind: number, body: Uint8Array): void {
+    if (kind === LibraryFrame.report) {
+      this.#reports.receive(from, body);
+      this.#bootstrap.advance();
+    } else if (kind === LibraryFrame.forward) this.#onForward(from, body);
+    else if (kind === LibraryFrame.forwardRefusal) this.#session.refused(utf8Decode(body));
+    else if (kind === LibraryFrame.transfer) this.#transfers.start(utf8Decode(body));
+  }
+
+  #onForward(from: string, body: Uint8Array): void {
+    const { ports } = this.#context;
+    const replica = this.#context.replica();
+    // Decoding comes first, because a malformed entry would stop every replica.
+    const { raftId } = entryMessage.decode(body);
+    if (replica?.storeOf(raftId) !== from) return;
+    proposeEntry(this.#context, replica, new Uint8Array(body), (why) =>
+      ports.links.send(from, Lane.consensus, LibraryFrame.forwardRefusal, utf8Encode(why), 'normal'),
+    );
+  }
+
+  #tick(): void {
+    const { host, ports, now } = this.#context;
+    const failure = this.#checkReplica();
+    const isDrained = this.#closeAtMs !== undefined && host.drain() && this.#calls.size === 0;
+    if (failure !== undefined || isDrained || now() >= (this.#closeAtMs ?? Number.POSITIVE_INFINITY)) {
+      this.#stop(failure);
+      return;
+    }
+    ports.timers.set(TICK_MS, () => this.#tick());
+    this.#expireCalls();
+    this.#connect();
+    this.#bootstrap.advance();
+    this.#changes.tick();
+    this.#transfers.tick();
+    this.#reads.tick();
+    this.#session.advance();
+    if (++this.#ticks % REPORT_TICKS === 0) this.#reports.sendToAll();
+    if (this.#ticks % PROBLEM_TICKS === 0) this.#logProblem();
+  }
+
+  /** Returns the reason why the node must stop, if there is one. */
+  #checkReplica(): RaftError | undefined {
+    const { id, host } = this.#context;
+    const replica = this.#context.replica();
+    const [unopened] = host.unopened();
+    const broken = unopened?.why ?? replica?.broken;
+    if (broken !== undefined) return brokenError(id, broken);
+    const view = this.#reports.newestView();
+    if (replica === undefined || view === undefined) return undefined;
+    if (isRemoved(view, replica.raftId)) {
+      this.#changes.onRemoved();
+      const advice = 'To add it again, open it with an empty data directory';
+      return new RaftError('FLOTILLA_REMOVED', `node ${id} was removed from its cluster. ${advice}`);
+    }
+    const verdict = this.#divergence.check(replica);
+    this.#diverged = verdict?.error;
+    if (verdict?.isOutvoted !== true) return undefined;
+    // The mark keeps a restart from serving the state again.
+    host.quarantine(replica, verdict.error.message);
+    return verdict.error;
+  }
+
+  /** Connects to the newest members, which a replica that is behind would not accept by itself. */
+  #connect(): void {
+    const { host, ports, peerIds } = this.#context;
+    const view = this.#reports.newestView();
+    const places = view === undefined ? [] : placesOf(view);
+    host.learnMembers(GROUP, places);
+    const listed = this.#context.replica() === undefined ? peerIds : [];
+    ports.links.want([...listed, ...places.map(({ storeId }) => storeId), ...this.#changes.candidates]);
+  }
+
+  #expireCalls(): void {
+    const nowMs = this.#context.now();
+    let problem: string | undefined;
+    for (const call of this.#calls) {
+      if (call.deadlineMs > nowMs) continue;
+      problem ??= this.#problem() ?? 'check the load and the connections of the nodes, or allow more time';
+      const { outcome } = call;
+      const effect = outcome === 'unknown' ? 'may still take effect' : 'had no effect';
+      call.reject(
+        new RaftError('FLOTILLA_TIMEOUT', `the call timed out and ${effect}: ${problem}`, { outcome }),
+      );
+    }
+  }
+
+  #problem(): string | undefined {
+    if (this.#isStopped) return this.#failure?.message;
+    const { id, peerIds, ports } = this.#context;
+    const replica = this.#context.replica();
+    if (this.#diverged !== undefined) return this.#diverged.message;
+    if (replica?.leaderStore() !== undefined) return this.#session.refusal;
+    const needed = new Set(replica?.members.map(({ storeId }) => storeId) ?? peerIds);
+    const missing = [...needed].filter((each) => each !== id && !ports.links.isUp(each));
+    const need =
+      replica === undefined
+        ? (this.#bootstrap.obstacle() ?? 'a new cluster forms once all its peers are connected')
+        : 'there is no leader, and an election needs a majority of the members';
+    return [
+      need,
+      ...missing.map((each) => `no connection to ${describeUnreachable(ports.links, each)}`),
+    ].join('; ');
+  }
+
+  #logProblem(): void {
+    const problem = this.#problem();
+    if (problem !== undefined && problem !== this.#loggedProblem)
+      this.#context.ports.log.log('warn', 'node-unavailable', { problem });
+    this.#loggedProblem = problem;
+  }
+}
+
+function roleOf(replica: Replica | undefined): NodeStatus['role'] {
+  if (replica === undefined || !isVoter(replica, replica.raftId)) return 'joining';
+  const { role } = replica.raft;
+  return role === 'pre-candidate' ? 'candidate' : role;
+}
+
+function brokenError(id: string, reason: string): RaftError {
+  if (reason.startsWith(DIVERGED)) return new RaftError('FLOTILLA_DIVERGED', reason);
+  const advice = isWaitingForUpgrade(reason) ? '' : `. ${REBUILD_NODE}`;
+  return new RaftError('FLOTILLA_NODE_FAILED', `node ${id} has stopped: ${reason}${advice}`);
+}

@@ -1,0 +1,183 @@
+import { concatBytes, UsageError, Writer } from '@flotilla/base';
+import type { GroupMachine } from '@flotilla/host';
+import type { Hasher, StateStore } from '@flotilla/ports';
+import type { ReplicaPlace } from '@flotilla/wire';
+import type { ApplyContext } from '../../api.ts';
+import type { Call, Settled } from '../calls.ts';
+import { messageOf, RaftError } from '../errors.ts';
+import {
+  entryMessage,
+  type MachineRecord,
+  type MemberRequest,
+  type Roster,
+  recordMessage,
+  type SessionRow,
+} from '../formats.ts';
+import { decodeValue } from '../value-codec.ts';
+import { DigestHistory } from './digest-history.ts';
+import { type Program, synchronous } from './program.ts';
+import { decideRequest, initialRoster } from './roster.ts';
+import { Transaction } from './transaction.ts';
+
+export interface MachineOptions {
+  readonly store: StateStore;
+  readonly prefix: Uint8Array;
+  readonly hasher: Hasher;
+  readonly program: Program;
+  /** The members as of the applied index. */
+  readonly members: () => readonly ReplicaPlace[];
+  /** Returns the calls that wait for an entry, if this node has proposed it. */
+  readonly takeCalls: (sessionId: number, sequence: number) => readonly Call[] | undefined;
+  readonly onApplied: ((command: unknown, result: unknown, context: ApplyContext) => void) | undefined;
+}
+
+/** The replicated state machine of a node: sessions, the roster, the running digest and the application's program. */
+export class LibraryMachine implements GroupMachine {
+  readonly #options: MachineOptions;
+  readonly #recordKey: Uint8Array;
+  readonly #dataPrefix: Uint8Array;
+  readonly #digestInput = new Writer();
+  /** Undefined until the first entry. */
+  #record: MachineRecord | undefined;
+  readonly history: DigestHistory;
+
+  constructor(options: MachineOptions) {
+    this.#options = options;
+    this.#recordKey = concatBytes(options.prefix, Uint8Array.of(0));
+    this.#dataPrefix = concatBytes(options.prefix, Uint8Array.of(1));
+    const stored = options.store.get(this.#recordKey);
+    this.#record = stored === undefined ? undefined : recordMessage.decode(stored);
+    this.history = new DigestHistory(this.#record?.index ?? 0, this.#record?.digestLow ?? 0);
+  }
+
+  /** Every change of the members follows an entry, so they are the founders until then. */
+  get roster(): Roster {
+    return this.#record?.roster ?? initialRoster(this.#options.members());
+  }
+
+  sessionOf(raftId: number): Readonly<SessionRow> | undefined {
+    return this.#record?.sessions.find((row) => row.raftId === raftId);
+  }
+
+  load(): void {
+    const { program } = this.#options;
+    if (this.#record !== undefined && this.#record.kind !== program.kind) {
+      const how = this.#record.kind === 'memory' ? 'with' : 'without';
+      throw new UsageError(
+        `the cluster keeps another kind of state: open the node ${how} the option initial`,
+      );
+    }
+    const loaded = this.#attempt(this.#begin(), (transaction) => program.load(transaction));
+    if (loaded.isOk) return;
+    const { cause } = loaded;
+    const advice = 'correct initial, restore or apply, and open the node again';
+    throw new UsageError(`the state could not be restored (${messageOf(cause)}): ${advice}`, {}, { cause });
+  }
+
+  apply(logIndex: number, data: Uint8Array): void {
+    const { timeMs, raftId, body } = entryMessage.decode(data);
+    this.#record ??= this.#emptyRecord();
+    const record = this.#record;
+    record.timeMs = Math.max(record.timeMs, timeMs);
+    if (body.kind === 'open') {
+      this.#openSession(record, { raftId, nonce: body.nonce, id: logIndex, sequence: 0 });
+      return;
+    }
+    const session = record.sessions.find(({ id }) => id === body.sessionId);
+    // A repeated entry has no effect. Neither has one after a gap, which its proposer sends again.
+    if (session === undefined || body.sequence !== session.sequence + 1) return;
+    session.sequence = body.sequence;
+    const calls = this.#options.takeCalls(body.sessionId, body.sequence);
+    if (body.kind === 'members') this.#applyRequest(record, logIndex, body.request, calls?.[0]);
+    else
+      for (const [at, command] of body.commands.entries()) this.#applyCommand(record, command, calls?.[at]);
+  }
+
+  flush(): void {
+    if (this.#record !== undefined)
+      this.#options.store.put(this.#recordKey, recordMessage.encode(this.#record));
+  }
+
+  durable(): void {}
+
+  /** Runs a query on the applied state. Throws only for a fault of the storage. */
+  query(query: (state: unknown) => unknown): Settled {
+    const { program } = this.#options;
+    return this.#attempt(this.#begin(), (transaction) =>
+      synchronous('a query', query(program.view(transaction))),
+    );
+  }
+
+  #emptyRecord(): MachineRecord {
+    const { kind } = this.#options.program;
+    return { kind, index: 0, timeMs: 0, digestLow: 0, digestHigh: 0, roster: this.roster, sessions: [] };
+  }
+
+  /** Replaces the member's session, and drops those of former members. */
+  #openSession(record: MachineRecord, row: SessionRow): void {
+    if (this.sessionOf(row.raftId)?.nonce === row.nonce) return;
+    const members = this.#options.members().map(({ raftId }) => raftId);
+    const others = record.sessions.filter(({ raftId }) => raftId !== row.raftId);
+    record.sessions = [...others, row].filter(({ raftId }) => members.includes(raftId));
+  }
+
+  #applyRequest(
+    record: MachineRecord,
+    logIndex: number,
+    request: MemberRequest,
+    call: Call | undefined,
+  ): void {
+    const view = { logIndex, members: this.#options.members(), roster: record.roster };
+    const { answer, roster = record.roster } = decideRequest(view, request);
+    record.roster = roster;
+    call?.resolve(answer);
+  }
+
+  #applyCommand(record: MachineRecord, encoded: Uint8Array, call: Call | undefined): void {
+    const { program, hasher, onApplied } = this.#options;
+    const context = { index: ++record.index, timeMs: record.timeMs };
+    const transaction = this.#begin();
+    let command: unknown;
+    const attempt = this.#attempt(transaction, () => {
+      command = decodeValue(encoded);
+      return program.apply(transaction, command, context, encoded);
+    });
+    const digest = this.#digestInput;
+    digest.reset();
+    digest.u32(record.digestLow);
+    digest.u32(record.digestHigh);
+    digest.bool(attempt.isOk);
+    if (attempt.isOk) transaction.commit(digest);
+    else this.load();
+    record.digestLow = hasher.hash(digest.bytes.subarray(0, digest.length));
+    record.digestHigh = hasher.high;
+    this.history.push(record.digestLow);
+    if (attempt.isOk) {
+      onApplied?.(command, attempt.value, context);
+      call?.resolve(attempt.value);
+    } else {
+      call?.reject(commandFailure(attempt.cause, record.index));
+    }
+  }
+
+  #begin(): Transaction {
+    return new Transaction(this.#options.store, this.#dataPrefix);
+  }
+
+  /** Runs the application's code, and closes the transaction. */
+  #attempt(transaction: Transaction, work: (transaction: Transaction) => unknown): Settled {
+    let attempt: Settled;
+    try {
+      attempt = { isOk: true, value: work(transaction) };
+    } catch (cause) {
+      attempt = { isOk: false, cause };
+    }
+    transaction.close();
+    return attempt;
+  }
+}
+
+function commandFailure(cause: unknown, index: number): RaftError {
+  const message = `the command failed and changed nothing: ${messageOf(cause)}`;
+  return new RaftError('FLOTILLA_COMMAND_FAILED', message, { cause, details: { index } });
+}

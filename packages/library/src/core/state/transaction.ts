@@ -1,0 +1,120 @@
+import {
+  compareBytes,
+  concatBytes,
+  must,
+  prefixEnd,
+  UsageError,
+  utf8Decode,
+  utf8Encode,
+  type Writer,
+} from '@flotilla/base';
+import type { StateStore } from '@flotilla/ports';
+import type { ScanRange } from '../../api.ts';
+
+interface Row {
+  readonly key: string;
+  readonly stored: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+/** The access of one command or query to the application's keys. Writes are buffered until `commit`. */
+export class Transaction {
+  readonly #store: StateStore;
+  readonly #prefix: Uint8Array;
+  /** Undefined stands for a deletion. */
+  readonly #writes = new Map<string, Uint8Array | undefined>();
+  #fault: { readonly cause: unknown } | undefined;
+  #isOpen = true;
+
+  constructor(store: StateStore, prefix: Uint8Array) {
+    this.#store = store;
+    this.#prefix = prefix;
+  }
+
+  /** The result is valid until the next call. */
+  get(key: string): Uint8Array | undefined {
+    this.#checkOpen();
+    if (this.#writes.has(key)) return this.#writes.get(key);
+    return this.#read(() => this.#store.get(this.#storedKey(key)));
+  }
+
+  /** Deletes the key if the value is undefined. */
+  set(key: string, value: Uint8Array | undefined): void {
+    this.#checkOpen();
+    this.#writes.set(key, value);
+  }
+
+  scan(range: ScanRange): readonly Pick<Row, 'key' | 'value'>[] {
+    this.#checkOpen();
+    const { reverse = false, limit = Number.POSITIVE_INFINITY } = range;
+    const { from, to } = this.#boundsOf(range);
+    if (limit === 0 || compareBytes(from, to) >= 0) return [];
+    const rows: Row[] = [];
+    const visit = (stored: Uint8Array, value: Uint8Array): boolean => {
+      const key = utf8Decode(stored.subarray(this.#prefix.length));
+      if (!this.#writes.has(key))
+        rows.push({ key, stored: new Uint8Array(stored), value: new Uint8Array(value) });
+      return rows.length < limit;
+    };
+    this.#read(() => this.#store.scan(from, to, visit, { reverse }));
+    if (this.#writes.size === 0) return rows;
+    for (const [key, value] of this.#writes) {
+      const stored = this.#storedKey(key);
+      if (value !== undefined && compareBytes(from, stored) <= 0 && compareBytes(stored, to) < 0)
+        rows.push({ key, stored, value });
+    }
+    const direction = reverse ? -1 : 1;
+    return rows.sort((left, right) => direction * compareBytes(left.stored, right.stored)).slice(0, limit);
+  }
+
+  /**
+   * Ends the application's access. Throws the error of a failed read, even if the application has caught it: other
+   * replicas did not get that error, so it must not decide the outcome of a command.
+   */
+  close(): void {
+    this.#isOpen = false;
+    if (this.#fault !== undefined) throw this.#fault.cause;
+  }
+
+  /** Stores the writes, and describes them in `digest` independently of their order. */
+  commit(digest: Writer): void {
+    for (const key of [...this.#writes.keys()].sort()) {
+      const stored = this.#storedKey(key);
+      const value = this.#writes.get(key);
+      digest.bytes16(stored.subarray(this.#prefix.length));
+      digest.bool(value !== undefined);
+      if (value === undefined) {
+        this.#store.delete(stored);
+      } else {
+        digest.bytes32(value);
+        this.#store.put(stored, value);
+      }
+    }
+  }
+
+  #boundsOf({ prefix = '', start = '', end }: ScanRange): { from: Uint8Array; to: Uint8Array } {
+    let from = this.#storedKey(prefix);
+    let to = must(prefixEnd(from), 'the prefix of a state has an end');
+    if (compareBytes(this.#storedKey(start), from) > 0) from = this.#storedKey(start);
+    if (end !== undefined && compareBytes(this.#storedKey(end), to) < 0) to = this.#storedKey(end);
+    return { from, to };
+  }
+
+  #storedKey(key: string): Uint8Array {
+    return concatBytes(this.#prefix, utf8Encode(key));
+  }
+
+  #read<T>(read: () => T): T {
+    try {
+      return read();
+    } catch (cause) {
+      this.#fault ??= { cause };
+      throw cause;
+    }
+  }
+
+  #checkOpen(): void {
+    if (this.#isOpen) return;
+    throw new UsageError('the state was used after its function had returned: use it only synchronously');
+  }
+}

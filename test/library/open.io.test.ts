@@ -1,0 +1,99 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { openRaft, type State } from '@flotilla/library';
+import { type RunningStore, startStore } from '@flotilla/server';
+import { loadConfig } from '@flotilla/server/config';
+import { afterEach, expect, test, vi } from 'vitest';
+import { freePorts, occupy, removeDirectories, temporaryDirectory } from '../support/process/resources.ts';
+
+const patient = { timeoutMs: 120_000 };
+const eventually = { timeout: 120_000 };
+
+afterEach(removeDirectories);
+
+function book(state: State<string>, { seat, user }: { seat: string; user: string }): 'taken' | 'booked' {
+  if (state.get(seat) !== undefined) return 'taken';
+  state.put(seat, user);
+  return 'booked';
+}
+
+async function peersOf(...ids: readonly string[]): Promise<Record<string, string>> {
+  const first = await freePorts(ids.length);
+  return Object.fromEntries(ids.map((id, at) => [id, `127.0.0.1:${first + at}`]));
+}
+
+function store(data: string, events: unknown[] = []): Promise<RunningStore> {
+  const flags = { id: 'a', data, listen: '127.0.0.1:0', bootstrap: 'a', shards: '1' };
+  const { config } = loadConfig({ flags, environment: {}, file: undefined });
+  const log = { log: (_level: string, _event: string, fields: object) => void events.push(fields) };
+  return startStore(config, { log, onFatal: (reason) => expect.unreachable(reason) });
+}
+
+test('a single node needs only a directory, and keeps its state', async () => {
+  const dataDir = temporaryDirectory();
+  for (const expected of ['booked', 'taken']) {
+    await using node = await openRaft({ dataDir, apply: book });
+    expect(await node.propose({ seat: '12F', user: 'u1' }, patient)).toBe(expected);
+    await expect(openRaft({ dataDir, apply: book })).rejects.toMatchObject({ problem: 'in-use' });
+  }
+  const initial = (): number[] => [];
+  await expect(openRaft({ dataDir, initial, apply: (state) => state.length })).rejects.toThrow(
+    'another kind of state',
+  );
+});
+
+test('three nodes in one process replicate, replace a lost disk and leave the process as it was', async () => {
+  const listeners = (): number[] => process.eventNames().map((name) => process.listenerCount(name));
+  const sockets = (): string[] => process.getActiveResourcesInfo().filter((name) => name.startsWith('TCP'));
+  const before = { listeners: listeners(), sockets: sockets() };
+  const peers = await peersOf('a', 'b', 'c');
+  const open = (id: string) => openRaft({ id, peers, dataDir: temporaryDirectory(), apply: book });
+  const [a, b, c] = [await open('a'), await open('b'), await open('c')];
+  const results = await Promise.all(
+    [a, b, c].map((node, at) => node.propose({ seat: '1A', user: `u${at}` }, patient)),
+  );
+  expect(results.toSorted()).toEqual(['booked', 'taken', 'taken']);
+  await a.close();
+  const again = await open('a');
+  expect(await again.read((state) => state.get('1A'), patient)).toBe(`u${results.indexOf('booked')}`);
+  await Promise.all([again, b, c].map((node) => node.close()));
+  await Promise.all([again, b, c].map((node) => node.closed));
+  expect(listeners()).toEqual(before.listeners);
+  await vi.waitFor(() => expect(sockets()).toEqual(before.sockets), eventually);
+});
+
+test('a port in use is reported, and the directory stays usable', async () => {
+  const port = await freePorts(1);
+  const options = { dataDir: temporaryDirectory(), listen: `127.0.0.1:${port}`, apply: book };
+  const server = await occupy(port);
+  const message = expect.stringContaining('choose another port with listen');
+  await expect(openRaft(options)).rejects.toMatchObject({ code: 'FLOTILLA_LISTEN', message });
+  await new Promise((resolve) => server.close(resolve));
+  await (await openRaft(options)).close();
+});
+
+test("a store and a node refuse each other's directories and connections", async () => {
+  const [storeDir, nodeDir] = [temporaryDirectory(), temporaryDirectory()];
+  const events: unknown[] = [];
+  const running = await store(storeDir, events);
+  await vi.waitFor(() => expect(running.node.readiness().ready).toBe(true), eventually);
+  const peers = { ...(await peersOf('b')), a: running.address };
+  const visitor = await openRaft({ id: 'b', peers, dataDir: temporaryDirectory(), apply: book });
+  const message = expect.stringContaining('cannot be peers');
+  await vi.waitFor(() => expect(events).toContainEqual(expect.objectContaining({ message })), eventually);
+  await vi.waitFor(() => expect(visitor.status().problem).toContain('wrong-protocol'), eventually);
+  await Promise.all([visitor.close(), running.stopNow()]);
+
+  const node = await openRaft({ id: 'a', dataDir: nodeDir, apply: book });
+  await node.propose({ seat: '1A', user: 'u1' }, patient);
+  await node.close();
+  const identities = (): string[] =>
+    [storeDir, nodeDir].map((path) => readFileSync(join(path, 'identity.json'), 'utf8'));
+  const before = identities();
+  await expect(openRaft({ id: 'a', dataDir: storeDir, apply: book })).rejects.toThrow('belongs to a store');
+  await expect(store(nodeDir)).rejects.toThrow('belongs to a node of flotilla/raft');
+  await expect(openRaft({ id: 'b', dataDir: nodeDir, apply: book })).rejects.toMatchObject({
+    problem: 'other-store',
+  });
+  expect(identities()).toEqual(before);
+});

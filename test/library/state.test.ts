@@ -1,0 +1,189 @@
+import { CorruptionError } from '@flotilla/base';
+import type { ApplyContext, ScanRange, State } from '@flotilla/library';
+import { expect, test } from 'vitest';
+import { linesOf, TestCluster, type TestNode } from './cluster.ts';
+
+/** A single node, whose commands are the positions of functions in a list. */
+function scripted(): { cluster: TestCluster; single: TestNode; run: (step: Step) => Promise<unknown> } {
+  const steps: Step[] = [];
+  const cluster = new TestCluster();
+  const apply = (state: State, at: unknown, context: ApplyContext): unknown =>
+    steps[at as number]?.(state, context);
+  const single = cluster.add('a', { machine: { apply } });
+  return { cluster, single, run: (step) => cluster.finish(single.node.propose(steps.push(step) - 1)) };
+}
+type Step = (state: State, context: ApplyContext) => unknown;
+
+test('a scan sees the writes of its own command, in the order of the bytes', async () => {
+  const { run } = scripted();
+  await run((state) => {
+    for (const key of ['a', 'b1', 'b2', 'b3', 'c', '\uffff']) state.put(key, 0);
+  });
+  const ranges: ScanRange[] = [
+    {},
+    { prefix: 'b', limit: 2 },
+    { prefix: 'b', reverse: true, limit: 2 },
+    { start: 'b2', end: 'c' },
+    { prefix: 'b', start: 'c' },
+    { limit: 0 },
+  ];
+  const scans = (state: State): string[] =>
+    ranges.map((range) =>
+      state
+        .scan(range)
+        .map(([key]) => key)
+        .join(),
+    );
+  const expected = ['a,b2,b25,b3,c,\uffff,😀', 'b2,b25', 'b3,b25', 'b2,b25,b3', '', ''];
+  const during = await run((state) => {
+    state.delete('b1');
+    state.put('b25', 1);
+    state.put('😀', 1);
+    return scans(state);
+  });
+  expect(during).toEqual(expected);
+  expect(await run(scans)).toEqual(expected);
+});
+
+test('values keep their types and keys, and those that cannot are refused', async () => {
+  const { run } = scripted();
+  const special = JSON.parse('{"__proto__": {"a": 1}, "constructor": 2, "toJSON": 3}');
+  const value = { special, list: [null, 1.5, 2 ** 53 - 1, true], at: new Date(5), bytes: Uint8Array.of(1) };
+  await run((state) => state.put('k', value));
+  const stored = (await run((state) => state.get('k'))) as typeof value;
+  expect(stored).toEqual(value);
+  expect(Object.keys(stored.special)).toEqual(['__proto__', 'constructor', 'toJSON']);
+  const circular: unknown[] = [];
+  circular.push(circular);
+  for (const bad of [new Map(), new Set(), () => {}, 1n, '\ud800', circular, undefined])
+    await expect(run((state) => state.put('k', bad))).rejects.toMatchObject({
+      cause: { code: 'FLOTILLA_USAGE' },
+    });
+});
+
+test('keys, values and the writes of a command are limited', async () => {
+  const { run } = scripted();
+  const largest = new Uint8Array(1_048_571);
+  await run((state) => state.put('é'.repeat(512), largest));
+  const tooLarge: Step[] = [
+    (state) => state.put(`${'é'.repeat(512)}x`, 1),
+    (state) => state.put('k', new Uint8Array(largest.length + 1)),
+    (state) => Array.from({ length: 16 }, (_, at) => state.put(`k${at}`, largest)),
+  ];
+  for (const step of tooLarge)
+    await expect(run(step)).rejects.toMatchObject({ cause: { code: 'FLOTILLA_TOO_LARGE' } });
+  expect(await run((state) => state.scan().length)).toBe(1);
+});
+
+test('the state cannot be used asynchronously, or changed by a read', async () => {
+  const { cluster, single, run } = scripted();
+  const late = run(async (state) => {
+    state.put('early', 1);
+    await undefined;
+    state.put('late', 1);
+  });
+  await expect(late).rejects.toThrow('must be synchronous');
+  const write = single.node.read((state) => (state as State).put('k', 1));
+  expect((await cluster.failure(write)).message).toContain('a read cannot change the state');
+  expect(await cluster.lines(single)).toEqual([]);
+});
+
+test('log time does not go back with the clock', async () => {
+  const { cluster, run } = scripted();
+  const first = (await run((_state, context) => context)) as ApplyContext;
+  expect(cluster.time.wallMs() - first.timeMs).toBeLessThan(5);
+  cluster.time.jumpWall(-60_000);
+  expect(await run((_state, context) => context)).toEqual({ index: 2, timeMs: first.timeMs });
+});
+
+test('a command that throws is undone on every node, and the cluster continues', async () => {
+  const apply = (state: State, command: unknown): void => {
+    state.put(String(command), command);
+    if (command === 'bad') throw new CorruptionError('thrown by the application');
+  };
+  const cluster = await TestCluster.start({ machine: { apply } });
+  const [, { node }] = cluster.byRole();
+  const calls = ['a', 'bad', 'c'].map((command) => node.propose(command));
+  const [before, failed, after] = await cluster.finish(Promise.allSettled(calls));
+  expect([before?.status, after?.status]).toEqual(['fulfilled', 'fulfilled']);
+  const cause = { message: 'thrown by the application' };
+  expect(failed).toMatchObject({
+    reason: { code: 'FLOTILLA_COMMAND_FAILED', outcome: 'not-applied', cause },
+  });
+  for (const each of cluster.nodes) expect(await cluster.lines(each)).toEqual(['a', 'c']);
+});
+
+test.each([new CorruptionError('a bad block'), new Error('too many open files')])(
+  'an error of the storage stops only its node, although apply catches it: %s',
+  async (fault) => {
+    const apply = (state: State): void => {
+      try {
+        state.put('count', Number(state.get('count') ?? 0) + 1);
+      } catch {
+        state.put('count', -1);
+      }
+    };
+    const cluster = await TestCluster.start({ machine: { apply } });
+    const [leader, follower] = cluster.byRole();
+    await cluster.finish(follower.node.propose(null));
+    follower.state.get = () => {
+      throw fault;
+    };
+    const error = await cluster.failure(follower.node.propose(null));
+    expect(error).toMatchObject({ code: 'FLOTILLA_CLOSED', outcome: 'unknown' });
+    expect(await cluster.failure(follower.node.closed)).toMatchObject({ code: 'FLOTILLA_NODE_FAILED' });
+    expect(error.message).toContain(fault.message);
+    expect(await cluster.finish(leader.node.read(linesOf))).toEqual([2]);
+  },
+);
+
+const setMachine = {
+  initial: () => new Set<unknown>(),
+  apply(state: Set<unknown>, command: unknown): number {
+    state.add(command);
+    if (command === 'bad') throw new Error('refused');
+    return state.size;
+  },
+  snapshot: (state: Set<unknown>) => [...state],
+  restore: (items: unknown[]) => new Set(items),
+};
+
+function itemsOf(cluster: TestCluster, { node }: TestNode): Promise<unknown[]> {
+  return cluster.finish(node.read((state) => [...(state as Set<unknown>)]));
+}
+
+test('an object in memory survives throws, restarts and the loss of a disk', async () => {
+  const cluster = await TestCluster.start({ machine: setMachine, tuning: { logKeepBytes: 2_000 } });
+  const [leader, follower, other] = cluster.byRole();
+  // The first item makes snapshots large and rare, so that the others stay in the journal.
+  const items = ['x'.repeat(600_000), 'y'.repeat(600_000), ...Array.from({ length: 50 }, (_, at) => at)];
+  for (const item of items) await cluster.finish(follower.node.propose(item));
+  expect((await cluster.failure(follower.node.propose('bad'))).code).toBe('FLOTILLA_COMMAND_FAILED');
+  expect(await cluster.finish(follower.node.propose('last'))).toBe(53);
+  await cluster.run(500);
+  follower.crash().start();
+  other.crash().wipe().start();
+  await cluster.until(() => other.node.status().role === 'follower');
+  for (const each of [leader, follower, other])
+    expect(await itemsOf(cluster, each)).toEqual([...items, 'last']);
+});
+
+test('a node refuses a state of the other kind, or one that it cannot restore, and loses nothing', async () => {
+  const cluster = new TestCluster();
+  const single = cluster.add('a', { machine: setMachine });
+  await cluster.finish(single.node.propose('kept'));
+  await cluster.run(200);
+  const restore = (): never => {
+    throw new Error('an unknown layout');
+  };
+  const cases = [
+    [{ apply: () => {} }, 'another kind of state'],
+    [{ ...setMachine, restore }, 'an unknown layout'],
+  ] as const;
+  for (const [machine, text] of cases) {
+    single.settings = { peers: {}, machine };
+    expect((await cluster.failure(single.crash().start().node.closed)).message).toContain(text);
+  }
+  single.settings = { peers: {}, machine: setMachine };
+  expect(await itemsOf(cluster, single.start())).toEqual(['kept']);
+});
