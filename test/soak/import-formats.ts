@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import type { Context } from './context.ts';
 
 const PREFIX = 'soak/imported/';
+const BORDER = '+----+------+';
 
 interface Row {
   readonly id: string;
@@ -42,6 +43,35 @@ const files: readonly { name: string; flags: readonly string[]; textOf: (rows: r
       name: 'values.tsv',
       flags: [],
       textOf: (rows) => ['key\tvalue', ...rows.map((row) => `${row.id}\t${JSON.stringify(row)}`)].join('\n'),
+    },
+    {
+      name: 'mysql.txt',
+      flags: ['--key-field', 'id'],
+      textOf: (rows) =>
+        [BORDER, '| id | name |', BORDER, ...rows.map(({ id, name }) => `| ${id} | ${name} |`), BORDER].join(
+          '\n',
+        ),
+    },
+    {
+      name: 'copy.tsv',
+      flags: ['--escapes', 'backslash', '--time-zone', 'Asia/Tokyo'],
+      textOf: (rows) => {
+        const cellOf = (row: Row): string => JSON.stringify(row, undefined, 1).replaceAll('\n', '\\n');
+        const lines = rows.map(
+          (row, at) => `${row.id}\t${cellOf(row)}\t${at % 2 ? '\\N' : '2200-01-01 09:00'}`,
+        );
+        return ['key\tvalue\texpires_at', ...lines].join('\n');
+      },
+    },
+    {
+      name: 'parts.jsonl',
+      flags: ['--prefix', 'soak/', '--key-separator', '/'],
+      textOf: (rows) =>
+        rows
+          .map((row, at) =>
+            JSON.stringify({ key: ['imported', at], value: row, expiresAt: '0001-01-01T00:00:00Z' }),
+          )
+          .join('\n'),
     },
   ];
 

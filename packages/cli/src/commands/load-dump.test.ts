@@ -60,6 +60,9 @@ const kvs = records.map(({ key, value }) => ({
 const etcd = { header: { cluster_id: 1, revision: 3 }, kvs, count: 2 };
 const consul = records.map(({ key }, at) => ({ key, flags: 0, value: kvs[at]?.value }));
 const consulLines = consul.map((entry) => JSON.stringify(entry)).join('\n');
+const border = '+------+-------+\n';
+const box = `${border}| key  | value |\n${border}| a    | "x"   |\n${border}`;
+const copy = 'key\tvalue\ttime\na\t"1\\t2\\r\\n"\t\\N\nb\\\\\t\\\\N\t\\N\n';
 const etcdLines = kvs.map((pair) => JSON.stringify(pair)).join('\n');
 
 test.each<[string, string | Buffer, ...string[]]>([
@@ -149,11 +152,36 @@ test.each<[string | Buffer, RegExp]>([
   ['[{"key":"a","value":1} {"key":"b","value":1}]', /:1: record 1: not JSON/],
   ['[\n{"key":"a","value":1},\n{"key":', /line 3: .* truncated/],
   [gzipSync(jsonLines).subarray(0, 30), /gzip data is truncated/],
+  ['{"key":["a","b"],"value":1}', /:1: "key" is a list.*--key-separator/],
+  [`${box}| b    | x|y   |\n`, /:6: this row does not match the header.*mysql --batch/],
+  [`${box}| b    | x|    |\n`, /:6: this row does not match the header/],
+  [`${box}| b    | x\ny |\n`, /:6: this row does not match the header/],
+  ['┌─────┬───────┐\n│ key │ value │\n', /export it as CSV/],
   ['PK\x03\x04', /save the sheet as CSV/],
   ['{"key":"a","value":1,"ttl":"soon"}', /:1: "ttl": "soon" is not a duration/],
   ['{"key":"a","value":1,"ifAbsent":"maybe"}', /:1: "ifAbsent" is "maybe"/],
 ])('invalid input %# names its cause', async (input, cause) => {
   const { code, err } = await load(input);
+  expect([code, err]).toEqual([1, expect.stringMatching(cause)]);
+});
+
+test.each([
+  ['key\tvalue\na\tC:\\x', '--escapes backslash', /:2: "\\\\x" is not an escape.*--escapes literal/],
+  ['key\tvalue\na\t1\\\n2', '--escapes backslash', /:2: a cell ends with a backslash/],
+  ['key\tvalue\n\\N\t1', '--escapes backslash', /:2: "key" is null/],
+  ['{"key":["a",{}],"value":1}', '--key-separator /', /:1: a part of "key" is \{\}/],
+  ['{"key":"","value":1}', '--prefix a', /:1: the key is empty/],
+  [
+    `key,value\n${'k'.repeat(1023)},1\n${'k'.repeat(1024)},1`,
+    '--prefix a',
+    /^error: [^\n]*:3: with --prefix, the key has 1025/,
+  ],
+  ['key\tvalue\tttl\na\t1\n2\t\\N', '--escapes backslash', /:2: the header has 3 columns.*line break as \\n/],
+  [jsonLines, '--hex', /--hex needs --prefix/],
+  [jsonLines, '--time-zone Europe/Atlantis', /--time-zone: .* is unknown/],
+  [jsonLines, '--time-zone BST', /--time-zone: .* is ambiguous/],
+])('invalid input %# with options names its cause', async (input, flags, cause) => {
+  const { code, err } = await load(input, flags.split(' '));
   expect([code, err]).toEqual([1, expect.stringMatching(cause)]);
 });
 
@@ -195,6 +223,61 @@ test.each<[string, string, string, Record<string, string>, RegExp]>([
   ['Consul flags', '[{"key":"a","flags":7,"value":"YQ=="}]', '--format consul', { a: 'a' }, /flags are not/],
   ['base64 as written', '[{"key":"a","flags":0,"value":"YQ=="}]', '--format json', { a: 'YQ==' }, /"flags"/],
   ['flags beside a word', '[{"key":"a","flags":0,"value":"test"}]', '', { a: 'test' }, /--format consul/],
+  ['base64 without flags', '[{"key":"a","value":"YQ=="}]', '', { a: 'YQ==' }, /--format consul decodes/],
+  ['Consul without flags', '[{"key":"a","value":"YQ=="}]', '--format consul', { a: 'a' }, /^$/],
+  ['confirmed base64', '[{"key":"a","value":"YQ=="}]', '--format json', { a: 'YQ==' }, /^$/],
+  [
+    'words without flags',
+    '[{"key":"a","value":"test"},{"key":"b","value":""}]',
+    '',
+    { a: 'test', b: '' },
+    /^$/,
+  ],
+  ['base64 in a dump', '{"key":"a","value":"YQ=="}', '', { a: 'YQ==' }, /^$/],
+  ['a numeric key', '{"key":12345678901234567890,"value":1}', '', { '12345678901234567890': '1' }, /^$/],
+  [
+    'a key in parts',
+    '{"key":["a\\u00e9", 12345678901234567890, true],"value":1}',
+    '--key-separator :',
+    { 'aé:12345678901234567890:true': '1' },
+    /^$/,
+  ],
+  [
+    'a prefix',
+    'id,name\n1,Ada',
+    '--key-field id --prefix user/',
+    { 'user/1': '{"id":"1","name":"Ada"}' },
+    /^$/,
+  ],
+  ['a prefix in hexadecimal', '{"keyHex":"62","value":1}', '--prefix 61 --hex', { ab: '1' }, /^$/],
+  ['mysql', `${box}1 row in set (0.00 sec)\n`, '', { a: '"x"' }, /^$/],
+  ['NULL from mysql', box.replace('"x" ', 'NULL'), '', { a: 'NULL' }, /NULL cannot be told from text/],
+  [
+    'COPY',
+    `${copy}\\.\n`,
+    '--escapes backslash --ignore-fields time',
+    { a: '"1\t2\r\n"', 'b\\': '\\N' },
+    /^$/,
+  ],
+  [
+    'NULL from COPY',
+    'key\tvalue\tttl\na\t\\N\t\\N',
+    '--escapes backslash',
+    { a: 'null' },
+    /null value is stored/,
+  ],
+  [
+    'NULL in a whole row',
+    'id\tname\n1\t\\N',
+    '--escapes backslash --key-field id',
+    { 1: '{"id":"1","name":null}' },
+    /^$/,
+  ],
+  ['escapes in quoted cells', '"key"\t"value"\n"a"\t"1\\n2"', '--escapes backslash', { a: '1\n2' }, /^$/],
+  ['possible escapes', 'key\tvalue\na\t1\\n2', '', { a: '1\\n2' }, /--escapes backslash decodes/],
+  ['a possible NULL in CSV', 'key,value\na,\\N', '', { a: '\\N' }, /--escapes backslash decodes/],
+  ['confirmed backslashes', 'key\tvalue\na\t\\N', '--escapes literal', { a: '\\N' }, /^$/],
+  ['a Windows path', 'key\tvalue\na\tC:\\temp\\x', '', { a: 'C:\\temp\\x' }, /^$/],
   ['flags in JSON Lines', '{"key":"a","flags":0,"value":"YQ=="}', '', { a: 'YQ==' }, /--format consul/],
   [
     'flags beside other text',
@@ -230,7 +313,9 @@ test.each<[string, string, string, Record<string, string>, RegExp]>([
     { a: '1' },
     /will not expire/,
   ],
-  ['no zone', 'key,value,expiresAt\na,1,2020-01-01 00:00:00', '', { a: '1' }, /will not expire/],
+  ['no zone', 'key,value,expiresAt\na,1,2020-01-01 00:00:00', '', { a: '1' }, /will not expire.*--time-zone/],
+  ['a small number as a time', 'key,value,expiresAt\na,1,3600', '', { a: '1' }, /neither Unix time/],
+  ['a rounded time', 'key,value,expiresAt\na,1,1.9E+09', '', { a: '1' }, /neither Unix time/],
   ['a null value', '{"key":"a","value":null}', '', { a: 'null' }, /null value is stored as the text/],
   ['a wrapped list', '{"users":[{"id":1}]}', '', { users: '[{"id":1}]' }, /as one value.*--format map/],
   ['a confirmed list', '{"users":[{"id":1}]}', '--format map', { users: '[{"id":1}]' }, /^$/],
@@ -366,11 +451,45 @@ describe('conditions and expiry', () => {
     '2030-01-01T01:00:05+01:00[Europe/Paris]',
     '2030-01-01t00:00:05,000z',
     '20300101T000005Z',
+    '1893456005',
+    '1893456005.0004',
+    '1893456005000',
+    '1893456005000000',
+    '1893456005000000000',
+    '1.893456005E+09',
     'Tue, 01 Jan 2030 00:00:05 GMT',
     'Tue Jan 01 2030 01:00:05 GMT+0100 (Central European Standard Time)',
   ])('expiresAt may be %s', async (time) => {
     const { err } = await load(`key;value;expires_at\na;1;${time}`);
     expect([err, ttls.get('a')]).toEqual(['', 5_000]);
+  });
+
+  test.each([
+    '"0001-01-01T00:00:00Z"',
+    '"0001-01-01 00:00:00 +0000 UTC"',
+    '"0000-12-31T16:07:02-07:52"',
+    '"0000-00-00 00:00:00"',
+    '-62135596800',
+    '0',
+    '-1',
+  ])('expiresAt %s means no expiry', async (time) => {
+    const { err } = await load(`{"key":"a","value":1,"expiresAt":${time}}`);
+    expect([err, [...ttls]]).toEqual(['', [['a', undefined]]]);
+  });
+
+  test.each([
+    ['2030-01-02', 'UTC', '2030-01-02T00:00Z'],
+    ['2030/01/02 9:00', '-03:30', '2030-01-02T12:30Z'],
+    ['2030-07-01T12:00:00.250', 'Europe/Paris', '2030-07-01T10:00:00.250Z'],
+    ['2030-07-01T12:00:00Z', 'Europe/Paris', '2030-07-01T12:00Z'],
+    // The clocks skip 02:30 on 31 March, and repeat it on 27 October.
+    ['2030-03-31 02:30', 'Europe/Paris', '2030-03-31T01:30Z'],
+    ['2030-03-31 03:30', 'Europe/Paris', '2030-03-31T01:30Z'],
+    ['2030-10-27 01:30', 'Europe/Paris', '2030-10-26T23:30Z'],
+    ['2030-10-27 02:30', 'Europe/Paris', '2030-10-27T01:30Z'],
+  ])('expiresAt %s with --time-zone %s is %s', async (time, zone, instant) => {
+    const { err } = await load(`key,value,expiresAt\na,1,${time}`, ['--time-zone', zone]);
+    expect([err, ttls.get('a')]).toEqual(['', Date.parse(instant) - NOW]);
   });
 
   test('a ttl may be a whole number as a spreadsheet writes it', async () => {

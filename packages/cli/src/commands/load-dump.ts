@@ -14,6 +14,7 @@ import type { InputOptions } from '../transfer/formats.ts';
 import { type LoadSummary, loadEntries, loadFailure } from '../transfer/load.ts';
 import { LoadPlan, planFailure } from '../transfer/load-plan.ts';
 import { IGNORED_FIELD } from '../transfer/record.ts';
+import { timeZoneOf } from '../transfer/time-zone.ts';
 
 /** Bulk import and export. */
 
@@ -87,7 +88,10 @@ function encodingOf(label: string | undefined): string {
 }
 
 function inputOptions(fileName: string, options: Options, warn: InputOptions['warn']): InputOptions {
-  const { encoding, keyField, valueField, ignoreFields } = options as Record<string, string | undefined>;
+  const given = options as Record<string, string | undefined>;
+  const { encoding, keyField, valueField, ignoreFields, keySeparator, prefix, timeZone } = given;
+  if (options.hex === true && prefix === undefined)
+    throw new CommandFailure('--hex needs --prefix: in a file, use the fields keyHex and valueHex');
   const format = options.format as (typeof FORMATS)[number] | undefined;
   const isWholeRecord = options.wholeRecord === true;
   if (isWholeRecord && valueField !== undefined)
@@ -102,6 +106,10 @@ function inputOptions(fileName: string, options: Options, warn: InputOptions['wa
     fileName,
     format: format === 'tsv' ? 'csv' : format,
     quotes: options.quotes as InputOptions['quotes'],
+    escapes: options.escapes as InputOptions['escapes'],
+    keySeparator,
+    prefix: prefix === undefined ? undefined : bytesOfArgument(prefix, 'the prefix', options.hex === true),
+    timeZone: timeZone === undefined ? undefined : timeZoneOf(timeZone),
     isWholeRecord,
     mayLackValue: keyField !== undefined && valueField === undefined,
     encoding: encodingOf(encoding),
@@ -127,7 +135,7 @@ function summaryText(summary: LoadSummary, elapsedMs: number, plan: LoadPlan | u
 const load: CommandSpec = {
   usage: 'load <file>',
   summary: 'import JSON, CSV, TSV, etcd or Consul records; - is standard input',
-  examples: ['load records.jsonl', 'load users.csv.gz --key-field id'],
+  examples: ['load records.jsonl', 'load users.csv.gz --key-field id --prefix user:'],
   input: [
     'JSON Lines or a JSON array   {"key": "a", "value": "1", "ttl": "7d"}',
     'A JSON map                   {"a": "1", "b": "2"}',
@@ -138,6 +146,8 @@ const load: CommandSpec = {
   ],
   options: (command) => {
     command
+      .option('--prefix <prefix>', 'put this before every key')
+      .option('--hex', 'the prefix is hexadecimal')
       .option('--if-absent', 'skip the records whose keys exist')
       .option('--plan', 'dry run; check the file, and count the keys that it would overwrite')
       .option(
@@ -151,8 +161,16 @@ const load: CommandSpec = {
           'literal',
         ]),
       )
+      .addOption(
+        new Option('--escapes <style>', 'whether cells have the escapes of COPY and mysql --batch').choices([
+          'backslash',
+          'literal',
+        ]),
+      )
+      .option('--time-zone <zone>', 'zone of an expiresAt without one, like UTC or Europe/Paris')
       .option('--encoding <name>', 'encoding of text that is not UTF-8 or UTF-16, such as windows-1252')
       .option('--key-field <name>', 'field or column that holds the key (default: key)')
+      .option('--key-separator <text>', 'join the parts of a key that is a JSON array with this')
       .option('--value-field <name>', 'field or column that holds the value (default: value)')
       .option(
         '--whole-record',

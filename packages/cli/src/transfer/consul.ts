@@ -26,12 +26,18 @@ function entryOf(fields: Fields): Fields {
   return { key: fields.Key, flags: fields.Flags, value: fields.Value === null ? '' : fields.Value };
 }
 
-/** Returns the decoded value, or undefined if Consul cannot have written these fields. */
+/** Returns the decoded value, or undefined if Consul cannot have written or imported these fields. */
 export function consulValueOf(fields: Fields): Uint8Array | undefined {
   const { key, flags, value } = entryOf(fields);
+  const isValid = typeof key === 'string' && (flags === undefined || hasConsulFlags(fields));
+  return isValid ? bytesOfBase64(value) : undefined;
+}
+
+/** Consul always writes flags, but a file for `consul kv import` may omit them. */
+export function hasConsulFlags(fields: Fields): boolean {
+  const { flags } = entryOf(fields);
   // Tools that keep 64-bit numbers exact write them as strings.
-  const hasFlags = typeof flags === 'number' || (typeof flags === 'string' && /^\d+$/.test(flags));
-  return typeof key === 'string' && hasFlags ? bytesOfBase64(value) : undefined;
+  return typeof flags === 'number' || (typeof flags === 'string' && /^\d+$/.test(flags));
 }
 
 export function consulRecordOf(fields: Fields, options: FieldOptions): LoadRecord {

@@ -2,6 +2,7 @@ import type { Child } from '@flotilla/base';
 import { type Options, Parser } from 'csv-parse';
 import { parse } from 'csv-parse/sync';
 import { CommandFailure } from '../failure.ts';
+import { mayBeEscaped, unescapeCell } from './backslash-escapes.ts';
 import { LINE_BYTES_MAX } from './line-reader.ts';
 import {
   type FieldOptions,
@@ -21,7 +22,7 @@ import {
   malformedInput,
   peek,
 } from './source.ts';
-import { TableLayout } from './table-layout.ts';
+import { BORDER, TableLayout } from './table-layout.ts';
 import { guessCells, hasQuotesAsData } from './tsv-quotes.ts';
 
 /** Reads CSV and TSV. The header row determines the delimiter. Cells are never converted. */
@@ -34,9 +35,17 @@ const HEADER_BYTES_MAX = 65_536;
 const BROKEN_QUOTE =
   'a quote that opens a cell is not closed at its end: write a quote inside a cell as "", or use --quotes literal';
 
+const MAY_BE_ESCAPED =
+  'backslashes are stored as written: --escapes backslash decodes \\N, \\n and \\\\ as PostgreSQL and MySQL write them, and --escapes literal confirms this';
+
+const BROKEN_BOX =
+  'this row does not match the header, perhaps because a cell contains | or a line break: export the table with mysql --batch, and load it with --escapes backslash';
+
 export interface TableOptions extends FieldOptions {
   /** By default `csv`, except that it is detected in TSV. */
   readonly quotes?: 'csv' | 'literal' | undefined;
+  /** By default `literal`, with a warning about cells that may have escapes. */
+  readonly escapes?: 'backslash' | 'literal' | undefined;
   /** Rows are stored whole if the table has no value column. */
   readonly mayLackValue?: boolean;
 }
@@ -102,6 +111,8 @@ function firstLines(head: Buffer): string[] {
 
 interface Table {
   readonly header: Header;
+  /** The table is drawn with borders, so its cells are never quoted. */
+  readonly isBoxed: boolean;
   /** The line of the header. */
   readonly line: number;
   /** The first lines, and the input, from the header on. */
@@ -124,7 +135,7 @@ async function findTable(
   const texts = lines.map((bytes) => Buffer.from(bytes, 'latin1').toString());
   const found = headerAmong(texts, options);
   const above = texts.slice(0, found?.at).map((text) => text.trim());
-  const title = above.find((text) => !/^(sep=.|[\s,;|"]*)$/i.test(text));
+  const title = above.find((text) => !/^(sep=.|[\s,;|"]*)$/i.test(text) && !BORDER.test(text));
   const offset = lines.slice(0, found?.at).join('').length;
   if (found === undefined) {
     if (title === undefined && offset === head.length && lines.length < HEADER_LINES_MAX) return undefined;
@@ -145,35 +156,49 @@ async function findTable(
     header.labels === undefined ? known.includes(name) : name !== '' && !options.ignoredFields.includes(name);
   const twice = header.names.find((name, column) => isUsed(name) && header.names.indexOf(name) < column);
   if (twice !== undefined) throw malformedInput(`two columns are named "${twice}": rename one`, line);
-  return { header, line, sample: texts.slice(at), rest: from(offset) };
+  const isBoxed = BORDER.test(above.at(-1) ?? '');
+  return { header, isBoxed, line, sample: texts.slice(at), rest: from(offset) };
 }
 
-function rowRecord(cells: readonly string[], header: Header, options: FieldOptions): LoadRecord {
-  const { names, labels, syntax } = header;
+/** Returns null for SQL's NULL. */
+function cellValue(cell: string, { header, isBoxed }: Table, { escapes, warn }: TableOptions): string | null {
+  if (escapes === 'backslash') return unescapeCell(cell);
+  if (escapes === undefined && mayBeEscaped(cell, header.syntax.delimiter === '\t')) warn(MAY_BE_ESCAPED);
+  if (isBoxed && cell === 'NULL') warn('NULL cannot be told from text in this table, and is read as text');
+  return cell;
+}
+
+function rowRecord(cells: readonly string[], table: Table, options: TableOptions): LoadRecord {
+  const { names, labels, syntax } = table.header;
+  if (table.isBoxed && cells.length !== names.length) throw new CommandFailure(BROKEN_BOX);
   if (cells.some((cell) => cell.includes('\ufffd'))) {
     throw new CommandFailure(`${ENCODING_ADVICE}. If the text contains U+FFFD, use JSON`);
   }
   const isRequired = (name: string): boolean =>
     labels === undefined ? name === options.keyField || name === options.valueField : name !== '';
-  const isShort = names.slice(cells.length).some(isRequired);
+  const isEscaped = options.escapes === 'backslash';
+  // Spreadsheets omit empty cells at the end of a row, but databases do not.
+  const isShort = names.slice(cells.length).some((name) => (isEscaped ? name !== '' : isRequired(name)));
   if (isShort || cells.slice(names.length).some((cell) => cell !== '')) {
-    const advice = `${isShort ? 'separate cells with' : 'quote cells that contain'} ${quoted(syntax.delimiter)}`;
+    const advice = isEscaped
+      ? 'write a tab inside a cell as \\t, and a line break as \\n'
+      : `${isShort ? 'separate cells with' : 'quote cells that contain'} ${quoted(syntax.delimiter)}`;
     throw new CommandFailure(
       `the header has ${names.length} columns and this row has ${cells.length}: ${advice}`,
     );
   }
-  const fields: Record<string, string> = Object.create(null);
+  const fields: Record<string, string | null> = Object.create(null);
   const members: Child[] = [];
   for (const [column, cell] of cells.entries()) {
     const name = names[column] || `column ${column + 1}`;
     if (cell === '' && !isRequired(names[column] ?? '') && name !== 'valueHex') continue;
-    fields[name] = cell;
+    fields[name] = cellValue(cell, table, options);
     if (labels !== undefined && !options.ignoredFields.includes(name))
-      members.push({ name: labels[column] || name, text: JSON.stringify(cell) });
+      members.push({ name: labels[column] || name, text: JSON.stringify(fields[name]) });
   }
   if (/^\d([.,]\d+)?E\+\d\d$/.test(fields[options.keyField] ?? ''))
     options.warn('keys like 1.2E+11 are stored as written; a spreadsheet may have rounded them');
-  const sourceOf = (name: string): string => fields[name] as string;
+  const sourceOf = (name: string): string => JSON.stringify(fields[name]);
   return labels === undefined
     ? recordOf(fields, options, sourceOf)
     : wholeRecordOf(fields, members, options, sourceOf);
@@ -185,18 +210,23 @@ interface Row {
 }
 
 export async function* readCsv(chunks: Chunks, firstLine: number, options: TableOptions): Entries {
-  const found = await findTable(chunks, firstLine, options);
-  if (found === undefined) return;
-  const { header, line: headerLine, sample, rest } = found;
+  const table = await findTable(chunks, firstLine, options);
+  if (table !== undefined) yield* readRows(table, options);
+}
+
+async function* readRows(table: Table, options: TableOptions): Entries {
+  const { header, isBoxed, line: headerLine, sample, rest } = table;
   // A quoted header shows that the writer quotes cells.
-  const isGuess =
-    options.quotes === undefined && header.syntax.delimiter === '\t' && !/(^|\t)"/.test(sample[0] as string);
+  const isQuoted = /(^|\t)"/.test(sample[0] as string);
+  const quotes =
+    options.quotes ?? (!isQuoted && (isBoxed || options.escapes === 'backslash') ? 'literal' : undefined);
+  const isGuess = quotes === undefined && header.syntax.delimiter === '\t' && !isQuoted;
   const quotesAreData = isGuess && hasQuotesAsData(sample.join(''));
   const layout = new TableLayout(header.syntax.delimiter, options.warn);
   const rows: Row[] = [];
   const parser = new Parser({
     ...header.syntax,
-    quote: options.quotes !== 'literal',
+    quote: quotes !== 'literal',
     raw: true,
     // Accepts quotes inside unquoted cells, such as JSON values in TSV.
     relax_quotes: true,
@@ -227,7 +257,7 @@ export async function* readCsv(chunks: Chunks, firstLine: number, options: Table
       const cells = layout.cellsOf(isGuess ? guessCells(row, quotesAreData, options.warn) : record, raw);
       if (cells === undefined) continue;
       if (isHeader(record, header)) options.warn('rows that repeat the header are ignored');
-      else yield { line, nextLine, parse: () => rowRecord(cells, header, options) };
+      else yield { line, nextLine, parse: () => rowRecord(cells, table, options) };
     }
     if (error) throw malformedInput(BROKEN_QUOTE, nextLine);
     if (rowBytes > LINE_BYTES_MAX) {

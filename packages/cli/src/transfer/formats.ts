@@ -4,10 +4,12 @@ import { decodeInput } from './decode.ts';
 import { examineJson } from './json-dialect.ts';
 import { readJsonDocument } from './json-document.ts';
 import { type Dialect, parseJsonRecord } from './json-record.ts';
+import { withPrefix } from './key-prefix.ts';
 import { type Line, NOT_UTF8, readLinesByChunk } from './line-reader.ts';
 import type { FieldOptions } from './record.ts';
 import { warnOfRepeatedKeys } from './repeated-keys.ts';
 import { type Chunks, countLineBreaks, ENCODING_ADVICE, type Entries, type Entry, peek } from './source.ts';
+import { BORDER } from './table-layout.ts';
 
 /** Detects the format of the input and reads its records. */
 
@@ -16,6 +18,8 @@ export interface InputOptions extends TableOptions {
   readonly fileName: string;
   readonly format: 'json' | 'jsonl' | 'csv' | 'map' | 'etcd' | 'consul' | undefined;
   readonly encoding: string | undefined;
+  /** Precedes every key. */
+  readonly prefix?: Uint8Array | undefined;
 }
 
 const HEAD_BYTES_MAX = 65_536;
@@ -70,7 +74,8 @@ function isTable(start: string, options: InputOptions): boolean {
   if (options.format !== undefined) return options.format === 'csv';
   if (/^[{[]/.test(start)) return false;
   if (/\.(csv|tsv)(\.gz)?$/i.test(options.fileName) || /^"?sep=/i.test(start)) return true;
-  return headerAmong(start.split(/[\r\n]/, 1), options) !== undefined;
+  const [first = ''] = start.split(/[\r\n]/, 1);
+  return BORDER.test(first) || headerAmong([first], options) !== undefined;
 }
 
 /** Returns the dialect of JSON input, and the input. `start` is its first text. */
@@ -93,13 +98,14 @@ async function dialectOf(input: Chunks, start: string, options: InputOptions): P
   }
   if (format === undefined && finding === 'maybe-consul')
     warn(
-      'values are stored as written; if these records are from Consul, --format consul decodes their base64',
+      'values are stored as written; if these records are from Consul, --format consul decodes their base64, and otherwise --format json confirms this',
     );
   return [fallback, again];
 }
 
 export function readEntries(chunks: Chunks, options: InputOptions): Entries {
-  return warnOfRepeatedKeys(readAnyFormat(chunks, options), options.warn);
+  const entries = warnOfRepeatedKeys(readAnyFormat(chunks, options), options.warn);
+  return options.prefix === undefined ? entries : withPrefix(entries, options.prefix);
 }
 
 async function* readAnyFormat(chunks: Chunks, options: InputOptions): Entries {

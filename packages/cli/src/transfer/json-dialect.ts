@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { Tokenizer, TokenType } from '@streamparser/json';
-import { consulValueOf, isConsulField } from './consul.ts';
+import { consulValueOf, hasConsulFlags, isConsulField } from './consul.ts';
 import { LINE_BYTES_MAX } from './line-reader.ts';
 import { type Chunks, peek } from './source.ts';
 
@@ -39,7 +39,7 @@ class Sample {
   #hasListOfObjects = false;
   #mayBeConsul = true;
   #fields: Record<string, unknown> = {};
-  #consul = { entries: 0, values: 0, evident: 0 };
+  #consul = { entries: 0, flagged: 0, values: 0, evident: 0 };
 
   constructor() {
     this.#tokenizer.onToken = ({ token, value }) => {
@@ -71,9 +71,12 @@ class Sample {
       if (!this.#hasRecordField || (isLong && this.#members > RECORD_FIELDS_MAX))
         return this.#hasListOfObjects ? 'maybe-map' : 'map';
     }
-    const { entries, values, evident } = this.#consul;
+    const { entries, flagged, values, evident } = this.#consul;
     if (!this.#mayBeConsul || entries === 0) return 'records';
-    return this.#isArray && 2 * evident >= values ? 'consul' : 'maybe-consul';
+    const isEncoded = this.#isArray && 2 * evident >= values;
+    if (flagged === entries) return isEncoded ? 'consul' : 'maybe-consul';
+    // Without flags, these are also ordinary records, whose values must not change.
+    return flagged > 0 || (isEncoded && values > 0) ? 'maybe-consul' : 'records';
   }
 
   #isUndecided(): boolean {
@@ -127,6 +130,7 @@ class Sample {
     if (this.#hasRecordField && this.#bytes <= LINE_BYTES_MAX) this.#mayBeMap = false;
     if (!this.#samplesConsul()) return;
     const value = consulValueOf(this.#fields);
+    if (hasConsulFlags(this.#fields)) this.#consul.flagged += 1;
     this.#fields = {};
     if (value === undefined) this.#mayBeConsul = false;
     else this.#consul.entries += 1;

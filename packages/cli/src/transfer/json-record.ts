@@ -34,6 +34,8 @@ const OTHER_FORMATS: readonly (readonly [RegExp, string])[] = [
     /^(---|- |[\w./-]+:( |$))/,
     'this looks like YAML, which load does not read. Convert it to JSON, for example with yq',
   ],
+  [/^[┌╭┏]/, 'this table is drawn for a terminal: export it as CSV or JSON'],
+  [/^\*{3,} 1\. row /, 'this is the vertical output of mysql: export the table with mysql --batch'],
   [/^\/\//, 'remove the comment'],
   [/\}\r\{/, 'the lines end with CR alone: save the file with LF or CRLF'],
   [/^</, 'this looks like XML or HTML, which load does not read. Convert it to JSON or CSV'],

@@ -1,11 +1,11 @@
-import type { Child } from '@flotilla/base';
-import { shellWord } from '@flotilla/base';
+import { type Child, childrenOf, shellWord } from '@flotilla/base';
 import type { SavedRecord } from '@flotilla/client';
 import { parseDuration } from '@flotilla/server/texts';
 import { CommandFailure } from '../failure.ts';
 import { parseOption } from '../globals.ts';
 import { bytesOfHex, bytesOfText, jsonField } from '../text/bytes.ts';
-import { parseTimestamp } from './timestamp.ts';
+import type { TimeZone } from './time-zone.ts';
+import { isNoTime, parseTimestamp } from './timestamp.ts';
 
 /** The fields of a record in `load` and `dump`, whatever the file format. */
 
@@ -31,6 +31,10 @@ export interface FieldOptions {
   /** The value is the whole record as JSON, instead of one field. */
   readonly isWholeRecord?: boolean;
   readonly ignoredFields: readonly string[];
+  /** Joins the parts of a key that is a JSON array. */
+  readonly keySeparator?: string | undefined;
+  /** The zone of times that name none. */
+  readonly timeZone?: TimeZone | undefined;
   /** May be called repeatedly with the same message. */
   readonly warn: (message: string) => void;
 }
@@ -104,12 +108,24 @@ function bytesOf(
     if (typeof hex === 'string') return bytesOfHex(hex, `"${what}Hex"`);
     throw missingField(what, name, fields);
   }
-  // A field chosen as the key is often a numeric ID.
-  if (what === 'key' && (name === 'key' || typeof given !== 'number')) {
-    throw new CommandFailure(`"${name}" is not a string`);
-  }
+  if (what === 'key') return bytesOfText(keyText(name, given, sourceOf(name), options), 'the key');
   if (given === null) options.warn('a null value is stored as the text "null"; it does not delete its key');
-  return bytesOfText(sourceOf(name), `the ${what}`);
+  return bytesOfText(sourceOf(name), 'the value');
+}
+
+/** Converts a key that is not a string. Numbers stay as they are written in `source`. */
+function keyText(name: string, given: unknown, source: string, { keySeparator }: FieldOptions): string {
+  if (typeof given === 'number') return source;
+  if (!Array.isArray(given))
+    throw new CommandFailure(`"${name}" is ${quoted(given)}: use a string or a number`);
+  if (keySeparator === undefined)
+    throw new CommandFailure(`"${name}" is a list: to join its parts, use an option like --key-separator /`);
+  const parts = childrenOf(source).map(({ text }, at) => {
+    const part: unknown = given[at];
+    if (typeof part !== 'object') return typeof part === 'string' ? part : text;
+    throw new CommandFailure(`a part of "${name}" is ${quoted(part)}: use strings, numbers or booleans`);
+  });
+  return parts.join(keySeparator);
 }
 
 /**
@@ -209,15 +225,20 @@ function ttlOf(given: unknown, { warn }: FieldOptions): number | undefined {
   return ms;
 }
 
-function expiryOf(given: unknown, { warn }: FieldOptions): number | undefined {
+function expiryOf(given: unknown, { timeZone, warn }: FieldOptions): number | undefined {
   if (given === undefined) return undefined;
-  // PostgreSQL writes these for no limit and for null.
-  if (given === 'infinity' || given === '\\N') return undefined;
-  const ms = typeof given === 'string' ? parseTimestamp(given) : Number.NaN;
+  const written = typeof given === 'string' ? given : JSON.stringify(given);
+  // With fewer digits, a spreadsheet has rounded the time.
+  const text = /^\d[.,]\d{9,}e/i.test(written) ? plainInteger(written) : written;
+  if (isNoTime(text)) return undefined;
+  const ms = parseTimestamp(text, timeZone);
   if (!Number.isNaN(ms)) return ms;
+  const lacksZone = !Number.isNaN(parseTimestamp(text, (localMs) => localMs));
   // Not an error, because existing files may use this name for their own purposes.
   warn(
-    '"expiresAt" is ignored where it is not a time with a zone, like 2030-01-31T12:00:00Z, so those keys will not expire at that time',
+    lacksZone
+      ? '"expiresAt" is ignored where it has no zone, so those keys will not expire at that time: name the zone, like --time-zone UTC'
+      : '"expiresAt" is ignored where it is neither Unix time nor a time like 2030-01-31T12:00:00Z, so those keys will not expire at that time',
   );
   return undefined;
 }

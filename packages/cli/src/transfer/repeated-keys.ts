@@ -1,5 +1,5 @@
 import { quoted } from './record.ts';
-import type { Entries, Entry } from './source.ts';
+import { type Entries, mapRecords } from './source.ts';
 
 /** Keys that are remembered. Later keys are only compared with these, so the table takes 16 MiB for any file. */
 const KEYS_MAX = 2 ** 20;
@@ -33,22 +33,15 @@ class SeenKeys {
 }
 
 /** Passes the entries on, and warns of the first record that replaces an earlier one. */
-export async function* warnOfRepeatedKeys(entries: Entries, warn: (message: string) => void): Entries {
+export function warnOfRepeatedKeys(entries: Entries, warn: (message: string) => void): Entries {
   let seen: SeenKeys | undefined = new SeenKeys();
-  function* checked(part: Iterable<Entry>): Generator<Entry> {
-    for (const { line, nextLine, parse } of part) {
-      const parseAndCheck: Entry['parse'] = () => {
-        const record = parse();
-        if (seen?.add(record.key) && !record.ifAbsent) {
-          seen = undefined;
-          warn(
-            `the key ${quoted(Buffer.from(record.key).toString())} is repeated in line ${line}, and others may be: the last record of a key wins`,
-          );
-        }
-        return record;
-      };
-      yield { line, nextLine, parse: parseAndCheck };
+  return mapRecords(entries, (record, line) => {
+    if (seen?.add(record.key) && !record.ifAbsent) {
+      seen = undefined;
+      warn(
+        `the key ${quoted(Buffer.from(record.key).toString())} is repeated in line ${line}, and others may be: the last record of a key wins`,
+      );
     }
-  }
-  for await (const part of entries) yield checked(part);
+    return record;
+  });
 }

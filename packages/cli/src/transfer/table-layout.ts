@@ -2,7 +2,9 @@
 
 const RULE_CELL = /^\s*(:?[-=+]+:?)?\s*$/;
 const CERTAIN_RULE = /---|===|^\s*\|/;
-const FOOTER = /^(\(\d+ rows?( affected)?\)|\d+ rows? in set\b.*|```)$/;
+const FOOTER = /^(\(\d+ rows?( affected)?\)|\d+ rows? in set\b.*|\\\.|```)$/;
+/** The line above the header of a table that `mysql` or `sqlite3 -table` has drawn. */
+export const BORDER: RegExp = /^\+(-+\+)+\s*$/;
 const COMMENT = /^\s*(#|\/\/|--\s)/;
 
 export class TableLayout {

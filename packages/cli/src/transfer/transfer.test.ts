@@ -60,7 +60,7 @@ describe('a load line', () => {
     ['[1]', /^not a JSON object/],
     ['null', /^not a JSON object/],
     ['{"value":1}', /"key" is missing/],
-    ['{"key":1,"value":1}', /"key" is not a string/],
+    ['{"key":true,"value":1}', /"key" is true: use a string or a number/],
     ['{"key":"a"}', /"value" is missing/],
     ['{"key":"","value":1}', /the key is empty/],
     ['{"keyHex":"0","value":1}', /not hexadecimal/],
