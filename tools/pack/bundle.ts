@@ -22,8 +22,11 @@ export interface Bundle {
   readonly isEsmOnly?: boolean;
 }
 
-/** Native accelerators that `ws` uses if they are installed. */
-const OPTIONAL = ['bufferutil', 'utf-8-validate'];
+/** Removes the optional native accelerators of `ws`. Our connections neither mask frames nor send text. */
+const WITHOUT_ACCELERATORS = {
+  'process.env.WS_NO_BUFFER_UTIL': 'true',
+  'process.env.WS_NO_UTF_8_VALIDATE': 'true',
+};
 
 /**
  * Each holds a module and all that it imports. Automatic splitting would spread what `flotilla get` needs over some 30
@@ -51,6 +54,32 @@ const staticResolution: Plugin = {
         .replaceAll('createRequire(import.meta.url)(', 'require(')
         // Every workspace package ends up in the same directory.
         .replaceAll(/import\.meta\.resolve\('@flotilla\/[^']+'\)/g, 'import.meta.url'),
+  },
+};
+
+/**
+ * Rolldown derives the `require` of bundled CommonJS code from `import.meta.url`, which is lost when an application is bundled
+ * as CommonJS. That code requires only Node's own modules, which need no path.
+ */
+const requireWithoutPath: Plugin = {
+  name: 'require-without-path',
+  renderChunk(code) {
+    for (const [, specifier = ''] of code.matchAll(/\b__require\("([^"]+)"\)/g)) {
+      if (!isBuiltin(specifier)) this.error(`${specifier} is required but not bundled: import it instead`);
+    }
+    return code.replace(
+      /^var __require = .*$/m,
+      'var __require = (id) => globalThis.process.getBuiltinModule(id);',
+    );
+  },
+};
+
+/** An error takes its `name` from its class, which an application's minifier would rename. */
+const stableErrorNames: Plugin = {
+  name: 'stable-error-names',
+  transform: {
+    filter: { id: /\.ts$/, code: 'Error {' },
+    handler: (code) => code.replaceAll(/\bclass (\w+) extends \w*Error \{/g, "$& static name = '$1';"),
   },
 };
 
@@ -86,15 +115,14 @@ const declarationsFromSources: Plugin = {
 };
 
 function inputOptions(input: Entries, { dependencies }: Bundle): InputOptions {
-  const external = [...dependencies, ...OPTIONAL];
   return {
     cwd: root,
     input,
     platform: 'node',
     external: (id, importer) =>
-      isPeer(id, importer) || external.some((name) => id === name || id.startsWith(`${name}/`)),
+      isPeer(id, importer) || dependencies.some((name) => id === name || id.startsWith(`${name}/`)),
     resolve: { conditionNames: ['flotilla-source', 'node', 'default'] },
-    transform: { target: 'node20' },
+    transform: { target: 'node20', define: WITHOUT_ACCELERATORS },
     // hdr-histogram-js looks for zlib with eval, and falls back to its own implementation.
     checks: { eval: false, bundlerTimings: false },
     onLog(level, log, handle) {
@@ -134,14 +162,14 @@ export async function writeBundle(bundle: Bundle): Promise<readonly string[]> {
   const groups = 'main' in programs ? startupChunks : [];
   const { output } = await build({
     ...inputOptions({ ...libraries, ...programs }, bundle),
-    plugins: [staticResolution, builtinsWithoutImports],
+    plugins: [staticResolution, stableErrorNames, requireWithoutPath, builtinsWithoutImports],
     output: { dir: join(directory, 'esm'), keepNames: true, codeSplitting: { groups } },
   });
   const sources = output.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []));
   if (bundle.isEsmOnly === true) return sources;
   await build({
     ...inputOptions(libraries, bundle),
-    plugins: [staticResolution],
+    plugins: [staticResolution, stableErrorNames],
     output: {
       dir: join(directory, 'cjs'),
       format: 'cjs',

@@ -16,8 +16,6 @@ export interface Manifest {
 
 export const root: string = join(import.meta.dirname, '..', '..');
 
-const SCOPE = '@flotilla/';
-
 export function readManifest(directory: string): Manifest {
   return JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
 }
@@ -29,14 +27,6 @@ export function workspaceSource(specifier: string): string {
   const source = readManifest(directory).exports?.[['.', ...subpath].join('/')]?.['flotilla-source'];
   if (source === undefined) throw new Error(`${specifier} is not exported`);
   return join(directory, source);
-}
-
-/** The third-party dependencies of a workspace package, including those of the workspace packages that it uses. */
-function thirdPartyDependencies(name: string): [string, string][] {
-  const { dependencies = {} } = readManifest(join(root, 'packages', name));
-  return Object.entries(dependencies).flatMap((entry) =>
-    entry[0].startsWith(SCOPE) ? thirdPartyDependencies(entry[0].slice(SCOPE.length)) : [entry],
-  );
 }
 
 /** A git install uses the root manifest as it is, so the tarball only omits the fields for development. */
@@ -60,8 +50,6 @@ export function clientManifest(): Manifest {
     typesVersions: { '*': { otel: ['dist/bundle/cjs/otel.d.cts'] } },
     exports: { '.': exports['./client'] ?? {}, './otel': exports['./otel'] ?? {} },
     files: ['dist/bundle'],
-    // Bun replaces an imported `ws` by its own, which ignores our TLS connection, so that one is bundled.
-    dependencies: Object.fromEntries(thirdPartyDependencies('client').filter(([name]) => name !== 'ws')),
     peerDependencies,
     peerDependenciesMeta,
   };

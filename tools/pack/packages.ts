@@ -43,8 +43,7 @@ export async function bundleFlotilla(packageDirectory: string, { isEsmOnly = fal
 
 async function bundleClient(packageDirectory: string): Promise<void> {
   const directory = join(packageDirectory, 'dist', 'bundle');
-  const dependencies = Object.keys(clientManifest().dependencies ?? {});
-  const files = await writeBundle({ directory, libraries: { client, otel }, programs: {}, dependencies });
+  const files = await writeBundle({ directory, libraries: { client, otel }, programs: {}, dependencies: [] });
   writeFileSync(join(directory, 'THIRD-PARTY-LICENSES.txt'), thirdPartyLicenses(files));
 }
 

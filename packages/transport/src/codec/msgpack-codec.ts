@@ -1,6 +1,8 @@
 import { DecodeError, FlotillaError, plainBytes } from '@flotilla/base';
 import type { ControlCodec, ControlValue } from '@flotilla/ports';
-import { Packr, Unpackr } from 'msgpackr';
+// These entry points omit the native accelerator, which an application's bundler cannot include.
+import { Packr } from 'msgpackr/pack';
+import { Unpackr } from 'msgpackr/unpack';
 import { emptyObject, toPlain } from './control-value.ts';
 import { scanMsgpack } from './msgpack-scan.ts';
 
