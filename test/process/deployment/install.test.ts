@@ -462,6 +462,16 @@ test('the test kit commits transactions across groups on every supported Node', 
   await expectOutputEverywhere(full, 'abcd');
 });
 
+test('the test kit runs without the native libraries', async () => {
+  const bare = new Application(env);
+  const path = join('node_modules', 'flotilla');
+  cpSync(join(full.directory, path), join(bare.directory, path), { recursive: true });
+  const script = `const cluster = require('flotilla/testkit').testCluster();
+    cluster.run(() => cluster.client().increment('n')).then(({ text }) => console.log(text));`;
+  for (const flags of [[], ['--no-experimental-require-module']])
+    expect(await bare.run('node', ...flags, '--eval', script)).toBe('1');
+});
+
 test('import and require give the same classes', async () => {
   const script = `import('flotilla/client').then(({ Db }) => console.log(String(Db === require('flotilla/client').Db)))`;
   expect(await full.run('node', '--eval', script)).toBe('true');
@@ -497,9 +507,9 @@ test('a store reads a YAML file', async () => {
   await expect(full.run(FLOTILLA, 'store', '--config', 'store.yaml')).rejects.toThrow(/store\.yaml:1.*lisen/);
 });
 
-test('the client package has no LMDB or S3 client, and uses no built-in that Node 20 lacks', () => {
-  for (const name of ['lmdb', '@aws-sdk'])
-    expect(readdirSync(join(clientOnly.directory, 'node_modules'))).not.toContain(name);
+test('the client package has no dependency or S3 client, and uses no built-in that Node 20 lacks', () => {
+  const installed = readdirSync(join(clientOnly.directory, 'node_modules'));
+  expect(installed.filter((name) => !name.startsWith('.'))).toEqual(['@flotilla']);
   const code = filesOf(clientOnly, '@flotilla/client').get('dist/bundle/esm/client.js');
   expect(code?.includes('S3Client')).toBe(false);
   expect(

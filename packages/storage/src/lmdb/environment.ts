@@ -3,6 +3,8 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { assert } from '@flotilla/base';
 import * as lmdb from 'lmdb';
+// Tables load it on first use. Without its binary, a store must fail before it opens its data.
+import 'lz4-napi';
 import { checkFileLength } from '../btree/check-file.ts';
 import { PageFile } from '../btree/page-file.ts';
 import { FileGuard } from './file-guard.ts';

@@ -5,8 +5,9 @@
  *
  * A block of format 1 has only the contents and the checksum.
  */
+import { createRequire } from 'node:module';
 import { putU32, u32At } from '@flotilla/base';
-import lz4 from 'lz4-napi';
+import type Lz4 from 'lz4-napi';
 import { CHECKSUM_BYTES, malformed, TableFormat } from './format.ts';
 
 export const BlockKind = { data: 0, value: 1, index: 2 } as const;
@@ -19,6 +20,16 @@ const IS_COMPRESSED = 1;
 const COMPRESSED_SHARE_MAX = 7 / 8;
 /** LZ4 cannot exceed this ratio. */
 const EXPANSION_MAX = 255;
+
+let loaded: typeof Lz4 | undefined;
+
+/** Loads the native library on first use. The test kit contains this module, but its clusters write no tables. */
+function lz4(): typeof Lz4 {
+  if (loaded !== undefined) return loaded;
+  const load = createRequire(import.meta.url);
+  loaded = load('lz4-napi') as typeof Lz4;
+  return loaded;
+}
 
 /** Writes a block at `at`, except for its checksum, and returns its end. */
 export function putBlock(
@@ -41,7 +52,7 @@ export function putBlock(
 }
 
 function compressedIfSmaller(contents: Uint8Array): Uint8Array {
-  const compressed = lz4.compressSync(Buffer.from(contents.buffer, contents.byteOffset, contents.length));
+  const compressed = lz4().compressSync(Buffer.from(contents.buffer, contents.byteOffset, contents.length));
   return compressed.length <= COMPRESSED_SHARE_MAX * contents.length ? compressed : contents;
 }
 
@@ -67,8 +78,10 @@ export function contentsOf(block: Uint8Array, format: TableFormat): Uint8Array {
 function decompressed(stored: Uint8Array): Uint8Array | undefined {
   // The library allocates the length that the first four bytes state.
   if (u32At(stored, 0) > EXPANSION_MAX * stored.length) return undefined;
+  // A failure to load must not look like corruption.
+  const library = lz4();
   try {
-    const { buffer, byteOffset, length } = lz4.uncompressSync(stored);
+    const { buffer, byteOffset, length } = library.uncompressSync(stored);
     // `slice` of a `Buffer` would not copy.
     return new Uint8Array(buffer, byteOffset, length);
   } catch {
