@@ -16,6 +16,7 @@ export { Traffic } from './peers/traffic.ts';
 export { defaultPeerMeshTuning, type PeerMeshTuning } from './peers/tuning.ts';
 export { NodeClock, NodeRandom, NodeTimers, nodeJitter } from './platform/node-platform.ts';
 export { nodeSigning } from './platform/node-signing.ts';
+export { realTimers } from './platform/real-timers.ts';
 export { createWasmHasher } from './platform/wasm-hasher.ts';
 export { type CertificateName, certificateNameIn, certificateNameText } from './tls/certificate-name.ts';
 export { provenName } from './tls/peer-verification.ts';

@@ -1,6 +1,7 @@
 import { randomFillSync } from 'node:crypto';
 import { assert, Prng } from '@flotilla/base';
 import type { Clock, Random, TimerId, Timers } from '@flotilla/ports';
+import { performance, realTimers } from './real-timers.ts';
 
 /** Node.js implementations of the clock, timer and random ports, for the store process and the client. */
 
@@ -18,7 +19,7 @@ export class NodeClock implements Clock {
 const STEP_MS_MAX = 2 ** 31 - 1;
 
 export class NodeTimers implements Timers {
-  readonly #running = new Map<TimerId, NodeJS.Timeout>();
+  readonly #running = new Map<TimerId, unknown>();
   #lastId = 0;
   #stopped = false;
 
@@ -34,12 +35,12 @@ export class NodeTimers implements Timers {
   clear(id: TimerId): void {
     const timeout = this.#running.get(id);
     if (timeout === undefined) return;
-    clearTimeout(timeout);
+    realTimers.clearTimeout(timeout);
     this.#running.delete(id);
   }
 
   soon(callback: () => void): void {
-    setImmediate(() => {
+    realTimers.setImmediate(() => {
       if (!this.#stopped) callback();
     });
   }
@@ -47,14 +48,14 @@ export class NodeTimers implements Timers {
   /** Clears everything, for the end of a process or of a test; nothing calls back afterwards. */
   stop(): void {
     this.#stopped = true;
-    for (const timeout of this.#running.values()) clearTimeout(timeout);
+    for (const timeout of this.#running.values()) realTimers.clearTimeout(timeout);
     this.#running.clear();
   }
 
   #arm(id: TimerId, due: number, callback: () => void): void {
     // A GC pause since `due` was computed can make the delay negative, which Node warns about on stderr.
     const delay = Math.min(STEP_MS_MAX, Math.max(0, Math.ceil(due - performance.now())));
-    const timeout = setTimeout(() => {
+    const timeout = realTimers.setTimeout(() => {
       // Node measures from the start of the turn and can fire up to 1 ms early, which the port forbids.
       if (performance.now() < due) return this.#arm(id, due, callback);
       this.#running.delete(id);

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { type PeerCertificate, TLSSocket } from 'node:tls';
 import { type ClientOptions, WebSocket } from 'ws';
+import { realTimers } from '../platform/real-timers.ts';
 import { SUBPROTOCOL } from './tuning.ts';
 
 /** From RFC 6455. */
@@ -58,7 +59,7 @@ export function upgradeDirectly(
   const onClose = (): void => {
     if (!isRefused) ws.emit('error', new Error('socket hang up'));
     // A refusal is read first.
-    setImmediate(() => ws.emit('close', 1006, Buffer.alloc(0)));
+    realTimers.setImmediate(() => ws.emit('close', 1006, Buffer.alloc(0)));
   };
   const onData = (chunk: Buffer): void => {
     received = Buffer.concat([received, chunk]);

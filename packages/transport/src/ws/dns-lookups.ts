@@ -1,5 +1,6 @@
 import dns from 'node:dns';
 import type { LookupFunction } from 'node:net';
+import { performance, realTimers } from '../platform/real-timers.ts';
 
 /** How long a late result stays usable. Well above the dial backoff; an older result may be stale. */
 const LATE_RESULT_TTL_MS = 10_000;
@@ -27,7 +28,7 @@ export class DnsLookups {
       const late = this.#late.get(host);
       this.#late.delete(host);
       if (late !== undefined && performance.now() - late.atMs <= LATE_RESULT_TTL_MS) {
-        process.nextTick(callback, ...late.result);
+        realTimers.nextTick(() => callback(...late.result));
         return;
       }
       const others = this.#waiters.get(host);

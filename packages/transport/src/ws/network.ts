@@ -4,6 +4,7 @@ import { connect as connectTls } from 'node:tls';
 import type { Listener, Network, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { type ClientOptions, WebSocket } from 'ws';
 import { type HostPort, parseAddress } from '../address.ts';
+import { realTimers } from '../platform/real-timers.ts';
 import { checkStoreIdentity } from '../tls/peer-verification.ts';
 import type { TlsIdentity } from '../tls/tls-identity.ts';
 import { upgradeDirectly } from './direct-upgrade.ts';
@@ -83,10 +84,10 @@ export class WsNetwork implements Network {
       readRefusal(response, (refusal, reason) => socket.refused(refusal, reason));
     });
     // The ws timeout restarts with every received byte; this one is absolute.
-    const timeout = setTimeout(() => socket.terminate(), tuning.handshakeTimeoutMs);
-    ws.once('close', () => clearTimeout(timeout));
+    const timeout = realTimers.setTimeout(() => socket.terminate(), tuning.handshakeTimeoutMs);
+    ws.once('close', () => realTimers.clearTimeout(timeout));
     ws.once('open', () => {
-      clearTimeout(timeout);
+      realTimers.clearTimeout(timeout);
       socket.opened(stream);
       socket.notifyOpen();
     });
@@ -128,7 +129,7 @@ function failLater(remoteAddress: string, reason: string, handler: SocketHandler
   const reportClose = (text: string): void => {
     if (reported) return;
     reported = true;
-    setImmediate(() => handler.onClose(text));
+    realTimers.setImmediate(() => handler.onClose(text));
   };
   reportClose(reason);
   return {

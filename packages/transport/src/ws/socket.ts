@@ -3,6 +3,7 @@ import { assert, plainBytes, type StoreId } from '@flotilla/base';
 import type { Credential, Socket, SocketHandler, TrustLevel } from '@flotilla/ports';
 import type { WebSocket } from 'ws';
 import { ReadThrottle, type ReadThrottleOptions } from '../admission/read-throttle.ts';
+import { realTimers } from '../platform/real-timers.ts';
 import { provenName } from '../tls/peer-verification.ts';
 import { SMALL_MESSAGE_BYTES_MAX, smallFrame } from './small-frame.ts';
 
@@ -10,6 +11,8 @@ import { SMALL_MESSAGE_BYTES_MAX, smallFrame } from './small-frame.ts';
 const NORMAL = 1000;
 const GOING_AWAY = 1001;
 const NO_TEXT = 1003;
+/** Reported, but never sent. */
+const CONNECTION_LOST = 1006;
 
 /** A reason must fit a control frame. */
 const REASON_BYTES_MAX = 123;
@@ -100,6 +103,8 @@ export class WsSocket implements Socket {
     this.#refusal = refusal;
     this.#failure ??= reason;
     this.terminate();
+    // The close event of ws needs `process.nextTick`, which the application's tests may have replaced.
+    realTimers.nextTick(() => this.#closed(CONNECTION_LOST, ''));
   }
 
   notifyOpen(): void {
@@ -158,7 +163,7 @@ export class WsSocket implements Socket {
     if (this.#corked || stream === undefined) return;
     this.#corked = true;
     stream.cork();
-    process.nextTick(() => {
+    realTimers.nextTick(() => {
       this.#corked = false;
       stream.uncork();
     });
@@ -196,7 +201,7 @@ function failureText(error: Error & { readonly code?: string }): string {
 
 function closeText(code: number): string {
   if (code === 1005) return 'closed without a reason';
-  return code === 1006 ? 'the connection was lost' : `closed with code ${code}`;
+  return code === CONNECTION_LOST ? 'the connection was lost' : `closed with code ${code}`;
 }
 
 function truncateReason(reason: string): Buffer {
