@@ -1,4 +1,11 @@
-import { ConflictError, InvalidValueError, type JsonView, type StandardSchema } from '@flotilla/client';
+import {
+  ConflictError,
+  InvalidValueError,
+  type JsonView,
+  type KeyInfo,
+  type Scan,
+  type StandardSchema,
+} from '@flotilla/client';
 import { describe, expect, expectTypeOf, test, vi } from 'vitest';
 import { z } from 'zod';
 import { take, withClient } from './fixture.ts';
@@ -279,4 +286,54 @@ test('JSON.stringify shows the bytes of a record as text or hexadecimal', () =>
       { key: 'é', value: [1], ...versions },
       { keyHex: 'ff00', valueHex: 'ff00', ...versions },
     ]);
+  }));
+
+test.each([undefined, z.int()])('a view counts the increments of a hundred callers (schema %#)', (schema) =>
+  withClient(async (db, cluster) => {
+    const counts = db.json<number>('counts/', { schema });
+    expect(await counts.exists('a')).toBe(false);
+    const results = await Promise.all(Array.from({ length: 100 }, () => counts.increment('a')));
+    expect(new Set(results.map(({ value }) => value)).size).toBe(100);
+    expect(await counts.increment('a', -1n, { ttl: 1_000 })).toEqual({ value: 99, text: '99' });
+    await expect(counts.increment('a', 2, { max: 100 })).rejects.toMatchObject({
+      code: 'FLOTILLA_OUT_OF_RANGE',
+      key: 'a',
+    });
+    await expect(counts.increment('a', 1, { ifVersion: 1 } as never)).rejects.toThrow('use transaction()');
+    expect((await counts.get('a'))?.value).toBe(99);
+    await db.put('counts/text', '"1"');
+    await expect(counts.increment('text')).rejects.toMatchObject({ code: 'FLOTILLA_NOT_A_NUMBER' });
+    await cluster.advance(2_000);
+    expect([await counts.exists('a'), await counts.exists('text')]).toEqual([false, true]);
+  }),
+);
+
+test('an increment cannot store a sum that fails the schema', () =>
+  withClient(async (db) => {
+    const seats = db.json('seats/', { schema: z.int().max(2) });
+    await seats.increment('a', 2);
+    await expect(seats.increment('a')).rejects.toThrow(/"seats\/a" is invalid.*nothing was written/);
+    expect((await seats.get('a'))?.value).toBe(2);
+  }));
+
+test('every kind of scan returns its remaining results as an array', () =>
+  withClient(async (db) => {
+    const view = db.json<number>('v/');
+    const numbers = Array.from({ length: 2_500 }, (_, at) => 1_000 + at);
+    await view.putMany(numbers.map((number) => [`${number}`, number] as const));
+    const keysOf = async (scan: Scan<KeyInfo>) => (await scan.toArray()).map(({ key }) => key);
+    expect((await view.scan().toArray()).map(({ value }) => value)).toEqual(numbers);
+    const range = { prefix: 'v/', limit: 2 };
+    const started = db.scan(range);
+    await started.next();
+    expect([await keysOf(started), await keysOf(started)]).toEqual([['v/1001'], []]);
+    expect(await keysOf(db.keys(range))).toEqual(['v/1000', 'v/1001']);
+    expect(await keysOf(view.keys({ reverse: true, limit: 1 }))).toEqual(['3499']);
+    await db.transaction(async (tx) => {
+      tx.delete('v/1000');
+      for (const scan of [tx.scan(range), tx.keys(range)])
+        expect(await keysOf(scan)).toEqual(['v/1001', 'v/1002']);
+      expect(await keysOf(view.in(tx).scan({ limit: 1 }))).toEqual(['1001']);
+    });
+    await expect(db.scan({ limit: -1 }).toArray()).rejects.toThrow('limit');
   }));

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { RespClient } from '../process/gateway/resp-client.ts';
 import { contentionActivities } from './contention.ts';
 import { type Activity, type Context, RECORDS, together } from './context.ts';
+import { drainedClients } from './drained-clients.ts';
 import { greedyUser } from './greedy-user.ts';
 import { mixedClients } from './mixed-clients.ts';
 import { scriptActivities } from './redis-scripts.ts';
@@ -147,6 +148,7 @@ export const applicationActivities: Readonly<Record<string, Activity>> = {
   transactions,
   ...contentionActivities,
   'short-lived clients': shortLivedClients,
+  'drained clients': drainedClients,
   'greedy user': greedyUser,
   'mixed clients': mixedClients,
   expiry,

@@ -2,6 +2,7 @@ import { EMPTY_BYTES } from '@flotilla/base';
 import { type Identity, Op } from '@flotilla/wire';
 import { Admin } from './admin.ts';
 import { adminCall } from './calls/admin-call.ts';
+import { type CloseOptions, close } from './calls/close.ts';
 import { type DeleteRangeOptions, deleteRange } from './calls/delete-range.ts';
 import {
   deleteMany,
@@ -11,7 +12,9 @@ import {
   peekMany,
   putMany,
 } from './calls/many-keys.ts';
+import { admitted, refusal } from './calls/pending.ts';
 import { count, type Expiry, expiryOf, type ScanRange, scan, scanKeys } from './calls/ranges.ts';
+import { asScan, type Scan } from './calls/scan.ts';
 import type { Scope } from './calls/scope.ts';
 import { exists, get, peek, valueSize, write } from './calls/single-key.ts';
 import type { ClientCore } from './core/index.ts';
@@ -26,7 +29,7 @@ import { Registration } from './leases/registration.ts';
 import type { IncrementBounds, UpdateOptions } from './options/update.ts';
 import { checkWriteOptions, type WriteOptions } from './options/write.ts';
 import type { CallOptions, IncrementResult, ReadOptions, WriteResult } from './promise-operations.ts';
-import { traced, tracedScan } from './telemetry.ts';
+import { type OperationMessage, traced, tracedScan } from './telemetry.ts';
 import { settle } from './transactions/receipt.ts';
 import { OpenTransaction, runAtomic, runTransaction } from './transactions/run.ts';
 import type {
@@ -106,30 +109,38 @@ export class Db implements AsyncDisposable {
 
   /** Sets the value of a key. Throws `ConflictError` if a condition in `options` does not hold. For objects, use `json`. */
   put(key: Bytes, value: Bytes, options?: WriteOptions): Promise<WriteResult> {
-    return traced(this.#scope, 'put', write(this.#scope, Op.put, key, value, options), key);
+    return (
+      refusal(this.#scope.core) ??
+      traced(this.#scope, 'put', write(this.#scope, Op.put, key, value, options), key)
+    );
   }
 
   /** Sets many keys, in no particular order. Not atomic: after an error, some may be written. */
   putMany(entries: Entries, options: PutManyOptions = {}): Promise<void> {
-    return traced(this.#scope, 'putMany', putMany(this.#scope, entries, options), entries);
+    return this.#call('putMany', () => putMany(this.#scope, entries, options), entries);
   }
 
   /** Atomically appends to the value of a key. An absent key is treated as empty. */
   append(key: Bytes, value: Bytes, options?: WriteOptions & UpdateOptions): Promise<WriteResult> {
-    return traced(this.#scope, 'append', write(this.#scope, Op.append, key, value, options), key);
+    return (
+      refusal(this.#scope.core) ??
+      traced(this.#scope, 'append', write(this.#scope, Op.append, key, value, options), key)
+    );
   }
 
   /** Deletes a key. Succeeds if the key is absent. */
   delete(key: Bytes, options?: Omit<WriteOptions, 'ttl' | 'keepTtl'>): Promise<WriteResult> {
-    return traced(this.#scope, 'delete', write(this.#scope, Op.delete, key, EMPTY_BYTES, options), key);
+    return (
+      refusal(this.#scope.core) ??
+      traced(this.#scope, 'delete', write(this.#scope, Op.delete, key, EMPTY_BYTES, options), key)
+    );
   }
 
   /** Deletes many keys and counts those that existed. Not atomic: after an error, some may be deleted. */
   deleteMany(keys: Iterable<Bytes>, options: CallOptions = {}): Promise<DeletedRange> {
-    return traced(
-      this.#scope,
+    return this.#call(
       'deleteMany',
-      deleteMany(this.#scope, keys, options).then((deleted) => ({ deleted })),
+      () => deleteMany(this.#scope, keys, options).then((deleted) => ({ deleted })),
       keys,
     );
   }
@@ -140,31 +151,40 @@ export class Db implements AsyncDisposable {
     by: number | bigint = 1,
     options?: WriteOptions & UpdateOptions & IncrementBounds,
   ): Promise<IncrementResult> {
-    return traced(
-      this.#scope,
-      'increment',
-      write<IncrementResult>(this.#scope, Op.increment, key, by, options),
-      key,
+    return (
+      refusal(this.#scope.core) ??
+      traced(
+        this.#scope,
+        'increment',
+        write<IncrementResult>(this.#scope, Op.increment, key, by, options),
+        key,
+      )
     );
   }
 
   /** Sets the time to live of a key in ms, which changes its version. Returns false if the key is absent. */
   expire(key: Bytes, ttl: number, options: ExpireOptions = {}): Promise<boolean> {
-    return traced(
-      this.#scope,
-      'expire',
-      this.#setTtl(key, options, () => ({ ...options, ttl: wholeNumber(ttl, 'ttl', 1) })),
-      key,
+    return (
+      refusal(this.#scope.core) ??
+      traced(
+        this.#scope,
+        'expire',
+        this.#setTtl(key, options, () => ({ ...options, ttl: wholeNumber(ttl, 'ttl', 1) })),
+        key,
+      )
     );
   }
 
   /** Removes the expiry of a key, which changes its version. Returns false if the key is absent. */
   persist(key: Bytes, options: ExpireOptions = {}): Promise<boolean> {
-    return traced(
-      this.#scope,
-      'persist',
-      this.#setTtl(key, options, () => options),
-      key,
+    return (
+      refusal(this.#scope.core) ??
+      traced(
+        this.#scope,
+        'persist',
+        this.#setTtl(key, options, () => options),
+        key,
+      )
     );
   }
 
@@ -175,17 +195,17 @@ export class Db implements AsyncDisposable {
 
   /** Like `ttl`, but also returns the time at which the key expires. */
   expiry(key: Bytes, options: ReadOptions = {}): Promise<Expiry | undefined> {
-    return traced(this.#scope, 'ttl', expiryOf(this.#scope, key, options), key);
+    return this.#call('ttl', () => expiryOf(this.#scope, key, options), key);
   }
 
   /** Returns the record of a key, or undefined if it is absent. */
   get(key: Bytes, options?: ReadOptions): Promise<KeyRecord | undefined> {
-    return traced(this.#scope, 'get', get(this.#scope, key, options), key);
+    return refusal(this.#scope.core) ?? traced(this.#scope, 'get', get(this.#scope, key, options), key);
   }
 
   /** Returns whether a key exists. */
   exists(key: Bytes, options?: ReadOptions): Promise<boolean> {
-    return traced(this.#scope, 'exists', exists(this.#scope, key, options), key);
+    return refusal(this.#scope.core) ?? traced(this.#scope, 'exists', exists(this.#scope, key, options), key);
   }
 
   /**
@@ -193,17 +213,17 @@ export class Db implements AsyncDisposable {
    * @internal
    */
   valueSize(key: Bytes, options?: ReadOptions): Promise<number | undefined> {
-    return valueSize(this.#scope, key, options);
+    return refusal(this.#scope.core) ?? valueSize(this.#scope, key, options);
   }
 
   /** Returns the records in the order of `keys`. Not a snapshot: each key is read independently. */
   getMany(keys: Iterable<Bytes>, options: ReadOptions = {}): Promise<(KeyRecord | undefined)[]> {
-    return traced(this.#scope, 'getMany', getMany(this.#scope, keys, options), keys);
+    return this.#call('getMany', () => getMany(this.#scope, keys, options), keys);
   }
 
   /** Like `get`, but never waits for the object store of tiered storage. The record of a cold value has no `value`. */
   peek(key: Bytes, options?: ReadOptions): Promise<KeyRecord | ColdRecord | undefined> {
-    return traced(this.#scope, 'peek', peek(this.#scope, key, options), key);
+    return refusal(this.#scope.core) ?? traced(this.#scope, 'peek', peek(this.#scope, key, options), key);
   }
 
   /** Like `getMany`, but without cold values. See `peek`. */
@@ -211,25 +231,31 @@ export class Db implements AsyncDisposable {
     keys: Iterable<Bytes>,
     options: ReadOptions = {},
   ): Promise<(KeyRecord | ColdRecord | undefined)[]> {
-    return traced(this.#scope, 'peekMany', peekMany(this.#scope, keys, options), keys);
+    return this.#call('peekMany', () => peekMany(this.#scope, keys, options), keys);
   }
 
   /**
    * Iterates over a range in key order, across all shards. Pages are fetched on demand, each within
    * `timeout`. Leaving the loop ends the scan. Not a snapshot.
    */
-  scan(options: ScanRange = {}): AsyncGenerator<KeyRecord, void, undefined> {
-    return tracedScan(this.#scope, 'scan', scan(this.#scope, options), options?.prefix);
+  scan(options: ScanRange = {}): Scan<KeyRecord> {
+    return asScan(
+      tracedScan(this.#scope, 'scan', scan(this.#scope, options), options?.prefix),
+      this.#scope.core,
+    );
   }
 
   /** Like `scan`, without transferring the values. */
-  keys(options: ScanRange = {}): AsyncGenerator<KeyInfo, void, undefined> {
-    return tracedScan(this.#scope, 'keys', scanKeys(this.#scope, options), options?.prefix);
+  keys(options: ScanRange = {}): Scan<KeyInfo> {
+    return asScan(
+      tracedScan(this.#scope, 'keys', scanKeys(this.#scope, options), options?.prefix),
+      this.#scope.core,
+    );
   }
 
   /** Counts the keys in a range, without transferring them. Not a snapshot. */
   count(options: ScanRange = {}): Promise<number> {
-    return traced(this.#scope, 'count', count(this.#scope, options), options?.prefix);
+    return this.#call('count', () => count(this.#scope, options), options?.prefix);
   }
 
   /**
@@ -237,10 +263,9 @@ export class Db implements AsyncDisposable {
    * range may be deleted, and a retry deletes the rest. `timeout` applies to each step of at most 1,000 keys.
    */
   deleteRange(options: DeleteRangeOptions): Promise<DeletedRange> {
-    return traced(
-      this.#scope,
+    return this.#call(
       'deleteRange',
-      deleteRange(this.#scope, options).then((deleted) => ({ deleted })),
+      () => deleteRange(this.#scope, options).then((deleted) => ({ deleted })),
       options?.prefix,
     );
   }
@@ -254,7 +279,7 @@ export class Db implements AsyncDisposable {
    */
   transaction<T>(body: (tx: ListingTx) => Promise<T>, options?: CallOptions): Promise<T>;
   transaction<T>(body: (tx: ListingTx) => Promise<T>, options: CallOptions = {}): Promise<unknown> {
-    return traced(this.#scope, 'transaction', runTransaction(this.#scope, body, options));
+    return this.#call('transaction', () => runTransaction(this.#scope, body, options));
   }
 
   /** Starts a transaction that commits at most once (`applyOnce`), or returns the results of its increments. */
@@ -273,7 +298,7 @@ export class Db implements AsyncDisposable {
   /** Applies all writes if all checks hold, and otherwise throws `ConflictError`. */
   atomic(request: AtomicRequest, options?: CallOptions): Promise<void>;
   atomic(request: AtomicRequest, options: CallOptions = {}): Promise<unknown> {
-    return traced(this.#scope, 'atomic', runAtomic(this.#scope, request, options));
+    return this.#call('atomic', () => runAtomic(this.#scope, request, options));
   }
 
   /**
@@ -281,7 +306,7 @@ export class Db implements AsyncDisposable {
    * Call it within the commit's `requestTtl`: after that, an applied request is reported as `not-applied` too.
    */
   settle(requestId: string, options: SettleOptions = {}): Promise<'applied' | 'not-applied'> {
-    return traced(this.#scope, 'settle', settle(this.#scope, requestId, options), requestId);
+    return this.#call('settle', () => settle(this.#scope, requestId, options), requestId);
   }
 
   /**
@@ -348,17 +373,21 @@ export class Db implements AsyncDisposable {
   }
 
   /**
-   * Closes all connections. Pending calls fail with `ClosedError`. It tells the stores to free the client's sessions and its
-   * places in queues, but waits for no reply.
+   * Closes all connections. Without `drain`, pending calls fail with `ClosedError`, and leases remain until they expire. It tells
+   * the stores to free the client's sessions and its places in queues, but waits for no reply.
    */
-  close(): Promise<void> {
-    if (this.#scope.keys === KeySpace.root) this.#scope.core.close();
-    return Promise.resolve();
+  close(options: CloseOptions = {}): Promise<void> {
+    return this.#scope.keys === KeySpace.root ? close(this.#scope.core, options) : Promise.resolve();
   }
 
   /** Calls `close` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  /** Runs a call of several operations. */
+  #call<T>(operation: OperationMessage['operation'], start: () => Promise<T>, subject?: unknown): Promise<T> {
+    return traced(this.#scope, operation, admitted(this.#scope.core, start), subject);
   }
 
   async #setTtl(key: Bytes, options: ExpireOptions, withTtl: () => WriteOptions): Promise<boolean> {

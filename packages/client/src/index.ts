@@ -79,9 +79,11 @@ export { Spool, type TemporaryFile } from './backup/points/spool.ts';
 export type { ArchiveStore, BackupStore, RestoreSource } from './backup/ports.ts';
 export { readBackupPrefix, type SavedRecord } from './backup/read-prefix.ts';
 export type { RestoreClusterOptions, RestoreProgress, RestoreResult } from './backup/restore-cluster.ts';
+export type { CloseOptions } from './calls/close.ts';
 export type { DeleteRangeOptions } from './calls/delete-range.ts';
 export type { Entries, PutManyOptions } from './calls/many-keys.ts';
 export type { Expiry, ScanRange } from './calls/ranges.ts';
+export type { Scan } from './calls/scan.ts';
 export type { CompactOptions, CompactProgress, CompactResult } from './compact.ts';
 export { type ConnectOptions, connect, connectOver, parseEndpoints, type TlsOptions } from './connect.ts';
 export type { ClientEvent } from './core/client-event.ts';
@@ -121,6 +123,8 @@ export type { JsonChange, JsonMirror, JsonMirrorOptions } from './json/mirror.ts
 export type { SchemaResult, StandardSchema } from './json/schema.ts';
 export type { JsonTx } from './json/transaction.ts';
 export type {
+  JsonIncrementOptions,
+  JsonIncrementResult,
   JsonOptions,
   JsonRecord,
   JsonScanRange,

@@ -132,6 +132,8 @@ export class PromisedWrite extends WriteOperation implements Cancellable {
   /** The condition to report in a `ConflictError`. */
   expectation: Expectation = 'value';
   unwatch: () => void = noop;
+  /** Whether a drain waits for it. */
+  isAwaited = false;
   readonly #core: ClientCore;
   readonly #keys: KeySpace;
 
@@ -149,6 +151,7 @@ export class PromisedWrite extends WriteOperation implements Cancellable {
 
   settled(): void {
     this.unwatch();
+    if (this.isAwaited) this.#core.work.end();
     const { result } = this;
     if (result?.status === Status.ok) {
       if (this.op === Op.increment) this.#resolveNumber(result.version, result.value);
@@ -187,6 +190,8 @@ export class PromisedWrite extends WriteOperation implements Cancellable {
 export class PromisedGet extends ReadOperation implements Cancellable {
   resolve!: (record: KeyRecord | ColdRecord | undefined | PromiseLike<never>) => void;
   unwatch: () => void = noop;
+  /** Whether a drain waits for it. */
+  isAwaited = false;
   /** The original key, if the caller passed a string. */
   readonly #name: string | undefined;
   readonly #core: ClientCore;
@@ -206,6 +211,7 @@ export class PromisedGet extends ReadOperation implements Cancellable {
 
   settled(): void {
     this.unwatch();
+    if (this.isAwaited) this.#core.work.end();
     const { result } = this;
     if (this.failure !== undefined) this.resolve(rejection(errorOf(this.failure)));
     else if (result?.status === Status.absent) this.resolve(undefined);

@@ -86,14 +86,19 @@ export function traced<T>(
   );
 }
 
-type Scan<T> = AsyncGenerator<T, void, undefined>;
+type Results<T> = AsyncGenerator<T, void, undefined>;
 
 /** Publishes the end of a scan, also if the caller leaves it early. */
-export function tracedScan<T>(scope: Scope, operation: Operation, scan: Scan<T>, prefix: unknown): Scan<T> {
+export function tracedScan<T>(
+  scope: Scope,
+  operation: Operation,
+  scan: Results<T>,
+  prefix: unknown,
+): Results<T> {
   return operations.hasSubscribers ? publishAtEnd(scan, () => begin(scope, operation, prefix)) : scan;
 }
 
-async function* publishAtEnd<T>(scan: Scan<T>, start: () => (error: unknown) => void): Scan<T> {
+async function* publishAtEnd<T>(scan: Results<T>, start: () => (error: unknown) => void): Results<T> {
   const publish = start();
   let failure: unknown;
   try {

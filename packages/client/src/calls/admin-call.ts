@@ -6,6 +6,7 @@ import { checkOptions } from '../options/check.ts';
 import { adminChangeRules, adminPlanRules, adminReadRules } from '../options/rules.ts';
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../promise-operations.ts';
 import { rejection } from '../rejection.ts';
+import { refusal } from './pending.ts';
 
 export async function adminCall<M extends AdminMethod>(
   core: ClientCore,
@@ -24,29 +25,34 @@ export function adminAnswer<M extends AdminMethod>(
   options: CallOptions,
   store?: StoreId,
 ): Promise<{ readonly result: AdminResults[M]; readonly storeId: StoreId | undefined }> {
-  return new Promise((resolve) => {
-    const isChange = 'requestId' in params || method === 'finalizeUpgrade';
-    checkOptions(
-      `admin.${method}`,
-      options,
-      'plan' in params ? adminPlanRules : isChange ? adminChangeRules : adminReadRules,
-    );
-    checkSignal(options.signal);
-    let unwatch: (() => void) | undefined;
-    let isDone = false;
-    const deadlineMs = core.deadlineMs(timeoutOf(options));
-    const call = core.admin(
-      method,
-      params,
-      deadlineMs,
-      (ended) => {
-        isDone = true;
-        unwatch?.();
-        if (ended.failure !== undefined) resolve(rejection(errorOf(ended.failure)));
-        else resolve({ result: ended.result as AdminResults[M], storeId: ended.storeId });
-      },
-      store,
-    );
-    if (!isDone) unwatch = watchSignal(options.signal, call);
-  });
+  return (
+    refusal(core) ??
+    new Promise((resolve) => {
+      const isChange = 'requestId' in params || method === 'finalizeUpgrade';
+      checkOptions(
+        `admin.${method}`,
+        options,
+        'plan' in params ? adminPlanRules : isChange ? adminChangeRules : adminReadRules,
+      );
+      checkSignal(options.signal);
+      let unwatch: (() => void) | undefined;
+      let isDone = false;
+      const deadlineMs = core.deadlineMs(timeoutOf(options));
+      core.work.begin();
+      const call = core.admin(
+        method,
+        params,
+        deadlineMs,
+        (ended) => {
+          isDone = true;
+          unwatch?.();
+          core.work.end();
+          if (ended.failure !== undefined) resolve(rejection(errorOf(ended.failure)));
+          else resolve({ result: ended.result as AdminResults[M], storeId: ended.storeId });
+        },
+        store,
+      );
+      if (!isDone) unwatch = watchSignal(options.signal, call);
+    })
+  );
 }

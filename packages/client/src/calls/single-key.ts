@@ -1,5 +1,5 @@
 import { Op, ReadKind, supports } from '@flotilla/wire';
-import { peekKind } from '../core/index.ts';
+import { type ClientCore, peekKind } from '../core/index.ts';
 import { ConflictError, type Expectation } from '../errors.ts';
 import { checkOptions } from '../options/check.ts';
 import { readRules } from '../options/rules.ts';
@@ -29,6 +29,7 @@ import {
   valueBytes,
   wholeNumber,
 } from '../values.ts';
+import { tracked } from './pending.ts';
 import type { Scope } from './scope.ts';
 import { TimeLimit } from './time-limit.ts';
 
@@ -65,6 +66,13 @@ export async function valueSize(
   return record?.value === undefined ? record?.size : record.value.length;
 }
 
+/** During a drain, an operation is a step of a call that is already awaited, or renews a lease. */
+function send(core: ClientCore, operation: PromisedGet | PromisedWrite): void {
+  operation.isAwaited = !core.work.isDraining;
+  if (operation.isAwaited) core.work.begin();
+  core.submit(operation);
+}
+
 function readKey(
   { core, keys }: Scope,
   key: Bytes,
@@ -86,7 +94,7 @@ function readKey(
       read.unwatch = watchSignal(options.signal, read);
     }
     read.deadlineMs = core.deadlineMs(timeoutMs);
-    core.submit(read);
+    send(core, read);
     core.sendEarly();
   });
 }
@@ -101,7 +109,7 @@ export function write<R extends WriteResult>(
   options: AnyWriteOptions | undefined,
 ): Promise<R> {
   return options?.previous === true
-    ? exchange(scope, op, key, value, options)
+    ? tracked(scope.core, exchange(scope, op, key, value, options))
     : submit(scope, op, key, value, options);
 }
 
@@ -122,7 +130,7 @@ function submit<R>(
     const timeoutMs = options === undefined ? undefined : applyWriteOptions(operation, options);
     if (options?.signal !== undefined) operation.unwatch = watchSignal(options.signal, operation);
     operation.deadlineMs = core.deadlineMs(timeoutMs);
-    core.submit(operation);
+    send(core, operation);
   });
 }
 

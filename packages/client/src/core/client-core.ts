@@ -7,6 +7,7 @@ import { InitialConnection } from './connection/initial-connection.ts';
 import type { Link, LinkOwner } from './connection/link.ts';
 import { Links } from './connection/links.ts';
 import { type ClientFailure, type FailureCode, failure, retryReasons } from './failure.ts';
+import { OpenWork } from './open-work.ts';
 import { AdminCall } from './operations/admin-call.ts';
 import { CountQueue } from './operations/count-queue.ts';
 import type { Operation, ReadOperation, WriteOperation } from './operations/operation.ts';
@@ -44,6 +45,7 @@ export class ClientCore implements LinkOwner {
   lastPriority: number | undefined;
   /** The running watches, which end with the client. */
   readonly watches: Set<{ giveUp(code: FailureCode, message: string): void }> = new Set();
+  readonly work: OpenWork = new OpenWork();
   readonly #dispatcher: Dispatcher;
   readonly #silentLeaders: SilentLeaders;
   readonly #calls = new Set<AdminCall>();

@@ -71,6 +71,10 @@ export class JsonCodec<T> {
     this.#schema = schemaOf(options);
   }
 
+  get hasSchema(): boolean {
+    return this.#schema !== undefined;
+  }
+
   /**
    * Returns the JSON text, and throws or rejects through `validation` if it is invalid. The schema sees the parsed text,
    * as it will on a read, so a view cannot write what it cannot read.

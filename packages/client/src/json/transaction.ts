@@ -1,4 +1,5 @@
 import { listOf } from '../calls/many-keys.ts';
+import { asScan, type Scan } from '../calls/scan.ts';
 import type { Scope } from '../calls/scope.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import type { KeySpace } from '../key-space.ts';
@@ -55,8 +56,8 @@ export class JsonTx<T, Input = T> {
   }
 
   /** Iterates over a range in key order; by default, over the whole view. */
-  async *scan(range: TxRange = {}): AsyncGenerator<JsonRecord<T>, void, undefined> {
-    for await (const record of this.#tx.scanOf(this.#keys, range)) yield await this.#decode(record);
+  scan(range: TxRange = {}): Scan<JsonRecord<T>> {
+    return asScan(this.#scan(range));
   }
 
   /** Sets the value of a key. An invalid value throws at once, or fails the commit if the schema is asynchronous. */
@@ -78,6 +79,10 @@ export class JsonTx<T, Input = T> {
   check(check: Check): void {
     const isOfLease = leaseKeyOf(check?.key) !== undefined;
     this.#tx.check(isOfLease ? check : { ...check, key: this.#inner.stored(check?.key) });
+  }
+
+  async *#scan(range: TxRange): AsyncGenerator<JsonRecord<T>, void, undefined> {
+    for await (const record of this.#tx.scanOf(this.#keys, range)) yield await this.#decode(record);
   }
 
   async #decode(record: KeyRecord): Promise<JsonRecord<T>> {

@@ -1,7 +1,8 @@
 import type { ScanRange } from '../calls/ranges.ts';
 import type { InvalidValueError } from '../errors.ts';
+import type { IncrementBounds, UpdateOptions } from '../options/update.ts';
 import type { WriteOptions } from '../options/write.ts';
-import type { CallOptions } from '../promise-operations.ts';
+import type { CallOptions, IncrementResult } from '../promise-operations.ts';
 import type { KeyInfo } from '../values.ts';
 import type { StandardSchema } from './schema.ts';
 
@@ -25,6 +26,12 @@ export interface JsonUpdateOptions extends CallOptions {
   /** Sets the time to live in ms. By default the key keeps its expiry. */
   readonly ttl?: number;
 }
+
+/** The options of `increment` in a typed view. */
+export type JsonIncrementOptions = CallOptions & UpdateOptions & IncrementBounds;
+
+/** The result of `increment` in a typed view. */
+export type JsonIncrementResult = Pick<IncrementResult, 'value' | 'text'>;
 
 /** The result of a write in a typed view. */
 export interface JsonWriteResult<T> {

@@ -1,11 +1,16 @@
-import { type Entries, type PutManyOptions, pairsOf } from '../calls/many-keys.ts';
+import { Op } from '@flotilla/wire';
+import { type PutManyOptions, pairsOf, putMany } from '../calls/many-keys.ts';
+import { admitted } from '../calls/pending.ts';
 import type { ScanRange } from '../calls/ranges.ts';
+import { asScan, type Scan } from '../calls/scan.ts';
 import type { Scope } from '../calls/scope.ts';
+import { write } from '../calls/single-key.ts';
 import { InvalidArgumentError, InvalidValueError } from '../errors.ts';
 import { checkOptions, typeName } from '../options/check.ts';
-import { updateRules } from '../options/rules.ts';
+import { updateRules, viewIncrementRules } from '../options/rules.ts';
 import type { WriteOptions } from '../options/write.ts';
 import type { CallOptions, ReadOptions, WriteResult } from '../promise-operations.ts';
+import { traced } from '../telemetry.ts';
 import type { CommitOptions, TransactionResult, Tx } from '../transactions/types.ts';
 import type { Bytes, KeyInfo, KeyRecord } from '../values.ts';
 import type { Watch, WatchOptions } from '../watch/watch.ts';
@@ -13,6 +18,8 @@ import { JsonCodec, orThrow } from './codec.ts';
 import { JsonMirror, type JsonMirrorOptions } from './mirror.ts';
 import { JsonTx } from './transaction.ts';
 import type {
+  JsonIncrementOptions,
+  JsonIncrementResult,
   JsonOptions,
   JsonRecord,
   JsonScanRange,
@@ -27,12 +34,13 @@ interface UntypedCalls {
   get(key: Bytes, options?: ReadOptions): Promise<KeyRecord | undefined>;
   getMany(keys: Iterable<Bytes>, options?: ReadOptions): Promise<(KeyRecord | undefined)[]>;
   put(key: Bytes, value: Bytes, options?: WriteOptions): Promise<WriteResult>;
-  putMany(entries: Entries, options?: PutManyOptions): Promise<void>;
+  increment(key: Bytes, by: number | bigint, options: JsonIncrementOptions): Promise<JsonIncrementResult>;
+  exists(key: Bytes, options?: ReadOptions): Promise<boolean>;
   delete(key: Bytes, options?: WriteOptions): Promise<WriteResult>;
   scan(options: ScanRange): AsyncIterable<KeyRecord>;
   transaction<R>(body: (tx: Tx) => Promise<R>, options?: CallOptions): Promise<R>;
   watch(options: WatchOptions): Watch;
-  keys(options?: ScanRange): AsyncGenerator<KeyInfo, void, undefined>;
+  keys(options?: ScanRange): Scan<KeyInfo>;
   count(options?: ScanRange): Promise<number>;
 }
 
@@ -86,6 +94,11 @@ export class JsonView<T, Input = T> {
     return record && orThrow(await this.#codec.decode(record));
   }
 
+  /** Returns whether a key exists, even if its value is invalid. */
+  exists(key: Bytes, options?: ReadOptions): Promise<boolean> {
+    return this.#raw.exists(key, options);
+  }
+
   /** Returns the records in the order of `keys`. Not a snapshot. */
   async getMany(keys: Iterable<Bytes>, options?: ReadOptions): Promise<(JsonRecord<T> | undefined)[]> {
     const records = await this.#raw.getMany(keys, options);
@@ -98,21 +111,58 @@ export class JsonView<T, Input = T> {
   async put(key: Bytes, value: Input, options?: JsonWriteOptions): Promise<JsonWriteResult<T>> {
     checkCondition(options);
     const { text, validation } = this.#codec.encode(key, value);
-    if (validation !== undefined) await validation;
-    return this.#resultOf(await this.#raw.put(key, text, options));
+    if (validation === undefined) return this.#resultOf(await this.#raw.put(key, text, options));
+    // A refused call does not await its validation.
+    validation.catch(() => {});
+    const scope = this.#scope;
+    const put = async (): Promise<WriteResult> => {
+      await validation;
+      return await traced(scope, 'put', write(scope, Op.put, key, text, options), key);
+    };
+    return this.#resultOf(await admitted(scope.core, put));
   }
 
   /** Validates all values, and then sets the keys in no particular order. Not atomic. */
   async putMany(
     entries: Iterable<readonly [Bytes, Input]> | Readonly<Record<string, Input>>,
-    options?: PutManyOptions,
+    options: PutManyOptions = {},
   ): Promise<void> {
     const encode = async ([key, value]: readonly [Bytes, Input]): Promise<[Bytes, string]> => {
       const { text, validation } = this.#codec.encode(key, value);
       await validation;
       return [key, text];
     };
-    await this.#raw.putMany(await Promise.all(pairsOf(entries).map(encode)), options);
+    const scope = this.#scope;
+    await admitted(scope.core, async () => {
+      const pairs = await Promise.all(pairsOf(entries).map(encode));
+      await traced(scope, 'putMany', putMany(scope, pairs, options), pairs);
+    });
+  }
+
+  /**
+   * Atomically adds `by` (default: 1) to a value that is a 64-bit integer. An absent key counts as 0. With a schema, it is a
+   * transaction that validates the sum.
+   */
+  async increment(
+    key: Bytes,
+    by: number | bigint = 1,
+    options: JsonIncrementOptions = {},
+  ): Promise<JsonIncrementResult> {
+    checkOptions('increment', options, viewIncrementRules);
+    const { timeout, signal, ttl, initialTtl, min, max } = options;
+    const limits = { timeout, signal } as CallOptions;
+    const update = { ttl, initialTtl, min, max } as JsonIncrementOptions;
+    if (!this.#codec.hasSchema) {
+      const { value, text } = await this.#raw.increment(key, by, { ...limits, ...update });
+      return { value, text };
+    }
+    return await this.#raw.transaction(async (tx) => {
+      tx.increment(key, by, update);
+      const text = ((await tx.get(key)) as KeyRecord).text();
+      const value = Number(text);
+      await this.#codec.encode(key, value).validation;
+      return { value, text };
+    }, limits);
   }
 
   /** Deletes a key. Succeeds if the key is absent or its value is invalid. */
@@ -122,17 +172,12 @@ export class JsonView<T, Input = T> {
   }
 
   /** Iterates over a range in key order; by default, over the whole view. Not a snapshot. */
-  async *scan(options: JsonScanRange = {}): AsyncGenerator<JsonRecord<T>, void, undefined> {
-    const [onInvalid, range] = splitHandler(options);
-    for await (const record of this.#raw.scan(range)) {
-      const decoded = await this.#codec.decode(record);
-      if (decoded instanceof InvalidValueError && onInvalid !== undefined) onInvalid(decoded);
-      else yield orThrow(decoded);
-    }
+  scan(options: JsonScanRange = {}): Scan<JsonRecord<T>> {
+    return asScan(this.#scan(options), this.#scope.core);
   }
 
   /** Like `scan`, without reading or validating the values. */
-  keys(options?: ScanRange): AsyncGenerator<KeyInfo, void, undefined> {
+  keys(options?: ScanRange): Scan<KeyInfo> {
     return this.#raw.keys(options);
   }
 
@@ -193,6 +238,15 @@ export class JsonView<T, Input = T> {
   async mirror(options: JsonMirrorOptions = {}): Promise<JsonMirror<T>> {
     const [onInvalid, rest] = splitHandler(options);
     return await JsonMirror.open(this.#scope, this.#codec, orWholeView(rest), onInvalid);
+  }
+
+  async *#scan(options: JsonScanRange): AsyncGenerator<JsonRecord<T>, void, undefined> {
+    const [onInvalid, range] = splitHandler(options);
+    for await (const record of this.#raw.scan(range)) {
+      const decoded = await this.#codec.decode(record);
+      if (decoded instanceof InvalidValueError && onInvalid !== undefined) onInvalid(decoded);
+      else yield orThrow(decoded);
+    }
   }
 
   /** Decodes the result of a write. The write was applied, so an invalid previous record must not look like a failure. */

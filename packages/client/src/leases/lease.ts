@@ -1,6 +1,7 @@
 import { FlotillaError } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
 import { NO_WAITER, Op, withWaiter } from '@flotilla/wire';
+import { admitted, tracked } from '../calls/pending.ts';
 import type { Scope } from '../calls/scope.ts';
 import { get, write } from '../calls/single-key.ts';
 import { type FailureCode, failure, hasLockQueues } from '../core/index.ts';
@@ -80,6 +81,7 @@ export class HeldLease implements Lease {
     this.#terms = terms;
     this.#version = token;
     this.#stopListening = scope.core.onClosed(() => this.#end('the client was closed'));
+    scope.core.work.holdings.add(this);
     this.#extend(sentAtMs);
   }
 
@@ -91,7 +93,7 @@ export class HeldLease implements Lease {
 
   release(): Promise<void> {
     this.#end('it was released');
-    this.#released ??= this.#delete().catch((error) => {
+    this.#released ??= tracked(this.#scope.core, this.#delete()).catch((error) => {
       this.#released = undefined;
       throw error;
     });
@@ -132,6 +134,7 @@ export class HeldLease implements Lease {
   #end(why: string): void {
     this.#clearTimers();
     this.#stopListening();
+    this.#scope.core.work.holdings.delete(this);
     if (this.#ended.signal.aborted) return;
     const message = `the lease on "${textOf(this.#terms.key)}" has ended because ${why}: stop using it`;
     this.#ended.abort(new LeaseLostError(message, { details: { token: this.token } }));
@@ -227,9 +230,10 @@ export async function acquire(
   // The write outlasts the caller's limits, so that a late grant can be released.
   const options = { ttl, ifAbsent: true, timeout: Math.max(timeout ?? 0, core.settings.timeoutMs) };
   const operand = op === Op.put ? terms.value : withWaiter(NO_WAITER, terms.value);
-  const granting = write(scope, op, terms.key, operand, options).then(
-    ({ version }) => new HeldLease(scope, terms, version, sentAtMs),
-  );
+  const granting = admitted(core, async () => {
+    const { version } = await write(scope, op, terms.key, operand, options);
+    return new HeldLease(scope, terms, version, sentAtMs);
+  });
   const lease = await awaitGrant(scope, granting, timeout === options.timeout ? undefined : timeout, signal);
   return usable(lease, terms);
 }

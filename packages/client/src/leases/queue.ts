@@ -32,6 +32,7 @@ export async function waitInQueue(
     const stopListening = (): void => {
       unwatch();
       ignoreClose();
+      ignoreDrain();
       if (timer !== undefined) timers.clear(timer);
     };
     const giveUp = (code: FailureCode, message: string, cause?: unknown): void => {
@@ -67,7 +68,9 @@ export async function waitInQueue(
       );
     const timer = timeoutMs > TIMER_MS_MAX ? undefined : timers.set(timeoutMs, late);
     const unwatch = watchSignal(signal, { giveUp });
-    const ignoreClose = core.onClosed(() => giveUp('closed', 'the client was closed'));
+    const onClose = (): void => giveUp('closed', 'the client was closed');
+    const ignoreClose = core.onClosed(onClose);
+    const ignoreDrain = core.work.onDrain(onClose);
     waiter.start();
   });
   return hold(scope, terms, token, sentAtMs);

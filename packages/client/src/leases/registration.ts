@@ -42,10 +42,14 @@ export class Registration extends Emitter<RegistrationEvents> implements Lease {
   private constructor(scope: Scope, terms: Terms, lease: Lease) {
     super();
     this.#lease = lease;
-    this.#stopped = this.#maintain(scope, terms).then(
-      () => this.emit('close', undefined),
-      (error) => this.emit('close', this.#stop.signal.aborted ? undefined : error),
-    );
+    const { holdings } = scope.core.work;
+    holdings.add(this);
+    this.#stopped = this.#maintain(scope, terms)
+      .finally(() => holdings.delete(this))
+      .then(
+        () => this.emit('close', undefined),
+        (error) => this.emit('close', this.#stop.signal.aborted ? undefined : error),
+      );
   }
 
   /** The fencing token of the latest lease. */

@@ -1,4 +1,5 @@
 import { FlotillaError } from '@flotilla/base';
+import { admitted } from '../calls/pending.ts';
 import type { Scope } from '../calls/scope.ts';
 import { get } from '../calls/single-key.ts';
 import { hasLockQueues } from '../core/index.ts';
@@ -41,7 +42,7 @@ export async function waitForLease(
     while (timeLeft() > 0) {
       try {
         if (await hasQueues(scope, key, limits()))
-          return await waitInQueue(scope, terms, Math.max(1, timeLeft()), signal);
+          return await admitted(core, () => waitInQueue(scope, terms, Math.max(1, timeLeft()), signal));
         // A waiter reads first, because a failed write costs a log entry.
         const isFree = changes === undefined || (await get(scope, key, limits())) === undefined;
         if (isFree) return await acquire(scope, key, terms.value, { ...limits(), ttl });

@@ -186,6 +186,15 @@ export const updateRules: OptionRules = {
   suggest: () => 'use, for example, { ttl: 5000 }',
 };
 
+export const viewIncrementRules: OptionRules = {
+  ...txIncrementRules,
+  names: [...txIncrementRules.names, ...call],
+  harmful: new Map([
+    ...(txIncrementRules.harmful ?? []),
+    ...adviceByName({ 'use transaction()': `${CONDITIONS} nx xx previous applyOnce ${PREVIEWS}` }),
+  ]),
+};
+
 export const adminReadRules: OptionRules = {
   names: [...call, 'all', 'gid', 'onProgress'],
   booleans: ['all'],
@@ -286,6 +295,8 @@ export const connectRules: OptionRules = {
     'set it inside the tls option': 'postQuantum tlsPostQuantum',
   }),
 };
+
+export const closeRules: OptionRules = { names: ['drain', ...call], booleans: ['drain'] };
 
 export const tlsRules: OptionRules = {
   names: ['ca', 'cert', 'key', 'postQuantum'],

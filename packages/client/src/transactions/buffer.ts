@@ -10,6 +10,7 @@ import {
 } from '@flotilla/wire';
 import { getMany, listOf, peekMany } from '../calls/many-keys.ts';
 import { iterate } from '../calls/ranges.ts';
+import { asScan, type Scan } from '../calls/scan.ts';
 import type { Scope } from '../calls/scope.ts';
 import { get } from '../calls/single-key.ts';
 import { type Contender, type KeyRange, type PlacedCheck, ScanCursor } from '../core/index.ts';
@@ -149,8 +150,8 @@ export class TransactionBuffer implements ListingTx {
     return results;
   }
 
-  scan(options: TxRange = {}): AsyncGenerator<KeyRecord, void, undefined> {
-    return this.scanOf(this.#scope.keys, options);
+  scan(options: TxRange = {}): Scan<KeyRecord> {
+    return asScan(this.scanOf(this.#scope.keys, options));
   }
 
   /** Scans a range of `keys`, which lie within those of the transaction. The records have the transaction's keys. */
@@ -160,7 +161,11 @@ export class TransactionBuffer implements ListingTx {
     yield* this.#scan(keys.range(options), options, false);
   }
 
-  async *keys(options: TxRange & { readonly after?: Bytes } = {}): AsyncGenerator<KeyInfo, void, undefined> {
+  keys(options: TxRange & { readonly after?: Bytes } = {}): Scan<KeyInfo> {
+    return asScan(this.#scanKeys(options));
+  }
+
+  async *#scanKeys(options: TxRange & { readonly after?: Bytes }): AsyncGenerator<KeyInfo, void, undefined> {
     this.#checkOpen();
     checkOptions('a scan in a transaction', options, txKeysRules);
     const { keys } = this.#scope;

@@ -1,4 +1,5 @@
 import { FlotillaError, isTooLate } from '@flotilla/base';
+import { admitted } from '../calls/pending.ts';
 import type { Scope } from '../calls/scope.ts';
 import { TimeLimit } from '../calls/time-limit.ts';
 import { type Conflict, Contender, type Footprint, newPriority } from '../core/index.ts';
@@ -199,7 +200,11 @@ export class OpenTransaction extends TransactionBuffer {
   }
 
   commit(): Promise<CommitResult | undefined> {
-    return traced(this.#scope, 'commit', this.apply(false));
+    return traced(
+      this.#scope,
+      'commit',
+      admitted(this.#scope.core, () => this.apply(false)),
+    );
   }
 
   /** Commits without publishing a call. The repeat of an atomic request must have the same checks and writes. */

@@ -1,3 +1,4 @@
+import type { Scan } from '../calls/scan.ts';
 import type { IncrementBounds, UpdateOptions } from '../options/update.ts';
 import type { WriteOptions } from '../options/write.ts';
 import type { CallOptions } from '../promise-operations.ts';
@@ -113,7 +114,9 @@ export interface Tx {
 /** A transaction from `Db`, which can also list keys. Other implementations of `Tx` need not. */
 export interface ListingTx extends Tx {
   /** Like `scan`, without reading the values. `after` skips all keys up to and including that one. */
-  keys(range: TxRange & { readonly after?: Bytes }): AsyncIterable<KeyInfo>;
+  keys(range: TxRange & { readonly after?: Bytes }): Scan<KeyInfo>;
+  /** Iterates over a range in key order. */
+  scan(range: TxRange): Scan<KeyRecord>;
 }
 
 /** A transaction from `begin`, which the caller ends. Disposing of it rolls it back. */

@@ -1,0 +1,26 @@
+import type { ClientCore } from '../core/index.ts';
+import { ClosedError } from '../errors.ts';
+import { rejection } from '../rejection.ts';
+
+/** Records the calls that `close({ drain: true })` waits for. Reads and writes of one key record themselves, which is cheaper. */
+
+/** Returns the rejection of a new call, or undefined if the client accepts it. */
+export function refusal(core: ClientCore): Promise<never> | undefined {
+  if (!core.work.isDraining) return undefined;
+  return Promise.resolve(rejection(new ClosedError('the client was closed, and accepts no new calls')));
+}
+
+/** Makes a drain wait for `work`. */
+export async function tracked<T>(core: ClientCore, work: Promise<T>): Promise<T> {
+  core.work.begin();
+  try {
+    return await work;
+  } finally {
+    core.work.end();
+  }
+}
+
+/** Starts a call that a drain waits for, unless the drain has already started. */
+export function admitted<T>(core: ClientCore, start: () => Promise<T>): Promise<T> {
+  return refusal(core) ?? tracked(core, start());
+}

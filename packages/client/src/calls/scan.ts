@@ -1,0 +1,21 @@
+import type { ClientCore } from '../core/index.ts';
+import { admitted } from './pending.ts';
+
+/** The results of a scan, in key order. They can be read once: with `for await`, or with `toArray`. */
+export interface Scan<T> extends AsyncGenerator<T, void, undefined> {
+  /** Returns all remaining results. They are held in memory, so give the scan of a large range a `limit`. */
+  toArray(): Promise<T[]>;
+}
+
+async function collect<T>(results: AsyncIterable<T>): Promise<T[]> {
+  const all: T[] = [];
+  for await (const result of results) all.push(result);
+  return all;
+}
+
+/** With `core`, `toArray` is a call of its own. A scan in a transaction is part of that call instead. */
+export function asScan<T>(results: AsyncGenerator<T, void, undefined>, core?: ClientCore): Scan<T> {
+  const scan = results as Scan<T>;
+  scan.toArray = () => (core === undefined ? collect(results) : admitted(core, () => collect(results)));
+  return scan;
+}
