@@ -1,12 +1,6 @@
 import { Buffer } from 'node:buffer';
 import { UsageError } from '@flotilla/base';
-import {
-  ClientCore,
-  type ClientOptions,
-  type ClientPorts,
-  type ReadOperation,
-  WriteOperation,
-} from '@flotilla/client/core';
+import { type ReadOperation, WriteOperation } from '@flotilla/client/core';
 import {
   decodeTransactionCommand,
   Flag,
@@ -156,24 +150,5 @@ function outcomeOf(operation: WriteOperation | ReadOperation): Outcome {
     default:
       // Rejected without effect, such as an increment of a non-numeric value.
       return { kind: 'not-applied' };
-  }
-}
-
-/** The production client core, with a hook that runs before each operation is submitted. */
-export class WatchedCore extends ClientCore {
-  readonly #onSubmit: (operation: WriteOperation | ReadOperation) => void;
-
-  constructor(
-    ports: ClientPorts,
-    options: ClientOptions,
-    onSubmit: (operation: WriteOperation | ReadOperation) => void,
-  ) {
-    super(ports, options);
-    this.#onSubmit = onSubmit;
-  }
-
-  override submit(operation: WriteOperation | ReadOperation): void {
-    this.#onSubmit(operation);
-    super.submit(operation);
   }
 }

@@ -1,5 +1,5 @@
-import { setImmediate } from 'node:timers';
 import { UsageError, type VirtualTime } from '@flotilla/base';
+import { realTimers } from '@flotilla/transport';
 import { ProcessGate } from '../world/process-gate.ts';
 
 /**
@@ -49,9 +49,9 @@ export class Programs {
     this.#explain = explain;
   }
 
-  /** True while virtual time passes. */
-  get isDriving(): boolean {
-    return this.#isDriving;
+  /** True while a program runs, so that virtual time passes. */
+  get isRunning(): boolean {
+    return this.#open.size > 0;
   }
 
   /** Signals an event that a program may be waiting for. */
@@ -145,5 +145,5 @@ export class Programs {
 
 /** Resolves when no microtask is left. */
 function microtasksDone(): Promise<void> {
-  return new Promise((resolve) => setImmediate(resolve));
+  return new Promise((resolve) => realTimers.setImmediate(resolve));
 }

@@ -1,4 +1,5 @@
 import { ConflictError, type Db } from '@flotilla/client';
+import { realTimers } from '@flotilla/transport';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { CheckFailure } from '../checkers/failure.ts';
 import { type TestCluster, type TestClusterOptions, testCluster } from './test-cluster.ts';
@@ -122,18 +123,28 @@ describe('time', () => {
     );
   });
 
-  test('a call pending outside a run triggers a warning', async () => {
-    vi.useFakeTimers();
-    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    try {
-      const db = cluster().client();
-      db.put('a', '1').catch(() => {});
-      vi.advanceTimersByTime(2_000);
-      expect(warn).toHaveBeenCalledWith(expect.stringContaining('use it within cluster.run'));
-    } finally {
-      warn.mockRestore();
-      vi.useRealTimers();
-    }
+  test('calls outside a run fail with advice, and the client stays usable', async () => {
+    const subject = cluster();
+    const db = subject.client();
+    const started = db.put('a', '1');
+    await subject.run(() => started);
+    const setTimeout = realTimers.setTimeout;
+    using _ = vi.spyOn(realTimers, 'setTimeout').mockImplementation((callback) => setTimeout(callback, 0));
+    const writes = ['a', 'b', 'c', 'd'].map((key) => ({ type: 'put', key, value: '2' }) as const);
+    for (const call of [
+      () => db.put('a', '2'),
+      () => db.get('a'),
+      () => db.scan().toArray(),
+      () => db.count(),
+      () => db.atomic({ writes }),
+      () => db.transaction((tx) => tx.get('a')),
+      () => db.lock('job', { ttl: 5_000 }),
+      () => db.watch({ key: 'a' }).ready,
+      () => db.admin.status(),
+    ])
+      await expect(call(), String(call)).rejects.toThrow('outside cluster.run');
+    expect((await subject.run(() => db.get('a')))?.text()).toBe('1');
+    subject.check();
   });
 });
 

@@ -7,9 +7,11 @@ import { SimCluster } from '../sim-cluster.ts';
 import { EventKind } from '../world/event-log.ts';
 import type { RegionLayout } from '../world/sim-regions.ts';
 import type { SimStore } from '../world/sim-store.ts';
-import { CallHistory, WatchedCore } from './call-history.ts';
+import { CallHistory } from './call-history.ts';
 import { Programs, WakingGate } from './programs.ts';
+import { StalledCalls } from './stalled-calls.ts';
 import { planStorm, type StormKind, stormKinds } from './storm.ts';
+import { WatchedCore } from './watched-core.ts';
 
 export interface TestClusterOptions {
   /** Seed for all random choices: an integer from 0 to 2^32 - 1. Default: 1. */
@@ -50,8 +52,6 @@ const WITHIN_MS = 60_000;
 const CLIENT_TIMEOUT_MS = 10_000;
 const GROUPS_MAX = 64;
 const STORY_EVENTS = 30;
-/** Real time after which a call pending outside `run` triggers a warning. */
-const STALLED_CALL_MS = 1_000;
 
 /** Creates a bootstrapped in-process cluster on virtual time. See docs/guide/testing-applications.md. */
 export function testCluster(options: TestClusterOptions = {}): TestCluster {
@@ -71,12 +71,12 @@ export class TestCluster implements Disposable {
   readonly #history: CallHistory | undefined;
   readonly #clients = new Map<string, Db>();
   readonly #random: Prng;
+  readonly #stalled = new StalledCalls();
   #partitions = 0;
   #storms = 0;
   /** The first check failure. The cluster is unusable afterward. */
   #broken: CheckFailure | undefined;
   #isClosed = false;
-  #stallTimer: NodeJS.Timeout | undefined;
 
   constructor(options: TestClusterOptions) {
     const { seed = 1, stores = 3, groups = 2, shards = 16 } = options;
@@ -119,9 +119,9 @@ export class TestCluster implements Disposable {
     const client = this.#cluster.addClient(name, wholeNumber('timeout', timeout, 1, 3_600_000), {
       gate: new WakingGate(() => this.#programs.wake()),
       makeCore: (ports, settings) => {
-        return new WatchedCore(ports, settings, (operation) => {
-          this.#history?.watch(name, operation);
-          this.#warnIfStalled();
+        return new WatchedCore(ports, settings, (fail, operation) => {
+          if (operation !== undefined) this.#history?.watch(name, operation);
+          if (!this.#programs.isRunning && !this.#isClosed) this.#stalled.add(fail);
         });
       },
     });
@@ -139,6 +139,7 @@ export class TestCluster implements Disposable {
    */
   run<T>(program: () => PromiseLike<T> | T, options: RunOptions = {}): Promise<T> {
     if (this.#isClosed) return Promise.reject(closed());
+    this.#stalled.clear();
     return this.#programs.run(program, wholeNumber('withinMs', options.withinMs ?? WITHIN_MS, 1, 1e9));
   }
 
@@ -148,6 +149,7 @@ export class TestCluster implements Disposable {
     if (!(ms >= 0 && ms <= 1e9)) {
       return Promise.reject(new UsageError(`time can advance by 0 to 10^9 ms, not by ${ms}`));
     }
+    this.#stalled.clear();
     return this.#programs.run(() => this.#programs.sleep(ms), ms + 1);
   }
 
@@ -336,9 +338,9 @@ export class TestCluster implements Disposable {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    clearTimeout(this.#stallTimer);
     this.#programs.end(closed());
     for (const client of this.#cluster.clients) client.close();
+    this.#stalled.clear();
   }
 
   [Symbol.dispose](): void {
@@ -412,19 +414,6 @@ export class TestCluster implements Disposable {
     const lines = story.length > 0 ? story : this.story();
     const head = `${checker}: ${message} (seed ${this.seed}, after ${time.monoMs().toFixed(1)} ms)`;
     return new CheckFailure(checker, [head, ...lines.map((line) => `  ${line}`)].join('\n'), lines, atMs);
-  }
-
-  /** Warns about a call awaited outside `run`, which would otherwise hang silently. */
-  /** The timer keeps the process alive. Otherwise Node.js would exit first, and report only an unsettled promise. */
-  #warnIfStalled(): void {
-    if (this.#programs.isDriving || this.#stallTimer !== undefined) return;
-    this.#stallTimer = setTimeout(() => {
-      this.#stallTimer = undefined;
-      if (this.#programs.isDriving || this.#isClosed || this.#openCount === 0) return;
-      process.emitWarning(
-        'a call to a test cluster is pending while virtual time is stopped: use it within cluster.run',
-      );
-    }, STALLED_CALL_MS);
   }
 }
 
