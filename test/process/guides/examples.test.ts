@@ -46,7 +46,7 @@ test('every example in the help and the README is a valid command', async () => 
   const { cwd, env } = makeShellContext(cluster.endpoints);
   writeFileSync(join(cwd, 'entry.txt'), 'entry\n');
   writeFileSync(join(cwd, 'records.jsonl'), '{"key":"user:1","value":{"name":"a"}}\n');
-  writeFileSync(join(cwd, 'users.csv.gz'), gzipSync('id,name\nuser:2,b\n'));
+  writeFileSync(join(cwd, 'users.csv.gz'), gzipSync('id,name\n2,b\n'));
   const examples = (await Promise.all(commands.map(examplesOf))).flat();
   expect(examples).toHaveLength(2 * commands.length);
   const ofReadme = linesOfReadme();
