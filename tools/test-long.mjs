@@ -45,7 +45,10 @@ const suites = {
   backup: [vitest('test/process/backup/backup.long'), { FLOTILLA_SEED: seed }],
   points: [vitest('test/process/backup/points.long'), { FLOTILLA_SEED: seed }],
   // The production guide and the runbook for deleted keys, with 20,000 records and the default interval between points.
-  'deleted-keys': [vitest('test/process/guides/production', '-t', 'runbook'), { FLOTILLA_FULL_SIZE: '1' }],
+  'deleted-keys': [
+    vitest('test/process/guides/production', '-t', 'deleted keys'),
+    { FLOTILLA_FULL_SIZE: '1' },
+  ],
   // Five million records on three stores, then six, then three again, with a doubling, transfers and kill -9.
   'scale-out': [vitest('test/process/sharding/scale-out.long'), { FLOTILLA_SEED: seed }],
   'scaling-seeds': [vitest('test/sim/scaling'), { FLOTILLA_SEED: seed, FLOTILLA_SCALING_SEEDS: '300' }],

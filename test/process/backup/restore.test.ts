@@ -137,8 +137,9 @@ async function metricOf(name: string, address = source.endpoints[0]): Promise<nu
 test("the commands in the alert's runbook reset the backup age", async () => {
   const runbook = readFileSync(join(root, 'docs/runbooks/backup-too-old.md'), 'utf8');
   const commands = [...runbook.matchAll(/(?<=^|`)flotilla [^`\n]+/gm)].map(([command]) => command);
-  expect(commands).toContain('flotilla backup create DEST');
+  expect(commands).toContain('flotilla backup create DEST --encryption-key KEY');
   const shell = makeShellContext(source.endpoints);
+  await runStep({ command: 'flotilla cert encryption-key && mv certs/*.key KEY', expected: [] }, shell);
   const startedAt = Math.floor(Date.now() / 1000);
   for (const command of commands) await runStep({ command, expected: [] }, shell);
   await until(

@@ -12,6 +12,7 @@ import { freePorts, removeDirectories } from '../../support/process/resources.ts
 import { endAll, Running, root } from '../../support/process/running.ts';
 import { makeShellContext, runProgram, type ShellContext } from '../../support/process/shell.ts';
 import { until } from '../../support/process/waits.ts';
+import { expectRunbooksRun } from './runbooks.ts';
 
 // Follows `docs/operations/production.md` on loopback. Neither systemd nor a container engine runs, so the tests
 // start the commands that the unit and the Compose file describe.
@@ -28,6 +29,7 @@ const has = (program: string): boolean => spawnSync(program, ['--version']).stat
 
 const guide = read('docs/operations/production.md');
 const settings = read('deploy/systemd/store.yaml');
+const withoutBootstrap = settings.replace(/^(?:bootstrap|shards):.*$/gm, '');
 const unit = read('deploy/systemd/flotilla@.service');
 const archiverUnit = read('deploy/systemd/flotilla-archiver.service');
 /** The long suite waits for points at the default interval, and deletes the whole dataset. */
@@ -38,7 +40,7 @@ let port: number;
 let shell: ShellContext;
 
 beforeEach(async () => {
-  port = await freePorts(3);
+  port = await freePorts(4);
   shell = makeShellContext([1, 2, 3].map(address));
 });
 afterEach(endAll);
@@ -50,15 +52,15 @@ function address(store: number): string {
 
 function ownAddresses(text: string): string {
   return text
-    .replace(/(?:10\.0\.0\.|\bs)([123]):7401/g, (_, store) => address(Number(store)))
+    .replace(/(?:10\.0\.0\.|\bs)([1-4]):7401/g, (_, store) => address(Number(store)))
     .replace(/127\.0\.0\.1:740([123])/g, (_, store) => address(Number(store)))
     .replaceAll(':740$n', () => `:$((${port - 1} + n))`);
 }
 
-/** The last code block in this language under a heading. */
-function block(heading: string, language = 'sh'): string {
+/** A code block in this language under a heading, by default the last. */
+function block(heading: string, language = 'sh', at = -1): string {
   const section = guide.split(/^##+ /m).find((text) => text.startsWith(`${heading}\n`));
-  const code = snippetsOf(section ?? '', language).at(-1)?.code;
+  const code = snippetsOf(section ?? '', language).at(at)?.code;
   if (code === undefined) throw new Error(`the guide has no ${language} block under "${heading}"`);
   return code;
 }
@@ -97,7 +99,7 @@ test('the guide quotes the settings, which are valid with and without the lines 
   const load = (text: string) =>
     loadConfig({ flags: {}, environment: {}, file: { path: 's1.yaml', text } }).config;
   expect(load(settings)).toMatchObject({ id: 's1', insecure: false, bootstrap: ['s1', 's2', 's3'] });
-  expect(load(settings.replace(/^(?:bootstrap|shards):.*$/gm, ''))).toMatchObject({ bootstrap: [] });
+  expect(load(withoutBootstrap)).toMatchObject({ bootstrap: [] });
   expect(unit).toContain(
     `StateDirectory=${load(settings).data.replace('/var/lib/', '').replace('s1', '%i')}\n`,
   );
@@ -125,20 +127,34 @@ test("the archiver's unit restarts it without limit during an outage, but not af
   expect(archiverUnit).toContain('\nStartLimitIntervalSec=0\n');
 });
 
-test("the settings and the unit's command start a secured cluster", async () => {
-  await outputOf(paste(block('2. Create certificates')));
+/** Starts a store with the unit's command and an edited copy of the settings. */
+function startStore(store: number, text: string): Running {
   const ownPaths = (text: string): string =>
     text.replaceAll('/etc/flotilla', 'certs').replaceAll('/var/lib/flotilla', 'data');
   const command = /^ExecStart=(.*)$/m.exec(unit)?.[1]?.replace(INSTALLED, 'flotilla') ?? '';
-  for (const store of [1, 2, 3]) {
-    const edited = settings.replace(/^id:.*?^node:.*?$/ms, (own) =>
-      own.replace(/(?<=s|10\.0\.0\.|machine-)1\b/g, String(store)),
-    );
-    writeFileSync(join(shell.cwd, 'certs', `s${store}.yaml`), ownPaths(ownAddresses(edited)));
-    paste(`exec ${ownPaths(command).replace('%i', `s${store}`)}`);
-  }
+  const edited = text.replace(/^id:.*?^node:.*?$/ms, (own) =>
+    own.replace(/(?<=s|10\.0\.0\.|machine-)1\b/g, String(store)),
+  );
+  writeFileSync(join(shell.cwd, 'certs', `s${store}.yaml`), ownPaths(ownAddresses(edited)));
+  return paste(`exec ${ownPaths(command).replace('%i', `s${store}`)}`);
+}
+
+test("the unit's command starts a secured cluster, which gets a fourth store and runs the alerts' runbooks", async () => {
+  await outputOf(paste(block('2. Create certificates')));
+  for (const store of [1, 2, 3]) startStore(store, settings);
   await expectSecuredCluster(block('With systemd'));
-});
+  const credentials = snippetsOf(read('docs/runbooks/README.md'), 'sh')[0]?.code ?? '';
+  const asAdmin = (...commands: readonly string[]): Running => paste(credentials, ...commands);
+  const archiver = asAdmin(`trap 'kill $(jobs -p); wait' EXIT`, block('7. Record restore points'), 'wait');
+  await archiver.line(/^verified backup/);
+
+  await outputOf(paste(block('Adding a store', 'sh', 0)));
+  const fourth = startStore(4, withoutBootstrap);
+  await fourth.line(/ is ready/);
+  await outputOf(asAdmin(block('Adding a store')));
+
+  await expectRunbooksRun(asAdmin, { id: 's4', address: address(4), running: fourth });
+}, 600_000);
 
 /** Deletes keys of the secured cluster, and pastes the commands of the runbook. */
 async function expectRunbookRestoresKeys(): Promise<void> {
