@@ -1,9 +1,10 @@
-import { readFileSync } from 'node:fs';
+import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { openRaft, type State } from '@flotilla/library';
 import { type RunningStore, startStore } from '@flotilla/server';
 import { loadConfig } from '@flotilla/server/config';
 import { afterEach, expect, test, vi } from 'vitest';
+import { Authority } from '../security/certificates.ts';
 import { freePorts, occupy, removeDirectories, temporaryDirectory } from '../support/process/resources.ts';
 
 const patient = { timeoutMs: 120_000 };
@@ -96,4 +97,36 @@ test("a store and a node refuse each other's directories and connections", async
     problem: 'other-store',
   });
   expect(identities()).toEqual(before);
+});
+
+test('with TLS, only nodes with a certificate of the cluster are connected', async () => {
+  const [authority, foreign] = [await Authority.make(), await Authority.make('another one')];
+  const peers = await peersOf('a', 'b', 'c');
+  const open = async (id: string, issuer: Authority, name = id) => {
+    const tls = { ca: issuer.ca, ...(await issuer.issue([`flotilla://seats/store/${name}`])) };
+    return openRaft({ id, peers, tls, dataDir: temporaryDirectory(), apply: book });
+  };
+  await expect(open('a', authority, 'b')).rejects.toThrow('flotilla://seats/store/a');
+  await using a = await open('a', authority);
+  await using b = await open('b', authority);
+  const stranger = await open('c', foreign);
+  await vi.waitFor(() => expect(a.status().problem).toMatch(/node c at .*certificate/), eventually);
+  await stranger.close();
+  await using c = await open('c', authority);
+  await b.propose({ seat: '1A', user: 'u1' }, patient);
+  expect(await c.read((state) => state.get('1A'), patient)).toBe('u1');
+});
+
+test('a node on an older copy of its directory is refused, and learns the remedy', async () => {
+  const peers = await peersOf('a', 'b');
+  const [original, copy] = [temporaryDirectory(), temporaryDirectory()];
+  await using a = await openRaft({ id: 'a', peers, dataDir: temporaryDirectory(), apply: book });
+  for (const seat of ['1A', '1B']) {
+    if (seat === '1B') cpSync(original, copy, { recursive: true });
+    await using b = await openRaft({ id: 'b', peers, dataDir: original, apply: book });
+    await b.propose({ seat, user: 'u1' }, patient);
+  }
+  await using outdated = await openRaft({ id: 'b', peers, dataDir: copy, apply: book });
+  await vi.waitFor(() => expect(outdated.status().problem).toContain('an older copy'), eventually);
+  expect(a.status().members).toContainEqual(expect.objectContaining({ id: 'b', isConnected: false }));
 });

@@ -56,6 +56,8 @@ export async function openRaft(
     await directory.close();
   };
   try {
+    // A crash may have come between the two writes of `storeClusterId`.
+    if (directory.identity !== undefined) await directory.raiseFormat(STORAGE_FORMAT);
     if (listen !== undefined)
       listener = await openListener(network, listen, (socket, path) => assembled?.accept(socket, path));
     const peers = { ...(listener && { [id]: listener.address }), ...options.peers };

@@ -192,7 +192,8 @@ export class NodeCore {
     this.#isStopped = true;
     this.#failure = failure;
     this.#context.host.stop();
-    if (failure !== undefined) this.#context.ports.log.log('error', 'node-stopped', { error: failure });
+    if (failure !== undefined)
+      this.#context.ports.log.log('error', 'node-stopped', { reason: failure.message, error: failure });
     for (const call of this.#calls) call.reject(this.#closedError(call));
     this.#options.onLeadership(false);
     this.#options.onStopped(failure);

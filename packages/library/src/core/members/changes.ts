@@ -110,9 +110,10 @@ export class MemberChanges {
 
   /** Starts the replacement of each member that has returned with an empty directory. */
   #replaceEmptyMembers(replica: Replica): void {
-    for (const [id, { clusterId, incarnation }] of this.#reports.received) {
+    for (const [id, report] of this.#reports.received) {
+      const { incarnation } = report;
       const places = replica.members.filter(({ storeId }) => storeId === id);
-      if (clusterId !== '' || places.length === 0 || this.candidates.includes(id)) continue;
+      if (report.replica !== undefined || places.length === 0 || this.candidates.includes(id)) continue;
       if (places.some(({ storeIncarnation }) => storeIncarnation === incarnation)) continue;
       this.#context.ports.log.log('info', 'member-replacing', { id, incarnation });
       this.#begin(
