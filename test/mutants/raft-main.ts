@@ -11,13 +11,13 @@ import { filesOf, root, type Suite } from './suites.ts';
 import { survivors } from './survivors.ts';
 import type { Verdict } from './verdict.ts';
 
-/** `npm run mutants -- raft`: mutants of the Raft core and the host, each of which must fail a test. */
+/** `npm run mutants -- raft`: mutants of the Raft core, the host and the library, each of which must fail a test. */
 
 /** Default number of mechanical mutants. */
 const COUNT = 100;
 
 const usage = `usage: npm run mutants -- raft [options]
-mutates the Raft core and the lease code of the host, one rule at a time, and runs the test suites
+mutates the Raft core, the lease code of the host and the library, one rule at a time, and runs the test suites
   --only TEXT    mutants whose name contains TEXT (may be repeated); names of mechanical ones begin with a file
   --count N      mechanical mutants (default ${COUNT})
   --seed N       seed for sampling them (default 1)

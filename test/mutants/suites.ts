@@ -6,12 +6,13 @@ import { fileURLToPath } from 'node:url';
 
 export const root: string = fileURLToPath(new URL('../..', import.meta.url));
 
-/** `host` covers lease safety. */
-export type Suite = 'raft' | 'host';
+/** `host` covers lease safety, and `library` the rules of `flotilla/raft`. */
+export type Suite = 'raft' | 'host' | 'library';
 
 const FOLDERS: Readonly<Record<Suite, readonly string[]>> = {
   raft: ['packages/raft/src', 'test/conformance'],
   host: ['packages/host/src', 'test/host'],
+  library: ['test/library'],
 };
 
 /** Broad or slow test files, which run only if no other file has killed the mutant. */

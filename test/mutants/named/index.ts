@@ -2,6 +2,7 @@ import { commits } from './commits.ts';
 import { elections, preVotes } from './elections.ts';
 import { flow } from './flow.ts';
 import { leases } from './leases.ts';
+import { library } from './library.ts';
 import { membership, transfers } from './membership.ts';
 import type { Mutant } from './mutant.ts';
 import { reads, tickLeases } from './reads.ts';
@@ -23,4 +24,5 @@ export const mutants: readonly Mutant[] = [
   ...tickLeases,
   ...writes,
   ...leases,
+  ...library,
 ];

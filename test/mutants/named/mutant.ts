@@ -1,7 +1,7 @@
 import type { Patch } from '@flotilla/testkit/internal';
 import type { Suite } from '../suites.ts';
 
-/** A change to the Raft core or the host that violates one rule. */
+/** A change to the Raft core, the host or the library that violates one rule. */
 export interface Mutant {
   readonly name: string;
   /** The correct behaviour. */

@@ -1,0 +1,77 @@
+import { changeOf, type Mutant, mutantsOf } from './mutant.ts';
+
+const machine = changeOf('library/core/state/machine.ts');
+const transaction = changeOf('library/core/state/transaction.ts');
+const session = changeOf('library/core/proposals/session.ts');
+const divergence = changeOf('library/core/divergence.ts');
+const bootstrap = changeOf('library/core/members/bootstrap.ts');
+const core = changeOf('library/core/node-core.ts');
+
+const OWN = 'decision 150';
+
+/** The guarantees of `flotilla/raft`. */
+export const library: readonly Mutant[] = mutantsOf('library', [
+  [
+    'library-repeat-applied',
+    'a proposal that is sent again applies once',
+    OWN,
+    machine('body.sequence !== session.sequence + 1', 'body.sequence > session.sequence + 1'),
+  ],
+  [
+    'library-sent-call-not-applied',
+    'a proposal that was sent has an unknown outcome',
+    OWN,
+    session("      call.outcome = 'unknown';\n", ''),
+  ],
+  [
+    'library-throw-keeps-writes',
+    'the writes of a command that throws are undone',
+    OWN,
+    machine(
+      'if (attempt.isOk) transaction.commit(digest);',
+      'transaction.commit(digest);\n    if (attempt.isOk);',
+    ),
+  ],
+  [
+    'library-throw-keeps-memory',
+    'an object in memory is rebuilt after a throw',
+    OWN,
+    machine('    else this.load();\n', ''),
+  ],
+  [
+    'library-storage-error-caught',
+    'an error of the storage is never the outcome of a command',
+    OWN,
+    transaction('      this.#fault ??= { cause };\n', ''),
+  ],
+  [
+    'library-digest-without-values',
+    'the digest covers the written values',
+    OWN,
+    transaction('        digest.bytes32(value);\n', ''),
+  ],
+  [
+    'library-majority-stops',
+    'only a replica that a majority contradicts stops',
+    OWN,
+    divergence('isMajority(1 + allies.length)', 'isMajority(2 + allies.length)'),
+  ],
+  [
+    'library-divergence-forgotten',
+    'a replica that has diverged stays stopped after a restart',
+    OWN,
+    core('    host.quarantine(replica, verdict.error.message);\n', ''),
+  ],
+  [
+    'library-empty-node-votes',
+    'a node that has lost its disk does not take its former Raft ID',
+    OWN,
+    bootstrap(' && place.storeIncarnation === incarnation', ''),
+  ],
+  [
+    'library-empty-node-founds',
+    'a node that has lost its disk lets its cluster reach it before it founds one',
+    OWN,
+    bootstrap('const ALONE_WAIT_MS = 2_500;', 'const ALONE_WAIT_MS = 0;'),
+  ],
+]);
