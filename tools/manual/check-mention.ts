@@ -104,19 +104,23 @@ async function flagError(words: readonly string[]): Promise<string | undefined> 
   return unknown === undefined ? undefined : `unknown option '${unknown}'`;
 }
 
+/** The parser prints help even for a command or an action that does not exist. */
+function helpError([name = '', action = '']: readonly string[]): string | undefined {
+  if (/^[a-z]/.test(name) && !specs.has(name)) return `unknown command '${name}'`;
+  const isUnknown = /^[a-z]/.test(action) && specs.get(name)?.choices?.includes(action) === false;
+  return isUnknown ? `unknown action "${action}"` : undefined;
+}
+
 /** Returns what is wrong with the command, if anything. */
 export async function checkMention({ kind, words: all }: Mention): Promise<string | undefined> {
   if (kind === 'short' && !isShortCommand(all)) return undefined;
   const words = kind === 'sentence' ? await commandInSentence(all) : all;
   const [name = '', second] = words;
   if (PLACEHOLDER.test(name)) return flagError(words);
+  if (name === 'help') return helpError(words.slice(1));
+  if (words.includes('--help')) return helpError(words);
   const choices = specs.get(name)?.choices;
   const isPlaceholder = PLACEHOLDER.test(second ?? '');
-  // The parser prints the help without looking at the other words.
-  const subject = name === 'help' ? second : words.includes('--help') ? name : undefined;
-  if (subject !== undefined && /^[a-z]/.test(subject) && !specs.has(subject))
-    return `unknown command '${subject}'`;
-  if (name === 'help') return undefined;
   const variants =
     isPlaceholder && choices !== undefined ? choices.map((action) => words.with(1, action)) : [words];
   const errors = await Promise.all(variants.map(kind === 'command' ? parserError : namingError));

@@ -73,6 +73,7 @@ const mistakes = [
   ['undrain STORE', "unknown command 'undrain'"],
   ['help undrain', "unknown command 'undrain'"],
   ['undrain --help', "unknown command 'undrain'"],
+  ['backup delete --help', 'unknown action "delete"'],
   ['drain STORE --revert', "unknown option '--revert'"],
   ['store --id s1 --directory DIR', "unknown option '--directory'"],
   ['backup delete DEST', 'unknown action "delete"'],
