@@ -28,7 +28,7 @@ function commandsOfRunbooks(): Set<string> {
   // The runbook for deleted keys has a test of its own.
   const pages = readdirSync(folder).filter((name) => name !== 'keys-deleted.md');
   const text = pages.map((name) => readFileSync(join(folder, name), 'utf8')).join('\n');
-  const commands = text.match(/^(?:flotilla|curl) .+|(?<=`)(?:flotilla|curl)\s[^`]+/gm) ?? [];
+  const commands = text.match(/(?<=^ *)(?:flotilla|curl) .+|(?<=`)(?:flotilla|curl)\s[^`]+/gm) ?? [];
   return new Set(commands.map((command) => command.replace(/\s+/g, ' ')));
 }
 
@@ -84,9 +84,10 @@ export async function expectRunbooksRun(
   await run('flotilla replace GID --from STORE --to OTHER', { GID, OTHER });
   await run('flotilla replace GID --cancel', { GID });
 
-  // At this rate, the move of a large value stays open.
-  await prepare('flotilla policy --move-rate 1KB; head -c 500000 /dev/urandom | flotilla put large --file -');
-  const place = JSON.parse(await prepare('flotilla where large --json'));
+  // At this rate, the move of these records takes over ten minutes, so it is still open when it is cancelled.
+  const records = `for n in $(seq 40); do printf '{"key":"{large}%s","value":"%020000d"}\\n' $n 0; done`;
+  await prepare(`${records} | flotilla load -; flotilla policy --move-rate 1KB`);
+  const place = JSON.parse(await prepare('flotilla where {large} --json'));
   await run('flotilla move SHARD GID', { SHARD: place.shard, GID: place.group === 1 ? 2 : 1 });
   const { moveId } = JSON.parse(await prepare('flotilla moves --json'));
   await run('flotilla cancel MOVE/SHARD', { MOVE: moveId, SHARD: place.shard });
