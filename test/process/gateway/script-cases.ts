@@ -20,6 +20,9 @@ return redis.call('incr', KEYS[1])
 local n = 1\nn = redis.call('incr', KEYS[1])
 return redis.pcall('incr', KEYS[1])
 return {pcall(redis.call, 'incr', KEYS[1])}
+return {xpcall(function() redis.call('incrby', KEYS[1], 'x') end, function(e) return type(e) .. e.err end)}
+return {coroutine.resume(coroutine.create(function() redis.call('incrby', KEYS[1], 'x') end))}
+local _, message = pcall(redis.call, 'incrby', KEYS[1], 'x') error(message, 0)
 redis.call('get')
 redis.call()
 redis.call('get', {})

@@ -45,12 +45,10 @@ function redis.pcall(...)
   return runCommand(unpack(args, 1, count))
 end
 
-local commandError
 function redis.call(...)
   local reply = redis.pcall(...)
   if type(reply) ~= 'table' or not reply.err then return reply end
-  commandError = reply.err
-  error(commandError, 0)
+  error(reply)
 end
 
 -- The pcall of Redis returns the message of an error reply instead of its table.

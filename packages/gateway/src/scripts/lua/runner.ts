@@ -34,9 +34,7 @@ end
 
 local function describe(thrown)
   local message = type(thrown) == 'table' and rawget(thrown, 'err')
-  if type(message) ~= 'string' then
-    message = commandError and thrown == commandError and thrown or 'ERR ' .. tostring(thrown)
-  end
+  if type(message) ~= 'string' then message = 'ERR ' .. tostring(thrown) end
   return {'raised', message, scriptLine() or 0}
 end
 
