@@ -58,6 +58,7 @@ export {
 } from './ids.ts';
 export { putU32, putU32Big, putU53, putU53Big, u32At, u32BigAt, u53At, u64BigAt } from './integers.ts';
 export { type Child, childrenOf, memberText } from './json-text.ts';
+export { expose, type Metric, type Reading } from './metric.ts';
 export type { PlacementPolicies, PlacementPolicy, PlacementScope } from './placement-policy.ts';
 export {
   bestReplacements,
@@ -79,7 +80,7 @@ export { shell, shellWord } from './shell.ts';
 export { allocateShortLived } from './short-lived.ts';
 export { editDistance, nearest } from './spelling.ts';
 export { NODE_PREFIX, storesNamed } from './store-names.ts';
-export { parseJson, parseStrictJson, repeatedField } from './strict-json.ts';
+export { parseJson, parseStrictJson, repeatedField, stringEnd } from './strict-json.ts';
 export { resultOf, resultsOf, runTask, type Start, type Task } from './task.ts';
 export { TokenBucket } from './token-bucket.ts';
 export { isTooLate, usableMs } from './too-late.ts';

@@ -1,3 +1,4 @@
+import { expose } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
 import type { Clock, DiskSpace } from '@flotilla/ports';
 import type { StoreNode } from '@flotilla/store';
@@ -5,7 +6,6 @@ import type { PeerMesh } from '@flotilla/transport';
 import type { ConsoleRoutes } from './console/routes.ts';
 import type { HttpHandlers, StaticPages } from './http.ts';
 import { CachedPage } from './metrics/cached-page.ts';
-import { expose } from './metrics/metric.ts';
 import { ProcessMetrics } from './metrics/process-metrics.ts';
 import { storeMetrics } from './metrics/store-metrics.ts';
 

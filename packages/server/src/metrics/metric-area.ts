@@ -1,7 +1,7 @@
+import type { Metric, Reading } from '@flotilla/base';
 import type { DiskSpace, PeerStatus } from '@flotilla/ports';
 import type { StoreStats } from '@flotilla/store';
 import type { Traffic } from '@flotilla/transport';
-import type { Metric, Reading } from './metric.ts';
 
 /** A snapshot of everything that the store metrics read. */
 export interface StoreReadings {

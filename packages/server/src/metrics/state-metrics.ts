@@ -1,5 +1,5 @@
+import type { Reading } from '@flotilla/base';
 import type { MergeStats } from '@flotilla/ports';
-import type { Reading } from './metric.ts';
 import { area, type MetricArea, type Read } from './metric-area.ts';
 
 /** Reads a metric of merges, which has no series if the state is not on a disk. */

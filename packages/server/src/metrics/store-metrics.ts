@@ -1,8 +1,8 @@
+import type { Metric, Reading } from '@flotilla/base';
 import type { LinkTimingStats } from '@flotilla/host';
 import type { PeerStatus } from '@flotilla/ports';
 import type { StoreStats } from '@flotilla/store';
 import { moveStates } from '@flotilla/wire';
-import type { Metric, Reading } from './metric.ts';
 import { area, histogramArea, type MetricArea, type Read, type StoreReadings } from './metric-area.ts';
 import { stateMetrics } from './state-metrics.ts';
 

@@ -1,5 +1,5 @@
-import { Histogram } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
+import { Histogram } from './histogram.ts';
 import { expose, type Metric, type Reading } from './metric.ts';
 
 const shown = (read: () => Reading, more: Partial<Metric<undefined>> = {}): string[] =>

@@ -1,4 +1,4 @@
-import { Histogram } from '@flotilla/base';
+import { Histogram } from './histogram.ts';
 
 /** A metric definition. Components count in plain fields, which are read only during a scrape. */
 export interface Metric<Source> {
