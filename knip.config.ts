@@ -32,6 +32,8 @@ export default {
       ignoreDependencies: ['@biomejs/biome', 'oxlint', 'oxlint-tsgolint'],
     },
     'tools/api-reference': { entry: ['*.ts'] },
+    // A test starts the generator by path.
+    'tools/openapi-client': { ignoreDependencies: ['openapi-fetch', 'openapi-typescript', 'typescript'] },
     examples: { entry: ['**/*.ts'] },
     'packages/*': { entry: ['{src,contract,static}/**/*.{ts,js}'] },
     test: { entry: ['**/*.ts', 'compat/releases/*/exports.txt'] },

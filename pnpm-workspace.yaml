@@ -4,6 +4,7 @@ packages:
   - test
   - tools/api-reference
   - tools/oldest-runtime
+  - tools/openapi-client
 
 # Install scripts that may run: the pinned Node itself and the native parts of LMDB and msgpackr.
 allowBuilds:

@@ -32,6 +32,11 @@ const suites = {
   gateway: [vitest('test/process/gateway/differential'), { FLOTILLA_SEED: seed }],
   // Transfers and a watch over HTTP, through a faulty proxy and kill -9 of gateways and leaders.
   http: [vitest('test/process/http/faults.long'), { FLOTILLA_SEED: seed }],
+  // The tests of the HTTP API through nginx, and rolling restarts of two gateways behind it.
+  nginx: [
+    vitest('test/process/http/api', 'test/process/http/rolling-restart.long'),
+    { FLOTILLA_THROUGH_NGINX: '1' },
+  ],
   // Sharding scenarios on twelve processes. The integration suite runs them in the simulator.
   scenarios: [vitest('test/process/sharding/scenarios.long')],
   // Twenty replica replacements, with a store killed during each.

@@ -23,7 +23,11 @@ const (
 type object = map[string]any
 
 // apiError is an error that a gateway has reported.
-type apiError struct{ Code, Message, Retry, Outcome string }
+type apiError struct {
+	Code, Message, Retry string
+	// After 500 or 504, the request may have been applied.
+	isUncertain bool
+}
 
 func (e *apiError) Error() string { return e.Message }
 
@@ -72,13 +76,14 @@ func (g *gateway) post(ctx context.Context, name string, body object) (io.ReadCl
 	if json.NewDecoder(response.Body).Decode(&failure) != nil || failure.Error == nil {
 		return nil, fmt.Errorf("unexpected reply: %s", response.Status)
 	}
+	failure.Error.isUncertain = response.StatusCode == 500 || response.StatusCode == 504
 	return nil, failure.Error
 }
 
 // backOff returns false for a permanent error. After any other, it waits and changes to the next gateway.
 func (g *gateway) backOff(err error) bool {
 	var reported *apiError
-	if errors.As(err, &reported) && reported.Retry == "never" && reported.Outcome != "unknown" {
+	if errors.As(err, &reported) && reported.Retry == "never" && !reported.isUncertain {
 		return false
 	}
 	g.urls = append(g.urls[1:], g.urls[0])

@@ -17,10 +17,10 @@ TIMEOUT = 30
 class ApiError(Exception):
     """An error that a gateway has reported."""
 
-    def __init__(self, error):
+    def __init__(self, error, status=200):
         super().__init__(error["message"])
         self.code = error["code"]
-        self.is_temporary = error["retry"] == "backoff" or error["outcome"] == "unknown"
+        self.is_temporary = error["retry"] == "backoff" or status in (500, 504)
 
 
 FAILURES = (ApiError, OSError, http.client.HTTPException, json.JSONDecodeError)
@@ -37,7 +37,7 @@ def post(name, body):
     except urllib.error.HTTPError as response:
         with response:
             try:
-                error = ApiError(json.load(response)["error"])
+                error = ApiError(json.load(response)["error"], response.code)
             except (KeyError, TypeError, ValueError):
                 # A proxy has answered, so the outcome is unknown.
                 error = ConnectionError(f"unexpected reply: {response}")

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
-import { Agent } from 'node:http';
-import { HttpClient } from '../support/process/http.ts';
+import { once } from 'node:events';
+import { Agent, get } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { HttpClient, upload } from '../support/process/http.ts';
 import { type Activity, type Context, together } from './context.ts';
 
 const CALLERS = 100;
@@ -55,8 +57,48 @@ async function fencedWrites(context: Context): Promise<void> {
   });
 }
 
+async function expiringPrefix(context: Context): Promise<void> {
+  const api = clientOf(context);
+  const [prefix, count] = ['soak/http/cache/', 300 * context.scale];
+  const key = `${prefix}0`;
+  await context.db.putMany(
+    Array.from({ length: count }, (_, at) => [`${prefix}${at}`, 'v'.repeat(2 ** (at % 12))] as const),
+  );
+  await together(CALLERS, async () =>
+    assert.deepEqual(await api.call('expire', { key, ttl: '1h0m0s' }), { exists: true }),
+  );
+  assert((await api.call('ttl', { key })).ttl > 3_000_000);
+  await api.call('persist', { key });
+  assert.deepEqual(await api.call('ttl', { key }), { exists: true, ttl: null });
+  assert.deepEqual(await api.call('count', { prefix }), { count });
+  assert.deepEqual(await api.call('delete-prefix', { prefix }), { deleted: count });
+  assert.deepEqual(await api.call('count', { prefix }), { count: 0 });
+}
+
+async function refusals(context: Context): Promise<void> {
+  const api = clientOf(context);
+  const key = 'soak/http/refused';
+  const replies = await Promise.all([
+    upload(api.url, { 'content-type': 'text/plain' }, 2 ** 22),
+    upload(api.url, {}, 2 ** 23 + 1),
+    upload(api.url, { cookie: 'c'.repeat(20_000) }, 2 ** 10),
+    api.send('put', `{"key": "${key}", "value": ${'['.repeat(2 ** 20)}${']'.repeat(2 ** 20)}}`),
+    api.send('put', { key, value: Array(300_000).fill(0) }),
+    api.send('delete-prefix', { prefix: '' }),
+  ]);
+  assert.deepEqual(
+    replies.map(({ status }) => status),
+    [415, 413, 431, 400, 400, 400],
+  );
+  assert.deepEqual(await api.call('get', { key }), { record: null });
+  const [response] = await once(get(`${api.url}/metrics`, { agent: false }), 'response');
+  assert.match(await text(response), /^flotilla_gateway_http_replies_total\{status="415"\} [1-9]/m);
+}
+
 export const httpActivities: Readonly<Record<string, Activity>> = {
   'HTTP transfers': repeatedTransfers,
   'HTTP watch': resumedWatch,
   'HTTP lock': fencedWrites,
+  'HTTP prefixes and TTLs': expiringPrefix,
+  'HTTP refusals': refusals,
 };

@@ -21,6 +21,7 @@ const programs = {
   'state-worker': 'packages/storage/src/lsm/jobs/state-worker.ts',
   'read-worker': 'packages/storage/src/lsm/prefetch/read-worker.ts',
   'script-worker': 'packages/gateway/src/scripts/script-worker.ts',
+  'body-worker': 'packages/gateway/src/http/bodies/body-worker.ts',
   'sim-main': 'packages/testkit/src/sim-main.ts',
   'sim-worker': 'packages/testkit/src/sim-worker.ts',
 };

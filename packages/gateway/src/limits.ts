@@ -41,6 +41,12 @@ export const limits = {
   scriptWorkers: 4,
   /** Once scripts have taken this long, the operations after them are left to later commits. */
   scriptCommitMs: 100,
+  /** The levels of objects and arrays in a JSON request. */
+  jsonDepth: 1000,
+  /** Its members and array items. The largest transaction has fewer than 100,000. */
+  jsonElements: 200_000,
+  /** Sockets beyond the connection limit that are accepted only to report it. */
+  spareSockets: 64,
 } as const;
 
 /** Counted for each argument or reply element in addition to its contents. */
@@ -49,21 +55,25 @@ export const ELEMENT_BYTES = 32;
 export const httpLimits = {
   /** Enough for the largest transaction in hexadecimal. */
   bodyBytes: 8_388_608,
+  /** Longer bodies are parsed in a worker thread. */
+  inlineBodyBytes: 65_536,
   /** The bodies of all running requests. Each takes several times its size until the request ends. */
   runningBytes: 67_108_864,
   /** The time in which a request must arrive, and in which a client must accept a reply or a line of a stream. */
   transferMs: 60_000,
   /** Longer than the 60 s after which common load balancers close an idle connection themselves. */
   idleMs: 75_000,
+  /** How long a connection that is about to be closed is still read, because its client may be sending. */
+  lingerMs: 2000,
   /** Requests that wait for the reply to an earlier one on their connection. */
   pipelined: 32,
   manyKeys: 128,
   manyBytes: 8_388_608,
   pageRecords: 1000,
   pageBytes: 1_048_576,
-  /** Scans and reads of several keys that run at the same time. Each can buffer many values. */
-  bulkReads: 32,
-  bulkReadsPerToken: 8,
+  /** Requests for a range or for several keys that run at the same time. Each can buffer many records. */
+  bulkRequests: 32,
+  bulkRequestsPerToken: 8,
   /** Watches and waiting lock requests. */
   streamsPerToken: 1000,
   /** A line of a watch ends with the event that reaches this size. */

@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs';
 import { connect as connectTcp } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { ClusterMismatchError, connect, type Db } from '@flotilla/client';
+import { ClusterMismatchError, connect, type Db, UnavailableError } from '@flotilla/client';
 import { HttpGateway, type HttpGatewayOptions } from '@flotilla/gateway/http';
 import { Validator } from '@seriousme/openapi-schema-validator';
-import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { httpLimits } from '../../../packages/gateway/src/limits.ts';
 import { Cluster } from '../../support/process/cluster.ts';
 import { runStep, stepsOf } from '../../support/process/guide-steps.ts';
@@ -15,12 +15,16 @@ import { endAll, root } from '../../support/process/running.ts';
 import { makeShellContext } from '../../support/process/shell.ts';
 import { pause, until } from '../../support/process/waits.ts';
 import { buildGo, type Example, hasGo, hasPython, python } from './examples.ts';
+import { runGeneratedClient } from './generated-client.ts';
 import { variantsOf } from './invalid-requests.ts';
+import { startNginx } from './nginx.ts';
 import { startProxy } from './proxy.ts';
 
 // The API that `flotilla dev` serves, and further gateways in this process. Roles and TLS are in ../gateway/security.test.ts.
+// The long suite `nginx` runs this file with nginx in front of each gateway.
 
 const MIB = 2 ** 20;
+const throughNginx = process.env.FLOTILLA_THROUGH_NGINX === '1';
 const defaultLimits = { ...httpLimits };
 let cluster: Cluster;
 let db: Db;
@@ -30,8 +34,11 @@ let description: Json;
 beforeAll(async () => {
   cluster = await Cluster.start({ stores: 1, args: ['--shards=8'] });
   db = await connect({ endpoints: cluster.endpoints });
-  api = new HttpClient(String((await cluster.dev.event('ready')).http));
+  api = new HttpClient(await publish(String((await cluster.dev.event('ready')).http)));
   description = await (await fetch(`${api.url}/v1/openapi.json`)).json();
+});
+beforeEach(() => {
+  Object.assign(httpLimits, { lingerMs: 50 });
 });
 afterEach(() => {
   Object.assign(httpLimits, defaultLimits);
@@ -42,6 +49,10 @@ afterAll(async () => {
   await endAll();
   removeDirectories();
 });
+
+async function publish(url: string): Promise<string> {
+  return throughNginx ? (await startNginx([url])).url : url;
+}
 
 async function another(options: Partial<HttpGatewayOptions> = {}) {
   const { timeoutMs = 10_000 } = options;
@@ -55,7 +66,7 @@ async function another(options: Partial<HttpGatewayOptions> = {}) {
     ...options,
   });
   const close = (): Promise<void> => gateway.close().then(() => client.close());
-  return Object.assign(new HttpClient(`http://127.0.0.1:${gateway.port}`), {
+  return Object.assign(new HttpClient(await publish(`http://127.0.0.1:${gateway.port}`)), {
     client,
     close,
     [Symbol.asyncDispose]: close,
@@ -66,8 +77,8 @@ function refusal(status: number, code: string, more: object = {}): object {
   return { status, error: { code: `FLOTILLA_${code}`, outcome: 'not-applied', ...more } };
 }
 
-function invalid(status: number, message: string): object {
-  return refusal(status, 'INVALID_ARGUMENT', { message: expect.stringContaining(message) });
+function invalid(status: number, message: string, outcome = 'not-applied'): object {
+  return refusal(status, 'INVALID_ARGUMENT', { message: expect.stringContaining(message), outcome });
 }
 
 function times<T>(length: number, make: (at: number) => T): T[] {
@@ -87,6 +98,32 @@ describe('validation', () => {
     expect(await new Validator().validate(structuredClone(description))).toEqual({ valid: true });
   });
 
+  test('a client that is generated from the description compiles and runs', async () => {
+    const examples = Object.entries<Json>(description.paths).map(
+      ([path, { post }]) => [path, post.requestBody.content['application/json'].example] as const,
+    );
+    // The example of `renew` has the token of no holder.
+    const statuses = examples.map(([path]) => `${path} ${path === '/v1/renew' ? 409 : 200}`);
+    const values = ['{"a":{"b":[1]}}', '[1,"b"]', '2', 'true', 'text'];
+    const own = JSON.parse(
+      JSON.stringify(examples)
+        .replaceAll('app/', 'generated/')
+        .replace(/"token":17/g, '"token":999999'),
+    );
+    expect(await runGeneratedClient(api.url, description, own)).toEqual([
+      ...statuses,
+      ...values,
+      'FLOTILLA_INVALID_ARGUMENT',
+    ]);
+  });
+
+  test('the described minimum of requestTtl is that of the client', async () => {
+    const { schema } = description.paths['/v1/settle'].post.requestBody.content['application/json'];
+    const requestTtl = schema.properties.requestTtl.anyOf[0].minimum;
+    await api.call('settle', { requestId: 'least', requestTtl });
+    await expect(db.settle('least', { requestTtl: requestTtl - 1 })).rejects.toThrow('requestTtl');
+  });
+
   test('every generated request that the description forbids gets a 400 that names the field', async () => {
     let count = 0;
     for (const { post } of Object.values<Json>(description.paths)) {
@@ -96,7 +133,7 @@ describe('validation', () => {
         if (isDescribedRequest(post.operationId, variant)) continue;
         count++;
         expect(await api.send(post.operationId, variant), JSON.stringify(variant)).toMatchObject(
-          invalid(400, field),
+          invalid(400, field, post.operationId === 'settle' ? 'unknown' : 'not-applied'),
         );
       }
     }
@@ -119,6 +156,10 @@ describe('validation', () => {
     ['atomic', 'needs a "requestId"', { requestTtl: '2h' }],
     ['get-many', 'limit 128', { keys: times(129, String) }],
     ['watch', 'altered', { key: 'bad', cursor: 'w1' }],
+    ['put', '1000 levels', `{"key":"bad","value":${'['.repeat(4e6)}${']'.repeat(4e6)}}`],
+    ['put', '200000 fields', { key: 'bad', value: times(200_000, () => ({})) }],
+    ['delete-prefix', 'every key', { prefix: '' }],
+    ['delete-prefix', 'every key', { prefixHex: '' }],
     ['lock', 'no value', { lock: 'bad', ttl: 2000, value: 'v' }],
   ])('%s is refused with "%s"', async (name, message, body) => {
     expect(await api.send(name, body)).toMatchObject(invalid(400, message));
@@ -129,7 +170,6 @@ describe('validation', () => {
     [415, { headers: { 'content-type': 'text/plain' } }],
     [415, { headers: { 'content-encoding': 'gzip' } }],
     [403, { headers: { origin: 'https://app.example' } }],
-    [403, { headers: { host: 'localhost.example' } }],
     [401, { headers: { authorization: 'Basic eDp5' } }],
     [400, { headers: { 'idempotency-key': '1' } }],
     [405, { method: 'PUT' }],
@@ -137,6 +177,12 @@ describe('validation', () => {
   ])('status %i for %j', async (status, options) => {
     expect(await api.send('put', { key: 'bad', value: '' }, options)).toMatchObject({ status });
     expect(await db.get('bad')).toBeUndefined();
+  });
+
+  test.skipIf(throughNginx)('a Host that is not loopback gets 403', async () => {
+    expect(await api.send('get', { key: 'k' }, { headers: { host: 'localhost.example' } })).toMatchObject(
+      refusal(403, 'PERMISSION_DENIED'),
+    );
   });
 
   test('a listed origin may call the API', async () => {
@@ -190,6 +236,22 @@ describe('keys', () => {
     );
   });
 
+  test('large bodies, which another thread parses, are exact and keep their own replies', async () => {
+    const padded = (request: object, at: number): string =>
+      JSON.stringify(request).padEnd(httpLimits.inlineBodyBytes + 1 + ((at * 37) % 20));
+    const writesOf = (at: number): object[] => [
+      { type: 'increment', key: `wide/${at}`, by: `${2n ** 60n + BigInt(at)}` },
+      { type: 'put', keyHex: `fe0${at}`, value: { at } },
+    ];
+    const replies = await Promise.all(
+      times(10, (at) => api.call('atomic', padded({ results: true, writes: writesOf(at) }, at))),
+    );
+    expect(replies.map(({ increments }) => increments)).toEqual(
+      times(10, (at) => [`${2n ** 60n + BigInt(at)}`]),
+    );
+    expect((await db.get(Uint8Array.of(0xfe, 7)))?.text()).toBe('{"at":7}');
+  });
+
   test('a failed condition reports the current version', async () => {
     const { version } = await api.call('put', { key: 'c', value: 1, ifAbsent: true });
     for (const condition of [
@@ -223,6 +285,44 @@ describe('keys', () => {
       expect(records).toMatchObject([{ key: 's/2000', ttl: expect.any(Number) }]);
     expect(await api.send('get-many', { keys: times(9, () => 's/1001') })).toMatchObject(
       invalid(400, 'fewer keys'),
+    );
+  });
+
+  test('a prefix is counted and deleted, optionally without its locks', async () => {
+    await db.putMany(times(2500, (at) => [`gone/${at}`, 'v'] as const));
+    await db.put('gone0', 'v');
+    await api.call('lock', { lock: 'l', namespace: 'gone/', ttl: '1m0s' });
+    expect(await api.call('count', { prefix: 'gone/' })).toEqual({ count: 2501 });
+    expect(await api.call('count', { from: 'gone/10', to: 'gone/11' })).toEqual({ count: 111 });
+    expect(await api.call('delete-prefix', { prefix: 'gone/', keepLocks: true })).toEqual({ deleted: 2500 });
+    expect(await api.call('delete-prefix', { prefix: 'gone/' })).toEqual({ deleted: 1 });
+    expect(await api.call('count', { prefix: 'gone' })).toEqual({ count: 1 });
+  });
+
+  test('the TTL of a key is read, set and removed', async () => {
+    const key = 'timed';
+    expect(await api.call('ttl', { key })).toEqual({ exists: false, ttl: null });
+    expect(await api.call('expire', { key, ttl: '1h' })).toEqual({ exists: false });
+    const { version } = await api.call('put', { key, value: 'v' });
+    expect(await api.call('expire', { key, ttl: '1h30m0s', ifVersion: version })).toEqual({ exists: true });
+    expect(Math.ceil((await api.call('ttl', { key })).ttl / 600_000)).toBe(9);
+    expect(await api.send('persist', { key, ifVersion: version })).toMatchObject(refusal(409, 'CONFLICT'));
+    expect(await api.call('persist', { key })).toEqual({ exists: true });
+    expect(await api.call('ttl', { key })).toEqual({ exists: true, ttl: null });
+  });
+
+  test('a transaction that examines too much gets 400', async () => {
+    const keys = times(17, (at) => `{huge}/${at}`);
+    for (const key of keys) await api.call('put', { key, value: 'v'.repeat(MIB) });
+    const writes = keys.map((key) => ({ type: 'delete', key }));
+    expect(await api.send('atomic', { writes })).toMatchObject(refusal(400, 'REFUSED'));
+    await db.deleteMany(keys);
+  });
+
+  test('a failed settle never states the outcome not-applied', async () => {
+    await using other = await another({ connect: () => Promise.reject(new UnavailableError('down')) });
+    expect(await other.send('settle', { requestId: 'a' })).toMatchObject(
+      refusal(503, 'UNAVAILABLE', { outcome: 'unknown' }),
     );
   });
 
@@ -267,11 +367,9 @@ describe('keys', () => {
     ]);
   });
 
-  test('a connection that exceeds the buffers is closed', async () => {
+  test('a body that exceeds the buffers gets 429', async () => {
     await using other = await another({ maxBufferBytes: 10_000 });
-    await expect(other.send('get', '{"key":"k"}'.padEnd(10_001))).rejects.toMatchObject({
-      code: 'ECONNRESET',
-    });
+    expect(await other.send('get', '{"key":"k"}'.padEnd(10_001))).toMatchObject(refusal(429, 'OVERLOADED'));
     for (let at = 0; at < 3; at++) await other.call('get', '{"key":"k"}'.padEnd(9000));
   });
 });

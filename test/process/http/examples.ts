@@ -15,15 +15,20 @@ function environmentOf(urls: readonly string[]): Environment {
   return { GATEWAY_URLS: urls.join(), GATEWAY_TOKEN: undefined, no_proxy: '127.0.0.1' };
 }
 
-export const python: Example = (urls, name, ...args) =>
-  new Running(['-B', join(root, 'examples/python', `${name}.py`), ...args], {
-    file: 'python3',
-    env: environmentOf(urls),
-  });
+/** `environment` can give the examples a token or a CA. */
+export const pythonWith =
+  (environment: Environment): Example =>
+  (urls, name, ...args) =>
+    new Running(['-B', join(root, 'examples/python', `${name}.py`), ...args], {
+      file: 'python3',
+      env: { ...environmentOf(urls), ...environment },
+    });
 
-export async function buildGo(): Promise<Example> {
+export const python: Example = pythonWith({});
+
+export async function buildGo(environment: Environment = {}): Promise<Example> {
   const file = join(temporaryDirectory(), 'examples');
   const args = ['build', '-buildvcs=false', '-ldflags=-s -w', '-o', file];
   await outputOf(new Running(args, { file: 'go', cwd: join(root, 'examples/go') }));
-  return (urls, ...words) => new Running(words, { file, env: environmentOf(urls) });
+  return (urls, ...words) => new Running(words, { file, env: { ...environmentOf(urls), ...environment } });
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type IncomingMessage, request } from 'node:http';
 import { type RequestOptions, request as requestTls } from 'node:https';
+import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describeApi } from '../../../packages/gateway/src/http/openapi.ts';
@@ -103,6 +104,27 @@ export class HttpClient {
   }
 }
 
+/** Sends a put with a body of spaces and `Connection: close`. Like many clients, it reads nothing until it has sent all. */
+export async function upload(url: string, headers: object, bytes: number): Promise<Json> {
+  const { hostname, port, host } = new URL(url);
+  const all = {
+    host,
+    connection: 'close',
+    'content-type': 'application/json',
+    'content-length': bytes,
+    ...headers,
+  };
+  const head = ['POST /v1/put HTTP/1.1', ...Object.entries(all).map((field) => field.join(': ')), '', ''];
+  const socket = connect(Number(port), hostname).pause();
+  await new Promise((resolve, reject) =>
+    socket
+      .on('error', reject)
+      .write(head.join('\r\n') + ' '.repeat(bytes), (error) => (error ? reject(error) : resolve(0))),
+  );
+  const [start = '', json = ''] = (await text(socket)).split('\r\n\r\n');
+  return { status: Number(start.split(' ')[1]), ...JSON.parse(json) };
+}
+
 export interface HttpServer {
   readonly url: string;
   readonly server: Server;
@@ -111,13 +133,14 @@ export interface HttpServer {
 export async function startHttpGateway(
   endpoints: readonly string[],
   binary: Binary = testedBinary,
+  ...flags: string[]
 ): Promise<HttpServer> {
   const address = `127.0.0.1:${await freePorts(1)}`;
   const server = new Server({
     id: 'gateway',
     binary,
-    args: ['gateway', '--http', address, '--endpoints', endpoints.join()],
+    args: ['gateway', '--http', address, '--endpoints', endpoints.join(), ...flags],
   });
   await server.start();
-  return { url: `http://${address}`, server };
+  return { url: `${flags.includes('--listen-cert') ? 'https' : 'http'}://${address}`, server };
 }

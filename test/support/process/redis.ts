@@ -51,6 +51,7 @@ export function redisTool(
 /** Throws if the program fails or warns. */
 export async function outputOf(running: Running): Promise<string> {
   const { code } = await running.exit;
-  if (code !== 0 || running.err.length > 0) throw new Error(`exit code ${code}: ${running.err.join('\n')}`);
+  if (code !== 0 || running.err.length > 0)
+    throw new Error(`exit code ${code}: ${[...running.out, ...running.err].join('\n')}`);
   return running.out.join('\n');
 }

@@ -16,7 +16,7 @@ import { fillEtcd, prepareEtcd, prepareFlotilla, type Run } from './requests.ts'
 import { measureStreams } from './streams.ts';
 
 const CONNECTIONS = 128;
-/** What docs/guide/http.md states for 1,000 streams. */
+/** What docs/operations/gateways.md states for 1,000 streams. */
 const DOCUMENTED_MIB = 512;
 
 const options = readOptions('Measures the HTTP API, relative to etcd and to the native client.', {

@@ -17,10 +17,14 @@ import { flagOf, integerOption } from './arguments.ts';
 
 const REDIS_ADDRESS = '127.0.0.1:6379';
 
-function listenAddress(flag: string, text: string, options: Options): HostPort {
+function addressOf(flag: string, text: string): HostPort {
   // Without a port, the parser would choose that of a store.
   if (!/(^|:)\d+$/.test(text)) throw new CommandFailure(`${flag}: "${text}" has no port: use HOST:PORT`);
-  const address = parseOption(flag, () => parseAddress(text));
+  return parseOption(flag, () => parseAddress(text));
+}
+
+function listenAddress(flag: string, text: string, options: Options): HostPort {
+  const address = addressOf(flag, text);
   if (isLoopback(address.host) || options.listenCert !== undefined || options.insecure === true)
     return address;
   throw new CommandFailure(
@@ -30,7 +34,7 @@ function listenAddress(flag: string, text: string, options: Options): HostPort {
 }
 
 /** With `--http`, Redis clients are served only if `--listen` is given too. */
-function addressesOf(options: Options): Record<'redis' | 'http', HostPort | undefined> {
+function addressesOf(options: Options): Record<'redis' | 'http' | 'monitoring', HostPort | undefined> {
   const { http, listen = http === undefined ? REDIS_ADDRESS : undefined } = options as Record<
     string,
     string | undefined
@@ -47,6 +51,7 @@ function addressesOf(options: Options): Record<'redis' | 'http', HostPort | unde
   return {
     redis: listen === undefined ? undefined : listenAddress('--listen', listen, options),
     http: http === undefined ? undefined : listenAddress('--http', http, options),
+    monitoring: options.monitor === undefined ? undefined : addressOf('--monitor', String(options.monitor)),
   };
 }
 
@@ -151,6 +156,7 @@ export const gatewayCommand: CommandSpec = {
         `host and port for Redis clients (default without --http: ${REDIS_ADDRESS})`,
       )
       .option('--http <address>', 'host and port for the HTTP API')
+      .option('--monitor <address>', 'host and port for only /livez, /readyz and /metrics, without TLS')
       .option(
         '--allow-origin <origins>',
         'let web pages of these comma-separated origins call the HTTP API',
@@ -174,13 +180,16 @@ export const gatewayCommand: CommandSpec = {
   },
   async run(context, _args, options) {
     const { globals, output } = context;
-    const { redis, http } = addressesOf(options);
+    const { redis, http, monitoring } = addressesOf(options);
     const scriptTimeoutMs = scriptTimeout(options, globals.timeoutMs);
     const { GatewaySecrets } = await import('../gateway/secrets.ts');
     using secrets = new GatewaySecrets((line) => output.note(line));
     const tls = listenerTls(options, globals.access, secrets);
     const shares = options.shareCredentials === true;
+    const { Monitor, serveMonitor } = await import('@flotilla/gateway/monitoring');
+    const monitor = new Monitor(() => secrets.expiresAtMs);
     const settings = {
+      monitor,
       tls,
       connect: connector(context, shares, secrets),
       timeoutMs: globals.timeoutMs,
@@ -223,6 +232,11 @@ export const gatewayCommand: CommandSpec = {
         throw new CommandFailure(
           'the cluster refused the shared credentials: check --token-file and --tls-cert',
         );
+      const [opened] =
+        monitoring === undefined
+          ? []
+          : await bind('--monitor', monitoring, (at) => serveMonitor(monitor, at, settings.warn));
+      using _monitorPort = opened;
       await untilSignal(async (signal) => {
         const stopped = once(signal, 'abort');
         await reportReady(context, readiness);

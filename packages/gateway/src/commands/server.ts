@@ -48,7 +48,7 @@ function info({ shared }: Session, args: Args): Reply {
     Persistence: { loading: 0 },
     Stats: {
       total_connections_received: shared.totals.connections,
-      total_commands_processed: shared.totals.commands,
+      total_commands_processed: shared.totals.requests,
     },
     Replication: { role: 'master' },
     Cluster: { cluster_enabled: 0 },

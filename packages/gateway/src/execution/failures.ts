@@ -19,6 +19,11 @@ export function withinPipeline(reply: Reply): Reply {
   return isTryAgain ? new ReplyError(reply.message.replace('TRYAGAIN', 'UNAVAILABLE')) : reply;
 }
 
+/** Whether a reply reports overload or unavailability, and not a fault of the command. */
+export function isServiceFailure(reply: Reply): boolean {
+  return reply instanceof ReplyError && /^(?:TRYAGAIN|UNAVAILABLE|UNKNOWN) /.test(reply.message);
+}
+
 /** Whether some operations of a failed commit may succeed without the others. */
 export function isIndividual(error: unknown): boolean {
   if (error instanceof FlotillaError) return error.outcome === 'not-applied' && error.retry === 'never';

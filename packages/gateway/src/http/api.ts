@@ -1,8 +1,8 @@
 import { type Db, FlotillaError, OverloadedError, UnavailableError } from '@flotilla/client';
 import { isDenial } from '../execution/failures.ts';
 import { httpLimits } from '../limits.ts';
-import { parseRequest } from '../requests/parse.ts';
 import { ClientPool, type Connect, type Login } from '../server/client-pool.ts';
+import { BodyParser } from './bodies/body-parser.ts';
 import { Capacity, Quota } from './capacity.ts';
 import { HttpError, unauthenticated } from './errors.ts';
 import type { Exchange } from './exchange.ts';
@@ -33,6 +33,7 @@ function notFound(): HttpError {
 /** Authenticates, validates and runs requests. */
 export class Api {
   readonly #pool: ClientPool<HttpState>;
+  readonly #parser = new BodyParser();
   readonly #maxRunningBytes: number;
   #runningBytes = 0;
   #description: object | undefined;
@@ -59,6 +60,7 @@ export class Api {
     }
     const route = routes.get(request.url ?? '');
     if (route === undefined) throw notFound();
+    exchange.hidesOutcome = route.reportsOutcome === true;
     checkMethod(exchange, 'POST');
     checkHeaders(request);
     const token = tokenOf(request);
@@ -76,8 +78,12 @@ export class Api {
     }
   }
 
-  close(): Promise<void> {
-    return this.#pool.close();
+  probe(): Promise<void> {
+    return this.#pool.probe();
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#pool.close(), this.#parser.close()]);
   }
 
   async #logIn(token: string | undefined): Promise<Login<HttpState>> {
@@ -92,8 +98,8 @@ export class Api {
   }
 
   /** One credential may use half of the memory, so that its waiting requests cannot exclude the others. */
-  async #run(route: Route, json: string, call: Call): Promise<unknown> {
-    const { length } = json;
+  async #run(route: Route, body: Buffer, call: Call): Promise<unknown> {
+    const { length } = body;
     const { quota } = call;
     if (Math.max(this.#runningBytes + length, 2 * (quota.runningBytes + length)) > this.#maxRunningBytes)
       throw new OverloadedError(
@@ -102,7 +108,7 @@ export class Api {
     this.#runningBytes += length;
     quota.runningBytes += length;
     try {
-      return await route.run(parseRequest(route.request, json), call);
+      return await route.run(await this.#parser.parse(route, body), call);
     } finally {
       this.#runningBytes -= length;
       quota.runningBytes -= length;

@@ -6,7 +6,7 @@ import { httpLimits } from '../limits.ts';
 
 /** What all credentials share. */
 export class Capacity {
-  readonly bulkReads: PQueue = new PQueue({ concurrency: httpLimits.bulkReads });
+  readonly bulkRequests: PQueue = new PQueue({ concurrency: httpLimits.bulkRequests });
   readonly #stalled = new Set<AbortController>();
 
   /** Counts a watch whose reader accepts nothing. Beyond the limit, the one that has waited longest is aborted. */
@@ -27,7 +27,7 @@ export class Quota {
   /** The bodies of its running requests. */
   runningBytes = 0;
   readonly #timeoutMs: number;
-  readonly #bulkReads = new PQueue({ concurrency: httpLimits.bulkReadsPerToken });
+  readonly #bulkRequests = new PQueue({ concurrency: httpLimits.bulkRequestsPerToken });
   #streams = 0;
 
   constructor(capacity: Capacity, timeoutMs: number) {
@@ -46,14 +46,16 @@ export class Quota {
     return { [Symbol.dispose]: () => void this.#streams-- };
   }
 
-  /** Runs a read of many values in its turn, with what the wait has left of the timeout. */
-  bulkRead<T>(read: (timeout: number) => Promise<T>): Promise<T> {
+  /** Runs a request for many records in its turn, with what the wait has left of the timeout. */
+  bulk<T>(run: (timeout: number) => Promise<T>): Promise<T> {
     const deadlineMs = performance.now() + this.#timeoutMs;
     const start = (): Promise<T> => {
       const timeout = Math.ceil(deadlineMs - performance.now());
-      if (timeout > 0) return read(timeout);
-      throw new OverloadedError('the read waited too long behind others: send fewer scans at once');
+      if (timeout > 0) return run(timeout);
+      throw new OverloadedError(
+        'the request waited too long behind others: send fewer requests for ranges or many keys at once',
+      );
     };
-    return this.#bulkReads.add(() => this.capacity.bulkReads.add(start));
+    return this.#bulkRequests.add(() => this.capacity.bulkRequests.add(start));
   }
 }

@@ -52,6 +52,7 @@ const statusByCode: Readonly<Record<string, number>> = {
 export function statusOf(error: unknown): number {
   if (!(error instanceof FlotillaError)) return 500;
   if (error.outcome === 'unknown') return 504;
+  if (error.details.reason === 'transaction-too-large') return 400;
   return error instanceof HttpError ? error.status : (statusByCode[error.code] ?? 503);
 }
 

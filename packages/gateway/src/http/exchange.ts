@@ -1,6 +1,5 @@
-import { isUtf8 } from 'node:buffer';
-import type { IncomingMessage, ServerResponse } from 'node:http';
-import { AbortedError } from '@flotilla/client';
+import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
+import { AbortedError, OverloadedError } from '@flotilla/client';
 import { httpLimits } from '../limits.ts';
 import type { BufferBudget, Holder } from '../server/buffer-budget.ts';
 import { HttpError, headersOf, reportOf, shuttingDown, statusOf } from './errors.ts';
@@ -18,90 +17,116 @@ export class Exchange implements Holder {
   readonly response: ServerResponse;
   /** On the monotonic clock that the client uses too. */
   readonly receivedAtMs: number = performance.now();
+  /** Makes an error state the outcome `unknown`, whatever its status. */
+  hidesOutcome = false;
   readonly #budget: BufferBudget;
-  /** Created on demand, because most requests need none. */
-  #ended: AbortController | undefined;
+  /** Both are created on demand, because most requests need neither. */
+  #disconnected: AbortController | undefined;
+  #interrupted: AbortController | undefined;
   #isStopping = false;
   #stallTimer: NodeJS.Timeout | undefined;
+  /** Set while the body is being collected. */
+  #refuseBody: ((error: Error) => void) | undefined;
 
-  constructor(request: IncomingMessage, response: ServerResponse, budget: BufferBudget) {
+  /** `onClose` is called when the reply has been flushed, or the connection is lost. */
+  constructor(request: IncomingMessage, response: ServerResponse, budget: BufferBudget, onClose: () => void) {
     this.request = request;
     this.response = response;
     this.#budget = budget;
     response.on('close', () => {
+      this.#refuseBody?.(new HttpError(400, 'the connection was closed'));
       budget.remove(this);
       clearTimeout(this.#stallTimer);
-      this.#ended?.abort();
+      this.#disconnected?.abort();
+      this.#interrupted?.abort();
+      onClose();
     });
   }
 
-  /** Aborts when the caller has disconnected or the gateway stops. */
-  get signal(): AbortSignal {
-    this.#ended ??= new AbortController();
-    if (this.#isStopping || this.response.destroyed) this.#ended.abort();
-    return this.#ended.signal;
+  /** Aborts when the caller has disconnected. */
+  get disconnected(): AbortSignal {
+    this.#disconnected ??= new AbortController();
+    if (this.response.destroyed) this.#disconnected.abort();
+    return this.#disconnected.signal;
   }
 
-  /** Ends a wait or a stream, and closes the connection after the reply. */
+  /** For waits and streams: also aborts when the gateway stops. */
+  get interrupted(): AbortSignal {
+    this.#interrupted ??= new AbortController();
+    if (this.#isStopping || this.response.destroyed) this.#interrupted.abort();
+    return this.#interrupted.signal;
+  }
+
+  /** Whether the request is a wait or a stream, whose duration the caller chooses. */
+  get isInterruptible(): boolean {
+    return this.#interrupted !== undefined;
+  }
+
+  /** Ends a wait or a stream. A reply that has not begun announces that its connection will be closed. */
   stop(): void {
-    const { request, response } = this;
     this.#isStopping = true;
-    if (response.headersSent) response.once('finish', () => request.socket.destroySoon());
-    else response.setHeader('connection', 'close');
-    this.#ended?.abort();
+    if (!this.response.headersSent) this.response.setHeader('connection', 'close');
+    this.#interrupted?.abort();
   }
 
   evict(): void {
-    this.response.destroy();
+    if (this.#refuseBody === undefined) this.response.destroy();
+    else this.#refuseBody(new OverloadedError('the buffers of this gateway are full: try again'));
   }
 
-  /** After a refusal, the rest of the body is discarded. Many clients read no reply before they have sent it all. */
-  readBody(): Promise<string> {
+  readBody(): Promise<Buffer> {
     const { request } = this;
     return new Promise((resolve, reject) => {
       if (Number(request.headers['content-length']) > httpLimits.bodyBytes) throw tooLarge();
+      if (request.destroyed) throw new HttpError(400, 'the connection was closed');
       const chunks: Buffer[] = [];
       let bytes = 0;
-      const onClose = (): void => reject(new HttpError(400, 'the connection was closed'));
       const takeChunks = (): Buffer[] => {
-        request.off('data', onData).off('end', onEnd).off('close', onClose);
+        request.off('data', onData).off('end', onEnd);
+        this.#refuseBody = undefined;
         this.#budget.remove(this);
         return chunks.splice(0);
       };
       const onData = (chunk: Buffer): void => {
         chunks.push(chunk);
         bytes += chunk.length;
-        this.#hold(bytes + CHUNK_BYTES * chunks.length);
-        if (bytes <= httpLimits.bodyBytes) return;
+        if (bytes > httpLimits.bodyBytes) this.#refuseBody?.(tooLarge());
+        else this.#hold(bytes + CHUNK_BYTES * chunks.length);
+      };
+      const onEnd = (): void => resolve(Buffer.concat(takeChunks()));
+      this.#refuseBody = (error) => {
         takeChunks();
-        reject(tooLarge());
+        reject(error);
       };
-      const onEnd = (): void => {
-        const body = Buffer.concat(takeChunks());
-        if (isUtf8(body)) resolve(body.toString().replace(/^\ufeff/, ''));
-        else
-          reject(
-            new HttpError(
-              400,
-              'the body is not UTF-8: convert it, and use keyHex and valueHex for binary data',
-            ),
-          );
-      };
-      if (request.destroyed) onClose();
-      else request.on('data', onData).on('end', onEnd).on('close', onClose);
+      request.on('data', onData).on('end', onEnd);
     });
+  }
+
+  /**
+   * Sends a whole reply at once, but ends it only after the rest of the request has been discarded. Node.js may close the
+   * socket at the end, and unread input would then reset the connection before the client has read the reply.
+   */
+  send(status: number, headers: OutgoingHttpHeaders, text: string): void {
+    const { request, response } = this;
+    response.writeHead(status, headers);
+    if (request.complete) {
+      response.end(text);
+    } else {
+      response.write(text);
+      request.on('end', () => response.end()).resume();
+    }
+    this.#countUnsent();
   }
 
   reply(status: number, body: unknown, headers?: Readonly<Record<string, string>>): void {
     const json = `${JSON.stringify(body)}\n`;
-    this.response.writeHead(status, {
+    const all = {
       'content-type': 'application/json',
       'content-length': Buffer.byteLength(json),
       'x-content-type-options': 'nosniff',
       ...headers,
-    });
-    this.response.end(json);
-    this.#countUnsent();
+    };
+    this.send(status, all, json);
   }
 
   /** Sends one line of a stream. */
@@ -124,7 +149,7 @@ export class Exchange implements Holder {
   fail(cause: unknown): void {
     if (this.response.destroyed) return;
     const error = cause instanceof AbortedError && cause.outcome === 'not-applied' ? shuttingDown() : cause;
-    const body = { error: reportOf(error) };
+    const body = { error: { ...reportOf(error), ...(this.hidesOutcome && { outcome: 'unknown' }) } };
     if (this.response.headersSent) {
       this.writeLine(body);
       this.response.end();

@@ -23,7 +23,7 @@ export function parseOrigin(text: string): string {
 export function checkLoopbackHost({ headers: { host } }: IncomingMessage): void {
   if (host !== undefined && !isLoopback(host))
     throw new PermissionDeniedError(
-      'without TLS, this gateway serves only loopback names: send "Host: localhost"',
+      'without TLS, this gateway serves only loopback names: send "Host: localhost", in nginx with "proxy_set_header Host localhost"',
     );
 }
 
@@ -39,13 +39,13 @@ export function checkOrigin({ request, response }: Exchange, allowed: ReadonlySe
   response.setHeader('vary', 'origin');
 }
 
-export function answerPreflight({ response }: Exchange): void {
-  response.writeHead(204, {
+export function answerPreflight(exchange: Exchange): void {
+  const headers = {
     'access-control-allow-methods': 'GET, POST',
     'access-control-allow-headers': 'authorization, content-type',
     'access-control-max-age': '600',
-  });
-  response.end();
+  };
+  exchange.send(204, headers, '');
 }
 
 export function checkMethod({ request, response }: Exchange, method: 'GET' | 'POST'): void {

@@ -56,7 +56,7 @@ interface AtomicFields extends Partial<AtomicRequest> {
 }
 
 export const requestTtl: Optional<number> = optional(
-  duration(1),
+  duration(3_600_000),
   'How long the cluster remembers the ID. Default and minimum: one hour.',
 );
 

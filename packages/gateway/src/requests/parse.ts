@@ -2,6 +2,7 @@ import { childrenOf, memberText, parseStrictJson } from '@flotilla/base';
 import { InvalidArgumentError } from '@flotilla/client';
 import * as z from 'zod';
 import { limits } from '../limits.ts';
+import { checkJsonSize } from './json-size.ts';
 
 /** The depth of a check or a write. Deeper objects are values, which are stored as written. */
 const FIELD_DEPTH = 3;
@@ -40,6 +41,7 @@ function describe(issues: readonly z.core.$ZodIssue[], request: unknown): string
 
 /** Throws an `InvalidArgumentError` that names the position or the field of the first fault. */
 export function parseRequest<T>(schema: z.ZodType<T>, json: string): T {
+  checkJsonSize(json);
   let request: unknown;
   try {
     request = parseStrictJson(json, FIELD_DEPTH);

@@ -20,6 +20,9 @@ interface Client<State> {
   admitted: { readonly state: State; readonly login: Login<State> } | undefined;
 }
 
+/** Stores audit each refused client, so a probe without a credential is not repeated sooner. */
+const REFUSED_PROBE_MS = 60_000;
+
 function idOf(token: string | undefined): string {
   return token === undefined ? '' : hash('sha256', token);
 }
@@ -43,6 +46,7 @@ export class ClientPool<State extends object> {
   readonly #lanes: Promise<unknown>[] = Array.from({ length: limits.connecting }, () => Promise.resolve());
   #pending = 0;
   #isClosed = false;
+  #refusedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(connect: Connect, stateOf: (db: Db) => State) {
     this.#connect = connect;
@@ -60,7 +64,24 @@ export class ClientPool<State extends object> {
   /** Asks the cluster each time, because a token can be revoked. Returns undefined if the cluster refuses it. */
   async logIn(token: string | undefined): Promise<Login<State> | undefined> {
     const id = idOf(token);
-    const client = this.#clients.get(id) ?? this.#open(id, token);
+    return await this.#check(id, this.#clients.get(id) ?? this.#open(id, token));
+  }
+
+  /** Rejects unless a store answers; a denial is an answer. It prefers a client in use, which notices a replaced cluster too. */
+  async probe(): Promise<void> {
+    const [id, client] = [...this.#clients].find(([, { admitted }]) => admitted !== undefined) ?? [''];
+    if (client === undefined && performance.now() - this.#refusedAtMs < REFUSED_PROBE_MS) return;
+    const login = await this.#check(id, client ?? this.#clients.get(id) ?? this.#open(id, undefined));
+    login?.release();
+    if (login === undefined && client === undefined) this.#refusedAtMs = performance.now();
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all(Array.from(this.#clients.values(), close));
+  }
+
+  async #check(id: string, client: Client<State>): Promise<Login<State> | undefined> {
     const isPooled = (): boolean => this.#clients.get(id) === client;
     const release = (): void => {
       if (--client.logins === 0 && !isPooled()) void close(client);
@@ -79,11 +100,6 @@ export class ClientPool<State extends object> {
       if (isDenial(error)) return undefined;
       throw error;
     }
-  }
-
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    await Promise.all(Array.from(this.#clients.values(), close));
   }
 
   #open(id: string, token: string | undefined): Client<State> {

@@ -4,6 +4,7 @@ import { InvalidArgumentError } from '@flotilla/client';
 import { commandsNamed } from '../commands/table.ts';
 import { ValueBudget } from '../execution/value-budget.ts';
 import { limits } from '../limits.ts';
+import type { Monitor } from '../monitoring/monitor.ts';
 import { WorkerPool } from '../scripts/worker-pool.ts';
 import { BufferBudget } from './buffer-budget.ts';
 import type { Connect } from './client-pool.ts';
@@ -28,13 +29,12 @@ export interface GatewayOptions extends ListenerOptions {
   readonly disabledCommands?: readonly string[] | undefined;
   /** Called after each FLUSHDB and FLUSHALL. */
   readonly audit?: (record: AuditRecord) => void;
+  /** Reports on this server, and on the others of the process. */
+  readonly monitor?: Monitor;
   readonly maxConnections?: number;
   readonly maxBufferBytes?: number;
   readonly maxRunningBytes?: number;
 }
-
-/** Sockets beyond the connection limit that are accepted only to report it. */
-const SPARE_SOCKETS = 64;
 
 /**
  * Rejects an invalid key prefix. An unset shell variable yields an empty prefix. A hash tag would put all keys into
@@ -67,14 +67,14 @@ export class Gateway {
       workers: new WorkerPool(scriptMs, options.timeoutMs),
       cursors: new Cursors(),
       budget: new BufferBudget(options.maxBufferBytes ?? limits.bufferBytes),
-      totals: { connections: 0, commands: 0 },
+      totals: { connections: 0, requests: 0, failures: 0 },
       certificateExpiresAtMs: options.certificateExpiresAtMs ?? (() => Number.POSITIVE_INFINITY),
       disabled: commandsNamed(options.disabledCommands ?? []),
       audit: options.audit ?? (() => {}),
       warn: options.warn,
     };
     const accept = (socket: Socket): void => this.#accept(socket);
-    this.#listener = new Listener(options, this.#maxConnections + SPARE_SOCKETS, {
+    this.#listener = new Listener(options, this.#maxConnections + limits.spareSockets, {
       plain: (settings) => createServer(settings, accept),
       secure: (settings) => createTlsServer(settings, accept),
     });
@@ -84,7 +84,7 @@ export class Gateway {
   static async start(options: GatewayOptions): Promise<Gateway> {
     if (options.prefix !== undefined) checkPrefix(options.prefix);
     const gateway = new Gateway(options);
-    const { pool } = gateway.#shared;
+    const { pool, budget, totals } = gateway.#shared;
     try {
       const login = await pool.logIn(undefined);
       login?.release();
@@ -94,6 +94,13 @@ export class Gateway {
       await pool.close();
       throw error;
     }
+    options.monitor?.add({
+      protocol: 'redis',
+      listener: gateway.#listener,
+      budget,
+      totals,
+      probe: () => pool.probe(),
+    });
     return gateway;
   }
 
@@ -108,9 +115,9 @@ export class Gateway {
 
   /** Starts no further command, and waits for twice the timeout at most until the others are answered. */
   async close(): Promise<void> {
-    const closed = this.#listener.close(2 * this.#timeoutMs);
-    for (const connection of this.#connections) connection.end();
-    await closed;
+    await this.#listener.close(2 * this.#timeoutMs, () => {
+      for (const connection of this.#connections) connection.end();
+    });
     await Promise.all([this.#shared.pool.close(), this.#shared.workers.close()]);
   }
 

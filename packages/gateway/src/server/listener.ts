@@ -1,5 +1,6 @@
 import { once } from 'node:events';
-import type { AddressInfo, Server, ServerOpts, Socket } from 'node:net';
+import { type AddressInfo, Server, type ServerOpts, type Socket } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
 import type { SecureContextOptions, TlsOptions, Server as TlsServer } from 'node:tls';
 
 /** The listener's certificate and key, in PEM. */
@@ -24,6 +25,8 @@ interface ServerFactory {
 }
 
 const HANDSHAKE_MS = 10_000;
+/** The length of Node.js's queue of connections that wait to be accepted. */
+const BACKLOG = 511;
 
 function contextOptions({ cert, key, postQuantum }: ListenerTls): SecureContextOptions {
   const curve = postQuantum === 'require' ? { ecdhCurve: 'X25519MLKEM768' } : {};
@@ -51,12 +54,14 @@ export class Listener {
   readonly #server: Server;
   /** Includes those that are in a handshake or closing. */
   readonly #sockets = new Set<Socket>();
+  #accepted = 0;
 
   constructor(options: ListenerOptions, maxSockets: number, factory: ServerFactory) {
     this.#options = options;
     this.#server = createServer(options, factory);
     this.#server.maxConnections = maxSockets;
     this.#server.on('connection', (socket) => {
+      this.#accepted++;
       this.#sockets.add(socket);
       socket.on('close', () => this.#sockets.delete(socket));
     });
@@ -70,18 +75,39 @@ export class Listener {
     return this.#server.listening;
   }
 
+  get sockets(): number {
+    return this.#sockets.size;
+  }
+
   async listen(): Promise<void> {
     const { host, port, warn } = this.#options;
     await once(this.#server.listen(port, host), 'listening');
     this.#server.on('error', ({ message }) => warn(`cannot accept a connection: ${message}`));
   }
 
-  /** Accepts no further connection, and destroys those that are still open after `graceMs`. */
-  async close(graceMs: number): Promise<void> {
-    const timer = setTimeout(() => {
-      for (const socket of this.#sockets) socket.destroy();
-    }, graceMs);
-    await new Promise((resolve) => this.#server.close(resolve));
+  /** Accepts no further connection, then calls `endConnections`, and destroys those that are still open after `graceMs`. */
+  async close(graceMs: number, endConnections?: () => void): Promise<void> {
+    await this.#acceptWaiting();
+    const timer = setTimeout(() => this.disconnect(), graceMs);
+    // The `close` of an HTTP server would also destroy each connection whose reply has ended, even if it is not yet sent.
+    const closed = new Promise((resolve) => Server.prototype.close.call(this.#server, resolve));
+    endConnections?.();
+    await closed;
     clearTimeout(timer);
+    // Stops the timers of an HTTP server.
+    this.#server.close();
+  }
+
+  disconnect(): void {
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  /** Closing the port resets the connections in its queue, whose clients may have sent a request. Node.js accepts one per turn. */
+  async #acceptWaiting(): Promise<void> {
+    await setImmediate();
+    for (let turn = 0, before = -1; turn < BACKLOG && before !== this.#accepted; turn++) {
+      before = this.#accepted;
+      await setImmediate();
+    }
   }
 }

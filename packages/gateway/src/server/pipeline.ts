@@ -1,6 +1,6 @@
 import { prepare } from '../commands/command.ts';
 import { type Call, lookUp } from '../commands/table.ts';
-import { failureReply, notRunReply, withinPipeline } from '../execution/failures.ts';
+import { failureReply, isServiceFailure, notRunReply, withinPipeline } from '../execution/failures.ts';
 import type { Request, RequestParser } from '../resp/parser.ts';
 import { type Reply, ReplyError, sizeOf, status } from '../resp/reply.ts';
 import type { Batch } from './batch.ts';
@@ -60,7 +60,9 @@ export class Pipeline {
     for (let at = 0; at < followed; at++) replies[at] = withinPipeline(replies[at] as Reply);
     // The requests that have begun to arrive are refused first, because clients resend those without a reply.
     if (this.#hasUnknownOutcome && replies.length === 0 && !hasMore) session.isEnding = true;
-    session.shared.totals.commands += replies.length;
+    const { totals } = session.shared;
+    totals.requests += replies.length;
+    for (const reply of replies) if (isServiceFailure(reply)) totals.failures++;
   }
 
   #parse(batch: Batch): Request | undefined {

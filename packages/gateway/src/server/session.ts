@@ -24,7 +24,7 @@ export interface Shared {
   readonly budget: BufferBudget;
   readonly values: ValueBudget;
   readonly workers: WorkerPool;
-  readonly totals: { connections: number; commands: number };
+  readonly totals: { connections: number; requests: number; failures: number };
   readonly certificateExpiresAtMs: () => number;
   readonly disabled: ReadonlySet<string>;
   readonly audit: (record: AuditRecord) => void;

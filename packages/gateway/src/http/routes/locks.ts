@@ -78,9 +78,10 @@ const acquire = route({
       throw new InvalidArgumentError('a lock has no value: omit it, or use an election');
     using _stream = quota.openStream();
     const lock = lockOf(db, request);
-    const grant = await lock.acquire(request.value ?? '', request.wait ?? 0, {
+    const { value = '', wait = 0 } = request;
+    const grant = await lock.acquire(value, wait, {
       ttl: request.ttl,
-      signal: exchange.signal,
+      signal: wait === 0 ? exchange.disconnected : exchange.interrupted,
     });
     if (grant !== undefined) return grantReply(lock, grant, exchange);
     const message = `"${request.lock ?? request.election}" was not granted, because it is held or has waiters, or the wait was too short: try again, or increase "wait"`;

@@ -34,6 +34,12 @@ const levelFields = {
   maxAge: optional(duration(0), 'For a `stale` read: the maximum age of the result. Default: 5 s.'),
 };
 
+const rangeFields = {
+  ...bytesFields('prefix', 'All keys with this prefix. Excludes `from` and `to`.'),
+  ...bytesFields('from', 'The first key, inclusive.'),
+  ...bytesFields('to', 'The end of the range, exclusive.'),
+};
+
 const get = route({
   name: 'get',
   summary: 'Read one key',
@@ -72,8 +78,8 @@ const getMany = route({
   reply: z.object({
     records: z.array(recordSchema.nullable()).describe('In the order of the keys; null for an absent one.'),
   }),
-  async run({ keys }, { db, quota, exchange: { signal } }) {
-    const records = await quota.bulkRead((timeout) =>
+  async run({ keys }, { db, quota, exchange: { disconnected: signal } }) {
+    const records = await quota.bulk((timeout) =>
       db.transaction((tx) => readKeys(tx, keys), { timeout, signal }),
     );
     return { records: records.map((record) => (record === undefined ? null : recordReply(record))) };
@@ -103,9 +109,7 @@ const scan = route({
   name: 'scan',
   summary: 'Read one page of a range, in key order',
   request: object({
-    ...bytesFields('prefix', 'All keys with this prefix. Excludes `from` and `to`.'),
-    ...bytesFields('from', 'The first key, inclusive.'),
-    ...bytesFields('to', 'The end of the range, exclusive.'),
+    ...rangeFields,
     ...bytesFields('after', 'Skips all keys up to and including this one, in scan order.'),
     limit: optional(
       wholeNumber(1, httpLimits.pageRecords),
@@ -124,12 +128,40 @@ const scan = route({
       .nullable()
       .describe('The field to add to the first request for the next page. Null at the end of the range.'),
   }),
-  run: ({ limit = httpLimits.pageRecords, keysOnly, ...range }, { db, quota, exchange: { signal } }) =>
-    quota.bulkRead((timeout) => {
+  run: (
+    { limit = httpLimits.pageRecords, keysOnly, ...range },
+    { db, quota, exchange: { disconnected: signal } },
+  ) =>
+    quota.bulk((timeout) => {
       // One more record shows whether another page follows.
       const options = { ...range, limit: limit + 1, timeout, signal };
       return pageOf(keysOnly === true ? db.keys(options) : db.scan(options), limit);
     }),
 });
 
-export const readRoutes: readonly Route[] = [get, getMany, scan];
+const count = route({
+  name: 'count',
+  summary: 'Count the keys in a range',
+  request: object({ ...rangeFields, ...levelFields }),
+  example: { prefix: 'app/' },
+  reply: z.object({ count: z.int().min(0) }),
+  run: (range, { db, quota, exchange: { disconnected: signal } }) =>
+    quota.bulk(async (timeout) => ({ count: await db.count({ ...range, timeout, signal }) })),
+});
+
+const ttl = route({
+  name: 'ttl',
+  summary: 'Read the remaining time to live of a key',
+  request: object({ ...keyFields, ...levelFields }, 'key'),
+  example: { key: 'app/session' },
+  reply: z.object({
+    exists: z.boolean(),
+    ttl: z.number().nullable().describe('In milliseconds. Null if the key is absent or does not expire.'),
+  }),
+  async run({ key, ...options }, { db }) {
+    const ms = await db.ttl(key, options);
+    return { exists: ms !== undefined, ttl: Number.isFinite(ms) ? (ms as number) : null };
+  },
+});
+
+export const readRoutes: readonly Route[] = [get, getMany, scan, count, ttl];

@@ -19,6 +19,8 @@ export interface Route<Request = unknown, Reply = unknown> {
   readonly reply: z.ZodType<Reply>;
   /** `run` writes lines to the exchange, and `reply` describes one of them. */
   readonly isStream?: true;
+  /** Its reply has an `outcome`. Its errors always state `unknown`, so that none can be taken for that answer. */
+  readonly reportsOutcome?: true;
   run(request: Request, call: Call): Promise<NoInfer<Reply>>;
 }
 

@@ -61,7 +61,7 @@ class EventStream {
   }
 
   async run(): Promise<void> {
-    const { signal } = this.#call.exchange;
+    const { interrupted: signal } = this.#call.exchange;
     using _stream = this.#call.quota.openStream();
     using _listener = addAbortListener(signal, () => this.#current.abort());
     try {
@@ -122,7 +122,7 @@ class EventStream {
   }
 
   async #untilDrained(): Promise<void> {
-    const { response, signal } = this.#call.exchange;
+    const { response, interrupted: signal } = this.#call.exchange;
     using _stall = this.#call.quota.capacity.stall(this.#current);
     // `run` reports the abort.
     await once(response, 'drain', { signal }).catch(() => {});

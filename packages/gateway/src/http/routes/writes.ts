@@ -1,6 +1,9 @@
+import { InvalidArgumentError } from '@flotilla/client';
 import * as z from 'zod';
 import { atomicRequest, commitAtomicRequest, requestTtl } from '../../requests/atomic-request.ts';
 import {
+  bytesFields,
+  duration,
   expectedVersion,
   expiryFields,
   flag,
@@ -62,6 +65,49 @@ const increment = route({
   },
 });
 
+const existsSchema = z.object({ exists: z.boolean().describe('False if the key is absent.') });
+
+const expire = route({
+  name: 'expire',
+  summary: 'Set the time to live of a key',
+  request: object(
+    { ...keyFields, ttl: duration(1).describe('Milliseconds, or a string like `30s`.'), ...conditionFields },
+    'key',
+  ),
+  example: { key: 'app/session', ttl: '30s' },
+  reply: existsSchema,
+  run: async ({ key, ttl: ms, ...options }, { db }) => ({ exists: await db.expire(key, ms, options) }),
+});
+
+const persist = route({
+  name: 'persist',
+  summary: 'Remove the expiry of a key',
+  request: object({ ...keyFields, ...conditionFields }, 'key'),
+  example: { key: 'app/session' },
+  reply: existsSchema,
+  run: async ({ key, ...options }, { db }) => ({ exists: await db.persist(key, options) }),
+});
+
+const deletePrefix = route({
+  name: 'delete-prefix',
+  summary: 'Delete all keys with a prefix; not atomic',
+  request: object(
+    {
+      ...bytesFields('prefix', 'Must not be empty.'),
+      keepLocks: optional(flag, 'Keeps locks, elections and request IDs. This is slower.'),
+    },
+    'prefix',
+  ),
+  example: { prefix: 'app/cache/' },
+  reply: z.object({ deleted: z.int().min(0).describe('The number of keys that existed.') }),
+  run(range, { db, quota, exchange: { disconnected: signal } }) {
+    // An unset variable yields an empty prefix.
+    if (range.prefix.length === 0)
+      throw new InvalidArgumentError('an empty "prefix" would delete every key: give a longer one');
+    return quota.bulk((timeout) => db.deleteRange({ ...range, timeout, signal }));
+  },
+});
+
 const atomic = route({
   name: 'atomic',
   summary: 'Apply all writes if all checks hold',
@@ -89,7 +135,17 @@ const settle = route({
   request: object({ requestId: text.describe('The ID of the atomic request.'), requestTtl }),
   example: { requestId: 'app/7f3a9c' },
   reply: z.object({ outcome: z.enum(['applied', 'not-applied']) }),
+  reportsOutcome: true,
   run: async ({ requestId, ...options }, { db }) => ({ outcome: await db.settle(requestId, options) }),
 });
 
-export const writeRoutes: readonly Route[] = [put, remove, increment, atomic, settle];
+export const writeRoutes: readonly Route[] = [
+  put,
+  remove,
+  increment,
+  expire,
+  persist,
+  deletePrefix,
+  atomic,
+  settle,
+];

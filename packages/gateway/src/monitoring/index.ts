@@ -1,0 +1,2 @@
+export { Monitor } from './monitor.ts';
+export { serveMonitor } from './monitor-server.ts';

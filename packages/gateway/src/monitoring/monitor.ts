@@ -1,0 +1,84 @@
+import type { OutgoingHttpHeaders } from 'node:http';
+import { expose } from '@flotilla/base';
+import { OverloadedError } from '@flotilla/client';
+import { HttpTotals } from './http-totals.ts';
+import { gatewayMetrics, type Monitored } from './metrics.ts';
+
+/** Shorter than the timeouts of the probes in the manifests. */
+const PROBE_MS = 2000;
+const PATHS = /^\/(?:livez|readyz|metrics)(?=$|\?)/;
+
+interface Page {
+  readonly status: number;
+  readonly headers: OutgoingHttpHeaders;
+  readonly text: string;
+}
+
+function page(status: number, text: string, type = 'text/plain'): Page {
+  const headers = {
+    'content-type': `${type}; charset=utf-8`,
+    'content-length': Buffer.byteLength(text),
+    'x-content-type-options': 'nosniff',
+  };
+  return { status, headers, text };
+}
+
+export function isMonitorPath(url = ''): boolean {
+  return PATHS.test(url);
+}
+
+/** The probes and metrics of a gateway process. They need no token. */
+export class Monitor {
+  readonly http: HttpTotals = new HttpTotals();
+  readonly #servers: Monitored[] = [];
+  readonly #certificateExpiresAtMs: () => number;
+  /** Shared by all callers until it ends, so that they cannot multiply the requests to the stores. */
+  #probe: Promise<string | undefined> | undefined;
+
+  constructor(certificateExpiresAtMs: () => number = () => Number.POSITIVE_INFINITY) {
+    this.#certificateExpiresAtMs = certificateExpiresAtMs;
+  }
+
+  add(server: Monitored): void {
+    this.#servers.push(server);
+  }
+
+  async page(url = ''): Promise<Page> {
+    const [path] = PATHS.exec(url) ?? [];
+    if (path === undefined) return page(404, 'there is no such path: use /livez, /readyz or /metrics\n');
+    // A restart would not help a gateway whose cluster is down.
+    if (path === '/livez') return page(200, 'ok\n');
+    const problem = await this.#problem();
+    if (path === '/readyz')
+      return problem === undefined ? page(200, 'ready\n') : page(503, `not ready: ${problem}\n`);
+    const text = expose(gatewayMetrics, {
+      isReady: problem === undefined,
+      servers: this.#servers,
+      http: this.http,
+      certificateExpiresAtMs: this.#certificateExpiresAtMs(),
+    });
+    return page(200, text, 'text/plain; version=0.0.4');
+  }
+
+  /** Returns why the gateway is not ready. */
+  async #problem(): Promise<string | undefined> {
+    if (this.#servers.some(({ listener }) => !listener.isOpen)) return 'the gateway is shutting down';
+    this.#probe ??= this.#askStores();
+    return await this.#probe;
+  }
+
+  #askStores(): Promise<string | undefined> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, PROBE_MS, `no store has answered within ${PROBE_MS / 1000} s`);
+      void Promise.allSettled(this.#servers.map((server) => server.probe())).then((results) => {
+        clearTimeout(timer);
+        this.#probe = undefined;
+        const errors: Error[] = results.flatMap((result) =>
+          result.status === 'rejected' ? [result.reason] : [],
+        );
+        // Taking a busy gateway out of service would overload the others.
+        resolve(errors.find((error) => !(error instanceof OverloadedError))?.message);
+      });
+    });
+  }
+}
