@@ -278,3 +278,36 @@ tests:
             exp_annotations:
               summary: s1 suspects another store of misbehaving
               runbook: docs/runbooks/store-suspected.md
+
+  - name: a gateway alerts if it stays unready or keeps failing, but not after a short fault
+    interval: 1m
+    input_series:
+      - { series: 'flotilla_gateway_ready{namespace="a", instance="g1"}', values: 1 0x12 }
+      - { series: 'flotilla_gateway_ready{namespace="a", instance="g2"}', values: 1x8 0 0 1 1 }
+      - { series: 'flotilla_gateway_ready{namespace="b", instance="g1"}', values: 1 1 stale }
+      - { series: 'flotilla_gateway_requests_total{instance="g1", protocol="http"}', values: 0+100x12 }
+      - { series: 'flotilla_gateway_failures_total{instance="g1", protocol="http"}', values: 0+10x12 }
+      - { series: 'flotilla_gateway_requests_total{instance="g2", protocol="http"}', values: 0+100x12 }
+      - { series: 'flotilla_gateway_failures_total{instance="g2", protocol="http"}', values: 0x7 100x4 }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: FlotillaGatewayNotReady
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: a, instance: g1 }
+            exp_annotations:
+              summary: The gateway g1 gets no answer from the stores
+              runbook: docs/runbooks/gateway-not-ready.md
+      - eval_time: 10m
+        alertname: FlotillaAllGatewaysDown
+        exp_alerts:
+          - exp_labels: { severity: critical, namespace: b }
+            exp_annotations:
+              summary: Prometheus cannot scrape any gateway of the cluster
+              runbook: docs/runbooks/all-gateways-down.md
+      - eval_time: 10m
+        alertname: FlotillaGatewayRequestsFail
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: g1, protocol: http }
+            exp_annotations:
+              summary: More than 5% of the http requests to the gateway g1 fail
+              runbook: docs/runbooks/gateway-requests-fail.md

@@ -201,3 +201,28 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} deletes no objects, because a copy of the cluster may need them"
           runbook: docs/runbooks/tier-deletion-suspended.md
+
+      - alert: FlotillaGatewayNotReady
+        expr: flotilla_gateway_ready < 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The gateway {{ $labels.instance }} gets no answer from the stores"
+          runbook: docs/runbooks/gateway-not-ready.md
+
+      - alert: FlotillaAllGatewaysDown
+        expr: count by (namespace, job) (last_over_time(flotilla_gateway_ready[1d])) unless count by (namespace, job) (flotilla_gateway_ready)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Prometheus cannot scrape any gateway of the cluster"
+          runbook: docs/runbooks/all-gateways-down.md
+
+      - alert: FlotillaGatewayRequestsFail
+        # `for` exceeds the window, so a failover never fires.
+        expr: increase(flotilla_gateway_failures_total[3m]) > 0.05 * increase(flotilla_gateway_requests_total[3m])
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "More than 5% of the {{ $labels.protocol }} requests to the gateway {{ $labels.instance }} fail"
+          runbook: docs/runbooks/gateway-requests-fail.md

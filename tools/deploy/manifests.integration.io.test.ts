@@ -1,5 +1,5 @@
-import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { environmentName, loadConfig, settingNames } from '../../packages/server/src/config/index.ts';
 import { removeDirectories, temporaryDirectory } from '../../test/support/process/resources.ts';
@@ -64,10 +64,37 @@ test.skipIf(!hasKubectl).each(['gateway', 'gateway-tls'])('the component %s fits
   expect(checkManifests([...resources, ...jobs])).toEqual([]);
   const image = ofKind(resources, 'StatefulSet')[0]?.spec.template.spec.containers[0]?.image;
   const [{ spec }] = ofKind(resources, 'Deployment') as [Deployment];
-  const container = { image, ports: [{ name: 'redis' }], readinessProbe: { tcpSocket: { port: 'redis' } } };
+  const container = {
+    image,
+    args: expect.arrayContaining(['--monitor=[::]:7402']),
+    ports: [{ name: 'redis' }, { name: 'monitor', containerPort: 7402 }],
+    readinessProbe: { httpGet: { path: '/readyz', port: 'monitor' } },
+    livenessProbe: { httpGet: { path: '/livez', port: 'monitor' } },
+  };
   expect(spec.template).toMatchObject({
     metadata: { labels: spec.selector.matchLabels },
     spec: { containers: [container] },
+  });
+});
+
+test.skipIf(!hasKubectl)('the component gateway-http opens the port of the HTTP API', () => {
+  const workspace = temporaryDirectory();
+  const components = ['gateway-tls', 'gateway-http'].map((name) =>
+    relative(workspace, join(folder, 'components', name)),
+  );
+  writeFileSync(join(workspace, 'kustomization.yaml'), JSON.stringify({ components }));
+  const resources = render(workspace);
+  expect(ofKind(resources, 'Deployment')[0]?.spec.template.spec.containers).toMatchObject([
+    {
+      args: expect.arrayContaining(['--http=[::]:7400']),
+      ports: [{}, {}, { name: 'http', containerPort: 7400 }],
+    },
+  ]);
+  expect(ofKind(resources, 'Service')).toMatchObject([
+    { spec: { ports: [{}, { port: 7400, targetPort: 'http' }] } },
+  ]);
+  expect(resources.find(({ kind }) => kind === 'NetworkPolicy')).toMatchObject({
+    spec: { ingress: [{ ports: [{ port: 'redis' }, { port: 'http' }] }, { ports: [{ port: 'monitor' }] }] },
   });
 });
 

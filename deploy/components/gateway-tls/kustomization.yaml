@@ -22,6 +22,7 @@ patches:
                 args:
                   - gateway
                   - --listen=[::]:6379
+                  - --monitor=[::]:7402
                   - --listen-cert=/etc/flotilla/gateway.crt
                   - --listen-key=/etc/flotilla/gateway.key
                   - --tls-ca=/etc/flotilla/ca.crt

@@ -15,6 +15,10 @@ spec:
         app.kubernetes.io/name: flotilla
         app.kubernetes.io/component: gateway
         flotilla-client: "true"
+      annotations:
+        prometheus.io/scrape: "true"
+        prometheus.io/port: "7402"
+        prometheus.io/path: /metrics
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -33,18 +37,33 @@ spec:
       containers:
         - name: gateway
           image: flotilla
-          args: [gateway, "--listen=[::]:6379", --insecure]
+          args: [gateway, "--listen=[::]:6379", "--monitor=[::]:7402", --insecure]
           env:
             - name: FLOTILLA_ENDPOINTS
               value: flotilla:7401
           ports:
             - name: redis
               containerPort: 6379
+            - name: monitor
+              containerPort: 7402
           # The port opens once the gateway has reached the cluster.
+          startupProbe:
+            httpGet: { path: /livez, port: monitor }
+            periodSeconds: 1
+            failureThreshold: 120
           readinessProbe:
-            tcpSocket:
-              port: redis
-            periodSeconds: 2
+            httpGet: { path: /readyz, port: monitor }
+            periodSeconds: 5
+            timeoutSeconds: 3
+          livenessProbe:
+            httpGet: { path: /livez, port: monitor }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          # New connections arrive until every node has removed the pod from the service.
+          lifecycle:
+            preStop:
+              sleep: { seconds: 5 }
           # Four scripts near their limits need almost 1 GiB, in addition to the buffers of connections and commands.
           resources:
             requests:
@@ -87,7 +106,7 @@ spec:
   selector:
     matchLabels: *gateways
 ---
-# Admits only pods that may also reach the stores.
+# Admits clients that may also reach the stores, and Prometheus in the `monitoring` namespace.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -106,3 +125,9 @@ spec:
         - podSelector:
             matchLabels:
               flotilla-client: "true"
+    - ports:
+        - port: monitor
+      from:
+        - namespaceSelector:
+            matchLabels:
+              kubernetes.io/metadata.name: monitoring

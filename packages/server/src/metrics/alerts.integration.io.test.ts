@@ -19,11 +19,13 @@ const rulesPath = 'deploy/prometheus/rules.yaml';
 const { groups } = parse(text(rulesPath)) as { groups: { rules: Alert[] }[] };
 const alerts = groups.flatMap(({ rules }) => rules);
 
-/** The type and label of each metric in `docs/reference/metrics.md`. */
+/** The type and label of each metric of stores and gateways. Other tests compare these pages with the definitions. */
 const documented = new Map(
-  [...text('docs/reference/metrics.md').matchAll(/^\| `(\w+)` +\| (\w+)(?: by `(\w+)`)? +\|/gm)].map(
-    ([, name = '', kind = '', label]) => [name, { kind, label }] as const,
-  ),
+  [
+    ...(text('docs/reference/metrics.md') + text('docs/operations/gateways.md')).matchAll(
+      /^\| `(\w+)` +\| (\w+)(?: by `(\w+)`)? +\|/gm,
+    ),
+  ].map(([, name = '', kind = '', label]) => [name, { kind, label }] as const),
 );
 
 /** Reports unknown metrics and labels in an expression. */
