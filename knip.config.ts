@@ -33,7 +33,7 @@ export default {
     },
     'tools/api-reference': { entry: ['*.ts'] },
     // A test starts the generator by path.
-    'tools/openapi-client': { ignoreDependencies: ['openapi-fetch', 'openapi-typescript', 'typescript'] },
+    'tools/openapi-client': { ignoreDependencies: ['openapi-fetch', 'openapi-typescript'] },
     examples: { entry: ['**/*.ts'] },
     'packages/*': { entry: ['{src,contract,static}/**/*.{ts,js}'] },
     test: { entry: ['**/*.ts', 'compat/releases/*/exports.txt'] },

@@ -93,7 +93,7 @@ test.each([...routes.values()])(
       (await https(user).send(name, JSON.stringify(example).replaceAll('app/', `${prefix}http/`))).status;
     expect([await statusOf(undefined, 'orders/'), await statusOf('nobody', 'orders/')]).toEqual([401, 401]);
     const isRead = ['get', 'get-many', 'scan', 'count', 'ttl', 'watch', 'leader'].includes(name);
-    const isBlindWrite = ['put', 'delete'].includes(name);
+    const isBlindWrite = ['put', 'delete', 'expire', 'persist'].includes(name);
     for (const [prefix, isAllowed] of Object.entries({
       'orders/': true,
       'catalog/': isRead,
