@@ -75,8 +75,21 @@ const files: readonly { name: string; flags: readonly string[]; textOf: (rows: r
     },
   ];
 
+/** Runs the same file with a request ID twice. */
+async function repeatTransaction({ deployment, db, random }: Context): Promise<void> {
+  const key = `${PREFIX}counter/${random.below(1e9)}`;
+  const request = { requestId: key, writes: [{ type: 'increment', key }] };
+  writeFileSync(deployment.pathOf('txn.json'), JSON.stringify(request));
+  await deployment.flotilla('txn', 'txn.json');
+  await deployment.flotilla('txn', 'txn.json');
+  assert.equal((await db.get(key))?.json(), 1);
+  await db.delete(key);
+}
+
 /** Loads new values for the same keys from a file in each format, and reads them back. */
-export async function importFormats({ deployment, db, random, scale }: Context): Promise<void> {
+export async function importFormats(context: Context): Promise<void> {
+  const { deployment, db, random, scale } = context;
+  await repeatTransaction(context);
   for (const { name, flags, textOf } of files) {
     const rows = Array.from({ length: 200 * scale }, (_, at) => ({
       id: PREFIX + at,
