@@ -33,6 +33,7 @@ export {
   usualVoterCount,
 } from './failure-domains.ts';
 export { Fifo } from './fifo.ts';
+export { accessProblemOf, fileProblemOf, usingFile, withPath } from './file-error.ts';
 export { type Forecast, forecast, type HeldOutErrors, HOUR_MS, type SeriesKind } from './forecast.ts';
 export {
   formatBytes,

@@ -1,3 +1,6 @@
+import { fileProblemOf } from '@flotilla/base';
+import { mkdirCause } from '@flotilla/server/texts';
+
 /**
  * Every error becomes a {@link Failure}, printed to standard error as `error: message` or, with --json, as
  * {"error":{code,message,retry,outcome}}.
@@ -97,26 +100,25 @@ function exitCodeOf(error: Coded): ExitCode {
   return waiting ? ExitCode.unavailable : ExitCode.refused;
 }
 
-const errnoMessages: Readonly<Record<string, string>> = {
-  ENOENT: 'no such file or directory',
-  EACCES: 'permission denied',
-  EEXIST: 'the file already exists',
-  EISDIR: 'it is a directory',
-  EIO: 'input/output error',
-  EFBIG: 'the file is too large',
-  ENOSPC: 'the disk is full',
-};
-
 /**
  * The command succeeded but writing its output failed. The outcome is `unknown`, because `not-applied` would
  * invite scripts to repeat the change.
  */
 export function outputFailure(error: NodeJS.ErrnoException): CommandFailure {
-  const why = errnoMessages[error.code ?? ''] ?? error.message;
+  const why = fileProblemOf(error)?.cause ?? `${error.message} (${error.code})`;
   const message =
-    `the output is incomplete: ${why} (${error.code}). ` +
+    `the output is incomplete: ${why}. ` +
     'Only printing failed: any change that the command makes was applied, so do not repeat it';
   return new CommandFailure(message, ExitCode.refused, OUTPUT, { retry: 'never', outcome: 'unknown' });
+}
+
+/** The message of an error, with an explanation in place of the operating system's text. */
+export function messageOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const problem = fileProblemOf(error);
+  if (problem === undefined) return error.message;
+  const { text } = fileProblemOf(mkdirCause(problem.error)) ?? problem;
+  return error.message.replace(problem.error.message, () => text);
 }
 
 export function failureOf(error: unknown): Failure {
@@ -125,18 +127,15 @@ export function failureOf(error: unknown): Failure {
     return { exitCode, report: { code, message, retry, outcome } };
   }
   if (isCoded(error)) {
-    const { code, message, retry, outcome, details } = error;
+    const { code, retry, outcome, details } = error;
     const { key, expected, actual, current } =
       code === CONFLICT || code === 'FLOTILLA_OUT_OF_RANGE' ? (details ?? {}) : {};
     // JSON.stringify omits undefined fields.
-    const report = { code, message, retry, outcome, key, expected, actual, current };
+    const report = { code, message: messageOf(error), retry, outcome, key, expected, actual, current };
     return { exitCode: exitCodeOf(error), report };
   }
-  const system = error as NodeJS.ErrnoException;
-  if (error instanceof Error && typeof system.code === 'string' && typeof system.path === 'string') {
-    const why = errnoMessages[system.code] ?? system.message;
-    const message = `cannot use ${system.path}: ${why} (${system.code})`;
-    const report = { code: 'FLOTILLA_FILE', message, ...notApplied };
+  if (fileProblemOf(error) !== undefined) {
+    const report = { code: 'FLOTILLA_FILE', message: messageOf(error), ...notApplied };
     return { exitCode: ExitCode.refused, report };
   }
   // An unexpected error is a bug, so include the stack.

@@ -162,7 +162,9 @@ describe('a load that ends early', () => {
       return soon();
     });
     const { code, out, err } = await runInProcess(['load', '-'], { stdin });
-    expect(err).toMatch(/^error: cannot use standard input: .* \(EIO\)\. The lines before line 2 have/);
+    expect(err).toMatch(
+      /^error: cannot use standard input: .* \(EIO\)\. Check .*\. The lines before line 2 have/,
+    );
     expect([code, out]).toEqual([1, expect.stringMatching(/^stored 1 record /)]);
   });
 
@@ -175,5 +177,5 @@ describe('a load that ends early', () => {
 
 test('passing a directory to --file is a usage error', async () => {
   const { code, err } = await runInProcess(['put', 'k', '--file', '.']);
-  expect([code, err]).toEqual([1, 'error: cannot use .: it is a directory (EISDIR)\n']);
+  expect([code, err]).toEqual([1, 'error: cannot use .: it is a directory (EISDIR). Name a file\n']);
 });

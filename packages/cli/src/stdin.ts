@@ -1,6 +1,7 @@
 import { constants, createReadStream, openSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { Socket } from 'node:net';
+import { withPath } from '@flotilla/base';
 import { resolvePath } from '@flotilla/server/texts';
 import type { Io } from './command-spec.ts';
 import { CommandFailure } from './failure.ts';
@@ -30,9 +31,7 @@ export async function* openInput(file: string, io: Io): AsyncGenerator<Uint8Arra
   try {
     yield* file === STANDARD_INPUT ? io.stdin : await openFile(resolvePath(file));
   } catch (error) {
-    // Node sets `path` on open errors but not on read errors, which would then be reported as bugs.
-    (error as NodeJS.ErrnoException).path ??= inputName(file);
-    throw error;
+    throw withPath(error, inputName(file));
   }
 }
 

@@ -53,7 +53,7 @@ test('malformed input exits 1 with the line number and no verdict', async () => 
   expect({ code, out }).toEqual({ code: 1, out: '' });
   expect(err).toBe('error: standard input, line 3: result: a string is required, got 7');
   const missing = await flotilla(['check', 'no-such-file.jsonl']);
-  const why = 'error: no-such-file.jsonl: it cannot be read (ENOENT)';
+  const why = 'error: cannot use no-such-file.jsonl: no such file or directory (ENOENT). Check the path';
   expect(missing).toMatchObject({ code: 1, out: '', err: why });
 });
 

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { rmSync, writeFileSync } from 'node:fs';
+import { closeSync, fsyncSync, openSync, rmSync, writeFileSync } from 'node:fs';
+import { usingFile } from '@flotilla/base';
 import { parseTokens, readTextFile } from '@flotilla/server/texts';
 import { CommandFailure, failureOf } from '../failure.ts';
 
@@ -17,7 +18,19 @@ export function readTokens(path: string): readonly string[] {
 /** Fails if the file exists. */
 export function createTokenFile(path: string): string {
   const token = randomBytes(32).toString('hex');
-  writeFileSync(path, `${token}\n`, { flag: 'wx', mode: 0o600, flush: true });
+  const fd = openSync(path, 'wx', 0o600);
+  try {
+    usingFile(path, () => {
+      writeFileSync(fd, `${token}\n`);
+      fsyncSync(fd);
+    });
+  } catch (error) {
+    // An empty file would make the next attempt fail.
+    rmSync(path);
+    throw error;
+  } finally {
+    closeSync(fd);
+  }
   return token;
 }
 

@@ -1,4 +1,5 @@
 import { createReadStream } from 'node:fs';
+import { fileProblemOf, withPath } from '@flotilla/base';
 import { parseSecretPath } from '@flotilla/server/texts';
 import { CommandFailure } from '../failure.ts';
 import { parseOption } from '../globals.ts';
@@ -17,7 +18,9 @@ async function readText(path: string): Promise<string> {
         throw new Error(`it is larger than ${FILE_BYTES_MAX} bytes. ${ADVICE}`);
     }
   } catch (error) {
-    throw new CommandFailure(`${FLAG}: cannot read ${path}: ${(error as Error).message}`);
+    const why =
+      fileProblemOf(withPath(error, path))?.text ?? `cannot read ${path}: ${(error as Error).message}`;
+    throw new CommandFailure(`${FLAG}: ${why}`);
   }
   return text;
 }

@@ -1,4 +1,5 @@
 import { createReadStream } from 'node:fs';
+import { fileProblemOf, withPath } from '@flotilla/base';
 import { resolvePath } from '@flotilla/server/texts';
 import { CommandFailure } from '../failure.ts';
 import { decodeInput } from '../transfer/decode.ts';
@@ -22,6 +23,8 @@ export async function readBenchFile(path: string, use: string): Promise<BenchFil
   try {
     return parseBenchFile(await readText(path));
   } catch (cause) {
+    const problem = fileProblemOf(withPath(cause, path));
+    if (problem !== undefined) throw new CommandFailure(problem.text);
     const why = (cause as Error).message;
     throw new CommandFailure(`${path} cannot be ${use}: ${why}. Use a file written by bench --out`);
   }

@@ -1,6 +1,7 @@
 import { createPrivateKey, createPublicKey, type KeyObject, randomUUID, X509Certificate } from 'node:crypto';
-import { linkSync, lstatSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, linkSync, lstatSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { usingFile } from '@flotilla/base';
 import { readTextFile } from '@flotilla/server/texts';
 import { CommandFailure } from '../failure.ts';
 
@@ -42,6 +43,16 @@ export class KeyDirectory {
     );
   }
 
+  /** Whether `ca.crt` has a CA that is newer than the one with the key, or as new and added later. */
+  hasNewerAuthority(): boolean {
+    const { certificate: own } = this.read('ca');
+    const newest = this.#parse('ca', 'crt', certificatesIn)
+      .filter(({ ca }) => ca)
+      .toSorted((left, right) => left.validFromDate.getTime() - right.validFromDate.getTime())
+      .at(-1);
+    return newest?.publicKey.equals(own.publicKey) === false;
+  }
+
   createKey(name: string, key: KeyObject): void {
     this.create(name, 'key', key.export({ type: 'pkcs8', format: 'pem' }).toString());
   }
@@ -61,12 +72,15 @@ export class KeyDirectory {
 
   #write(name: string, suffix: Suffix, text: string, publish: (from: string, to: string) => void): void {
     mkdirSync(this.#path, { recursive: true, mode: 0o700 });
+    const path = this.pathOf(name, suffix);
     const temporary = join(this.#path, `.${randomUUID()}.tmp`);
     try {
-      writeFileSync(temporary, text, { flag: 'wx', mode: modes[suffix], flush: true });
-      publish(temporary, this.pathOf(name, suffix));
+      usingFile(path, () => {
+        writeFileSync(temporary, text, { flag: 'wx', mode: modes[suffix], flush: true });
+        publish(temporary, path);
+      });
     } finally {
-      rmSync(temporary, { force: true });
+      if (existsSync(temporary)) rmSync(temporary);
     }
   }
 

@@ -157,7 +157,8 @@ describe('sizing', () => {
     ['use put, get or mix', ['--data=1GB', bench('scan', 9)]],
     ['no successful operations', ['--data=1GB', bench('put', 0)]],
     ['setup.stores', ['--data=1GB', bench('put', 9, { stores: '3' })]],
-    ['cannot be used for sizing', ['--data=1GB', `--bench=${directory}`]],
+    ['cannot be used for sizing', ['--data=1GB', `--bench=${import.meta.filename}`]],
+    ['it is a directory (EISDIR)', ['--data=1GB', `--bench=${directory}`]],
   ])('bad input is rejected: %s', async (message, words) => {
     expect(await advise(...words)).toMatchObject({ code: 1, out: '', err: expect.stringContaining(message) });
   });

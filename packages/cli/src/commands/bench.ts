@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { formatChoices, formatCount, plural } from '@flotilla/base';
+import { formatChoices, formatCount, plural, usingFile } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
 import { durationText, parseDuration, resolvePath } from '@flotilla/server/texts';
 import type { Command } from 'commander';
@@ -210,7 +210,8 @@ export const benchCommand: CommandSpec = {
       const status = config && (await databases[0]?.admin.status().catch(() => undefined));
       const setup = config && setupOf(config, status, operationsPlan, load);
       const file: BenchFile = { result, setup, latencies: loaded.latencies.encode() };
-      writeFileSync(resolvePath(String(options.out)), `${JSON.stringify(file, undefined, 2)}\n`);
+      const path = resolvePath(String(options.out));
+      usingFile(path, () => writeFileSync(path, `${JSON.stringify(file, undefined, 2)}\n`));
     }
     if (result.operations === 0 && result.errors > 0) throw new QuietExit(ExitCode.unavailable);
     if (wasStopped) throw stopped('by a signal: the result is partial');

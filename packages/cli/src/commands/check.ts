@@ -1,4 +1,4 @@
-import { plural } from '@flotilla/base';
+import { fileProblemOf, plural } from '@flotilla/base';
 import type { CommandSpec, Context } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { inputName, openInput, STANDARD_INPUT } from '../stdin.ts';
@@ -13,9 +13,11 @@ const loadTestkit = () => import('@flotilla/testkit');
 type Testkit = Awaited<ReturnType<typeof loadTestkit>>;
 type History = ReturnType<InstanceType<Testkit['HistoryReader']>['end']>;
 
+const HISTORY = 'FLOTILLA_HISTORY';
+
 /** The error for an unreadable history. Unlike a violation, it prints nothing to standard output. */
 function unusable(place: string, why: string): CommandFailure {
-  return new CommandFailure(`${place}: ${why}`, ExitCode.refused, 'FLOTILLA_HISTORY');
+  return new CommandFailure(`${place}: ${why}`, ExitCode.refused, HISTORY);
 }
 
 async function readHistory(file: string, { io }: Context, testkit: Testkit): Promise<History> {
@@ -37,8 +39,8 @@ async function readHistory(file: string, { io }: Context, testkit: Testkit): Pro
     if (error instanceof testkit.InputError) throw unusable(`${name}, line ${last}`, error.message);
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === MALFORMED_INPUT) throw unusable(name, message);
-    if (error instanceof CommandFailure || code === undefined) throw error;
-    throw unusable(name, `it cannot be read (${code})`);
+    const problem = fileProblemOf(error);
+    throw problem === undefined ? error : new CommandFailure(problem.text, ExitCode.refused, HISTORY);
   }
   return reader.end();
 }

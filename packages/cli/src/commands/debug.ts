@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
-import { formatBytes } from '@flotilla/base';
+import { formatBytes, usingFile } from '@flotilla/base';
 import { resolvePath } from '@flotilla/server/texts';
 import type { CommandSpec } from '../command-spec.ts';
 import { configHistory } from '../config-history.ts';
@@ -59,7 +59,8 @@ export const debugCommand: CommandSpec = {
       return output.write(packed);
     }
     const file = (options.out as string | undefined) ?? defaultFileName(atMs);
-    writeFileSync(resolvePath(file), packed, { mode: 0o600 });
+    const path = resolvePath(file);
+    usingFile(path, () => writeFileSync(path, packed, { mode: 0o600 }));
     if (output.json) return output.value({ file, bytes: packed.length, missing });
     await output.line(`${file}, ${formatBytes(packed.length)}, read with: gunzip -c ${file}`);
     await output.line(

@@ -3,7 +3,7 @@ import type { RecoveryPlan } from '@flotilla/server/recovery';
 import { resolveDataPath } from '@flotilla/server/texts';
 import type { CommandSpec, Context } from '../command-spec.ts';
 import { connector } from '../connect.ts';
-import { CommandFailure, ExitCode } from '../failure.ts';
+import { CommandFailure, ExitCode, messageOf } from '../failure.ts';
 import { inputName, openInput } from '../stdin.ts';
 import { Progress } from '../text/progress.ts';
 import { planJson, planLines } from '../text/recovery.ts';
@@ -56,9 +56,8 @@ async function printPlan(plan: RecoveryPlan, { output }: Context): Promise<void>
 }
 
 function interrupted(error: unknown): CommandFailure {
-  const why = error instanceof Error ? error.message : String(error);
   return new CommandFailure(
-    `the recovery did not finish: ${why}. Remove the cause and run the same command again`,
+    `the recovery did not finish: ${messageOf(error)}. Remove the cause and run the same command again`,
     ExitCode.broken,
     'FLOTILLA_DATA_DIRECTORY',
     { retry: 'backoff', outcome: 'unknown' },

@@ -3,6 +3,7 @@ import { closeSync, openSync, read, unlinkSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { fileProblemOf } from '@flotilla/base';
 import { BackupError, type TemporaryFile } from '@flotilla/client';
 
 const BLOCK_BYTES = 16;
@@ -12,12 +13,11 @@ const readAt = promisify(read);
 const unreachable = new FinalizationRegistry<number>(closeSync);
 
 function fail(cause: unknown): never {
-  const advice = 'Set TMPDIR to a directory with enough free space';
-  throw new BackupError(
-    'storage',
-    `cannot use a temporary file in ${tmpdir()}: ${(cause as Error).message}. ${advice}`,
-    { cause },
-  );
+  const why = fileProblemOf(cause)?.cause ?? (cause as Error).message;
+  const advice = 'Set TMPDIR to a writable directory with enough free space';
+  throw new BackupError('storage', `cannot use a temporary file in ${tmpdir()}: ${why}. ${advice}`, {
+    cause,
+  });
 }
 
 function openUnnamed(): number {

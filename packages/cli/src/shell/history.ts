@@ -9,10 +9,11 @@ import {
 } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { shellWord } from '@flotilla/base';
+import { shellWord, withPath } from '@flotilla/base';
 import { readTokens } from '../auth/token-files.ts';
 import type { Context } from '../command-spec.ts';
 import { commandTree } from '../command-tree.ts';
+import { messageOf } from '../failure.ts';
 import { variable } from '../globals.ts';
 import { parseWords } from '../words.ts';
 
@@ -80,7 +81,9 @@ export class History {
       work(this.#path);
     } catch (error) {
       this.#isUsable = false;
-      this.#context.output.note(`warning: the history is not saved: ${(error as Error).message}`);
+      this.#context.output.note(
+        `warning: the history is not saved: ${messageOf(withPath(error, this.#path))}`,
+      );
     }
   }
 }

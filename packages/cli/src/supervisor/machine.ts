@@ -14,7 +14,7 @@ import { Supervisor } from './supervisor.ts';
 const CLOSE_MS = 15_000;
 /** As in the systemd unit. Self-repair would never replace a store that keeps returning. */
 const FAILURE_LIMIT = { count: 10, minutes: 10 };
-const STORAGE_CODES = ['FLOTILLA_DATA_DIRECTORY', 'FLOTILLA_CORRUPTION', 'EIO', 'EROFS', 'ENOSPC'];
+const STORAGE_CODES = ['FLOTILLA_DATA_DIRECTORY', 'FLOTILLA_CORRUPTION', 'EACCES', 'EIO', 'EROFS', 'ENOSPC'];
 /** The problems of a data directory that show a wrong command. */
 const USAGE_PROBLEMS = ['in-use', 'other-store', 'network-file-system', 'recovering'];
 

@@ -4,6 +4,7 @@ import { UsageError } from '@flotilla/base';
 import { resolvePath } from './paths.ts';
 
 export { durationText, parseDuration } from '@flotilla/base';
+export { mkdirCause } from './mkdir-cause.ts';
 export { resolveDataPath, resolvePath, VARIABLE } from './paths.ts';
 export { PROCESSES_MAX, processDirectories, processId } from './process-names.ts';
 export { readTextFile } from './text-file.ts';

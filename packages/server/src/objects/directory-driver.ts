@@ -1,5 +1,6 @@
 import { open, readdir, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { accessProblemOf } from '@flotilla/base';
 import type { ObjectPage } from '@flotilla/ports';
 import { isProbeName } from '@flotilla/wire';
 import { type ObjectDriver, ObjectError, PAGE_OBJECTS } from './driver.ts';
@@ -124,7 +125,9 @@ export class DirectoryDriver implements ObjectDriver {
       return await work();
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
-      throw deniedCodes.includes(code) ? new ObjectError('denied', message) : error;
+      throw deniedCodes.includes(code)
+        ? new ObjectError('denied', accessProblemOf(error)?.text ?? message)
+        : error;
     } finally {
       const [resume] = this.#waiting;
       if (resume === undefined) this.#freeThreads++;

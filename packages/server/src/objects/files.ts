@@ -1,6 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { mkdir, open, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { withPath } from '@flotilla/base';
+import { mkdirCause } from '../config/mkdir-cause.ts';
 
 /** The files contain the cluster's data, so only their owner may read them. */
 const FILE_MODE = 0o600;
@@ -23,7 +25,9 @@ export async function syncDirectory(path: string): Promise<void> {
 
 /** Returns the directories that it has created, the innermost first. */
 export async function createDirectory(path: string): Promise<string[]> {
-  const first = await mkdir(path, { recursive: true });
+  const first = await mkdir(path, { recursive: true }).catch((error: Error) =>
+    Promise.reject(mkdirCause(error)),
+  );
   const created: string[] = [];
   for (let at = path; first !== undefined && at.length >= first.length; at = dirname(at)) {
     created.push(at);
@@ -46,7 +50,7 @@ export async function writeFileAtomically(
     await rename(temporary, path);
   } catch (error) {
     await rm(temporary, { force: true });
-    throw error;
+    throw withPath(error, path);
   } finally {
     await file.close();
   }

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { FlotillaError, KEEP_PROCESSES_ADVICE } from '@flotilla/base';
+import { accessProblemOf, FlotillaError, KEEP_PROCESSES_ADVICE, withPath } from '@flotilla/base';
 import { DataDirectoryError, decodeFile, pathExists, syncDirectory } from '@flotilla/storage';
 import type { SurvivorReport } from '@flotilla/store';
 import { decodeReports, encodeReport } from './reports.ts';
@@ -25,14 +25,19 @@ export function readJournal(directory: string): SurvivorReport[] | undefined {
     return decodeFile(path, (bytes) => decodeReports(Buffer.from(bytes).toString(), path));
   } catch (cause) {
     if (cause instanceof FlotillaError) throw cause;
-    const message = `${path} cannot be read: ${String(cause)}. Replace it with the same file of another survivor`;
+    const message =
+      accessProblemOf(cause)?.text ??
+      `${path} cannot be read: ${String(cause)}. Replace it with the same file of another survivor`;
     throw new DataDirectoryError('unreadable', message, { path }, { cause });
   }
 }
 
 export async function writeJournal(directory: string, reports: readonly SurvivorReport[]): Promise<void> {
   const path = join(directory, JOURNAL);
-  await writeFile(`${path}.tmp`, `${reports.map(encodeReport).join('\n')}\n`, { mode: 0o600, flush: true });
+  await writeFile(`${path}.tmp`, `${reports.map(encodeReport).join('\n')}\n`, {
+    mode: 0o600,
+    flush: true,
+  }).catch((error: unknown) => Promise.reject(withPath(error, path)));
   await rename(`${path}.tmp`, path);
   await syncDirectory(directory);
 }

@@ -1,6 +1,13 @@
 import { chmodSync, mkdirSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { assert, KEEP_PROCESSES_ADVICE, LIBRARY_CLUSTER_PREFIX, type StoreId, Xxh64 } from '@flotilla/base';
+import {
+  assert,
+  KEEP_PROCESSES_ADVICE,
+  LIBRARY_CLUSTER_PREFIX,
+  type StoreId,
+  withPath,
+  Xxh64,
+} from '@flotilla/base';
 import type { DiskSpace, Hasher, LogSink, Timers } from '@flotilla/ports';
 import { convertLog, finishConversion } from '../legacy/convert.ts';
 import { statePaceMsOf } from '../limits.ts';
@@ -126,7 +133,7 @@ export async function openDataDirectory(
   } catch (error) {
     for (const environment of opened) await environment.close();
     await lock.release();
-    throw error;
+    throw withPath(error, path);
   }
 }
 

@@ -15,7 +15,7 @@ import {
 import { connect, createServer, type Server } from 'node:net';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { must } from '@flotilla/base';
+import { accessProblemOf, must, withPath } from '@flotilla/base';
 import { isOutOfSpace } from '../out-of-space.ts';
 import { DataDirectoryError } from './errors.ts';
 
@@ -63,13 +63,21 @@ export class DataLock {
       return lock;
     } catch (error) {
       await lock.release();
-      throw error;
+      throw withPath(error, directory);
     }
   }
 
+  /** Takes the full lock if the directory is writable, and otherwise the read-only one. */
+  static takeForReading(directory: string): Promise<DataLock> {
+    return DataLock.take(directory).catch((error: unknown) => {
+      if (accessProblemOf(error) === undefined && !isOutOfSpace(error)) throw error;
+      return DataLock.takeReadOnly(directory);
+    });
+  }
+
   /**
-   * Locks without modifying the directory. Detects any store that is running on this machine, but excludes
-   * one that starts later only on Linux and in the same container.
+   * Locks without modifying the directory. Detects any store that this user runs on this machine. Only on Linux and in
+   * the same container does it detect that of another user, and exclude one that starts later.
    */
   static async takeReadOnly(directory: string): Promise<DataLock> {
     const lock = new DataLock(directory);
@@ -77,13 +85,18 @@ export class DataLock {
       await lock.#bindAbstractSocket(INSPECT_ADVICE);
       await lock.#withShortPath(async (short) => {
         for (const name of socketsIn(directory)) {
-          if (await isListening(join(short, name))) throw inUse(directory, INSPECT_ADVICE);
+          // Connecting needs write access to the socket, and a store that crashed leaves its socket behind.
+          const isInUse = await isListening(join(short, name)).catch((error: unknown) => {
+            if (accessProblemOf(error) === undefined) throw error;
+            return false;
+          });
+          if (isInUse) throw inUse(directory, INSPECT_ADVICE);
         }
       });
       return lock;
     } catch (error) {
       await lock.release();
-      throw error;
+      throw withPath(error, directory);
     }
   }
 

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { open, readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isStoreId, REBUILD_ADVICE, type StoreId, Xxh64 } from '@flotilla/base';
+import { accessProblemOf, isStoreId, REBUILD_ADVICE, type StoreId, withPath, Xxh64 } from '@flotilla/base';
 import { readUncached } from '../read-errors/system-disk.ts';
 import { DataDirectoryError } from './errors.ts';
 import { syncDirectory } from './sync-directory.ts';
@@ -112,7 +112,7 @@ export async function readIdentity(directory: string): Promise<IdentityFile | un
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw new DataDirectoryError(
       'unreadable',
-      `${path} cannot be read: ${String(cause)}`,
+      accessProblemOf(cause)?.text ?? `${path} cannot be read: ${String(cause)}`,
       { path },
       { cause },
     );
@@ -167,6 +167,8 @@ export async function writeIdentity(directory: string, file: IdentityFile): Prom
   try {
     await handle.writeFile(encodeIdentity(file));
     await handle.sync();
+  } catch (error) {
+    throw withPath(error, path);
   } finally {
     await handle.close();
   }

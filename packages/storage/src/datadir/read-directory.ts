@@ -36,7 +36,7 @@ export async function readDataDirectory<T>(
 ): Promise<T> {
   // Taking the lock creates files, so first make sure that this is a data directory.
   await requireIdentity(path);
-  const lock = await DataLock.take(path);
+  const lock = await DataLock.takeForReading(path);
   try {
     const file = await requireIdentityFile(path);
     return await withStoredState(path, file, options.hasher, (stored) =>

@@ -1,8 +1,12 @@
 import { join } from 'node:path';
-import { assert, CorruptionError, REBUILD_ADVICE } from '@flotilla/base';
+import { accessProblemOf, assert, CorruptionError, REBUILD_ADVICE, withPath } from '@flotilla/base';
 import { checkDataFile } from '../btree/check-file.ts';
+import { Commit } from '../btree/commit.ts';
+import { TreeCursor } from '../btree/cursor.ts';
+import { PageFile } from '../btree/page-file.ts';
 import { commitCounter } from '../lmdb/commit-record.ts';
 import { LmdbEnvironment, type LmdbTable } from '../lmdb/environment.ts';
+import { checkMetaPages } from '../lmdb/meta-pages.ts';
 import { DataDirectoryError } from './errors.ts';
 import { decodeIdentity, encodeIdentity, type IdentityFile, type StoreIdentity } from './identity.ts';
 import { pathExists } from './path-exists.ts';
@@ -19,7 +23,7 @@ type EnvironmentName = typeof LMDB_LOG | typeof LMDB_STATE | typeof TABLES;
 /** Independent of the kernel's page size, which can be 64 KiB. Applies only to a new file. */
 export const PAGE_BYTES = 4_096;
 
-export const SENTINEL_KEY: Uint8Array = new TextEncoder().encode('sentinel');
+const SENTINEL_KEY: Uint8Array = new TextEncoder().encode('sentinel');
 
 export interface CheckedEnvironment {
   readonly environment: LmdbEnvironment;
@@ -79,6 +83,44 @@ export async function withEnvironment<T>(
   }
 }
 
+/** Like {@link withEnvironment} for the state of an established directory, but without LMDB, which needs write access. */
+export async function withPages<T>(
+  path: string,
+  name: typeof LMDB_STATE | typeof TABLES,
+  file: IdentityFile,
+  use: (pages: PageFile) => Promise<T>,
+): Promise<T> {
+  const pages = readOrExplain(path, name, file, (data) => new PageFile(data, checkMetaPages(data), 'r'));
+  try {
+    checkSentinel(
+      path,
+      name,
+      file,
+      openOrExplain(path, name, () => sentinelIn(pages)),
+    );
+    return await use(pages);
+  } finally {
+    pages.close();
+  }
+}
+
+/** Checks the data file of an established environment, and then opens it with `open`. */
+export function readOrExplain<T>(
+  path: string,
+  name: EnvironmentName,
+  file: IdentityFile,
+  open: (data: string) => T,
+): T {
+  const data = join(path, name, 'data.mdb');
+  try {
+    if (!pathExists(data)) throw noSentinel(join(path, name), file.identity);
+    checkDataFile(data, name);
+    return open(data);
+  } catch (cause) {
+    throw cause instanceof DataDirectoryError ? cause : unreadable(path, name, cause);
+  }
+}
+
 /** Converts corruption during `open` to a `DataDirectoryError` with recovery advice. */
 export function openOrExplain<Store>(path: string, name: string, open: () => Store): Store {
   try {
@@ -91,8 +133,9 @@ export function openOrExplain<Store>(path: string, name: string, open: () => Sto
 export function unreadable(path: string, name: string, cause: unknown): DataDirectoryError {
   return new DataDirectoryError(
     'unreadable',
-    `${join(path, name)} cannot be opened: ${String(cause)}. Check the disk, the mounts, the permissions and the ` +
-      `resource limits, and start the store again. ${REBUILD_ADVICE}`,
+    accessProblemOf(withPath(cause, join(path, name)))?.text ??
+      `${join(path, name)} cannot be opened: ${String(cause)}. Check the disk, the mounts, the permissions and the ` +
+        `resource limits, and start the store again. ${REBUILD_ADVICE}`,
     { directory: path, environment: name },
     { cause },
   );
@@ -106,6 +149,11 @@ export interface Sentinel {
 
 export function sentinelOf(meta: LmdbTable): Sentinel {
   return { stored: meta.get(SENTINEL_KEY), isUsed: meta.getKeysCount({ start: new Uint8Array(1) }) > 0 };
+}
+
+export function sentinelIn(pages: PageFile): Sentinel {
+  const meta = new Commit(pages).table('meta');
+  return { stored: new TreeCursor(pages, meta).get(SENTINEL_KEY), isUsed: meta.entries > 0 };
 }
 
 /** Throws `DataDirectoryError` unless the environment holds the data of the store that the identity file names. */

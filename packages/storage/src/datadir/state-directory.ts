@@ -4,6 +4,7 @@ import type { LmdbEnvironment } from '../lmdb/environment.ts';
 import { initializeCatalog, readCatalog } from '../lsm/disk/lmdb-catalog.ts';
 import { StoppedTables } from '../lsm/disk/stopped-tables.ts';
 import type { Stored } from '../memtable/table-stack.ts';
+import { checkTablesReadable } from './access-check.ts';
 import type { IdentityFile } from './identity.ts';
 import { pathExists } from './path-exists.ts';
 import {
@@ -13,6 +14,7 @@ import {
   openOrExplain,
   TABLES,
   withEnvironment,
+  withPages,
 } from './sentinel.ts';
 import { syncDirectory } from './sync-directory.ts';
 import { refuseTables } from './unnamed-tables.ts';
@@ -25,6 +27,7 @@ export type StoredState = Stored & { readonly recordCount: number };
 export async function checkState(path: string, file: IdentityFile | undefined): Promise<void> {
   if (file?.state === 'established') {
     await withEnvironment(path, file.hasLmdbState === true ? LMDB_STATE : TABLES, file, () => {});
+    if (file.hasLmdbState !== true) checkTablesReadable(path);
     return;
   }
   // A directory that is not established must not have commits in either form.
@@ -50,11 +53,12 @@ export function withStoredTables<T>(
   file: IdentityFile,
   use: (stored: StoredState) => Promise<T>,
 ): Promise<T> {
-  return withEnvironment(path, TABLES, file, async (environment) => {
+  return withPages(path, TABLES, file, async (pages) => {
+    checkTablesReadable(path);
     const tables = openOrExplain(
       path,
       TABLES,
-      () => new StoppedTables(environment.path, readCatalog(environment.pages())),
+      () => new StoppedTables(join(path, TABLES), readCatalog(pages)),
     );
     try {
       return await use(tables);

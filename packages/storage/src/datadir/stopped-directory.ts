@@ -1,10 +1,8 @@
-import { existsSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { type CorruptionError, Xxh64 } from '@flotilla/base';
+import { accessProblemOf, type CorruptionError, Xxh64 } from '@flotilla/base';
 import type { StateView } from '@flotilla/ports';
 import { checkDataFile } from '../btree/check-file.ts';
-import { Commit } from '../btree/commit.ts';
-import { TreeCursor } from '../btree/cursor.ts';
 import { PageFile } from '../btree/page-file.ts';
 import {
   inspectLmdbLogs,
@@ -20,11 +18,13 @@ import { recoverLog } from '../wal/recovery.ts';
 import { segmentNumbers } from '../wal/segment.ts';
 import { segmentsIn } from '../wal/segment-source.ts';
 import { storedLogs } from '../wal/stored-logs.ts';
+import { checkTablesReadable } from './access-check.ts';
 import { DataLock } from './data-lock.ts';
 import { DataDirectoryError } from './errors.ts';
 import { type IdentityFile, ifInitialized, readIdentity, type StoreIdentity } from './identity.ts';
 import { checkLogOwner, segmentedLogPath } from './log-directory.ts';
-import { checkSentinel, noIdentity, noSentinel, SENTINEL_KEY, TABLES } from './sentinel.ts';
+import { pathExists } from './path-exists.ts';
+import { checkSentinel, noIdentity, noSentinel, sentinelIn, TABLES } from './sentinel.ts';
 
 /**
  * Read-only access to the data directory of a stopped store. Unlike `openDataDirectory`, it accepts a corrupt
@@ -80,7 +80,7 @@ async function open(path: string, name: 'log' | 'state'): Promise<Opened> {
   try {
     const problems: string[] = [];
     const file = await identityOf(path, problems);
-    const exists = (each: string): boolean => existsSync(join(path, each, 'data.mdb'));
+    const exists = (each: string): boolean => pathExists(join(path, each, 'data.mdb'));
     const hasSegments = segmentNumbers(segmentedLogPath(path)).length > 0;
     const hasData = hasSegments || exists('log') || exists('state') || exists(TABLES);
     if (file === undefined && problems.length === 0 && !hasData) throw noStore(path);
@@ -110,6 +110,7 @@ async function identityOf(path: string, problems: string[]): Promise<IdentityFil
     return ifInitialized(await readIdentity(path));
   } catch (error) {
     if (!(error instanceof DataDirectoryError) || error.problem === 'newer-format') throw error;
+    if (accessProblemOf(error) !== undefined) throw error;
     problems.push(error.message);
     return undefined;
   }
@@ -144,14 +145,11 @@ function openTables(
   let pages: PageFile | undefined;
   let tables: StoppedTables | undefined;
   try {
+    checkTablesReadable(path);
     checkDataFile(data, TABLES);
     pages = new PageFile(data, checkMetaPages(data), 'r');
     tables = new StoppedTables(join(path, TABLES), readCatalog(pages));
-    const meta = new Commit(pages).table('meta');
-    checkSentinel(path, TABLES, file, {
-      stored: new TreeCursor(pages, meta).get(SENTINEL_KEY),
-      isUsed: meta.entries > 0,
-    });
+    checkSentinel(path, TABLES, file, sentinelIn(pages));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).syscall !== undefined) throw error;
     problems.push(

@@ -80,7 +80,7 @@ async function convertToSegments(path: string, file: IdentityFile, options: Open
 
 function convertToTables(path: string, file: IdentityFile, options: ConversionOptions): Promise<void> {
   return withEnvironment(path, LMDB_STATE, file, async (environment) => {
-    const source = storedLmdbState(path, environment, options.hasher);
+    const source = storedLmdbState(path, environment.pages(), options.hasher);
     const opened: LmdbEnvironment[] = [];
     try {
       const target = await createTables(path, file, opened);

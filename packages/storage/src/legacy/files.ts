@@ -7,6 +7,7 @@
 import { rm, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Hasher } from '@flotilla/ports';
+import type { PageFile } from '../btree/page-file.ts';
 import { DataDirectoryError, notConverted } from '../datadir/errors.ts';
 import { type IdentityFile, readIdentity, writeIdentity } from '../datadir/identity.ts';
 import { pathExists } from '../datadir/path-exists.ts';
@@ -23,12 +24,16 @@ export function lmdbLogPath(directory: string): string {
   return join(directory, LMDB_LOG);
 }
 
-export function lmdbLogs(path: string, environment: LmdbEnvironment, hasher: Hasher): StoredLog[] {
+export function lmdbLogs(
+  path: string,
+  environment: Pick<LmdbEnvironment, 'table'>,
+  hasher: Hasher,
+): StoredLog[] {
   return openOrExplain(path, LMDB_LOG, () => recoverLmdbLogs(hasher, logTablesOf(environment)));
 }
 
-export function storedLmdbState(path: string, environment: LmdbEnvironment, hasher: Hasher): StoredLmdbState {
-  return openOrExplain(path, LMDB_STATE, () => new StoredLmdbState(environment.pages(), hasher));
+export function storedLmdbState(path: string, pages: PageFile, hasher: Hasher): StoredLmdbState {
+  return openOrExplain(path, LMDB_STATE, () => new StoredLmdbState(pages, hasher));
 }
 
 /** Calls `write` for the form that `target` names if there is a state, and then makes that form count. */

@@ -9,10 +9,13 @@ import {
   LMDB_LOG,
   LMDB_STATE,
   noSentinel,
+  openOrExplain,
+  readOrExplain,
   sentinelOf,
-  withEnvironment,
+  withPages,
 } from '../datadir/sentinel.ts';
 import type { StoredState } from '../datadir/state-directory.ts';
+import type { LmdbTable } from '../lmdb/environment.ts';
 import type { StoredLog } from '../stored-log.ts';
 import { lmdbLogs, storedLmdbState } from './files.ts';
 import { storedLmdbLogs } from './log/stored-logs.ts';
@@ -22,13 +25,25 @@ import { IntactRecordsView } from './state/intact-records.ts';
 export { LmdbReader };
 
 /** Calls `use` with the logs. Refuses what a start would refuse. */
-export function withLmdbLogs<T>(
+export async function withLmdbLogs<T>(
   path: string,
   file: IdentityFile,
   hasher: Hasher,
   use: (logs: readonly StoredLog[]) => Promise<T>,
 ): Promise<T> {
-  return withEnvironment(path, LMDB_LOG, file, (environment) => use(lmdbLogs(path, environment, hasher)));
+  const where = join(path, LMDB_LOG);
+  const reader = readOrExplain(path, LMDB_LOG, file, () => new LmdbReader(where));
+  const table = (name: string): LmdbTable => {
+    const found = openOrExplain(path, LMDB_LOG, () => reader.table(name));
+    if (found === undefined) throw noSentinel(where, file.identity);
+    return found;
+  };
+  try {
+    checkSentinel(path, LMDB_LOG, file, sentinelOf(table('meta')));
+    return await use(lmdbLogs(path, { table }, hasher));
+  } finally {
+    await reader.close();
+  }
 }
 
 /** Calls `use` with the state. Refuses what a start would refuse. */
@@ -38,9 +53,7 @@ export function withLmdbState<T>(
   hasher: Hasher,
   use: (stored: StoredState) => Promise<T>,
 ): Promise<T> {
-  return withEnvironment(path, LMDB_STATE, file, (environment) =>
-    use(storedLmdbState(path, environment, hasher)),
-  );
+  return withPages(path, LMDB_STATE, file, (pages) => use(storedLmdbState(path, pages, hasher)));
 }
 
 /** Opens a log or a state that may be corrupt, and adds what is wrong with it to `problems`. */

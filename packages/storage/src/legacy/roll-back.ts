@@ -87,7 +87,7 @@ export async function rollBackDirectory(
 }
 
 async function planRollback(path: string): Promise<{ file: IdentityFile; version: string }> {
-  const file = pathExists(path) ? await readIdentity(path) : undefined;
+  const file = await readIdentity(path);
   if (file === undefined) {
     throw new DataDirectoryError(
       'no-store',

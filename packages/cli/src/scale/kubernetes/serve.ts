@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { resolvePath } from '@flotilla/server/texts';
 import type { Context, Options } from '../../command-spec.ts';
 import { ownConnections } from '../../connections.ts';
-import { CommandFailure } from '../../failure.ts';
+import { CommandFailure, messageOf } from '../../failure.ts';
 import { untilSignal } from '../../moves/until-signal.ts';
 import { KubernetesObjects } from './objects.ts';
 import { Scaler } from './scaler.ts';
@@ -24,7 +24,7 @@ async function objectsOf(options: Options): Promise<KubernetesObjects> {
   if (URL.parse(api)?.protocol !== 'https:')
     throw new CommandFailure(`"${api}" is not an HTTPS URL: use the form https://kubernetes.default.svc`);
   const namespace = await readFile(join(credentials, 'namespace'), 'utf8').catch((error: Error) => {
-    throw new CommandFailure(`${error.message}: run the scaler in a pod, or set --kubernetes-credentials`);
+    throw new CommandFailure(`${messageOf(error)}. Outside a pod, the scaler needs --kubernetes-credentials`);
   });
   return new KubernetesObjects({ api, credentials, name, namespace: namespace.trim() });
 }

@@ -13,7 +13,7 @@ const INVALID_HARD_STATE = new Uint8Array(1);
 
 type Put = readonly [table: LmdbTable, key: Uint8Array, value: Uint8Array];
 
-export function logTablesOf(environment: LmdbEnvironment): LogTables {
+export function logTablesOf(environment: Pick<LmdbEnvironment, 'table'>): LogTables {
   return {
     replicas: environment.table('replicas'),
     hardStates: environment.table('hard'),
