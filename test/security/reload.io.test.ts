@@ -32,6 +32,7 @@ async function watching(first: CertificateOptions) {
     const cert = await write(options, authority);
     const result = await files.reload();
     expect(files.value.cert === cert).toBe(result === 'changed');
+    expect(files.regression).toBe(result instanceof Error ? result.message : undefined);
     return String(result);
   };
 }

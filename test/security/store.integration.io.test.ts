@@ -130,7 +130,9 @@ describe('a cluster with TLS and tokens', () => {
     );
     await certify('s1', 'flotilla://c1/client/s1');
     await expect(start('s1')).rejects.toThrow('identifies client s1');
-    await expect(start('s1', { tlsKey: join(directory, 'nowhere') })).rejects.toThrow(/nowhere: ENOENT/);
+    await expect(start('s1', { tlsKey: join(directory, 'nowhere') })).rejects.toThrow(
+      /nowhere: no such file or directory/,
+    );
   });
 
   test('a new store with peers does not start with a certificate that they would reject', async () => {

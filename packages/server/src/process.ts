@@ -1,4 +1,5 @@
 import { setFlagsFromString } from 'node:v8';
+import { fileProblemOf } from '@flotilla/base';
 import { DiskReadError, type LogSink } from '@flotilla/ports';
 import { errorText, PinoSink } from './adapters/pino-sink.ts';
 import type { StoreConfig } from './config/settings.ts';
@@ -31,6 +32,8 @@ export interface ProcessHooks {
   readonly pages: StaticPages;
   /** `flotilla dev` started the store. */
   readonly isDev?: boolean;
+  /** Returns the settings that a start would have now. */
+  readonly readSettings?: (() => Promise<StoreConfig>) | undefined;
 }
 
 /** Runs until a signal; resolves to the exit code. Rejects if the store cannot start. */
@@ -46,6 +49,7 @@ export async function runStoreProcess(config: StoreConfig, hooks: ProcessHooks):
     log,
     pages: hooks.pages,
     isDev: hooks.isDev === true,
+    readSettings: hooks.readSettings,
     onFatal: (reason, code) => die(log, withDescriptorAdvice(reason), code),
   });
   const { address } = store;
@@ -109,8 +113,9 @@ function guardProcess(log: LogSink): void {
     if (error instanceof DiskReadError) die(log, error.message, EXIT_BROKEN);
     if (isDescriptorShortage(error)) die(log, `${errorText(error)}. ${DESCRIPTOR_ADVICE}`, EXIT_BROKEN);
     const stack = error instanceof Error ? error.stack : undefined;
-    log.log('error', 'defect', { error: errorText(error), stack });
-    die(log, `internal error (a bug in flotilla): ${errorText(error)}`, EXIT_BROKEN);
+    const problem = fileProblemOf(error);
+    log.log('error', problem === undefined ? 'defect' : 'file-error', { error: errorText(error), stack });
+    die(log, problem?.text ?? `internal error (a bug in flotilla): ${errorText(error)}`, EXIT_BROKEN);
   };
   process.on('uncaughtException', stop);
   process.on('unhandledRejection', stop);

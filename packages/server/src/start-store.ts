@@ -1,4 +1,5 @@
 import { createRequire } from 'node:module';
+import { withPath } from '@flotilla/base';
 import type { Hasher, LogSink, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { type DataDirectory, openFilesLimit, stateSizesOf } from '@flotilla/storage';
 import { StoreNode } from '@flotilla/store';
@@ -32,6 +33,8 @@ import { openStorage } from './datadir/open-storage.ts';
 import { PeerFiles } from './datadir/peer-files.ts';
 import { DescriptorBudget } from './health/descriptor-budget.ts';
 import { DirectoryMonitor } from './health/directory-monitor.ts';
+import { startChecks } from './health/start-checks.ts';
+import { StartMonitor } from './health/start-monitor.ts';
 import { type HttpHandlers, type StaticPages, serveHttp } from './http.ts';
 import { httpHandlers } from './http-handlers.ts';
 import { resolveLocation } from './kubernetes-location.ts';
@@ -53,6 +56,8 @@ export interface StartHooks {
   readonly pages?: StaticPages;
   /** `flotilla dev` started the store. */
   readonly isDev?: boolean;
+  /** Returns the settings that a start would have now, so that a mistake in their file is reported before it. */
+  readonly readSettings?: (() => Promise<StoreConfig>) | undefined;
 }
 
 export interface RunningStore {
@@ -78,7 +83,7 @@ export async function startStore(config: StoreConfig, hooks: StartHooks): Promis
     checkNotRecovering(directory.path);
     return await compose(
       { ...config, memory },
-      { pages: new Map(), isDev: false, ...hooks, log },
+      { pages: new Map(), isDev: false, readSettings: undefined, ...hooks, log },
       directory,
       timers,
       hasher,
@@ -86,13 +91,13 @@ export async function startStore(config: StoreConfig, hooks: StartHooks): Promis
   } catch (error) {
     timers.stop();
     await directory.close();
-    throw error;
+    throw withPath(error, directory.path);
   }
 }
 
 async function compose(
   config: StoreConfig & { readonly memory: number },
-  { onFatal, log, pages, isDev }: Required<StartHooks>,
+  { onFatal, log, pages, isDev, readSettings }: Required<StartHooks>,
   directory: DataDirectory,
   timers: NodeTimers,
   hasher: Hasher,
@@ -115,10 +120,13 @@ async function compose(
   };
   const secrets = new Secrets({ config, timers, clock, log });
   await secrets.start(clusterId !== undefined);
+  const { recoveryTokenFile } = config;
+  const recoveryTokens = readRecoveryTokens(recoveryTokenFile);
+  if (recoveryTokens !== undefined) log.log('info', 'recovery-token-enabled', { path: recoveryTokenFile });
   const authenticator = new Authenticator({
     identity: secrets.identity,
     tokens: secrets.tokens,
-    recoveryTokens: readRecoveryTokens(config.recoveryTokenFile, log),
+    recoveryTokens,
     accessOf: (client) => handlers.accessOf(client),
     clock,
     log,
@@ -190,6 +198,8 @@ async function compose(
       fatal(reason, 70);
     },
   });
+  const checks = startChecks(config, readSettings, () => handlers.storeCount() > 1);
+  const nextStart = new StartMonitor({ storeId, checks, timers, log });
   let identityStored: Promise<void> = Promise.resolve();
   const objectStores = new ObjectStores();
   const node = new StoreNode(
@@ -261,6 +271,7 @@ async function compose(
       busyMs: () => performance.eventLoopUtilization().active,
       conditionSources: [
         () => monitor.conditions(),
+        () => nextStart.conditions(),
         () => descriptors.conditions(),
         () => secrets.conditions(handlers.storeCount()),
       ],

@@ -1,3 +1,4 @@
+export { AccessCheck } from './datadir/access-check.ts';
 export type { DataDirectory, DirectoryExpectations, DirectoryOptions } from './datadir/data-directory.ts';
 export { openDataDirectory } from './datadir/data-directory.ts';
 export type { DirectoryHealth } from './datadir/directory-health.ts';

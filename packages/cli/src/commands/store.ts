@@ -1,7 +1,8 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
+import { usingFile } from '@flotilla/base';
 import type { StoreConfig } from '@flotilla/server/config';
 import { processDirectories, resolvePath, VARIABLE } from '@flotilla/server/texts';
 import { Option } from 'commander';
@@ -15,7 +16,7 @@ import { decodeInput } from '../transfer/decode.ts';
 
 async function readConfigFile(path: string | undefined): Promise<{ path: string; text: string } | undefined> {
   if (path === undefined) return undefined;
-  const bytes = readFileSync(resolvePath(path));
+  const bytes = usingFile(path, () => readFileSync(resolvePath(path)));
   try {
     return { path, text: await text(decodeInput(Readable.from([bytes]))) };
   } catch (error) {
@@ -116,6 +117,11 @@ export const storeCommand: CommandSpec = {
       pages: consolePages(),
       parent: isSupervised ? io.stdin : undefined,
       isDev: options.dev === true,
+      // A pipe can be read only once.
+      readSettings:
+        path !== undefined && statSync(resolvePath(path)).isFile()
+          ? () => readConfig(options, io.environment, path)
+          : undefined,
     }).catch((error: unknown) => {
       throw isSupervised && options.dev !== true ? supervisedFailure(error) : error;
     });

@@ -1,16 +1,14 @@
-import { UsageError } from '@flotilla/base';
-import type { LogSink } from '@flotilla/ports';
+import { fileProblemOf, UsageError } from '@flotilla/base';
 import { readTextFile } from '../config/text-file.ts';
 import { TokenList } from './tokens.ts';
 
 /** Reads the tokens that have admin rights on this store whatever the users and roles say. They are not reloaded. */
-export function readRecoveryTokens(path: string | undefined, log: LogSink): TokenList | undefined {
+export function readRecoveryTokens(path: string | undefined): TokenList | undefined {
   if (path === undefined) return undefined;
   try {
-    const tokens = new TokenList(readTextFile(path));
-    log.log('info', 'recovery-token-enabled', { path });
-    return tokens;
+    return new TokenList(readTextFile(path));
   } catch (cause) {
-    throw new UsageError(`--recovery-token-file ${path}: ${(cause as Error).message}`);
+    const why = fileProblemOf(cause)?.text ?? `${path}: ${(cause as Error).message}`;
+    throw new UsageError(`--recovery-token-file: ${why}`, { path }, { cause });
   }
 }

@@ -8,7 +8,7 @@ import { checkHandshake, describeRejections, isUntimely } from './handshake-chec
 import { SecretWatcher, type SecretWatcherPorts } from './secret-watcher.ts';
 import { storeIdentity } from './store-identity.ts';
 import { TokenList } from './tokens.ts';
-import type { WatchedFiles } from './watched-files.ts';
+import type { SecretFiles, WatchedFiles } from './watched-files.ts';
 
 export interface SecretsOptions extends SecretWatcherPorts {
   readonly config: Pick<
@@ -29,24 +29,18 @@ export class Secrets {
   constructor(options: SecretsOptions) {
     this.#options = options;
     this.#watcher = new SecretWatcher(options);
-    const { id, tlsCert, tlsKey, tlsCa, tlsPostQuantum: postQuantum, tokenFile } = options.config;
-    if (tlsCert !== undefined && tlsKey !== undefined && tlsCa !== undefined) {
-      const files = this.#watcher.watch<TlsIdentity>({
-        paths: [tlsCert, tlsKey, tlsCa],
-        make: ([cert, key, ca]) => storeIdentity(id, { cert, key, ca: ca as string, postQuantum }),
-        check: (identity) => checkHandshake(identity.options),
-      });
+    const { config } = options;
+    const [tls, tokens] = [tlsFiles(config), tokenFiles(config)];
+    if (tls !== undefined) {
+      const files = this.#watcher.watch(tls);
       this.identity = () => files.value;
       this.#tls = files;
     }
-    if (tokenFile !== undefined) {
-      const files = this.#watcher.watch({
-        paths: [tokenFile],
-        make: ([text]) => new TokenList(text as string),
-      });
+    if (tokens !== undefined) {
+      const files = this.#watcher.watch(tokens);
       this.tokens = () => files.value;
     }
-    this.#warnOfExposure([tlsKey, tokenFile]);
+    this.#warnOfExposure([config.tlsKey, config.tokenFile]);
   }
 
   /**
@@ -63,9 +57,19 @@ export class Secrets {
 
   conditions(storeCount: number): readonly StatusProblem[] {
     const { config, clock } = this.#options;
-    const expiring = expiryProblems(`store ${config.id}`, this.#watcher.certificates, clock.wallMs());
+    const problems = expiryProblems(`store ${config.id}`, this.#watcher.certificates, clock.wallMs());
     const details = describeRejections(this.#tls?.rejections ?? {});
-    if (details === undefined) return expiring;
+    const regression = this.#tls?.regression;
+    if (regression !== undefined) {
+      problems.unshift({
+        severity: 'warning',
+        what: `store ${config.id} refuses to reload its certificate, but would use it after a restart`,
+        evidence: regression,
+        next: `correct ${config.tlsCert} or ${config.tlsCa} before the store stops`,
+        command: '',
+      });
+    }
+    if (details === undefined) return problems;
     const unusable: StatusProblem = {
       severity: storeCount > 1 ? 'warning' : 'advice',
       what: `other stores cannot verify the certificate of store ${config.id}`,
@@ -73,7 +77,7 @@ export class Secrets {
       next: `correct ${config.tlsCert} or ${config.tlsCa}; no restart is needed`,
       command: '',
     };
-    return [unusable, ...expiring];
+    return [unusable, ...problems];
   }
 
   #warnOfExposure(paths: readonly (string | undefined)[]): void {
@@ -83,4 +87,22 @@ export class Secrets {
       this.#options.log.log('warn', 'secret-exposed', { path, advice });
     }
   }
+}
+
+export function tlsFiles(config: SecretsOptions['config']): SecretFiles<TlsIdentity> | undefined {
+  const { id, tlsCert, tlsKey, tlsCa, tlsPostQuantum: postQuantum } = config;
+  if (tlsCert === undefined || tlsKey === undefined || tlsCa === undefined) return undefined;
+  return {
+    paths: [tlsCert, tlsKey, tlsCa],
+    make: ([cert, key, ca]) => storeIdentity(id, { cert, key, ca: ca as string, postQuantum }),
+    check: (identity) => checkHandshake(identity.options),
+  };
+}
+
+export function tokenFiles({
+  tokenFile,
+}: Pick<StoreConfig, 'tokenFile'>): SecretFiles<TokenList> | undefined {
+  return tokenFile === undefined
+    ? undefined
+    : { paths: [tokenFile], make: ([text]) => new TokenList(text as string) };
 }

@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs';
-import { UsageError } from '@flotilla/base';
+import { fileProblemOf, UsageError } from '@flotilla/base';
 import { readTextFile } from '../config/text-file.ts';
 import { type CertificatePeriod, certificatePeriods } from './certificate-expiry.ts';
 import { describeRejections, type Rejections } from './handshake-check.ts';
@@ -23,6 +23,8 @@ export class WatchedFiles<T> {
   readonly paths: readonly string[];
   /** The result of the last check of the value. */
   rejections: Rejections = {};
+  /** Why the files on disk would be rejected in a role in which the value is accepted. */
+  regression: string | undefined;
   readonly #files: SecretFiles<T>;
   #loaded: Loaded<T>;
 
@@ -49,6 +51,7 @@ export class WatchedFiles<T> {
   async reload(): Promise<'same' | 'changed' | Error> {
     try {
       if (this.#fingerprint() === this.#loaded.fingerprint) {
+        this.regression = undefined;
         // The validity period may have begun.
         if (Object.keys(this.rejections).length > 0) await this.check();
         return 'same';
@@ -56,8 +59,9 @@ export class WatchedFiles<T> {
       const loaded = this.#load();
       const rejections = (await this.#files.check?.(loaded.value)) ?? {};
       await this.check();
-      if (Object.keys(rejections).some((role) => !(role in this.rejections)))
-        return new Error(describeRejections(rejections));
+      const isWorse = Object.keys(rejections).some((role) => !(role in this.rejections));
+      this.regression = isWorse ? describeRejections(rejections) : undefined;
+      if (isWorse) return new Error(this.regression);
       this.#loaded = loaded;
       this.rejections = rejections;
       return 'changed';
@@ -94,6 +98,7 @@ function withPathInError<T>(path: string, work: () => T): T {
   try {
     return work();
   } catch (cause) {
-    throw new UsageError(`${path}: ${(cause as Error).message}`, { path }, { cause });
+    const message = fileProblemOf(cause)?.text ?? `${path}: ${(cause as Error).message}`;
+    throw new UsageError(message, { path }, { cause });
   }
 }

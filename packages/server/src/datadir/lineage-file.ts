@@ -1,6 +1,6 @@
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { DecodeError, REBUILD_ADVICE } from '@flotilla/base';
+import { accessProblemOf, DecodeError, REBUILD_ADVICE } from '@flotilla/base';
 import type { LogSink } from '@flotilla/ports';
 import { type DataDirectory, DataDirectoryError, decodeFile, syncDirectory } from '@flotilla/storage';
 import type { LineageStorage } from '@flotilla/transport';
@@ -49,6 +49,14 @@ export class LineageFile implements LineageStorage {
   }
 }
 
+/** Throws if the file is missing or corrupt, because peers would then refuse the store after a restart. */
+export function checkLineageFile(directory: string): void {
+  const path = join(directory, FILE_NAME);
+  if (readStored(path, { log: () => {} }) !== undefined) return;
+  const message = `${path} is missing or corrupt, so peers would refuse the store. The store saves it again when other stores write; otherwise drain the store`;
+  throw new DataDirectoryError('unreadable', message, { path });
+}
+
 /**
  * Reads the lineage file. A corrupt file counts as absent. That is safe for this store: peers that hold a record of
  * it refuse it. An unreadable one ends the start, which would replace it.
@@ -63,7 +71,7 @@ function readStored(path: string, log: LogSink): Lineage | undefined {
       const advice = `Check the disk and start the store again. ${REBUILD_ADVICE}`;
       throw new DataDirectoryError(
         'unreadable',
-        `${path} cannot be read: ${message}. ${advice}`,
+        accessProblemOf(cause)?.text ?? `${path} cannot be read: ${message}. ${advice}`,
         { path },
         { cause },
       );

@@ -1,0 +1,67 @@
+import { statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { UsageError } from '@flotilla/base';
+import { AccessCheck, DataDirectoryError, requireIdentity } from '@flotilla/storage';
+import { tlsFiles, tokenFiles } from '../access/secrets.ts';
+import { type SecretFiles, WatchedFiles } from '../access/watched-files.ts';
+import type { StoreConfig } from '../config/settings.ts';
+import { readTextFile } from '../config/text-file.ts';
+import { checkLineageFile } from '../datadir/lineage-file.ts';
+import { checkNotFenced, checkNotRecovering } from '../recovery/markers.ts';
+import type { StartChecks } from './start-monitor.ts';
+
+/** The checks of every file that a start reads. They follow the settings file, which may name other files by now. */
+export function startChecks(
+  running: StoreConfig,
+  readSettings: (() => Promise<StoreConfig>) | undefined,
+  hasPeers: () => boolean,
+): StartChecks {
+  const access = new AccessCheck(running.data);
+  let next = running;
+  return {
+    async settings() {
+      next = (await readSettings?.()) ?? running;
+      await checkSameStore(running, next);
+    },
+    'certificate, key or CA': filesCheck(() => tlsFiles(next)),
+    'token file': filesCheck(() => tokenFiles(next)),
+    'recovery token file': filesCheck(() => tokenFiles({ tokenFile: next.recoveryTokenFile })),
+    async 'data directory'() {
+      await access.run();
+      if (hasPeers()) checkLineageFile(running.data);
+      checkNotFenced(running.data);
+      checkNotRecovering(running.data);
+    },
+  };
+}
+
+/** Parses the files only if they have changed, because a TLS context holds native memory until a full collection. */
+function filesCheck<T>(filesOf: () => SecretFiles<T> | undefined): () => void {
+  let valid = '';
+  return () => {
+    const files = filesOf();
+    // A pipe can be read only once.
+    if (files === undefined || !files.paths.every((path) => statSync(path).isFile())) return;
+    const contents = JSON.stringify(files.paths.map(readTextFile));
+    if (contents !== valid) new WatchedFiles(files);
+    valid = contents;
+  };
+}
+
+async function checkSameStore(running: StoreConfig, { id, data }: StoreConfig): Promise<void> {
+  const isSameDirectory = resolve(data) === resolve(running.data);
+  if (isSameDirectory && id === running.id) return;
+  // An empty directory is how a store is rebuilt.
+  const owner = isSameDirectory ? running.id : await ownerOf(data);
+  if (owner !== undefined && owner !== id)
+    throw new UsageError(`the settings name store "${id}", but ${data} belongs to store "${owner}"`);
+}
+
+async function ownerOf(data: string): Promise<string | undefined> {
+  try {
+    return (await requireIdentity(data)).storeId;
+  } catch (error) {
+    if (error instanceof DataDirectoryError && error.problem === 'no-store') return undefined;
+    throw error;
+  }
+}
