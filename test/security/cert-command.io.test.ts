@@ -119,6 +119,17 @@ test('certificates of an old and a new CA with one name work together', async ()
   ]);
 });
 
+test('signing with the older CA of a rotation causes a warning', async () => {
+  await issue();
+  const next = join(directory, 'new');
+  await runInProcess(['cert', 'ca', '--cluster=shop', '--dir', next]);
+  writeFileSync(join(directory, 'ca.crt'), read('ca.crt') + read('new/ca.crt'));
+  for (const line of ['renew s1', 'client app'])
+    expect(await cert(line)).toMatchObject({ code: 0, err: expect.stringContaining('has a newer CA') });
+  writeFileSync(join(directory, 'ca.key'), read('new/ca.key'));
+  expect(await cert('renew s1')).toMatchObject({ code: 0, err: '' });
+});
+
 test('a post-quantum CA does not renew a classical key', async () => {
   await issue();
   for (const name of ['ca.crt', 'ca.key']) rmSync(join(directory, name));

@@ -14,6 +14,7 @@ import { prefixHistory } from './prefix-history.ts';
 import { readErrors } from './read-errors.ts';
 import { restorePoints } from './restore-points.ts';
 import { restoredPrefix } from './restored-prefix.ts';
+import { rotatedAuthority } from './rotated-authority.ts';
 import { scalerAndSlowFollower } from './scaled-cluster.ts';
 import { supervisedStores } from './supervised-stores.ts';
 import { throttledBackup } from './throttled-backup.ts';
@@ -182,4 +183,5 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   'moves under load': busyMove,
   restart,
   'several processes': supervisedStores,
+  'CA rotation': rotatedAuthority,
 };

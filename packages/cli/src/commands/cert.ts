@@ -105,11 +105,19 @@ async function perform(action: Action, names: readonly string[], options: Option
 }
 
 /** The other stores of the named machines that have a certificate. */
-function omittedProcesses(names: readonly string[], options: Options): string[] {
-  const directory = new KeyDirectory(resolvePath(String(options.dir)));
+function omittedProcesses(names: readonly string[], directory: KeyDirectory): string[] {
   return names
     .flatMap((name) => Array.from({ length: PROCESSES_MAX }, (_, at) => processId(name, at + 1)))
     .filter((id) => !names.includes(id) && directory.has(id, 'crt'));
+}
+
+function* warningsOf(action: Action, names: readonly string[], options: Options): Generator<string> {
+  const directory = new KeyDirectory(resolvePath(String(options.dir)));
+  const omitted = action === 'renew' ? omittedProcesses(names, directory) : [];
+  if (omitted.length > 0)
+    yield `${formatList(omitted)} must be renewed too: set --processes to the number of stores per machine`;
+  if (names.length > 0 && directory.hasNewerAuthority())
+    yield `${directory.pathOf('ca', 'crt')} has a newer CA than the one that signed. To rotate to it, replace ${directory.pathOf('ca', 'key')} with its key and run flotilla cert renew before you remove the old CA`;
 }
 
 function issuedText({ files, subject, expires }: Issued): string {
@@ -150,9 +158,7 @@ export const certCommand: CommandSpec = {
     const names = namesOf(words, options);
     for (const issued of await perform(action, names, options))
       await (output.json ? output.value(issued) : output.line(issuedText(issued)));
-    const omitted = action === 'renew' ? omittedProcesses(names, options) : [];
-    if (omitted.length === 0) return;
-    const message = `${formatList(omitted)} must be renewed too: set --processes to the number of stores per machine`;
-    output.note(output.json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`);
+    for (const message of warningsOf(action, names, options))
+      output.note(output.json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`);
   },
 };
