@@ -29,14 +29,7 @@ async function open(
 ): Promise<Db> {
   const { connect } = await import('@flotilla/client');
   const credentials = access === undefined ? {} : readCredentials(access);
-  return connect({ endpoints, region, timeoutMs, connectTimeoutMs: timeoutMs, ...credentials }).catch(
-    (error: Error) => {
-      if (error.message.includes('no TLS at the other end'))
-        error.message +=
-          '. TLS is on because of --tls-ca or FLOTILLA_TLS_CA: for a cluster without TLS, omit the --tls flags and unset the FLOTILLA_TLS_* variables';
-      throw error;
-    },
-  );
+  return connect({ endpoints, region, timeoutMs, connectTimeoutMs: timeoutMs, ...credentials });
 }
 
 /** Whether a store of this cluster accepts a connection at the address. */

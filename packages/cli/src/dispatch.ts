@@ -1,3 +1,4 @@
+import { FlotillaError } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
 import { type Command, CommanderError } from 'commander';
 import type { CommandSpec, Context, Io } from './command-spec.ts';
@@ -12,7 +13,7 @@ import {
   outputFailure,
   QuietExit,
 } from './failure.ts';
-import { readGlobals } from './globals.ts';
+import { type Globals, readGlobals } from './globals.ts';
 import { invokedAs } from './invoked-as.ts';
 import { Output } from './output.ts';
 import { usageMessage } from './suggestions.ts';
@@ -81,6 +82,15 @@ export async function dispatch(
   }
 }
 
+/** Rewrites the message of a failure to connect, if the TLS settings caused it. */
+async function withTlsAdvice(error: unknown, globals: Globals): Promise<unknown> {
+  if (!(error instanceof FlotillaError) || !/^(no store could be used|tls: )/.test(error.message))
+    return error;
+  const { tlsAdvice } = await import('./tls-advice.ts');
+  error.message = (await tlsAdvice(error, globals)) ?? error.message;
+  return error;
+}
+
 async function runSpec(spec: CommandSpec, command: Command, surroundings: Surroundings): Promise<void> {
   const { connections, ...base } = surroundings;
   const options = command.optsWithGlobals();
@@ -101,6 +111,8 @@ async function runSpec(spec: CommandSpec, command: Command, surroundings: Surrou
     const args = given.map(String);
     spec.check?.(args, options);
     await spec.run(context, args, options);
+  } catch (error) {
+    throw await withTlsAdvice(error, globals);
   } finally {
     for (const database of open) await connections.release(database);
   }

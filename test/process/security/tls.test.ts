@@ -83,8 +83,8 @@ describe('commands against a store with TLS', () => {
   test('report missing or invalid credentials', async () => {
     const ca = ['--tls-ca', file('ca.crt')];
     const failures = [
-      [[], 3, /it may require TLS/],
-      [ca, 1, /authentication requires a token, or a certificate of this cluster.*give this client a token/],
+      [[], 3, /^error: \S+ requires TLS: set --tls-ca [^;]*$/],
+      [ca, 1, /requires a credential: set --token-file, or --tls-cert and --tls-key/],
       [[...ca, '--token-file', file('wrong')], 1, /the token is not valid or has been revoked/],
       [[...ca, '--token-file', file('ca.crt')], 1, /ca\.crt: line 1 is not a valid token/],
       [['--tls-cert', file('me.crt'), '--tls-key', file('me.key')], 1, /require --tls-ca/],

@@ -35,23 +35,28 @@ export class TlsIdentity {
   /** For dials. */
   readonly context: SecureContext;
 
-  /** Throws a `UsageError` that names the invalid input and the reason. */
+  /** Throws a `UsageError` that names the invalid input and the reason. `details.inputs` lists the members at fault. */
   constructor({ ca, cert, key, postQuantum = 'prefer' }: TlsMaterial) {
-    const authorities = certificatesIn(ca, 'the CA certificate');
-    const own = cert === undefined ? [] : certificatesIn(cert, 'the certificate');
+    const authorities = certificatesIn(ca, 'ca');
+    const own = cert === undefined ? [] : certificatesIn(cert, 'cert');
     if ((cert === undefined) !== (key === undefined)) {
-      throw new UsageError('a certificate requires its key: provide both or neither');
+      throw new UsageError('a certificate requires its key: provide both or neither', {
+        inputs: ['cert', 'key'],
+      });
     }
     if (key !== undefined) checkKey(key);
     this.name = own[0] === undefined ? undefined : nameOf(own[0]);
     const isIssued = own.some((each) => authorities.some((authority) => isIssuedBy(each, authority)));
     if (own.length > 0 && !isIssued) {
-      throw new UsageError('the certificate was not issued by the configured CA, so peers would reject it');
+      throw new UsageError('the certificate was not issued by the configured CA, so peers would reject it', {
+        inputs: ['cert', 'ca'],
+      });
     }
     if (own[0]?.ca === true) {
       throw new UsageError(
         'the certificate is a CA certificate, so its key could be used to impersonate any store: reissue it ' +
           'with basicConstraints=CA:FALSE',
+        { inputs: ['cert'] },
       );
     }
     this.expiresAtMs = Math.min(...[...authorities, ...own].map(({ validTo }) => Date.parse(validTo)));
@@ -71,7 +76,11 @@ export class TlsIdentity {
       this.context = createSecureContext(this.options);
     } catch (cause) {
       const why = (cause as Error).message;
-      throw new UsageError(`the key cannot be used with the certificate: ${why}`, {}, { cause });
+      throw new UsageError(
+        `the key cannot be used with the certificate: ${why}`,
+        { inputs: ['key', 'cert'] },
+        { cause },
+      );
     }
   }
 }
@@ -99,19 +108,28 @@ function checkKey(pem: string): void {
     createPrivateKey(pem);
   } catch (cause) {
     const advice = 'convert it with openssl pkey';
-    throw new UsageError(`the key must be an unencrypted private key in PEM form: ${advice}`, {}, { cause });
+    throw new UsageError(
+      `the key must be an unencrypted private key in PEM form: ${advice}`,
+      { inputs: ['key'] },
+      { cause },
+    );
   }
 }
 
-function certificatesIn(pem: string, what: string): X509Certificate[] {
+function certificatesIn(pem: string, input: 'ca' | 'cert'): X509Certificate[] {
+  const what = input === 'ca' ? 'the CA certificate' : 'the certificate';
+  const details = { inputs: [input] };
   const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   if (blocks.length === 0) {
-    throw new UsageError(`${what} is not in PEM form: it must hold a line "-----BEGIN CERTIFICATE-----"`);
+    throw new UsageError(
+      `${what} is not in PEM form: it must hold a line "-----BEGIN CERTIFICATE-----"`,
+      details,
+    );
   }
   try {
     return blocks.map((block) => new X509Certificate(block));
   } catch (cause) {
-    throw new UsageError(`${what} cannot be read: ${(cause as Error).message}`, {}, { cause });
+    throw new UsageError(`${what} cannot be read: ${(cause as Error).message}`, details, { cause });
   }
 }
 
@@ -126,5 +144,6 @@ function nameOf(certificate: X509Certificate): CertificateName {
   throw new UsageError(
     `the certificate has no valid identity: it needs exactly one URI like ${example} among its subject ` +
       `alternative names, and has ${certificate.subjectAltName ?? 'none'}`,
+    { inputs: ['cert'] },
   );
 }

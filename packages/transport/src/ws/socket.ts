@@ -188,6 +188,10 @@ export class WsSocket implements Socket {
   }
 }
 
+/** OpenSSL's codes for a chain that ends at none of the trusted CAs. */
+const UNTRUSTED =
+  /SELF_SIGNED_CERT|UNABLE_TO_GET_ISSUER_CERT|UNABLE_TO_VERIFY_LEAF_SIGNATURE|CERT_SIGNATURE_FAILURE/;
+
 function failureText(error: Error & { readonly code?: string }): string {
   // Raised for a host with several addresses; it has no message of its own.
   if (error instanceof AggregateError) return error.errors.map(failureText).join('; ');
@@ -195,6 +199,8 @@ function failureText(error: Error & { readonly code?: string }): string {
   if (error.code === 'ERR_SSL_WRONG_VERSION_NUMBER') return 'there is no TLS at the other end';
   if (error.message.includes('alert handshake failure'))
     return 'the two ends have no TLS algorithm in common; one may require post-quantum TLS, which needs OpenSSL 3.5';
+  if (UNTRUSTED.test(error.code ?? ''))
+    return `its certificate was not issued by a trusted CA (${error.message})`;
   if (error.message !== 'socket hang up') return error.message;
   return 'the other end closed the connection without a response; it may require TLS, or lack file descriptors';
 }

@@ -6,6 +6,9 @@ import type { Links } from './links.ts';
 
 const ADVICE = 'check that the cluster is running and that the endpoints are correct';
 const CREDENTIALS_ADVICE = 'give this client a token or a certificate that the cluster accepts';
+const TLS_ADVICE = 'check the TLS settings of this client against those of the stores';
+/** The transport's reasons for a handshake that failed although the store runs. */
+const TLS_MISMATCH = /certificate|no TLS/;
 
 /** A store says this only of an invalid token, but a proxy may mean a passing overload. */
 const RATE_LIMITED = 'too-many-attempts';
@@ -114,7 +117,11 @@ export class InitialConnection {
     const reasons = [...new Set(all)];
     const isLimited = this.#tried.some(({ link }) => link.lastEnd?.refusal === RATE_LIMITED);
     const decisive = this.#permanentRefusal() ?? (isLimited ? RATE_LIMITED : '');
-    const { code, advice } = permanentRefusals[decisive] ?? { code: 'unavailable', advice: ADVICE };
+    const isMismatch = reasons.some((reason) => TLS_MISMATCH.test(reason));
+    const { code, advice } = permanentRefusals[decisive] ?? {
+      code: 'unavailable',
+      advice: isMismatch ? TLS_ADVICE : ADVICE,
+    };
     return failure(code, `no store could be used (${reasons.join('; ')}): ${advice}`, 'not-applied', {
       reasons,
       ...(decisive === '' ? {} : { reason: decisive }),
