@@ -15,7 +15,7 @@ import type { AddressEntry } from '@flotilla/wire';
 const GIB = 1024 ** 3;
 
 /** Appends each command to one list, which exposes loss, repetition and reordering. */
-export const journal: AnyMachine = {
+const journal: AnyMachine = {
   apply(state: State, command, { index }) {
     state.put(String(index).padStart(8, '0'), command);
     return index;

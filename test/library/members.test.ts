@@ -41,7 +41,11 @@ test('a cluster grows to five and shrinks to the new nodes, from any node', asyn
 
 test('impossible changes are refused with their reason', async () => {
   const cluster = new TestCluster();
-  const { node } = cluster.add('a', { peers: peersOf('a') });
+  const single = cluster.add('a', { peers: peersOf('a') });
+  await cluster.finish(single.node.propose('first'));
+  await expect(single.node.addMember('b', addressOf('b'))).rejects.toThrow('with itself and b in peers');
+  single.settings = { ...single.settings, peers: peersOf('a', 'b') };
+  const { node } = single.crash().start();
   const stranger = cluster.add('s', { peers: peersOf('s') });
   await cluster.finish(stranger.node.propose('its own'));
   const reason = async (call: Promise<void>): Promise<string> => {
@@ -100,19 +104,27 @@ test('a node that has lost its disk does not vote, so a committed command surviv
   expect(await cluster.lines(wiped)).toEqual(['on two disks']);
 });
 
-test.each([[['a', 'b', 'c']], [['a']]])(
-  'the founder rejoins after losing its disk, with the peers %j',
-  async (ids) => {
-    const cluster = await TestCluster.start();
-    const [a, b] = cluster.nodes as [TestNode, TestNode];
-    await cluster.finish(a.node.propose('kept'));
-    a.crash().wipe();
-    await cluster.run(20_000);
-    a.settings = { ...a.settings, peers: peersOf(...ids) };
-    expect(await cluster.finish(a.start().node.propose('second'))).toBe(2);
-    expect(await cluster.lines(b)).toEqual(['kept', 'second']);
-  },
-);
+test('the founder does not found a second cluster after losing its disk', async () => {
+  const cluster = await TestCluster.start();
+  const [a, b] = cluster.nodes as [TestNode, TestNode];
+  await cluster.finish(a.node.propose('kept'));
+  cluster.isolate(a.crash().wipe().start());
+  await cluster.run(6_000);
+  cluster.heal();
+  expect(await cluster.finish(a.node.propose('second'))).toBe(2);
+  expect(await cluster.lines(b)).toEqual(['kept', 'second']);
+});
+
+test('a transfer waits for a leader until its own timeout', async () => {
+  const cluster = await TestCluster.start();
+  const [, target] = cluster.byRole();
+  cluster.isolate(target);
+  const transfer = target.node.transferLeadership(target.id, { timeoutMs: 30_000 });
+  await cluster.run(11_000);
+  cluster.heal();
+  await cluster.finish(transfer);
+  expect(target.node.status().role).toBe('leader');
+});
 
 test('a crash of the founder at any moment does not prevent the cluster', async () => {
   for (let delayMs = 0; delayMs < 12; delayMs += 0.5) {

@@ -187,3 +187,39 @@ test('a node refuses a state of the other kind, or one that it cannot restore, a
   single.settings = { peers: {}, machine: setMachine };
   expect(await itemsOf(cluster, single.start())).toEqual(['kept']);
 });
+
+test('a runaway recursion fails its command, although it reads at every level', async () => {
+  const { run } = scripted();
+  await run((state) => state.put('a', 1));
+  const descend = (state: State): number => state.scan().length + descend(state);
+  await expect(run(descend)).rejects.toMatchObject({ code: 'FLOTILLA_COMMAND_FAILED' });
+  expect(await run((state) => state.get('a'))).toBe(1);
+});
+
+test('a state that cannot be encoded blocks no later command, and is restored as it was', async () => {
+  const apply = (state: unknown[], command: unknown): boolean => {
+    if (command === 'share') state.push(state[0]);
+    else if (command === 'unshare') state[1] = null;
+    else state.push({ command });
+    return state[0] === state[1];
+  };
+  const cluster = new TestCluster();
+  const single = cluster.add('a', { machine: { initial: () => [], apply } });
+  const propose = (command: unknown): Promise<unknown> => cluster.finish(single.node.propose(command));
+  await propose('x'.repeat(1_000));
+  await propose('share');
+  for (let at = 0; at < 20; at++) await propose(at);
+  await cluster.run(200);
+  expect(single.events.filter((event) => event === 'memory-snapshot-failed')).toHaveLength(3);
+  single.crash().start();
+  expect(await propose('after a restart')).toBe(true);
+  await propose('unshare');
+  for (let at = 0; at < 40; at++) await propose(at);
+  expect(single.events.filter((event) => event === 'memory-snapshot-failed')).toHaveLength(3);
+});
+
+test('a state that is not plain data and has no snapshot function fails its first command', async () => {
+  const cluster = new TestCluster();
+  const { node } = cluster.add('a', { machine: { initial: setMachine.initial, apply: setMachine.apply } });
+  expect((await cluster.failure(node.propose('x'))).message).toContain('an instance of Set');
+});

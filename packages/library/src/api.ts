@@ -42,7 +42,7 @@ export interface ApplyContext {
  * A state machine whose state is an ordered map on disk.
  *
  * Commands and values are stored as MessagePack. They may consist of null, booleans, numbers, strings, `Uint8Array`,
- * `Date`, arrays and plain objects.
+ * `Date`, arrays and plain objects. Nodes compare the stored bytes, so the order of an object's keys matters.
  */
 export interface MapMachine<Command, Result, Value = unknown> {
   /**
@@ -55,6 +55,9 @@ export interface MapMachine<Command, Result, Value = unknown> {
 /**
  * A state machine whose state is an object in memory. Its snapshot should stay below 16 MiB, because taking one blocks
  * the event loop. Results and reads must not expose mutable parts of the state.
+ *
+ * A restart repeats the commands since the last snapshot, however old they are. A new version of `apply` must therefore
+ * keep the meaning of every earlier command.
  */
 export interface MemoryMachine<Command, Result, Memory, Snapshot = Memory> {
   /** Returns a new, empty state. */
@@ -64,7 +67,10 @@ export interface MemoryMachine<Command, Result, Memory, Snapshot = Memory> {
    * from the last snapshot, which is slow: report expected refusals as results.
    */
   apply(state: Memory, command: Command, context: ApplyContext): Result;
-  /** Converts the state to plain data, as in a command. Needed, with `restore`, unless the state is plain data. */
+  /**
+   * Converts the state to plain data that contains no object twice. Needed, with `restore`, unless the state is such data.
+   * If it fails, the command fails, or the node logs `memory-snapshot-failed` and keeps all commands until it succeeds.
+   */
   snapshot?(state: Memory): Snapshot;
   restore?(snapshot: Snapshot): Memory;
 }
@@ -112,6 +118,7 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+/** @public */
 export interface MemberStatus {
   readonly id: string;
   /** Undefined until this node has learned it. */
@@ -145,7 +152,10 @@ export interface RaftNode<Command, Result, View> extends AsyncDisposable {
   propose(command: Command, options?: CallOptions): Promise<Result>;
   /** Runs a synchronous query on a state that includes every command that completed before the call. */
   read<Answer>(query: (state: View) => Answer, options?: CallOptions): Promise<Answer>;
-  /** Adds a running, empty node, and resolves once it has caught up and votes. A cluster has at most 7 members. */
+  /**
+   * Adds a running, empty node, and resolves once it has caught up and votes. A cluster has at most 7 members. This
+   * node's `peers` must list another node.
+   */
   addMember(id: string, address: string, options?: CallOptions): Promise<void>;
   /** Removes a member, which may be down. If it runs, it closes with `FLOTILLA_REMOVED`. */
   removeMember(id: string, options?: CallOptions): Promise<void>;

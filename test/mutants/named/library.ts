@@ -70,8 +70,8 @@ export const library: readonly Mutant[] = mutantsOf('library', [
   ],
   [
     'library-empty-node-founds',
-    'a node that has lost its disk lets its cluster reach it before it founds one',
+    'a node that would found a second cluster after losing its disk adds no member',
     OWN,
-    bootstrap('const ALONE_WAIT_MS = 2_500;', 'const ALONE_WAIT_MS = 0;'),
+    core('this.#context.peerIds.length < 2', 'this.#context.peerIds.length < 1'),
   ],
 ]);

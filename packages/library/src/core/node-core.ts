@@ -8,7 +8,7 @@ import { DIVERGED, DivergenceCheck } from './divergence.ts';
 import { checkSize, messageOf, RaftError, REBUILD_NODE } from './errors.ts';
 import { entryMessage, LibraryFrame } from './formats.ts';
 import { type Guard, guardedPorts } from './guarded-ports.ts';
-import { COMMAND_BYTES_MAX, DEFAULT_TIMEOUT_MS, libraryTuning } from './limits.ts';
+import { BATCH_COMMANDS_MAX, COMMAND_BYTES_MAX, DEFAULT_TIMEOUT_MS, libraryTuning } from './limits.ts';
 import { Bootstrap } from './members/bootstrap.ts';
 import { MemberChanges } from './members/changes.ts';
 import { Reports } from './members/reports.ts';
@@ -28,6 +28,8 @@ const REPORT_TICKS = 4;
 const PROBLEM_TICKS = 100;
 const DRAIN_MS = 1_000;
 const CALLS_MAX = 100_000;
+/** Each command that throws rebuilds an object in memory, and the host yields only between entries. */
+const MEMORY_BATCH_MAX = 16;
 
 export type AnyMachine = MapMachine<unknown, unknown> | MemoryMachine<unknown, unknown, unknown, unknown>;
 
@@ -97,7 +99,10 @@ export class NodeCore {
       openCall: (done) => new Call(this.#calls, context.now() + DEFAULT_TIMEOUT_MS, done),
     };
     this.#context = context;
-    this.#session = new Session(context);
+    this.#session = new Session(
+      context,
+      'initial' in options.machine ? MEMORY_BATCH_MAX : BATCH_COMMANDS_MAX,
+    );
     this.#reads = new Reads(context);
     this.#reports = new Reports(context, this.#divergence);
     this.#bootstrap = new Bootstrap(context, this.#reports, (clusterId, done) =>
@@ -131,8 +136,9 @@ export class NodeCore {
   }
 
   addMember(id: string, address: string, timeoutMs: number, done: Done): void {
-    if (this.#context.peerIds.length === 0)
-      throw new UsageError('this node has no port, so it cannot have other members: open it with peers');
+    // After losing its disk, such a node would found a second cluster.
+    if (this.#context.peerIds.length < 2)
+      throw new UsageError(`this node has no peers: open it again with itself and ${id} in peers`);
     this.#changes.add(id, address, this.#openCall(timeoutMs, done));
   }
 

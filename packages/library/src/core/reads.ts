@@ -6,15 +6,16 @@ type Query = (state: unknown) => unknown;
 /** Runs queries after a ReadIndex round, and repeats those that find no leader. */
 export class Reads {
   readonly #context: NodeContext;
-  #waiting: { readonly query: Query; readonly call: Call }[] = [];
+  #waiting: Parameters<Reads['submit']>[] = [];
 
   constructor(context: NodeContext) {
     this.#context = context;
   }
 
-  submit(query: Query, call: Call): void {
+  /** The read is abandoned once the call is done. */
+  submit(query: Query, call: Call, deliver = (answer: Settled): void => call.settle(answer)): void {
     const replica = this.#context.replica();
-    const refused = (): void => void this.#waiting.push({ query, call });
+    const refused = (): void => void this.#waiting.push([query, call, deliver]);
     if (replica === undefined) {
       refused();
       return;
@@ -24,7 +25,7 @@ export class Reads {
       evaluate: () => {
         answer = machineOf(replica).query(query);
       },
-      deliver: () => call.settle(answer),
+      deliver: () => deliver(answer),
       refused,
       expired: () => call.isDone,
     });
@@ -33,6 +34,6 @@ export class Reads {
   tick(): void {
     const waiting = this.#waiting;
     this.#waiting = [];
-    for (const { query, call } of waiting) if (!call.isDone) this.submit(query, call);
+    for (const [query, call, deliver] of waiting) if (!call.isDone) this.submit(query, call, deliver);
   }
 }

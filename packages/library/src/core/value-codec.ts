@@ -13,28 +13,39 @@ export function encodeValue(value: unknown): Uint8Array {
   return plainBytes(packr.pack(toMaps(value, 0)));
 }
 
+/** Also refuses what would behave differently when later commands change the decoded copy. */
+export function encodeSnapshot(value: unknown): Uint8Array {
+  return plainBytes(packr.pack(toMaps(value, 0, new Set())));
+}
+
 /** The result shares no memory with the input. */
 export function decodeValue(bytes: Uint8Array): unknown {
   // Pass a new view, because the library attaches a property to its input.
   return fromMaps(packr.unpack(plainBytes(bytes)));
 }
 
-function toMaps(value: unknown, depth: number): unknown {
+function toMaps(value: unknown, depth: number, seen?: Set<object>): unknown {
   if (typeof value === 'string')
     return value.isWellFormed() ? value : refuse('a string with a lone surrogate');
   if (value === undefined || value === null || typeof value === 'boolean' || typeof value === 'number')
     return value;
   if (typeof value !== 'object') return refuse(`a ${typeof value}`);
+  if (seen?.has(value) === true)
+    throw new UsageError(
+      'the state refers to one object twice, but would be restored with two: copy the object',
+    );
+  seen?.add(value);
   if (value instanceof Uint8Array) return value;
   if (value instanceof Date) return Number.isNaN(value.getTime()) ? refuse('an invalid Date') : value;
   if (depth === DEPTH_MAX) return refuse(`a circular value, or one nested deeper than ${DEPTH_MAX},`);
-  if (Array.isArray(value)) return Array.from(value, (item) => toMaps(item, depth + 1));
+  if (Array.isArray(value)) return Array.from(value, (item) => toMaps(item, depth + 1, seen));
   const prototype = Object.getPrototypeOf(value);
+  if (prototype === null && seen !== undefined) return refuse('an object without a prototype');
   // Test runners may create objects in another realm, so `Object.prototype` is not compared.
   if (prototype !== null && Object.getPrototypeOf(prototype) !== null)
     return refuse(`an instance of ${prototype.constructor?.name}`);
   const map = new Map<unknown, unknown>();
-  for (const key of Object.keys(value)) map.set(toMaps(key, 0), toMaps(value[key as never], depth + 1));
+  for (const key of Object.keys(value)) map.set(toMaps(key, 0), toMaps(value[key as never], depth + 1, seen));
   return map;
 }
 

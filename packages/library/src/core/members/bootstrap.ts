@@ -4,9 +4,6 @@ import { GROUP, type NodeContext } from '../context.ts';
 import { placesOf } from '../state/roster.ts';
 import type { Reports } from './reports.ts';
 
-/** A node that lists only itself may be a member that has lost its disk. The others dial it within this time. */
-const ALONE_WAIT_MS = 2_500;
-
 /**
  * Creates the replica of a node that has none.
  *
@@ -18,7 +15,6 @@ export class Bootstrap {
   readonly #context: NodeContext;
   readonly #reports: Reports;
   readonly #adopt: (clusterId: string, done: () => void) => void;
-  readonly #startedAtMs: number;
   #isCreating = false;
 
   /** `adopt` stores the cluster ID durably. */
@@ -26,7 +22,6 @@ export class Bootstrap {
     this.#context = context;
     this.#reports = reports;
     this.#adopt = adopt;
-    this.#startedAtMs = context.now();
   }
 
   advance(): void {
@@ -65,11 +60,10 @@ export class Bootstrap {
 
   /** Returns the members if this node may found a cluster now. */
   #founders(): readonly ReplicaPlace[] | undefined {
-    const { id, incarnation, peerIds, now } = this.#context;
+    const { id, incarnation, peerIds } = this.#context;
     const [first = id, ...others] = peerIds;
     const { received } = this.#reports;
     if (first !== id || [...received.values()].some(({ clusterId }) => clusterId !== '')) return undefined;
-    if (peerIds.length === 1 && now() < this.#startedAtMs + ALONE_WAIT_MS) return undefined;
     const founders = [{ raftId: 1, storeId: id, storeIncarnation: incarnation }];
     for (const storeId of others) {
       const report = received.get(storeId);

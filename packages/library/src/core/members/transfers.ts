@@ -19,13 +19,12 @@ export class Transfers {
 
   submit(id: string, call: Call): void {
     // The read brings the members up to date.
-    const read = this.#context.openCall((settled) => {
-      if (!settled.isOk) call.settle(settled);
-      else if (this.#isVoter(id)) this.#waiting.push({ id, call });
+    const settle = (): void => {
+      if (this.#isVoter(id)) this.#waiting.push({ id, call });
       else
         call.reject(new RaftError('FLOTILLA_MEMBERSHIP', `node ${id} is not a voter: status() lists them`));
-    });
-    this.#reads.submit(() => {}, read);
+    };
+    this.#reads.submit(() => {}, call, settle);
   }
 
   tick(): void {

@@ -5,7 +5,6 @@ import type { Call } from '../calls.ts';
 import { machineOf, type NodeContext } from '../context.ts';
 import { RaftError } from '../errors.ts';
 import { type EntryBody, entryMessage, LibraryFrame, type MemberRequest } from '../formats.ts';
-import { BATCH_COMMANDS_MAX } from '../limits.ts';
 import { proposeEntry } from './leader.ts';
 
 const BATCH_BYTES = 262_144;
@@ -37,6 +36,7 @@ export class Session {
   /** Why the leader has refused the last entry; undefined after any progress. */
   refusal: string | undefined;
   readonly #context: NodeContext;
+  readonly #batchCommandsMax: number;
   readonly #queue = new Fifo<Queued>();
   #queuedBytes = 0;
   /** Sent but not applied, in order. */
@@ -53,7 +53,8 @@ export class Session {
   #isPaused = false;
   #isScheduled = false;
 
-  constructor(context: NodeContext) {
+  constructor(context: NodeContext, batchCommandsMax: number) {
+    this.#batchCommandsMax = batchCommandsMax;
     this.#context = context;
     this.#nonce = this.#newNonce();
   }
@@ -176,7 +177,7 @@ export class Session {
     for (let next = this.#queue.peek(); next !== undefined; next = this.#queue.peek()) {
       const { payload, call } = next;
       const isCommand = payload instanceof Uint8Array;
-      const isFull = request !== undefined || bytes >= BATCH_BYTES || calls.length === BATCH_COMMANDS_MAX;
+      const isFull = request !== undefined || bytes >= BATCH_BYTES || calls.length === this.#batchCommandsMax;
       if (isFull || (!isCommand && calls.length > 0)) break;
       this.#dequeue();
       if (call.isDone) continue;

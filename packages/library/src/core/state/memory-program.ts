@@ -2,8 +2,9 @@ import { concatBytes } from '@flotilla/base';
 import type { LogSink } from '@flotilla/ports';
 import { message, remainingBytes, struct, u53 } from '@flotilla/wire/layout';
 import type { ApplyContext, MemoryMachine } from '../../api.ts';
+import { messageOf } from '../errors.ts';
 import { VALUE_BYTES_MAX } from '../limits.ts';
-import { decodeValue, encodeValue } from '../value-codec.ts';
+import { decodeValue, encodeSnapshot } from '../value-codec.ts';
 import { type Program, synchronous } from './program.ts';
 import type { Transaction } from './transaction.ts';
 
@@ -56,13 +57,10 @@ export class MemoryProgram implements Program {
   apply(transaction: Transaction, command: unknown, context: ApplyContext, encoded: Uint8Array): unknown {
     const { index, timeMs } = context;
     const result = synchronous('apply', this.#machine.apply(this.#state, command, context));
-    if (this.#journalBytes + encoded.length + COMMAND_OVERHEAD_BYTES >= this.#snapshotBytes) {
-      this.#writeSnapshot(transaction);
-    } else {
-      const record = journalRecord.encode({ index, timeMs, command: encoded });
-      transaction.set(keyOf(JOURNAL, this.#journalLength), record);
-      this.#count(encoded);
-    }
+    if (this.#isSnapshotDue(encoded) && this.#writeSnapshot(transaction)) return result;
+    const record = journalRecord.encode({ index, timeMs, command: encoded });
+    transaction.set(keyOf(JOURNAL, this.#journalLength), record);
+    this.#count(encoded);
     return result;
   }
 
@@ -70,10 +68,29 @@ export class MemoryProgram implements Program {
     return this.#state;
   }
 
-  #writeSnapshot(transaction: Transaction): void {
+  /** Whether the command takes the journal to the size of the snapshot or, after failed attempts, to the next doubling. */
+  #isSnapshotDue(command: Uint8Array): boolean {
+    let dueBytes = Math.max(this.#snapshotBytes, 1);
+    while (dueBytes <= this.#journalBytes) dueBytes *= 2;
+    return this.#journalBytes + command.length + COMMAND_OVERHEAD_BYTES >= dueBytes;
+  }
+
+  /** Returns false if the state cannot be encoded, and an earlier command may be the cause. */
+  #writeSnapshot(transaction: Transaction): boolean {
     const machine = this.#machine;
-    const plain = machine.snapshot === undefined ? this.#state : machine.snapshot(this.#state);
-    const snapshot = encodeValue(synchronous('snapshot', plain));
+    let snapshot: Uint8Array;
+    try {
+      const plain = machine.snapshot === undefined ? this.#state : machine.snapshot(this.#state);
+      snapshot = encodeSnapshot(synchronous('snapshot', plain));
+    } catch (error) {
+      if (this.#journalLength === 0) throw error;
+      // Failing this command would fail all later ones too.
+      this.#log.log('error', 'memory-snapshot-failed', {
+        reason: messageOf(error),
+        commands: this.#journalLength,
+      });
+      return false;
+    }
     for (let at = 0; at < this.#journalLength; at++) transaction.set(keyOf(JOURNAL, at), undefined);
     for (let at = 0; at < Math.max(snapshot.length, this.#snapshotBytes); at += VALUE_BYTES_MAX) {
       const part = at < snapshot.length ? snapshot.subarray(at, at + VALUE_BYTES_MAX) : undefined;
@@ -84,6 +101,7 @@ export class MemoryProgram implements Program {
       this.#log.log('warn', 'memory-state-large', { bytes: snapshot.length, advice });
     }
     this.#startJournal(snapshot.length);
+    return true;
   }
 
   #startJournal(snapshotBytes: number): void {

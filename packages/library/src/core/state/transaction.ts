@@ -17,6 +17,13 @@ interface Row {
   readonly value: Uint8Array;
 }
 
+/**
+ * A stack overflow inside the store would count as its fault, and stop every replica. A command that keeps reading
+ * therefore checks for 128 KiB of free stack, by passing these arguments, and a runaway recursion fails in that check.
+ */
+const STACK_PROBE: readonly number[] = new Array(16_384).fill(0);
+const READS_PER_PROBE = 32;
+
 /** The access of one command or query to the application's keys. Writes are buffered until `commit`. */
 export class Transaction {
   readonly #store: StateStore;
@@ -25,6 +32,7 @@ export class Transaction {
   readonly #writes = new Map<string, Uint8Array | undefined>();
   #fault: { readonly cause: unknown } | undefined;
   #isOpen = true;
+  #reads = 0;
 
   constructor(store: StateStore, prefix: Uint8Array) {
     this.#store = store;
@@ -105,6 +113,7 @@ export class Transaction {
   }
 
   #read<T>(read: () => T): T {
+    if (++this.#reads % READS_PER_PROBE === 0) Reflect.apply(Boolean, undefined, STACK_PROBE);
     try {
       return read();
     } catch (cause) {
