@@ -1,6 +1,7 @@
 import { Prng, VirtualTime, Xxh64 } from '@flotilla/base';
 import {
   type AnyMachine,
+  type ApplyContext,
   assembleNode,
   type NodeSettings,
   type RaftError,
@@ -16,7 +17,7 @@ const GIB = 1024 ** 3;
 
 /** Appends each command to one list, which exposes loss, repetition and reordering. */
 const journal: AnyMachine = {
-  apply(state: State, command, { index }) {
+  apply(state: State, command: unknown, { index }: ApplyContext) {
     state.put(String(index).padStart(8, '0'), command);
     return index;
   },

@@ -101,7 +101,7 @@ test('a proposer that catches up from a snapshot reports that it has lost the re
 
 test('a command may have 1 MiB, and the queue of a node is bounded', async () => {
   const cluster = await TestCluster.start({
-    machine: { apply: (_state: unknown, command) => (command as Uint8Array).length },
+    machine: { apply: (_state: unknown, command: unknown) => (command as Uint8Array).length },
   });
   const [, { node }] = cluster.byRole();
   // MessagePack adds a header of 5 bytes.
