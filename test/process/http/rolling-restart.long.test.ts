@@ -101,3 +101,11 @@ test('a rolling restart behind nginx and TLS fails no request, loses no event an
   expect(requests.filter((line) => !line.endsWith(' 200') && line !== '/v1/watch 503')).toEqual([]);
   await annotate(JSON.stringify({ ...done, requests: requests.length, events: expected.length - 1 }));
 }, 900_000);
+
+test('a lock wait outlasts the 60 s after which nginx would give up by default', async () => {
+  const cluster = await Cluster.start({ stores: 1, args: ['--shards=4'] });
+  await using nginx = await startNginx([String((await cluster.dev.event('ready')).http)]);
+  const api = new HttpClient(nginx.url);
+  const { token } = await api.call('lock', { lock: 'slow', ttl: '1m5s' });
+  expect((await api.call('lock', { lock: 'slow', ttl: '10s', wait: '5m0s' })).token).toBeGreaterThan(token);
+});
