@@ -60,9 +60,13 @@ export const requestTtl: Optional<number> = optional(
   'How long the cluster remembers the ID. Default and minimum: one hour.',
 );
 
-export const atomicRequest: z.ZodType<AtomicFields> = object({
+export const atomicFields: { checks: Optional<Check[]>; writes: Optional<Write[]> } = {
   checks: optional(list(check, limits.transactionKeys), 'Conditions that must all hold.'),
   writes: optional(list(write, limits.transactionKeys), 'Applied together, or not at all.'),
+};
+
+export const atomicRequest: z.ZodType<AtomicFields> = object({
+  ...atomicFields,
   requestId: optional(
     text,
     'Requests with the same ID are applied once. With access control, it starts with a granted prefix.',
