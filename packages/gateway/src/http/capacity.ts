@@ -4,6 +4,12 @@ import { httpLimits } from '../limits.ts';
 
 /** Limits on the requests whose memory does not depend on the size of their bodies. */
 
+function waitedTooLong(): OverloadedError {
+  return new OverloadedError(
+    'the request waited too long behind others: send fewer requests for ranges or many keys at once',
+  );
+}
+
 /** What all credentials share. */
 export class Capacity {
   readonly bulkRequests: PQueue = new PQueue({ concurrency: httpLimits.bulkRequests });
@@ -46,16 +52,21 @@ export class Quota {
     return { [Symbol.dispose]: () => void this.#streams-- };
   }
 
-  /** Runs a request for many records in its turn, with what the wait has left of the timeout. */
+  /**
+   * Runs a request for many records in its turn, with what the wait has left of the timeout. The wait needs its own timer,
+   * because a prefix delete keeps its place for as long as it makes progress.
+   */
   bulk<T>(run: (timeout: number) => Promise<T>): Promise<T> {
     const deadlineMs = performance.now() + this.#timeoutMs;
+    const wait = new AbortController();
+    const timer = setTimeout(() => wait.abort(waitedTooLong()), this.#timeoutMs);
     const start = (): Promise<T> => {
+      clearTimeout(timer);
       const timeout = Math.ceil(deadlineMs - performance.now());
       if (timeout > 0) return run(timeout);
-      throw new OverloadedError(
-        'the request waited too long behind others: send fewer requests for ranges or many keys at once',
-      );
+      throw waitedTooLong();
     };
-    return this.#bulkRequests.add(() => this.capacity.bulkRequests.add(start));
+    const { signal } = wait;
+    return this.#bulkRequests.add(() => this.capacity.bulkRequests.add(start, { signal }), { signal });
   }
 }
