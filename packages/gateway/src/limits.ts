@@ -43,7 +43,7 @@ export const limits = {
   scriptCommitMs: 100,
   /** The levels of objects and arrays in a JSON request. */
   jsonDepth: 1000,
-  /** Its members and array items. The largest transaction has fewer than 100,000. */
+  /** Its fields, and its strings, objects and arrays in arrays. The checks and writes of a transaction need under 100,000. */
   jsonElements: 200_000,
   /** Sockets beyond the connection limit that are accepted only to report it. */
   spareSockets: 64,

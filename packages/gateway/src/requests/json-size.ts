@@ -11,7 +11,10 @@ function beyond(limit: string): InvalidArgumentError {
   );
 }
 
-/** Refuses a text whose parsed form would take many times its size. The text need not be valid JSON. */
+/**
+ * Refuses a text whose parsed form would take many times its size. Numbers, booleans and nulls in arrays take little, and
+ * are not counted. The text need not be valid JSON.
+ */
 export function checkJsonSize(json: string): void {
   if (json.length <= limits.jsonDepth) return;
   let depth = 0;
@@ -22,8 +25,8 @@ export function checkJsonSize(json: string): void {
     if (char <= SPACE) continue;
     const opens = char === OPEN_ARRAY || char === OPEN_OBJECT;
     if (char === CLOSE_ARRAY || char === CLOSE_OBJECT) depth--;
-    else if (expectsElement && ++elements > limits.jsonElements)
-      throw beyond(`${limits.jsonElements} fields and array items`);
+    else if (expectsElement && (opens || char === QUOTE) && ++elements > limits.jsonElements)
+      throw beyond(`${limits.jsonElements} fields, and strings, objects or arrays in arrays`);
     if (opens && ++depth > limits.jsonDepth) throw beyond(`${limits.jsonDepth} levels of objects and arrays`);
     if (char === QUOTE) at = stringEnd(json, at) - 1;
     expectsElement = opens || char === COMMA;

@@ -15,15 +15,22 @@ describe('the size of a request', () => {
   });
 
   test.each([
-    ['0', 1],
+    ['""', 1],
     ['{ }', 1],
     ['"[,\\"{,"', 1],
     ['{"a": []}', 2],
-    ['[0, 0, 0]', 4],
+    ['[[], "", {}]', 4],
+    ['[0, true, null]', 1],
   ])('may reach the limit of elements with %s, which has %i', (item, elements) => {
     const length = limits.jsonElements / elements;
     expect(() => checkJsonSize(list(length, item))).not.toThrow();
-    expect(() => checkJsonSize(`[0,${list(length, item).slice(1)}`)).toThrow('more than 200000 fields');
+    expect(() => checkJsonSize(`[{},${list(length, item).slice(1)}`)).toThrow('more than 200000 fields');
+  });
+
+  test('admits values that are long arrays of numbers', () => {
+    const vector = list(1536, '0.12345');
+    const writes = list(200, `{"type":"put","key":"a","value":${vector}}`);
+    expect(parseAtomicRequest(`{"writes":${writes}}`).writes.at(-1)).toMatchObject({ value: vector });
   });
 
   test('admits the most checks and writes with the most fields', () => {
