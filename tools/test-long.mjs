@@ -67,6 +67,9 @@ const suites = {
   pods: [vitest('test/process/deployment/kubernetes'), { FLOTILLA_REST_MS: '15' }],
   // The Kubernetes guide against a real control plane. Run `.ci/install-control-plane` first.
   'control-plane': [vitest('test/process/deployment/control-plane.long')],
+  // Both client packages through webpack and Rollup, and in production builds of Next.js.
+  bundlers: [vitest('test/process/applications/bundlers.long')],
+  next: [vitest('test/process/applications/next.long')],
   // A rolling upgrade from each release, which is installed from git history.
   upgrade: [bootstrap('test/compat/upgrade/main.ts'), { FLOTILLA_SEED: seed }],
   // Power cuts on real data files.

@@ -81,8 +81,8 @@ export class Application {
     };
   }
 
-  async install(spec: string): Promise<this> {
-    await this.run('npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', spec);
+  async install(...args: readonly string[]): Promise<this> {
+    await this.run('npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', ...args);
     return this;
   }
 }
