@@ -17,7 +17,7 @@ function slowSchema(cluster: TestCluster): StandardSchema<number, number> {
     await cluster.advance(50);
     return { value: value as number };
   };
-  return { '~standard': { version: 1, vendor: 'test', validate } };
+  return { '~standard': { version: 1, validate } };
 }
 
 /** Each makes one call. */

@@ -145,7 +145,7 @@ describe('restore --prefix', () => {
     vi.spyOn(Db.prototype, 'scan').mockImplementationOnce(async function* () {
       await Promise.all([db.putMany(raced), db.delete('p/gone')]);
       yield* seen;
-    });
+    } as Db['scan']);
     const { code, out, err } = await run(`restore ${dest} --prefix p/ --overwrite --delete-extra`);
     expect([code, err]).toEqual([1, expect.stringContaining('skipped 4 keys that other clients changed')]);
     expect(out.match(/(?<=^conflict: ).*/gm)?.sort()).toEqual(raced.map(([key]) => key));

@@ -552,7 +552,7 @@ describe('conditions and expiry', () => {
       if (after === undefined) yield found('a');
       if (withTtl) throw new UnsupportedError('too old');
       yield found('b');
-    });
+    } as Db['scan']);
     const { code, out, err } = await runInProcess(['dump', '']);
     expect([code, out]).toEqual([0, '{"key":"a","value":"v"}\n{"key":"b","value":"v"}\n']);
     expect(err).toMatch(/^warning: the dump omits expiry times/);
