@@ -66,6 +66,9 @@ importers:
       '@flotilla/testkit':
         specifier: workspace:*
         version: link:../packages/testkit
+      flotilla:
+        specifier: workspace:@flotilla/library@*
+        version: link:../packages/library
       zod:
         specifier: 4.6.7
         version: 4.6.7
@@ -359,6 +362,9 @@ importers:
       '@flotilla/kv':
         specifier: workspace:*
         version: link:../kv
+      '@flotilla/library':
+        specifier: workspace:*
+        version: link:../library
       '@flotilla/ports':
         specifier: workspace:*
         version: link:../ports

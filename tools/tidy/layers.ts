@@ -52,7 +52,7 @@ export const layers: Readonly<Record<string, LayerRow>> = {
       'reflect-metadata',
     ],
   ),
-  testkit: impure(stores, ['js-tokens']),
+  testkit: impure([...stores, 'library'], ['js-tokens']),
 };
 
 /** Folders inside a package with a stricter row than the package. */

@@ -7,6 +7,7 @@ export { parseHistory } from './checkers/history-text.ts';
 export { checkLinearizability, type LinearizabilityOptions } from './checkers/linearizability.ts';
 export { operationWords } from './deprecated.ts';
 export { InputError } from './input.ts';
+export { type TestNode, type TestRaft, type TestRaftOptions, testRaft } from './library/test-raft.ts';
 export { report } from './report.ts';
 export { type SimulationResult, simulate } from './simulation.ts';
 export type { SimulationOptions } from './simulation-input.ts';

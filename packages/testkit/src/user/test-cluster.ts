@@ -1,13 +1,15 @@
 import { must, type Prng, UsageError, utf8Encode } from '@flotilla/base';
 import { Db } from '@flotilla/client';
 import { limits, shardOf } from '@flotilla/wire';
-import { asFailure, CheckFailure } from '../checkers/failure.ts';
+import type { CheckFailure } from '../checkers/failure.ts';
 import { STORES_MAX } from '../cluster-shape.ts';
 import { SimCluster } from '../sim-cluster.ts';
 import { EventKind } from '../world/event-log.ts';
 import type { RegionLayout } from '../world/sim-regions.ts';
 import type { SimStore } from '../world/sim-store.ts';
+import { partitionOf, wholeNumber } from './arguments.ts';
 import { CallHistory } from './call-history.ts';
+import { explain, STORY_EVENTS } from './explain.ts';
 import { Programs, WakingGate } from './programs.ts';
 import { StalledCalls } from './stalled-calls.ts';
 import { planStorm, type StormKind, stormKinds } from './storm.ts';
@@ -51,7 +53,6 @@ export interface RunOptions {
 const WITHIN_MS = 60_000;
 const CLIENT_TIMEOUT_MS = 10_000;
 const GROUPS_MAX = 64;
-const STORY_EVENTS = 30;
 
 /** Creates a bootstrapped in-process cluster on virtual time. See docs/guide/testing-applications.md. */
 export function testCluster(options: TestClusterOptions = {}): TestCluster {
@@ -207,18 +208,8 @@ export class TestCluster implements Disposable {
    * unaffected. A single side is isolated from all other stores: `partition(['s1'])`.
    */
   partition(...sides: readonly (readonly string[])[]): void {
-    const named = sides.flat();
-    for (const name of named) this.#checkNode(name);
-    const twice = named.find((name, at) => named.indexOf(name) !== at);
-    if (twice !== undefined) throw new UsageError(`${twice} cannot be on two sides of one partition`);
-    if (named.length === 0) throw new UsageError('a partition needs names on at least one side');
-    const all = sides.length > 1 ? sides : [named, this.stores.filter((store) => !named.includes(store))];
-    const directions = all.flatMap((from, at) =>
-      all.flatMap((to, other) =>
-        at === other ? [] : from.flatMap((left) => to.map((right) => `${left}>${right}`)),
-      ),
-    );
-    const words = all.map((side) => side.join(' ')).join(' | ');
+    for (const name of sides.flat()) this.#checkNode(name);
+    const { directions, words } = partitionOf(sides, this.stores);
     const name = `partition ${++this.#partitions}`;
     this.#act(() => this.#cluster.world.links.cut(name, directions), `${name}: ${words}`);
   }
@@ -330,7 +321,7 @@ export class TestCluster implements Disposable {
       this.#history?.check();
     } catch (error) {
       if (error instanceof UsageError) throw error;
-      throw this.#explain(error);
+      throw explain(error, this.#cluster.world);
     }
   }
 
@@ -394,7 +385,7 @@ export class TestCluster implements Disposable {
   }
 
   #break(error: unknown): CheckFailure {
-    this.#broken = this.#explain(error);
+    this.#broken = explain(error, this.#cluster.world);
     return this.#broken;
   }
 
@@ -406,22 +397,8 @@ export class TestCluster implements Disposable {
     const open = this.#openCount;
     return open === 0 ? 'no client call' : `${open} calls of clients`;
   }
-
-  /** Adds the report of the run to an error. The whole report is the message, since that is what test runners print. */
-  #explain(error: unknown): CheckFailure {
-    const { checker, message, story, atMs } = asFailure(error);
-    const { time } = this.#cluster.world;
-    const lines = story.length > 0 ? story : this.story();
-    const head = `${checker}: ${message} (seed ${this.seed}, after ${time.monoMs().toFixed(1)} ms)`;
-    return new CheckFailure(checker, [head, ...lines.map((line) => `  ${line}`)].join('\n'), lines, atMs);
-  }
 }
 
 function closed(): UsageError {
   return new UsageError('this cluster is closed: make a new one with testCluster()');
-}
-
-function wholeNumber(what: string, given: number, least: number, most: number): number {
-  if (Number.isSafeInteger(given) && given >= least && given <= most) return given;
-  throw new UsageError(`${what} must be a whole number from ${least} to ${most}, not ${given}`);
 }
