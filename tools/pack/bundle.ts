@@ -57,6 +57,15 @@ const staticResolution: Plugin = {
   },
 };
 
+/** The storage threads exist only as ES modules, which CommonJS must find in the other directory. */
+const workersFromEsm: Plugin = {
+  name: 'workers-from-esm',
+  transform: {
+    filter: { id: /\.ts$/, code: 'new Worker(' },
+    handler: (code) => code.replaceAll(/`([\w-]+)\$\{extname\(import\.meta\.url\)\}`/g, "'../esm/$1.js'"),
+  },
+};
+
 /**
  * Rolldown derives the `require` of bundled CommonJS code from `import.meta.url`, which is lost when an application is bundled
  * as CommonJS. That code requires only Node's own modules, which need no path.
@@ -169,7 +178,7 @@ export async function writeBundle(bundle: Bundle): Promise<readonly string[]> {
   if (bundle.isEsmOnly === true) return sources;
   await build({
     ...inputOptions(libraries, bundle),
-    plugins: [staticResolution, stableErrorNames],
+    plugins: [staticResolution, workersFromEsm, stableErrorNames],
     output: {
       dir: join(directory, 'cjs'),
       format: 'cjs',

@@ -9,10 +9,11 @@ import { clientManifest, flotillaManifest, type Manifest, root } from './manifes
 
 const client = 'packages/client/src/index.ts';
 const otel = 'packages/client/src/otel.ts';
+const raft = 'packages/library/src/index.ts';
 const testkit = 'packages/testkit/src/index.ts';
 
 /** The sources of the libraries of the package `flotilla`, by the name of their entry point. */
-export const libraries: Entries = { client, otel, testkit };
+export const libraries: Entries = { client, otel, raft, testkit };
 
 /** Apart from the launcher, these keep the names of their sources, by which the code finds them. */
 const programs = {

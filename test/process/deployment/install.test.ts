@@ -472,6 +472,102 @@ test('the test kit runs without the native libraries', async () => {
     expect(await bare.run('node', ...flags, '--eval', script)).toBe('1');
 });
 
+/** Compiles a copy of the installed example, and books a seat on the three nodes that its command starts. */
+async function expectSeatServiceWorks(application: Application): Promise<void> {
+  const { directory } = application;
+  cpSync(join(directory, 'node_modules/flotilla/examples/seats'), join(directory, 'seats'), {
+    recursive: true,
+  });
+  const modules = join(root, 'node_modules');
+  const compilerOptions = {
+    ...{ module: 'nodenext', target: 'es2022', strict: true, noEmit: true, allowImportingTsExtensions: true },
+    ...{ types: ['node'], typeRoots: [join(modules, '@types')] },
+  };
+  application.write(
+    'seats.json',
+    JSON.stringify({ compilerOptions, files: ['seats/main.ts', 'seats/server.ts'] }),
+  );
+  await application.run(
+    process.execPath,
+    join(modules, 'typescript', 'bin', 'tsc'),
+    '--project',
+    'seats.json',
+  );
+
+  const first = await freePorts(6);
+  const service = application.start(nodeBinary(24), ['seats/main.ts', `--port=${first}`]);
+  for (const id of ['a', 'b', 'c']) await service.line(new RegExp(`^${id} serves `));
+  const seat = (at: number, user: string): string => `http://127.0.0.1:${first + at}/seats/12F?user=${user}`;
+  expect((await fetch(seat(0, 'ada'), { method: 'PUT' })).status).toBe(200);
+  expect((await fetch(seat(1, 'alan'), { method: 'PUT' })).status).toBe(409);
+  expect(await (await fetch(seat(2, 'alan'))).json()).toMatchObject({
+    booking: { user: 'ada', reference: 'R1' },
+  });
+  expect(await service.stop()).toEqual({ code: 0, signal: undefined });
+}
+
+describe('flotilla/raft from the tarball', () => {
+  test('the seat booking example compiles with --strict and runs', () => expectSeatServiceWorks(full));
+
+  test('the programs of its guide run', async () => {
+    const guide = readFileSync(
+      join(full.directory, 'node_modules/flotilla/docs/guide/raft-library.md'),
+      'utf8',
+    );
+    const outputs = [];
+    for (const { code } of snippetsOf(guide, 'js')) {
+      full.write('guide.mjs', code);
+      outputs.push(await full.run(nodeBinary(24), 'guide.mjs'));
+    }
+    expect(outputs).toEqual(['booked\nada', '1']);
+  });
+
+  test('it keeps its state in both module formats, and older versions of Node are refused', async () => {
+    await compile(
+      full,
+      `import { openRaft, type State } from 'flotilla/raft';
+      async function main() {
+        await using node = await openRaft({
+          dataDir: 'counter',
+          apply(state: State<number>, step: number) {
+            state.put('count', (state.get('count') ?? 0) + step);
+            return state.get('count');
+          },
+        });
+        // @ts-expect-error The declarations must not degrade to any.
+        void (() => node.propose('one'));
+        console.log(String(await node.propose(1)));
+      }
+      main().catch((error) => console.log(error.message));`,
+    );
+    const runs = [['program.mjs'], ['program.cjs'], ['--no-experimental-require-module', 'program.cjs']];
+    for (const [at, args] of runs.entries()) {
+      expect(await full.run(nodeBinary(24), ...args)).toBe(`${at + 1}`);
+      for (const major of [20, 22] as const)
+        expect(await full.run(nodeBinary(major), ...args)).toContain('needs Node.js 24 or later');
+    }
+  });
+
+  test('the test kit runs a machine on every supported Node, and throws the classes of flotilla/raft', async () => {
+    await compile(
+      full,
+      `import { RaftError } from 'flotilla/raft';
+      import { testRaft } from 'flotilla/testkit';
+      async function main() {
+        using cluster = testRaft({ initial: () => ({ sum: 0 }), apply: (state, step: number) => (state.sum += step) });
+        const sum: number = await cluster.run(() => cluster.node().propose(2));
+        await cluster.storm(3000);
+        await cluster.check();
+        cluster.kill('n1');
+        const error: unknown = await cluster.run(() => cluster.node('n1').propose(1)).catch((error) => error);
+        console.log(String(sum), String(error instanceof RaftError));
+      }
+      void main();`,
+    );
+    await expectOutputEverywhere(full, '2 true');
+  });
+});
+
 test('import and require give the same classes', async () => {
   const script = `import('flotilla/client').then(({ Db }) => console.log(String(Db === require('flotilla/client').Db)))`;
   expect(await full.run('node', '--eval', script)).toBe('true');
@@ -527,10 +623,11 @@ test('the packages contain no paths of the build machine and no registry', () =>
   }
 });
 
-test('a git install has the same files as the tarball and runs a cluster', async () => {
+test('a git install has the same files as the tarball and runs a cluster and the library', async () => {
   const fromGit = await new Application(env).install(await workingTreeAsRepository());
   expect([...filesOf(fromGit, 'flotilla').keys()]).toEqual([...filesOf(full, 'flotilla').keys()]);
   const dev = await startCluster(fromGit);
   expect(await putAndGet(fromGit)).toBe('hello');
   expect(await dev.stop()).toEqual({ code: 0, signal: undefined });
+  await expectSeatServiceWorks(fromGit);
 });

@@ -1,0 +1,103 @@
+// One node of the seat booking service. It has no authentication, so it serves HTTP only on loopback.
+//
+//   node server.ts --id a --port 8501 --data .seats/a --peers a=127.0.0.1:8504,b=127.0.0.1:8505,c=127.0.0.1:8506
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { parseArgs } from 'node:util';
+import { openRaft, RaftError } from 'flotilla/raft';
+import { apply } from './machine.ts';
+
+const text = { type: 'string' } as const;
+const { values } = parseArgs({ options: { id: text, port: text, data: text, peers: text, listen: text } });
+const { id, port, data, peers, listen } = values;
+if (id === undefined || port === undefined || data === undefined || peers === undefined) {
+  console.error(
+    'usage: server.ts --id ID --port PORT --data DIR --peers ID=HOST:PORT,... [--listen HOST:PORT]',
+  );
+  process.exit(2);
+}
+
+const node = await openRaft({
+  id,
+  dataDir: data,
+  peers: Object.fromEntries(peers.split(',').map((peer) => peer.split('='))),
+  listen,
+  apply,
+  log(level, event, fields) {
+    if (level === 'warn' || level === 'error')
+      console.error(
+        id,
+        level,
+        event,
+        Object.entries(fields)
+          .map(([name, value]) => `${name}=${value}`)
+          .join(' '),
+      );
+  },
+});
+
+const PAGE_SEATS = 1_000;
+const STATUS = { booked: 200, cancelled: 200, taken: 409, free: 404 };
+
+type Reply = readonly [status: number, body: unknown];
+
+async function route(method: string, url: string): Promise<Reply> {
+  const { pathname, searchParams } = new URL(url, 'http://localhost');
+  const [, collection, name] = /^\/(\w+)(?:\/([\w.-]{1,64}))?$/.exec(pathname) ?? [];
+  if (name === undefined) {
+    if (method === 'GET' && collection === 'status') return [200, node.status()];
+    if (method === 'GET' && collection === 'seats') {
+      const range = { start: searchParams.get('from') ?? '', limit: PAGE_SEATS };
+      return [200, await node.read((state) => state.scan(range))];
+    }
+    return [404, { error: 'use /seats, /seats/SEAT, /members/ID or /status' }];
+  }
+  switch (`${method} ${collection}`) {
+    case 'GET seats': {
+      const booking = await node.read((state) => state.get(name));
+      return booking === undefined ? [404, { status: 'free' }] : [200, { status: 'booked', booking }];
+    }
+    case 'PUT seats':
+    case 'DELETE seats': {
+      const user = searchParams.get('user');
+      if (!user) return [400, { error: 'add ?user=NAME' }];
+      const result = await node.propose({ type: method === 'PUT' ? 'book' : 'cancel', seat: name, user });
+      return [STATUS[result.status], result];
+    }
+    case 'PUT members':
+      await node.addMember(name, searchParams.get('address') ?? '');
+      return [200, node.status()];
+    case 'DELETE members':
+      await node.removeMember(name);
+      return [200, node.status()];
+    default:
+      return [405, { error: `cannot ${method} ${pathname}` }];
+  }
+}
+
+/** `outcome` tells the caller whether the request may still take effect. */
+function failure(error: Error): Reply {
+  if (!(error instanceof RaftError)) return [400, { error: error.message }];
+  return [
+    error.retry === 'never' ? 409 : 503,
+    { error: error.message, code: error.code, outcome: error.outcome },
+  ];
+}
+
+const server = createServer(async ({ method = 'GET', url = '/' }, response) => {
+  const [status, body] = await route(method, url).catch(failure);
+  response.writeHead(status, { 'content-type': 'application/json' }).end(`${JSON.stringify(body)}\n`);
+});
+
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => void node.close());
+try {
+  await once(server.listen(Number(port), '127.0.0.1'), 'listening');
+  console.log(`${id} serves http://127.0.0.1:${port}`);
+  await node.closed;
+} catch (error) {
+  console.error(`${id} stopped: ${error}`);
+  process.exitCode = 1;
+} finally {
+  server.close();
+  await node.close();
+}
