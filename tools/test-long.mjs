@@ -46,6 +46,10 @@ const suites = {
     vitest('test/process/faults/chaos'),
     { FLOTILLA_ROUNDS: process.env.FLOTILLA_ROUNDS ?? '60', FLOTILLA_SEED: seed },
   ],
+  // A state machine of flotilla/raft with both kinds of state, through faults, wiped disks and changes of the members.
+  'library-seeds': [vitest('test/sim/library'), { FLOTILLA_SEED: seed, FLOTILLA_LIBRARY_SEEDS: '1000' }],
+  // The seat booking example as real processes, under the same faults.
+  'library-faults': [vitest('test/process/library'), { FLOTILLA_ROUNDS: '10', FLOTILLA_SEED: seed }],
   // Twenty backups during transfers, moves and kill -9, each restored into a new cluster.
   backup: [vitest('test/process/backup/backup.long'), { FLOTILLA_SEED: seed }],
   points: [vitest('test/process/backup/points.long'), { FLOTILLA_SEED: seed }],

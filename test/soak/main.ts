@@ -20,6 +20,7 @@ import { ARCHIVE, Deployment, SERVERS, STORES } from './deployment.ts';
 import { checkEvidence } from './evidence.ts';
 import { PERIODS } from './growth.ts';
 import { httpActivities } from './http-activities.ts';
+import { libraryCluster } from './library-cluster.ts';
 import { lockActivities } from './lock-activities.ts';
 import { summarizeLogs } from './logs.ts';
 import { Observers } from './observers.ts';
@@ -102,6 +103,7 @@ function allActivities(): [string, Activity][] {
     ...typedActivities,
     'cached scans': cachedScans,
     'request IDs': requestIds,
+    'a cluster of the Raft library': libraryCluster,
     ...storageActivities,
     ...tierActivities,
     ...operatorActivities,
