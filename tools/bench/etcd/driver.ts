@@ -1,12 +1,8 @@
 import { join } from 'node:path';
-import { temporaryDirectory } from '../../../test/support/process/resources.ts';
-import { outputOf, requirePrograms } from '../lib/external.ts';
+import { buildGo, outputOf, requirePrograms } from '../lib/external.ts';
 import type { Load, Measurement, Timing } from '../lib/load.ts';
 import { progress } from '../lib/program.ts';
 import type { EtcdCluster } from './cluster.ts';
-
-/** Where Debian installs Go libraries. */
-const DEBIAN_GOPATH = '/usr/share/gocode';
 
 export interface EtcdLoad extends Omit<Load, 'workload'> {
   readonly workload: Load['workload'] | 'lock' | 'ycsb';
@@ -31,11 +27,8 @@ export class EtcdDriver {
     requirePrograms(['etcd', 'go'], 'etcd-server, golang-go and golang-etcd-server-dev');
     const version = /\d\S*/.exec(await outputOf('etcd', ['--version']))?.[0] ?? 'of unknown version';
     progress(`building the driver for etcd ${version}`);
-    const program = join(temporaryDirectory(), 'etcd-driver');
-    const env = { GO111MODULE: 'off', CGO_ENABLED: '0', GOPATH: DEBIAN_GOPATH };
     const sources = ['main.go', 'replay.go'].map((name) => join(import.meta.dirname, name));
-    await outputOf('go', ['build', '-o', program, ...sources], env);
-    return new EtcdDriver(program, version);
+    return new EtcdDriver(await buildGo(sources), version);
   }
 
   /** Writes every key of the load once. Restart the cluster afterwards: see `withLoadedEtcd`. */
