@@ -16,6 +16,7 @@ test('a range, a tag and a workspace package with a version are not exact', () =
       lmdb: '3.5.6',
       '@flotilla/base': '0.1.0',
       '@flotilla/raft': 'workspace:*',
+      flotilla: 'workspace:@flotilla/library@*',
     },
     devDependencies: { vitest: 'latest', '@types/node': '24.19.2' },
     peerDependencies: { zod: '4.x', yaml: '^2.9.1' },

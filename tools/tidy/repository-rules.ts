@@ -13,6 +13,8 @@ export interface Manifest {
 }
 
 const exactVersion = /^\d+\.\d+\.\d+(?:-[\w.]+)?$/;
+/** A package of this repository under another name. */
+const workspaceAlias = /^workspace:@flotilla\/\w+@\*$/;
 
 /**
  * Versions are exact; packages of this repository come from the workspace. A peer may be a caret range, because the
@@ -22,6 +24,7 @@ export function checkVersions(file: string, manifest: Manifest): readonly Violat
   const kinds = ['dependencies', 'devDependencies', 'peerDependencies', 'optionalDependencies'] as const;
   return kinds.flatMap((kind) =>
     Object.entries(manifest[kind] ?? {}).flatMap(([name, version]): Violation[] => {
+      if (workspaceAlias.test(version)) return [];
       const own = name.startsWith('@flotilla/');
       const least = kind === 'peerDependencies' ? version.replace(/^\^/, '') : version;
       if (own ? version === 'workspace:*' : exactVersion.test(least)) return [];
