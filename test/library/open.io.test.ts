@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { openRaft, type State } from '@flotilla/library';
 import { type RunningStore, startStore } from '@flotilla/server';
 import { loadConfig } from '@flotilla/server/config';
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { Authority } from '../security/certificates.ts';
 import { freePorts, occupy, removeDirectories, temporaryDirectory } from '../support/process/resources.ts';
 
@@ -129,4 +129,17 @@ test('a node on an older copy of its directory is refused, and learns the remedy
   await using outdated = await openRaft({ id: 'b', peers, dataDir: copy, apply: book });
   await vi.waitFor(() => expect(outdated.status().problem).toContain('an older copy'), eventually);
   expect(a.status().members).toContainEqual(expect.objectContaining({ id: 'b', isConnected: false }));
+});
+
+test('a relative directory stays in use after the working directory has changed', async () => {
+  const [original, first] = [process.cwd(), temporaryDirectory()];
+  onTestFinished(() => process.chdir(original));
+  process.chdir(first);
+  const node = await openRaft({ dataDir: 'data', apply: book });
+  process.chdir(temporaryDirectory());
+  await node.propose({ seat: '1A', user: 'u1' }, patient);
+  await node.close();
+  await node.closed;
+  await using again = await openRaft({ dataDir: join(first, 'data'), apply: book });
+  expect(await again.read((state) => state.get('1A'), patient)).toBe('u1');
 });

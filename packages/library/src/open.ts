@@ -1,3 +1,4 @@
+import { resolve as absolute } from 'node:path';
 import type { Listener, LogSink } from '@flotilla/ports';
 import {
   DirectoryMonitor,
@@ -39,7 +40,8 @@ export async function openRaft(
   });
   const clock = new NodeClock();
   const { directory, timers, hasher } = await openStorage(
-    options.dataDir,
+    // The application may change its working directory later.
+    absolute(options.dataDir),
     { storeId: id, isLibrary: true },
     log,
   );
