@@ -143,3 +143,14 @@ test('a relative directory stays in use after the working directory has changed'
   await using again = await openRaft({ dataDir: join(first, 'data'), apply: book });
   expect(await again.read((state) => state.get('1A'), patient)).toBe('u1');
 });
+
+test('a logger that throws or rejects stops neither the node nor the process', async () => {
+  const fail = (): never => {
+    throw new Error('the log service is down');
+  };
+  // The test runner fails on an unhandled rejection.
+  for (const log of [fail, async () => fail()]) {
+    await using node = await openRaft({ dataDir: temporaryDirectory(), apply: book, log });
+    expect(await node.propose({ seat: '1A', user: 'u1' }, patient)).toBe('booked');
+  }
+});

@@ -113,11 +113,8 @@ export async function openRaft(
 function sinkOf(log: NodeOptions['log']): LogSink {
   return {
     log(level, event, fields) {
-      try {
-        log?.(level, event, fields);
-      } catch {
-        // A failing logger must not stop the node, and there is nowhere else to report it.
-      }
+      // A logger that throws or rejects must stop nothing, and there is nowhere else to report it.
+      new Promise((resolve) => resolve(log?.(level, event, fields))).catch(() => {});
     },
   };
 }
