@@ -154,3 +154,13 @@ test('a logger that throws or rejects stops neither the node nor the process', a
     expect(await node.propose({ seat: '1A', user: 'u1' }, patient)).toBe('booked');
   }
 });
+
+test('fake timers are refused, unless they advance by themselves', async () => {
+  const options = { dataDir: temporaryDirectory(), apply: book };
+  onTestFinished(() => void vi.useRealTimers());
+  vi.useFakeTimers();
+  await expect(openRaft(options)).rejects.toThrow('cannot run under fake timers');
+  vi.useRealTimers().useFakeTimers({ shouldAdvanceTime: true });
+  await using node = await openRaft(options);
+  expect(await node.propose({ seat: '1A', user: 'u1' }, patient)).toBe('booked');
+});

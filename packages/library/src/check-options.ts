@@ -1,11 +1,12 @@
 import { parseStoreId, UsageError } from '@flotilla/base';
 import { isLoopback, isWildcard } from '@flotilla/server/texts';
-import { parseAddress } from '@flotilla/transport';
+import { NodeTimers, parseAddress } from '@flotilla/transport';
 import type { NodeOptions } from './api.ts';
 import { MEMBERS_MAX } from './core/limits.ts';
 import type { AnyMachine } from './core/node-core.ts';
 
 const NODE_VERSION_MIN = 24;
+const IMMEDIATE_WAIT_MS = 500;
 
 export function checkRuntime(versions: Readonly<Record<string, string | undefined>>): void {
   const other = ['bun', 'deno'].find((name) => name in versions);
@@ -14,11 +15,25 @@ export function checkRuntime(versions: Readonly<Record<string, string | undefine
   throw new UsageError(`flotilla/raft needs Node.js ${NODE_VERSION_MIN} or later, but this is ${found}`);
 }
 
+/** Rejects if the global `setImmediate` does not call back, because the storage would wait for it for ever. */
+export function checkTimers(): Promise<void> {
+  const realTimers = new NodeTimers();
+  const advice = 'use real timers while a node is open, or testRaft from flotilla/testkit';
+  return new Promise<void>((resolve, reject) => {
+    setImmediate(resolve);
+    // Immediates run in order, so a stalled event loop does not fail this check.
+    realTimers.set(IMMEDIATE_WAIT_MS, () =>
+      realTimers.soon(() => reject(new UsageError(`a node cannot run under fake timers: ${advice}`))),
+    );
+  }).finally(() => realTimers.stop());
+}
+
 /** Throws `UsageError` for invalid options. Returns the ID, and the address to listen on. */
 export function checkOptions(options: NodeOptions & AnyMachine): { id: string; listen: string | undefined } {
   if (typeof options?.dataDir !== 'string' || options.dataDir === '')
     throw new UsageError('dataDir is missing: name a directory for this node');
   checkMachine(options);
+  checkTypes(options);
   const { peers, tls, insecure } = options;
   if (peers !== undefined && options.id === undefined)
     throw new UsageError('id is missing: say which of the peers this node is');
@@ -35,6 +50,19 @@ export function checkOptions(options: NodeOptions & AnyMachine): { id: string; l
     );
   }
   return { id, listen };
+}
+
+function checkTypes(options: NodeOptions): void {
+  const types = { id: 'string', log: 'function', onApplied: 'function', onLeader: 'function' } as const;
+  for (const [name, type] of Object.entries(types)) {
+    const found = typeof options[name as keyof typeof types];
+    if (found !== type && found !== 'undefined') throw new UsageError(`${name} must be a ${type}`);
+  }
+  if (options.tls === undefined) return;
+  for (const name of ['ca', 'cert', 'key'] as const) {
+    if (typeof options.tls?.[name] !== 'string')
+      throw new UsageError(`tls.${name} must be a PEM text: read its file with the encoding utf8`);
+  }
 }
 
 function checkMachine(machine: AnyMachine): void {

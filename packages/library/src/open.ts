@@ -10,7 +10,7 @@ import {
 import { ListenError, NodeClock, NodeRandom, WsNetwork, ZstdCompressor } from '@flotilla/transport';
 import type { MapMachine, MemoryMachine, NodeOptions, RaftNode, ReadonlyState } from './api.ts';
 import { type AssembledNode, assembleNode } from './assemble.ts';
-import { checkOptions, checkRuntime } from './check-options.ts';
+import { checkOptions, checkRuntime, checkTimers } from './check-options.ts';
 import { STORAGE_FORMAT } from './core/limits.ts';
 import type { AnyMachine } from './core/node-core.ts';
 
@@ -31,6 +31,7 @@ export async function openRaft(
 ): Promise<RaftNode<unknown, unknown, unknown>> {
   checkRuntime(process.versions);
   const { id, listen } = checkOptions(options);
+  await checkTimers();
   const log = sinkOf(options.log);
   const identity = options.tls && storeIdentity(id, options.tls);
   const network = new WsNetwork({
