@@ -1,4 +1,4 @@
-import { cpSync, readFileSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { openRaft, type State } from '@flotilla/library';
 import { type RunningStore, startStore } from '@flotilla/server';
@@ -163,4 +163,27 @@ test('fake timers are refused, unless they advance by themselves', async () => {
   vi.useRealTimers().useFakeTimers({ shouldAdvanceTime: true });
   await using node = await openRaft(options);
   expect(await node.propose({ seat: '1A', user: 'u1' }, patient)).toBe('booked');
+});
+
+test("errors of the directory name a remedy that needs none of the store's tools", async () => {
+  const dataDir = temporaryDirectory();
+  const message = expect.stringMatching(
+    /The last resort is to rebuild the node\..* copies the state from them/,
+  );
+  const node = await openRaft({ dataDir, apply: book });
+  await node.propose({ seat: '1A', user: 'u1' }, patient);
+  rmSync(join(dataDir, 'wal'), { recursive: true });
+  await expect(node.closed).rejects.toMatchObject({ code: 'FLOTILLA_NODE_FAILED', message });
+
+  const file = join(dataDir, 'identity.json');
+  writeFileSync(file, '{');
+  await expect(openRaft({ dataDir, apply: book })).rejects.toMatchObject({
+    problem: 'identity-damaged',
+    message,
+  });
+  await expect(openRaft({ dataDir: join(file, 'data'), apply: book })).rejects.toMatchObject({
+    code: 'FLOTILLA_NODE_FAILED',
+    message: expect.stringContaining('Check the path'),
+    cause: { code: 'ENOTDIR' },
+  });
 });

@@ -223,3 +223,12 @@ test('a state that is not plain data and has no snapshot function fails its firs
   const { node } = cluster.add('a', { machine: { initial: setMachine.initial, apply: setMachine.apply } });
   expect((await cluster.failure(node.propose('x'))).message).toContain('an instance of Set');
 });
+
+test('a failed commit stops its node, and names the remedy', async () => {
+  const cluster = await TestCluster.start();
+  const [leader, follower] = cluster.byRole();
+  follower.log.failNextCommit(new Error('EIO: i/o error, write'));
+  await cluster.finish(leader.node.propose('x'));
+  const { message } = await cluster.failure(follower.node.closed);
+  expect(message).toContain('EIO: i/o error, write. Check the disk, and then open the node again');
+});

@@ -1,4 +1,5 @@
 import { resolve as absolute } from 'node:path';
+import { FlotillaError, fileProblemOf } from '@flotilla/base';
 import type { Listener, LogSink } from '@flotilla/ports';
 import {
   DirectoryMonitor,
@@ -7,10 +8,11 @@ import {
   PeerFiles,
   storeIdentity,
 } from '@flotilla/server/runtime';
-import { ListenError, NodeClock, NodeRandom, WsNetwork, ZstdCompressor } from '@flotilla/transport';
+import { NodeClock, NodeRandom, WsNetwork, ZstdCompressor } from '@flotilla/transport';
 import type { MapMachine, MemoryMachine, NodeOptions, RaftNode, ReadonlyState } from './api.ts';
 import { type AssembledNode, assembleNode } from './assemble.ts';
 import { checkOptions, checkRuntime, checkTimers } from './check-options.ts';
+import { RaftError, withNodeAdvice } from './core/errors.ts';
 import { STORAGE_FORMAT } from './core/limits.ts';
 import type { AnyMachine } from './core/node-core.ts';
 
@@ -45,7 +47,7 @@ export async function openRaft(
     absolute(options.dataDir),
     { storeId: id, isLibrary: true },
     log,
-  );
+  ).catch(rethrowWithRemedy);
   const { incarnation, logStore, stateStore, disk, health } = directory;
   let assembled: AssembledNode | undefined;
   let listener: Listener | undefined;
@@ -99,16 +101,23 @@ export async function openRaft(
     await files.flushed();
   } catch (error) {
     await release();
-    if (!(error instanceof ListenError)) throw error;
-    throw new ListenError(error.message.replace('--listen', 'listen or peers'), error.details, {
-      cause: error.cause,
-    });
+    rethrowWithRemedy(error);
   }
   const { node, start, fail } = assembled;
   new DirectoryMonitor({ storeId: id, health, timers, log, onFatal: fail });
   start();
   if (node.status().role === 'closed') await node.closed;
   return node;
+}
+
+/** The storage and the listener word their errors for a store, and leave those of the file system to its command. */
+function rethrowWithRemedy(error: unknown): never {
+  if (error instanceof FlotillaError) {
+    const reword = (text: string): string => withNodeAdvice(text).replace('--listen', 'listen or peers');
+    throw Object.assign(error, { message: reword(error.message), stack: reword(error.stack ?? '') });
+  }
+  const problem = fileProblemOf(error);
+  throw problem === undefined ? error : new RaftError('FLOTILLA_NODE_FAILED', problem.text, { cause: error });
 }
 
 function sinkOf(log: NodeOptions['log']): LogSink {

@@ -1,4 +1,4 @@
-import { type ErrorDetails, FlotillaError, type Outcome, type Retry } from '@flotilla/base';
+import { type ErrorDetails, FlotillaError, type Outcome, REBUILD_ADVICE, type Retry } from '@flotilla/base';
 import type { RaftErrorCode } from '../api.ts';
 
 const TRANSIENT: readonly RaftErrorCode[] = ['FLOTILLA_TIMEOUT', 'FLOTILLA_OVERLOADED'];
@@ -24,6 +24,11 @@ export class RaftError extends FlotillaError {
 export const REBUILD_NODE: string =
   'Check that a majority of the other nodes runs, move the data directory away and open the node again: it then ' +
   'copies the state from them';
+
+/** Replaces the storage's advice for a store, which needs the command `flotilla`. */
+export function withNodeAdvice(message: string): string {
+  return message.replace(REBUILD_ADVICE, `The last resort is to rebuild the node. ${REBUILD_NODE}`);
+}
 
 /** Describes whatever application code has thrown, without throwing. */
 export function messageOf(cause: unknown): string {

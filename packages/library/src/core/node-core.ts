@@ -5,7 +5,7 @@ import type { MapMachine, MemoryMachine, NodeStatus } from '../api.ts';
 import { Call, type Done } from './calls.ts';
 import { GROUP, isVoter, machineOf, type NodeContext } from './context.ts';
 import { DIVERGED, DivergenceCheck } from './divergence.ts';
-import { checkSize, messageOf, RaftError, REBUILD_NODE } from './errors.ts';
+import { checkSize, messageOf, RaftError, REBUILD_NODE, withNodeAdvice } from './errors.ts';
 import { entryMessage, LibraryFrame } from './formats.ts';
 import { type Guard, guardedPorts } from './guarded-ports.ts';
 import { BATCH_COMMANDS_MAX, COMMAND_BYTES_MAX, DEFAULT_TIMEOUT_MS, libraryTuning } from './limits.ts';
@@ -81,7 +81,7 @@ export class NodeCore {
       machines: (_group, prefix) => this.#createMachine(rawPorts, prefix),
       spares: (_group, data) => isAllowedOnFullDisk(data),
       tuning: { ...libraryTuning, ...options.tuning },
-      onFatal: (reason) => this.fail(reason),
+      onFatal: (reason) => this.fail(`${reason}. Check the disk, and then open the node again`),
       onTurnEnd: () => this.#session.advance(),
       onFrame: (id, _lane, kind, body) => this.#onFrame(id, kind, body),
       onPeer: (id, isUp) => (isUp ? this.#reports.sendTo(id) : this.#reports.forget(id)),
@@ -177,9 +177,8 @@ export class NodeCore {
 
   /** Stops at once, because the node can no longer be trusted. */
   fail(reason: string, cause?: unknown): void {
-    this.#stop(
-      new RaftError('FLOTILLA_NODE_FAILED', `node ${this.#options.id} has stopped: ${reason}`, { cause }),
-    );
+    const message = `node ${this.#options.id} has stopped: ${withNodeAdvice(reason)}`;
+    this.#stop(new RaftError('FLOTILLA_NODE_FAILED', message, { cause }));
   }
 
   readonly #guard: Guard =
