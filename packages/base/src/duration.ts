@@ -1,13 +1,33 @@
 import { UsageError } from './errors.ts';
 
-const units: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+const units: Readonly<Record<string, number>> = {
+  ns: 1e-6,
+  us: 1e-3,
+  µs: 1e-3,
+  ms: 1,
+  s: 1_000,
+  m: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
+};
+const PART = /(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h|d)/g;
+const DURATION = new RegExp(`^(?:${PART.source}){1,8}$`);
 
-/** `500ms`, `5s`, `2m`, `1h`, `7d` (decimals allowed) in milliseconds. A number without a unit is refused. */
+/** Converts `500ms`, `1.5s`, `7d` or a sum such as Go's `1m30s` to milliseconds. Returns NaN for other text, such as a bare number. */
+export function durationMs(text: string): number {
+  if (!DURATION.test(text.trim())) return Number.NaN;
+  let sum = 0;
+  for (const [, count, unit] of text.matchAll(PART)) {
+    const ms = Number(count) * (units[unit as string] as number);
+    // Round away floating-point error (1.1 h would exceed 3,960,000 ms), but keep explicit fractions of a ms.
+    sum += unit === 'ms' ? ms : Math.round(ms);
+  }
+  return sum;
+}
+
+/** Like {@link durationMs}, but throws for invalid text. */
 export function parseDuration(text: string): number {
-  const match = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(text.trim());
-  const size = match === null ? Number.NaN : (units[match[2] as string] as number);
-  // Round away floating-point error (1.1 h would exceed 3,960,000 ms), but keep explicit fractions of a ms.
-  const ms = size === 1 ? Number(match?.[1]) : Math.round(Number(match?.[1]) * size);
+  const ms = durationMs(text);
   if (!Number.isSafeInteger(Math.ceil(ms))) {
     throw new UsageError(
       `"${text}" is not a duration: write a number and ms, s, m, h or d, like 500ms or 5s`,

@@ -21,7 +21,7 @@ export {
 export { Reader, Writer } from './codec.ts';
 export { type ConfigCause, decodeCause, encodeCause } from './config-causes.ts';
 export { DISK_RESERVE_BYTES, IncomingData, type StoreDisk } from './disk-room.ts';
-export { durationText, parseDuration } from './duration.ts';
+export { durationMs, durationText, parseDuration } from './duration.ts';
 export type { ErrorDetails, Outcome, Retry } from './errors.ts';
 export { CorruptionError, DecodeError, FlotillaError, NewerFormatError, UsageError } from './errors.ts';
 export type { FailureDomain, PlacementCandidate, StoreLocation } from './failure-domains.ts';

@@ -1,3 +1,4 @@
+import { durationMs } from '@flotilla/base';
 import * as z from 'zod';
 
 /** The fields of JSON requests. Each schema validates, converts and describes its field. The client checks the sizes. */
@@ -55,26 +56,13 @@ const int64: z.ZodType<bigint> = converted(
   (given) => (BigInt.asIntN(64, BigInt(given)) === BigInt(given) ? BigInt(given) : undefined),
 );
 
-const MS_PER_UNIT = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
-const DURATION_PART = /(\d{1,20}(?:\.\d{1,20})?)(ns|us|µs|ms|s|m|h|d)/g;
-const DURATION = new RegExp(`^(?:${DURATION_PART.source}){1,8}$`);
-
-/** Accepts what Go's `Duration.String` returns, such as `1m0s` and `999.87ms`. */
-function millisecondsOf(given: number | string): number {
-  if (typeof given === 'number' || DIGITS.test(given)) return Number(given);
-  if (!DURATION.test(given.trim())) return Number.NaN;
-  let ms = 0;
-  for (const [, count, unit] of given.matchAll(DURATION_PART))
-    ms += Number(count) * MS_PER_UNIT[unit as keyof typeof MS_PER_UNIT];
-  return Math.round(ms);
-}
-
 /** Milliseconds, or a string with a unit. */
 export function duration(least: number, most: number = Number.MAX_SAFE_INTEGER): z.ZodType<number> {
   const range = most === Number.MAX_SAFE_INTEGER ? `at least ${least}` : `${least} to ${most}`;
   const message = `is not a duration of ${range} ms: use whole milliseconds, or a string with ms, s, m, h or d, like "5s" or "1m30s"`;
   return converted(z.union([z.int(message).min(least).max(most), z.string()], message), message, (given) => {
-    const ms = millisecondsOf(given);
+    const ms =
+      typeof given === 'number' || DIGITS.test(given) ? Number(given) : Math.round(durationMs(given));
     return Number.isInteger(ms) && ms >= least && ms <= most ? ms : undefined;
   });
 }

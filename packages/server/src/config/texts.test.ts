@@ -18,9 +18,17 @@ describe('durations', () => {
     expect(read).toEqual([500, 5_000, 120_000, 3_600_000, 1_500, 5_000, 3_960_000, 0.5, 604_800_000]);
   });
 
-  test.each(['5', '', 's', '-5s', '5 s', '5sec', '1e3ms', '99999999999999h'])('"%s" is rejected', (text) => {
-    expect(() => parseDuration(text)).toThrow(UsageError);
+  test('may be sums, as Go writes them', () => {
+    const read = ['1h30m', '1m0s', '1h2m3.5s', '750µs'].map(parseDuration);
+    expect(read).toEqual([5_400_000, 60_000, 3_723_500, 1]);
   });
+
+  test.each(['5', '', 's', '1m30', '1m 30s', '-5s', '5 s', '5sec', '1e3ms', '99999999999999h'])(
+    '"%s" is rejected',
+    (text) => {
+      expect(() => parseDuration(text)).toThrow(UsageError);
+    },
+  );
 
   test('are written back in their shortest form', () => {
     expect([1, 500, 1_000, 90_000, 120_000, 3_600_000].map(durationText)).toEqual([
