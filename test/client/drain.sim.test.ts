@@ -1,6 +1,6 @@
 import { ClosedError, type Db, type StandardSchema } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 
 const ttl = 30_000;
 
@@ -156,4 +156,14 @@ test('invalid options and namespaces close nothing, and other arguments are igno
     await db.put('k', '1');
     await Promise.all([expect(db.put('k', '2')).rejects.toThrow(ClosedError), db.close('SIGTERM' as never)]);
     await db.close({ drain: true });
+  }));
+
+test('as a listener, close warns about no argument, but it warns about a misspelled drain', () =>
+  withClients(async (db, _, cluster) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    for (const argument of [new Event('abort'), { signal: 'SIGTERM', manual: false }, process])
+      await cluster.client().close(argument as never);
+    expect(warn).not.toHaveBeenCalled();
+    await db.close({ drian: true } as never);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('did you mean "drain"?'), expect.anything()]]);
   }));

@@ -1,3 +1,4 @@
+import { editDistance } from '@flotilla/base';
 import type { ClientCore } from '../core/index.ts';
 import { checkOptions, typeName } from '../options/check.ts';
 import { closeRules } from '../options/rules.ts';
@@ -14,12 +15,17 @@ export interface CloseOptions {
 }
 
 export async function close(core: ClientCore, options: CloseOptions): Promise<void> {
-  // As a listener, `close` receives other arguments, such as the name of a signal.
-  if (typeName(options) === 'an object') {
+  if (mentionsDrain(options)) {
     checkOptions('close', options, closeRules);
     if (options.drain === true) return drain(core, timeoutOf(options), options.signal);
   }
   core.close();
+}
+
+/** As a listener, `close` receives other arguments, such as an event or the name of a signal. They are not options. */
+function mentionsDrain(given: CloseOptions): boolean {
+  if (typeName(given) !== 'an object') return false;
+  return 'drain' in given || Object.keys(given).some((name) => editDistance(name, 'drain') === 1);
 }
 
 /** Leases are released last, because a pending write may depend on one. After the timeout they are left to expire. */
