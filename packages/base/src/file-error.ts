@@ -4,6 +4,9 @@ interface SystemError extends Error {
   /** LMDB gives the number instead of the name. */
   readonly code?: string | number;
   readonly errno?: number;
+  readonly syscall?: string;
+  /** A host, or the path of a Unix socket. */
+  readonly address?: string;
   path?: string;
 }
 
@@ -54,6 +57,7 @@ export interface FileProblem {
 export function fileProblemOf(thrown: unknown): FileProblem | undefined {
   if (!(thrown instanceof Error)) return undefined;
   const error: SystemError = thrown;
+  if (isOfNetwork(error)) return undefined;
   const code = codeOf(error);
   if (code === undefined) return fileProblemOf(error.cause);
   const [why, remedy] = explanations[code] ?? [error.message, 'Check the file and its volume'];
@@ -83,6 +87,14 @@ export function usingFile<T>(path: string, work: () => T): T {
     if (error !== undefined) error.path = path;
     throw thrown;
   }
+}
+
+/** The network shares codes with files, such as `EPERM` from a firewall. A Unix socket is a file. */
+function isOfNetwork({ syscall, address }: SystemError): boolean {
+  return (
+    syscall === 'getaddrinfo' ||
+    (typeof address === 'string' && !address.includes('/') && !address.startsWith('\0'))
+  );
 }
 
 function codeOf({ code, errno = 0, path }: SystemError): string | undefined {
