@@ -47,3 +47,9 @@ test('sizes and rates are rounded before the unit and precision are chosen', asy
   expect([1023, 10_239, 2 ** 20 - 1].map(sizeText)).toEqual(['1023 B', '10 KiB', '1.0 MiB']);
   expect([9.9, 9.99].map(rateText)).toEqual(['9.9/s', '10/s']);
 });
+
+test('a sentence keeps the case of a file name, and its question mark', async () => {
+  const { sentence } = await import(new URL('../static/text.js', import.meta.url).href);
+  const texts = ['', 'check s1.yaml', 's1.yaml:9: did you mean memory?'];
+  expect(texts.map(sentence)).toEqual(['', 'Check s1.yaml.', 's1.yaml:9: did you mean memory?']);
+});

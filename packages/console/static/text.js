@@ -77,7 +77,11 @@ export function timeText(ms) {
   return clock.format(ms);
 }
 
-/** @param {string} text */
+/**
+ * A file name at the start keeps its case.
+ * @param {string} text
+ */
 export function sentence(text) {
-  return text === '' ? '' : `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
+  const first = /^\S*[./]\w/.test(text) ? text.charAt(0) : text.charAt(0).toUpperCase();
+  return `${first}${text.slice(1)}${text === '' || text.endsWith('?') ? '' : '.'}`;
 }

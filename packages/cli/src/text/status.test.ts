@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { status, store } from '../testing/status.ts';
 import { configLines, rangesText } from './config.ts';
-import { statusLines } from './status.ts';
+import { problemLines, statusLines } from './status.ts';
 
 test('status lists problems first, with evidence and fixes', () => {
   const problems = [
@@ -102,4 +102,15 @@ test('a config shows shard ownership as ranges', () => {
   expect(lines[0]).toBe('config 3: join 1, by cli at 2023-11-14 22:13:20Z');
   expect(lines.join('\n')).toContain('    1  s1      2: 0-1      1 shard arriving');
   expect(lines).toContain('without owner: 1: 2');
+});
+
+test.each([
+  [
+    's1.yaml:9: memroy: no such setting; did you mean memory?',
+    '  s1.yaml:9: memroy: no such setting; did you mean memory?',
+  ],
+  ['certs/tokens: line 1 is not a valid token', '  certs/tokens: line 1 is not a valid token.'],
+  ['cannot use s1.key', '  Cannot use s1.key.'],
+])('the evidence "%s" keeps its file name and punctuation', (evidence, line) => {
+  expect(problemLines({ severity: 'warning', what: 'a', evidence, next: 'b', command: '' })[1]).toBe(line);
 });

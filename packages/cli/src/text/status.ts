@@ -117,8 +117,10 @@ export function problemLines({ what, evidence, next, command }: ProblemInput): s
   return lines;
 }
 
+/** A file name at the start keeps its case. */
 function sentence(text: string): string {
-  return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
+  const first = /^\S*[./]\w/.test(text) ? text.charAt(0) : text.charAt(0).toUpperCase();
+  return `${first}${text.slice(1)}${text.endsWith('?') ? '' : '.'}`;
 }
 
 /** Lists down stores first, then sorts by ID in natural order. The other stores of a node follow its first one. */
