@@ -156,6 +156,7 @@ test.each<[string | Buffer, RegExp]>([
   [`${box}| b    | x|y   |\n`, /:6: this row does not match the header.*mysql --batch/],
   [`${box}| b    | x|    |\n`, /:6: this row does not match the header/],
   [`${box}| b    | x\ny |\n`, /:6: this row does not match the header/],
+  ['| key | value |\n|---|---|\n| a | x|y |\n', /:3: this row has more cells than the header/],
   ['┌─────┬───────┐\n│ key │ value │\n', /export it as CSV/],
   ['PK\x03\x04', /save the sheet as CSV/],
   ['{"key":"a","value":1,"ttl":"soon"}', /:1: "ttl": "soon" is not a duration/],

@@ -174,6 +174,16 @@ function rowRecord(cells: readonly string[], table: Table, options: TableOptions
   if (cells.some((cell) => cell.includes('\ufffd'))) {
     throw new CommandFailure(`${ENCODING_ADVICE}. If the text contains U+FFFD, use JSON`);
   }
+  // A bar within a cell moves the last cell beyond the right border.
+  if (
+    syntax.delimiter === '|' &&
+    names[0] === '' &&
+    names.at(-1) === '' &&
+    cells.slice(names.length - 1).some((cell) => cell !== '')
+  )
+    throw new CommandFailure(
+      'this row has more cells than the header: in Markdown, write a bar within a cell as \\|',
+    );
   const isRequired = (name: string): boolean =>
     labels === undefined ? name === options.keyField || name === options.valueField : name !== '';
   const isEscaped = options.escapes === 'backslash';
