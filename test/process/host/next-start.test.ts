@@ -1,4 +1,4 @@
-import { chmodSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { spawnConfined } from '../../support/process/confined.ts';
@@ -72,6 +72,7 @@ test('doctor reports each file with which the next start would fail, until it is
     (await call(['doctor', '--json', ...access])).out
       .split('\n')
       .filter((line) => line.includes('would fail its next start'));
+  mkdirSync(file('volume'), { mode: 0o500 });
   const segment = readdirSync(file('data/wal')).find((name) => name.endsWith('.wal'));
 
   // Each round waits for one check, so it changes a file of each kind.
@@ -95,6 +96,13 @@ test('doctor reports each file with which the next start would fail, until it is
     [
       ['store.yaml', rewritten((text) => text.replace('s1.crt', 'moved.crt')), 'moved.crt: no such file'],
       ['data/state/tables/lock.mdb', withMode(0o400), 'lock.mdb: permission denied'],
+    ],
+    [
+      [
+        'store.yaml',
+        rewritten((text) => text.replace(file('data'), file('volume/s1'))),
+        'volume/s1: permission denied',
+      ],
     ],
     [],
   ];

@@ -1,6 +1,6 @@
-import { statSync } from 'node:fs';
-import { resolve } from 'node:path';
-import { UsageError } from '@flotilla/base';
+import { accessSync, constants, existsSync, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { UsageError, usingFile } from '@flotilla/base';
 import { AccessCheck, DataDirectoryError, requireIdentity } from '@flotilla/storage';
 import { tlsFiles, tokenFiles } from '../access/secrets.ts';
 import { type SecretFiles, WatchedFiles } from '../access/watched-files.ts';
@@ -55,6 +55,14 @@ async function checkSameStore(running: StoreConfig, { id, data }: StoreConfig): 
   const owner = isSameDirectory ? running.id : await ownerOf(data);
   if (owner !== undefined && owner !== id)
     throw new UsageError(`the settings name store "${id}", but ${data} belongs to store "${owner}"`);
+  checkWritable(data);
+}
+
+/** A start creates a missing directory, so the nearest existing one must be writable. */
+function checkWritable(data: string): void {
+  let existing = resolve(data);
+  while (!existsSync(existing)) existing = dirname(existing);
+  usingFile(data, () => accessSync(existing, constants.W_OK | constants.X_OK));
 }
 
 async function ownerOf(data: string): Promise<string | undefined> {
