@@ -158,8 +158,10 @@ test('a logger that throws or rejects stops neither the node nor the process', a
 test('fake timers are refused, unless they advance by themselves', async () => {
   const options = { dataDir: temporaryDirectory(), apply: book };
   onTestFinished(() => void vi.useRealTimers());
+  // Sinon also stops the clock of node:perf_hooks.
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(0);
   vi.useFakeTimers();
-  await expect(openRaft(options)).rejects.toThrow('cannot run under fake timers');
+  await expect(openRaft(options).finally(() => clock.mockRestore())).rejects.toThrow('under fake timers');
   vi.useRealTimers().useFakeTimers({ shouldAdvanceTime: true });
   await using node = await openRaft(options);
   expect(await node.propose({ seat: '1A', user: 'u1' }, patient)).toBe('booked');

@@ -1,6 +1,6 @@
 import { parseStoreId, UsageError } from '@flotilla/base';
 import { isLoopback, isWildcard } from '@flotilla/server/texts';
-import { NodeTimers, parseAddress } from '@flotilla/transport';
+import { parseAddress, realTimers } from '@flotilla/transport';
 import type { NodeOptions } from './api.ts';
 import { MEMBERS_MAX } from './core/limits.ts';
 import type { AnyMachine } from './core/node-core.ts';
@@ -17,15 +17,16 @@ export function checkRuntime(versions: Readonly<Record<string, string | undefine
 
 /** Rejects if the global `setImmediate` does not call back, because the storage would wait for it for ever. */
 export function checkTimers(): Promise<void> {
-  const realTimers = new NodeTimers();
   const advice = 'use real timers while a node is open, or testRaft from flotilla/testkit';
-  return new Promise<void>((resolve, reject) => {
-    setImmediate(resolve);
+  return new Promise((resolve, reject) => {
+    const refuse = (): void => reject(new UsageError(`a node cannot run under fake timers: ${advice}`));
     // Immediates run in order, so a stalled event loop does not fail this check.
-    realTimers.set(IMMEDIATE_WAIT_MS, () =>
-      realTimers.soon(() => reject(new UsageError(`a node cannot run under fake timers: ${advice}`))),
-    );
-  }).finally(() => realTimers.stop());
+    const timer = realTimers.setTimeout(() => realTimers.setImmediate(refuse), IMMEDIATE_WAIT_MS);
+    setImmediate(() => {
+      realTimers.clearTimeout(timer);
+      resolve();
+    });
+  });
 }
 
 /** Throws `UsageError` for invalid options. Returns the ID, and the address to listen on. */
