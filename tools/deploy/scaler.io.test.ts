@@ -278,7 +278,7 @@ test('the command rejects invalid options before any request', async () => {
     [[...valid, '--plan'], 'cannot be used with --plan'],
     [[...valid, '--statefulset=sts/flotilla'], 'not the name of a StatefulSet'],
     [[...valid, `--kubernetes-api=${api.url.replace('https', 'http')}`], 'not an HTTPS URL'],
-    [valid, 'run the scaler in a pod'],
+    [valid, 'Outside a pod, the scaler needs --kubernetes-credentials'],
   ] as const) {
     expect(await runInProcess(['scale', ...options])).toMatchObject({
       code: 1,
