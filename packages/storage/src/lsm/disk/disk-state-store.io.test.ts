@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Prng } from '@flotilla/base';
 import { stateStoreContract } from '@flotilla/ports/contract';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { openDataDirectory } from '../../datadir/data-directory.ts';
 import { DataDirectoryError } from '../../datadir/errors.ts';
 import { openState, pause, realTimers, temporaryDirectory } from '../../lmdb/test-harness.ts';
@@ -65,6 +65,17 @@ test('a lost or emptied catalog is an error, and the tables stay', async () => {
   rmSync(join(path, 'data.mdb'));
   await expect(open(path)).rejects.toThrow('its file was lost');
   expect(tables()).toEqual(before);
+});
+
+test('a system error in the check of the catalog fails the commit, and not the process', async () => {
+  const data = await open(await filledDirectory());
+  const cause = Object.assign(new Error('ENOMEM: not enough memory, fstat'), { code: 'ENOMEM' });
+  vi.spyOn(data.stateStore.environment.pages(), 'pageCount').mockImplementation(() => {
+    throw cause;
+  });
+  data.stateStore.put(bytes('k'), bytes('v'));
+  expect(await new Promise((resolve) => data.stateStore.commit(resolve, 'soon'))).toMatchObject({ cause });
+  await data.close();
 });
 
 test('a flipped bit in the catalog file is reported or has no effect', async () => {

@@ -1,5 +1,4 @@
 import { CorruptionError, isReadError, REBUILD_ADVICE } from '@flotilla/base';
-import { attempt } from '../../attempt.ts';
 import { checkPages } from '../../btree/check-file.ts';
 import { Commit } from '../../btree/commit.ts';
 import { TreeCursor } from '../../btree/cursor.ts';
@@ -49,7 +48,7 @@ export class LmdbCatalog {
   commit(changes: readonly CatalogEntry[], done: (failure: Error | undefined) => void): void {
     const environment = this.#environment;
     // A changed file must not be extended.
-    const fault = environment.file.check() ?? this.#corruption();
+    const fault = environment.file.check() ?? this.#checkPages();
     if (fault !== undefined) {
       setImmediate(done, fault);
       return;
@@ -78,13 +77,18 @@ export class LmdbCatalog {
   }
 
   /** Checks the pages of the catalog. LMDB trusts every page, and can crash the process on a corrupt one. */
-  #corruption(): CorruptionError | undefined {
+  #checkPages(): Error | undefined {
     const { path } = this.#environment;
-    const cause = attempt(() => checkPages(this.#environment.pages(), 'state/tables'));
-    if (cause === undefined) return undefined;
-    const advice = isReadError(cause) ? 'Start the store again when the disk works' : REBUILD_ADVICE;
-    const message = `the catalog in ${path} cannot be written: ${cause.message}. Check the disk. ${advice}`;
-    return new CorruptionError(message, cause.details, { cause });
+    try {
+      checkPages(this.#environment.pages(), 'state/tables');
+      return undefined;
+    } catch (cause) {
+      if (!(cause instanceof CorruptionError))
+        return new Error(`the catalog in ${path} cannot be checked: ${String(cause)}`, { cause });
+      const advice = isReadError(cause) ? 'Start the store again when the disk works' : REBUILD_ADVICE;
+      const message = `the catalog in ${path} cannot be written: ${cause.message}. Check the disk. ${advice}`;
+      return new CorruptionError(message, cause.details, { cause });
+    }
   }
 }
 
