@@ -1,3 +1,5 @@
+import cluster from 'node:cluster';
+import { once } from 'node:events';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { openRaft, type State } from '@flotilla/library';
@@ -188,4 +190,22 @@ test("errors of the directory name a remedy that needs none of the store's tools
     message: expect.stringContaining('Check the path'),
     cause: { code: 'ENOTDIR' },
   });
+});
+
+test('workers of node:cluster open nodes, and share neither a directory nor a port', async () => {
+  const exec = join(import.meta.dirname, 'cluster-worker.ts');
+  const open = async (options: object): Promise<unknown> => {
+    cluster.setupPrimary({
+      exec,
+      execArgv: ['--conditions=flotilla-source'],
+      args: [JSON.stringify(options)],
+    });
+    const worker = cluster.fork();
+    onTestFinished(() => void worker.process.kill('SIGKILL'));
+    return (await once(worker, 'message'))[0];
+  };
+  const [dataDir, listen] = [temporaryDirectory(), `127.0.0.1:${await freePorts(1)}`];
+  expect(await open({ dataDir, listen })).toBe('opened');
+  const refusals = await Promise.all([open({ dataDir }), open({ dataDir: temporaryDirectory(), listen })]);
+  expect(refusals).toEqual(['FLOTILLA_DATA_DIRECTORY', 'FLOTILLA_LISTEN']);
 });

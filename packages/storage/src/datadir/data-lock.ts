@@ -156,7 +156,8 @@ function listen(path: string): Promise<Server | undefined> {
       if (error.code === 'EADDRINUSE') resolve(undefined);
       else reject(error);
     });
-    server.listen(path, () => {
+    // By default, the workers of node:cluster would share one socket, which their primary binds.
+    server.listen({ path, exclusive: true }, () => {
       server.unref();
       resolve(server);
     });

@@ -50,7 +50,8 @@ export function listenWs(request: ListenRequest): void {
     request.done({ failure: listenError(request.address, cause) });
   };
   server.once('error', failed);
-  server.listen({ host, port }, () => {
+  // By default, the workers of node:cluster would share the port.
+  server.listen({ host, port, exclusive: true }, () => {
     server.removeListener('error', failed);
     // Later errors are failures to accept one connection, for example EMFILE. The listener stays open.
     server.on('error', () => {});
