@@ -13,6 +13,7 @@ import { convertLog, finishConversion } from '../legacy/convert.ts';
 import { statePaceMsOf } from '../limits.ts';
 import type { LmdbEnvironment } from '../lmdb/environment.ts';
 import { DiskStateStore } from '../lsm/disk/disk-state-store.ts';
+import { workerFile } from '../lsm/jobs/worker-runner.ts';
 import type { LsmTuning } from '../lsm/tuning.ts';
 import type { StateSizes } from '../memory-budget.ts';
 import type { RecoveredLog } from '../wal/recovery.ts';
@@ -104,6 +105,8 @@ export async function openDataDirectory(
   expectations: DirectoryExpectations,
   options: DirectoryOptions,
 ): Promise<DataDirectory> {
+  // Fails before anything is created.
+  workerFile();
   await prepareDirectory(path);
   refuseNetworkFileSystem(path);
   makeRoomToStart(path);
