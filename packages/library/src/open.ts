@@ -1,4 +1,3 @@
-import { resolve as absolute } from 'node:path';
 import { FlotillaError, fileProblemOf } from '@flotilla/base';
 import type { Listener, LogSink } from '@flotilla/ports';
 import {
@@ -43,8 +42,7 @@ export async function openRaft(
   });
   const clock = new NodeClock();
   const { directory, timers, hasher } = await openStorage(
-    // The application may change its working directory later.
-    absolute(options.dataDir),
+    options.dataDir,
     { storeId: id, isLibrary: true },
     log,
   ).catch(rethrowWithRemedy);

@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { Xxh64 } from '@flotilla/base';
 import { reachesLog } from '@flotilla/host';
 import type { Hasher, LogSink } from '@flotilla/ports';
@@ -16,10 +17,12 @@ export async function openStorage(
   log: LogSink,
   sizes: { readonly stateSizes?: StateSizes } = {},
 ): Promise<{ readonly directory: DataDirectory; readonly timers: NodeTimers; readonly hasher: Hasher }> {
+  // An application may change its working directory later.
+  const fixedPath = expectations.isLibrary === true ? resolve(path) : path;
   // WebAssembly reserves gigabytes of address space, which `ulimit -v` may not allow.
   const hasher = await createWasmHasher().catch(() => new Xxh64());
   const timers = new NodeTimers();
-  const directory = await openDataDirectory(path, expectations, {
+  const directory = await openDataDirectory(fixedPath, expectations, {
     timers,
     hasher,
     log,
