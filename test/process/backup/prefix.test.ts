@@ -305,7 +305,7 @@ describe('--encryption-key', () => {
       [keyFlag(`${second}\n${first}0`), 'line 2 of'],
       [keyFlag(first.padEnd(65_537)), 'larger than'],
       [`--encryption-key ${first}`, 'write it to a file'],
-      [`--encryption-key ${temporaryDirectory()}`, 'cannot read'],
+      [`--encryption-key ${temporaryDirectory()}`, 'it is a directory'],
     ] as const) {
       const result = await run(`backup create ${temporaryDirectory()} ${flag}`);
       expect(result).toMatchObject(refusal(text));
