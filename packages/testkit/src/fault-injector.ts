@@ -179,7 +179,7 @@ export class FaultInjector {
         this.#cluster.store(action.store).freeBytes = action.freeBytes;
         return true;
       case 'room':
-        return this.#cluster.store(action.store).hasRoom();
+        return this.#cluster.store(action.store).giveRoom();
       case 'fail-state-commit':
         return this.#cluster.store(action.store).failNextCommit('state');
       case 'fail-read':
