@@ -83,7 +83,7 @@ async function refusals(context: Context): Promise<void> {
     upload(api.url, {}, 2 ** 23 + 1),
     upload(api.url, { cookie: 'c'.repeat(20_000) }, 2 ** 10),
     api.send('put', `{"key": "${key}", "value": ${'['.repeat(2 ** 20)}${']'.repeat(2 ** 20)}}`),
-    api.send('put', { key, value: Array(300_000).fill(0) }),
+    api.send('put', { key, value: Array(300_000).fill('') }),
     api.send('delete-prefix', { prefix: '' }),
   ]);
   assert.deepEqual(
