@@ -179,7 +179,7 @@ export class FaultInjector {
         this.#cluster.store(action.store).freeBytes = action.freeBytes;
         return true;
       case 'room':
-        return this.#cluster.store(action.store).giveRoom();
+        return this.#cluster.store(action.store).hasRoom();
       case 'fail-state-commit':
         return this.#cluster.store(action.store).failNextCommit('state');
       case 'fail-read':

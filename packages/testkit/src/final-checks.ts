@@ -129,7 +129,7 @@ export class FinalChecks {
     const moveId = this.#config.extensions?.doubling?.id;
     if (moveId === undefined) return;
     // Unlike any other fault of a minority, a full disk makes a split wait.
-    for (const store of this.#cluster.stores) store.giveRoom();
+    for (const store of this.#cluster.stores) store.hasRoom();
     const isOpen = (): boolean => this.#config.extensions?.doubling !== undefined;
     const isPaused = (): boolean => this.#config.extensions?.doubling?.paused === true;
     const isMarked = this.#cluster.stores.some(({ node }) =>

@@ -222,7 +222,7 @@ export class SimCluster {
     // An injected commit failure may still be pending.
     store.isSupervised = true;
     store.diskDelayMs = 0;
-    store.giveRoom();
+    store.hasRoom();
     store.drift(1);
     store.stall(false);
     store.resume();

@@ -435,7 +435,7 @@ export class SimStore {
     return true;
   }
 
-  giveRoom(): boolean {
+  hasRoom(): boolean {
     const was = this.freeBytes;
     this.freeBytes = DEFAULT_FREE_BYTES;
     return was < DEFAULT_FREE_BYTES;
