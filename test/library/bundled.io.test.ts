@@ -26,6 +26,6 @@ test('an application that bundles the library gets the remedy, and keeps its pro
     output: { file, codeSplitting: false },
   });
   const { stdout } = await promisify(execFile)(process.execPath, [file], { cwd });
-  expect(stdout).toContain('mark the package flotilla as external');
+  expect(stdout).toContain('mark the package "flotilla" as external');
   expect(existsSync(join(cwd, 'data'))).toBe(false);
 });

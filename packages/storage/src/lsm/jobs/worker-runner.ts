@@ -10,7 +10,7 @@ export function workerFile(): URL {
   const file = import.meta.url && new URL(`state-worker${extname(import.meta.url)}`, import.meta.url);
   if (file && existsSync(file)) return file;
   throw new UsageError(
-    'the storage cannot find the file of its thread, so it was probably bundled: mark the package flotilla as external',
+    'the storage cannot find the file of its thread, so it was probably bundled: mark the package "flotilla" as external',
   );
 }
 
