@@ -1,6 +1,6 @@
 // The soak test: runs the installed product in real time, mostly idle, with seeded bursts of ordinary use.
 //
-//   npm run test:long -- soak [--minutes 30] [--seed N] [--scale 1] [--steady [--plant-leak]]
+//   npm run test:long -- soak [--minutes 30] [--seed N] [--scale 1] [--only TEXT] [--steady [--plant-leak]]
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, writeFileSync } from 'node:fs';
@@ -54,6 +54,7 @@ const options = readOptions('Runs the installed product under light use, and fai
     help: 'selects the bursts',
   },
   scale: { fallback: '1', help: 'multiplies the records that each burst writes' },
+  only: { fallback: '', help: 'runs only the activities whose name contains this text' },
   steady: {
     fallback: false,
     help: 'repeats equal rounds, after which memory, descriptors and disk must be level',
@@ -61,6 +62,7 @@ const options = readOptions('Runs the installed product under light use, and fai
   'plant-leak': { fallback: false, help: 'makes store s2 leak 100 bytes per request, so --steady must fail' },
 });
 if (options['plant-leak'] && !options.steady) refuse('--plant-leak needs --steady');
+if (allActivities().length === 0) refuse(`no activity has "${options.only}" in its name`);
 const durationMs = 60_000 * positiveOption(options, 'minutes');
 const scale = Math.ceil(positiveOption(options, 'scale'));
 const random = new Prng(positiveOption(options, 'seed'));
@@ -107,7 +109,7 @@ function allActivities(): [string, Activity][] {
     ...storageActivities,
     ...tierActivities,
     ...operatorActivities,
-  });
+  }).filter(([name]) => name.includes(options.only));
 }
 
 function run(context: Context, name: string, activity: Activity): Promise<void> {
