@@ -2,7 +2,7 @@
 name: flotilla
 
 x-store: &store
-  image: flotilla:0.5.0
+  image: flotilla:0.6.0
   pull_policy: never
   command: [store]
   # The owner of certs/ and data/. Private keys are readable only by their owner.

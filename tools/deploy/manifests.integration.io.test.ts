@@ -32,7 +32,7 @@ test.skipIf(!hasKubectl)('the overlays in the guide set the namespace and image 
   writeWorkspace(workspace);
   const resources = ['stores', 'join', 'backup'].flatMap((name) => render(join(workspace, 'shop', name)));
   expect(checkManifests(resources)).toEqual([]);
-  const template = { spec: { containers: [{ image: 'registry.example/flotilla:0.5.0' }] } };
+  const template = { spec: { containers: [{ image: 'registry.example/flotilla:0.6.0' }] } };
   const workload = { metadata: { namespace: 'shop' }, spec: { template } };
   expect([...ofKind(resources, 'StatefulSet'), ...jobsOf(resources)]).toMatchObject([
     workload,
@@ -114,7 +114,7 @@ test.skipIf(!hasKubectl)('the archiver in the guide has TLS, and its job only pr
   expect(checkManifests(resources.flat())).toEqual([]);
   const own = resources[1] ?? [];
   const shared = {
-    image: 'registry.example/flotilla:0.5.0',
+    image: 'registry.example/flotilla:0.6.0',
     envFrom: [{ secretRef: { name: 'flotilla-backup' } }],
   };
   expect(

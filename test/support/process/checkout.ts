@@ -27,7 +27,7 @@ export interface CommandResult {
 export class Checkout implements Binary {
   readonly name: string;
   readonly root: string;
-  /** Source files by import specifier. */
+  /** Source files by import specifier. The subpaths below `internal/` are not public, and are omitted. */
   readonly entryPoints: ReadonlyMap<string, string>;
 
   constructor(name: string, directory: string) {
@@ -96,6 +96,7 @@ function* entryPointsIn(packages: string): Iterable<[string, string]> {
     if (!existsSync(path)) continue;
     const manifest: Manifest = JSON.parse(readFileSync(path, 'utf8'));
     for (const [subpath, targets] of Object.entries(manifest.exports)) {
+      if (subpath.startsWith('./internal/')) continue;
       yield [manifest.name + subpath.slice(1), join(packages, folder, targets['flotilla-source'])];
     }
   }
