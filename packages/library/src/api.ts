@@ -1,79 +1,8 @@
+import type { ApplyContext } from './machine-api.ts';
+
 /** The public types of `flotilla/raft`. */
 
-/**
- * The keys that `scan` returns. All bounds apply together, and keys are ordered by their UTF-8 bytes.
- */
-export interface ScanRange {
-  readonly prefix?: string | undefined;
-  /** The lowest key, inclusive. */
-  readonly start?: string | undefined;
-  /** The upper bound, exclusive. */
-  readonly end?: string | undefined;
-  /** Returns the highest keys first. */
-  readonly reverse?: boolean | undefined;
-  /** The maximum number of entries. Without it, the whole range is loaded into memory. */
-  readonly limit?: number | undefined;
-}
-
-/** An ordered map on disk. It is valid only until the function that received it returns. Values are copies. */
-export interface ReadonlyState<Value = unknown> {
-  get(key: string): Value | undefined;
-  scan(range?: ScanRange): [key: string, value: Value][];
-}
-
-/**
- * The map as `apply` sees it. A key has at most 1,024 bytes and an encoded value at most 1 MiB. One command may write
- * 16 MiB.
- */
-export interface State<Value = unknown> extends ReadonlyState<Value> {
-  put(key: string, value: Value): void;
-  delete(key: string): void;
-}
-
-/** Facts about a command that are the same on every node. */
-export interface ApplyContext {
-  /** The command's position among all commands of the cluster, from 1. Commands that throw count too. */
-  readonly index: number;
-  /** The leader's clock when it received the command, in Unix milliseconds. It never decreases. */
-  readonly timeMs: number;
-}
-
-/**
- * A state machine whose state is an ordered map on disk.
- *
- * Commands and values are stored as MessagePack. They may consist of null, booleans, numbers, strings, `Uint8Array`,
- * `Date`, arrays and plain objects. Nodes compare the stored bytes, so the order of an object's keys matters.
- */
-export interface MapMachine<Command, Result, Value = unknown> {
-  /**
-   * Runs on every node, for every command, in the same order. It must be synchronous, and depend only on its arguments.
-   * If it throws, its writes are undone and `propose` rejects.
-   */
-  apply(state: State<Value>, command: Command, context: ApplyContext): Result;
-}
-
-/**
- * A state machine whose state is an object in memory. Its snapshot should stay below 16 MiB, because taking one blocks
- * the event loop. Results and reads must not expose mutable parts of the state.
- *
- * A restart repeats the commands since the last snapshot, however old they are. A new version of `apply` must therefore
- * keep the meaning of every earlier command.
- */
-export interface MemoryMachine<Command, Result, Memory, Snapshot = Memory> {
-  /** Returns a new, empty state. */
-  initial(): Memory;
-  /**
-   * Changes the state in place, under the rules of {@link MapMachine.apply}. If it throws, the node rebuilds the state
-   * from the last snapshot, which is slow: report expected refusals as results.
-   */
-  apply(state: Memory, command: Command, context: ApplyContext): Result;
-  /**
-   * Converts the state to plain data that contains no object twice. Needed, with `restore`, unless the state is such data.
-   * If it fails, the command fails, or the node logs `memory-snapshot-failed` and keeps all commands until it succeeds.
-   */
-  snapshot?(state: Memory): Snapshot;
-  restore?(snapshot: Snapshot): Memory;
-}
+export type * from './machine-api.ts';
 
 /** The settings of a node. */
 export interface NodeOptions<Command = unknown, Result = unknown> {
