@@ -19,6 +19,8 @@ export default {
     'package.json': ['dependencies'],
     // Tools load these by path.
     '{*.config.ts,test/support/process/bundle.ts}': ['exports'],
+    // These programs are only compiled.
+    'test/compat/consumers/*.ts': ['exports'],
     // Applications import the published libraries.
     'packages/{client,library,testkit}/src/index.ts': ['exports', 'types'],
     'packages/client/src/otel.ts': ['types'],

@@ -1,26 +1,24 @@
-import { symlinkSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { libraries } from '../../tools/pack/packages.ts';
-import { workingTree } from '../support/process/checkout.ts';
 import { removeDirectories, temporaryDirectory } from '../support/process/resources.ts';
-import { unpackFiles } from './recorded-files.ts';
 import { recordedReleases } from './releases.ts';
 import { incompatibleSignatures } from './signatures/check.ts';
-import { DECLARATIONS_SINCE } from './signatures/declarations.ts';
+import { currentEntries, DECLARATIONS_SINCE, unpackDeclarations } from './signatures/declarations.ts';
+import { readSurface } from './surface/surface.ts';
 
 afterAll(removeDirectories);
 
 test.each(recordedReleases(DECLARATIONS_SINCE))(
   'the installed libraries accept every signature of %s',
   (release) => {
-    const directory = temporaryDirectory();
-    const files = unpackFiles(release, 'declarations', directory);
-    expect(files).toEqual(expect.arrayContaining(['client.d.cts', 'testkit.d.cts']));
-    // The declarations import the package's dependencies.
-    symlinkSync(join(workingTree.root, 'node_modules'), join(directory, 'node_modules'));
-    const sources = Object.entries(libraries).map(([name, path]) => [name, join(workingTree.root, path)]);
-    expect(incompatibleSignatures(directory, files, Object.fromEntries(sources)).join('\n\n')).toBe('');
+    const { directory, files, entries } = unpackDeclarations(release);
+    const published = [...readSurface(release, 'packages').keys()].flatMap(
+      (item) => /^entry point flotilla\/(\w+)$/.exec(item)?.[1] ?? [],
+    );
+    expect(Object.keys(entries).sort()).toEqual(published);
+    expect(published).toEqual(expect.arrayContaining(['client', 'testkit']));
+    expect(incompatibleSignatures(directory, files, currentEntries).join('\n\n')).toBe('');
   },
 );
 

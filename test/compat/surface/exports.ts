@@ -74,6 +74,6 @@ function propertiesOf(checker: Checker, type: Type): TsSymbol[] {
 }
 
 /** The compiler names a symbol-keyed member `__@iterator@12`, with a number that varies between runs. */
-function nameOf({ name }: TsSymbol): string {
+export function nameOf({ name }: TsSymbol): string {
   return name.replace(/^.*?@(\w+)@\d+$/, '[$1]').replaceAll(' ', '%20');
 }
