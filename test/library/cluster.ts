@@ -166,10 +166,11 @@ export function peersOf(...ids: readonly string[]): Record<string, string> {
   return Object.fromEntries(ids.map((id) => [id, addressOf(id)]));
 }
 
-/** Nodes of the library on virtual time. A message takes a millisecond. */
+/** Nodes of the library on virtual time. */
 export class TestCluster {
   readonly time = new VirtualTime();
   readonly nodes: TestNode[] = [];
+  latencyMs = 1;
   /** Whether messages from one node to another are held back. */
   #isCut: (from: string, to: string) => boolean = () => false;
   readonly hub: MemoryNetworkHub = new MemoryNetworkHub({
@@ -177,7 +178,7 @@ export class TestCluster {
     policy: {
       route: (from, to) => {
         const isPaused = this.nodes.some((each) => each.isPaused && (each.id === from || each.id === to));
-        return isPaused || this.#isCut(from, to) ? Number.POSITIVE_INFINITY : 1;
+        return isPaused || this.#isCut(from, to) ? Number.POSITIVE_INFINITY : this.latencyMs;
       },
     },
   });

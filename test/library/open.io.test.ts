@@ -209,3 +209,16 @@ test('workers of node:cluster open nodes, and share neither a directory nor a po
   const refusals = await Promise.all([open({ dataDir }), open({ dataDir: temporaryDirectory(), listen })]);
   expect(refusals).toEqual(['FLOTILLA_DATA_DIRECTORY', 'FLOTILLA_LISTEN']);
 });
+
+test('a command that has failed stays failed after close and a fix of apply', async () => {
+  const dataDir = temporaryDirectory();
+  for (const seat of ['1A', '1B', '1C']) {
+    const node = await openRaft({ dataDir, apply: (): never => expect.unreachable('a bug') });
+    await expect(node.propose({ seat, user: 'u1' }, patient)).rejects.toMatchObject({
+      outcome: 'not-applied',
+    });
+    await node.close();
+    await using fixed = await openRaft({ dataDir, apply: book });
+    expect(await fixed.propose({ seat, user: 'u2' }, patient)).toBe('booked');
+  }
+});

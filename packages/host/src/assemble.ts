@@ -48,6 +48,7 @@ export interface HostComponents {
   readonly registry: ReplicaRegistry;
   readonly lifecycle: ReplicaLifecycle;
   readonly proposer: Proposer;
+  readonly applier: Applier;
   readonly reads: ReadScheduler;
   readonly stalls: StallGuard;
   readonly waker: GroupWaker;
@@ -332,6 +333,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     registry,
     lifecycle,
     proposer,
+    applier,
     reads,
     stalls,
     waker,

@@ -36,6 +36,11 @@ export class Host {
     this.#components.stop();
   }
 
+  /** Starts making the applied state durable now. `Replica.durableIndex` shows when it is. */
+  flushState(): void {
+    this.#components.applier.flush();
+  }
+
   replicas(): Iterable<Replica> {
     return this.#components.registry.all();
   }

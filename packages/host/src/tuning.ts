@@ -108,6 +108,8 @@ export interface HostTuning {
   readonly snapshotSilenceMs: number;
   /** Whether snapshots omit what the receiver already has. On unless false. */
   readonly incrementalSnapshots?: boolean;
+  /** Whether a new member always receives a snapshot, instead of applying the log from its first entry. Off unless true. */
+  readonly learnersStartFromSnapshot?: boolean;
 }
 
 export const hostTuning: HostTuning = {

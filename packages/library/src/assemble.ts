@@ -88,7 +88,7 @@ export function assembleNode(ports: NodePorts, settings: NodeSettings): Assemble
           done();
         }),
       onStopped: (error) => {
-        mesh.stop(error === undefined ? 'in-order' : 'at-once');
+        mesh.stop(error === undefined ? 'in-order' : 'at-once', error?.message);
         // The node may stop inside a callback of a store, which must return before that store closes.
         const release = Promise.resolve().then(() => ports.release());
         settleClosed(error === undefined ? release : release.finally(() => Promise.reject(error)));

@@ -67,6 +67,8 @@ export interface RaftConfig {
    * durable. The host must then not persist their effects before the entries.
    */
   readonly mayApplyUnstable?: (() => boolean) | undefined;
+  /** Whether a learner with an empty log receives a snapshot, even if the leader still has every entry. */
+  readonly learnersStartFromSnapshot?: boolean | undefined;
   /** A uniform random number in [0, limit), for election timeouts only. */
   readonly random: (limit: number) => number;
   readonly logger?: RaftLogger | undefined;

@@ -63,6 +63,24 @@ export const library: readonly Mutant[] = mutantsOf('library', [
     core('    host.quarantine(replica, verdict.error.message);\n', ''),
   ],
   [
+    'library-empty-node-replays',
+    'an empty node copies the state',
+    OWN,
+    changeOf('library/core/limits.ts')('learnersStartFromSnapshot: true', 'learnersStartFromSnapshot: false'),
+  ],
+  [
+    'library-promotion-unchecked',
+    'a new member votes only once its digest agrees',
+    OWN,
+    changeOf('library/core/members/changes.ts')('promotion.isAllowed(leader, change)', 'true'),
+  ],
+  [
+    'library-stop-during-swap',
+    'a replica that has diverged keeps voting until a membership change has ended',
+    OWN,
+    divergence(' && !isSwapping', ''),
+  ],
+  [
     'library-empty-node-votes',
     'a node that has lost its disk does not take its former Raft ID',
     OWN,

@@ -320,6 +320,11 @@ export class Applier {
     this.#commit(isFilling || isAwaited ? 'timely' : 'relaxed');
   }
 
+  /** Starts making the applied state durable now. */
+  flush(): void {
+    this.#commit('soon');
+  }
+
   /** Commits the applied state. An urgent commit also expedites earlier ones, even if it is empty. */
   #commit(urgency: CommitUrgency): void {
     const stands = this.#takeBuffered() ?? new Map<Replica, AppliedPosition>();

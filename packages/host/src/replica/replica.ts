@@ -137,6 +137,7 @@ export class Replica extends DeprecatedReplicaMembers {
       inflightMessagesMax: tuning.inflightMessagesMax,
       inflightBytesMax: tuning.inflightBytesMax,
       mayApplyUnstable: options.mayApplyUnstable,
+      learnersStartFromSnapshot: tuning.learnersStartFromSnapshot,
       gate: options.gateOf(this),
       random: (limit) => random.below(limit),
     });

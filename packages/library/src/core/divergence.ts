@@ -8,6 +8,10 @@ import type { DigestHistory } from './state/digest-history.ts';
 /** The reason of a replica that was stopped for divergence begins with this. */
 export const DIVERGED = 'the state of this node differs';
 const CAUSES = 'apply is not deterministic, or the nodes run different versions of it';
+const CHOOSE_STATE =
+  'Correct it and start all nodes. If they still differ, compare them by stale reads and choose one. Call removeMember ' +
+  'on it for each other member, first for those that are down or empty. Do not stop a node or empty its directory ' +
+  'before it has been removed';
 /** Reports for commands that this node has not applied yet are dropped beyond this size. */
 const WAITING_BYTES_MAX = 1_048_576;
 
@@ -48,16 +52,33 @@ class Comparison {
   }
 }
 
-export interface Verdict {
-  /** Whether a majority agrees on another state. Otherwise no state is known to have a majority. */
-  readonly isOutvoted: boolean;
+interface Verdict {
+  /** Whether a majority agrees on another state, and does not need this node. Otherwise the node only refuses calls. */
+  readonly mustStop: boolean;
   readonly error: RaftError;
 }
 
 /** Compares the running digest with that of each connected node, after every command. */
 export class DivergenceCheck {
   readonly #comparisons = new Map<string, Comparison>();
+  readonly #isExact: boolean;
   #history: DigestHistory | undefined;
+  /** The result of the last `check`. Undefined unless this node must stop serving. */
+  verdict: Verdict | undefined;
+
+  /** `isExact` says whether a difference shows at the command that causes it. In memory, it shows at the next snapshot. */
+  constructor(isExact: boolean) {
+    this.#isExact = isExact;
+  }
+
+  /** Whether the node is connected, and had the same digest as this one at that command or a later one. */
+  agrees(id: string, index: number): boolean {
+    return !this.differs(id) && (this.#comparisons.get(id)?.agreedIndex ?? -1) >= index;
+  }
+
+  differs(id: string): boolean {
+    return this.#comparisons.get(id)?.differingIndex !== undefined;
+  }
 
   /** Called when a connection ends, because the peer may return with another state. */
   forget(id: string): void {
@@ -88,8 +109,11 @@ export class DivergenceCheck {
     comparison.receive(report);
   }
 
-  /** Returns undefined unless this node must stop serving. */
-  check(replica: Replica): Verdict | undefined {
+  check(replica: Replica): void {
+    this.verdict = this.#decide(replica);
+  }
+
+  #decide(replica: Replica): Verdict | undefined {
     const history = this.#historyOf(replica);
     for (const comparison of this.#comparisons.values()) comparison.compare(history);
     const isMajority = (count: number): boolean => 2 * count > replica.confState.voters.length;
@@ -101,11 +125,22 @@ export class DivergenceCheck {
         ({ raftId, index }) =>
           raftId !== replica.raftId && isVoter(replica, raftId) && index >= differingIndex,
       );
-      if (isMajority(1 + allies.length)) return verdictOf(id, comparison, true);
+      if (isMajority(1 + allies.length))
+        return { mustStop: mayStop(replica), error: this.#errorOf(id, comparison, true) };
     }
     const [first] = differing;
     const possibleAllies = voters.length - differing.length + (isVoter(replica, replica.raftId) ? 1 : 0);
-    return first === undefined || isMajority(possibleAllies) ? undefined : verdictOf(...first, false);
+    if (first === undefined || isMajority(possibleAllies)) return undefined;
+    return { mustStop: false, error: this.#errorOf(...first, false) };
+  }
+
+  #errorOf(id: string, { agreedIndex, differingIndex: index }: Comparison, isOutvoted: boolean): RaftError {
+    const isFirst = this.#isExact && agreedIndex + 1 === index;
+    const since = `since command ${index}${isFirst ? '' : ' or an earlier one'}`;
+    const message = isOutvoted
+      ? `${DIVERGED} from that of the majority ${since}: ${CAUSES}. Correct it. ${REBUILD_NODE}`
+      : `${DIVERGED} from that of node ${id} ${since}, and no majority agrees: ${CAUSES}. ${CHOOSE_STATE}`;
+    return new RaftError('FLOTILLA_DIVERGED', message, { details: { index } });
   }
 
   /** A snapshot replaces the state, which voids all comparisons. */
@@ -123,15 +158,12 @@ export class DivergenceCheck {
   }
 }
 
-function verdictOf(
-  id: string,
-  { agreedIndex, differingIndex: index }: Comparison,
-  isOutvoted: boolean,
-): Verdict {
-  const since = `since command ${index}${agreedIndex + 1 === index ? '' : ' or an earlier one'}`;
-  const message = isOutvoted
-    ? `${DIVERGED} from that of the majority ${since}: ${CAUSES}. Correct it. ${REBUILD_NODE}`
-    : `${DIVERGED} from that of node ${id} ${since}, and no majority agrees: ${CAUSES}. Correct it and start all ` +
-      'nodes. If they still differ, open one at a time with an empty data directory, until a majority agrees';
-  return { isOutvoted, error: new RaftError('FLOTILLA_DIVERGED', message, { details: { index } }) };
+/**
+ * A joint configuration needs a majority of both the old and the new voters, so the loss of one node can block it for
+ * ever. A voter therefore keeps running until the change has ended. So does a learner, whose promotion may be in the log.
+ */
+function mayStop(replica: Replica): boolean {
+  const isSwapping =
+    machineOf(replica).roster.change !== undefined && replica.confState.learners.length === 0;
+  return isVoter(replica, replica.raftId) && !isSwapping;
 }

@@ -22,8 +22,8 @@ export class RaftError extends FlotillaError {
 }
 
 export const REBUILD_NODE: string =
-  'Check that a majority of the other nodes runs, move the data directory away and open the node again: it then ' +
-  'copies the state from them';
+  'If the other nodes serve without this one, move the data directory away and open the node with join: true. It then ' +
+  'copies the state from them. If they cannot serve, keep all directories, and use recoverRaft with the best one or a backup';
 
 /** Replaces the storage's advice for a store, which needs the command `flotilla`. */
 export function withNodeAdvice(message: string): string {

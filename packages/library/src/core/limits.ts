@@ -19,6 +19,8 @@ export const DEFAULT_TIMEOUT_MS = 10_000;
 export const libraryTuning: Partial<HostTuning> = {
   electionMs: 2_000,
   leaseEnabled: false,
+  // The application's code may have changed since the first entries, which would then compute another state.
+  learnersStartFromSnapshot: true,
   // A follower answers its callers from its own apply, so it must learn of each commit at once.
   noticeMs: 0,
   // Only many idle groups are worth quiescing.

@@ -11,6 +11,7 @@ import { type Guard, guardedPorts } from './guarded-ports.ts';
 import { BATCH_COMMANDS_MAX, COMMAND_BYTES_MAX, DEFAULT_TIMEOUT_MS, libraryTuning } from './limits.ts';
 import { Bootstrap } from './members/bootstrap.ts';
 import { MemberChanges } from './members/changes.ts';
+import { Promotion } from './members/promotion.ts';
 import { Reports } from './members/reports.ts';
 import { Transfers } from './members/transfers.ts';
 import { describeUnreachable } from './members/unreachable.ts';
@@ -56,7 +57,7 @@ export class NodeCore {
   readonly #options: CoreOptions;
   readonly #context: NodeContext;
   readonly #calls = new Set<Call>();
-  readonly #divergence = new DivergenceCheck();
+  readonly #divergence: DivergenceCheck;
   readonly #session: Session;
   readonly #reads: Reads;
   readonly #reports: Reports;
@@ -66,8 +67,6 @@ export class NodeCore {
   #clusterId: string;
   #ticks = 0;
   #loggedProblem: string | undefined;
-  /** Set while the replicas differ and none has a majority. */
-  #diverged: RaftError | undefined;
   /** Set by `close`. */
   #closeAtMs: number | undefined;
   #isStopped = false;
@@ -103,12 +102,18 @@ export class NodeCore {
       context,
       'initial' in options.machine ? MEMORY_BATCH_MAX : BATCH_COMMANDS_MAX,
     );
+    this.#divergence = new DivergenceCheck(!('initial' in options.machine));
     this.#reads = new Reads(context);
     this.#reports = new Reports(context, this.#divergence);
     this.#bootstrap = new Bootstrap(context, this.#reports, (clusterId, done) =>
       this.#adopt(clusterId, done),
     );
-    this.#changes = new MemberChanges(context, this.#session, this.#reports);
+    this.#changes = new MemberChanges(
+      context,
+      this.#session,
+      this.#reports,
+      new Promotion(this.#reports, this.#divergence),
+    );
     this.#transfers = new Transfers(context, this.#reads);
   }
 
@@ -213,7 +218,8 @@ export class NodeCore {
   }
 
   #openStateCall(timeoutMs: number, done: Done): Call {
-    if (this.#diverged !== undefined && !this.#isStopped) throw this.#diverged;
+    const { verdict } = this.#divergence;
+    if (verdict !== undefined && !this.#isStopped) throw verdict.error;
     return this.#openCall(timeoutMs, done);
   }
 
@@ -271,6 +277,8 @@ export class NodeCore {
     const failure = this.#checkReplica();
     const isDrained = this.#closeAtMs !== undefined && host.drain() && this.#calls.size === 0;
     if (failure !== undefined || isDrained || now() >= (this.#closeAtMs ?? Number.POSITIVE_INFINITY)) {
+      // The next start may run other code, which must not apply these commands again. Closing the storage awaits the flush.
+      if (failure === undefined) host.flushState();
       this.#stop(failure);
       return;
     }
@@ -297,12 +305,13 @@ export class NodeCore {
     if (replica === undefined || view === undefined) return undefined;
     if (isRemoved(view, replica.raftId)) {
       this.#changes.onRemoved();
-      const advice = 'To add it again, open it with an empty data directory';
+      const advice =
+        'To add it again, open it with an empty data directory and join: true, and call addMember';
       return new RaftError('FLOTILLA_REMOVED', `node ${id} was removed from its cluster. ${advice}`);
     }
-    const verdict = this.#divergence.check(replica);
-    this.#diverged = verdict?.error;
-    if (verdict?.isOutvoted !== true) return undefined;
+    this.#divergence.check(replica);
+    const { verdict } = this.#divergence;
+    if (verdict?.mustStop !== true) return undefined;
     // The mark keeps a restart from serving the state again.
     host.quarantine(replica, verdict.error.message);
     return verdict.error;
@@ -336,7 +345,7 @@ export class NodeCore {
     if (this.#isStopped) return this.#failure?.message;
     const { id, peerIds, ports } = this.#context;
     const replica = this.#context.replica();
-    if (this.#diverged !== undefined) return this.#diverged.message;
+    if (this.#divergence.verdict !== undefined) return this.#divergence.verdict.error.message;
     if (replica?.leaderStore() !== undefined) return this.#session.refusal;
     const needed = new Set(replica?.members.map(({ storeId }) => storeId) ?? peerIds);
     const missing = [...needed].filter((each) => each !== id && !ports.links.isUp(each));

@@ -85,6 +85,8 @@ export function sendAppend(core: Core, progress: Progress, evenIfEmpty: boolean)
   const previous = progress.next - 1;
   const previousTerm = log.term(previous);
   if (previousTerm === undefined) return sendSnapshot(core, progress);
+  if (previous === 0 && progress.isLearner && core.config.learnersStartFromSnapshot === true)
+    return sendSnapshot(core, progress);
   let entries: readonly Entry[] = NO_ENTRIES;
   // With a full window, send only empty appends, which detect lost in-flight messages.
   if (progress.state !== 'replicate' || !progress.inflights.full) {

@@ -43,6 +43,8 @@ export interface MemberDriverOptions {
   readonly command: (command: ChangeReport, done: () => void) => void;
   /** Whether a failed rebuild on this store may be reported now, which makes the controller order another. */
   readonly mayRestartRebuild: (gid: number) => boolean;
+  /** Whether the new replica of a change may become a voter. Called once its log has caught up. */
+  readonly mayPromote?: (leader: Replica, change: MemberChange) => boolean;
 }
 
 /** Executes the membership changes in the config for all groups that this store leads. */
@@ -100,8 +102,8 @@ export class MemberDriver {
   }
 
   #advance(replica: Replica, record: Group, change: MemberChange): void {
-    const { host, log, now } = this.#options;
-    const step = stepOf(replica, change, this.#probes.get(record.gid));
+    const { host, log, now, mayPromote } = this.#options;
+    const step = stepOf(replica, change, this.#probes.get(record.gid), mayPromote);
     switch (step.kind) {
       case 'wait':
         return;
@@ -137,13 +139,18 @@ export class MemberDriver {
 
 type ReportKind = Extract<MemberStep, { kind: 'report' }>['command'] | 'membersFailed';
 
-function stepOf(replica: Replica, change: MemberChange, probe: Probe | undefined): MemberStep {
+function stepOf(
+  replica: Replica,
+  change: MemberChange,
+  probe: Probe | undefined,
+  mayPromote: MemberDriverOptions['mayPromote'],
+): MemberStep {
   const { progress, pendingConfIndex, transferee } = replica.raft.status();
   return nextMemberStep(change, {
     leaderId: replica.raftId,
     state: replica.membership.state,
     isPending: pendingConfIndex > replica.applied.index || transferee !== 0,
-    keepsUp: (match) => replica.trail.keepsUp(match),
+    keepsUp: (match) => replica.trail.keepsUp(match) && mayPromote?.(replica, change) !== false,
     progress: progress.get(change.add.raftId),
     responsive:
       probe?.changeId === change.id

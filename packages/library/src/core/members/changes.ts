@@ -8,8 +8,9 @@ import type { MemberRequest } from '../formats.ts';
 import { DEFAULT_TIMEOUT_MS } from '../limits.ts';
 import type { Session } from '../proposals/session.ts';
 import type { MemberAnswer } from '../state/roster.ts';
+import type { Promotion } from './promotion.ts';
 import type { Reports } from './reports.ts';
-import { describeUnreachable } from './unreachable.ts';
+import { describeUnreachable, hasFailed } from './unreachable.ts';
 
 /** A change that has been unable to proceed for this long yields to another request. */
 const STALLED_MS = 10_000;
@@ -32,13 +33,17 @@ export class MemberChanges {
   readonly #context: NodeContext;
   readonly #session: Session;
   readonly #reports: Reports;
+  readonly #promotion: Promotion;
   readonly #driver: MemberDriver;
   #operations: Operation[] = [];
   /** The pending change, and when it was last able to proceed. */
   #watched = { changeId: 0, activeAtMs: 0 };
   #addressVersion = 0;
+  /** The last learner for which the state was flushed. */
+  #flushedFor = 0;
 
-  constructor(context: NodeContext, session: Session, reports: Reports) {
+  constructor(context: NodeContext, session: Session, reports: Reports, promotion: Promotion) {
+    this.#promotion = promotion;
     this.#context = context;
     this.#session = session;
     this.#reports = reports;
@@ -55,6 +60,7 @@ export class MemberChanges {
       },
       command: ({ kind, id }) => this.#notify(kind === 'membersFailed' ? 'cancel' : 'finish', id),
       mayRestartRebuild: () => true,
+      mayPromote: (leader, change) => promotion.isAllowed(leader, change),
     });
   }
 
@@ -87,7 +93,10 @@ export class MemberChanges {
     if (replica === undefined) return;
     this.#driver.tick();
     this.#watchChange(replica);
-    if (replica.isServing) this.#replaceEmptyMembers(replica);
+    if (replica.isServing) {
+      this.#replaceEmptyMembers(replica);
+      this.#prepareSnapshot(replica);
+    }
     for (const operation of this.#operations) if (!operation.isAsking) this.#advance(replica, operation);
   }
 
@@ -100,12 +109,24 @@ export class MemberChanges {
     const { change } = machineOf(replica).roster;
     if (change === undefined) return;
     const incoming = incomingReplica(change);
-    const isPresent =
+    const isActive =
       incoming !== undefined &&
+      !this.#promotion.isBlocked(incoming.storeId) &&
       (incoming.raftId === replica.raftId ||
         incoming.raftId === this.#reports.received.get(incoming.storeId)?.replica?.raftId);
-    if (isPresent || change.id !== this.#watched.changeId)
+    if (isActive || change.id !== this.#watched.changeId)
       this.#watched = { changeId: change.id, activeAtMs: this.#context.now() };
+  }
+
+  /** A snapshot comes from the durable state and must list its receiver. The next regular flush may be seconds away. */
+  #prepareSnapshot({
+    confState: {
+      learners: [learner],
+    },
+  }: Replica): void {
+    if (learner === undefined || learner === this.#flushedFor) return;
+    this.#flushedFor = learner;
+    this.#context.host.flushState();
   }
 
   /** Starts the replacement of each member that has returned with an empty directory. */
@@ -131,12 +152,25 @@ export class MemberChanges {
       const isStalled = this.#context.now() - this.#watched.activeAtMs > STALLED_MS;
       if (awaited.kind === 'busy' && isStalled && !change.cancelling)
         this.#ask(operation, { kind: 'cancel', changeId: change.id });
+      else if (awaited.kind === 'pending' && operation.kind === 'add') this.#checkAddition(operation);
     } else if (awaited?.kind === 'pending') {
       this.#conclude(replica, operation);
     } else {
       const request = this.#requestOf(operation);
       if (request !== undefined) this.#ask(operation, request);
     }
+  }
+
+  /** Ends a call that would wait in vain. Its change continues if the node is corrected. */
+  #checkAddition({ id, call }: Operation): void {
+    const { links } = this.#context.ports;
+    let why: string;
+    if (this.#promotion.isBlocked(id))
+      why = `node ${id}, because the states of the nodes differ: see status().problem on each`;
+    else if (hasFailed(links, id))
+      why = `${describeUnreachable(links, id)}: correct that node and open it again`;
+    else return;
+    call.reject(new RaftError('FLOTILLA_MEMBERSHIP', `cannot add ${why}`, { outcome: 'unknown' }));
   }
 
   /** Reports the result of the operation's change, which has ended. */
@@ -165,7 +199,7 @@ export class MemberChanges {
       return { kind, id, incarnation: report.incarnation, isEmpty: report.replica === undefined };
     }
     if (now() - operation.seenAtMs < DEFAULT_TIMEOUT_MS) return undefined;
-    const advice = 'open it first, with an empty data directory and a member among its peers';
+    const advice = 'open it first, with an empty data directory, join: true and a member among its peers';
     const message = `cannot add ${describeUnreachable(ports.links, id)}: ${advice}`;
     call.reject(new RaftError('FLOTILLA_MEMBERSHIP', message, { outcome: call.outcome }));
     return undefined;

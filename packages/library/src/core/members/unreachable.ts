@@ -10,3 +10,8 @@ export function describeUnreachable(links: PeerLinks, id: string): string {
       : peer?.trouble || 'no answer';
   return `node ${id} at ${peer?.address ?? 'an unknown address'} (${why})`;
 }
+
+/** Whether the node has stopped by itself, and has sent its reason. */
+export function hasFailed(links: PeerLinks, id: string): boolean {
+  return links.peers().some(({ storeId, trouble }) => storeId === id && trouble.startsWith('it stopped: '));
+}
