@@ -23,6 +23,7 @@ export default {
     'test/compat/consumers/*.ts': ['exports'],
     // Applications import the published libraries.
     'packages/{client,library,testkit}/src/index.ts': ['exports', 'types'],
+    'packages/library/src/{api,machine-api}.ts': ['types'],
     'packages/client/src/otel.ts': ['types'],
     // Knip resolves imports of these to the compiler's output, and finds sources only under src/.
     'packages/*/contract/{index,deprecated}.ts': ['exports', 'types'],

@@ -2,10 +2,10 @@ import { Prng, VirtualTime, Xxh64 } from '@flotilla/base';
 import {
   type AnyMachine,
   type ApplyContext,
+  type AssembledNode,
   assembleNode,
   type NodeSettings,
   type RaftError,
-  type RaftNode,
   type State,
 } from '@flotilla/library/assemble';
 import type { Timers } from '@flotilla/ports';
@@ -51,7 +51,7 @@ export class TestNode {
   freeBytes = 100 * GIB;
   log!: MemoryLogStore;
   state!: MemoryStateStore;
-  node!: RaftNode<unknown, unknown, unknown>;
+  node!: AssembledNode['node'];
   closed!: Tracked<void>;
   readonly #cluster: TestCluster;
   #clusterId = '';

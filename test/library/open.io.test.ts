@@ -222,3 +222,37 @@ test('a command that has failed stays failed after close and a fix of apply', as
     expect(await fixed.propose({ seat, user: 'u2' }, patient)).toBe('booked');
   }
 });
+
+test('members that are opened without peers keep their addresses', async () => {
+  const peers = await peersOf('a', 'b');
+  const root = temporaryDirectory();
+  for (const more of [{ peers }, {}, { electionMs: 601 }]) {
+    const open = (id: string) =>
+      openRaft({ id, dataDir: join(root, id), applyVersion: 1, apply: book, ...more });
+    await using a = await open('a');
+    await using b = await open('b');
+    await Promise.all([a.ready(patient), b.ready(patient)]);
+    expect(b.status().members.map(({ id, address }) => [id, address])).toEqual(Object.entries(peers));
+  }
+});
+
+test('a running node changes its certificate and CA, and refuses unsuitable ones', async () => {
+  const [former, next] = [await Authority.make(), await Authority.make('another one')];
+  const peers = await peersOf('a', 'b');
+  const tlsOf = async (issuer: Authority, name: string) => ({
+    ca: issuer.ca,
+    ...(await issuer.issue([`flotilla://${name}`])),
+  });
+  const open = async (id: string, issuer: Authority) => {
+    const tls = await tlsOf(issuer, `seats/store/${id}`);
+    return openRaft({ id, peers, tls, dataDir: temporaryDirectory(), applyVersion: 1, apply: book });
+  };
+  await using a = await open('a', former);
+  a.setTls(await tlsOf(next, 'seats/store/a'));
+  await expect(tlsOf(next, 'seats/store/b').then(a.setTls)).rejects.toThrow('flotilla://seats/store/a');
+  await expect(tlsOf(next, 'other/store/a').then(a.setTls)).rejects.toThrow('use one for seats');
+  await using b = await open('b', next);
+  expect(await b.propose({ seat: '1A', user: 'u1' }, patient)).toBe('booked');
+  await a.close();
+  expect(a.metrics()).toMatchObject({ hasLeader: 0, connectedVoters: 1 });
+});

@@ -13,10 +13,21 @@ export interface NodeOptions<Command = unknown, Result = unknown> {
   /**
    * The `host:port` of each node by ID, including this one. Empty nodes with the same IDs here form a cluster once all
    * are connected. An empty node that finds a cluster waits for `addMember`, or replaces the member with its ID.
-   * Afterwards the list only supplies addresses. Without it, the node forms a cluster of one.
+   * Afterwards the list only supplies addresses. Without it, an empty node forms a cluster of one, and a member keeps its
+   * address.
    */
   readonly peers?: Readonly<Record<string, string>> | undefined;
-  /** The `host:port` to listen on. Default: this node's address in `peers`. Without both, it opens no port. */
+  /**
+   * Keeps an empty node from forming a new cluster, alone or with others. Set it on each node that you add or rebuild, and
+   * on all members once the cluster exists.
+   */
+  readonly join?: boolean | undefined;
+  /**
+   * How long a follower waits for a silent leader, from 600 to 60,000 ms. Raise it on all nodes if the application
+   * blocks the event loop for over half of it. Default: 2,000.
+   */
+  readonly electionMs?: number | undefined;
+  /** The `host:port` to listen on. Default: this node's address in `peers`. Without both, a single node opens no port. */
   readonly listen?: string | undefined;
   /** PEM texts for mutual TLS. The certificate names the node as a store's does: `flotilla://CLUSTER/store/ID`. */
   readonly tls?: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
@@ -45,16 +56,26 @@ export interface NodeOptions<Command = unknown, Result = unknown> {
 export interface CallOptions {
   /** Default: 10 seconds, and 10 minutes for `addMember`. */
   readonly timeoutMs?: number | undefined;
+  /** Ends the wait with a `FlotillaError` of code `FLOTILLA_ABORTED`. Its `outcome` says whether the call may still take effect. */
+  readonly signal?: AbortSignal | undefined;
 }
 
-/** @public */
+export interface ReadOptions extends CallOptions {
+  /**
+   * Reads this node's state without asking the others, so it works without a majority and while the states differ. The
+   * state may be of any age, and older than before a restart. A new node waits until it has copied the state.
+   */
+  readonly stale?: boolean | undefined;
+}
+
+/** A member, as one node knows it. */
 export interface MemberStatus {
   readonly id: string;
   /** Undefined until this node has learned it. */
   readonly address: string | undefined;
   /** False while the member catches up. */
   readonly isVoter: boolean;
-  /** Whether this node has a connection to it. True for the node itself. */
+  /** Whether this node has a connection to it. True for the node itself, and false for a member that has lost its data. */
   readonly isConnected: boolean;
 }
 
@@ -68,7 +89,7 @@ export interface NodeStatus {
   /** The index of the last command that this node has applied. */
   readonly appliedIndex: number;
   readonly members: readonly MemberStatus[];
-  /** Why the node cannot serve calls, and what to do; undefined if it knows no reason. */
+  /** Why the node cannot serve calls or its answers cannot be trusted, and what to do; undefined if it knows no reason. */
   readonly problem: string | undefined;
 }
 
@@ -80,7 +101,7 @@ export interface RaftNode<Command, Result, View> extends AsyncDisposable {
    */
   propose(command: Command, options?: CallOptions): Promise<Result>;
   /** Runs a synchronous query on a state that includes every command that completed before the call. */
-  read<Answer>(query: (state: View) => Answer, options?: CallOptions): Promise<Answer>;
+  read<Answer>(query: (state: View) => Answer, options?: ReadOptions): Promise<Answer>;
   /**
    * Adds a running, empty node, and resolves once it has caught up and votes. A cluster has at most 7 members. This
    * node's `peers` must list another node.
@@ -95,6 +116,74 @@ export interface RaftNode<Command, Result, View> extends AsyncDisposable {
   close(): Promise<void>;
   /** Resolves after `close`. Rejects, once everything is released, if the node has stopped by itself. */
   readonly closed: Promise<void>;
+}
+
+/** A member, with its progress. */
+export interface MemberProgress extends MemberStatus {
+  /**
+   * By how many commands it trails the most advanced member; undefined without a connection. Members report five times
+   * per second, so it is above 0 under load.
+   */
+  readonly lag: number | undefined;
+}
+
+/** The status of a {@link RaftService}. */
+export interface ServiceStatus extends NodeStatus {
+  /** Undefined until the node belongs to a cluster. */
+  readonly clusterId: string | undefined;
+  readonly members: readonly MemberProgress[];
+  /** The change of the members that is in progress. A rebuild adds and removes the same ID. */
+  readonly change: { readonly adding: string | undefined; readonly removing: string | undefined } | undefined;
+  /** Lasting conditions that need attention although the node serves, each with its remedy. */
+  readonly warnings: readonly string[];
+}
+
+/** Measurements of one node. Those that end in `Total` count from `openRaft`; the others are current values. */
+export interface NodeMetrics {
+  /** 1 or 0. */
+  readonly isLeader: number;
+  /** 1 if the node knows a leader, otherwise 0. */
+  readonly hasLeader: number;
+  /** 1 if `status().problem` is set, otherwise 0. */
+  readonly hasProblem: number;
+  /** The length of `status().warnings`. */
+  readonly warnings: number;
+  readonly term: number;
+  readonly appliedIndex: number;
+  readonly voters: number;
+  /** Includes this node, if it votes. */
+  readonly connectedVoters: number;
+  /** The calls that wait on this node. */
+  readonly openCalls: number;
+  readonly diskFreeBytes: number;
+  /** The calls of `propose` that this node has accepted. */
+  readonly proposalsTotal: number;
+  /** The calls of `read` that this node has accepted. */
+  readonly readsTotal: number;
+  readonly timeoutsTotal: number;
+  readonly leaderChangesTotal: number;
+  readonly applyMsTotal: number;
+  readonly logSyncsTotal: number;
+  readonly logSyncMsTotal: number;
+  readonly snapshotsSentTotal: number;
+  readonly snapshotsInstalledTotal: number;
+  readonly snapshotsFailedTotal: number;
+}
+
+/**
+ * A node with the methods that operate it. Every node has them, but `openRaft` is declared to return this type only for a
+ * machine with an `applyVersion`, because programs may implement {@link RaftNode} themselves.
+ */
+export interface RaftService<Command, Result, View> extends RaftNode<Command, Result, View> {
+  /**
+   * Resolves once this node votes, reaches a majority and has applied all commands that completed before the call.
+   * During a rolling restart, the next node may then stop.
+   */
+  ready(options?: CallOptions): Promise<void>;
+  status(): ServiceStatus;
+  metrics(): NodeMetrics;
+  /** Uses another certificate and CA for new connections. If they are invalid, it throws and keeps the current ones. */
+  setTls(tls: { readonly ca: string; readonly cert: string; readonly key: string }): void;
 }
 
 /**

@@ -1,13 +1,14 @@
-import { parseStoreId, UsageError } from '@flotilla/base';
+import { parseStoreId } from '@flotilla/base';
 import type { HostPorts, HostTuning } from '@flotilla/host';
 import type { Compressor, Network, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { PeerMesh, type PeerMeshOptions, parseAddress } from '@flotilla/transport';
 import { libraryProtocol } from '@flotilla/wire';
-import type { CallOptions, NodeOptions, RaftNode } from './api.ts';
+import type { NodeOptions, RaftService } from './api.ts';
 import { Callbacks } from './callbacks.ts';
-import type { Done } from './core/calls.ts';
-import { DEFAULT_TIMEOUT_MS, STORAGE_FORMAT } from './core/limits.ts';
+import { STORAGE_FORMAT } from './core/limits.ts';
 import { type AnyMachine, NodeCore } from './core/node-core.ts';
+import { NO_ADDRESS } from './own-address.ts';
+import { promisedCall } from './promised-call.ts';
 
 /** Builds a node from ports. It loads no native module, and is deterministic if the ports are. */
 
@@ -33,16 +34,18 @@ export interface NodePorts
   release(): Promise<void>;
 }
 
-export interface NodeSettings extends Pick<NodeOptions, 'onApplied' | 'onLeader'> {
+export interface NodeSettings extends Pick<NodeOptions, 'join' | 'onApplied' | 'onLeader'> {
   readonly id: string;
   /** Includes this node, unless it has no port. */
   readonly peers: Readonly<Record<string, string>>;
   readonly machine: AnyMachine;
+  /** Returns further warnings for the node's status. */
+  readonly warnings?: (() => readonly string[]) | undefined;
   readonly tuning?: Partial<HostTuning> | undefined;
 }
 
 export interface AssembledNode {
-  readonly node: RaftNode<unknown, unknown, unknown>;
+  readonly node: Omit<RaftService<unknown, unknown, unknown>, 'setTls'>;
   readonly start: () => void;
   readonly accept: (socket: Socket, path: SocketPath) => SocketHandler | undefined;
   /** Stops the node at once. Its open calls and `closed` reject. */
@@ -50,7 +53,7 @@ export interface AssembledNode {
 }
 
 export function assembleNode(ports: NodePorts, settings: NodeSettings): AssembledNode {
-  const { id, peers, machine, tuning } = settings;
+  const { id, peers, machine, tuning, join = false, warnings = (): readonly string[] => [] } = settings;
   const { incarnation, clusterId } = ports;
   let settleClosed: (outcome: Promise<void>) => void;
   const closed = new Promise<void>((resolve) => {
@@ -63,7 +66,7 @@ export function assembleNode(ports: NodePorts, settings: NodeSettings): Assemble
     ...ports,
     identity: { storeId: id, incarnation },
     // A node without a port never sends its address.
-    address: peers[id] ?? 'localhost:0',
+    address: peers[id] ?? NO_ADDRESS,
     seeds: Object.values(peers).filter((address) => address !== peers[id]),
     formats: [STORAGE_FORMAT, STORAGE_FORMAT],
     protocol: libraryProtocol,
@@ -76,7 +79,9 @@ export function assembleNode(ports: NodePorts, settings: NodeSettings): Assemble
       incarnation,
       clusterId,
       peers,
+      join,
       machine,
+      warnings,
       tuning,
       onApplied: callbacks.onApplied,
       onLeadership: (leads) => callbacks.onLeadership(leads),
@@ -100,18 +105,26 @@ export function assembleNode(ports: NodePorts, settings: NodeSettings): Assemble
     return released;
   };
   const node: AssembledNode['node'] = {
-    propose: (command, options) => call(options, (ms, done) => core.propose(command, ms, done)),
-    read: (query, options) => call(options, (ms, done) => core.read(query, ms, done)),
+    propose: (command, options) => promisedCall(core, options, (call) => core.propose(command, call)),
+    read: (query, options) =>
+      promisedCall(core, options, (call) => core.read(query, options?.stale === true, call)),
+    ready: (options) => promisedCall(core, options, (call) => core.ready(call)),
     addMember: (member, address, options) =>
-      call({ timeoutMs: options?.timeoutMs ?? ADD_MEMBER_TIMEOUT_MS }, (ms, done) => {
-        parseAddress(address);
-        core.addMember(parseStoreId(member), address, ms, done);
-      }),
+      promisedCall(
+        core,
+        options,
+        (call) => {
+          parseAddress(address);
+          core.addMember(parseStoreId(member), address, call);
+        },
+        ADD_MEMBER_TIMEOUT_MS,
+      ),
     removeMember: (member, options) =>
-      call(options, (ms, done) => core.removeMember(parseStoreId(member), ms, done)),
+      promisedCall(core, options, (call) => core.removeMember(parseStoreId(member), call)),
     transferLeadership: (member, options) =>
-      call(options, (ms, done) => core.transferLeadership(parseStoreId(member), ms, done)),
+      promisedCall(core, options, (call) => core.transferLeadership(parseStoreId(member), call)),
     status: () => core.status(),
+    metrics: () => core.metrics(),
     close,
     closed,
     [Symbol.asyncDispose]: close,
@@ -125,16 +138,4 @@ export function assembleNode(ports: NodePorts, settings: NodeSettings): Assemble
     accept: (socket, path) => (path === '/peer' ? mesh.acceptPeer(socket) : undefined),
     fail: (reason) => core.fail(reason),
   };
-}
-
-function call<T>(
-  options: CallOptions | undefined,
-  begin: (timeoutMs: number, done: Done) => void,
-): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const timeoutMs = options?.timeoutMs ?? DEFAULT_TIMEOUT_MS;
-    if (typeof timeoutMs !== 'number' || !(timeoutMs > 0))
-      throw new UsageError('timeoutMs must be a positive number');
-    begin(timeoutMs, (settled) => (settled.isOk ? resolve(settled.value as T) : reject(settled.cause)));
-  });
 }

@@ -10,6 +10,9 @@ test.each([
   [{ apply: async () => {} }, 'must be synchronous'],
   [{ snapshot: (): number => 0, restore: () => 0 }, 'needs initial'],
   [{ initial: () => 0, snapshot: (): number => 0 }, 'both snapshot and restore'],
+  [{ join: 'false' }, 'join must be a boolean'],
+  [{ electionMs: 599 }, 'from 600 to 60000'],
+  [{ electionMs: 60_001 }, 'from 600 to 60000'],
   [{ id: 1 }, 'id must be a string'],
   [{ log: { info: 0 } }, 'log must be a function'],
   [{ onApplied: true }, 'onApplied must be a function'],
@@ -34,7 +37,8 @@ test('a node listens on its address in peers, and beyond loopback only on reques
   expect(checkOptions(exposed)).toEqual({ id: 'a', listen: 'a.example:1' });
 });
 
-test('only Node.js 24 and later is accepted', () => {
+test('only a Node.js with Zstandard is accepted', () => {
+  expect(() => checkRuntime({ node: '22.15.0' })).not.toThrow();
   expect(() => checkRuntime({ node: '24.0.0' })).not.toThrow();
   expect(() => checkRuntime({ node: '22.11.0' })).toThrow('this is Node.js 22.11.0');
   expect(() => checkRuntime({ node: '24.3.0', bun: '1.3.0' })).toThrow('this is bun');

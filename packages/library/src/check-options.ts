@@ -5,14 +5,16 @@ import type { NodeOptions } from './api.ts';
 import { MEMBERS_MAX } from './core/limits.ts';
 import type { AnyMachine } from './core/node-core.ts';
 
-const NODE_VERSION_MIN = 24;
+const ELECTION_MS = { min: 600, max: 60_000 };
 const IMMEDIATE_WAIT_MS = 500;
 
 export function checkRuntime(versions: Readonly<Record<string, string | undefined>>): void {
   const other = ['bun', 'deno'].find((name) => name in versions);
-  if (other === undefined && Number.parseInt(versions.node ?? '', 10) >= NODE_VERSION_MIN) return;
+  const [major = 0, minor = 0] = (versions.node ?? '').split('.').map(Number);
+  // Zstandard, which compresses the traffic, came with 22.15.
+  if (other === undefined && (major >= 24 || (major === 22 && minor >= 15))) return;
   const found = other ?? `Node.js ${versions.node}`;
-  throw new UsageError(`flotilla/raft needs Node.js ${NODE_VERSION_MIN} or later, but this is ${found}`);
+  throw new UsageError(`flotilla/raft needs Node.js 22 (from 22.15), or 24 or later, but this is ${found}`);
 }
 
 /** Rejects if the global `setImmediate` does not call back, because the storage would wait for it for ever. */
@@ -35,7 +37,7 @@ export function checkOptions(options: NodeOptions & AnyMachine): { id: string; l
     throw new UsageError('dataDir is missing: name a directory for this node');
   checkMachine(options);
   checkTypes(options);
-  const { peers, tls, insecure } = options;
+  const { peers } = options;
   if (peers !== undefined && options.id === undefined)
     throw new UsageError('id is missing: say which of the peers this node is');
   const id = parseStoreId(options.id ?? 'node');
@@ -45,23 +47,39 @@ export function checkOptions(options: NodeOptions & AnyMachine): { id: string; l
   const { host } = parseAddress(listen);
   if (peers === undefined && isWildcard(host))
     throw new UsageError(`other nodes cannot dial ${listen}: give this node's address in peers`);
-  if (!isLoopback(host) && tls === undefined && insecure !== true) {
+  checkExposure(listen, options);
+  return { id, listen };
+}
+
+export function checkExposure(listen: string, { tls, insecure }: NodeOptions): void {
+  if (!isLoopback(parseAddress(listen).host) && tls === undefined && insecure !== true) {
     throw new UsageError(
       `anyone who reaches ${listen} could read and change the state: set tls, or set insecure on a trusted network`,
     );
   }
-  return { id, listen };
 }
 
 function checkTypes(options: NodeOptions): void {
-  const types = { id: 'string', log: 'function', onApplied: 'function', onLeader: 'function' } as const;
+  const types = {
+    id: 'string',
+    join: 'boolean',
+    log: 'function',
+    onApplied: 'function',
+    onLeader: 'function',
+  } as const;
   for (const [name, type] of Object.entries(types)) {
     const found = typeof options[name as keyof typeof types];
     if (found !== type && found !== 'undefined') throw new UsageError(`${name} must be a ${type}`);
   }
-  if (options.tls === undefined) return;
+  const { electionMs = ELECTION_MS.min, tls } = options;
+  if (!Number.isInteger(electionMs) || electionMs < ELECTION_MS.min || electionMs > ELECTION_MS.max)
+    throw new UsageError(`electionMs must be a whole number from ${ELECTION_MS.min} to ${ELECTION_MS.max}`);
+  if (tls !== undefined) checkTls(tls);
+}
+
+export function checkTls(tls: NodeOptions['tls']): void {
   for (const name of ['ca', 'cert', 'key'] as const) {
-    if (typeof options.tls?.[name] !== 'string')
+    if (typeof tls?.[name] !== 'string')
       throw new UsageError(`tls.${name} must be a PEM text: read its file with the encoding utf8`);
   }
 }

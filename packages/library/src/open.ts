@@ -1,29 +1,40 @@
-import { FlotillaError, fileProblemOf } from '@flotilla/base';
+import { FlotillaError, fileProblemOf, UsageError } from '@flotilla/base';
+import { type HostTuning, hostTuning } from '@flotilla/host';
 import type { Listener, LogSink } from '@flotilla/ports';
-import {
-  DirectoryMonitor,
-  openListener,
-  openStorage,
-  PeerFiles,
-  storeIdentity,
-} from '@flotilla/server/runtime';
+import { DirectoryMonitor, openListener, openStorage, PeerFiles } from '@flotilla/server/runtime';
 import { NodeClock, NodeRandom, WsNetwork, ZstdCompressor } from '@flotilla/transport';
-import type { MapMachine, MemoryMachine, NodeOptions, RaftNode, ReadonlyState } from './api.ts';
+import type {
+  MapMachine,
+  MemoryMachine,
+  NodeOptions,
+  RaftNode,
+  RaftService,
+  ReadonlyState,
+  VersionedMapMachine,
+  VersionedMemoryMachine,
+} from './api.ts';
 import { type AssembledNode, assembleNode } from './assemble.ts';
-import { checkOptions, checkRuntime, checkTimers } from './check-options.ts';
-import { RaftError, withNodeAdvice } from './core/errors.ts';
+import { NodeCertificate } from './certificate.ts';
+import { checkExposure, checkOptions, checkRuntime, checkTimers } from './check-options.ts';
+import { messageOf, RaftError, withNodeAdvice } from './core/errors.ts';
 import { STORAGE_FORMAT } from './core/limits.ts';
 import type { AnyMachine } from './core/node-core.ts';
+import { formerAddress } from './own-address.ts';
+import { checkUnknownOptions } from './unknown-options.ts';
 
-/**
- * Opens a node whose state is an object in memory. It resolves without waiting for the other nodes.
- */
+/** Opens a node whose state is an object in memory. It resolves without waiting for the other nodes. */
+export function openRaft<Command, Result, Memory, Snapshot = Memory>(
+  options: VersionedMemoryMachine<Command, Result, Memory, Snapshot> & NodeOptions<Command, Result>,
+): Promise<RaftService<Command, Result, Memory>>;
+/** Opens a node whose state is an ordered map on disk. It resolves without waiting for the other nodes. */
+export function openRaft<Command, Result, Value = unknown>(
+  options: VersionedMapMachine<Command, Result, Value> & NodeOptions<Command, Result>,
+): Promise<RaftService<Command, Result, ReadonlyState<Value>>>;
+/** Opens a node whose state is an object in memory, and whose machine has no `applyVersion`. */
 export function openRaft<Command, Result, Memory, Snapshot = Memory>(
   options: MemoryMachine<Command, Result, Memory, Snapshot> & NodeOptions<Command, Result>,
 ): Promise<RaftNode<Command, Result, Memory>>;
-/**
- * Opens a node whose state is an ordered map on disk. It resolves without waiting for the other nodes.
- */
+/** Opens a node whose state is an ordered map on disk, and whose machine has no `applyVersion`. */
 export function openRaft<Command, Result, Value = unknown>(
   options: MapMachine<Command, Result, Value> & NodeOptions<Command, Result>,
 ): Promise<RaftNode<Command, Result, ReadonlyState<Value>>>;
@@ -32,11 +43,12 @@ export async function openRaft(
 ): Promise<RaftNode<unknown, unknown, unknown>> {
   checkRuntime(process.versions);
   const { id, listen } = checkOptions(options);
+  const warnings = [...checkUnknownOptions(options)];
   await checkTimers();
   const log = sinkOf(options.log);
-  const identity = options.tls && storeIdentity(id, options.tls);
+  const certificate = options.tls && new NodeCertificate(id, options.tls);
   const network = new WsNetwork({
-    identity: identity && (() => identity),
+    identity: certificate?.identity,
     refuseClient: () => ({ status: 403, text: 'this is a node of flotilla/raft, not a store' }),
     onTurnedAway: (from, why) => log.log('warn', 'connection-refused', { from, why }),
   });
@@ -51,6 +63,9 @@ export async function openRaft(
   let listener: Listener | undefined;
   let files: PeerFiles | undefined;
   let identityStored: Promise<void> = Promise.resolve();
+  let address: string | undefined;
+  const listenOn = (at: string): Promise<Listener> =>
+    openListener(network, at, (socket, path) => assembled?.accept(socket, path));
   const release = async (): Promise<void> => {
     await new Promise<void>((resolve) => (listener === undefined ? resolve() : listener.close(resolve)));
     timers.stop();
@@ -61,15 +76,10 @@ export async function openRaft(
   try {
     // A crash may have come between the two writes of `storeClusterId`.
     if (directory.identity !== undefined) await directory.raiseFormat(STORAGE_FORMAT);
-    if (listen !== undefined)
-      listener = await openListener(network, listen, (socket, path) => assembled?.accept(socket, path));
-    const peers = { ...(listener && { [id]: listener.address }), ...options.peers };
-    files = new PeerFiles(
-      directory,
-      { storeId: id, incarnation, address: peers[id] ?? '' },
-      clock.wallMs(),
-      log,
-    );
+    if (listen !== undefined) listener = await listenOn(listen);
+    const given = options.peers?.[id] ?? listener?.address;
+    files = new PeerFiles(directory, { storeId: id, incarnation, address: given ?? '' }, clock.wallMs(), log);
+    address = given ?? formerAddress(id, files.meshOptions.addressBook);
     assembled = assembleNode(
       {
         ...files.meshOptions,
@@ -93,7 +103,16 @@ export async function openRaft(
         },
         release,
       },
-      { id, peers, machine: options, onApplied: options.onApplied, onLeader: options.onLeader },
+      {
+        id,
+        peers: options.peers ?? (address === undefined ? {} : { [id]: address }),
+        join: options.join,
+        tuning: tuningOf(options),
+        warnings: () => [...warnings, ...(certificate?.warnings(clock.wallMs()) ?? [])],
+        machine: options,
+        onApplied: options.onApplied,
+        onLeader: options.onLeader,
+      },
     );
     // Commits of this start must not count towards the previous one.
     await files.flushed();
@@ -104,14 +123,43 @@ export async function openRaft(
   const { node, start, fail } = assembled;
   new DirectoryMonitor({ storeId: id, health, timers, log, onFatal: fail });
   start();
+  // Only the opened state shows whether other members expect this node at its former address.
+  if (listener === undefined && address !== undefined && node.status().members.length > 1) {
+    try {
+      checkExposure(address, options);
+      listener = await listenOn(address);
+      if (node.status().role === 'closed') listener.close(() => {});
+    } catch (error) {
+      warnings.push(
+        `other members cannot dial this node, so open it with peers: ${reword(messageOf(error))}`,
+      );
+    }
+  }
   if (node.status().role === 'closed') await node.closed;
-  return node;
+  const service: RaftService<unknown, unknown, unknown> = {
+    ...node,
+    setTls(tls): void {
+      if (certificate === undefined)
+        throw new UsageError('this node does not use TLS: open all nodes with the option tls');
+      certificate.replace(tls);
+    },
+  };
+  return service;
+}
+
+/** The host counts its election timeout in heartbeats. */
+function tuningOf({ electionMs }: NodeOptions): Partial<HostTuning> {
+  const { heartbeatMs } = hostTuning;
+  return electionMs === undefined ? {} : { electionMs: Math.ceil(electionMs / heartbeatMs) * heartbeatMs };
+}
+
+function reword(text: string): string {
+  return withNodeAdvice(text).replace('--listen', 'listen or peers');
 }
 
 /** The storage and the listener word their errors for a store, and leave those of the file system to its command. */
 function rethrowWithRemedy(error: unknown): never {
   if (error instanceof FlotillaError) {
-    const reword = (text: string): string => withNodeAdvice(text).replace('--listen', 'listen or peers');
     throw Object.assign(error, { message: reword(error.message), stack: reword(error.stack ?? '') });
   }
   const problem = fileProblemOf(error);

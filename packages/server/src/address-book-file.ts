@@ -1,7 +1,7 @@
 import { closeSync, fsyncSync, openSync, renameSync, writeSync } from 'node:fs';
 import { open, rename } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { DecodeError, type StoreId } from '@flotilla/base';
+import { DecodeError } from '@flotilla/base';
 import { decodeFile } from '@flotilla/storage';
 import { type AddressEntry, readAddressBook, writeAddressBook } from '@flotilla/wire';
 import { decodeChecksummed, encodeChecksummed } from './datadir/checksummed.ts';
@@ -40,14 +40,16 @@ export class AddressBookFile {
   #waiting: Uint8Array | undefined;
   #writing: Promise<void> | undefined;
 
-  constructor(directory: string, own: Omit<AddressEntry, 'version'>, wallMs: number) {
+  /** If the address is empty, the entry keeps that of the previous run. */
+  constructor(directory: string, given: Omit<AddressEntry, 'version'>, wallMs: number) {
     this.#path = join(directory, FILE);
     const { entries, corruption } = readBook(this.#path);
     this.corruption = corruption;
-    const before = ownVersion(entries, own.storeId);
+    const before = entries.find(({ storeId }) => storeId === given.storeId);
+    const own = { ...given, address: given.address || (before?.address ?? '') };
     // Unix time covers a lost counter. Peers keep the highest version, so restarting at 1 would hide a new
     // address from them.
-    this.ownVersion = Math.max(before + 1, Math.floor(wallMs / 1_000));
+    this.ownVersion = Math.max((before?.version ?? 0) + 1, Math.floor(wallMs / 1_000));
     const others = entries.filter(({ storeId }) => storeId !== own.storeId);
     this.entries = [...others, { ...own, version: this.ownVersion - 1 }];
     try {
@@ -107,10 +109,6 @@ export class AddressBookFile {
     }
     await rename(temporary, this.#path);
   }
-}
-
-function ownVersion(entries: readonly AddressEntry[], storeId: StoreId): number {
-  return entries.find((entry) => entry.storeId === storeId)?.version ?? 0;
 }
 
 function readBook(path: string): { entries: readonly AddressEntry[]; corruption: string | undefined } {

@@ -13,6 +13,8 @@ export interface NodeContext {
   readonly incarnation: string;
   /** The sorted IDs of the option `peers`. Empty if the node has no port. */
   readonly peerIds: readonly string[];
+  /** False if the node has the option `join`. */
+  readonly mayFound: boolean;
   readonly ports: HostPorts;
   readonly host: Host;
   readonly now: () => number;

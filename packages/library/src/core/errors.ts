@@ -21,6 +21,22 @@ export class RaftError extends FlotillaError {
   }
 }
 
+/** Not a `RaftError`, because programs may switch exhaustively over the codes of that class. */
+export class AbortedError extends FlotillaError {
+  override readonly code = 'FLOTILLA_ABORTED';
+  override readonly retry: Retry = 'never';
+  override readonly outcome: Outcome;
+
+  constructor(outcome: Outcome, cause: unknown) {
+    super(`the call was aborted by its signal and ${effectOf(outcome)}`, {}, { cause });
+    this.outcome = outcome;
+  }
+}
+
+export function effectOf(outcome: Outcome): string {
+  return outcome === 'unknown' ? 'may still take effect' : 'had no effect';
+}
+
 export const REBUILD_NODE: string =
   'If the other nodes serve without this one, move the data directory away and open the node with join: true. It then ' +
   'copies the state from them. If they cannot serve, keep all directories, and use recoverRaft with the best one or a backup';

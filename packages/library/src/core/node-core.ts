@@ -1,20 +1,21 @@
 import { UsageError, utf8Decode, utf8Encode } from '@flotilla/base';
-import { Host, type HostPorts, type HostTuning, isWaitingForUpgrade, type Replica } from '@flotilla/host';
+import { Host, type HostPorts, type HostTuning, isWaitingForUpgrade } from '@flotilla/host';
 import { Lane } from '@flotilla/ports';
-import type { MapMachine, MemoryMachine, NodeStatus } from '../api.ts';
+import type { MapMachine, MemoryMachine, NodeMetrics, ServiceStatus } from '../api.ts';
 import { Call, type Done } from './calls.ts';
-import { GROUP, isVoter, machineOf, type NodeContext } from './context.ts';
+import { GROUP, type NodeContext } from './context.ts';
 import { DIVERGED, DivergenceCheck } from './divergence.ts';
-import { checkSize, messageOf, RaftError, REBUILD_NODE, withNodeAdvice } from './errors.ts';
+import { checkSize, effectOf, messageOf, RaftError, REBUILD_NODE, withNodeAdvice } from './errors.ts';
 import { entryMessage, LibraryFrame } from './formats.ts';
 import { type Guard, guardedPorts } from './guarded-ports.ts';
+import { Health } from './health.ts';
 import { BATCH_COMMANDS_MAX, COMMAND_BYTES_MAX, DEFAULT_TIMEOUT_MS, libraryTuning } from './limits.ts';
 import { Bootstrap } from './members/bootstrap.ts';
 import { MemberChanges } from './members/changes.ts';
 import { Promotion } from './members/promotion.ts';
 import { Reports } from './members/reports.ts';
 import { Transfers } from './members/transfers.ts';
-import { describeUnreachable } from './members/unreachable.ts';
+import { metricsOf } from './metrics.ts';
 import { isAllowedOnFullDisk, proposeEntry } from './proposals/leader.ts';
 import { Session } from './proposals/session.ts';
 import { Reads } from './reads.ts';
@@ -42,7 +43,10 @@ export interface CoreOptions {
   readonly clusterId: string;
   /** Includes this node, unless it has no port. */
   readonly peers: Readonly<Record<string, string>>;
+  readonly join: boolean;
   readonly machine: AnyMachine;
+  /** Returns the warnings about the node's options and certificate. */
+  readonly warnings: () => readonly string[];
   readonly tuning: Partial<HostTuning> | undefined;
   /** Stores the cluster ID durably, and then calls back. */
   readonly onClusterId: (clusterId: string, done: () => void) => void;
@@ -64,9 +68,10 @@ export class NodeCore {
   readonly #bootstrap: Bootstrap;
   readonly #changes: MemberChanges;
   readonly #transfers: Transfers;
+  readonly #health: Health;
+  readonly #counts = { proposalsTotal: 0, readsTotal: 0, timeoutsTotal: 0 };
   #clusterId: string;
   #ticks = 0;
-  #loggedProblem: string | undefined;
   /** Set by `close`. */
   #closeAtMs: number | undefined;
   #isStopped = false;
@@ -90,6 +95,7 @@ export class NodeCore {
       id: options.id,
       incarnation: options.incarnation,
       peerIds: Object.keys(options.peers).sort(),
+      mayFound: !options.join,
       ports,
       host,
       now: () => ports.clock.monoMs(),
@@ -115,6 +121,13 @@ export class NodeCore {
       new Promotion(this.#reports, this.#divergence),
     );
     this.#transfers = new Transfers(context, this.#reads);
+    this.#health = new Health(context, {
+      reports: this.#reports,
+      bootstrap: this.#bootstrap,
+      divergence: this.#divergence,
+      session: this.#session,
+      warnings: options.warnings,
+    });
   }
 
   start(): void {
@@ -128,51 +141,63 @@ export class NodeCore {
     })();
   }
 
-  // Each of these calls throws if it cannot begin.
+  /** Throws if the node accepts no calls. */
+  openCall(timeoutMs: number, done: Done): Call {
+    if (this.#isStopped || this.#closeAtMs !== undefined) throw this.#closedError();
+    if (this.#calls.size >= CALLS_MAX)
+      throw new RaftError('FLOTILLA_OVERLOADED', `${CALLS_MAX} calls wait on this node: try again later`);
+    return new Call(this.#calls, this.#context.now() + timeoutMs, done);
+  }
 
-  propose(command: unknown, timeoutMs: number, done: Done): void {
+  // Each of these methods throws if its call cannot begin.
+
+  propose(command: unknown, call: Call): void {
     const encoded = encodeValue(command);
     checkSize('a command', encoded.length, COMMAND_BYTES_MAX);
-    this.#session.submit(encoded, this.#openStateCall(timeoutMs, done));
+    this.#checkAgreement();
+    this.#counts.proposalsTotal++;
+    this.#session.submit(encoded, call);
   }
 
-  read(query: (state: unknown) => unknown, timeoutMs: number, done: Done): void {
-    this.#reads.submit(query, this.#openStateCall(timeoutMs, done));
+  read(query: (state: unknown) => unknown, isStale: boolean, call: Call): void {
+    if (!isStale) this.#checkAgreement();
+    this.#counts.readsTotal++;
+    if (isStale) this.#reads.submitStale(query, call);
+    else this.#reads.submit(query, call);
   }
 
-  addMember(id: string, address: string, timeoutMs: number, done: Done): void {
+  ready(call: Call): void {
+    this.#reads.until(() => this.#health.isReady(), call);
+  }
+
+  addMember(id: string, address: string, call: Call): void {
     // After losing its disk, such a node would found a second cluster.
     if (this.#context.peerIds.length < 2)
       throw new UsageError(`this node has no peers: open it again with itself and ${id} in peers`);
-    this.#changes.add(id, address, this.#openCall(timeoutMs, done));
+    this.#changes.add(id, address, call);
   }
 
-  removeMember(id: string, timeoutMs: number, done: Done): void {
-    this.#changes.remove(id, this.#openCall(timeoutMs, done));
+  removeMember(id: string, call: Call): void {
+    this.#changes.remove(id, call);
   }
 
-  transferLeadership(id: string, timeoutMs: number, done: Done): void {
-    this.#transfers.submit(id, this.#openCall(timeoutMs, done));
+  transferLeadership(id: string, call: Call): void {
+    this.#transfers.submit(id, call);
   }
 
-  status(): NodeStatus {
-    const { id, ports } = this.#context;
-    const replica = this.#context.replica();
-    const members = [...new Set(replica?.members.map(({ storeId }) => storeId))].map((member) => ({
-      id: member,
-      address: this.#context.peerIds.length === 0 ? undefined : ports.links.addressOf(member),
-      isVoter: replica !== undefined && isVoter(replica, replica.membership.raftIdOn(member) ?? 0),
-      isConnected: member === id || (!this.#isStopped && ports.links.isUp(member)),
+  status(): ServiceStatus {
+    const status = this.#health.status();
+    if (!this.#isStopped) return status;
+    const members = status.members.map((each) => ({
+      ...each,
+      isConnected: each.id === status.id,
+      lag: undefined,
     }));
-    return {
-      id,
-      role: this.#isStopped ? 'closed' : roleOf(replica),
-      leader: this.#isStopped ? undefined : replica?.leaderStore(),
-      term: replica?.raft.term ?? 0,
-      appliedIndex: replica === undefined ? 0 : machineOf(replica).history.lastIndex,
-      members,
-      problem: this.#problem(),
-    };
+    return { ...status, role: 'closed', leader: undefined, members, problem: this.#failure?.message };
+  }
+
+  metrics(): NodeMetrics {
+    return metricsOf(this.#context, this.status(), { openCalls: this.#calls.size, ...this.#counts });
   }
 
   /** Refuses new calls, and stops once the open ones have finished and another node leads. */
@@ -217,17 +242,9 @@ export class NodeCore {
     });
   }
 
-  #openStateCall(timeoutMs: number, done: Done): Call {
+  #checkAgreement(): void {
     const { verdict } = this.#divergence;
-    if (verdict !== undefined && !this.#isStopped) throw verdict.error;
-    return this.#openCall(timeoutMs, done);
-  }
-
-  #openCall(timeoutMs: number, done: Done): Call {
-    if (this.#isStopped || this.#closeAtMs !== undefined) throw this.#closedError();
-    if (this.#calls.size >= CALLS_MAX)
-      throw new RaftError('FLOTILLA_OVERLOADED', `${CALLS_MAX} calls wait on this node: try again later`);
-    return new Call(this.#calls, this.#context.now() + timeoutMs, done);
+    if (verdict !== undefined) throw verdict.error;
   }
 
   #createMachine({ stateStore, hasher, log }: HostPorts, prefix: Uint8Array): LibraryMachine {
@@ -291,7 +308,9 @@ export class NodeCore {
     this.#reads.tick();
     this.#session.advance();
     if (++this.#ticks % REPORT_TICKS === 0) this.#reports.sendToAll();
-    if (this.#ticks % PROBLEM_TICKS === 0) this.#logProblem();
+    if (this.#ticks % PROBLEM_TICKS === 0) this.#health.logProblem();
+    // Unlike a problem, a warning is not expected during the first seconds.
+    if (this.#ticks % PROBLEM_TICKS === 1) this.#health.logWarnings();
   }
 
   /** Returns the reason why the node must stop, if there is one. */
@@ -312,19 +331,23 @@ export class NodeCore {
     this.#divergence.check(replica);
     const { verdict } = this.#divergence;
     if (verdict?.mustStop !== true) return undefined;
+    // An operator may still choose this state for a recovery, so it must be stored with its applied index.
+    replica.flush();
     // The mark keeps a restart from serving the state again.
     host.quarantine(replica, verdict.error.message);
     return verdict.error;
   }
 
-  /** Connects to the newest members, which a replica that is behind would not accept by itself. */
+  /**
+   * Connects to the newest members, which a replica that is behind would not accept by itself, and to the listed peers,
+   * which may belong to another cluster.
+   */
   #connect(): void {
     const { host, ports, peerIds } = this.#context;
     const view = this.#reports.newestView();
     const places = view === undefined ? [] : placesOf(view);
     host.learnMembers(GROUP, places);
-    const listed = this.#context.replica() === undefined ? peerIds : [];
-    ports.links.want([...listed, ...places.map(({ storeId }) => storeId), ...this.#changes.candidates]);
+    ports.links.want([...peerIds, ...places.map(({ storeId }) => storeId), ...this.#changes.candidates]);
   }
 
   #expireCalls(): void {
@@ -332,45 +355,17 @@ export class NodeCore {
     let problem: string | undefined;
     for (const call of this.#calls) {
       if (call.deadlineMs > nowMs) continue;
-      problem ??= this.#problem() ?? 'check the load and the connections of the nodes, or allow more time';
+      this.#counts.timeoutsTotal++;
+      problem ??=
+        this.#health.problem() ?? 'check the load and the connections of the nodes, or allow more time';
       const { outcome } = call;
-      const effect = outcome === 'unknown' ? 'may still take effect' : 'had no effect';
       call.reject(
-        new RaftError('FLOTILLA_TIMEOUT', `the call timed out and ${effect}: ${problem}`, { outcome }),
+        new RaftError('FLOTILLA_TIMEOUT', `the call timed out and ${effectOf(outcome)}: ${problem}`, {
+          outcome,
+        }),
       );
     }
   }
-
-  #problem(): string | undefined {
-    if (this.#isStopped) return this.#failure?.message;
-    const { id, peerIds, ports } = this.#context;
-    const replica = this.#context.replica();
-    if (this.#divergence.verdict !== undefined) return this.#divergence.verdict.error.message;
-    if (replica?.leaderStore() !== undefined) return this.#session.refusal;
-    const needed = new Set(replica?.members.map(({ storeId }) => storeId) ?? peerIds);
-    const missing = [...needed].filter((each) => each !== id && !ports.links.isUp(each));
-    const need =
-      replica === undefined
-        ? (this.#bootstrap.obstacle() ?? 'a new cluster forms once all its peers are connected')
-        : 'there is no leader, and an election needs a majority of the members';
-    return [
-      need,
-      ...missing.map((each) => `no connection to ${describeUnreachable(ports.links, each)}`),
-    ].join('; ');
-  }
-
-  #logProblem(): void {
-    const problem = this.#problem();
-    if (problem !== undefined && problem !== this.#loggedProblem)
-      this.#context.ports.log.log('warn', 'node-unavailable', { problem });
-    this.#loggedProblem = problem;
-  }
-}
-
-function roleOf(replica: Replica | undefined): NodeStatus['role'] {
-  if (replica === undefined || !isVoter(replica, replica.raftId)) return 'joining';
-  const { role } = replica.raft;
-  return role === 'pre-candidate' ? 'candidate' : role;
 }
 
 function brokenError(id: string, reason: string): RaftError {

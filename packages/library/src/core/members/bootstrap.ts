@@ -4,6 +4,9 @@ import { GROUP, type NodeContext } from '../context.ts';
 import { placesOf } from '../state/roster.ts';
 import type { Reports } from './reports.ts';
 
+const JOIN_ADVICE =
+  'check dataDir, and that peers lists a running member. Omit join only at the first start of a new cluster';
+
 /**
  * Creates the replica of a node that has none.
  *
@@ -43,12 +46,16 @@ export class Bootstrap {
 
   /** Why a node without a replica still waits; undefined if it only needs the other nodes. */
   obstacle(): string | undefined {
-    const { id, peerIds } = this.#context;
+    const { id, peerIds, mayFound } = this.#context;
     const view = this.#reports.newestView();
     if (view?.members.some(({ storeId }) => storeId === id) === true)
       return `node ${id} is empty, and waits for a majority of the other members to admit it again`;
     if (view !== undefined) return `node ${id} is not a member: call addMember on a node of the cluster`;
+    if (!mayFound)
+      return `node ${id} is empty and has the option join, but has found no cluster: ${JOIN_ADVICE}`;
     for (const [other, report] of this.#reports.received) {
+      if (report.peerIds.length === 0)
+        return `node ${other} has the option join, and forms no new cluster: ${JOIN_ADVICE}`;
       if (report.peerIds.join() === peerIds.join()) continue;
       return (
         `node ${id} has the peers ${peerIds.join(', ')}, but node ${other} has ${report.peerIds.join(', ')}: give ` +
@@ -60,7 +67,8 @@ export class Bootstrap {
 
   /** Returns the members if this node may found a cluster now. */
   #founders(): readonly ReplicaPlace[] | undefined {
-    const { id, incarnation, peerIds } = this.#context;
+    const { id, incarnation, peerIds, mayFound } = this.#context;
+    if (!mayFound) return undefined;
     const [first = id, ...others] = peerIds;
     const { received } = this.#reports;
     if (first !== id || [...received.values()].some(({ clusterId }) => clusterId !== '')) return undefined;

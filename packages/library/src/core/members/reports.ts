@@ -35,12 +35,13 @@ export class Reports {
   }
 
   sendTo(id: string): void {
-    const { incarnation, peerIds, clusterId, ports } = this.#context;
+    const { incarnation, peerIds, mayFound, clusterId, ports } = this.#context;
     const replica = this.#context.replica();
     const body = reportMessage.encode({
       clusterId: clusterId(),
       incarnation,
-      peerIds,
+      // An empty list matches no other, so no node founds a cluster with this one.
+      peerIds: mayFound ? peerIds : [],
       replica: replica && {
         raftId: replica.raftId,
         view: viewOf(replica),

@@ -15,3 +15,13 @@ export function describeUnreachable(links: PeerLinks, id: string): string {
 export function hasFailed(links: PeerLinks, id: string): boolean {
   return links.peers().some(({ storeId, trouble }) => storeId === id && trouble.startsWith('it stopped: '));
 }
+
+/** The members and listed peers at whose address a node of another cluster has answered the last attempt to connect. */
+export function foreignNodes(links: PeerLinks): readonly string[] {
+  const foreign = links
+    .peers()
+    .filter(
+      ({ wanted, trouble }) => wanted && /^(refused: )?(wrong-cluster|cluster-recovered)$/.test(trouble),
+    );
+  return foreign.map(({ storeId }) => storeId);
+}

@@ -1,0 +1,53 @@
+import { nearest, UsageError } from '@flotilla/base';
+import type { NodeOptions, VersionedMemoryMachine } from './api.ts';
+
+type Name = keyof NodeOptions | keyof VersionedMemoryMachine<unknown, unknown, unknown>;
+
+const NAMES: readonly string[] = Object.keys({
+  dataDir: 0,
+  id: 0,
+  peers: 0,
+  join: 0,
+  electionMs: 0,
+  listen: 0,
+  tls: 0,
+  insecure: 0,
+  log: 0,
+  onApplied: 0,
+  onLeader: 0,
+  applyVersion: 0,
+  apply: 0,
+  initial: 0,
+  snapshot: 0,
+  restore: 0,
+} satisfies Record<Name, 0>);
+
+/**
+ * Throws for an unknown option that resembles a missing one. Returns warnings for the others, because a program may pass
+ * its own settings along.
+ */
+export function checkUnknownOptions(options: NodeOptions): readonly string[] {
+  const missing = NAMES.filter((name) => !(name in options));
+  const warnings: string[] = [];
+  for (const [name, value] of Object.entries(options)) {
+    if (NAMES.includes(name) || value === undefined) continue;
+    const isPeers = missing.includes('peers') && /:\d+$/.test(String(value?.[options.id ?? '']));
+    const meant = isPeers
+      ? 'peers'
+      : nearest(
+          name,
+          missing.filter((each) => mayResemble(name, each)),
+        );
+    if (meant !== undefined)
+      throw new UsageError(`the option ${name} is unknown, but resembles ${meant}: rename it, or remove it`);
+    const hint = name === 'version' ? ', or rename it to applyVersion if it is the version of apply' : '';
+    warnings.push(`the option ${name} is unknown and has no effect: remove it${hint}`);
+  }
+  return warnings;
+}
+
+/** Many unrelated words are one edit away from a short name, such as `pid` from `id`. Those need the same letters. */
+function mayResemble(given: string, known: string): boolean {
+  const letters = (word: string): string => [...word.toLowerCase()].sort().join('');
+  return known.length > 3 || letters(given) === letters(known);
+}
