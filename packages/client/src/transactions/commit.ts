@@ -17,6 +17,7 @@ import {
   TransactionCommit,
   type TransactionRequest,
 } from '../core/index.ts';
+import { SNAPSHOT_ADVICE } from '../core/transactions/commit.ts';
 import { ConflictError, InvalidArgumentError } from '../errors.ts';
 import { type CallOptions, runToEnd } from '../promise-operations.ts';
 import { updateError } from '../update-errors.ts';
@@ -34,9 +35,11 @@ function checkLimits({ checks, writes }: TransactionRequest): void {
   else if (resultCount(writes) > transactionLimits.results)
     problem = `${resultCount(writes)} increments with results (limit ${transactionLimits.results})`;
   else return;
-  throw new InvalidArgumentError(
-    `the transaction has ${problem}: nothing was applied; split it into smaller ones`,
-  );
+  const readsTooMuch = writes.length === 0 || checks.length > transactionLimits.checks;
+  const advice = `split it into smaller ones${readsTooMuch ? `; ${SNAPSHOT_ADVICE}` : ''}`;
+  throw new InvalidArgumentError(`the transaction has ${problem}: nothing was applied; ${advice}`, {
+    details: { reason: 'transaction-too-large' },
+  });
 }
 
 /** Commits a transaction, or returns the check that did not hold. A commit adds the results of its increments to `results`. */

@@ -34,9 +34,13 @@ import { busiestKey, exclusivePart, homeOf, partsByShard, type TransactionReques
 import { Step } from './step.ts';
 import type { Tickets } from './tickets.ts';
 
+export const SNAPSHOT_ADVICE =
+  'to read a larger snapshot, take a backup and run `flotilla dump --from-backup DEST`';
+
 const TOO_LARGE =
   `the transaction examines more than ${transactionLimits.examinedRecords} records or 16 MiB in one group, ` +
-  'or its appends result in more than 2 MiB in one shard: nothing was applied; read and write less in one transaction';
+  'or its appends result in more than 2 MiB in one shard: nothing was applied; ' +
+  `read and write less in one transaction; ${SNAPSHOT_ADVICE}`;
 
 /** A check that did not hold, and the version that its key has. */
 export interface Conflict {
