@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { RespClient } from '../process/gateway/resp-client.ts';
 import { type Activity, type Context, together } from './context.ts';
 
-/** Lua scripts and flushes through the gateway. */
+/** Lua scripts and mass deletions through the gateway. */
 
 const CALLERS = 100;
 const STOCK = 60;
@@ -58,6 +58,16 @@ async function listAndFlush({ deployment }: Context): Promise<void> {
   assert.deepEqual(replies, [':11', `$${at}`, '+OK', ':0']);
 }
 
+/** One DEL with more keys than a transaction holds, as libraries send it to clear a cache. */
+async function deleteManyKeys({ deployment, db }: Context): Promise<void> {
+  const prefix = 'soak/cleared/';
+  const keys = Array.from({ length: 10_500 }, (_, at) => `${prefix}${at}`);
+  await db.putMany(keys.filter((_, at) => at % 10 === 0).map((key) => [key, '{}'] as const));
+  using client = new RespClient(deployment.portOf('gateway'));
+  assert.equal(await client.call(['DEL', ...keys]), ':1050');
+  assert.equal(await db.count({ prefix }), 0);
+}
+
 /** What FLUSHDB does in database 0, within one namespace. */
 async function deleteAroundLock({ db }: Context): Promise<void> {
   const cache = db.namespace('soak/flushed/');
@@ -71,5 +81,6 @@ export const scriptActivities: Readonly<Record<string, Activity>> = {
   'script counter': scriptCounter,
   'script lock': scriptLock,
   'script listing and flush': listAndFlush,
+  'DEL of many keys': deleteManyKeys,
   'range delete around a lock': deleteAroundLock,
 };

@@ -12,6 +12,10 @@ export const limits = {
   arguments: 65_536,
   /** One request, or all that MULTI has queued. */
   requestBytes: 16_777_216,
+  /** A request of DEL or UNLINK, which has no limit of its own on arguments. Libraries clear a cache with one. */
+  deleteRequestBytes: 134_217_728,
+  /** One step of a deletion that is too large for a transaction. */
+  deleteStepKeys: 2048,
   /** The values that one command or transaction holds, and its reply. */
   resultBytes: 67_108_864,
   /** A batch ends once it has this many commands or keys. */

@@ -96,3 +96,49 @@ test.each([
   const base = { host: HOST, port: 0, timeoutMs: 1000, connect: unreachable, warn: unreachable };
   await expect(Gateway.start({ ...base, ...options })).rejects.toThrow(message);
 });
+
+const names = (prefix: string, count: number): string[] =>
+  Array.from({ length: count }, (_, at) => `${prefix}${at}`);
+
+test.each([
+  ['more keys than a transaction has', 'DEL', names('a', 10_001), 1],
+  ['more keys than other requests have', 'UNLINK', names('b', 70_000), 1],
+  ['long keys', 'DEL', names('c'.repeat(1000), 1500), 1],
+  ['values that a group cannot examine', 'DEL', names('{d}', 20), 1_000_000],
+  ['values that the gateway cannot hold', 'DEL', names('e', 70), 1_000_000],
+])('a deletion of %s keeps its place in a pipeline', async (_, command, keys, valueBytes) => {
+  using client = new RespClient(confined.port);
+  const space = db.namespace('redis/');
+  await space.deleteRange({ prefix: '' });
+  await space.putMany(keys.map((key) => [key, 'x'.repeat(valueBytes)] as const));
+  const deletion = [command, 'twice', ...keys, 'absent', 'twice'];
+  expect(await client.send('SET twice 5', deletion, 'INCR twice')).toEqual([
+    '+OK',
+    `:${keys.length + 1}`,
+    ':1',
+  ]);
+  expect(await space.count()).toBe(1);
+});
+
+test('a large deletion changes nothing with an invalid key, in MULTI, in a script or in another database', async () => {
+  using client = new RespClient(confined.port);
+  const many = ['kept', ...names('f', 10_000)];
+  const long = ['kept', ...names('g'.repeat(1000), 2200)];
+  const script = "return redis.call('del', unpack(KEYS))";
+  await client.call('SET kept 1');
+  expect(await client.call(['DEL', ...many, ''])).toMatch(/^-ERR a key must have/);
+  expect((await client.send('MULTI', ['DEL', ...many], 'EXEC')).at(-1)).toMatch(/^-EXECABORT/);
+  expect((await client.send('MULTI', ['DEL', ...long], 'EXEC')).at(-1)).toMatch(/^-ERR the transaction has/);
+  expect(await client.call(['EVAL', script, `${long.length}`, ...long])).toMatch(/^-ERR the transaction has/);
+  expect((await client.send('SELECT 3', 'SET f1 1', 'SET f2 1', ['DEL', ...many])).at(-1)).toBe(':2');
+  expect(await client.send('SELECT 0', 'GET kept')).toEqual(['+OK', '$1']);
+});
+
+test('a transaction that reads too much names the alternative', async () => {
+  const keys = names('{large}', 10_001);
+  await db.putMany(keys.map((key) => [key, 'x'] as const));
+  const gets = db.transaction(async (tx) => (await tx.getMany([...keys, 'absent'])).length);
+  await expect(gets).rejects.toThrow('dump --from-backup');
+  const scan = db.transaction(async (tx) => (await Array.fromAsync(tx.scan({ prefix: '{large}' }))).length);
+  await expect(scan).rejects.toThrow('dump --from-backup');
+});

@@ -72,6 +72,16 @@ afterAll(async () => {
   removeDirectories();
 });
 
+test('a deletion in steps stops at a denied key, and says whether it has deleted others', async () => {
+  using client = open();
+  const absent = Array.from({ length: 10_000 }, (_, at) => `orders/absent/${at}`);
+  await client.send(`AUTH ${tokenOf('shop')}`, 'SET orders/old 1');
+  expect(await client.call('DEL orders/old secret')).toMatch(/^-NOPERM/);
+  expect(await client.call(['DEL', 'secret', ...absent, 'orders/old'])).toMatch(/^-NOPERM/);
+  expect(await client.call(['DEL', 'orders/old', ...absent, 'secret'])).toMatch(/^-UNKNOWN .* deleted 1 key/);
+  expect((await root.get('secret'))?.text()).toBe('7');
+});
+
 test('without AUTH no command runs, although the gateway was given credentials', async () => {
   using client = open();
   for (const [name, { arity }] of commands) {

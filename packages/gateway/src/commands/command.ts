@@ -1,5 +1,11 @@
 import { storedKey } from '../databases.ts';
-import { Access, type KeyOperation, type Operation, type WorkingSet } from '../execution/working-set.ts';
+import {
+  Access,
+  type InSteps,
+  type KeyOperation,
+  type Operation,
+  type WorkingSet,
+} from '../execution/working-set.ts';
 import { limits } from '../limits.ts';
 import { type Reply, ReplyError } from '../resp/reply.ts';
 import type { Session } from '../server/session.ts';
@@ -21,6 +27,8 @@ export interface KeyCommand extends BaseCommand {
   readonly apply: (data: WorkingSet, args: Args) => Reply;
   /** The database of the second key, if the arguments name one. */
   readonly targetDatabase?: (args: Args) => number | undefined;
+  /** Only for a command whose arguments are all keys. Not used in MULTI or scripts. */
+  readonly inSteps?: InSteps;
 }
 
 /** Like a key command, but its operation depends on the connection. A `ReplyError` of `prepare` becomes its reply. */
@@ -48,12 +56,29 @@ export function keyless(arity: number, reply: (args: Args) => Reply): KeyCommand
   return { arity, keys: 0, access: 0, apply: (_, args) => reply(args) };
 }
 
+/** Stops counting at the limit, because a request can have millions of keys. */
+function hasTooManyKeys(keys: readonly string[]): boolean {
+  if (keys.length <= limits.transactionKeys) return false;
+  const distinct = new Set<string>();
+  return keys.some((key) => distinct.add(key).size > limits.transactionKeys);
+}
+
+/** Returns a form of the command that runs alone and in steps, if it has one and its keys exceed a transaction. */
+export function stepwiseForm(command: Command, args: Args): Command | undefined {
+  const inSteps = 'apply' in command ? command.inSteps : undefined;
+  if (inSteps === undefined || !hasTooManyKeys(args)) return undefined;
+  const run = ({ db, database }: Session): Promise<Reply> => {
+    const keys = args.map((key) => storedKey(database, key));
+    return inSteps(db, keys);
+  };
+  return { arity: command.arity, writes: true, run };
+}
+
 /** Removes duplicates, and checks the number of keys. */
 export function distinctKeys(keys: readonly string[]): readonly string[] {
-  const distinct = keys.length > 1 ? [...new Set(keys)] : keys;
-  if (distinct.length > limits.transactionKeys)
+  if (hasTooManyKeys(keys))
     throw new ReplyError(`ERR a command or transaction can use at most ${limits.transactionKeys} keys`);
-  return distinct;
+  return keys.length > 1 ? [...new Set(keys)] : keys;
 }
 
 function isKey({ keys }: KeyCommand, at: number): boolean {
@@ -77,6 +102,7 @@ export function operationOf(command: KeyCommand, given: Args, database: number):
   return {
     keys: distinctKeys(keys),
     access: typeof command.access === 'number' ? command.access : command.access(args),
+    inSteps: command.inSteps,
     apply(data) {
       try {
         return command.apply(data, args);

@@ -2,6 +2,7 @@ import { Access, type WorkingSet } from '../execution/working-set.ts';
 import { OK, type Reply, ReplyError, status } from '../resp/reply.ts';
 import { databaseIndex, syntaxError } from './arguments.ts';
 import { type Args, type KeyCommands, UPDATE, UPDATE_WITH_EXPIRY } from './command.ts';
+import { deleteInSteps } from './stepwise-delete.ts';
 
 function del(data: WorkingSet, keys: Args): Reply {
   const present = new Set(keys.filter((key) => data.has(key)));
@@ -49,8 +50,8 @@ function copyTarget(args: Args): number | undefined {
 }
 
 export const keyCommands: KeyCommands = {
-  del: { arity: -2, keys: 'all', access: UPDATE, apply: del },
-  unlink: { arity: -2, keys: 'all', access: UPDATE, apply: del },
+  del: { arity: -2, keys: 'all', access: UPDATE, apply: del, inSteps: deleteInSteps },
+  unlink: { arity: -2, keys: 'all', access: UPDATE, apply: del, inSteps: deleteInSteps },
   exists: { arity: -2, keys: 'all', access: Access.value, apply: exists },
   touch: { arity: -2, keys: 'all', access: Access.value, apply: exists },
   type: {

@@ -3,7 +3,7 @@ import { limits } from '../limits.ts';
 import { type Reply, ReplyError, sizeOf } from '../resp/reply.ts';
 import { type ColdKey, ColdValues, type Fetch, NeedsColdValues } from './cold-values.ts';
 import { commit } from './commit.ts';
-import { failureReply, isIndividual, notRunReply, UnknownOutcome } from './failures.ts';
+import { failureReply, isIndividual, isTooLarge, notRunReply, UnknownOutcome } from './failures.ts';
 import type { ValueBudget } from './value-budget.ts';
 import { Access, type Operation } from './working-set.ts';
 
@@ -151,10 +151,16 @@ export class Executor {
     } catch (error) {
       if (error instanceof NeedsColdValues) return this.#runWithout(steps, error);
       if (steps.length > 1 && isIndividual(error)) return this.#runHalves(steps);
-      replies = operations.map(({ access }) => failureReply(error, (access & Access.write) !== 0));
+      replies = await Promise.all(operations.map((operation) => this.#afterFailure(operation, error)));
     }
     for (const [at, reply] of replies.entries()) this.#answer((steps[at] as Step).task, reply);
     if (replies.length < steps.length) await this.#runHalves(steps.slice(replies.length));
+  }
+
+  /** Returns the reply to an operation whose commit has failed. */
+  async #afterFailure({ keys, access, inSteps }: Operation, error: unknown): Promise<Reply> {
+    if (inSteps !== undefined && isTooLarge(error)) return inSteps(this.db, keys);
+    return failureReply(error, (access & Access.write) !== 0);
   }
 
   async #runHalves(steps: readonly Step[]): Promise<void> {

@@ -1,5 +1,5 @@
 import { FlotillaError, PermissionDeniedError } from '@flotilla/client';
-import { type Reply, ReplyError } from '../resp/reply.ts';
+import { type Reply, ReplyError, TooLarge } from '../resp/reply.ts';
 
 /** The reply to a write that may have been applied, or may still be. */
 export class UnknownOutcome extends ReplyError {}
@@ -28,6 +28,12 @@ export function isServiceFailure(reply: Reply): boolean {
 export function isIndividual(error: unknown): boolean {
   if (error instanceof FlotillaError) return error.outcome === 'not-applied' && error.retry === 'never';
   return error instanceof ReplyError;
+}
+
+/** Whether a commit has changed nothing because it exceeds a limit of the gateway or the cluster. */
+export function isTooLarge(error: unknown): boolean {
+  if (error instanceof FlotillaError) return error.details.reason === 'transaction-too-large';
+  return error instanceof TooLarge;
 }
 
 export function isDenial(error: unknown): boolean {

@@ -1,4 +1,4 @@
-import type { ListingTx } from '@flotilla/client';
+import type { Db, ListingTx } from '@flotilla/client';
 import { checkResultSize, type Reply } from '../resp/reply.ts';
 import type { Claim } from './value-budget.ts';
 
@@ -7,6 +7,9 @@ export const NEVER: number = Number.POSITIVE_INFINITY;
 
 /** Bits that say what an operation does with its keys. One that reads and writes must include `value`. */
 export const Access = { value: 1, expiry: 2, write: 4 } as const;
+
+/** Runs a command that is too large for a transaction, and therefore not atomically. It never rejects. */
+export type InSteps = (db: Db, keys: readonly string[]) => Promise<Reply>;
 
 /** A command, or the commands of one EXEC. */
 export interface Operation {
@@ -18,6 +21,7 @@ export interface Operation {
   readonly listsKeys?: boolean;
   /** Runs again after a conflict, so it may change only `data`. */
   readonly apply: (data: WorkingSet) => Reply | Promise<Reply>;
+  readonly inSteps?: InSteps | undefined;
 }
 
 export interface KeyOperation extends Operation {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { limits } from '../limits.ts';
+import { ELEMENT_BYTES, limits } from '../limits.ts';
 import { type Request, RequestParser } from './parser.ts';
 
 function parse(text: string, chunkBytes = text.length): Request[] {
@@ -20,6 +20,7 @@ test('parses arrays and inline commands in chunks of any size', () => {
 
 test.each([
   ['*\r\n', 'invalid multibulk length'],
+  ['*4194305\r\n', 'more than 4194304 arguments'],
   ['*1\r\n:1\r\n', "expected '$', got ':'"],
   ['*1\r\n$-1\r\n', 'invalid bulk length'],
   ['*1\r\n$1\r\nab\r\n', 'expected CRLF'],
@@ -30,7 +31,8 @@ test.each([
 });
 
 test.each([
-  ['arguments', (count: number) => `*${count}\r\n`],
+  ['arguments', (count: number) => `*${count}\r\n$4\r\nMGET\r\n$1\r\n`],
+  ['deleteRequestBytes', (count: number) => `*100000\r\n$3\r\nDel\r\n$${count - 3 - ELEMENT_BYTES}\r\n`],
   ['requestBytes', (count: number) => `*1\r\n$${count}\r\n`],
   ['lineBytes', (count: number) => `"${'x'.repeat(count - 3)}"\n`],
 ] as const)('enforces the limit on %s', (name, input) => {

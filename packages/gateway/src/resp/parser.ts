@@ -78,8 +78,7 @@ export class RequestParser {
     if (lineFeed === undefined) return false;
     if (this.#buffer[this.#start] === STAR) {
       this.#missingWords = this.#length(lineFeed, 'multibulk');
-      if (this.#missingWords > limits.arguments)
-        throw malformed(`a request has more than ${limits.arguments} arguments`);
+      this.#checkArguments(limits.deleteRequestBytes / ELEMENT_BYTES);
     } else {
       const words = splitInline(this.#buffer.toString('latin1', this.#start, lineFeed));
       if (words === undefined) throw malformed('unbalanced quotes in request');
@@ -99,8 +98,7 @@ export class RequestParser {
       const first = buffer[this.#start] as number;
       if (first !== DOLLAR) throw malformed(`expected '$', got '${String.fromCharCode(first)}'`);
       this.#bulkBytes = this.#length(lineFeed, 'bulk');
-      if (this.#wordBytes + this.#bulkBytes > limits.requestBytes)
-        throw malformed(`a request exceeds ${limits.requestBytes} bytes`);
+      this.#checkSize(this.#wordBytes + this.#bulkBytes);
       this.#start = lineFeed + 1;
     }
     const end = this.#start + this.#bulkBytes;
@@ -112,6 +110,21 @@ export class RequestParser {
     this.#bulkBytes = undefined;
     this.#start = end + 2;
     return true;
+  }
+
+  /** The limits depend on the command, so the number of arguments is checked again once its name has arrived. */
+  #checkSize(bytes: number): void {
+    if (bytes <= limits.requestBytes && this.#missingWords < limits.arguments) return;
+    const name = this.#words[0];
+    const deletes = /^(del|unlink)$/i.test(name ?? '');
+    const bytesMax = deletes ? limits.deleteRequestBytes : limits.requestBytes;
+    if (bytes > bytesMax) throw malformed(`a request exceeds ${bytesMax} bytes`);
+    if (name !== undefined && !deletes) this.#checkArguments(limits.arguments);
+  }
+
+  #checkArguments(limit: number): void {
+    if (this.#words.length + this.#missingWords > limit)
+      throw malformed(`a request has more than ${limit} arguments`);
   }
 
   #findLineFeed(): number | undefined {

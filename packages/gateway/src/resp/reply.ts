@@ -5,6 +5,9 @@ export type Protocol = 2 | 3;
 /** An error reply. Its message is a binary string that starts with a code such as `ERR`. */
 export class ReplyError extends Error {}
 
+/** The keys or values of a command exceed what one transaction can hold. */
+export class TooLarge extends ReplyError {}
+
 /** A RESP reply. A string is a bulk string. */
 export type Reply =
   | string
@@ -61,7 +64,7 @@ export function sizeOf(reply: Reply): number {
 
 export function checkResultSize(bytes: number): void {
   if (bytes > limits.resultBytes)
-    throw new ReplyError(
+    throw new TooLarge(
       `ERR the result exceeds ${limits.resultBytes} bytes: nothing was applied; use fewer keys at once`,
     );
 }

@@ -1,4 +1,4 @@
-import { prepare } from '../commands/command.ts';
+import { prepare, stepwiseForm } from '../commands/command.ts';
 import { type Call, lookUp } from '../commands/table.ts';
 import { failureReply, isServiceFailure, notRunReply, withinPipeline } from '../execution/failures.ts';
 import type { Request, RequestParser } from '../resp/parser.ts';
@@ -95,14 +95,15 @@ export class Pipeline {
       batch.add(QUEUED);
       return true;
     }
-    if ('run' in command) {
+    const form = stepwiseForm(command, args) ?? command;
+    if ('run' in form) {
       // Earlier replies are sent first: the command may be slow, or change their protocol.
       if (batch.replies.length > 0) return false;
-      return new Promise<Reply>((resolve) => resolve(command.run(session, args))).catch((error: unknown) =>
-        failureReply(error, command.writes === true),
+      return new Promise<Reply>((resolve) => resolve(form.run(session, args))).catch((error: unknown) =>
+        failureReply(error, form.writes === true),
       );
     }
-    batch.queue(prepare(command, args, session));
+    batch.queue(prepare(form, args, session));
     return true;
   }
 }
