@@ -8,6 +8,7 @@ import { startArchiver } from '../support/process/archiver.ts';
 import { writeRecords } from './application-activities.ts';
 import { busyMove } from './busy-move.ts';
 import { type Activity, type Context, RECORDS } from './context.ts';
+import { foreignEndpoint } from './foreign-endpoint.ts';
 import { importFormats } from './import-formats.ts';
 import { exportCorruptCopy } from './offline-export.ts';
 import { prefixHistory } from './prefix-history.ts';
@@ -181,6 +182,7 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   'join and leave': joinAndLeave,
   scale: scaling,
   'moves under load': busyMove,
+  'endpoint of another cluster': foreignEndpoint,
   restart,
   'several processes': supervisedStores,
   'CA rotation': rotatedAuthority,

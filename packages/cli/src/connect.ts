@@ -26,10 +26,11 @@ async function open(
   timeoutMs: number,
   access?: Access,
   region?: string,
+  clusterId = '',
 ): Promise<Db> {
   const { connect } = await import('@flotilla/client');
   const credentials = access === undefined ? {} : readCredentials(access);
-  return connect({ endpoints, region, timeoutMs, connectTimeoutMs: timeoutMs, ...credentials });
+  return connect({ endpoints, clusterId, region, timeoutMs, connectTimeoutMs: timeoutMs, ...credentials });
 }
 
 /** Whether a store of this cluster accepts a connection at the address. */

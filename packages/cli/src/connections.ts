@@ -11,6 +11,7 @@ export interface Connections {
 
 /** Connections that last for one command. */
 export const ownConnections: Connections = {
-  open: ({ endpoints, access, region }, timeoutMs) => connector.open(endpoints, timeoutMs, access, region),
+  open: ({ endpoints, access, region, clusterId }, timeoutMs) =>
+    connector.open(endpoints, timeoutMs, access, region, clusterId),
   release: (database) => database.close(),
 };

@@ -20,6 +20,7 @@ interface ReadOptions {
 
 export interface Globals {
   readonly endpoints: readonly string[];
+  readonly clusterId?: string | undefined;
   readonly json: boolean;
   readonly timeoutMs: number;
   /** Whether --timeout was explicit. Otherwise bulk commands use a longer default. */
@@ -44,6 +45,7 @@ export function addGlobals(program: Command): void {
       '--endpoints <addresses>',
       `comma-separated store addresses (FLOTILLA_ENDPOINTS; default ${DEFAULT_ENDPOINTS})`,
     )
+    .option('--cluster-id <id>', 'connect only to stores of this cluster (FLOTILLA_CLUSTER_ID)')
     .option('--json', 'print one JSON value per line')
     .option(
       '--timeout <time>',
@@ -105,6 +107,7 @@ export function readGlobals(options: Readonly<Record<string, unknown>>, environm
   const timeout = options.timeout as string | undefined;
   return {
     endpoints: [...new Set(endpoints)],
+    clusterId: ((options.clusterId as string | undefined) ?? environment.FLOTILLA_CLUSTER_ID) || undefined,
     json: options.json === true,
     timeoutMs: parseOption('--timeout', () => readTimeout(timeout)),
     timeoutGiven: timeout !== undefined,

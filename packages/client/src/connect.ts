@@ -10,6 +10,7 @@ import {
 } from '@flotilla/transport';
 import { ClientCore, type ClientOptions, type ClientPorts, settingsOf } from './core/index.ts';
 import { Db } from './db.ts';
+import { portsOfClients, warnOfForeignEndpoint } from './endpoints.ts';
 import { errorOf, InvalidArgumentError } from './errors.ts';
 import { checkOptions } from './options/check.ts';
 import { connectRules, tlsRules } from './options/rules.ts';
@@ -100,6 +101,7 @@ export async function connect(target: string | ConnectOptions): Promise<Db> {
     random: new NodeRandom(),
     hasher: await sharedHasher(),
     coldCodec: new MsgpackControlCodec(),
+    onForeignEndpoint: warnOfForeignEndpoint,
   };
   return connectOver(ports, { ...options, ...timeouts, endpoints });
 }
@@ -148,7 +150,9 @@ export function connectOver(ports: ClientPorts, options: ClientOptions): Promise
     const core = new ClientCore({ observe: publishEvent, ...ports }, options);
     core.start((failed) => {
       if (failed === undefined) {
-        resolve(new Db(core));
+        const db = new Db(core);
+        portsOfClients.set(db, ports);
+        resolve(db);
         return;
       }
       core.close();

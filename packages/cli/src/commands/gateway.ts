@@ -128,7 +128,7 @@ function connector(
   shares: boolean,
   secrets: GatewaySecrets,
 ): GatewayOptions['connect'] {
-  const { endpoints, timeoutMs, access } = globals;
+  const { endpoints, clusterId = '', timeoutMs, access } = globals;
   const hasOwn = access.tokenFile !== undefined || access.tlsCert !== undefined;
   if (shares && !hasOwn) throw new CommandFailure('--share-credentials needs --token-file or --tls-cert');
   if (hasOwn && !shares) output.note('--token-file and --tls-cert are ignored without --share-credentials');
@@ -138,7 +138,7 @@ function connector(
   return async (token) => {
     const { connect } = await import('@flotilla/client');
     const credentials = token === undefined ? own : { ...trust, token };
-    return connect({ endpoints, timeoutMs, connectTimeoutMs: timeoutMs, ...credentials });
+    return connect({ endpoints, clusterId, timeoutMs, connectTimeoutMs: timeoutMs, ...credentials });
   };
 }
 

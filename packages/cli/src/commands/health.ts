@@ -25,7 +25,8 @@ const status: CommandSpec = {
   async run(context) {
     const { output } = context;
     const database = await context.database();
-    const found = await database.admin.status();
+    const { checkedStatus } = await import('../health/checked-status.ts');
+    const found = await checkedStatus(context, database);
     if (output.json) await output.value(found);
     else for (const line of statusLines(found)) await output.line(line);
     exitAs(found);
@@ -39,7 +40,8 @@ const doctor: CommandSpec = {
   async run(context) {
     const { output } = context;
     const database = await context.database();
-    const cluster = await database.admin.status();
+    const { checkedStatus } = await import('../health/checked-status.ts');
+    const cluster = await checkedStatus(context, database);
     const advice = await hotShardAdvice(cluster, (shard) => database.admin.sampleKeys(shard));
     // Stores of 0.2.0 have no such method, and the other findings do not depend on it.
     const contended = await database.admin.contendedKeys().catch(() => []);

@@ -3,8 +3,8 @@ import type { Db } from '@flotilla/client';
 import { type Connections, ownConnections } from '../connections.ts';
 import type { Globals } from '../globals.ts';
 
-function settingsOf({ endpoints, access, region }: Globals, timeoutMs: number): unknown {
-  return { endpoints, access, region, timeoutMs };
+function settingsOf({ endpoints, clusterId, access, region }: Globals, timeoutMs: number): unknown {
+  return { endpoints, clusterId, access, region, timeoutMs };
 }
 
 /** Lends one connection to successive commands. A command that needs other settings, or a second one, gets its own. */

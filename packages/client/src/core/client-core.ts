@@ -3,6 +3,7 @@ import type { TimerId } from '@flotilla/ports';
 import type { AdminMethod, AdminParams, ClientWelcome } from '@flotilla/wire';
 import { Dispatcher } from './batching/dispatcher.ts';
 import type { ChannelEnd } from './connection/channel.ts';
+import { ForeignEndpoints } from './connection/foreign-endpoints.ts';
 import { InitialConnection } from './connection/initial-connection.ts';
 import type { Link, LinkOwner } from './connection/link.ts';
 import { Links } from './connection/links.ts';
@@ -48,6 +49,7 @@ export class ClientCore implements LinkOwner {
   readonly work: OpenWork = new OpenWork();
   readonly #dispatcher: Dispatcher;
   readonly #silentLeaders: SilentLeaders;
+  readonly #foreignEndpoints: ForeignEndpoints;
   readonly #calls = new Set<AdminCall>();
   readonly #closeListeners = new Set<() => void>();
   readonly #routeWaits = new Set<RouteWait>();
@@ -73,6 +75,7 @@ export class ClientCore implements LinkOwner {
     this.homeKeys = new HomeKeys(ports.clock);
     this.counts = new CountQueue(ports.clock, this.settings.operationsMax);
     this.#silentLeaders = new SilentLeaders(ports, this.links);
+    this.#foreignEndpoints = new ForeignEndpoints(ports, this.settings.endpoints);
     this.#dispatcher = new Dispatcher({
       ports,
       settings: this.settings,
@@ -215,6 +218,7 @@ export class ClientCore implements LinkOwner {
     this.#closed = true;
     this.#initialConnection?.stop();
     this.#silentLeaders.stop();
+    this.#foreignEndpoints.stop();
     for (const timer of [this.#keepaliveTimer, this.#configTimer]) {
       if (timer !== undefined) this.ports.timers.clear(timer);
     }
@@ -252,6 +256,7 @@ export class ClientCore implements LinkOwner {
   }
 
   onFailure(address: string, end: ChannelEnd): void {
+    this.#foreignEndpoints.onFailure(address, end);
     this.links.noteFailure(address, end, this.ports.clock.monoMs());
     const permanent = this.links.permanentFailure();
     if (permanent === undefined) return;
@@ -280,6 +285,7 @@ export class ClientCore implements LinkOwner {
     const config = this.routes.config;
     if (config !== undefined) {
       this.links.take(config);
+      this.#foreignEndpoints.onConfig(this.#clusterId, config);
       this.ports.observe?.({ event: 'config', number: config.number });
     }
     this.#configFailures = 0;

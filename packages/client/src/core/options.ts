@@ -17,6 +17,8 @@ export interface ClientPorts {
   readonly coldCodec: ControlCodec;
   /** Called synchronously; must not re-enter the core. */
   readonly observe?: (event: ClientEvent) => void;
+  /** Called once for each endpoint that belongs to another cluster than the client's `clusterId`. */
+  readonly onForeignEndpoint?: (address: string, clusterId: string) => void;
   readonly failpoints?: Failpoints | undefined;
   /** @deprecated Use `failpoints`. */
   readonly rare?: Failpoints | undefined;
@@ -25,7 +27,10 @@ export interface ClientPorts {
 export interface ClientOptions {
   /** Any stores of the cluster, `host:port`; the others are found through the config. */
   readonly endpoints: readonly string[];
-  /** Rejects any other cluster. Defaults to the cluster of the first store that responds. */
+  /**
+   * The only cluster to use, as `flotilla status` prints its ID. Set it in production. Defaults to the cluster of the first
+   * store that responds. An endpoint of another cluster causes the process warning `FLOTILLA_CLUSTER_MISMATCH`.
+   */
   readonly clusterId?: string;
   /** The client's region. `follower` and `stale` reads prefer replicas on stores with this `--region`. */
   readonly region?: string | undefined;

@@ -1,5 +1,6 @@
 import { formatChoices, nearest } from '@flotilla/base';
 import { InvalidArgumentError } from '../errors.ts';
+import { warnOnce } from '../warnings.ts';
 
 /**
  * Checks the options of a call, for callers without type checking. An option that could make the call read or
@@ -20,15 +21,7 @@ export interface OptionRules {
   readonly suggest?: (given: unknown) => string;
 }
 
-/** Bounds the memory of warnings, because option names may come from user data. */
-const WARNINGS_MAX = 100;
-const warned = new Set<string>();
-
-function warnOnce(message: string): void {
-  if (warned.has(message) || warned.size >= WARNINGS_MAX) return;
-  warned.add(message);
-  process.emitWarning(message, { type: 'FlotillaWarning', code: 'FLOTILLA_UNKNOWN_OPTION' });
-}
+const WARNING_CODE = 'FLOTILLA_UNKNOWN_OPTION';
 
 /** Builds a `harmful` or `hints` table from advice and the space-separated names that it applies to. */
 export function adviceByName(groups: Readonly<Record<string, string>>): ReadonlyMap<string, string> {
@@ -54,7 +47,7 @@ export function checkOptions(call: string, given: unknown, rules: OptionRules): 
     const problem = `the options of ${call} must be an object, not ${type}`;
     if (rules.suggest !== undefined) throw new InvalidArgumentError(`${problem}: ${rules.suggest(given)}`);
     if (given === null) throw new InvalidArgumentError(`${problem}: omit them`);
-    warnOnce(`${problem}; they are ignored`);
+    warnOnce(WARNING_CODE, `${problem}; they are ignored`);
     return;
   }
   const options = given as Readonly<Record<string, unknown>>;
@@ -78,5 +71,5 @@ function rejectOrWarn(call: string, name: string, value: unknown, rules: OptionR
     (meant === undefined ? `use ${formatChoices(rules.names)}` : `did you mean "${meant}"?`);
   const isHarmful = harm !== undefined || (meant !== undefined && rules.essential?.includes(meant) === true);
   if (isHarmful && value !== false && value !== null) throw new InvalidArgumentError(`${problem}: ${advice}`);
-  warnOnce(`${problem} and is ignored: ${advice}`);
+  warnOnce(WARNING_CODE, `${problem} and is ignored: ${advice}`);
 }

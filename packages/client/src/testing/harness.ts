@@ -55,6 +55,7 @@ export interface HarnessOptions extends Partial<ClientOptions> {
 
 export class Harness {
   readonly events: ClientEvent[] = [];
+  readonly foreignEndpoints: string[] = [];
   readonly time: VirtualTime = new VirtualTime();
   readonly network: FakeNetwork;
   readonly cluster: FakeCluster;
@@ -74,6 +75,7 @@ export class Harness {
       random: new Prng(7),
       hasher: new Xxh64(),
       coldCodec: jsonCodec,
+      onForeignEndpoint: (address: string) => this.foreignEndpoints.push(address),
     };
     const endpoints = [...this.cluster.stores.values()].map((store) => store.address);
     this.core = new ClientCore(

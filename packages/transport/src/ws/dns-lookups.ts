@@ -13,6 +13,19 @@ interface Waiter {
 }
 
 /**
+ * Makes a lookup start at another address of the preferred family for each `turn`. Node connects to the first address
+ * that listens, so a store there that refuses the client would otherwise hide all others.
+ */
+export function rotated(lookup: LookupFunction, turn: number): LookupFunction {
+  return (host, options, callback) =>
+    lookup(host, options, (error, found, family) => {
+      if (!Array.isArray(found)) return callback(error, found, family);
+      const preferred = found.filter((each) => each.family === found[0]?.family);
+      callback(error, [...new Set([...preferred.slice(turn % preferred.length), ...found])]);
+    });
+}
+
+/**
  * DNS lookups for dials. Node runs two lookups at a time and cannot cancel them, so with a slow resolver one
  * lookup per dial would build an unbounded queue in which every result arrives too late. Each host therefore
  * has one lookup in flight, and a result that arrives after its dials gave up serves the next dial. Nothing

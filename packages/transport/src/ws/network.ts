@@ -8,7 +8,7 @@ import { realTimers } from '../platform/real-timers.ts';
 import { checkStoreIdentity } from '../tls/peer-verification.ts';
 import type { TlsIdentity } from '../tls/tls-identity.ts';
 import { upgradeDirectly } from './direct-upgrade.ts';
-import { DnsLookups } from './dns-lookups.ts';
+import { DnsLookups, rotated } from './dns-lookups.ts';
 import { http } from './node-http.ts';
 import type { WsNetworkOptions } from './options.ts';
 import { readRefusal } from './refusal.ts';
@@ -29,6 +29,7 @@ export class WsNetwork implements Network {
   readonly #options: WsNetworkOptions;
   readonly #tuning: WsTuning;
   readonly #lookups = new DnsLookups();
+  #clientDials = 0;
 
   constructor(options: WsNetworkOptions = {}) {
     this.#options = options;
@@ -103,7 +104,8 @@ export class WsNetwork implements Network {
   }
 
   #connect({ host, port }: HostPort, path: SocketPath, identity: TlsIdentity | undefined): NetSocket {
-    const target = { host, port, lookup: this.#lookups.of(() => !stream.destroyed) };
+    const lookup = this.#lookups.of(() => !stream.destroyed);
+    const target = { host, port, lookup: path === '/client' ? rotated(lookup, this.#clientDials++) : lookup };
     const stream: NetSocket =
       identity === undefined
         ? connect(target)

@@ -5,6 +5,7 @@ import type { Link } from './link.ts';
 import type { Links } from './links.ts';
 
 const ADVICE = 'check that the cluster is running and that the endpoints are correct';
+const CLUSTER_ADVICE = 'correct the endpoints, or the cluster ID if the cluster was restored or recovered';
 const CREDENTIALS_ADVICE = 'give this client a token or a certificate that the cluster accepts';
 const TLS_ADVICE = 'check the TLS settings of this client against those of the stores';
 /** The transport's reasons for a handshake that failed although the store runs. */
@@ -15,7 +16,7 @@ const RATE_LIMITED = 'too-many-attempts';
 
 /** Refusals that a retry cannot fix. */
 const permanentRefusals: Readonly<Record<string, { readonly code: FailureCode; readonly advice: string }>> = {
-  'wrong-cluster': { code: 'cluster-mismatch', advice: ADVICE },
+  'wrong-cluster': { code: 'cluster-mismatch', advice: CLUSTER_ADVICE },
   'wrong-protocol': { code: 'protocol', advice: ADVICE },
   unauthenticated: { code: 'refused', advice: CREDENTIALS_ADVICE },
   forbidden: { code: 'refused', advice: CREDENTIALS_ADVICE },
@@ -26,7 +27,7 @@ const permanentRefusals: Readonly<Record<string, { readonly code: FailureCode; r
  * slow. Succeeds on the first welcome. Fails, with each endpoint's reason, when all have failed or on
  * timeout.
  *
- * A single endpoint may be a load balancer that can pick a dead store, so it is dialled several times. There
+ * A single endpoint may be a load balancer that can pick a dead or foreign store, so it is dialled several times. There
  * is no backoff: it would not improve the odds, and would delay the error when the cluster is down.
  */
 export class InitialConnection {
@@ -73,7 +74,8 @@ export class InitialConnection {
   onDown(): void {
     if (this.#isDone) return;
     const isWaiting = this.#tried.some(({ link }) => link.isDialling);
-    if (this.#permanentRefusal() !== undefined) this.#repeatsLeft = 0;
+    const refusal = this.#permanentRefusal();
+    if (refusal !== undefined && refusal !== 'wrong-cluster') this.#repeatsLeft = 0;
     if (this.#untried.length > 0 || this.#repeatsLeft > 0) this.#dialNext();
     else if (!isWaiting) this.#finish(this.#failure());
   }
@@ -107,7 +109,11 @@ export class InitialConnection {
 
   #permanentRefusal(): string | undefined {
     const refusals = this.#tried.map(({ link }) => link.lastEnd?.refusal ?? '');
-    return refusals.find((refusal) => Object.hasOwn(permanentRefusals, refusal));
+    // A foreign store says nothing about the other endpoints, whose stores may only be restarting.
+    if (refusals.every((refusal) => refusal === 'wrong-cluster')) return refusals[0];
+    return refusals.find(
+      (refusal) => refusal !== 'wrong-cluster' && Object.hasOwn(permanentRefusals, refusal),
+    );
   }
 
   #failure(): ClientFailure {

@@ -1,0 +1,11 @@
+/** Bounds the memory of warnings, because their texts may come from user data. */
+const WARNINGS_MAX = 100;
+const warned = new Map<string, Set<string>>();
+
+/** Emits a process warning, unless the same one has been emitted before. */
+export function warnOnce(code: string, message: string): void {
+  const messages = warned.get(code) ?? new Set();
+  if (messages.has(message) || messages.size >= WARNINGS_MAX) return;
+  warned.set(code, messages.add(message));
+  process.emitWarning(message, { type: 'FlotillaWarning', code });
+}
