@@ -61,7 +61,7 @@ export function replayReplica(
   { logStore, stateStore }: { readonly logStore: LogReader; readonly stateStore: StateView },
   { group, generation }: ReplicaRecord,
   machine: GroupMachine,
-  onEntry?: (entry: Entry) => void,
+  onEntry?: (entry: Entry, members: readonly ReplicaPlace[]) => void,
 ): ReplayedReplica {
   machine.load();
   const meta = storedMeta(stateStore, group, generation);
@@ -81,7 +81,7 @@ export function replayReplica(
       } else if (entry.data.length > 0) {
         machine.apply(entry.index, entry.data, undefined);
       }
-      onEntry?.(entry);
+      onEntry?.(entry, membership.state.members);
       appliedIndex = entry.index;
       appliedTerm = entry.term;
     }

@@ -282,7 +282,8 @@ async function prepareDirectory(path: string): Promise<void> {
 }
 
 function checkIdentity(path: string, found: StoreIdentity, expected: DirectoryExpectations): void {
-  const isLibrary = found.clusterId.startsWith(LIBRARY_CLUSTER_PREFIX);
+  // The library puts a mark and a colon before the ID of a directory that must not serve.
+  const isLibrary = found.clusterId.replace(/^[a-z]+:/, '').startsWith(LIBRARY_CLUSTER_PREFIX);
   if (isLibrary !== (expected.isLibrary === true)) {
     const kinds = ['a store', 'a node of flotilla/raft'];
     const [owner, opener] = isLibrary ? kinds.reverse() : kinds;
