@@ -35,6 +35,11 @@ export function controlCodecContract(name: string, makeCodec: () => ControlCodec
     const codec = makeCodec();
     const roundTrip = (value: ControlValue): ControlValue => codec.decode(codec.encode(value));
 
+    test.each([0, 61, 62, 300])('a text of U+FEFF and %i further bytes round-trips', (length) => {
+      const text = `\ufeff${'x'.repeat(length)}`;
+      expect(roundTrip({ [text]: text })).toEqual({ [text]: text });
+    });
+
     test('plain values round-trip', () => {
       const values: ControlValue[] = [
         null,

@@ -1,6 +1,6 @@
 import { DecodeError } from '@flotilla/base';
 import { controlCodecContract } from '@flotilla/ports/contract';
-import { Packr } from 'msgpackr';
+import { Packr } from 'msgpackr/pack';
 import { describe, expect, test } from 'vitest';
 import { MsgpackControlCodec } from './msgpack-codec.ts';
 import { PlainControlCodec } from './plain-codec.ts';

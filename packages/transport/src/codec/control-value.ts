@@ -37,9 +37,9 @@ export type PlainValue =
 
 /**
  * Converts a value for encoding and checks it against the receiver's limits. An `undefined` object member is
- * omitted; elsewhere `undefined` becomes null.
+ * omitted; elsewhere `undefined` becomes null. Every text, including the keys, passes through `escapeText`.
  */
-export function toPlain(value: ControlValue): PlainValue {
+export function toPlain(value: ControlValue, escapeText = (text: string): string => text): PlainValue {
   let elements = 0;
   const count = (more: number): void => {
     elements += more;
@@ -49,7 +49,7 @@ export function toPlain(value: ControlValue): PlainValue {
   const convert = (item: ControlValue, depth: number): PlainValue => {
     if (item === undefined || item === null) return null;
     // Text that is not well formed cannot be written as UTF-8; the receiver gets U+FFFD in its place.
-    if (typeof item === 'string') return item.toWellFormed();
+    if (typeof item === 'string') return escapeText(item.toWellFormed());
     if (typeof item === 'boolean' || typeof item === 'number') return item;
     if (typeof item !== 'object') throw new UsageError(`a ${typeof item} cannot be sent in a message`);
     if (item instanceof Uint8Array) return item;
@@ -67,7 +67,7 @@ export function toPlain(value: ControlValue): PlainValue {
     }
     const map = new Map<string, PlainValue>();
     for (const [key, inner] of Object.entries(item)) {
-      if (inner !== undefined) map.set(key.toWellFormed(), convert(inner, depth + 1));
+      if (inner !== undefined) map.set(escapeText(key.toWellFormed()), convert(inner, depth + 1));
     }
     count(map.size);
     return map;

@@ -1,4 +1,4 @@
-import { DecodeError, FlotillaError, plainBytes } from '@flotilla/base';
+import { DecodeError, FlotillaError, plainBytes, utf8Encode } from '@flotilla/base';
 import type { ControlCodec, ControlValue } from '@flotilla/ports';
 // These entry points omit the native accelerator, which an application's bundler cannot include.
 import { Packr } from 'msgpackr/pack';
@@ -20,7 +20,7 @@ export class MsgpackControlCodec implements ControlCodec {
   });
 
   encode(value: ControlValue): Uint8Array {
-    const packed = this.#packr.pack(toPlain(value));
+    const packed = this.#packr.pack(toPlain(value, repeatByteOrderMark));
     // The library returns a view of a buffer that it reuses.
     return new Uint8Array(packed);
   }
@@ -44,6 +44,14 @@ export class MsgpackControlCodec implements ControlCodec {
     if (found.members === members) return value;
     throw new DecodeError('an object in a control message has the same key twice', { members, found });
   }
+}
+
+/**
+ * The decoder drops one U+FEFF from the start of a string of more than 64 bytes. It must keep doing so, because it also
+ * decodes the controller's log entries.
+ */
+function repeatByteOrderMark(text: string): string {
+  return text[0] === '\ufeff' && utf8Encode(text).length > 64 ? `\ufeff${text}` : text;
 }
 
 function normalise(value: unknown, found: { members: number }): ControlValue {
