@@ -1,6 +1,7 @@
-import { CorruptionError } from '@flotilla/base';
+import { deepStrictEqual } from 'node:assert';
+import { CorruptionError, Prng } from '@flotilla/base';
 import type { ApplyContext, ScanRange, State } from '@flotilla/library';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { linesOf, TestCluster, type TestNode } from './cluster.ts';
 
 /** A single node, whose commands are the positions of functions in a list. */
@@ -61,6 +62,104 @@ test('values keep their types and keys, and those that cannot are refused', asyn
     });
 });
 
+test('commands and values that MessagePack would change return unchanged, or are refused', async () => {
+  const cluster = new TestCluster();
+  const single = cluster.add('a', {});
+  const marked = `\ufeff${'x'.repeat(62)}`;
+  const bare = Object.assign(Object.create(null), { zero: -0 });
+  const values = [
+    -0,
+    marked,
+    { [marked]: `\ufeff${marked}` },
+    Buffer.from('a'),
+    bare,
+    new Array(3),
+    /b/.exec('ab'),
+  ];
+  for (const value of values) await cluster.finish(single.node.propose(value));
+  deepStrictEqual(await cluster.lines(single), values);
+  for (const value of [
+    { [Symbol('key')]: 1 },
+    new (class Rows extends Array {})(),
+    new (class Day extends Date {})(),
+  ])
+    await expect(single.node.propose(value)).rejects.toThrow('cannot be replicated');
+});
+
+test('a wrong range is an error, but a command with a bound may serve as a range', async () => {
+  const { run } = scripted();
+  await run((state) => ['a', 'b'].map((key) => state.put(key, 1)));
+  const wrong = [
+    'b',
+    null,
+    ['b'],
+    /b/,
+    { gte: 'b' },
+    { perfix: 'b', limit: 1 },
+    { prefix: '', after: 'a' },
+    { prefix: '', limt: 1 },
+    { reverse: 'no' },
+  ];
+  for (const range of wrong)
+    await expect(run((state) => state.scan(range as never))).rejects.toMatchObject({
+      cause: { code: 'FLOTILLA_USAGE' },
+    });
+  const command = { type: 'list', prefix: 'b' };
+  expect(await run((state) => state.scan(command))).toEqual([['b', 1]]);
+});
+
+test('scans between random writes agree with a model', async () => {
+  const { run } = scripted();
+  const random = new Prng(1);
+  const anyKey = (): string => String(random.below(10));
+  const model = new Map<string, number>();
+  const step = (state: State, value: number): void => {
+    const [written, deleted, start, end] = [anyKey(), anyKey(), anyKey(), anyKey()];
+    state.put(written, value);
+    state.delete(deleted);
+    model.set(written, value).delete(deleted);
+    const rows = [...model].filter(([key]) => key >= start && key < end).sort();
+    const limit = random.below(5);
+    deepStrictEqual(state.scan({ start, end, limit }), rows.slice(0, limit));
+    deepStrictEqual(state.scan({ start, end, limit, reverse: true }), rows.reverse().slice(0, limit));
+  };
+  for (let round = 0; round < 200; round++)
+    await run((state) => Array.from({ length: 15 }, (_, at) => step(state, at)));
+});
+
+test.each([false, true])(
+  'emptying a queue in one command takes linear work (reverse: %s)',
+  async (reverse) => {
+    const { run, single } = scripted();
+    await run((state) => Array.from({ length: 200 }, (_, at) => state.put(`q${at}`, at)));
+    const scan = single.state.scan.bind(single.state);
+    let visits = 0;
+    single.state.scan = (from, to, visit, options) =>
+      scan(from, to, (...row) => ++visits > 0 && visit(...row), options);
+    await run((state) => {
+      for (let at = 0; at < 200; at++)
+        for (const [key] of state.scan({ limit: 1, reverse })) state.delete(key);
+    });
+    expect(visits).toBeLessThanOrEqual(600);
+    expect(await run((state) => state.scan())).toEqual([]);
+  },
+);
+
+test('a burst of slow commands is applied in short turns', async () => {
+  const cluster = new TestCluster();
+  const monoMs = cluster.time.monoMs.bind(cluster.time);
+  let [applied, inTurn, longestTurn] = [0, 0, 0];
+  vi.spyOn(cluster.time, 'monoMs').mockImplementation(() => monoMs() + 5 * applied);
+  const apply = (): void => {
+    applied++;
+    longestTurn = Math.max(longestTurn, ++inTurn);
+    queueMicrotask(() => inTurn--);
+  };
+  const { node } = cluster.add('a', { machine: { apply } });
+  await cluster.finish(Promise.all(Array.from({ length: 1_000 }, () => node.propose(null))));
+  expect(longestTurn).toBeLessThanOrEqual(16);
+});
+
 test('keys, values and the writes of a command are limited', async () => {
   const { run } = scripted();
   const largest = new Uint8Array(1_048_571);
@@ -88,12 +187,14 @@ test('the state cannot be used asynchronously, or changed by a read', async () =
   expect(await cluster.lines(single)).toEqual([]);
 });
 
-test('log time does not go back with the clock', async () => {
+test('log time does not go back with the clock, and keeps advancing', async () => {
   const { cluster, run } = scripted();
   const first = (await run((_state, context) => context)) as ApplyContext;
   expect(cluster.time.wallMs() - first.timeMs).toBeLessThan(5);
   cluster.time.jumpWall(-60_000);
   expect(await run((_state, context) => context)).toEqual({ index: 2, timeMs: first.timeMs });
+  await cluster.run(10_000);
+  expect(await run((_state, { timeMs }) => Math.round((timeMs - first.timeMs) / 1_000))).toBe(9);
 });
 
 test('a command that throws is undone on every node, and the cluster continues', async () => {

@@ -21,6 +21,7 @@ import { checkEvidence } from './evidence.ts';
 import { PERIODS } from './growth.ts';
 import { httpActivities } from './http-activities.ts';
 import { libraryCluster } from './library-cluster.ts';
+import { libraryVersions } from './library-versions.ts';
 import { lockActivities } from './lock-activities.ts';
 import { summarizeLogs } from './logs.ts';
 import { Observers } from './observers.ts';
@@ -106,6 +107,7 @@ function allActivities(): [string, Activity][] {
     'cached scans': cachedScans,
     'request IDs': requestIds,
     'a cluster of the Raft library': libraryCluster,
+    'versions of apply': libraryVersions,
     ...storageActivities,
     ...tierActivities,
     ...operatorActivities,

@@ -131,6 +131,10 @@ export interface MemberProgress extends MemberStatus {
 export interface ServiceStatus extends NodeStatus {
   /** Undefined until the node belongs to a cluster. */
   readonly clusterId: string | undefined;
+  /** The version of `apply` that the cluster uses, as far as this node has applied the log. It starts at 1. */
+  readonly applyVersion: number;
+  /** The library's own format, which rises in the same way. */
+  readonly format: number;
   readonly members: readonly MemberProgress[];
   /** The change of the members that is in progress. A rebuild adds and removes the same ID. */
   readonly change: { readonly adding: string | undefined; readonly removing: string | undefined } | undefined;
@@ -150,6 +154,7 @@ export interface NodeMetrics {
   readonly warnings: number;
   readonly term: number;
   readonly appliedIndex: number;
+  readonly applyVersion: number;
   readonly voters: number;
   /** Includes this node, if it votes. */
   readonly connectedVoters: number;

@@ -85,13 +85,23 @@ export function checkTls(tls: NodeOptions['tls']): void {
 }
 
 function checkMachine(machine: AnyMachine): void {
-  const { apply, initial, snapshot, restore } = machine as unknown as Readonly<Record<string, unknown>>;
+  const { apply, initial, snapshot, restore, applyVersion, validate } = machine as unknown as Readonly<
+    Record<string, unknown>
+  >;
   if (typeof apply !== 'function') throw new UsageError('apply is missing: pass a function');
   if (apply.constructor.name === 'AsyncFunction')
     throw new UsageError('apply must be synchronous: do asynchronous work before propose, or in onApplied');
   if (('initial' in machine || snapshot !== undefined) && typeof initial !== 'function')
     throw new UsageError('a state in memory needs initial: pass a function that returns the empty state');
   if (typeof snapshot !== typeof restore) throw new UsageError('pass both snapshot and restore, or neither');
+  if (applyVersion === undefined) return;
+  if (!Number.isSafeInteger(applyVersion) || (applyVersion as number) < 1)
+    throw new UsageError('applyVersion must be a whole number, at least 1');
+  if (
+    validate !== undefined &&
+    (typeof validate !== 'function' || validate.constructor.name === 'AsyncFunction')
+  )
+    throw new UsageError('validate must be a synchronous function');
 }
 
 function checkPeers(id: string, peers: Readonly<Record<string, string>>): void {

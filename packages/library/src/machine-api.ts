@@ -1,7 +1,8 @@
 /** The public types of an application's state machine. */
 
 /**
- * The keys that `scan` returns. All bounds apply together, and keys are ordered by their UTF-8 bytes.
+ * The keys that `scan` returns. All bounds apply together, and keys are ordered by their UTF-8 bytes. `scan` throws
+ * for a range of another form, such as a string or `{ gte, lt }`.
  */
 export interface ScanRange {
   readonly prefix?: string | undefined;
@@ -34,7 +35,7 @@ export interface State<Value = unknown> extends ReadonlyState<Value> {
 export interface ApplyContext {
   /** The command's position among all commands of the cluster, from 1. Commands that throw count too. */
   readonly index: number;
-  /** The leader's clock when it received the command, in Unix milliseconds. It never decreases. */
+  /** When the leader received the command, in Unix milliseconds. It never decreases, and ignores one wrong clock. */
   readonly timeMs: number;
 }
 
@@ -48,7 +49,7 @@ export interface VersionedContext extends ApplyContext {
  * A state machine whose state is an ordered map on disk.
  *
  * Commands and values are stored as MessagePack. They may consist of null, booleans, numbers, strings, `Uint8Array`,
- * `Date`, arrays and plain objects. Nodes compare the stored bytes, so the order of an object's keys matters.
+ * `Buffer`, `Date`, arrays and plain objects. Nodes compare the stored bytes, so the order of an object's keys matters.
  */
 export interface MapMachine<Command, Result, Value = unknown> {
   /**
@@ -60,17 +61,17 @@ export interface MapMachine<Command, Result, Value = unknown> {
 
 /**
  * A state machine whose state is an object in memory. Its snapshot should stay below 16 MiB, because taking one blocks
- * the event loop. Results and reads must not expose mutable parts of the state.
+ * the event loop. Results and the answers of reads are copied, except for functions and instances of your own classes.
  *
- * A restart repeats the commands since the last snapshot, however old they are. A new version of `apply` must therefore
- * keep the meaning of every earlier command.
+ * A restart repeats the commands since the last snapshot, however old they are. To change what a command does, use a
+ * {@link VersionedMemoryMachine}.
  */
 export interface MemoryMachine<Command, Result, Memory, Snapshot = Memory> {
   /** Returns a new, empty state. */
   initial(): Memory;
   /**
    * Changes the state in place, under the rules of {@link MapMachine.apply}. If it throws, the node rebuilds the state
-   * from the last snapshot, which is slow: report expected refusals as results.
+   * from the last snapshot, which is slow: report expected refusals as results, or use `validate`.
    */
   apply(state: Memory, command: Command, context: ApplyContext): Result;
   /**
@@ -78,20 +79,44 @@ export interface MemoryMachine<Command, Result, Memory, Snapshot = Memory> {
    * If it fails, the command fails, or the node logs `memory-snapshot-failed` and keeps all commands until it succeeds.
    */
   snapshot?(state: Memory): Snapshot;
+  /** Builds a state that has the same snapshot. It also runs after each snapshot, and the node continues with its result. */
   restore?(snapshot: Snapshot): Memory;
 }
 
 /** A {@link MapMachine} whose behaviour can change during a rolling upgrade. */
 export interface VersionedMapMachine<Command, Result, Value = unknown> {
-  /** The highest version that this code implements, from 1. */
+  /**
+   * The highest version that this code implements, from 1. The cluster switches to it once all members have it, and
+   * refuses older code from then on.
+   */
   readonly applyVersion: number;
+  /** Runs before `apply`, under the same rules. It rejects the command by throwing, or by returning false. */
+  validate?(state: ReadonlyState<Value>, command: Command, context: VersionedContext): void;
+  /** Like {@link MapMachine.apply}. It must behave as the version in the context did. */
   apply(state: State<Value>, command: Command, context: VersionedContext): Result;
 }
 
+/** The second argument of `snapshot` and `restore` in a machine that has an `applyVersion`. */
+export interface SnapshotContext {
+  /** The version whose layout the snapshot has. */
+  readonly version: number;
+}
+
 /** A {@link MemoryMachine} whose behaviour can change during a rolling upgrade. */
-export interface VersionedMemoryMachine<Command, Result, Memory, Snapshot = Memory>
-  extends Omit<MemoryMachine<Command, Result, Memory, Snapshot>, 'apply'> {
-  /** The highest version that this code implements, from 1. */
+export interface VersionedMemoryMachine<Command, Result, Memory, Snapshot = Memory> {
+  /** See {@link VersionedMapMachine.applyVersion}. */
   readonly applyVersion: number;
+  /** Returns a new, empty state. An existing cluster gets new fields from `restore` instead. */
+  initial(): Memory;
+  /**
+   * Runs before `apply`, and must not change the state. It rejects the command by throwing, or by returning false. That
+   * is cheap, because the state need not be rebuilt.
+   */
+  validate?(state: Memory, command: Command, context: VersionedContext): void;
+  /** Like {@link MemoryMachine.apply}. It must behave as the version in the context did. */
   apply(state: Memory, command: Command, context: VersionedContext): Result;
+  /** Like {@link MemoryMachine.snapshot}. It must return exactly what the version in the context did. */
+  snapshot?(state: Memory, context: SnapshotContext): Snapshot;
+  /** Builds the state of this code from a snapshot of the version in the context. */
+  restore?(snapshot: Snapshot, context: SnapshotContext): Memory;
 }

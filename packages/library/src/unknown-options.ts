@@ -1,5 +1,6 @@
 import { nearest, UsageError } from '@flotilla/base';
 import type { NodeOptions, VersionedMemoryMachine } from './api.ts';
+import type { Versioning } from './core/state/program.ts';
 
 type Name = keyof NodeOptions | keyof VersionedMemoryMachine<unknown, unknown, unknown>;
 
@@ -16,6 +17,7 @@ const NAMES: readonly string[] = Object.keys({
   onApplied: 0,
   onLeader: 0,
   applyVersion: 0,
+  validate: 0,
   apply: 0,
   initial: 0,
   snapshot: 0,
@@ -27,8 +29,12 @@ const NAMES: readonly string[] = Object.keys({
  * its own settings along.
  */
 export function checkUnknownOptions(options: NodeOptions): readonly string[] {
-  const missing = NAMES.filter((name) => !(name in options));
+  // In a machine without versions, `validate` and similar names are the application's own.
+  const isVersioned = (options as Versioning).applyVersion !== undefined;
+  const missing = NAMES.filter((name) => !(name in options) && (isVersioned || name !== 'validate'));
   const warnings: string[] = [];
+  if (!isVersioned && Object.hasOwn(options, 'validate'))
+    warnings.push('the node does not call validate without applyVersion: set applyVersion if it should');
   for (const [name, value] of Object.entries(options)) {
     if (NAMES.includes(name) || value === undefined) continue;
     const isPeers = missing.includes('peers') && /:\d+$/.test(String(value?.[options.id ?? '']));

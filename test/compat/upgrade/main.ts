@@ -14,6 +14,7 @@ import { CheckedLocks } from './checked-locks.ts';
 import { CheckedTransfers } from './checked-transfers.ts';
 import { ColdValues } from './cold-values.ts';
 import { openDataset, verifyDataset } from './dataset.ts';
+import { upgradeLibraryFormat } from './library-formats.ts';
 import {
   bootstrap,
   clientOf,
@@ -220,6 +221,10 @@ try {
     } finally {
       await endAll();
     }
+  }
+  if (values.from?.includes('0.5.0') ?? true) {
+    progress('raise the format of a library cluster of 0.5.0');
+    await Promise.race([upgradeLibraryFormat(), timeout()]);
   }
 } finally {
   removeDirectories();

@@ -36,7 +36,7 @@ export const library: readonly Mutant[] = mutantsOf('library', [
     'library-throw-keeps-memory',
     'an object in memory is rebuilt after a throw',
     OWN,
-    machine('    else this.load();\n', ''),
+    machine('    else if (isValid || format === 1) this.load();\n', ''),
   ],
   [
     'library-storage-error-caught',

@@ -1,7 +1,7 @@
 import type { GroupName } from '@flotilla/base';
 import type { Host, HostPorts, Replica } from '@flotilla/host';
 import type { Call, Done } from './calls.ts';
-import type { MemberView } from './formats.ts';
+import type { MemberView, Versions } from './formats.ts';
 import type { LibraryMachine } from './state/machine.ts';
 
 /** The only Raft group of a node. */
@@ -15,6 +15,8 @@ export interface NodeContext {
   readonly peerIds: readonly string[];
   /** False if the node has the option `join`. */
   readonly mayFound: boolean;
+  /** The highest versions that this node can apply. */
+  readonly supported: Versions;
   readonly ports: HostPorts;
   readonly host: Host;
   readonly now: () => number;

@@ -6,9 +6,9 @@ import { LibraryMachine } from './state/machine.ts';
 import { mapProgram } from './state/map-program.ts';
 import { MemoryProgram } from './state/memory-program.ts';
 import type { Program } from './state/program.ts';
-import { encodeValue } from './value-codec.ts';
+import { decodeValue, encodeValue } from './value-codec.ts';
 
-// These bytes are format 1. Nodes of different versions compare digests of them, so they must never change.
+// These bytes must never change, because nodes of different versions compare digests of them.
 
 const commands = [
   { seat: 'é', at: new Date(1_000), list: [1.5, -1, null, undefined, Uint8Array.of(7)] },
@@ -16,7 +16,7 @@ const commands = [
 ];
 const bodies: readonly EntryBody[] = [
   { kind: 'open', nonce: 9 },
-  { kind: 'commands', sessionId: 1, sequence: 1, commands: commands.map(encodeValue) },
+  { kind: 'commands', sessionId: 1, sequence: 1, commands: commands.map((each) => encodeValue(each, 1)) },
   {
     kind: 'members',
     sessionId: 1,
@@ -26,7 +26,7 @@ const bodies: readonly EntryBody[] = [
 ];
 const entries = bodies.map((body) => entryMessage.encode({ timeMs: 5, raftId: 1, body }));
 
-function storedBy(program: Program): Record<string, string> {
+function storedBy(program: Program, log = entries): Record<string, string> {
   const stored: Record<string, string> = {};
   const store: Partial<StateStore> = {
     get: () => undefined,
@@ -44,7 +44,7 @@ function storedBy(program: Program): Record<string, string> {
     onApplied: undefined,
   });
   machine.load();
-  for (const [at, entry] of entries.entries()) machine.apply(at + 1, entry);
+  for (const [at, entry] of log.entries()) machine.apply(at + 1, entry);
   machine.flush();
   return stored;
 }
@@ -82,5 +82,32 @@ test('an object in memory keeps its stored form and its digest', () => {
 });
 
 test('an entry of a newer format is not mistaken for corruption', () => {
-  expect(() => entryMessage.decode(Uint8Array.of(2))).toThrow('upgrade Flotilla');
+  expect(() => entryMessage.decode(Uint8Array.of(3))).toThrow('upgrade Flotilla');
+});
+
+test('format 1 changes values and ignores wrong ranges, as the package of 0.5.0 does', () => {
+  const [short, long] = [`\ufeff${'x'.repeat(61)}`, `\ufeff${'x'.repeat(62)}`];
+  const decoded = decodeValue(
+    encodeValue([short, long, -0, Buffer.of(1), new Array(1), Object.create(null)], 1),
+  );
+  expect(decoded).toStrictEqual([short, long.slice(1), 0, Uint8Array.of(1), [undefined], {}]);
+  const program = mapProgram({ apply: (state) => state.put('k', -state.scan('prefix' as never).length) });
+  expect(storedBy(program)['016b']).toBe('00');
+});
+
+test('format 2 keeps its tags, its raise and its stored form', () => {
+  const tagged = [Buffer.of(1), -0, '\ufeff', Object.create(null), new Array(1)];
+  expect(hexEncode(encodeValue(tagged, 2))).toBe(
+    '958100c401018101c08102a420efbbbf810380810481a66c656e67746801',
+  );
+  const versions = { format: 2, applyVersion: 3 };
+  const raise = entryMessage.encode({ timeMs: 5, raftId: 1, body: { kind: 'raise', versions } });
+  expect(hexEncode(raise)).toBe('020500000000000000010000000000000003020300000000000000');
+  // A restarted node has lost the Buffer, so the raise must drop it on the others too.
+  const machine = { applyVersion: 3, initial: () => Buffer.of(1), apply: () => {} };
+  expect(storedBy(new MemoryProgram(machine, { log: () => {} }), [...entries, raise])).toEqual({
+    '00': expect.stringMatching(/^0201.*020300000000000000$/),
+    '01733030303030303030': 'c40101',
+    '0176': '9192ff03',
+  });
 });

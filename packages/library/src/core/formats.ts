@@ -1,6 +1,7 @@
 import { NewerFormatError } from '@flotilla/base';
 import type { MemberChange, ReplicaPlace } from '@flotilla/wire';
 import {
+  appended,
   bool,
   bytes32,
   enumeration,
@@ -21,20 +22,33 @@ import { BATCH_COMMANDS_MAX, COMMAND_BYTES_MAX, MEMBERS_MAX } from './limits.ts'
 
 /** The library's log entries, stored record and frames (docs/internals/formats.md). */
 
-const FORMAT = 1;
+/** The newest format that this version supports. */
+export const FORMAT = 2;
 /** A replacement has one member more, until it completes. */
 const PLACES_MAX = MEMBERS_MAX + 1;
 
-function versioned<T>(what: string, layout: Layout<T>): Message<T> {
+/** What decides the effect of a command. A cluster uses the lowest values that all its members support. */
+export interface Versions {
+  readonly format: number;
+  readonly applyVersion: number;
+}
+
+/** Those of a cluster before its first raise, and of a node of 0.5.0. */
+export const FIRST_VERSIONS: Versions = { format: 1, applyVersion: 1 };
+
+const versions: Layout<Versions> = struct({ format: u8, applyVersion: u53 });
+
+/** Precedes each value with the format that its reader must support. */
+function versioned<T>(what: string, formatOf: (value: T) => number, layout: Layout<T>): Message<T> {
   return message({
     bytesMin: 1 + layout.bytesMin,
     write(out, value: T) {
-      out.u8(FORMAT);
+      out.u8(formatOf(value));
       layout.write(out, value);
     },
     read(from) {
       const format = from.u8();
-      if (format === FORMAT) return layout.read(from);
+      if (format >= 1 && format <= FORMAT) return layout.read(from);
       throw new NewerFormatError(`${what} has format ${format}: upgrade Flotilla`, { format });
     },
   });
@@ -63,6 +77,7 @@ interface Sequenced {
 
 export type EntryBody =
   | { readonly kind: 'open'; readonly nonce: number }
+  | { readonly kind: 'raise'; readonly versions: Versions }
   | (Sequenced & { readonly kind: 'commands'; readonly commands: readonly Uint8Array[] })
   | (Sequenced & { readonly kind: 'members'; readonly request: MemberRequest });
 
@@ -78,15 +93,17 @@ export const ENTRY_TIME_OFFSET = 1;
 
 const sequenced = { sessionId: u53, sequence: u53 };
 
-export const entryMessage: Message<LibraryEntry> = versioned(
+export const entryMessage: Message<LibraryEntry> = versioned<LibraryEntry>(
   'a log entry',
+  ({ body }) => (body.kind === 'raise' ? body.versions.format : 1),
   struct({
     timeMs: u53,
     raftId: u53,
-    body: variants('kind', enumeration(['open', 'commands', 'members']), {
+    body: variants('kind', enumeration(['open', 'commands', 'members', 'raise']), {
       open: { nonce: u53 },
       commands: { ...sequenced, commands: list(bytes32(COMMAND_BYTES_MAX), BATCH_COMMANDS_MAX) },
       members: { ...sequenced, request: memberRequest },
+      raise: { versions },
     }),
   }),
 );
@@ -126,10 +143,13 @@ export interface MachineRecord {
   digestHigh: number;
   roster: Roster;
   sessions: readonly SessionRow[];
+  /** Undefined in format 1. */
+  versions: Versions | undefined;
 }
 
-export const recordMessage: Message<MachineRecord> = versioned(
+export const recordMessage: Message<MachineRecord> = versioned<MachineRecord>(
   'the state',
+  (record) => record.versions?.format ?? 1,
   struct({
     kind: enumeration(['map', 'memory']),
     index: u53,
@@ -138,6 +158,7 @@ export const recordMessage: Message<MachineRecord> = versioned(
     digestHigh: u32,
     roster,
     sessions: list(struct({ raftId: u53, nonce: u53, id: u53, sequence: u53 }), PLACES_MAX, u8),
+    versions: appended(versions),
   }),
 );
 
@@ -178,6 +199,8 @@ export interface Report {
   readonly replica:
     | { readonly raftId: number; readonly view: MemberView; readonly digests: DigestReport }
     | undefined;
+  /** The highest versions that the sender supports. Undefined if it runs 0.5.0. */
+  readonly supported: Versions | undefined;
 }
 
 export const REPORT_DIGESTS_MAX = 65_536;
@@ -198,5 +221,6 @@ export const reportMessage: Message<Report> = extensibleMessage(
         }),
       }),
     ),
+    supported: appended(versions),
   }),
 );

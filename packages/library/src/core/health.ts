@@ -3,6 +3,7 @@ import { incomingReplica, type ReplicaPlace } from '@flotilla/wire';
 import type { MemberProgress, ServiceStatus } from '../api.ts';
 import { isVoter, machineOf, type NodeContext } from './context.ts';
 import type { DivergenceCheck } from './divergence.ts';
+import { FIRST_VERSIONS } from './formats.ts';
 import type { Bootstrap } from './members/bootstrap.ts';
 import type { Reports } from './members/reports.ts';
 import { describeUnreachable, foreignNodes } from './members/unreachable.ts';
@@ -38,6 +39,7 @@ export class Health {
       leader: replica?.leaderStore(),
       term: replica?.raft.term ?? 0,
       appliedIndex: replica === undefined ? 0 : machineOf(replica).history.lastIndex,
+      ...(replica === undefined ? FIRST_VERSIONS : machineOf(replica).versions),
       members: replica === undefined ? [] : this.#members(replica),
       change: replica && changeOf(replica),
       problem: this.problem(),
@@ -62,7 +64,10 @@ export class Health {
   warnings(): readonly string[] {
     const { id, peerIds, mayFound } = this.#context;
     const warnings = [...this.#sources.warnings()];
-    const members = newestPlaces(this.#context.replica()).map(({ storeId }) => storeId);
+    const replica = this.#context.replica();
+    const ofState = replica && machineOf(replica).program.warning;
+    if (ofState !== undefined) warnings.push(ofState);
+    const members = newestPlaces(replica).map(({ storeId }) => storeId);
     const listed = members.filter((member) => member === id || peerIds.includes(member));
     if (mayFound && (peerIds[0] ?? id) === id && listed.length > 0 && 2 * listed.length <= members.length) {
       warnings.push(

@@ -17,6 +17,7 @@ export function metricsOf(
     warnings: status.warnings.length,
     term: status.term,
     appliedIndex: status.appliedIndex,
+    applyVersion: status.applyVersion,
     voters: voters.length,
     connectedVoters: voters.filter(({ isConnected }) => isConnected).length,
     diskFreeBytes: ports.disk.freeBytes(),

@@ -5,33 +5,33 @@ import type { MapMachine, MemoryMachine, NodeMetrics, ServiceStatus } from '../a
 import { Call, type Done } from './calls.ts';
 import { GROUP, type NodeContext } from './context.ts';
 import { DIVERGED, DivergenceCheck } from './divergence.ts';
-import { checkSize, effectOf, messageOf, RaftError, REBUILD_NODE, withNodeAdvice } from './errors.ts';
-import { entryMessage, LibraryFrame } from './formats.ts';
+import { effectOf, messageOf, RaftError, REBUILD_NODE, withNodeAdvice } from './errors.ts';
+import { entryMessage, FORMAT, LibraryFrame } from './formats.ts';
 import { type Guard, guardedPorts } from './guarded-ports.ts';
 import { Health } from './health.ts';
-import { BATCH_COMMANDS_MAX, COMMAND_BYTES_MAX, DEFAULT_TIMEOUT_MS, libraryTuning } from './limits.ts';
+import { DEFAULT_TIMEOUT_MS, libraryTuning } from './limits.ts';
 import { Bootstrap } from './members/bootstrap.ts';
 import { MemberChanges } from './members/changes.ts';
+import { MemberVersions } from './members/member-versions.ts';
 import { Promotion } from './members/promotion.ts';
 import { Reports } from './members/reports.ts';
 import { Transfers } from './members/transfers.ts';
 import { metricsOf } from './metrics.ts';
-import { isAllowedOnFullDisk, proposeEntry } from './proposals/leader.ts';
+import { isAllowedOnFullDisk, Leader } from './proposals/leader.ts';
 import { Session } from './proposals/session.ts';
 import { Reads } from './reads.ts';
 import { LibraryMachine, type MachineOptions } from './state/machine.ts';
 import { mapProgram } from './state/map-program.ts';
 import { MemoryProgram } from './state/memory-program.ts';
 import { isRemoved, placesOf } from './state/roster.ts';
-import { encodeValue } from './value-codec.ts';
+import { encodeCommand } from './value-codec.ts';
+import { supportedBy } from './versions.ts';
 
 const TICK_MS = 50;
 const REPORT_TICKS = 4;
 const PROBLEM_TICKS = 100;
 const DRAIN_MS = 1_000;
 const CALLS_MAX = 100_000;
-/** Each command that throws rebuilds an object in memory, and the host yields only between entries. */
-const MEMORY_BATCH_MAX = 16;
 
 export type AnyMachine = MapMachine<unknown, unknown> | MemoryMachine<unknown, unknown, unknown, unknown>;
 
@@ -62,6 +62,7 @@ export class NodeCore {
   readonly #context: NodeContext;
   readonly #calls = new Set<Call>();
   readonly #divergence: DivergenceCheck;
+  readonly #leader: Leader;
   readonly #session: Session;
   readonly #reads: Reads;
   readonly #reports: Reports;
@@ -96,6 +97,7 @@ export class NodeCore {
       incarnation: options.incarnation,
       peerIds: Object.keys(options.peers).sort(),
       mayFound: !options.join,
+      supported: supportedBy(options.machine),
       ports,
       host,
       now: () => ports.clock.monoMs(),
@@ -104,13 +106,12 @@ export class NodeCore {
       openCall: (done) => new Call(this.#calls, context.now() + DEFAULT_TIMEOUT_MS, done),
     };
     this.#context = context;
-    this.#session = new Session(
-      context,
-      'initial' in options.machine ? MEMORY_BATCH_MAX : BATCH_COMMANDS_MAX,
-    );
     this.#divergence = new DivergenceCheck(!('initial' in options.machine));
     this.#reads = new Reads(context);
     this.#reports = new Reports(context, this.#divergence);
+    const versions = new MemberVersions(context, this.#reports);
+    this.#leader = new Leader(context, versions);
+    this.#session = new Session(context, this.#leader);
     this.#bootstrap = new Bootstrap(context, this.#reports, (clusterId, done) =>
       this.#adopt(clusterId, done),
     );
@@ -126,7 +127,7 @@ export class NodeCore {
       bootstrap: this.#bootstrap,
       divergence: this.#divergence,
       session: this.#session,
-      warnings: options.warnings,
+      warnings: () => [...options.warnings(), ...versions.warnings(), ...this.#leader.clockWarnings()],
     });
   }
 
@@ -152,8 +153,7 @@ export class NodeCore {
   // Each of these methods throws if its call cannot begin.
 
   propose(command: unknown, call: Call): void {
-    const encoded = encodeValue(command);
-    checkSize('a command', encoded.length, COMMAND_BYTES_MAX);
+    const encoded = encodeCommand(command, FORMAT);
     this.#checkAgreement();
     this.#counts.proposalsTotal++;
     this.#session.submit(encoded, call);
@@ -284,7 +284,7 @@ export class NodeCore {
     // Decoding comes first, because a malformed entry would stop every replica.
     const { raftId } = entryMessage.decode(body);
     if (replica?.storeOf(raftId) !== from) return;
-    proposeEntry(this.#context, replica, new Uint8Array(body), (why) =>
+    this.#leader.propose(replica, new Uint8Array(body), (why) =>
       ports.links.send(from, Lane.consensus, LibraryFrame.forwardRefusal, utf8Encode(why), 'normal'),
     );
   }
@@ -303,6 +303,7 @@ export class NodeCore {
     this.#expireCalls();
     this.#connect();
     this.#bootstrap.advance();
+    this.#leader.tick();
     this.#changes.tick();
     this.#transfers.tick();
     this.#reads.tick();

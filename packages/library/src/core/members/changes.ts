@@ -4,10 +4,11 @@ import { incomingReplica } from '@flotilla/wire';
 import type { Call } from '../calls.ts';
 import { GROUP, machineOf, type NodeContext } from '../context.ts';
 import { RaftError } from '../errors.ts';
-import type { MemberRequest } from '../formats.ts';
+import { FIRST_VERSIONS, type MemberRequest } from '../formats.ts';
 import { DEFAULT_TIMEOUT_MS } from '../limits.ts';
 import type { Session } from '../proposals/session.ts';
 import type { MemberAnswer } from '../state/roster.ts';
+import { upgradeAdvice } from '../versions.ts';
 import type { Promotion } from './promotion.ts';
 import type { Reports } from './reports.ts';
 import { describeUnreachable, hasFailed } from './unreachable.ts';
@@ -156,7 +157,7 @@ export class MemberChanges {
     } else if (awaited?.kind === 'pending') {
       this.#conclude(replica, operation);
     } else {
-      const request = this.#requestOf(operation);
+      const request = this.#requestOf(replica, operation);
       if (request !== undefined) this.#ask(operation, request);
     }
   }
@@ -188,7 +189,7 @@ export class MemberChanges {
       );
   }
 
-  #requestOf(operation: Operation): MemberRequest | undefined {
+  #requestOf(replica: Replica, operation: Operation): MemberRequest | undefined {
     const { id: ownId, incarnation, now, ports } = this.#context;
     const { kind, id, call } = operation;
     if (kind === 'remove') return { kind, id };
@@ -196,7 +197,14 @@ export class MemberChanges {
     const report = this.#reports.received.get(id);
     if (report !== undefined) {
       operation.seenAtMs = now();
-      return { kind, id, incarnation: report.incarnation, isEmpty: report.replica === undefined };
+      const upgrade = upgradeAdvice(report.supported ?? FIRST_VERSIONS, machineOf(replica).versions);
+      // The rebuild of a member has no caller to tell. That node stops with the same advice when it gets the state.
+      if (upgrade === undefined || replica.membership.raftIdOn(id) !== undefined)
+        return { kind, id, incarnation: report.incarnation, isEmpty: report.replica === undefined };
+      call.reject(
+        new RaftError('FLOTILLA_MEMBERSHIP', `cannot add node ${id}: ${upgrade}`, { outcome: call.outcome }),
+      );
+      return undefined;
     }
     if (now() - operation.seenAtMs < DEFAULT_TIMEOUT_MS) return undefined;
     const advice = 'open it first, with an empty data directory, join: true and a member among its peers';

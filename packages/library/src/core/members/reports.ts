@@ -42,6 +42,7 @@ export class Reports {
       incarnation,
       // An empty list matches no other, so no node founds a cluster with this one.
       peerIds: mayFound ? peerIds : [],
+      supported: this.#context.supported,
       replica: replica && {
         raftId: replica.raftId,
         view: viewOf(replica),

@@ -1,11 +1,13 @@
-import { Fifo, must } from '@flotilla/base';
+import { EMPTY_BYTES, Fifo, must } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
 import { Lane } from '@flotilla/ports';
 import type { Call } from '../calls.ts';
 import { machineOf, type NodeContext } from '../context.ts';
 import { RaftError } from '../errors.ts';
-import { type EntryBody, entryMessage, LibraryFrame, type MemberRequest } from '../formats.ts';
-import { proposeEntry } from './leader.ts';
+import { type EntryBody, entryMessage, FORMAT, LibraryFrame, type MemberRequest } from '../formats.ts';
+import { decodeValue, encodeCommand } from '../value-codec.ts';
+import { BatchSize } from './batch-size.ts';
+import type { Leader } from './leader.ts';
 
 const BATCH_BYTES = 262_144;
 const BATCHES_MAX = 32;
@@ -22,7 +24,7 @@ interface Queued {
 }
 
 interface Batch {
-  body: Exclude<EntryBody, { kind: 'open' }>;
+  body: Exclude<EntryBody, { kind: 'open' | 'raise' }>;
   readonly calls: readonly Call[];
 }
 
@@ -36,7 +38,8 @@ export class Session {
   /** Why the leader has refused the last entry; undefined after any progress. */
   refusal: string | undefined;
   readonly #context: NodeContext;
-  readonly #batchCommandsMax: number;
+  readonly #leader: Leader;
+  readonly #batchSize = new BatchSize();
   readonly #queue = new Fifo<Queued>();
   #queuedBytes = 0;
   /** Sent but not applied, in order. */
@@ -53,12 +56,13 @@ export class Session {
   #isPaused = false;
   #isScheduled = false;
 
-  constructor(context: NodeContext, batchCommandsMax: number) {
-    this.#batchCommandsMax = batchCommandsMax;
+  constructor(context: NodeContext, leader: Leader) {
+    this.#leader = leader;
     this.#context = context;
     this.#nonce = this.#newNonce();
   }
 
+  /** A command must be encoded in the newest format. */
   submit(payload: Queued['payload'], call: Call): void {
     if (this.#queuedBytes + costOf(payload) > QUEUE_BYTES_MAX) {
       call.reject(
@@ -98,16 +102,20 @@ export class Session {
     const replica = this.#context.replica();
     if (replica === undefined) return;
     this.#followState(replica);
+    this.#batchSize.observe(replica);
     if (replica.raft.leaderId === 0) return;
     if (replica.raft.term !== this.#sentInTerm || this.#context.now() >= this.#resendAtMs)
       this.#resend(replica);
     if (this.#id === 0) {
       const isOpening = this.#resendAtMs !== Number.POSITIVE_INFINITY;
-      if (!isOpening && this.#queue.length > 0) this.#send(replica, { kind: 'open', nonce: this.#nonce });
+      // The leader of a new cluster would refuse the entry until then.
+      const isLeaderReady = replica.applied.term === replica.raft.term;
+      if (!isOpening && isLeaderReady && this.#queue.length > 0)
+        this.#send(replica, { kind: 'open', nonce: this.#nonce });
       return;
     }
     while (!this.#isPaused && this.#batches.length < BATCHES_MAX) {
-      const batch = this.#nextBatch();
+      const batch = this.#nextBatch(machineOf(replica).versions.format);
       if (batch === undefined) return;
       this.#batches.push(batch);
       this.#send(replica, batch.body);
@@ -169,7 +177,7 @@ export class Session {
     }
   }
 
-  #nextBatch(): Batch | undefined {
+  #nextBatch(format: number): Batch | undefined {
     const commands: Uint8Array[] = [];
     const calls: Call[] = [];
     let request: MemberRequest | undefined;
@@ -177,15 +185,17 @@ export class Session {
     for (let next = this.#queue.peek(); next !== undefined; next = this.#queue.peek()) {
       const { payload, call } = next;
       const isCommand = payload instanceof Uint8Array;
-      const isFull = request !== undefined || bytes >= BATCH_BYTES || calls.length === this.#batchCommandsMax;
+      const isFull =
+        request !== undefined || bytes >= BATCH_BYTES || calls.length === this.#batchSize.commands;
       if (isFull || (!isCommand && calls.length > 0)) break;
       this.#dequeue();
+      const command = isCommand ? inFormat(payload, format, call) : EMPTY_BYTES;
       if (call.isDone) continue;
       call.outcome = 'unknown';
       calls.push(call);
-      if (isCommand) commands.push(payload);
+      if (isCommand) commands.push(command);
       else request = payload;
-      bytes += isCommand ? payload.length : 0;
+      bytes += command.length;
     }
     if (calls.length === 0) return undefined;
     const position = { sessionId: this.#id, sequence: ++this.#lastSequence };
@@ -201,7 +211,7 @@ export class Session {
     const { ports, now } = this.#context;
     this.#resendAtMs = Math.min(this.#resendAtMs, now() + this.#resendMs);
     const data = entryMessage.encode({ timeMs: 0, raftId: replica.raftId, body });
-    if (replica.isLeader) proposeEntry(this.#context, replica, data, (why) => this.refused(why));
+    if (replica.isLeader) this.#leader.propose(replica, data, (why) => this.refused(why));
     else if (
       !ports.links.send(replica.leaderStore() ?? '', Lane.consensus, LibraryFrame.forward, data, 'normal')
     )
@@ -211,6 +221,16 @@ export class Session {
   #newNonce(): number {
     const { random } = this.#context.ports;
     return random.below(2 ** 21) * 2 ** 32 + random.u32();
+  }
+}
+
+/** Converts a command to the cluster's format, which may be unknown when it is proposed. A failure rejects the call. */
+function inFormat(command: Uint8Array, format: number, call: Call): Uint8Array {
+  try {
+    return format === FORMAT ? command : encodeCommand(decodeValue(command), format);
+  } catch (error) {
+    call.reject(error);
+    return EMPTY_BYTES;
   }
 }
 

@@ -1,4 +1,4 @@
-import { concatBytes, UsageError, Writer } from '@flotilla/base';
+import { concatBytes, NewerFormatError, UsageError, Writer } from '@flotilla/base';
 import type { GroupMachine } from '@flotilla/host';
 import type { Hasher, StateStore } from '@flotilla/ports';
 import type { ReplicaPlace } from '@flotilla/wire';
@@ -7,15 +7,18 @@ import type { Call, Settled } from '../calls.ts';
 import { messageOf, RaftError } from '../errors.ts';
 import {
   entryMessage,
+  FIRST_VERSIONS,
   type MachineRecord,
   type MemberRequest,
   type Roster,
   recordMessage,
   type SessionRow,
+  type Versions,
 } from '../formats.ts';
 import { decodeValue } from '../value-codec.ts';
+import { isAbove, supportedBy, upgradeAdvice } from '../versions.ts';
 import { DigestHistory } from './digest-history.ts';
-import { type Program, synchronous } from './program.ts';
+import { contextOf, type Program, synchronous } from './program.ts';
 import { decideRequest, initialRoster } from './roster.ts';
 import { Transaction } from './transaction.ts';
 
@@ -39,6 +42,8 @@ export class LibraryMachine implements GroupMachine {
   readonly #digestInput = new Writer();
   /** Undefined until the first entry. */
   #record: MachineRecord | undefined;
+  /** The log index of a raise that is not durable yet. Until it is, a restart needs the former version of `apply`. */
+  #raiseIndex: number | undefined;
   readonly history: DigestHistory;
 
   constructor(options: MachineOptions) {
@@ -55,11 +60,29 @@ export class LibraryMachine implements GroupMachine {
     return this.#record?.roster ?? initialRoster(this.#options.members());
   }
 
+  /** Those that the cluster uses as of the applied index. */
+  get versions(): Versions {
+    return this.#record?.versions ?? FIRST_VERSIONS;
+  }
+
+  get record(): Readonly<MachineRecord> {
+    return this.#record ?? this.#emptyRecord();
+  }
+
+  get program(): Pick<Program, 'kind' | 'warning'> {
+    return this.#options.program;
+  }
+
+  get awaitsDurable(): boolean {
+    return this.#raiseIndex !== undefined;
+  }
+
   sessionOf(raftId: number): Readonly<SessionRow> | undefined {
     return this.#record?.sessions.find((row) => row.raftId === raftId);
   }
 
   load(): void {
+    this.#checkSupport(this.versions);
     const { program } = this.#options;
     if (this.#record !== undefined && this.#record.kind !== program.kind) {
       const how = this.#record.kind === 'memory' ? 'with' : 'without';
@@ -68,16 +91,17 @@ export class LibraryMachine implements GroupMachine {
       );
     }
     const loaded = this.#attempt(this.#begin(), (transaction) => program.load(transaction));
-    if (loaded.isOk) return;
-    const { cause } = loaded;
-    const advice = 'correct initial, restore or apply, and open the node again';
-    throw new UsageError(`the state could not be restored (${messageOf(cause)}): ${advice}`, {}, { cause });
+    if (!loaded.isOk) throw restoreFailure(loaded.cause);
   }
 
   apply(logIndex: number, data: Uint8Array): void {
     const { timeMs, raftId, body } = entryMessage.decode(data);
     this.#record ??= this.#emptyRecord();
     const record = this.#record;
+    if (body.kind === 'raise') {
+      this.#raise(record, logIndex, body.versions);
+      return;
+    }
     record.timeMs = Math.max(record.timeMs, timeMs);
     if (body.kind === 'open') {
       this.#openSession(record, { raftId, nonce: body.nonce, id: logIndex, sequence: 0 });
@@ -98,19 +122,48 @@ export class LibraryMachine implements GroupMachine {
       this.#options.store.put(this.#recordKey, recordMessage.encode(this.#record));
   }
 
-  durable(): void {}
+  durable(logIndex: number): void {
+    if (logIndex >= (this.#raiseIndex ?? 0)) this.#raiseIndex = undefined;
+  }
 
   /** Runs a query on the applied state. Throws only for a fault of the storage. */
   query(query: (state: unknown) => unknown): Settled {
     const { program } = this.#options;
     return this.#attempt(this.#begin(), (transaction) =>
-      synchronous('a query', query(program.view(transaction))),
+      program.detach(synchronous('a query', query(program.view(transaction)))),
     );
   }
 
   #emptyRecord(): MachineRecord {
     const { kind } = this.#options.program;
-    return { kind, index: 0, timeMs: 0, digestLow: 0, digestHigh: 0, roster: this.roster, sessions: [] };
+    return {
+      kind,
+      index: 0,
+      timeMs: 0,
+      digestLow: 0,
+      digestHigh: 0,
+      roster: this.roster,
+      sessions: [],
+      versions: undefined,
+    };
+  }
+
+  #checkSupport(versions: Versions): void {
+    const advice = upgradeAdvice(supportedBy(this.#options.program.machine), versions);
+    if (advice !== undefined) throw new NewerFormatError(advice, { ...versions });
+  }
+
+  #raise(record: MachineRecord, logIndex: number, versions: Versions): void {
+    const former = this.versions;
+    if (!isAbove(versions, former)) return;
+    this.#checkSupport(versions);
+    const transaction = this.#begin(versions);
+    const raised = this.#attempt(transaction, () => this.#options.program.raise?.(transaction, former));
+    if (!raised.isOk) throw restoreFailure(raised.cause);
+    // Digests belong to commands. The next snapshot covers these writes.
+    transaction.commit(new Writer());
+    record.versions = versions;
+    this.#raiseIndex = logIndex;
   }
 
   /** Replaces the member's session, and drops those of former members. */
@@ -135,10 +188,14 @@ export class LibraryMachine implements GroupMachine {
 
   #applyCommand(record: MachineRecord, encoded: Uint8Array, call: Call | undefined): void {
     const { program, hasher, onApplied } = this.#options;
-    const context = { index: ++record.index, timeMs: record.timeMs };
+    const { format, applyVersion } = this.versions;
+    const context = contextOf(program.machine, ++record.index, record.timeMs, applyVersion);
     const transaction = this.#begin();
     let command: unknown;
+    let isValid = false;
     const attempt = this.#attempt(transaction, () => {
+      this.#validate(transaction, encoded, context);
+      isValid = true;
       command = decodeValue(encoded);
       return program.apply(transaction, command, context, encoded);
     });
@@ -148,20 +205,30 @@ export class LibraryMachine implements GroupMachine {
     digest.u32(record.digestHigh);
     digest.bool(attempt.isOk);
     if (attempt.isOk) transaction.commit(digest);
-    else this.load();
+    // A node of 0.5.0 reloads after every failure, which can change its state.
+    else if (isValid || format === 1) this.load();
     record.digestLow = hasher.hash(digest.bytes.subarray(0, digest.length));
     record.digestHigh = hasher.high;
     this.history.push(record.digestLow);
     if (attempt.isOk) {
-      onApplied?.(command, attempt.value, context);
-      call?.resolve(attempt.value);
+      onApplied?.(program.detach(command), program.detach(attempt.value), { ...context });
+      call?.resolve(program.detach(attempt.value));
     } else {
       call?.reject(commandFailure(attempt.cause, record.index));
     }
   }
 
-  #begin(): Transaction {
-    return new Transaction(this.#options.store, this.#dataPrefix);
+  #validate(transaction: Transaction, encoded: Uint8Array, context: ApplyContext): void {
+    const { program } = this.#options;
+    const { machine } = program;
+    if (machine.applyVersion === undefined || machine.validate === undefined) return;
+    // It gets its own copy of the command, because the journal is replayed without it.
+    const verdict = machine.validate(program.view(transaction), decodeValue(encoded), context);
+    if (synchronous('validate', verdict) === false) throw new UsageError('validate returned false');
+  }
+
+  #begin(versions: Versions = this.versions): Transaction {
+    return new Transaction(this.#options.store, this.#dataPrefix, versions);
   }
 
   /** Runs the application's code, and closes the transaction. */
@@ -175,6 +242,11 @@ export class LibraryMachine implements GroupMachine {
     transaction.close();
     return attempt;
   }
+}
+
+function restoreFailure(cause: unknown): UsageError {
+  const advice = 'correct initial, restore or apply, and open the node again';
+  return new UsageError(`the state could not be restored (${messageOf(cause)}): ${advice}`, {}, { cause });
 }
 
 function commandFailure(cause: unknown, index: number): RaftError {

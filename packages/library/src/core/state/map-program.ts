@@ -3,16 +3,19 @@ import type { MapMachine, ScanRange, State } from '../../api.ts';
 import { checkSize } from '../errors.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX, WRITE_BYTES_MAX } from '../limits.ts';
 import { decodeValue, encodeValue } from '../value-codec.ts';
-import { type Program, synchronous } from './program.ts';
+import { type Program, synchronous, type Versioning } from './program.ts';
+import { checkRange } from './scan-range.ts';
 import type { Transaction } from './transaction.ts';
 
-export function mapProgram(machine: MapMachine<unknown, unknown>): Program {
+export function mapProgram(machine: MapMachine<unknown, unknown> & Versioning): Program {
   return {
     kind: 'map',
+    machine,
     load: () => {},
     apply: (transaction, command, context) =>
       synchronous('apply', machine.apply(new MapState(transaction, true), command, context)),
     view: (transaction) => new MapState(transaction, false),
+    detach: (value) => value,
   };
 }
 
@@ -34,6 +37,7 @@ class MapState implements State {
   }
 
   scan(range: ScanRange = {}): [string, unknown][] {
+    if (this.#transaction.versions.format > 1) checkRange(range);
     const { prefix, start, end, limit } = range;
     for (const bound of [prefix, start, end]) if (bound !== undefined) checkKey(bound);
     if (limit !== undefined && !isCount(limit))
@@ -43,7 +47,7 @@ class MapState implements State {
 
   put(key: string, value: unknown): void {
     if (value === undefined) throw new UsageError('undefined cannot be stored: use null, or delete the key');
-    const encoded = encodeValue(value);
+    const encoded = encodeValue(value, this.#transaction.versions.format);
     checkSize('a value', encoded.length, VALUE_BYTES_MAX);
     this.#write(key, encoded);
   }
@@ -53,7 +57,8 @@ class MapState implements State {
   }
 
   #write(key: string, value: Uint8Array | undefined): void {
-    if (!this.#isWritable) throw new UsageError('a read cannot change the state: propose a command');
+    if (!this.#isWritable)
+      throw new UsageError('a read cannot change the state, and neither can validate: write in apply');
     checkKey(key);
     this.#writtenBytes += key.length + (value?.length ?? 0);
     checkSize("a command's write", this.#writtenBytes, WRITE_BYTES_MAX);

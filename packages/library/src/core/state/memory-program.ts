@@ -1,20 +1,32 @@
-import { concatBytes } from '@flotilla/base';
+import { compareBytes, concatBytes } from '@flotilla/base';
 import type { LogSink } from '@flotilla/ports';
 import { message, remainingBytes, struct, u53 } from '@flotilla/wire/layout';
 import type { ApplyContext, MemoryMachine } from '../../api.ts';
 import { messageOf } from '../errors.ts';
+import type { Versions } from '../formats.ts';
 import { VALUE_BYTES_MAX } from '../limits.ts';
-import { decodeValue, encodeSnapshot } from '../value-codec.ts';
-import { type Program, synchronous } from './program.ts';
+import { decodeValue, encodeSnapshot, encodeValue } from '../value-codec.ts';
+import { copyData } from './copy.ts';
+import { contextOf, type Program, synchronous, type Versioning } from './program.ts';
 import type { Transaction } from './transaction.ts';
 
 const SNAPSHOT = 's';
 const JOURNAL = 'j';
+const VERSIONS = 'v';
 /** Added to the size of each command, which bounds the number of commands between two snapshots. */
 const COMMAND_OVERHEAD_BYTES = 256;
 const ADVISED_SNAPSHOT_BYTES = 16_777_216;
+const INEXACT_RESTORE: string =
+  'restore changes the state, so a node that restarts will differ from the others: correct it, so that the snapshot ' +
+  'of its result has the same data in the same order';
 
 const journalRecord = message(struct({ index: u53, timeMs: u53, command: remainingBytes }));
+
+type Machine = MemoryMachine<unknown, unknown, unknown, unknown> & Versioning;
+
+/** The version of `apply` from a position of the journal onwards. */
+type VersionChange = readonly [position: number, applyVersion: number];
+const SNAPSHOT_POSITION = -1;
 
 function keyOf(area: string, position: number): string {
   return area + String(position).padStart(8, '0');
@@ -27,41 +39,84 @@ function keyOf(area: string, position: number): string {
  */
 export class MemoryProgram implements Program {
   readonly kind = 'memory';
-  readonly #machine: MemoryMachine<unknown, unknown, unknown, unknown>;
+  readonly machine: Machine;
+  readonly detach: Program['detach'] = copyData;
   readonly #log: LogSink;
   #state: unknown;
   #snapshotBytes = 0;
   #journalLength = 0;
   #journalBytes = 0;
+  /** Empty in format 1. The journal has changes only if the snapshot of a raise has failed. */
+  #versionChanges: readonly VersionChange[] = [];
+  #isRestoreExact = true;
+  #snapshotFailure = 'the event memory-snapshot-failed has the reason';
 
-  constructor(machine: MemoryMachine<unknown, unknown, unknown, unknown>, log: LogSink) {
-    this.#machine = machine;
+  constructor(machine: Machine, log: LogSink) {
+    this.machine = machine;
     this.#log = log;
   }
 
+  get warning(): string | undefined {
+    const isOverdue = this.#journalBytes >= Math.max(this.#snapshotBytes, 1) || this.#hasOlderSnapshot();
+    if (!isOverdue) return this.#isRestoreExact ? undefined : INEXACT_RESTORE;
+    return (
+      `snapshots of the state fail (${this.#snapshotFailure}), so each command makes a restart slower: ` +
+      'correct that in a new applyVersion, and keep the code of the older ones until this warning ends'
+    );
+  }
+
   load(transaction: Transaction): void {
-    const machine = this.#machine;
+    const changes = transaction.get(VERSIONS);
+    this.#versionChanges = changes === undefined ? [] : (decodeValue(changes) as VersionChange[]);
     const snapshot = concatBytes(...transaction.scan({ prefix: SNAPSHOT }).map(({ value }) => value));
-    if (snapshot.length === 0) this.#state = machine.initial();
-    else if (machine.restore === undefined) this.#state = decodeValue(snapshot);
-    else this.#state = machine.restore(decodeValue(snapshot));
-    synchronous('initial or restore', this.#state);
+    this.#state =
+      snapshot.length === 0
+        ? synchronous('initial', this.machine.initial())
+        : this.#decode(snapshot, this.#versionAt(SNAPSHOT_POSITION));
     this.#startJournal(snapshot.length);
     for (const { value } of transaction.scan({ prefix: JOURNAL })) {
-      const { command, ...context } = journalRecord.decode(value);
-      machine.apply(this.#state, decodeValue(command), context);
+      const { command, index, timeMs } = journalRecord.decode(value);
+      const context = contextOf(this.machine, index, timeMs, this.#versionAt(this.#journalLength));
+      this.machine.apply(this.#state, decodeValue(command), context);
       this.#count(command);
     }
   }
 
   apply(transaction: Transaction, command: unknown, context: ApplyContext, encoded: Uint8Array): unknown {
     const { index, timeMs } = context;
-    const result = synchronous('apply', this.#machine.apply(this.#state, command, context));
-    if (this.#isSnapshotDue(encoded) && this.#writeSnapshot(transaction)) return result;
+    const result = synchronous('apply', this.machine.apply(this.#state, command, context));
+    if (this.#isSnapshotDue(encoded)) {
+      try {
+        this.#writeSnapshot(transaction, this.#state);
+        return result;
+      } catch (error) {
+        // If the cause may be older than this command, failing it would fail all later ones too.
+        if (this.#journalLength === 0 && !this.#hasOlderSnapshot()) throw error;
+        this.#snapshotFailed(error);
+      }
+    }
     const record = journalRecord.encode({ index, timeMs, command: encoded });
     transaction.set(keyOf(JOURNAL, this.#journalLength), record);
     this.#count(encoded);
     return result;
+  }
+
+  /** Takes a snapshot, so that no restart needs the code of the former version. */
+  raise(transaction: Transaction, former: Versions): void {
+    const { applyVersion } = transaction.versions;
+    if (this.#snapshotBytes === 0) {
+      this.#setVersionChanges(transaction, [[SNAPSHOT_POSITION, applyVersion]]);
+      return;
+    }
+    this.#setVersionChanges(transaction, [...this.#versionChanges, [this.#journalLength, applyVersion]]);
+    try {
+      // The nodes agree only on what the former versions store. The rest depends on when each node has restarted.
+      this.#writeSnapshot(transaction, this.#decode(this.#encode(this.#state, former), former.applyVersion));
+    } catch (error) {
+      // The raise stands, because the new version may be the one that repairs the state.
+      this.#snapshotFailed(error);
+      this.load(transaction);
+    }
   }
 
   view(): unknown {
@@ -75,22 +130,13 @@ export class MemoryProgram implements Program {
     return this.#journalBytes + command.length + COMMAND_OVERHEAD_BYTES >= dueBytes;
   }
 
-  /** Returns false if the state cannot be encoded, and an earlier command may be the cause. */
-  #writeSnapshot(transaction: Transaction): boolean {
-    const machine = this.#machine;
-    let snapshot: Uint8Array;
-    try {
-      const plain = machine.snapshot === undefined ? this.#state : machine.snapshot(this.#state);
-      snapshot = encodeSnapshot(synchronous('snapshot', plain));
-    } catch (error) {
-      if (this.#journalLength === 0) throw error;
-      // Failing this command would fail all later ones too.
-      this.#log.log('error', 'memory-snapshot-failed', {
-        reason: messageOf(error),
-        commands: this.#journalLength,
-      });
-      return false;
-    }
+  /** Stores the state, and continues with it. If the application's code throws, nothing changes. */
+  #writeSnapshot(transaction: Transaction, state: unknown): void {
+    const { format, applyVersion } = transaction.versions;
+    const snapshot = this.#encode(state, transaction.versions);
+    const isRestored = format > 1 && this.machine.restore !== undefined;
+    this.#state = isRestored ? this.#restored(state, snapshot, transaction.versions) : state;
+    if (this.#hasOlderSnapshot()) this.#setVersionChanges(transaction, [[SNAPSHOT_POSITION, applyVersion]]);
     for (let at = 0; at < this.#journalLength; at++) transaction.set(keyOf(JOURNAL, at), undefined);
     for (let at = 0; at < Math.max(snapshot.length, this.#snapshotBytes); at += VALUE_BYTES_MAX) {
       const part = at < snapshot.length ? snapshot.subarray(at, at + VALUE_BYTES_MAX) : undefined;
@@ -101,7 +147,53 @@ export class MemoryProgram implements Program {
       this.#log.log('warn', 'memory-state-large', { bytes: snapshot.length, advice });
     }
     this.#startJournal(snapshot.length);
-    return true;
+  }
+
+  /**
+   * A restored state may behave slightly differently, so a running node must use it like one that has restarted. If it
+   * has other contents, the node keeps the original: otherwise all nodes would lose the same data, unnoticed.
+   */
+  #restored(original: unknown, snapshot: Uint8Array, versions: Versions): unknown {
+    const restored = this.#decode(snapshot, versions.applyVersion);
+    this.#isRestoreExact = compareBytes(this.#encode(restored, versions), snapshot) === 0;
+    return this.#isRestoreExact ? restored : original;
+  }
+
+  #snapshotFailed(error: unknown): void {
+    const reason = messageOf(error);
+    this.#snapshotFailure = reason;
+    this.#log.log('error', 'memory-snapshot-failed', { reason, commands: this.#journalLength });
+  }
+
+  #encode(state: unknown, { format, applyVersion }: Versions): Uint8Array {
+    return encodeSnapshot(this.#convert('snapshot', state, applyVersion), format);
+  }
+
+  #decode(snapshot: Uint8Array, version: number): unknown {
+    return this.#convert('restore', decodeValue(snapshot), version);
+  }
+
+  #convert(name: 'snapshot' | 'restore', value: unknown, version: number): unknown {
+    const { machine } = this;
+    const convert = machine[name];
+    if (convert === undefined) return value;
+    // A function that was not written for versions may give its second parameter another meaning.
+    const takesVersion = machine.applyVersion !== undefined && convert !== Array.from;
+    return synchronous(name, Reflect.apply(convert, machine, takesVersion ? [value, { version }] : [value]));
+  }
+
+  #versionAt(position: number): number {
+    return this.#versionChanges.findLast(([from]) => from <= position)?.[1] ?? 1;
+  }
+
+  /** Whether the snapshot precedes the last raise. */
+  #hasOlderSnapshot(): boolean {
+    return this.#versionChanges.some(([position]) => position !== SNAPSHOT_POSITION);
+  }
+
+  #setVersionChanges(transaction: Transaction, changes: readonly VersionChange[]): void {
+    this.#versionChanges = changes;
+    transaction.set(VERSIONS, encodeValue(changes, transaction.versions.format));
   }
 
   #startJournal(snapshotBytes: number): void {

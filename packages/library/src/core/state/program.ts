@@ -1,16 +1,40 @@
 import { UsageError } from '@flotilla/base';
-import type { ApplyContext } from '../../api.ts';
+import type { ApplyContext, VersionedContext } from '../../api.ts';
+import type { Versions } from '../formats.ts';
 import type { Transaction } from './transaction.ts';
+
+/** The members of a versioned machine. Without `applyVersion`, a `validate` is the application's own helper. */
+export interface Versioning {
+  readonly applyVersion?: number | undefined;
+  validate?(state: unknown, command: unknown, context: ApplyContext): unknown;
+}
 
 /** The application's state machine, in the form that is common to both kinds of state. */
 export interface Program {
   readonly kind: 'map' | 'memory';
+  readonly machine: Versioning;
+  /** A fault that stops no command, but needs attention. */
+  readonly warning?: string | undefined;
   /** Rebuilds what is held in memory from the stored state: after opening, and after `apply` has thrown. */
   load(transaction: Transaction): void;
   /** `encoded` is the command as it is stored in the log. */
   apply(transaction: Transaction, command: unknown, context: ApplyContext, encoded: Uint8Array): unknown;
+  /** Called when the cluster begins to use the versions of the transaction. */
+  raise?(transaction: Transaction, former: Versions): void;
   /** The argument of a query. */
   view(transaction: Transaction): unknown;
+  /** Returns a value of the application in a form that shares nothing with the state. */
+  detach<T>(value: T): T;
+}
+
+/** Only a versioned machine receives the version, because a machine may store its whole context. */
+export function contextOf(
+  machine: Versioning,
+  index: number,
+  timeMs: number,
+  version: number,
+): ApplyContext | VersionedContext {
+  return machine.applyVersion === undefined ? { index, timeMs } : { index, timeMs, version };
 }
 
 /** Returns the result of the application's function, unless it is a promise. */

@@ -1,6 +1,7 @@
 import {
   compareBytes,
   concatBytes,
+  hexEncode,
   must,
   prefixEnd,
   UsageError,
@@ -10,11 +11,22 @@ import {
 } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
 import type { ScanRange } from '../../api.ts';
+import type { Versions } from '../formats.ts';
 
 interface Row {
   readonly key: string;
   readonly stored: Uint8Array;
   readonly value: Uint8Array;
+}
+
+/** Keeps the cost of a scan independent of the number of earlier writes in its command. */
+interface WriteIndex {
+  /** The buffered values, in the order of their stored keys. */
+  readonly rows: Row[];
+  /** The keys that were written since `rows` was updated. */
+  readonly changed: string[];
+  /** For the direction and first bound of a scan: up to where all stored keys are overwritten or deleted. */
+  readonly skips: Map<string, Uint8Array>;
 }
 
 /**
@@ -26,15 +38,20 @@ const READS_PER_PROBE = 32;
 
 /** The access of one command or query to the application's keys. Writes are buffered until `commit`. */
 export class Transaction {
+  /** Those that the cluster uses. */
+  readonly versions: Versions;
   readonly #store: StateStore;
   readonly #prefix: Uint8Array;
   /** Undefined stands for a deletion. */
   readonly #writes = new Map<string, Uint8Array | undefined>();
+  /** Created by the first scan that follows a write. */
+  #index: WriteIndex | undefined;
   #fault: { readonly cause: unknown } | undefined;
   #isOpen = true;
   #reads = 0;
 
-  constructor(store: StateStore, prefix: Uint8Array) {
+  constructor(store: StateStore, prefix: Uint8Array, versions: Versions) {
+    this.versions = versions;
     this.#store = store;
     this.#prefix = prefix;
   }
@@ -50,6 +67,7 @@ export class Transaction {
   set(key: string, value: Uint8Array | undefined): void {
     this.#checkOpen();
     this.#writes.set(key, value);
+    this.#index?.changed.push(key);
   }
 
   scan(range: ScanRange): readonly Pick<Row, 'key' | 'value'>[] {
@@ -57,22 +75,20 @@ export class Transaction {
     const { reverse = false, limit = Number.POSITIVE_INFINITY } = range;
     const { from, to } = this.#boundsOf(range);
     if (limit === 0 || compareBytes(from, to) >= 0) return [];
-    const rows: Row[] = [];
-    const visit = (stored: Uint8Array, value: Uint8Array): boolean => {
-      const key = utf8Decode(stored.subarray(this.#prefix.length));
-      if (!this.#writes.has(key))
-        rows.push({ key, stored: new Uint8Array(stored), value: new Uint8Array(value) });
-      return rows.length < limit;
-    };
-    this.#read(() => this.#store.scan(from, to, visit, { reverse }));
-    if (this.#writes.size === 0) return rows;
-    for (const [key, value] of this.#writes) {
-      const stored = this.#storedKey(key);
-      if (value !== undefined && compareBytes(from, stored) <= 0 && compareBytes(stored, to) < 0)
-        rows.push({ key, stored, value });
-    }
+    if (this.#writes.size === 0) return this.#scanStore(from, to, reverse, limit).rows;
+    const { rows: written, skips } = this.#updatedIndex();
+    const origin = reverse ? `<${hexEncode(to)}` : hexEncode(from);
+    const { rows, skipped } = reverse
+      ? this.#scanStore(from, skips.get(origin) ?? to, reverse, limit)
+      : this.#scanStore(skips.get(origin) ?? from, to, reverse, limit);
+    if (skipped !== undefined) skips.set(origin, this.#storedKey(skipped));
+    const [first, end] = [positionOf(written, from), positionOf(written, to)];
+    const count = Math.min(limit, end - first);
     const direction = reverse ? -1 : 1;
-    return rows.sort((left, right) => direction * compareBytes(left.stored, right.stored)).slice(0, limit);
+    return rows
+      .concat(reverse ? written.slice(end - count, end) : written.slice(first, first + count))
+      .sort((left, right) => direction * compareBytes(left.stored, right.stored))
+      .slice(0, limit);
   }
 
   /**
@@ -98,6 +114,43 @@ export class Transaction {
         this.#store.put(stored, value);
       }
     }
+  }
+
+  /** Omits the keys that were written. `skipped` is the last of them before the first row. */
+  #scanStore(
+    from: Uint8Array,
+    to: Uint8Array,
+    reverse: boolean,
+    limit: number,
+  ): { rows: Row[]; skipped: string | undefined } {
+    const rows: Row[] = [];
+    let skipped: string | undefined;
+    const visit = (stored: Uint8Array, value: Uint8Array): boolean => {
+      const key = utf8Decode(stored.subarray(this.#prefix.length));
+      if (!this.#writes.has(key))
+        rows.push({ key, stored: new Uint8Array(stored), value: new Uint8Array(value) });
+      else if (rows.length === 0) skipped = key;
+      return rows.length < limit;
+    };
+    if (compareBytes(from, to) < 0) this.#read(() => this.#store.scan(from, to, visit, { reverse }));
+    return { rows, skipped };
+  }
+
+  #updatedIndex(): WriteIndex {
+    this.#index ??= { rows: [], changed: [...this.#writes.keys()], skips: new Map() };
+    const { rows, changed } = this.#index;
+    // In this order, a bulk of new keys moves few rows.
+    for (const key of changed.splice(0).sort()) {
+      const stored = this.#storedKey(key);
+      const value = this.#writes.get(key);
+      const at = positionOf(rows, stored);
+      rows.splice(
+        at,
+        rows[at]?.key === key ? 1 : 0,
+        ...(value === undefined ? [] : [{ key, stored, value }]),
+      );
+    }
+    return this.#index;
   }
 
   #boundsOf({ prefix = '', start = '', end }: ScanRange): { from: Uint8Array; to: Uint8Array } {
@@ -126,4 +179,15 @@ export class Transaction {
     if (this.#isOpen) return;
     throw new UsageError('the state was used after its function had returned: use it only synchronously');
   }
+}
+
+/** The number of rows before the key. */
+function positionOf(rows: readonly Row[], stored: Uint8Array): number {
+  let [low, high] = [0, rows.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (compareBytes((rows[middle] as Row).stored, stored) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }

@@ -1,0 +1,56 @@
+import { isPlainObject } from '../value-codec.ts';
+
+/**
+ * Copies the data in a result, so that it shares nothing with a state in memory. Functions and instances of the
+ * application's classes cannot be copied, and are passed on. It never throws, because only some nodes run it.
+ */
+export function copyData<T>(root: T): T {
+  if (!isObject(root)) return root;
+  const copies = new Map<object, object>();
+  const copyOf = (value: unknown): unknown => {
+    if (!isObject(value)) return value;
+    const copy = copies.get(value) ?? shallowCopy(value);
+    if (copy !== value) copies.set(value, copy);
+    return copy;
+  };
+  try {
+    const result = copyOf(root);
+    // The loop also visits the copies that it adds, so deep data needs no recursion.
+    for (const [source, copy] of copies) fill(source, copy, copyOf);
+    return result as T;
+  } catch {
+    // A getter or a proxy has thrown.
+    return root;
+  }
+}
+
+/** Leaves collections empty. Returns the value itself if it is not to be copied. */
+function shallowCopy(value: object): object {
+  const prototype = Object.getPrototypeOf(value);
+  if (isPlainObject(value)) {
+    // A constant keeps its identity.
+    if (Object.isFrozen(value) && !Object.values(value).some(isObject)) return value;
+    return prototype === Object.prototype ? { ...value } : Object.setPrototypeOf({ ...value }, prototype);
+  }
+  if (Array.isArray(value) && Array.isArray(prototype)) return Object.assign(new Array(value.length), value);
+  if (prototype === Map.prototype) return new Map();
+  if (prototype === Set.prototype) return new Set();
+  if (prototype === Date.prototype) return new Date(value as Date);
+  // This method serves all typed arrays. That of `Buffer` does not copy.
+  if (ArrayBuffer.isView(value) && 'length' in value) return Uint8Array.prototype.slice.call(value);
+  return value;
+}
+
+function fill(source: object, copy: object, copyOf: (value: unknown) => unknown): void {
+  if (copy instanceof Map)
+    for (const [key, item] of source as typeof copy) copy.set(copyOf(key), copyOf(item));
+  else if (copy instanceof Set) for (const item of source as typeof copy) copy.add(copyOf(item));
+  else if (!ArrayBuffer.isView(copy)) {
+    const properties = copy as Record<string, unknown>;
+    for (const key of Object.keys(copy)) properties[key] = copyOf(properties[key]);
+  }
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null;
+}
