@@ -78,12 +78,19 @@ async function expectSecuredCluster(start: string): Promise<void> {
     block('4. Create the data groups'),
     block('5. Enable access control'),
     // Keeps the stores of this shell running until the test ends.
-    'echo finished; sleep 600 & wait',
+    'echo "pinned $FLOTILLA_CLUSTER_ID"; echo finished; sleep 600 & wait',
   );
   await setup.line(/^finished$/);
   expect(setup.out).toContainEqual(expect.stringMatching(/^Healthy: 3 stores up/));
   const program = ownAddresses(block('6. Connect an application', 'js'));
-  expect(await runProgram(shell, program)).toEqual(["{ item: 'tea' }", 'denied']);
+  const clusterId = /^cluster (\w+),/m.exec(setup.out.join('\n'))?.[1] ?? expect.fail('no cluster ID');
+  expect(setup.out).toContain(`pinned ${clusterId}`);
+  const pinnedTo = (id: string): ShellContext => ({
+    ...shell,
+    env: { ...shell.env, FLOTILLA_CLUSTER_ID: id },
+  });
+  await expect(runProgram(pinnedTo('another'), program)).rejects.toThrow('ClusterMismatchError');
+  expect(await runProgram(pinnedTo(clusterId), program)).toEqual(["{ item: 'tea' }", 'denied']);
 
   const statusOfConsole = (options: string): Promise<string> =>
     outputOf(
@@ -107,7 +114,7 @@ test('the guide quotes the settings, which are valid with and without the lines 
 
 test("the archiver's unit has the command and the variables of the guide", () => {
   const values = archiverUnit.match(/(?<=^(?:ExecStart|Environment)=).*/gm) ?? [];
-  expect(values).toHaveLength(3);
+  expect(values).toHaveLength(4);
   for (const value of values) expect(guide).toContain(value.replace(INSTALLED, 'flotilla'));
 });
 
@@ -139,21 +146,22 @@ function startStore(store: number, text: string): Running {
   return paste(`exec ${ownPaths(command).replace('%i', `s${store}`)}`);
 }
 
-test("the unit's command starts a secured cluster, which gets a fourth store and runs the alerts' runbooks", async () => {
+test("the unit's command starts a secured cluster, on which the alerts' runbooks work", async () => {
   await outputOf(paste(block('2. Create certificates')));
-  for (const store of [1, 2, 3]) startStore(store, settings);
+  for (const store of [1, 2]) startStore(store, settings);
+  const third = startStore(3, settings);
   await expectSecuredCluster(block('With systemd'));
   const credentials = snippetsOf(read('docs/runbooks/README.md'), 'sh')[0]?.code ?? '';
   const asAdmin = (...commands: readonly string[]): Running => paste(credentials, ...commands);
   const archiver = asAdmin(`trap 'kill $(jobs -p); wait' EXIT`, block('7. Record restore points'), 'wait');
   await archiver.line(/^verified backup/);
 
-  await outputOf(paste(block('Adding a store', 'sh', 0)));
-  const fourth = startStore(4, withoutBootstrap);
-  await fourth.line(/ is ready/);
+  await expectRunbooksRun(asAdmin, { id: 's3', address: address(3), running: third }, async () => {
+    await outputOf(paste(block('Adding a store', 'sh', 0)));
+    await startStore(4, withoutBootstrap).line(/ is ready/);
+    return 's4';
+  });
   await outputOf(asAdmin(block('Adding a store')));
-
-  await expectRunbooksRun(asAdmin, { id: 's4', address: address(4), running: fourth });
 }, 600_000);
 
 /** Deletes keys of the secured cluster, and pastes the commands of the runbook. */

@@ -6,47 +6,60 @@ import { type Running, root } from '../../support/process/running.ts';
 import { until } from '../../support/process/waits.ts';
 
 // Runs each `flotilla` and `curl` command of the alerts' runbooks. Only the words in capitals are replaced.
+// A command runs on three stores, unless its step first tells the reader to add one.
 
-/** A store that the runbooks may drain, stop and forget. */
-interface SpareStore {
+const ADD_A_STORE = '(README.md#adding-a-store)';
+
+/** The store that the runbooks drain, stop and forget. */
+interface FaultyStore {
   readonly id: string;
   readonly address: string;
   readonly running: Running;
 }
 
-interface Status {
-  readonly groups: readonly {
-    readonly gid: number;
-    readonly replicas: readonly { readonly storeId: string }[];
-  }[];
-}
-
 type Values = Readonly<Record<string, string | number>>;
 
-function commandsOfRunbooks(): Set<string> {
+function commandsIn(texts: readonly string[]): Set<string> {
+  const commands =
+    texts.join('\n').match(/(?<=^ *)(?:flotilla|curl) .+|(?<=`)(?:flotilla|curl)\s[^`]+/gm) ?? [];
+  return new Set(commands.map((command) => command.replace(/\s+/g, ' ')));
+}
+
+/** A command is in both sets if only some of its steps add a store. */
+function commandsOfRunbooks(): Record<'onThree' | 'onFour', Set<string>> {
   const folder = join(root, 'docs', 'runbooks');
   // The runbook for deleted keys has a test of its own.
   const pages = readdirSync(folder).filter((name) => name !== 'keys-deleted.md');
   const text = pages.map((name) => readFileSync(join(folder, name), 'utf8')).join('\n');
-  const commands = text.match(/(?<=^ *)(?:flotilla|curl) .+|(?<=`)(?:flotilla|curl)\s[^`]+/gm) ?? [];
-  return new Set(commands.map((command) => command.replace(/\s+/g, ' ')));
+  // A step is a paragraph, a list item or a table row.
+  const steps = text.split(/\n(?=\n|\d+\. |- |\|)/).map((step) => step.split(ADD_A_STORE));
+  return {
+    onThree: commandsIn(steps.flatMap((parts) => parts.slice(0, 1))),
+    onFour: commandsIn(steps.flatMap((parts) => parts.slice(1))),
+  };
 }
 
-/** `paste` runs commands in the directory of the production guide, with an admin's credentials. */
+/**
+ * `paste` runs commands in the directory of the production guide, with an admin's credentials. `addStore` starts a
+ * fourth store, and returns its ID.
+ */
 export async function expectRunbooksRun(
   paste: (command: string) => Running,
-  spare: SpareStore,
+  faulty: FaultyStore,
+  addStore: () => Promise<string>,
 ): Promise<void> {
-  const commands = commandsOfRunbooks();
-  const remaining = new Set(commands);
+  const { onThree, onFour } = commandsOfRunbooks();
+  const commands = [...onThree, ...onFour];
+  let remaining = onThree;
   const defaults = {
-    STORE: spare.id,
-    ADDRESS: spare.address,
+    STORE: faulty.id,
+    ADDRESS: faulty.address,
+    GID: 1,
     DEST: 'backups',
     KEY: 'certs/backup-encryption.key',
   };
   const start = (command: string, values: Values = {}): Running => {
-    expect([...commands]).toContain(command);
+    expect(commands).toContain(command);
     remaining.delete(command);
     const all: Values = { ...defaults, ...values };
     return paste(
@@ -58,31 +71,23 @@ export async function expectRunbooksRun(
     await expect(run(command, values)).rejects.toThrow(new RegExp(`^exit code 1\\n.*${reason}`, 's'));
   };
   const prepare = (command: string): Promise<string> => outputOf(paste(command));
-  const settled = (): Promise<string> =>
+  const settled = (): Promise<true> =>
     until(
       'a healthy cluster without moves',
       async () => {
         const status = paste('flotilla status --json');
         const isHealthy = (await status.exit).code === 0;
-        return isHealthy && (await prepare('flotilla moves --json')) === '' ? status.out.join('') : undefined;
+        return isHealthy && (await prepare('flotilla moves --json')) === '' ? true : undefined;
       },
       120_000,
     );
 
-  const { groups }: Status = JSON.parse(await settled());
-  const storesOf = ({ replicas }: Status['groups'][number]): string[] =>
-    replicas.map(({ storeId }) => storeId);
-  const group = groups.find((each) => each.gid > 0 && storesOf(each).includes(spare.id));
-  const GID = group?.gid ?? expect.fail(`${spare.id} has no replica`);
-  const OTHER = ['s1', 's2', 's3'].find((id) => group !== undefined && !storesOf(group).includes(id)) ?? '';
-
+  await settled();
   expect(await run('curl --cacert "$FLOTILLA_TLS_CA" https://ADDRESS/readyz')).toBe('ready');
   expect(await run('curl --cacert "$FLOTILLA_TLS_CA" https://ADDRESS/livez')).toBe('ok');
   await run('flotilla backup create DEST --encryption-key KEY');
   await run('flotilla backup unfollow');
-  await run('flotilla transfer-leader GID STORE', { GID });
-  await run('flotilla replace GID --from STORE --to OTHER', { GID, OTHER });
-  await run('flotilla replace GID --cancel', { GID });
+  await run('flotilla transfer-leader GID STORE');
 
   // At this rate, the move of these records takes over ten minutes, so it is still open when it is cancelled.
   const records = `for n in $(seq 40); do printf '{"key":"{large}%s","value":"%020000d"}\\n' $n 0; done`;
@@ -101,12 +106,17 @@ export async function expectRunbooksRun(
   // Exit code 2 reports a finding, such as a slow disk on a busy machine.
   for (const command of ['flotilla status', 'flotilla doctor'])
     expect((await start(command).exit).code).toBeOneOf([0, 2]);
-  const removal = ['flotilla drain STORE', 'flotilla drain STORE --undo', 'flotilla forget STORE'] as const;
-  for (const command of remaining) if (!removal.some((each) => each === command)) await run(command);
+  for (const command of remaining) await run(command);
 
-  const [drain, undo, forget] = removal;
-  for (const command of [drain, undo, drain]) await run(command);
-  await spare.running.stop();
-  await run(forget);
-  expect([...remaining]).toEqual([]);
+  const drain = 'flotilla drain STORE';
+  await expectRefusal(drain, 'store');
+
+  remaining = onFour;
+  const OTHER = await addStore();
+  await run('flotilla replace GID --from STORE --to OTHER', { OTHER });
+  for (const command of [drain, 'flotilla drain STORE --undo', 'flotilla scale']) await run(command);
+  // `scale` has given the store replicas again, so this drain is that of a lost machine.
+  await faulty.running.stop();
+  for (const command of [drain, 'flotilla forget STORE']) await run(command);
+  for (const command of remaining) await run(command);
 }
