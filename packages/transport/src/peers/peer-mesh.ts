@@ -29,6 +29,7 @@ import { Backoff } from './backoff.ts';
 import { ClockEstimate } from './clock-estimate.ts';
 import { Dialler, FATAL_PREFIX } from './dialler.ts';
 import { PeerDirectory } from './discovery/directory.ts';
+import { responseOfRefusal } from './discovery/discovery.ts';
 import { DuplicateStoreDetector, duplicateStoreReason } from './handshake/duplicate-store.ts';
 import { Handshaker } from './handshake/handshaker.ts';
 import {
@@ -382,7 +383,7 @@ export class PeerMesh implements PeerLinks {
   /** Handles a refusal on a socket that this store dialled. */
   #refused(link: Link, refusal: Refusal): void {
     const { code } = refusal;
-    this.#directory.discovery.recordResponse(link, code === 'self-connection' ? 'blank' : 'taken');
+    this.#directory.discovery.recordResponse(link, responseOfRefusal(code));
     this.#handshaker.refused(link, refusal, this.#dialler.slotOf(link)?.peer.storeId);
     if (code === 'cluster-recovered' && this.#self().clusterId !== '') this.#options.onFenced?.();
     const reason = duplicateStoreReason(this.#self(), code);

@@ -4,9 +4,14 @@ import type { Link } from '../link.ts';
 
 /**
  * A seed's last response. `blank`: it is uninitialized, or is this store. `taken`: it belongs to a cluster,
- * or refused the handshake.
+ * or refused the handshake. `foreign`: it belongs to another cluster than this store.
  */
-export type SeedResponse = 'none' | 'blank' | 'taken';
+export type SeedResponse = 'none' | 'blank' | 'taken' | 'foreign';
+
+export function responseOfRefusal(code: string): SeedResponse {
+  if (code === 'self-connection') return 'blank';
+  return code === 'wrong-cluster' ? 'foreign' : 'taken';
+}
 
 interface Seed {
   readonly address: string;
@@ -26,6 +31,7 @@ export class Discovery {
   readonly #seeds: readonly Seed[];
   readonly #pollBackoff: Backoff;
   #nextPollMs: number | undefined;
+  #isStopped = false;
   readonly #isNeeded: () => boolean;
   readonly #dial: (address: string) => Link;
 
@@ -51,14 +57,19 @@ export class Discovery {
     }));
   }
 
-  /** Dials every idle seed if discovery is still needed. */
+  /**
+   * Dials every idle seed if discovery is still needed. A seed of another cluster is dialled in any case, so that both
+   * stores report the mistake for as long as it lasts.
+   */
   advance(): void {
-    if (!this.#isNeeded()) return;
+    if (this.#isStopped) return;
+    const isNeeded = this.#isNeeded();
     for (const seed of this.#seeds) {
+      if (!isNeeded && seed.answer !== 'foreign') continue;
       if (seed.link !== undefined || seed.timer !== undefined) continue;
       seed.timer = this.#timers.set(seed.backoff.delayMs(), () => {
         seed.timer = undefined;
-        if (this.#isNeeded()) seed.link = this.#dial(seed.address);
+        if (seed.answer === 'foreign' || this.#isNeeded()) seed.link = this.#dial(seed.address);
         else seed.backoff.reset();
       });
     }
@@ -111,6 +122,7 @@ export class Discovery {
   }
 
   stop(): void {
+    this.#isStopped = true;
     for (const seed of this.#seeds) {
       if (seed.timer !== undefined) this.#timers.clear(seed.timer);
       seed.timer = undefined;

@@ -129,6 +129,12 @@ function validateIdentity(
       `confirm that the other stores have a quorum, and only then restart it with an empty one. ${KEEP_PROCESSES_ADVICE}`;
     return { code: 'cluster-recovered', message };
   }
+  if (self.clusterId !== '' && theirs.clusterId !== '' && self.clusterId !== theirs.clusterId) {
+    const message =
+      `${theirs.storeId} belongs to cluster ${theirs.clusterId}, this store to ${self.clusterId}: check the ` +
+      'addresses given with --join, and that neither data directory comes from another cluster';
+    return { code: 'wrong-cluster', message };
+  }
   if (theirs.storeId === self.storeId) {
     if (isSameRun(theirs, self)) {
       return { code: 'self-connection', message: 'the address leads back to this store' };
@@ -141,12 +147,6 @@ function validateIdentity(
       `a store at ${theirs.address} has the id ${self.storeId} too (incarnation ${theirs.incarnation}, here ` +
       `${self.incarnation}): stop one of them and give it an id of its own`;
     return { code: 'store-id-twice', message };
-  }
-  if (self.clusterId !== '' && theirs.clusterId !== '' && self.clusterId !== theirs.clusterId) {
-    const message =
-      `${theirs.storeId} belongs to cluster ${theirs.clusterId}, this store to ${self.clusterId}: check the ` +
-      'addresses given with --join, and that neither data directory comes from another cluster';
-    return { code: 'wrong-cluster', message };
   }
   const laneMatches =
     lane === undefined ? theirs.lane <= Lane.bulk || theirs.lane === DISCOVERY : theirs.lane === lane;
