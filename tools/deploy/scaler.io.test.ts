@@ -70,6 +70,20 @@ test('pods are protected and added without a cluster, but never removed', async 
   });
 });
 
+test('a recovered cluster is not reported as scaled until its groups have three replicas', async () => {
+  const { api, stores, group, runs, admin, connect, rounds } = await scaledTo(3);
+  const clusterId = 'ours-r1-00000000';
+  connect.mockResolvedValue({ clusterId, admin, close: async () => {} } as unknown as Db);
+  Object.assign(api.state, { clusterId });
+  Object.assign(group, { replicas: [store(0)], nextRaftId: 5 });
+  await rounds(2);
+  expect([runs.length, api.state.stores]).toEqual([1, '']);
+  group.replicas = stores;
+  runs[0]?.finish();
+  await rounds(2);
+  expect(api.state).toMatchObject({ stores: '3', status: 'scaled to 3 stores' });
+});
+
 test('a pod is removed after its drain, and its store is forgotten after its deletion', async () => {
   const { api, stores, runs, admin, rounds } = await scaledTo(4);
   api.target = '3';

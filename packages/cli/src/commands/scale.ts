@@ -2,7 +2,7 @@ import { formatBytes, formatList } from '@flotilla/base';
 import type { ScalePlan, ScaleTarget } from '@flotilla/client';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { interrupted, untilSignal } from '../moves/until-signal.ts';
-import { outcomeText, planLines, stepText } from '../scale/text.ts';
+import { outcomeText, planLines, replicationLines, stepText } from '../scale/text.ts';
 import { WaitProgress } from '../text/wait-progress.ts';
 import { integerOption, storesOrNodesOf } from './arguments.ts';
 
@@ -61,6 +61,7 @@ function resultLines(result: ScalePlan): string[] {
   const state = outcomeText(result);
   const stop = `empty: ${formatList(emptied)}. Shut down each, then run: flotilla forget ${emptied.join(' ')}`;
   return [
+    ...replicationLines(result, 'gave'),
     steps.length === 0 ? `nothing left to change: ${state}` : `scaled to ${state}`,
     ...(emptied.length === 0 ? [] : [stop]),
     ...notes.map((note) => `note: ${note}`),

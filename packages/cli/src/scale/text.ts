@@ -35,6 +35,13 @@ export function stepText(step: ScaleStep): string {
   }
 }
 
+/** Describes the voters that are added after a recovery; empty if there are none. */
+export function replicationLines({ replicated }: ScalePlan, verb: 'give' | 'gave'): string[] {
+  if (replicated === undefined) return [];
+  const more = 'if there were more before, add them with flotilla replicas';
+  return [`${verb} ${groupNames(replicated)} three replicas after the recovery; ${more}`];
+}
+
 /** `4 groups on 4 stores, after copying about 12 MiB`. */
 export function outcomeText({ groups, stores, bytes }: ScalePlan): string {
   const cost = bytes > 0 ? `, after copying about ${formatBytes(bytes)}` : '';
@@ -45,6 +52,7 @@ export function planLines(plan: ScalePlan): string[] {
   const { steps, copies, obstacle, notes } = plan;
   return [
     ...(obstacle === undefined ? [] : [`plan: wait, because ${obstacle}`]),
+    ...replicationLines(plan, 'give').map((line) => `plan: ${line}`),
     ...steps.map((step) => `plan: ${stepText(step)}`),
     ...(copies > 0 ? ['plan: wait for the copies, then balance the leaders'] : []),
     `${steps.length + copies === 0 ? 'nothing to change' : 'result'}: ${outcomeText(plan)}`,

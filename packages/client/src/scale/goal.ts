@@ -22,7 +22,7 @@ import type { ScaleTarget } from './steps.ts';
 
 /** Chooses the stores, groups and voters that a cluster has after scaling (decision 120). */
 
-export type ScaleStatus = Pick<StatusPage, 'stores' | 'groups'>;
+export type ScaleStatus = Pick<StatusPage, 'stores' | 'groups'> & { readonly clusterId?: string };
 
 export interface Goal {
   readonly wanted: readonly LayoutStore[];
@@ -105,7 +105,7 @@ function canRebalance(config: ClusterConfig, groups: readonly LayoutGroup[]): bo
 }
 
 /** Leaves out the stores that hold only read replicas, unless the target names them. */
-function storesOf(
+export function storesOf(
   { stores, groups, controller }: ClusterConfig,
   status: ScaleStatus,
   { without = [], stores: named }: ScaleTarget,
@@ -160,7 +160,7 @@ function newGroups(config: ClusterConfig, count: number, wanted: readonly Layout
   });
 }
 
-function policyRefusal(
+export function policyRefusal(
   { gid, policy }: Pick<LayoutGroup, 'gid' | 'policy'>,
   wanted: readonly LayoutStore[],
 ): RefusedError {

@@ -9,6 +9,7 @@ import {
 import { checkSpace, costOf } from './cost.ts';
 import { type Goal, goalOf, groupName, idsOf, type ScaleStatus } from './goal.ts';
 import type { Replacement } from './layout.ts';
+import { planMissingVoters, type VoterStep } from './missing-voters.ts';
 import { locationsOf, resolveNames } from './names.ts';
 import { notesOf } from './notes.ts';
 import type { ScalePlan, ScaleStep, ScaleTarget } from './steps.ts';
@@ -22,6 +23,8 @@ export interface Planned {
   readonly plan: ScalePlan;
   /** The steps that can start now, together. */
   readonly next: readonly ScaleStep[];
+  /** Present instead of `next` while groups lack voters after a recovery. */
+  readonly nextVoters?: readonly VoterStep[];
   /** Whether a change is open or something prevents progress. */
   readonly isWaiting: boolean;
 }
@@ -48,33 +51,38 @@ export function planScale(
     return { plan: { ...unchanged, stores: target.stores ?? [], obstacle }, next: [], isWaiting: true };
   }
   const without = resolveNames(target.without ?? [], locationsOf(config, status));
-  const goal = goalOf(config, status, { ...target, without });
+  const voters = planMissingVoters(config, status, { ...target, without });
+  const goal = goalOf(voters.after, status, { ...target, without });
   const cost = costOf(config, status, goal, moves);
   const notes = notesOf(config, goal);
   const open = openCopies(config);
   const obstacle = obstacleOf(config, status, goal);
   const isWaiting = open > 0 || obstacle !== undefined;
   // An open move counts in two groups.
-  if (!isWaiting) checkSpace(config, status, { ...target, without }, cost);
+  if (!isWaiting) checkSpace(voters.after, status, { ...target, without }, cost);
   const immediate = [...reversals(config, status, goal), ...learnerSteps(config, goal, taken)];
+  const copies = open + voters.steps.length + cost.copies;
   const rounds = [
     ...copyRounds(goal),
     goal.departing.flatMap(({ storeId: store }): ScaleStep[] =>
       isDraining(config, store) ? [] : [{ kind: 'drain', store }],
     ),
-    open + cost.copies === 0 ? leaderSteps(config, status) : [],
+    copies === 0 ? leaderSteps(config, status) : [],
   ].filter((round) => round.length > 0);
   const plan = {
     stores: idsOf(goal.wanted),
     emptied: idsOf(goal.departing),
     groups: goal.groups.length,
     steps: [...immediate, ...rounds.flat()],
-    copies: open + cost.copies,
-    bytes: [...cost.received.values()].reduce((sum, bytes) => sum + bytes, 0),
+    copies,
+    bytes: [...cost.received.values()].reduce((sum, bytes) => sum + bytes, voters.bytes),
+    ...(voters.steps.length > 0 && { replicated: voters.steps.map(({ gid }) => gid) }),
     obstacle,
     notes,
   };
-  return { plan, next: isWaiting || immediate.length > 0 ? immediate : (rounds[0] ?? []), isWaiting };
+  if (isWaiting || immediate.length > 0) return { plan, next: immediate, isWaiting };
+  if (voters.steps.length === 0) return { plan, next: rounds[0] ?? [], isWaiting };
+  return { plan, next: [], nextVoters: voters.steps.slice(0, INCOMING_PER_STORE_MAX), isWaiting };
 }
 
 /** Returns the step whose dry run gives `planScale` its `moves`, if one step moves all shards and no copy is open. */
@@ -84,7 +92,7 @@ export function shardStep(
   target: ScaleTarget,
 ): ScaleStep | undefined {
   if (openCopies(config) > 0 || absentStores(config, target).length > 0) return undefined;
-  const steps = copyRounds(goalOf(config, status, target))
+  const steps = copyRounds(goalOf(planMissingVoters(config, status, target).after, status, target))
     .flat()
     .filter(({ kind }) => kind !== 'replace');
   return steps.length === 1 ? steps[0] : undefined;

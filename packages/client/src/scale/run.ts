@@ -8,6 +8,7 @@ import { scaleRules } from '../options/rules.ts';
 import type { CallOptions } from '../promise-operations.ts';
 import { wholeNumber } from '../values.ts';
 import { refusal, type ScaleStatus } from './goal.ts';
+import type { VoterStep } from './missing-voters.ts';
 import { ambiguityNotes, checkRemainingNodes, locationsOf, resolveNames } from './names.ts';
 import { type Planned, planScale, shardStep } from './plan.ts';
 import { type CopyStatus, StallDetector } from './stall.ts';
@@ -37,6 +38,14 @@ export interface ScaleOptions extends ScaleTarget, CallOptions {
 
 type ClusterState = readonly [ClusterConfig, ScaleStatus & CopyStatus];
 
+/** What a run has done so far. */
+interface Taken {
+  readonly steps: ScaleStep[];
+  replicated?: readonly number[];
+  copies: number;
+  bytes: number;
+}
+
 /** Plans and starts steps until none is left. After the first plan, it outlasts failures of the cluster. */
 export async function runScale(
   core: ClientCore,
@@ -54,7 +63,7 @@ export async function runScale(
   const target = { without: resolveNames(names, locations), stores, groups };
   const nameNotes = ambiguityNotes(names, locations);
   const withNotes = (plan: ScalePlan): ScalePlan => ({ ...plan, notes: [...nameNotes, ...plan.notes] });
-  const taken = { steps: [] as ScaleStep[], copies: 0, bytes: 0 };
+  const taken: Taken = { steps: [], copies: 0, bytes: 0 };
   const planFrom = async (current: ClusterState): Promise<Planned> => {
     const step = estimate === true ? undefined : shardStep(...current, target);
     return planScale(...current, target, taken.steps, step && (await previewMoves(core, step, call)));
@@ -70,7 +79,8 @@ export async function runScale(
     if (planned !== undefined) plan = withNotes(planned.plan);
     taken.copies = Math.max(taken.copies, plan.copies);
     taken.bytes = Math.max(taken.bytes, plan.bytes);
-    const next = planned?.next ?? [];
+    if (plan.replicated !== undefined) taken.replicated ??= plan.replicated;
+    const next = planned?.nextVoters ?? planned?.next ?? [];
     if (planned?.isWaiting === false && next.length === 0) return { ...plan, ...taken };
     if (next[0]?.kind === 'transferLeader' && leaderRounds++ === LEADER_ROUNDS_MAX)
       return {
@@ -99,6 +109,7 @@ export async function runScale(
       }
       if ('configNumber' in result) configNumber = Math.max(configNumber, result.configNumber);
       if (step.kind !== 'transferLeader') changes.set(change, times + 1);
+      if (step.kind === 'setReplicas') continue;
       taken.steps.push(step);
       onStep?.(step);
     }
@@ -108,7 +119,7 @@ export async function runScale(
 }
 
 /** Identifies what a step achieves. Repeating it may involve other group IDs or another receiving store. */
-function changeOf(step: ScaleStep, config: ClusterConfig | undefined): string {
+function changeOf(step: ScaleStep | VoterStep, config: ClusterConfig | undefined): string {
   if (step.kind === 'replace') return `replace ${step.gid} ${step.from}`;
   if (step.kind === 'join') return `join after ${config?.groups.length}`;
   return JSON.stringify(step);
@@ -164,7 +175,7 @@ async function previewMoves(
 
 function start(
   core: ClientCore,
-  step: ScaleStep,
+  step: ScaleStep | VoterStep,
   call: CallOptions,
   plan = false,
 ): Promise<

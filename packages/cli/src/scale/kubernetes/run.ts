@@ -1,5 +1,5 @@
 import type { Db } from '@flotilla/client';
-import { stepText } from '../text.ts';
+import { replicationLines, stepText } from '../text.ts';
 
 /** One call of `admin.scale` in the background. */
 export class ScaleRun {
@@ -35,9 +35,10 @@ export class ScaleRun {
       },
     });
     this.#ended = result.then(
-      ({ notes }) => {
+      (done) => {
         this.#isDone = true;
-        for (const note of notes) log(`note: ${note}`);
+        for (const line of replicationLines(done, 'gave')) log(line);
+        for (const note of done.notes) log(`note: ${note}`);
       },
       (error: Error) => {
         this.#failure = error;

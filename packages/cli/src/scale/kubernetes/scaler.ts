@@ -1,5 +1,6 @@
 import { formatList } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
+import { lacksVoters } from '@flotilla/client/internal/missing-voters';
 import { CommandFailure, failureOf } from '../../failure.ts';
 import type { KubernetesObjects, StatefulSet, StateMap } from './objects.ts';
 import {
@@ -85,8 +86,8 @@ export class Scaler {
 
     // Once the target has been reached, replicas and leaders stay where self-repair or an operator puts them.
     const isReached = this.#run?.isDone() ?? state.data?.stores === String(target);
-    if (isReached && needed === target && config.groups.length > 0)
-      return this.#finish(this.#db, state, set, surplus);
+    const hasReplicas = config.groups.length > 0 && !lacksVoters(clusterId, config);
+    if (isReached && needed === target && hasReplicas) return this.#finish(this.#db, state, set, surplus);
     await this.#objects.record(state, { stores: '' });
     const stores = Array.from({ length: target }, (_, ordinal) => `${set.metadata.name}-${ordinal}`);
     if (needed > target) checkSpread(await this.#db.admin.status(), stores);
