@@ -311,3 +311,43 @@ tests:
             exp_annotations:
               summary: More than 5% of the http requests to the gateway g1 fail
               runbook: docs/runbooks/gateway-requests-fail.md
+
+  - name: each lasting finding raises one alert, and a short one raises none
+    interval: 1m
+    input_series:
+      - { series: 'flotilla_findings{instance="s1", kind="foreign-cluster"}', values: 1x20 }
+      - { series: 'flotilla_findings{instance="s1", kind="commit-discarded"}', values: 1x20 }
+      - { series: 'flotilla_findings{instance="s2", kind="secret-exposed"}', values: 1x20 }
+      - { series: 'flotilla_findings{instance="s3", kind="other"}', values: 0x15 1x5 }
+      - { series: 'flotilla_groups_under_replicated{namespace="a", instance="s1"}', values: 2x20 }
+      - { series: 'flotilla_groups_under_replicated{namespace="a", instance="s2"}', values: 2x20 }
+      - { series: 'flotilla_groups_under_replicated{namespace="b", instance="s1"}', values: 0x20 }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: FlotillaForeignCluster
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: s1, kind: foreign-cluster }
+            exp_annotations:
+              summary: "s1 is in contact with another cluster: clients may see different data"
+              runbook: docs/runbooks/foreign-cluster.md
+      - eval_time: 20m
+        alertname: FlotillaCommitDiscarded
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: s1, kind: commit-discarded }
+            exp_annotations:
+              summary: "s1 discarded a commit that may have held the only copy of a write"
+              runbook: docs/runbooks/commit-discarded.md
+      - eval_time: 20m
+        alertname: FlotillaStoreFinding
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: s2, kind: secret-exposed }
+            exp_annotations:
+              summary: "s2 has a lasting problem (secret-exposed): run flotilla doctor"
+              runbook: docs/runbooks/store-finding.md
+      - eval_time: 20m
+        alertname: FlotillaTooFewReplicas
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: a }
+            exp_annotations:
+              summary: "Groups have fewer than three replicas, and survive no failure"
+              runbook: docs/runbooks/too-few-replicas.md

@@ -50,6 +50,39 @@ groups:
           summary: "Data on {{ $labels.instance }} is corrupt: a replica is quarantined"
           runbook: docs/runbooks/replica-quarantined.md
 
+      - alert: FlotillaTooFewReplicas
+        # Every store reports the groups of the whole cluster.
+        expr: max by (namespace, job) (flotilla_groups_under_replicated) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Groups have fewer than three replicas, and survive no failure"
+          runbook: docs/runbooks/too-few-replicas.md
+
+      - alert: FlotillaForeignCluster
+        expr: flotilla_findings{kind="foreign-cluster"} > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} is in contact with another cluster: clients may see different data"
+          runbook: docs/runbooks/foreign-cluster.md
+
+      - alert: FlotillaCommitDiscarded
+        expr: flotilla_findings{kind="commit-discarded"} > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} discarded a commit that may have held the only copy of a write"
+          runbook: docs/runbooks/commit-discarded.md
+
+      - alert: FlotillaStoreFinding
+        expr: flotilla_findings{kind!~"foreign-cluster|commit-discarded"} > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has a lasting problem ({{ $labels.kind }}): run flotilla doctor"
+          runbook: docs/runbooks/store-finding.md
+
       - alert: FlotillaStoreMisbehaved
         # Every store reports the proofs of the whole cluster.
         expr: max by (namespace, job) (flotilla_evidence_proofs) > 0

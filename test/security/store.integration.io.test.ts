@@ -257,8 +257,11 @@ describe('a cluster with TLS and tokens', () => {
   test('warns about world-readable secrets, but not about a certificate with 14 days left', async () => {
     await certify('s1', undefined, { days: 14.1 });
     chmodSync(join(directory, 's1.key'), 0o644);
-    await start('s1', { bootstrap: 's1' });
+    const { node } = await start('s1', { bootstrap: 's1' });
     expect(logged('secret-exposed')).toMatchObject([{ path: join(directory, 's1.key') }]);
+    expect(node.stats().findings?.get('secret-exposed')).toBe(1);
+    chmodSync(join(directory, 's1.key'), 0o600);
+    expect(node.stats().findings?.has('secret-exposed')).toBe(false);
     expect(logged('certificate-expires')).toEqual([]);
   });
 });

@@ -10,6 +10,7 @@ import { busyMove } from './busy-move.ts';
 import { type Activity, type Context, RECORDS } from './context.ts';
 import { foreignEndpoint } from './foreign-endpoint.ts';
 import { importFormats } from './import-formats.ts';
+import { lastingFindings } from './lasting-findings.ts';
 import { exportCorruptCopy } from './offline-export.ts';
 import { prefixHistory } from './prefix-history.ts';
 import { readErrors } from './read-errors.ts';
@@ -184,6 +185,7 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   'moves under load': busyMove,
   'endpoint of another cluster': foreignEndpoint,
   restart,
+  'lasting findings': lastingFindings,
   'several processes': supervisedStores,
   'CA rotation': rotatedAuthority,
 };

@@ -31,8 +31,9 @@ export async function resolveLocation(
       const labels = await readLabels(url, kubernetesCredentials);
       return { zone: zone || labels.zone, region: region ?? labels.region };
     } catch (error) {
-      log.log('warn', 'zone-lookup-failed', { url: url.href, attempt, error });
-      if (attempt < ATTEMPTS) await sleep(retryMs);
+      const isFinal = attempt === ATTEMPTS;
+      log.log('warn', 'zone-lookup-failed', { url: url.href, attempt, isFinal, error });
+      if (!isFinal) await sleep(retryMs);
     }
   }
   return { zone, region };

@@ -33,6 +33,8 @@ import { openStorage } from './datadir/open-storage.ts';
 import { PeerFiles } from './datadir/peer-files.ts';
 import { DescriptorBudget } from './health/descriptor-budget.ts';
 import { DirectoryMonitor } from './health/directory-monitor.ts';
+import { DiscardedCommits } from './health/discarded-commits.ts';
+import { EventFindings } from './health/event-findings.ts';
 import { startChecks } from './health/start-checks.ts';
 import { StartMonitor } from './health/start-monitor.ts';
 import { type HttpHandlers, type StaticPages, serveHttp } from './http.ts';
@@ -74,20 +76,22 @@ export interface RunningStore {
 /** Opens the data directory and starts a store. If the store cannot start, closes the data directory and rejects. */
 export async function startStore(config: StoreConfig, hooks: StartHooks): Promise<RunningStore> {
   const { id: storeId } = config;
-  const log = hooks.log ?? new PinoSink({ level: config.logLevel, storeId });
+  const sink = hooks.log ?? new PinoSink({ level: config.logLevel, storeId });
+  const log = new EventFindings(storeId, sink, new NodeClock());
   const memory = config.memory ?? defaultMemoryBytes();
   const stateSizes = stateSizesOf(memory);
   const { directory, timers, hasher } = await openStorage(config.data, { storeId }, log, { stateSizes });
   try {
     checkNotFenced(directory.path);
     checkNotRecovering(directory.path);
-    return await compose(
+    const store = await compose(
       { ...config, memory },
       { pages: new Map(), isDev: false, readSettings: undefined, ...hooks, log },
       directory,
       timers,
       hasher,
     );
+    return { ...store, log: sink };
   } catch (error) {
     timers.stop();
     await directory.close();
@@ -97,11 +101,11 @@ export async function startStore(config: StoreConfig, hooks: StartHooks): Promis
 
 async function compose(
   config: StoreConfig & { readonly memory: number },
-  { onFatal, log, pages, isDev, readSettings }: Required<StartHooks>,
+  { onFatal, log, pages, isDev, readSettings }: Required<StartHooks> & { readonly log: EventFindings },
   directory: DataDirectory,
   timers: NodeTimers,
   hasher: Hasher,
-): Promise<RunningStore> {
+): Promise<Omit<RunningStore, 'log'>> {
   const { id: storeId } = config;
   const { zone, region } = await resolveLocation(config, log);
   const { incarnation } = directory;
@@ -200,9 +204,10 @@ async function compose(
   });
   const checks = startChecks(config, readSettings, () => handlers.storeCount() > 1);
   const nextStart = new StartMonitor({ storeId, checks, timers, log });
+  const discarded = new DiscardedCommits(storeId, directory.path);
   let identityStored: Promise<void> = Promise.resolve();
   const objectStores = new ObjectStores();
-  const node = new StoreNode(
+  const node: StoreNode = new StoreNode(
     {
       clock,
       timers,
@@ -270,6 +275,8 @@ async function compose(
       processUsage,
       busyMs: () => performance.eventLoopUtilization().active,
       conditionSources: [
+        () => log.conditions(),
+        () => discarded.conditions(node.config),
         () => monitor.conditions(),
         () => nextStart.conditions(),
         () => descriptors.conditions(),
@@ -358,7 +365,6 @@ async function compose(
   return {
     node,
     address,
-    log,
     stop: stopOnce,
     stopNow: () => {
       skipDrain.resolve();

@@ -2,6 +2,7 @@ import type { StoreId } from '@flotilla/base';
 import type { Host, HostStats } from '@flotilla/host';
 import type { RangeCacheStats, TransactionCounts } from '@flotilla/kv';
 import type { ClusterConfig } from '@flotilla/wire';
+import { underReplicatedGroups } from '@flotilla/wire/internal/redundancy';
 import type { MoveStallDetector } from './admin/moves/stall-detector.ts';
 import type { GroupRate, LoadMeter } from './admin/status/load-meter.ts';
 import type { JournalStats } from './backup/journal-service.ts';
@@ -47,6 +48,10 @@ export interface StoreStats {
   readonly compaction?: CompactionStats;
   readonly tiering?: TierStats;
   readonly evidence?: EvidenceStats;
+  /** The number of this store's conditions that call for an alert, by kind. */
+  readonly findings?: ReadonlyMap<string, number>;
+  /** Groups of the whole cluster that survive no failure. */
+  readonly underReplicated?: number;
   /** Unpaused moves that are making no progress. */
   readonly stuckMoves: number;
   readonly writesThrottled: number;
@@ -127,6 +132,7 @@ export function collectStats(host: Host, config: ClusterConfig, sources: StatsSo
     service: service.stats,
     moves: moves.stats,
     backups,
+    underReplicated: underReplicatedGroups(config).length,
     stuckMoves: moveStalls.stuck().length,
     writesThrottled: moves.throttle.refused,
     configNumber: config.number,

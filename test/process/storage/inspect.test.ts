@@ -170,5 +170,5 @@ test('a folder without a store is refused and stays empty', async () => {
   expect([code, err]).toEqual([1, expect.stringContaining('is not a data directory')]);
   expect(readdirSync(folder)).toEqual([]);
   const nothing = await flotilla(['inspect', 'disk', folder]);
-  expect(nothing.err).toBe('error: cannot inspect "disk": use inspect log or inspect state');
+  expect(nothing.err).toBe('error: cannot inspect "disk": use inspect log, state or discarded');
 });

@@ -6,7 +6,14 @@ import { ownInvocation, runInForeground } from '../child-command.ts';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { warnOfOtherDirectories } from '../supervisor/other-directories.ts';
-import { entryJson, entryLines, logLines, replicaLines, storeLines } from '../text/inspect.ts';
+import {
+  discardedLines,
+  entryJson,
+  entryLines,
+  logLines,
+  replicaLines,
+  storeLines,
+} from '../text/inspect.ts';
 import { gidOf, numberOf } from './arguments.ts';
 
 /**
@@ -95,6 +102,27 @@ async function printState(
   return { groups, isCorrupt };
 }
 
+async function printDiscarded(
+  { output }: Context,
+  directory: string,
+  { gid, withKeys }: Selection,
+): Promise<void> {
+  const { discardedReports } = await import('@flotilla/server/internal/discarded-report');
+  let isEmpty = true;
+  for await (const { file, batches: all } of discardedReports(directory)) {
+    isEmpty = false;
+    const batches = all?.filter((batch) => gid === undefined || batch.gid === gid);
+    if (output.json) {
+      const shown = batches?.map((batch) => ({
+        ...batch,
+        entries: batch.entries.map((entry) => entryJson(entry, withKeys)),
+      }));
+      await output.value({ file, batches: shown });
+    } else for (const line of discardedLines({ file, batches }, withKeys)) await output.line(line);
+  }
+  if (isEmpty) output.note('The store has no copies of discarded commits.');
+}
+
 async function inspect<S extends StoppedStore>(
   { output }: Context,
   stopped: S,
@@ -124,7 +152,7 @@ export const inspectCommand: CommandSpec = {
   usage: 'inspect <what> <dir> [gid]',
   summary: 'show the log or state of a stopped store, read-only; exits 2 on corruption',
   examples: ['inspect log ./s1', 'inspect log ./s1 1 --from 100 --json'],
-  choices: ['log', 'state'],
+  choices: ['log', 'state', 'discarded'],
   actions: {
     log: {
       argument: '<dir> [gid]',
@@ -132,6 +160,11 @@ export const inspectCommand: CommandSpec = {
       options: ['from', 'limit', 'keys'],
     },
     state: { argument: '<dir> [gid]', summary: 'check the state of the replicas', options: [] },
+    discarded: {
+      argument: '<dir> [gid]',
+      summary: 'list the entries of discarded commits; the store may be running',
+      options: ['keys'],
+    },
   },
   options: (command: Command) => {
     command
@@ -142,8 +175,10 @@ export const inspectCommand: CommandSpec = {
   },
   async run(context, args, options) {
     const [what, directory = '', gid] = args;
+    if (what === 'discarded')
+      return printDiscarded(context, resolveDataPath(directory), selectionOf(gid, options));
     if (what !== 'log' && what !== 'state') {
-      throw new CommandFailure(`cannot inspect "${what}": use inspect log or inspect state`);
+      throw new CommandFailure(`cannot inspect "${what}": use inspect log, state or discarded`);
     }
     const choice = selectionOf(gid, options);
     if (options.inPlace === true) {

@@ -1,5 +1,6 @@
 import { formatBytes, formatCount, plural } from '@flotilla/base';
 import type { EntryReport, LogReport, ReplicaReport, StoppedStore } from '@flotilla/server/inspect';
+import type { DiscardedReport } from '@flotilla/server/internal/discarded-report';
 import { jsonField, printable } from './bytes.ts';
 import { tableLines } from './table.ts';
 
@@ -76,6 +77,16 @@ export function entryLines(entries: readonly EntryReport[], withKeys: boolean): 
       commandsText(entry, withKeys),
     ]),
   );
+}
+
+export function discardedLines({ file, batches }: DiscardedReport, withKeys: boolean): string[] {
+  if (batches === undefined) return [`${file}: its contents are unreadable`];
+  if (batches.length === 0) return [`${file}: no entries`];
+  const lines = batches.flatMap(({ gid, isCorrupt, entries }) => [
+    `group ${gid}${isCorrupt ? ': the checksum does not match, so entries may be wrong or missing' : ''}`,
+    ...entryLines(entries, withKeys),
+  ]);
+  return [file, ...lines.map((line) => `  ${line}`)];
 }
 
 export function entryJson({ parts, ...entry }: EntryReport, withKeys: boolean): Record<string, unknown> {

@@ -58,6 +58,7 @@ export class Secrets {
   conditions(storeCount: number): readonly StatusProblem[] {
     const { config, clock } = this.#options;
     const problems = expiryProblems(`store ${config.id}`, this.#watcher.certificates, clock.wallMs());
+    problems.push(...this.#exposures());
     const details = describeRejections(this.#tls?.rejections ?? {});
     const regression = this.#tls?.regression;
     if (regression !== undefined) {
@@ -80,12 +81,35 @@ export class Secrets {
     return [unusable, ...problems];
   }
 
+  /** Names no path, because only admins may learn where secrets are kept. */
+  #exposures(): StatusProblem[] {
+    const { id, tlsKey, tokenFile } = this.#options.config;
+    return Object.entries({ '--tls-key': tlsKey, '--token-file': tokenFile })
+      .filter(([, path]) => isWorldReadable(path))
+      .map(([flag]) => ({
+        code: 'secret-exposed',
+        severity: 'advice',
+        what: `the ${flag} of store ${id} can be read by every user of its machine`,
+        evidence: '',
+        next: 'run chmod o-r on the file, and replace the secret if someone may have read it',
+        command: '',
+      }));
+  }
+
   #warnOfExposure(paths: readonly (string | undefined)[]): void {
-    for (const path of paths) {
-      if (path === undefined || (statSync(path).mode & 0o004) === 0) continue;
+    for (const path of paths.filter(isWorldReadable)) {
       const advice = `the file is world-readable: chmod o-r ${path}`;
       this.#options.log.log('warn', 'secret-exposed', { path, advice });
     }
+  }
+}
+
+function isWorldReadable(path: string | undefined): boolean {
+  try {
+    return path !== undefined && (statSync(path).mode & 0o004) !== 0;
+  } catch {
+    // The checks of the next start report a file that is missing.
+    return false;
   }
 }
 

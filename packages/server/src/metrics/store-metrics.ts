@@ -39,6 +39,17 @@ function inSeconds(ms: number | undefined): number | undefined {
 export const metricAreas: readonly MetricArea[] = [
   area('Health', [
     ['ready', '1 if this store is ready for clients, as reported by /readyz.', ({ ready }) => Number(ready)],
+    [
+      'findings',
+      'Lasting problems that this store has found; `flotilla doctor` describes them.',
+      ({ stats }) => stats.findings ?? [],
+      'kind',
+    ],
+    [
+      'groups_under_replicated',
+      'Groups of the cluster that have fewer than three voters.',
+      ({ stats }) => stats.underReplicated ?? 0,
+    ],
     ['config_number', 'Latest config number known to this store.', ({ stats }) => stats.configNumber],
     ['replicas', 'Replicas on this store, including quarantined ones.', ({ stats }) => stats.replicas],
     [

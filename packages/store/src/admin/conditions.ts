@@ -3,12 +3,14 @@ import { enumeration, type Layout, list, message, struct, text32 } from '@flotil
 
 /**
  * Returns the problems that one part of a store currently has. It is called for every status request, so it must be
- * cheap. Status shows the problems unchanged, so `what` should name the store.
+ * cheap. Status shows the problems unchanged, so `what` should name the store. A problem also raises an alert,
+ * unless it is advice without a `code`.
  */
 export type ConditionSource = () => readonly StatusProblem[];
 
 const CONDITIONS_MAX = 16;
 const TEXT_LENGTH_MAX = 500;
+const OTHER_KIND = 'other';
 
 /** The most severe conditions of all sources, bounded in number and length. */
 export function collectConditions(sources: readonly ConditionSource[]): StatusProblem[] {
@@ -24,6 +26,17 @@ export function collectConditions(sources: readonly ConditionSource[]): StatusPr
       // A truncated command would be a different command.
       command: command.length <= TEXT_LENGTH_MAX ? command : '',
     }));
+}
+
+/** Counts the conditions that raise an alert, by their code. */
+export function countConditions(sources: readonly ConditionSource[]): Map<string, number> {
+  const counts = new Map([[OTHER_KIND, 0]]);
+  for (const { severity, code } of sources.flatMap((source) => source())) {
+    if (severity === 'advice' && code === undefined) continue;
+    const kind = code ?? OTHER_KIND;
+    counts.set(kind, (counts.get(kind) ?? 0) + 1);
+  }
+  return counts;
 }
 
 const text = text32(3 * TEXT_LENGTH_MAX);

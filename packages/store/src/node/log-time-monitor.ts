@@ -34,6 +34,7 @@ export class LogTimeMonitor {
     if (aheadMs <= LEAD_MAX_MS) return [];
     return [
       {
+        code: 'log-time-ahead',
         severity: 'advice',
         what: 'log time is ahead of the clocks',
         evidence: `it is ${formatRoundedDuration(aheadMs)} ahead because the clocks were set back: ${effectOf(aheadMs)}`,

@@ -13,6 +13,8 @@ import { runTierTask, TaskFailure, type TaskResult } from './task.ts';
 
 const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 10_000;
+/** This many attempts take about a minute. */
+const LASTING_FAILURES = 10;
 
 /** Runs collections on the controller's leader: after its election, periodically, and once all groups have finished a requested pass. */
 export class Collector {
@@ -54,6 +56,18 @@ export class Collector {
 
   get findings(): Findings | undefined {
     return this.#leads ? this.#findings : undefined;
+  }
+
+  get lastingFailure(): StatusProblem | undefined {
+    if (!this.#leads || this.#failures < LASTING_FAILURES || this.#refusal !== undefined) return undefined;
+    return {
+      code: 'tier-collection',
+      severity: 'advice',
+      what: 'the collection of unreferenced objects keeps failing',
+      evidence: this.#problem ?? '',
+      next: 'check that every group has a leader, and that the stores may list and delete objects; it is repeated automatically',
+      command: 'flotilla tier status',
+    };
   }
 
   /** Why deletions wait for an operator. */

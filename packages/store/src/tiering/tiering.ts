@@ -136,8 +136,10 @@ export class Tiering {
   conditions(): readonly StatusProblem[] {
     const { storeId, destination, now } = this.#context;
     const { outage } = destination;
-    const { findings, suspension } = this.#collector;
-    const problems = [lossOf(findings), suspension].filter((problem) => problem !== undefined);
+    const { findings, suspension, lastingFailure } = this.#collector;
+    const problems = [lossOf(findings), suspension, lastingFailure].filter(
+      (problem) => problem !== undefined,
+    );
     if (
       outage !== undefined &&
       outage.lastAtMs - outage.sinceMs >= OUTAGE_MS &&

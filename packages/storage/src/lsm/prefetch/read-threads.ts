@@ -89,6 +89,7 @@ export class ReadThreads {
 
   #failed(error: unknown): void {
     this.#mayStartAtMs = Math.max(this.#mayStartAtMs, performance.now() + RETRY_MS);
-    this.#options.log.log('warn', 'read-thread-failed', { why: String(error) });
+    const isFinal = this.#mayStartAtMs === Number.POSITIVE_INFINITY;
+    this.#options.log.log('warn', 'read-thread-failed', { why: String(error), isFinal });
   }
 }

@@ -12,8 +12,13 @@ export interface StartOptions {
   readonly nodeOf?: (storeId: StoreId) => string | undefined;
 }
 
+export interface FindingOptions extends StartOptions {
+  readonly clusterId?: string;
+  readonly isDev?: boolean | undefined;
+}
+
 /** The input to findings: the desired state and the reports of the stores that responded. */
-export interface FindingContext extends StartOptions {
+export interface FindingContext extends FindingOptions {
   readonly config: ClusterConfig;
   readonly groups: readonly GroupStatus[];
   readonly reports: ReadonlyMap<StoreId, StoreReport>;

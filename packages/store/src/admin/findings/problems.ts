@@ -8,7 +8,7 @@ import {
 } from '@flotilla/wire';
 import type { StoreReport } from '../status/report.ts';
 import { findAdvice } from './advice.ts';
-import type { StartOptions } from './context.ts';
+import type { FindingOptions } from './context.ts';
 import { findInGroups } from './groups.ts';
 import { findInLearners } from './learners.ts';
 import { findInLinks } from './links.ts';
@@ -27,12 +27,12 @@ export function findProblems(
   config: ClusterConfig,
   groups: readonly GroupStatus[],
   reports: ReadonlyMap<StoreId, StoreReport>,
-  start: StartOptions = {},
+  options: FindingOptions = {},
   proven: readonly StoreRecord[] = [],
 ): StatusProblem[] {
   const problems: StatusProblem[] = [];
   const context = {
-    ...start,
+    ...options,
     config,
     groups,
     reports,

@@ -7,14 +7,26 @@ import {
   shell,
 } from '@flotilla/base';
 import { intendedStores, policyOf, repairDelayMs } from '@flotilla/controller';
-import { clusterFormat, incomingReplica, supports } from '@flotilla/wire';
+import {
+  type ClusterConfig,
+  clusterFormat,
+  type GroupRecord,
+  incomingReplica,
+  supports,
+} from '@flotilla/wire';
+import {
+  groupsReducedByRecovery,
+  REDUNDANT_VOTERS,
+  underReplicatedGroups,
+} from '@flotilla/wire/internal/redundancy';
 import { groupsByStore, linksToSilentStores } from './by-store.ts';
-import { type FindingContext, formatGroup } from './context.ts';
+import { type FindingContext, formatGroup, formatGroups } from './context.ts';
 import { locatedStores } from './located-stores.ts';
 import { toleratedFailures } from './quorum.ts';
 
 /** Finds problems with the number of replicas, and explains what self-repair does about stores that are down. */
 export function findInReplication(context: FindingContext): void {
+  tooFewReplicas(context);
   underReplicatedController(context);
   waitingRemovals(context);
   maintenanceMode(context);
@@ -24,36 +36,60 @@ export function findInReplication(context: FindingContext): void {
   emptyStores(context, down);
 }
 
+/** An operator may have chosen so few replicas, so this is only advice unless the cluster was recovered. */
+function tooFewReplicas(context: FindingContext): void {
+  const { config, clusterId = '', isDev, addProblem } = context;
+  const groups = underReplicatedGroups(config);
+  const [first] = groups;
+  // The controller alone has its own finding.
+  if (first === undefined || groups.every(({ gid }) => gid === 0)) return;
+  const isRecovered = groupsReducedByRecovery(clusterId, config).length > 0;
+  if (isDev === true && !isRecovered && config.stores.length < REDUNDANT_VOTERS) return;
+  const command = replicasCommand(context, first, REDUNDANT_VOTERS);
+  const subject = `${formatGroups(groups.map(({ gid }) => gid))} ${groups.length === 1 ? 'has' : 'have'}`;
+  const remedy = isRecovered
+    ? 'run flotilla scale, or add the replicas of each group with flotilla replicas'
+    : 'add the replicas of each group with flotilla replicas';
+  addProblem({
+    severity: isRecovered ? 'warning' : 'advice',
+    what: `${subject} fewer than ${REDUNDANT_VOTERS} replicas${isRecovered ? ' after a recovery' : ''}`,
+    evidence: groups.some(({ replicas }) => replicas.length === 1)
+      ? 'a group with one replica loses its data with one disk'
+      : 'a group with two replicas stops when either store fails',
+    next: `${command === '' ? 'start more stores, then ' : ''}${upgradeFirst(config)}${remedy}`,
+    command,
+  });
+}
+
+function upgradeFirst(config: ClusterConfig): string {
+  return supports(clusterFormat(config), 'replicaTargets') ? '' : 'run flotilla upgrade finalize, then ';
+}
+
 function underReplicatedController(context: FindingContext): void {
   const { config, addProblem } = context;
   const { controller } = config;
   const [most] = [...config.groups].sort((left, right) => toleratedFailures(right) - toleratedFailures(left));
   if (most === undefined || toleratedFailures(controller) >= toleratedFailures(most)) return;
   const count = 2 * toleratedFailures(most) + 1;
-  const stores = controllerStores(context, count);
-  const first = supports(clusterFormat(config), 'replicaTargets')
-    ? ''
-    : 'run flotilla upgrade finalize, then ';
   addProblem({
     severity: toleratedFailures(controller) === 0 ? 'warning' : 'advice',
     what: 'the controller group is less replicated than the data',
     evidence:
       `it has ${plural(controller.replicas.length, 'replica')} and ${formatGroup(most.gid)} has ${most.replicas.length}; ` +
       'without the controller, the cluster can be neither changed nor repaired',
-    next: `${first}give it ${count} replicas`,
-    command: stores.length < count ? '' : shell`flotilla replicas 0 --stores ${stores.join(',')}`,
+    next: `${upgradeFirst(config)}give it ${count} replicas`,
+    command: replicasCommand(context, controller, count),
   });
 }
 
-/** Keeps the current members and adds running stores. Returns none if there are too few. */
-function controllerStores(context: FindingContext, count: number): string[] {
+/** Keeps the current members and adds running stores. Returns no command if there are too few. */
+function replicasCommand(context: FindingContext, { gid, replicas }: GroupRecord, count: number): string {
   const { config } = context;
   const candidates = locatedStores(context).filter(({ isUsable }) => isUsable);
-  const members = candidates.filter(({ storeId }) =>
-    config.controller.replicas.some((place) => place.storeId === storeId),
-  );
-  const planned = planPlacement(policyOf(config, 0), members, candidates, count) ?? [];
-  return planned.map(({ storeId }) => storeId).sort();
+  const members = candidates.filter(({ storeId }) => replicas.some((place) => place.storeId === storeId));
+  const planned = planPlacement(policyOf(config, gid), members, candidates, count);
+  const stores = planned?.map(({ storeId }) => storeId).sort();
+  return stores === undefined ? '' : shell`flotilla replicas ${gid} --stores ${stores.join(',')}`;
 }
 
 /**

@@ -68,7 +68,8 @@ function reportOf(storeId: string, replicas: readonly ReplicaReport[]): StoreRep
 }
 
 function makeStatus({ after, ...survey }: StatusSurvey & { readonly after: string }): StatusPage {
-  return statusPage(wholeStatus(survey), after);
+  // The configs have single replicas, about which only other clusters get advice.
+  return statusPage(wholeStatus({ ...survey, isDev: true }), after);
 }
 
 function statusOf(config: ClusterConfig, missing: readonly number[] = [], after = ''): StatusPage {

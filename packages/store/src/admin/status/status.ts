@@ -69,7 +69,7 @@ export function wholeStatus({
       start.nodeOf?.(store.storeId),
     ),
   );
-  const problems = findProblems(config, groups, reports, start, proven?.(config));
+  const problems = findProblems(config, groups, reports, { ...start, clusterId, isDev }, proven?.(config));
   const writable = stores.filter(({ storeId, up }) => up && reports.get(storeId)?.vitals.diskRoom !== 'none');
   return {
     ...summarizeHealth({ config, groups, stores, problems, observer }),

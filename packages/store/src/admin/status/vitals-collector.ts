@@ -2,7 +2,7 @@ import type { Histogram } from '@flotilla/base';
 import { type HostStats, hostTuning } from '@flotilla/host';
 import type { LogClock } from '../../log-clock.ts';
 import type { StoreContext } from '../../node/context.ts';
-import { type ConditionSource, collectConditions } from '../conditions.ts';
+import { type ConditionSource, collectConditions, countConditions } from '../conditions.ts';
 import type { CopyLimits } from './copy-limits.ts';
 import { RecentLatency } from './recent-latency.ts';
 import { makeVitals, type Vitals } from './vitals.ts';
@@ -39,6 +39,12 @@ export class VitalsCollector {
 
   latencies(): { readonly readMs: number; readonly writeMs: number } {
     return { readMs: this.#readLatency.p99Ms, writeMs: this.#writeLatency.p99Ms };
+  }
+
+  storeStats(): { readonly findings: ReadonlyMap<string, number> } {
+    const findings = countConditions(this.#sources.conditions);
+    if (cannotKeepUp(this.#context.host.stats())) findings.set('slow-disk', 1);
+    return { findings };
   }
 
   collect(): Vitals {

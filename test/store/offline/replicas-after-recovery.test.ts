@@ -1,0 +1,51 @@
+import { recoveredClusterId } from '@flotilla/wire';
+import { groupsReducedByRecovery } from '@flotilla/wire/internal/redundancy';
+import { expect, test } from 'vitest';
+import { ClusterFixture, TWO_GROUPS } from '../../support/store/cluster.ts';
+import { plan, recover } from '../../support/store/recovery.ts';
+
+const statusOf = (cluster: ClusterFixture) => cluster.admin('status', { after: '' });
+
+test('a recovered cluster is degraded until scale has given every group three replicas', async () => {
+  const cluster = ClusterFixture.start({ shardCount: 6, groups: TWO_GROUPS });
+  cluster.put('a', 'b');
+  cluster.run(1_000);
+  recover(cluster, 's1');
+  cluster.run(5_000);
+  const what = 'groups 1 and 2 and the controller group have fewer than 3 replicas after a recovery';
+  expect(statusOf(cluster)).toMatchObject({ health: 'degraded', problems: [{ what, command: '' }] });
+  expect(cluster.store('s1').node.stats().underReplicated).toBe(3);
+  await cluster.drive(async () => {
+    const { admin } = await cluster.connect();
+    await expect(admin.scale()).rejects.toMatchObject({ reason: 'too-few-stores' });
+  });
+
+  for (const store of cluster.stores.slice(1)) {
+    store.wipe();
+    store.start();
+  }
+  cluster.until(() => cluster.config.stores.length === 3);
+  cluster.run(1_000);
+  expect(statusOf(cluster).problems).toMatchObject([
+    { what, command: 'flotilla replicas 0 --stores s1,s2,s3' },
+  ]);
+  await cluster.drive(async () => {
+    const { admin } = await cluster.connect();
+    await expect(admin.scale({ without: ['s3'] })).rejects.toMatchObject({ reason: 'too-few-stores' });
+    expect(await admin.scale({ plan: true })).toMatchObject({ replicated: [0, 1, 2], groups: 3 });
+    expect(await admin.scale()).toMatchObject({ replicated: [0, 1, 2], groups: 3 });
+    expect(await admin.scale()).not.toHaveProperty('replicated');
+  });
+  expect(statusOf(cluster)).toMatchObject({ health: 'healthy', problems: [], tolerance: { stores: 1 } });
+  expect([cluster.get('a'), cluster.store('s1').node.stats().underReplicated]).toEqual(['b', 0]);
+});
+
+test('a store that was always alone is healthy with advice, and a recovery takes no replica from it', () => {
+  const cluster = ClusterFixture.start({ count: 1, shardCount: 2, groups: [['s1']] });
+  cluster.run(1_000);
+  expect(statusOf(cluster)).toMatchObject({
+    health: 'healthy',
+    problems: [{ severity: 'advice', what: 'group 1 and the controller group have fewer than 3 replicas' }],
+  });
+  expect(groupsReducedByRecovery(recoveredClusterId('c', 1), plan(cluster, 's1').config)).toEqual([]);
+});
