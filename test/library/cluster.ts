@@ -48,6 +48,7 @@ export class TestNode {
   readonly id: string;
   readonly events: string[] = [];
   settings: Omit<NodeSettings, 'id'>;
+  clockAheadMs = 0;
   freeBytes = 100 * GIB;
   log!: MemoryLogStore;
   state!: MemoryStateStore;
@@ -94,7 +95,7 @@ export class TestNode {
     const free = (): number => this.freeBytes;
     const { node, start, accept } = assembleNode(
       {
-        clock: time,
+        clock: { monoMs: () => time.monoMs(), wallMs: () => time.wallMs() + this.clockAheadMs },
         timers,
         random: new Prng(1).fork(`${this.id} ${++this.#starts}`),
         hasher: new Xxh64(),

@@ -1,6 +1,6 @@
 import { deepStrictEqual } from 'node:assert';
 import { CorruptionError, Prng } from '@flotilla/base';
-import type { ApplyContext, ScanRange, State } from '@flotilla/library';
+import type { ApplyContext, ScanRange, ServiceStatus, State } from '@flotilla/library';
 import { expect, test, vi } from 'vitest';
 import { linesOf, TestCluster, type TestNode } from './cluster.ts';
 
@@ -195,6 +195,20 @@ test('log time does not go back with the clock, and keeps advancing', async () =
   expect(await run((_state, context) => context)).toEqual({ index: 2, timeMs: first.timeMs });
   await cluster.run(10_000);
   expect(await run((_state, { timeMs }) => Math.round((timeMs - first.timeMs) / 1_000))).toBe(9);
+});
+
+test("log time ignores a leader's clock that is a day ahead", async () => {
+  const apply = (_state: State, _command: unknown, { timeMs }: ApplyContext): number => timeMs;
+  const cluster = await TestCluster.start({ machine: { apply } });
+  const [leader] = cluster.byRole();
+  await cluster.run(2_000);
+  leader.clockAheadMs = 86_400_000;
+  for (const waitMs of [0, 3_000]) {
+    await cluster.run(waitMs);
+    const timeMs = Number(await cluster.finish(leader.node.propose(null)));
+    expect(Math.abs(timeMs - cluster.time.wallMs())).toBeLessThan(2_100);
+  }
+  expect((leader.node.status() as ServiceStatus).warnings.join()).toContain('ahead of the others');
 });
 
 test('a command that throws is undone on every node, and the cluster continues', async () => {
