@@ -522,6 +522,24 @@ describe('flotilla/raft from the tarball', () => {
     expect(outputs).toEqual(['booked\nada', '1']);
   });
 
+  test('the state machines of its guide run, and its bundled codec preserves values', async () => {
+    const guide = readFileSync(
+      join(full.directory, 'node_modules/flotilla/docs/guide/raft-state.md'),
+      'utf8',
+    );
+    const echo = `import { isDeepStrictEqual } from 'node:util';
+      import { openRaft } from 'flotilla/raft';
+      await using node = await openRaft({ dataDir: 'echo', apply: (_state, command) => command });
+      const value = ['\\ufeff'.repeat(30), Buffer.of(1), -0];
+      console.log(String(isDeepStrictEqual(await node.propose(value), value)));`;
+    const outputs = [];
+    for (const { code } of [...snippetsOf(guide, 'js'), { code: echo }]) {
+      full.write('machine.mjs', code);
+      outputs.push(await full.run(nodeBinary(24), 'machine.mjs'));
+    }
+    expect(outputs).toEqual(['send invoices', '1', 'ada@example.com', '1', 'true']);
+  });
+
   test('it keeps its state in both module formats, and older versions of Node are refused', async () => {
     await compile(
       full,
