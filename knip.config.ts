@@ -24,7 +24,7 @@ export default {
     // Applications import the published libraries.
     'packages/{client,library,testkit}/src/index.ts': ['exports', 'types'],
     'packages/library/src/{api,machine-api}.ts': ['types'],
-    'packages/client/src/otel.ts': ['types'],
+    'packages/client/src/{otel,adapters/level}.ts': ['types'],
     // Knip resolves imports of these to the compiler's output, and finds sources only under src/.
     'packages/*/contract/{index,deprecated}.ts': ['exports', 'types'],
   },

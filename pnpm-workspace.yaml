@@ -3,6 +3,7 @@ packages:
   - packages/*
   - test
   - tools/api-reference
+  - tools/keyv-suite
   - tools/oldest-runtime
   - tools/openapi-client
 
@@ -11,6 +12,12 @@ allowBuilds:
   node: true
   lmdb: true
   msgpackr-extract: true
+
+# Keyv's test suite does not import these. It runs on our vitest.
+overrides:
+  "@keyv/test-suite>@vitest/coverage-v8": "-"
+  "@keyv/test-suite>sqlite3": "-"
+  "@keyv/test-suite>vitest": "-"
 
 # Versions are exact, and the lockfile names no registry.
 nodeVersion: 24.21.0

@@ -40,7 +40,8 @@ const virtual = {
   env: simulationEnvironment,
   setupFiles: ['tools/inline-compression.ts'],
 };
-const timed = 'test/process/{commands/start,faults/kill,faults/diagnostics,security/attacks}.test.ts';
+const timed =
+  'test/process/{adapters/keyv-conformance,commands/start,faults/kill,faults/diagnostics,security/attacks}.test.ts';
 const smoke = 'test/process/smoke.test.ts';
 const long = 'test/**/*.long.test.ts';
 

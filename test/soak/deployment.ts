@@ -100,7 +100,7 @@ export class Deployment {
       FLOTILLA_ENDPOINTS: STORES.map((_, at) => `${HOST}:${port + at}`).join(','),
     });
     await application.install(tarballs.flotilla);
-    await application.install(tarballs.client);
+    await application.install(tarballs.client, 'abstract-level@3.1.1');
     for (const name of EXAMPLES)
       cpSync(join(root, 'examples', `${name}.ts`), join(application.directory, `${name}.mts`));
     application.write('library.mjs', "export * from 'flotilla/client';");

@@ -13,6 +13,7 @@ import { openDataset } from '../compat/upgrade/dataset.ts';
 import { startArchiver } from '../support/process/archiver.ts';
 import { removeDirectories } from '../support/process/resources.ts';
 import { endAll } from '../support/process/running.ts';
+import { keyvAndLevel } from './adapters.ts';
 import { applicationActivities } from './application-activities.ts';
 import { cachedScans } from './cached-scans.ts';
 import type { Activity, Context } from './context.ts';
@@ -104,6 +105,7 @@ function allActivities(): [string, Activity][] {
     ...httpActivities,
     ...shellActivities,
     ...typedActivities,
+    'Keyv and Level': keyvAndLevel,
     'cached scans': cachedScans,
     'request IDs': requestIds,
     'a cluster of the Raft library': libraryCluster,

@@ -1,11 +1,11 @@
-// Bundles workspace sources with Rolldown. All entry points of one format share their chunks, and so their classes.
+// Bundles workspace sources with Rolldown. The libraries and programs of one format share their chunks, and so their classes.
 import { Console } from 'node:console';
 import { writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { build, type InputOptions, type Plugin } from 'rolldown';
 import { dts } from 'rolldown-plugin-dts';
-import { root, workspaceSource } from './manifests.ts';
+import { readManifest, root, workspaceSource } from './manifests.ts';
 
 /** Source files by output name, relative to the repository root. */
 export type Entries = Readonly<Record<string, string>>;
@@ -14,6 +14,8 @@ export interface Bundle {
   readonly directory: string;
   /** Entry points that applications import. Built as ES modules and as CommonJS, with declarations. */
   readonly libraries: Entries;
+  /** Libraries that share only declarations with the others. Each is one file, and leaves their chunks as they are. */
+  readonly adapters: Entries;
   /** Entry points that are started by path. Built as ES modules. */
   readonly programs: Entries;
   /** Packages that are installed instead of bundled. */
@@ -39,9 +41,11 @@ const startupChunks = [
   { name: 'command', test: /packages[\\/]cli[\\/]src[\\/]program\.ts$/, priority: 1 },
 ];
 
-/** The client uses the application's copy. The server's metrics library needs one too, which is bundled. */
+const PEERS = Object.keys(readManifest(root).peerDependencies ?? {});
+
+/** The client uses the application's copy of a peer. The server's metrics library gets a bundled OpenTelemetry API. */
 function isPeer(id: string, importer: string | undefined): boolean {
-  return id === '@opentelemetry/api' && importer?.startsWith(join(root, 'packages', 'client')) === true;
+  return PEERS.includes(id) && importer?.startsWith(join(root, 'packages', 'client')) === true;
 }
 
 /** Rewrites the two forms of run-time resolution that the sources use, which a bundler does not follow. */
@@ -143,12 +147,13 @@ function inputOptions(input: Entries, { dependencies }: Bundle): InputOptions {
 /** One set of declarations serves both formats, because TypeScript treats two copies of a class as different types. */
 async function writeDeclarations(bundle: Bundle): Promise<void> {
   const dir = join(bundle.directory, 'cjs');
+  const entries = { ...bundle.libraries, ...bundle.adapters };
   // The types of control messages are inferred from their layouts, which takes the compiler.
   const tsconfig = join(root, 'tsconfig.pack.json');
   // Standard output is for the paths of the tarballs.
   const logger = new Console(process.stderr);
   await build({
-    ...inputOptions(bundle.libraries, bundle),
+    ...inputOptions(entries, bundle),
     plugins: [
       declarationsFromSources,
       dts({ cwd: root, generator: 'tsgo', tsconfig, logger, dtsOnly: true }),
@@ -160,8 +165,15 @@ async function writeDeclarations(bundle: Bundle): Promise<void> {
       postBanner: '/// <reference lib="esnext.disposable" />',
     },
   });
-  for (const name of Object.keys(bundle.libraries)) {
+  for (const name of Object.keys(entries)) {
     writeFileSync(join(dir, `${name}.d.mts`), `export * from './${name}.cjs';\n`);
+  }
+}
+
+async function writeAdapters(bundle: Bundle, format: 'esm' | 'cjs'): Promise<void> {
+  for (const [name, source] of Object.entries(bundle.adapters)) {
+    const file = join(bundle.directory, format, `${name}.${format === 'esm' ? 'js' : 'cjs'}`);
+    await build({ ...inputOptions({ [name]: source }, bundle), output: { file, format, strict: true } });
   }
 }
 
@@ -175,6 +187,7 @@ export async function writeBundle(bundle: Bundle): Promise<readonly string[]> {
     output: { dir: join(directory, 'esm'), keepNames: true, codeSplitting: { groups } },
   });
   const sources = output.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []));
+  await writeAdapters(bundle, 'esm');
   if (bundle.isEsmOnly === true) return sources;
   await build({
     ...inputOptions(libraries, bundle),
@@ -188,6 +201,7 @@ export async function writeBundle(bundle: Bundle): Promise<readonly string[]> {
       chunkFileNames: '[name]-[hash].cjs',
     },
   });
+  await writeAdapters(bundle, 'cjs');
   await writeDeclarations(bundle);
   return sources;
 }

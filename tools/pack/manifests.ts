@@ -38,6 +38,7 @@ export function flotillaManifest(): Manifest {
 export function clientManifest(): Manifest {
   const { version, engines, exports = {}, peerDependencies, peerDependenciesMeta } = readManifest(root);
   const { name, description, license, type } = readManifest(join(root, 'packages', 'client'));
+  const subpaths = ['keyv', 'level', 'otel'];
   return {
     name,
     version,
@@ -47,8 +48,13 @@ export function clientManifest(): Manifest {
     engines,
     // For TypeScript's `node10` resolution, which ignores `exports`.
     types: './dist/bundle/cjs/client.d.cts',
-    typesVersions: { '*': { otel: ['dist/bundle/cjs/otel.d.cts'] } },
-    exports: { '.': exports['./client'] ?? {}, './otel': exports['./otel'] ?? {} },
+    typesVersions: {
+      '*': Object.fromEntries(subpaths.map((each) => [each, [`dist/bundle/cjs/${each}.d.cts`]])),
+    },
+    exports: {
+      '.': exports['./client'] ?? {},
+      ...Object.fromEntries(subpaths.map((each) => [`./${each}`, exports[`./${each}`] ?? {}])),
+    },
     files: ['dist/bundle'],
     peerDependencies,
     peerDependenciesMeta,

@@ -15,6 +15,12 @@ const testkit = 'packages/testkit/src/index.ts';
 /** The sources of the libraries of the package `flotilla`, by the name of their entry point. */
 export const libraries: Entries = { client, otel, raft, testkit };
 
+/** Both packages have these entry points too. */
+export const adapters: Entries = {
+  keyv: 'packages/client/src/adapters/keyv.ts',
+  level: 'packages/client/src/adapters/level.ts',
+};
+
 /** Apart from the launcher, these keep the names of their sources, by which the code finds them. */
 const programs = {
   flotilla: 'tools/pack/launcher.ts',
@@ -31,7 +37,7 @@ export async function bundleFlotilla(packageDirectory: string, { isEsmOnly = fal
   const directory = join(packageDirectory, 'dist', 'bundle');
   rmSync(directory, { recursive: true, force: true });
   const dependencies = Object.keys(flotillaManifest().dependencies ?? {});
-  const files = await writeBundle({ directory, libraries, programs, dependencies, isEsmOnly });
+  const files = await writeBundle({ directory, libraries, adapters, programs, dependencies, isEsmOnly });
   writeFileSync(join(directory, 'THIRD-PARTY-LICENSES.txt'), thirdPartyLicenses(files));
   // The Lua runtime looks for these files beside the module that contains it.
   const lua = join(root, 'packages', 'gateway', 'node_modules', 'lua-redis-wasm', 'dist');
@@ -45,7 +51,13 @@ export async function bundleFlotilla(packageDirectory: string, { isEsmOnly = fal
 
 async function bundleClient(packageDirectory: string): Promise<void> {
   const directory = join(packageDirectory, 'dist', 'bundle');
-  const files = await writeBundle({ directory, libraries: { client, otel }, programs: {}, dependencies: [] });
+  const files = await writeBundle({
+    directory,
+    libraries: { client, otel },
+    adapters,
+    programs: {},
+    dependencies: [],
+  });
   writeFileSync(join(directory, 'THIRD-PARTY-LICENSES.txt'), thirdPartyLicenses(files));
 }
 

@@ -1,6 +1,6 @@
 import { cpSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { libraries } from '../../../tools/pack/packages.ts';
+import { adapters, libraries } from '../../../tools/pack/packages.ts';
 import { type Checkout, workingTree } from '../../support/process/checkout.ts';
 import { temporaryDirectory } from '../../support/process/resources.ts';
 import { saveFiles, unpackFiles } from '../recorded-files.ts';
@@ -13,7 +13,7 @@ export const DECLARATIONS_SINCE = '0.2.0';
 export type EntryFiles = Readonly<Record<string, string>>;
 
 export const currentEntries: EntryFiles = Object.fromEntries(
-  Object.entries(libraries).map(([name, path]) => [name, join(workingTree.root, path)]),
+  Object.entries({ ...libraries, ...adapters }).map(([name, path]) => [name, join(workingTree.root, path)]),
 );
 
 /** Records the type declarations in the release's package. */
@@ -34,7 +34,7 @@ export function unpackDeclarations(release: string): {
   const files = unpackFiles(release, 'declarations', directory);
   // The declarations import the package's peers.
   symlinkSync(join(workingTree.root, 'packages/client/node_modules'), join(directory, 'node_modules'));
-  const names = Object.keys(libraries).filter((name) => files.includes(`${name}.d.cts`));
+  const names = Object.keys(currentEntries).filter((name) => files.includes(`${name}.d.cts`));
   const entries = Object.fromEntries(names.map((name) => [name, join(directory, `${name}.d.cts`)]));
   return { directory, files, entries };
 }

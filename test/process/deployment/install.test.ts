@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { cpSync, existsSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { createServer } from 'node:tls';
@@ -65,9 +65,9 @@ function filesOf({ directory }: Application, name: string): ReadonlyMap<string, 
   return new Map(paths.sort().map((path) => [path, readFileSync(join(top, path), 'utf8')]));
 }
 
-/** Compiles `body` as an ES module and as CommonJS, without Node's own type declarations. */
-async function compile(application: Application, body: string): Promise<void> {
-  const compilerOptions = { module: 'nodenext', target: 'es2022', strict: true, types: [] };
+/** Compiles `body` as an ES module and as CommonJS, by default without Node's own type declarations. */
+async function compile(application: Application, body: string, options = {}): Promise<void> {
+  const compilerOptions = { module: 'nodenext', target: 'es2022', strict: true, types: [], ...options };
   const files = ['program.mts', 'program.cts'];
   application.write('tsconfig.json', JSON.stringify({ compilerOptions, files }));
   for (const name of files) application.write(name, body);
@@ -126,7 +126,12 @@ test('each example of the guides compiles by itself against the installed packag
     },
     types: ['node'],
     typeRoots: [join(modules, '@types')],
-    paths: { vitest: [join(modules, 'vitest', 'dist', 'index.d.ts')], zod },
+    paths: {
+      vitest: [join(modules, 'vitest', 'dist', 'index.d.ts')],
+      zod,
+      keyv: [join(root, 'test/node_modules/keyv/dist/index.d.mts')],
+      'abstract-level': [join(modules, 'abstract-level', 'index.d.ts')],
+    },
   };
   full.write('guides.json', JSON.stringify({ compilerOptions, files }));
   await full.run(process.execPath, join(modules, 'typescript', 'bin', 'tsc'), '--project', 'guides.json');
@@ -277,6 +282,53 @@ describe('with a cluster from the tarball', () => {
       void main();`,
     );
     await expectOutputEverywhere(application, `get 127.0.0.1:${port}`);
+  });
+
+  /** Provides the packages that an application installs for the adapters, until the test ends. */
+  function linkKeyvAndLevel({ directory }: Application): void {
+    for (const name of ['keyv', 'abstract-level']) {
+      const link = join(directory, 'node_modules', name);
+      symlinkSync(join(root, 'test', 'node_modules', name), link);
+      onTestFinished(() => rmSync(link));
+    }
+  }
+
+  test.each(['flotilla', '@flotilla/client'])(
+    'the adapters of %s work on every supported Node',
+    async (name) => {
+      const application = name === 'flotilla' ? full : clientOnly;
+      linkKeyvAndLevel(application);
+      await compile(
+        application,
+        `import { connect } from '${name === 'flotilla' ? 'flotilla/client' : name}';
+      import { KeyvFlotilla } from '${name}/keyv';
+      import { FlotillaLevel } from '${name}/level';
+      import { Keyv } from 'keyv';
+      async function main() {
+        await using db = await connect('127.0.0.1:${port}');
+        const name = String(process.pid);
+        const keyv = new Keyv<string>(new KeyvFlotilla(db), { namespace: name });
+        const level = new FlotillaLevel<string, number>(db, name, { valueEncoding: 'json' });
+        await Promise.all([keyv.set('key', 'cached'), level.put('key', 7)]);
+        // @ts-expect-error The declarations must not degrade to any.
+        void (() => level.put('key', 'seven'));
+        console.log(await keyv.get('key'), String(await level.values().all()));
+      }
+      void main();`,
+        { types: ['node'], typeRoots: [join(root, 'node_modules', '@types')] },
+      );
+      await expectOutputEverywhere(application, 'cached 7');
+    },
+  );
+
+  test("the programs of the adapters' guide run", async () => {
+    linkKeyvAndLevel(full);
+    const outputs = [];
+    for (const { code } of snippetsOf(readFileSync(join(root, 'docs/guide/adapters.md'), 'utf8'), 'js')) {
+      full.write('guide.mjs', code.replace('7401', String(port)));
+      outputs.push(await full.run('node', 'guide.mjs'));
+    }
+    expect(outputs).toEqual(["{ theme: 'dark' }", "[ 'Ulysses' ]"]);
   });
 
   test('the stack of a failed call names the caller on every supported Node', async () => {

@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { pathToFileURL } from 'node:url';
+import Keyv from 'keyv';
+import type { Context } from './context.ts';
+
+type Adapters = typeof import('@flotilla/client/keyv') & typeof import('@flotilla/client/level');
+
+const ENTRIES = 300;
+
+/** Copies a Level database into a Keyv cache of the same name, and clears one after the other. */
+export async function keyvAndLevel({ db, deployment, random }: Context): Promise<void> {
+  const module = deployment.pathOf('adapters.mjs');
+  writeFileSync(module, "export * from 'flotilla/keyv'; export * from 'flotilla/level';");
+  const adapters: Adapters = await import(pathToFileURL(module).href);
+  const view = db.namespace(`soak/adapters/${random.below(1e9)}/`);
+  await using level = new adapters.FlotillaLevel(view, 'items');
+  const cache = new Keyv({ store: new adapters.KeyvFlotilla(view), namespace: 'items', ttl: 3_600_000 });
+
+  const keys = Array.from({ length: ENTRIES }, (_, at) => at.toString(16).padStart(4, '0'));
+  await level.batch(keys.map((key) => ({ type: 'put', key, value: key })));
+  const entries = await level.iterator().all();
+  assert.deepEqual(
+    entries,
+    keys.map((key) => [key, key]),
+  );
+  await cache.setMany(entries.map(([key, value]) => ({ key, value })));
+  await level.clear();
+  assert.deepEqual(await Array.fromAsync(cache.iterator()), entries);
+  await cache.clear();
+  assert.equal(await view.count(), 0);
+}

@@ -1,0 +1,38 @@
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { type Entries, writeBundle } from './bundle.ts';
+import { clientManifest, flotillaManifest } from './manifests.ts';
+import { adapters } from './packages.ts';
+
+async function clientBundle(adapters: Entries): Promise<ReadonlyMap<string, string>> {
+  const directory = mkdtempSync(join(tmpdir(), 'flotilla-bundle-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const libraries = { client: 'packages/client/src/index.ts' };
+  await writeBundle({ directory, libraries, adapters, programs: {}, dependencies: [], isEsmOnly: true });
+  const names = readdirSync(join(directory, 'esm'));
+  return new Map(names.map((name) => [name, readFileSync(join(directory, 'esm', name), 'utf8')]));
+}
+
+test("the adapters change no byte of the client's bundle, and contain neither the client nor their peers", async () => {
+  const [without, complete] = [await clientBundle({}), await clientBundle(adapters)];
+  expect([...without.keys()]).toContain('client.js');
+  expect([...without.keys()].filter((name) => without.get(name) !== complete.get(name))).toEqual([]);
+  const added = new Map([...complete].filter(([name]) => !without.has(name)));
+  expect([...added.keys()]).toEqual(['keyv.js', 'level.js']);
+  expect(complete.get('client.js')?.match(/KeyvFlotilla|FlotillaLevel|abstract-level/)).toBeNull();
+  expect([...added.values()].join('').length).toBeLessThan(15_000);
+});
+
+test('the packages export only their public entry points, and no subpath below ./internal', () => {
+  const shared = ['./keyv', './level', './otel'];
+  expect(Object.keys(clientManifest().exports ?? {}).sort()).toEqual(['.', ...shared]);
+  expect(Object.keys(flotillaManifest().exports ?? {}).sort()).toEqual([
+    './client',
+    ...shared,
+    './package.json',
+    './raft',
+    './testkit',
+  ]);
+});
