@@ -342,7 +342,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: s2, kind: secret-exposed }
             exp_annotations:
-              summary: "s2 has a lasting problem (secret-exposed): run flotilla doctor"
+              summary: "s2 has a lasting problem (secret-exposed)"
               runbook: docs/runbooks/store-finding.md
       - eval_time: 20m
         alertname: FlotillaTooFewReplicas

@@ -80,7 +80,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has a lasting problem ({{ $labels.kind }}): run flotilla doctor"
+          summary: "{{ $labels.instance }} has a lasting problem ({{ $labels.kind }})"
           runbook: docs/runbooks/store-finding.md
 
       - alert: FlotillaStoreMisbehaved
