@@ -6,8 +6,12 @@ import { endAll } from '../support/process/running.ts';
 import { ARCHIVED_SINCE } from './fixture/archived.ts';
 import { generateFixture } from './fixture/generate.ts';
 import { generateArchived } from './fixture/generate-archived.ts';
+import { generateLibrary } from './fixture/generate-library.ts';
+import { generateProcesses } from './fixture/generate-processes.ts';
 import { generateTiered } from './fixture/generate-tiered.ts';
 import { generateUnfinished } from './fixture/generate-unfinished.ts';
+import { LIBRARY_SINCE } from './fixture/library.ts';
+import { PROCESSES_SINCE } from './fixture/processes.ts';
 import { TIERED_SINCE } from './fixture/tiered.ts';
 import { UNFINISHED_SINCE } from './fixture/unfinished.ts';
 import { compareVersions, installRelease, recordingOf } from './releases.ts';
@@ -30,6 +34,8 @@ const recorders: readonly Recorder[] = [
   ['unfinished', UNFINISHED_SINCE, generateUnfinished],
   ['tiered', TIERED_SINCE, generateTiered],
   ['archived', ARCHIVED_SINCE, generateArchived],
+  ['processes', PROCESSES_SINCE, generateProcesses],
+  ['library', LIBRARY_SINCE, generateLibrary],
 ];
 
 const parts = recorders.map(([part]) => part);
