@@ -31,6 +31,6 @@ export function warnOfForeignEndpoint(address: string, clusterId: string): void 
     'FLOTILLA_CLUSTER_MISMATCH',
     `this client uses cluster ${clusterId}, but its endpoint ${address} belongs to another cluster. ` +
       'Clients without a cluster ID may reach either, and then share neither keys nor locks: ' +
-      'run `flotilla doctor` with the same endpoints',
+      'correct the endpoints. `flotilla doctor` lists the cluster of each',
   );
 }

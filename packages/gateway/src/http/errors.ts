@@ -82,7 +82,7 @@ export function reportOf(error: unknown): ErrorReport {
   if (code === 'FLOTILLA_CLUSTER_MISMATCH')
     return {
       code,
-      message: `${message}; if the cluster was replaced, restart this gateway`,
+      message: `${message}; if the cluster was replaced, update any --cluster-id and restart this gateway`,
       retry: 'backoff',
       outcome,
     };
