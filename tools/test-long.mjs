@@ -49,7 +49,9 @@ const suites = {
   // A state machine of flotilla/raft with both kinds of state, through faults, wiped disks and changes of the members.
   'library-seeds': [vitest('test/sim/library'), { FLOTILLA_SEED: seed, FLOTILLA_LIBRARY_SEEDS: '1000' }],
   // The seat booking example as real processes, under the same faults.
-  'library-faults': [vitest('test/process/library'), { FLOTILLA_ROUNDS: '10', FLOTILLA_SEED: seed }],
+  'library-faults': [vitest('test/process/library/faults'), { FLOTILLA_ROUNDS: '10', FLOTILLA_SEED: seed }],
+  // An application from 0.5.0 through upgrades, recovery and restore, and kill -9 at each step of the last two.
+  'library-lifetime': [vitest('test/process/library/lifetime.long'), {}],
   // Twenty backups during transfers, moves and kill -9, each restored into a new cluster.
   backup: [vitest('test/process/backup/backup.long'), { FLOTILLA_SEED: seed }],
   points: [vitest('test/process/backup/points.long'), { FLOTILLA_SEED: seed }],

@@ -1,8 +1,10 @@
 import type { ApplyContext } from './machine-api.ts';
+import type { BackupOptions, BackupSummary } from './recovery/api.ts';
 
 /** The public types of `flotilla/raft`. */
 
 export type * from './machine-api.ts';
+export type * from './recovery/api.ts';
 
 /** The settings of a node. */
 export interface NodeOptions<Command = unknown, Result = unknown> {
@@ -187,6 +189,11 @@ export interface RaftService<Command, Result, View> extends RaftNode<Command, Re
   ready(options?: CallOptions): Promise<void>;
   status(): ServiceStatus;
   metrics(): NodeMetrics;
+  /**
+   * Writes the state to a new file, which `recoverRaft` restores. It includes every command that completed before the
+   * call, and commands continue meanwhile. The file gets its name only once it is complete.
+   */
+  backup(file: string, options?: BackupOptions): Promise<BackupSummary>;
   /** Uses another certificate and CA for new connections. If they are invalid, it throws and keeps the current ones. */
   setTls(tls: { readonly ca: string; readonly cert: string; readonly key: string }): void;
 }
@@ -201,7 +208,7 @@ export interface RaftService<Command, Result, View> extends RaftNode<Command, Re
  * - `FLOTILLA_RESULT_LOST`: the node caught up from a snapshot, and did not see the command apply.
  * - `FLOTILLA_MEMBERSHIP`: a change of the members or of the leader is not possible.
  * - `FLOTILLA_DIVERGED`: the nodes computed different states. `details.index` names the command.
- * - `FLOTILLA_REMOVED`: the node is no longer a member.
+ * - `FLOTILLA_REMOVED`: the node is no longer a member, or its cluster was recovered without it.
  * - `FLOTILLA_NODE_FAILED`: the node stopped because of its disk, its data or an internal error.
  * - `FLOTILLA_CLOSED`: the node is closed. If it stopped by itself, `cause` says why.
  */

@@ -30,6 +30,8 @@ export interface NodePorts
   readonly clusterId: string;
   /** Stores the ID durably. */
   storeClusterId(clusterId: string, done: (failure?: Error) => void): void;
+  /** Marks the directory as one whose cluster was recovered without it. `release` follows. */
+  storeFence?(): void;
   /** Closes the listener and the stores, after the node has stopped. */
   release(): Promise<void>;
 }
@@ -45,7 +47,7 @@ export interface NodeSettings extends Pick<NodeOptions, 'join' | 'onApplied' | '
 }
 
 export interface AssembledNode {
-  readonly node: Omit<RaftService<unknown, unknown, unknown>, 'setTls'>;
+  readonly node: Omit<RaftService<unknown, unknown, unknown>, 'setTls' | 'backup'>;
   readonly start: () => void;
   readonly accept: (socket: Socket, path: SocketPath) => SocketHandler | undefined;
   /** Stops the node at once. Its open calls and `closed` reject. */
@@ -71,6 +73,10 @@ export function assembleNode(ports: NodePorts, settings: NodeSettings): Assemble
     formats: [STORAGE_FORMAT, STORAGE_FORMAT],
     protocol: libraryProtocol,
     onTwin: (reason) => core.fail(reason),
+    onFenced: () => {
+      ports.storeFence?.();
+      core.fence();
+    },
   });
   const core: NodeCore = new NodeCore(
     { ...ports, links: mesh },

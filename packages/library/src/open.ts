@@ -14,12 +14,14 @@ import type {
   VersionedMemoryMachine,
 } from './api.ts';
 import { type AssembledNode, assembleNode } from './assemble.ts';
+import { Backups } from './backup/backups.ts';
 import { NodeCertificate } from './certificate.ts';
 import { checkExposure, checkOptions, checkRuntime, checkTimers } from './check-options.ts';
 import { messageOf, RaftError, withNodeAdvice } from './core/errors.ts';
 import { STORAGE_FORMAT } from './core/limits.ts';
 import type { AnyMachine } from './core/node-core.ts';
 import { formerAddress } from './own-address.ts';
+import { checkNotMarked, markFenced } from './recovery/marks.ts';
 import { checkUnknownOptions } from './unknown-options.ts';
 
 /** Opens a node whose state is an object in memory. It resolves without waiting for the other nodes. */
@@ -63,17 +65,20 @@ export async function openRaft(
   let listener: Listener | undefined;
   let files: PeerFiles | undefined;
   let identityStored: Promise<void> = Promise.resolve();
+  let backups: Backups | undefined;
   let address: string | undefined;
   const listenOn = (at: string): Promise<Listener> =>
     openListener(network, at, (socket, path) => assembled?.accept(socket, path));
   const release = async (): Promise<void> => {
     await new Promise<void>((resolve) => (listener === undefined ? resolve() : listener.close(resolve)));
+    await backups?.stop();
     timers.stop();
     await files?.flushed();
     await identityStored;
     await directory.close();
   };
   try {
+    checkNotMarked(directory.path, directory.identity?.clusterId ?? '');
     // A crash may have come between the two writes of `storeClusterId`.
     if (directory.identity !== undefined) await directory.raiseFormat(STORAGE_FORMAT);
     if (listen !== undefined) listener = await listenOn(listen);
@@ -101,6 +106,9 @@ export async function openRaft(
             .then(() => directory.raiseFormat(STORAGE_FORMAT))
             .then(() => done(), done);
         },
+        storeFence: () => {
+          identityStored = identityStored.then(() => markFenced(directory, log));
+        },
         release,
       },
       {
@@ -121,6 +129,7 @@ export async function openRaft(
     rethrowWithRemedy(error);
   }
   const { node, start, fail } = assembled;
+  backups = new Backups(node, directory);
   new DirectoryMonitor({ storeId: id, health, timers, log, onFatal: fail });
   start();
   // Only the opened state shows whether other members expect this node at its former address.
@@ -138,6 +147,7 @@ export async function openRaft(
   if (node.status().role === 'closed') await node.closed;
   const service: RaftService<unknown, unknown, unknown> = {
     ...node,
+    backup: (file, backupOptions) => backups.write(file, backupOptions),
     setTls(tls): void {
       if (certificate === undefined)
         throw new UsageError('this node does not use TLS: open all nodes with the option tls');
@@ -166,7 +176,7 @@ function rethrowWithRemedy(error: unknown): never {
   throw problem === undefined ? error : new RaftError('FLOTILLA_NODE_FAILED', problem.text, { cause: error });
 }
 
-function sinkOf(log: NodeOptions['log']): LogSink {
+export function sinkOf(log: NodeOptions['log']): LogSink {
   return {
     log(level, event, fields) {
       // A logger that throws or rejects must stop nothing, and there is nowhere else to report it.

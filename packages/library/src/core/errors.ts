@@ -41,6 +41,10 @@ export const REBUILD_NODE: string =
   'If the other nodes serve without this one, move the data directory away and open the node with join: true. It then ' +
   'copies the state from them. If they cannot serve, keep all directories, and use recoverRaft with the best one or a backup';
 
+export const FENCED: string =
+  'its cluster was recovered from another data directory. Check that the recovered cluster has the data that you ' +
+  'need. Then move this directory away, open the node with join: true, and call addMember in that cluster';
+
 /** Replaces the storage's advice for a store, which needs the command `flotilla`. */
 export function withNodeAdvice(message: string): string {
   return message.replace(REBUILD_ADVICE, `The last resort is to rebuild the node. ${REBUILD_NODE}`);

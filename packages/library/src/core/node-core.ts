@@ -5,7 +5,7 @@ import type { MapMachine, MemoryMachine, NodeMetrics, ServiceStatus } from '../a
 import { Call, type Done } from './calls.ts';
 import { GROUP, type NodeContext } from './context.ts';
 import { DIVERGED, DivergenceCheck } from './divergence.ts';
-import { effectOf, messageOf, RaftError, REBUILD_NODE, withNodeAdvice } from './errors.ts';
+import { effectOf, FENCED, messageOf, RaftError, REBUILD_NODE, withNodeAdvice } from './errors.ts';
 import { entryMessage, FORMAT, LibraryFrame } from './formats.ts';
 import { type Guard, guardedPorts } from './guarded-ports.ts';
 import { Health } from './health.ts';
@@ -211,6 +211,11 @@ export class NodeCore {
     this.#stop(new RaftError('FLOTILLA_NODE_FAILED', message, { cause }));
   }
 
+  /** Stops at once, because the cluster was recovered without this node. */
+  fence(): void {
+    this.#stop(new RaftError('FLOTILLA_REMOVED', `node ${this.#options.id} has stopped, because ${FENCED}`));
+  }
+
   readonly #guard: Guard =
     (callback) =>
     (...args) => {
@@ -253,7 +258,7 @@ export class NodeCore {
       store: stateStore,
       prefix,
       hasher,
-      program: 'initial' in machine ? new MemoryProgram(machine, log) : mapProgram(machine),
+      program: programOf(machine, log),
       members: () => this.#context.replica()?.members ?? [],
       takeCalls: (sessionId, sequence) => this.#session.takeCalls(sessionId, sequence),
       onApplied,
@@ -367,6 +372,10 @@ export class NodeCore {
       );
     }
   }
+}
+
+export function programOf(machine: AnyMachine, log: HostPorts['log']): MachineOptions['program'] {
+  return 'initial' in machine ? new MemoryProgram(machine, log) : mapProgram(machine);
 }
 
 function brokenError(id: string, reason: string): RaftError {

@@ -1,4 +1,5 @@
 import { LIBRARY_CLUSTER_PREFIX } from '@flotilla/base';
+import type { Random } from '@flotilla/ports';
 import type { ReplicaPlace } from '@flotilla/wire';
 import { GROUP, type NodeContext } from '../context.ts';
 import { placesOf } from '../state/roster.ts';
@@ -41,7 +42,8 @@ export class Bootstrap {
     }
     const founders = this.#founders();
     // After a crash, the ID may be stored already.
-    if (founders !== undefined) this.#create(this.#context.clusterId() || this.#newClusterId(), 1, founders);
+    if (founders !== undefined)
+      this.#create(this.#context.clusterId() || newClusterId(this.#context.ports.random), 1, founders);
   }
 
   /** Why a node without a replica still waits; undefined if it only needs the other nodes. */
@@ -91,10 +93,9 @@ export class Bootstrap {
     if (this.#context.clusterId() === '') this.#adopt(clusterId, create);
     else create();
   }
+}
 
-  #newClusterId(): string {
-    const { random } = this.#context.ports;
-    const words = Array.from({ length: 4 }, () => random.u32().toString(16).padStart(8, '0'));
-    return LIBRARY_CLUSTER_PREFIX + words.join('');
-  }
+export function newClusterId(random: Random): string {
+  const words = Array.from({ length: 4 }, () => random.u32().toString(16).padStart(8, '0'));
+  return LIBRARY_CLUSTER_PREFIX + words.join('');
 }

@@ -1,6 +1,6 @@
 import { concatBytes, NewerFormatError, UsageError, Writer } from '@flotilla/base';
 import type { GroupMachine } from '@flotilla/host';
-import type { Hasher, StateStore } from '@flotilla/ports';
+import type { Hasher, StateStore, StateView } from '@flotilla/ports';
 import type { ReplicaPlace } from '@flotilla/wire';
 import type { ApplyContext } from '../../api.ts';
 import type { Call, Settled } from '../calls.ts';
@@ -48,10 +48,9 @@ export class LibraryMachine implements GroupMachine {
 
   constructor(options: MachineOptions) {
     this.#options = options;
-    this.#recordKey = concatBytes(options.prefix, Uint8Array.of(0));
+    this.#recordKey = recordKey(options.prefix);
     this.#dataPrefix = concatBytes(options.prefix, Uint8Array.of(1));
-    const stored = options.store.get(this.#recordKey);
-    this.#record = stored === undefined ? undefined : recordMessage.decode(stored);
+    this.#record = storedRecord(options.store, options.prefix);
     this.history = new DigestHistory(this.#record?.index ?? 0, this.#record?.digestLow ?? 0);
   }
 
@@ -242,6 +241,16 @@ export class LibraryMachine implements GroupMachine {
     transaction.close();
     return attempt;
   }
+}
+
+export function recordKey(prefix: Uint8Array): Uint8Array {
+  return concatBytes(prefix, Uint8Array.of(0));
+}
+
+/** Returns undefined before the first entry. */
+export function storedRecord(view: StateView, prefix: Uint8Array): MachineRecord | undefined {
+  const stored = view.get(recordKey(prefix));
+  return stored && recordMessage.decode(stored);
 }
 
 function restoreFailure(cause: unknown): UsageError {

@@ -1,0 +1,78 @@
+import { UsageError } from '@flotilla/base';
+import { machinePrefix, recordOf } from '@flotilla/host';
+import { type DataDirectory, unusedBackupPath, writeBackup } from '@flotilla/server/internal/library-files';
+import type { AssembledNode } from '../assemble.ts';
+import { GROUP } from '../core/context.ts';
+import { RaftError } from '../core/errors.ts';
+import { storedRecord } from '../core/state/machine.ts';
+import type { BackupOptions, BackupSummary } from '../recovery/api.ts';
+import { withFileRemedy } from './errors.ts';
+import { reporterOf } from './progress.ts';
+import { commitState, pagesOf, positionOf } from './stored-state.ts';
+
+/** Writes the backups of a running node. It writes one at a time, which leaves a snapshot of the storage for Raft. */
+export class Backups {
+  readonly #node: AssembledNode['node'];
+  readonly #directory: DataDirectory;
+  readonly #stopped = Promise.withResolvers<void>();
+  #running: Promise<BackupSummary> | undefined;
+
+  constructor(node: AssembledNode['node'], directory: DataDirectory) {
+    this.#node = node;
+    this.#directory = directory;
+  }
+
+  async write(file: string, options: BackupOptions = {}): Promise<BackupSummary> {
+    if (typeof file !== 'string' || file === '') throw new UsageError('backup needs the path of a new file');
+    if (this.#running !== undefined) throw busy('writes another backup');
+    this.#running = this.#write(file, options);
+    try {
+      return await this.#running;
+    } catch (error) {
+      throw withFileRemedy(error);
+    } finally {
+      this.#running = undefined;
+    }
+  }
+
+  /** Called after the node has stopped. Resolves once no temporary file is left. */
+  async stop(): Promise<void> {
+    this.#stopped.resolve();
+    await this.#running?.catch(() => {});
+  }
+
+  async #write(file: string, options: BackupOptions): Promise<BackupSummary> {
+    const { logStore, stateStore } = this.#directory;
+    const report = reporterOf(options);
+    const createdAtMs = Date.now();
+    const path = unusedBackupPath(file);
+    await this.#node.read(() => {}, { timeoutMs: options.timeoutMs, signal: options.signal });
+    this.#checkOpen();
+    // A snapshot shows only what is durable. The commit may never complete if the node stops.
+    await Promise.race([commitState(stateStore), this.#stopped.promise]);
+    this.#checkOpen();
+    const view = stateStore.snapshot();
+    if (view === undefined) throw busy('sends its state to other nodes');
+    try {
+      const prefix = machinePrefix(GROUP, recordOf(logStore, GROUP).generation);
+      const header = { clusterId: this.#node.status().clusterId ?? '', createdAtMs };
+      const position = positionOf(storedRecord(view, prefix));
+      const size = await writeBackup(path, header, pagesOf(view, prefix), (bytes) => {
+        report({ phase: 'copying', bytes, totalBytes: undefined });
+        this.#checkOpen();
+      });
+      return { ...header, ...position, bytes: size };
+    } finally {
+      view.close();
+    }
+  }
+
+  #checkOpen(): void {
+    if (this.#node.status().role === 'closed')
+      throw new RaftError('FLOTILLA_CLOSED', 'the node has closed, and wrote no backup: use another node');
+  }
+}
+
+function busy(activity: string): RaftError {
+  return new RaftError('FLOTILLA_OVERLOADED', `this node ${activity}: try again later, or use another node`);
+}

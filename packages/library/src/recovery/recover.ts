@@ -1,0 +1,87 @@
+import { CorruptionError, FlotillaError, nearest, REBUILD_ADVICE, UsageError } from '@flotilla/base';
+import type {
+  MapMachine,
+  MemoryMachine,
+  NodeOptions,
+  VersionedMapMachine,
+  VersionedMemoryMachine,
+} from '../api.ts';
+import { withFileRemedy } from '../backup/errors.ts';
+import { reporterOf } from '../backup/progress.ts';
+import { checkOptions, checkRuntime, checkTimers } from '../check-options.ts';
+import type { AnyMachine } from '../core/node-core.ts';
+import { sinkOf } from '../open.ts';
+import { checkUnknownOptions } from '../unknown-options.ts';
+import type { RecoveryOptions, RecoverySummary } from './api.ts';
+import { restoreBackup } from './restore.ts';
+import { OTHER_SOURCE, recoverSurvivor } from './survivor.ts';
+
+/**
+ * Makes the directory of a stopped node a new cluster of one, or loads the backup `from` into an empty directory. It
+ * takes the options of `openRaft`. Commands that the directory or the backup lacks are lost. If the call is interrupted,
+ * repeat it. The other nodes then return empty, with `join` and `addMember`.
+ */
+export function recoverRaft<Command, Result, Memory, Snapshot = Memory>(
+  options: VersionedMemoryMachine<Command, Result, Memory, Snapshot> &
+    NodeOptions<Command, Result> &
+    RecoveryOptions,
+): Promise<RecoverySummary>;
+/** Recovers or restores a state that is an ordered map on disk. */
+export function recoverRaft<Command, Result, Value = unknown>(
+  options: VersionedMapMachine<Command, Result, Value> & NodeOptions<Command, Result> & RecoveryOptions,
+): Promise<RecoverySummary>;
+/** Recovers or restores a state in memory whose machine has no `applyVersion`. */
+export function recoverRaft<Command, Result, Memory, Snapshot = Memory>(
+  options: MemoryMachine<Command, Result, Memory, Snapshot> & NodeOptions<Command, Result> & RecoveryOptions,
+): Promise<RecoverySummary>;
+/** Recovers or restores an ordered map whose machine has no `applyVersion`. */
+export function recoverRaft<Command, Result, Value = unknown>(
+  options: MapMachine<Command, Result, Value> & NodeOptions<Command, Result> & RecoveryOptions,
+): Promise<RecoverySummary>;
+export async function recoverRaft(
+  options: AnyMachine & NodeOptions & RecoveryOptions,
+): Promise<RecoverySummary> {
+  checkRuntime(process.versions);
+  const { id } = checkOptions(options);
+  checkRecoveryOptions(options);
+  const { dataDir, from, dryRun: isDryRun = false } = options;
+  const recovery = {
+    dataDir,
+    id,
+    isDryRun,
+    machine: options,
+    log: sinkOf(options.log),
+    report: reporterOf(options),
+  };
+  await checkTimers();
+  try {
+    return await (from === undefined ? recoverSurvivor(recovery) : restoreBackup(recovery, from));
+  } catch (error) {
+    if (!(error instanceof FlotillaError)) throw withFileRemedy(error);
+    // The storage advises a rebuild from the other nodes, but this directory may be the last one.
+    const advice = from === undefined ? OTHER_SOURCE : 'Restore into a new directory';
+    let message = error.message.replace(REBUILD_ADVICE, advice);
+    if (from === undefined && error instanceof CorruptionError && !message.includes(advice))
+      message = `${dataDir} cannot be recovered: ${message}. ${advice}`;
+    throw Object.assign(error, { stack: error.stack?.replace(error.message, () => message), message });
+  }
+}
+
+/** Stricter than `openRaft`, because an ignored option could turn a dry run into a real one. */
+function checkRecoveryOptions(options: NodeOptions & RecoveryOptions): void {
+  const { from, dryRun, join: _join, insecure: _insecure, ...others } = options;
+  if (dryRun !== undefined && typeof dryRun !== 'boolean') throw new UsageError('dryRun must be a boolean');
+  if (from !== undefined && (typeof from !== 'string' || from === ''))
+    throw new UsageError('from must be the path of a backup file');
+  for (const [name, value] of Object.entries(others)) {
+    if (
+      typeof value === 'boolean' ||
+      /^(dry|from|file$|backup$)/i.test(name) ||
+      nearest(name, ['dryRun', 'from']) !== undefined
+    )
+      throw new UsageError(
+        `recoverRaft has no option ${name}: use dryRun for a dry run, and from for a backup file`,
+      );
+  }
+  checkUnknownOptions(options);
+}
