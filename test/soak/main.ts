@@ -22,6 +22,7 @@ import { checkEvidence } from './evidence.ts';
 import { PERIODS } from './growth.ts';
 import { httpActivities } from './http-activities.ts';
 import { libraryCluster } from './library-cluster.ts';
+import { libraryRecovery } from './library-recovery.ts';
 import { libraryVersions } from './library-versions.ts';
 import { lockActivities } from './lock-activities.ts';
 import { summarizeLogs } from './logs.ts';
@@ -109,6 +110,7 @@ function allActivities(): [string, Activity][] {
     'cached scans': cachedScans,
     'request IDs': requestIds,
     'a cluster of the Raft library': libraryCluster,
+    'upgrade and recovery of the Raft library': libraryRecovery,
     'versions of apply': libraryVersions,
     ...storageActivities,
     ...tierActivities,
