@@ -2,6 +2,7 @@
 //
 //   node main.ts [--port 8501] [--data .seats]
 import { fork } from 'node:child_process';
+import { existsSync, writeFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 
@@ -13,6 +14,8 @@ const ids = ['a', 'b', 'c'];
 const firstPort = Number(values.port);
 const peers = ids.map((id, at) => `${id}=127.0.0.1:${firstPort + ids.length + at}`).join(',');
 const server = new URL(`server${extname(import.meta.url)}`, import.meta.url);
+// Once the cluster exists, nodes that have lost their data must not found another.
+const foundedFile = join(values.data, 'founded');
 
 const children = ids.map((id, at) => {
   const args = [
@@ -20,9 +23,14 @@ const children = ids.map((id, at) => {
     `--port=${firstPort + at}`,
     `--data=${join(values.data, id)}`,
     `--peers=${peers}`,
+    ...(existsSync(foundedFile) ? ['--join'] : []),
   ];
   const child = fork(server, args).on('exit', (code) => {
     if (code !== 0) process.exitCode = 1;
+  });
+  child.once('message', () => {
+    writeFileSync(foundedFile, '');
+    console.log(`${id} is ready`);
   });
   console.log(`${id} is process ${child.pid}`);
   return child;

@@ -1,18 +1,23 @@
 // One node of the seat booking service. It has no authentication, so it serves HTTP only on loopback.
 //
 //   node server.ts --id a --port 8501 --data .seats/a --peers a=127.0.0.1:8504,b=127.0.0.1:8505,c=127.0.0.1:8506
+//
+// Add --join to every start once the cluster exists. All nodes must use the same --history, which by default is the
+// file history.db beside the data directory.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { openRaft, RaftError } from 'flotilla/raft';
-import { apply } from './machine.ts';
+import { copyHistory } from './history.ts';
+import { apply, applyVersion, OUTBOX, oldestEvents } from './machine.ts';
 
 const text = { type: 'string' } as const;
-const { values } = parseArgs({ options: { id: text, port: text, data: text, peers: text, listen: text } });
-const { id, port, data, peers, listen } = values;
+const { values } = parseArgs({ options: { id: text, port: text, data: text, peers: text, listen: text, history: text, join: { type: 'boolean' } } });
+const { id, port, data, peers, listen, history, join } = values;
 if (id === undefined || port === undefined || data === undefined || peers === undefined) {
   console.error(
-    'usage: server.ts --id ID --port PORT --data DIR --peers ID=HOST:PORT,... [--listen HOST:PORT]',
+    'usage: server.ts --id ID --port PORT --data DIR --peers ID=HOST:PORT,... [--join] [--listen HOST:PORT] [--history FILE]',
   );
   process.exit(2);
 }
@@ -22,6 +27,8 @@ const node = await openRaft({
   dataDir: data,
   peers: Object.fromEntries(peers.split(',').map((peer) => peer.split('='))),
   listen,
+  join,
+  applyVersion,
   apply,
   log(level, event, fields) {
     if (level === 'warn' || level === 'error')
@@ -36,8 +43,9 @@ const node = await openRaft({
   },
 });
 
-const PAGE_SEATS = 1_000;
-const STATUS = { booked: 200, cancelled: 200, taken: 409, free: 404 };
+const PAGE_ENTRIES = 1_000;
+const PROBE_MS = 1_000;
+const STATUS = { booked: 200, cancelled: 200, trimmed: 200, taken: 409, free: 404 };
 
 type Reply = readonly [status: number, body: unknown];
 
@@ -46,11 +54,17 @@ async function route(method: string, url: string): Promise<Reply> {
   const [, collection, name] = /^\/(\w+)(?:\/([\w.-]{1,64}))?$/.exec(pathname) ?? [];
   if (name === undefined) {
     if (method === 'GET' && collection === 'status') return [200, node.status()];
+    if (method === 'GET' && collection === 'ready') {
+      await node.ready({ timeoutMs: PROBE_MS });
+      return [200, { status: 'ready' }];
+    }
+    if (method === 'GET' && collection === 'outbox')
+      return [200, await node.read((state) => oldestEvents(state, PAGE_ENTRIES))];
     if (method === 'GET' && collection === 'seats') {
-      const range = { start: searchParams.get('from') ?? '', limit: PAGE_SEATS };
+      const range = { start: searchParams.get('from') ?? '', end: OUTBOX, limit: PAGE_ENTRIES };
       return [200, await node.read((state) => state.scan(range))];
     }
-    return [404, { error: 'use /seats, /seats/SEAT, /members/ID or /status' }];
+    return [404, { error: 'use /seats, /seats/SEAT, /members/ID, /outbox, /ready or /status' }];
   }
   switch (`${method} ${collection}`) {
     case 'GET seats': {
@@ -93,6 +107,14 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => void node.c
 try {
   await once(server.listen(Number(port), '127.0.0.1'), 'listening');
   console.log(`${id} serves http://127.0.0.1:${port}`);
+  void copyHistory(node, history ?? resolve(data, '../history.db'), (error) =>
+    console.error(id, 'warn', 'history-delayed', String(error)),
+  );
+  node.ready({ timeoutMs: Number.POSITIVE_INFINITY }).then(
+    () => process.connected && process.send?.('ready'),
+    // `closed` reports why the node has stopped.
+    () => {},
+  );
   await node.closed;
 } catch (error) {
   console.error(`${id} stopped: ${error}`);

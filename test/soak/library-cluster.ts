@@ -21,7 +21,12 @@ export async function libraryCluster({ deployment, random }: Context): Promise<v
     await cluster.add('d');
     await cluster.remove(await cluster.settled());
     await callers.served();
-    assert((await callers.check()) > 0, 'no seat was booked');
+    const writes = await callers.check();
+    assert(writes > 0, 'no seat was booked');
+    // Each user books once, so no two changes are equal.
+    const history = (await cluster.history()).map((row) => JSON.stringify(row));
+    assert(history.length >= writes, 'the history lacks a change');
+    assert.equal(new Set(history).size, history.length, 'the history repeats a change');
     const errors = cluster.members.flatMap((id) =>
       cluster.process(id).err.filter((line) => !line.startsWith(`${id} warn `)),
     );

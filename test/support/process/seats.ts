@@ -1,6 +1,7 @@
 // Runs the seat booking example as real processes, with callers that record a history.
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { must, type Prng } from '@flotilla/base';
 import type { NodeStatus } from '@flotilla/library';
 import { type Call, checkHistory, type Operation, type Outcome } from '@flotilla/testkit';
@@ -30,10 +31,12 @@ export class SeatCluster {
   /** The nodes that callers use. */
   members: readonly string[] = FOUNDERS;
   readonly directory: string = temporaryDirectory();
+  readonly historyFile: string = join(this.directory, 'history.db');
   readonly #program: (id: string) => readonly string[];
   readonly #port: number;
   readonly #addresses = new Map<string, string>();
   readonly #processes = new Map<string, Running>();
+  #isFounded = false;
 
   private constructor({ program = () => SEAT_SERVER }: SeatOptions, port: number) {
     this.#program = program;
@@ -48,6 +51,7 @@ export class SeatCluster {
     }
     await Promise.all(FOUNDERS.map((id) => cluster.start(id)));
     await cluster.settled();
+    cluster.#isFounded = true;
     return cluster;
   }
 
@@ -63,6 +67,7 @@ export class SeatCluster {
       `--data=${join(this.directory, id)}`,
       `--peers=${peers.join()}`,
       `--listen=${HOST}:${this.#peerPort(id)}`,
+      ...(this.#isFounded ? ['--join'] : []),
     ];
     const running = new Running([...this.#program(id), ...flags], { file: process.execPath });
     this.#processes.set(id, running);
@@ -74,6 +79,7 @@ export class SeatCluster {
     await this.process(id).stop('SIGKILL');
     rmSync(join(this.directory, id), { recursive: true });
     await this.start(id);
+    await until(`the readiness of ${id}`, async () => (await this.fetch(id, 'GET', '/ready')).ok, 60_000);
     await this.settled();
   }
 
@@ -113,6 +119,14 @@ export class SeatCluster {
 
   async status(id: string): Promise<NodeStatus> {
     return (await this.fetch(id, 'GET', '/status')).json() as Promise<NodeStatus>;
+  }
+
+  /** Waits until the outbox is empty, and returns the rows that were copied from it. */
+  async history(): Promise<Record<string, unknown>[]> {
+    const outboxOf = async (id: string): Promise<string> => (await this.fetch(id, 'GET', '/outbox')).text();
+    await until('an empty outbox', async () => (await Promise.any(this.members.map(outboxOf))) === '[]\n', 60_000);
+    using db = new DatabaseSync(this.historyFile, { timeout: 60_000 });
+    return db.prepare('SELECT type, seat, user FROM history ORDER BY rowid').all();
   }
 
   fetch(id: string, method: string, path: string, timeoutMs = 60_000): Promise<Response> {
