@@ -7,7 +7,7 @@ const seeds = Array.from({ length: Number(process.env.FLOTILLA_LIBRARY_SEEDS ?? 
 
 describe.each(stateKinds)('a library cluster with its state in %s', (kind) => {
   test.each(seeds)(
-    'is linearizable and converges, through faults, wipes and new members (seed %i)',
+    'is linearizable and converges, through faults, wipes, new members and upgrades (seed %i)',
     async (seed) => {
       await expect(runSeed(seed, kind)).resolves.toHaveProperty('hash');
     },
@@ -17,7 +17,7 @@ describe.each(stateKinds)('a library cluster with its state in %s', (kind) => {
     const runs: RunCounts[] = [];
     for (const seed of [4, 5, 4]) runs.push(await runSeed(seed, kind));
     expect(runs.at(-1)).toEqual(runs[0]);
-    for (const name of ['appends', 'unknown', 'wipes', 'memberChanges', 'snapshots'] as const)
+    for (const name of ['appends', 'unknown', 'wipes', 'memberChanges', 'snapshots', 'upgrades', 'wrongClocks'] as const)
       expect(
         runs.some((run) => run[name] > 0),
         name,

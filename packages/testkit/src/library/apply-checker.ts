@@ -1,11 +1,13 @@
-import type { AnyMachine, ApplyContext, ReadonlyState, State } from '@flotilla/library/assemble';
+import type { State } from '@flotilla/library/assemble';
 import { CheckFailure } from '../checkers/failure.ts';
+import { type Context, type Machine, stateText } from './machine.ts';
+import { RestoreChecker } from './restore-checker.ts';
+import { difference, EXCERPT, textOf } from './texts.ts';
 
 /** What one call of `apply` received and did, as text. */
 type Run = Readonly<Record<'command' | 'result' | 'effect', string>>;
 
-/** Characters that a report shows on each side of the first difference. */
-const EXCERPT = 100;
+const REJECTED = { result: 'an exception', effect: 'none' };
 
 /**
  * Compares every call of `apply` with the first call for the same command, on any node and in any replay. The nodes
@@ -21,45 +23,67 @@ export class ApplyChecker {
   }
 
   /** Returns a machine that behaves like the given one, and is checked. */
-  watch(node: string, machine: AnyMachine): AnyMachine {
-    const checked = (
-      command: unknown,
-      context: ApplyContext,
-      apply: () => unknown,
-      effect: () => string,
-    ): unknown => {
-      const input = `${textOf(command)} at ${context.timeMs}`;
+  watch(node: string, machine: Machine): Machine {
+    const { applyVersion } = machine;
+    const versioning: Partial<Machine> = { applyVersion };
+    if (applyVersion !== undefined && machine.validate !== undefined)
+      versioning.validate = (state, command, context) => this.#validate(node, machine, state, command, context);
+    const checked = (command: unknown, context: Context, apply: () => unknown, effect: () => string): unknown => {
+      const input = inputText(command, context);
       let result: unknown;
       try {
         result = apply();
       } catch (error) {
-        this.#compare(node, context.index, { command: input, result: 'an exception', effect: 'none' });
+        this.#compare(node, context.index, { command: input, ...REJECTED });
         throw error;
       }
       this.#compare(node, context.index, { command: input, result: textOf(result), effect: effect() });
       return result;
     };
-    if ('initial' in machine) {
+    if (machine.initial !== undefined) {
+      const restores = new RestoreChecker(machine, this.#fail);
       return {
-        initial: () => machine.initial(),
-        ...(machine.snapshot && { snapshot: machine.snapshot.bind(machine) }),
-        ...(machine.restore && { restore: machine.restore.bind(machine) }),
-        apply: (state: unknown, command: unknown, context: ApplyContext) =>
+        ...versioning,
+        initial: machine.initial.bind(machine),
+        ...(machine.snapshot && { snapshot: (state, context) => restores.snapshot(state, context?.version) }),
+        ...(machine.restore && { restore: (snapshot, context) => restores.restore(snapshot, context?.version) }),
+        apply: (state, command, context) =>
           checked(
             command,
             context,
-            () => machine.apply(state, command, context),
-            () => stateText(machine, state),
+            () => restores.apply(state, command, context),
+            () => stateText(machine, state, context.version),
           ),
       };
     }
     return {
-      apply(state: State, command: unknown, context: ApplyContext) {
+      ...versioning,
+      apply(state: State, command, context) {
         const writes: string[] = [];
         const apply = (): unknown => machine.apply(recording(state, writes), command, context);
         return checked(command, context, apply, () => writes.join(', ') || 'none');
       },
     };
+  }
+
+  /** A rejection by `validate` is equivalent to an exception of `apply`. */
+  #validate(node: string, machine: Machine, state: unknown, command: unknown, context: Context): unknown {
+    const input = inputText(command, context);
+    // The map refuses writes by itself.
+    const memoryText = (): string => (machine.initial ? stateText(machine, state, context.version) : '');
+    const before = memoryText();
+    let verdict: unknown = false;
+    try {
+      verdict = machine.validate?.(state, command, context);
+      return verdict;
+    } finally {
+      const after = memoryText();
+      if (after !== before) {
+        const story = difference(['before', before], ['after', after]);
+        this.#fail(new CheckFailure('determinism', `validate changed the state at command ${context.index}`, story));
+      }
+      if (verdict === false) this.#compare(node, context.index, { command: input, ...REJECTED });
+    }
   }
 
   #compare(node: string, index: number, run: Run): void {
@@ -83,6 +107,21 @@ export class ApplyChecker {
   }
 }
 
+/** Throws if an upgrade changes the initial state within one version. No existing cluster would receive the change. */
+export function checkInitial(former: Machine, next: Machine): void {
+  const version = next.applyVersion ?? 1;
+  if (!former.initial || !next.initial || (former.applyVersion ?? 1) !== version) return;
+  const before = stateText(former, former.initial(), version);
+  const after = stateText(next, next.initial(), version);
+  if (before === after) return;
+  const words = 'the upgrade changes initial: raise applyVersion, and add new fields in restore too';
+  throw new CheckFailure('determinism', words, difference(['before', before], ['after', after]));
+}
+
+function inputText(command: unknown, { timeMs, version = 1 }: Context): string {
+  return `${textOf(command)} at ${timeMs} in version ${version}`;
+}
+
 function recording(state: State, writes: string[]): State {
   return {
     get: (key) => state.get(key),
@@ -96,37 +135,4 @@ function recording(state: State, writes: string[]): State {
       writes.push(`delete ${textOf(key)}`);
     },
   };
-}
-
-/** The whole state of a machine. `view` is what its reads receive. */
-export function stateText(machine: AnyMachine, view: unknown): string {
-  if (!('initial' in machine)) return textOf((view as ReadonlyState).scan());
-  return textOf(machine.snapshot === undefined ? view : machine.snapshot(view));
-}
-
-/** One line for each text, around their first difference. */
-export function difference(
-  ...texts: [[label: string, text: string], [label: string, text: string]]
-): string[] {
-  const [[, left], [, right]] = texts;
-  let at = 0;
-  while (at < left.length && left[at] === right[at]) at++;
-  const from = Math.max(0, at - EXCERPT);
-  return texts.map(([label, text]) => `${label}: ${from > 0 ? '…' : ''}${text.slice(from, at + EXCERPT)}`);
-}
-
-function textOf(value: unknown): string {
-  try {
-    return JSON.stringify(value, plain) ?? 'undefined';
-  } catch {
-    return 'a value with a cycle';
-  }
-}
-
-function plain(this: Record<string, unknown>, key: string, value: unknown): unknown {
-  // A `Buffer` has already been converted, and must equal the `Uint8Array` that a snapshot restores.
-  const original = this[key];
-  if (original instanceof Uint8Array || original instanceof Map || original instanceof Set)
-    return [...original];
-  return typeof value === 'bigint' ? `${value}n` : value;
 }

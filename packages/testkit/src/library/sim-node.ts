@@ -1,5 +1,5 @@
 import { hexEncode, type Prng } from '@flotilla/base';
-import { type AnyMachine, assembleNode, RaftError, type RaftNode } from '@flotilla/library/assemble';
+import { type AnyMachine, assembleNode, RaftError, type RaftService } from '@flotilla/library/assemble';
 import type { LogSink } from '@flotilla/ports';
 import { MemoryLogStore, type MemoryWorld } from '@flotilla/storage';
 import { type MemoryNetwork, RunLengthCompressor } from '@flotilla/transport';
@@ -15,15 +15,17 @@ import type { StateDisk } from '../world/state-disks/state-disk.ts';
 import { drawTinyTables, TableDisk } from '../world/state-disks/table-disk.ts';
 import { emptyMetadata, type StoreMetadata } from '../world/store-process.ts';
 
-type Node = RaftNode<unknown, unknown, unknown>;
+type Node = RaftService<unknown, unknown, unknown>;
 
 export interface SimNodeOptions {
-  /** These two are read at each start. */
+  /** These three are read at each start. */
   readonly machine: () => AnyMachine;
   readonly peers: () => Readonly<Record<string, string>>;
+  readonly joins: () => boolean;
   /** Called after each event that may have settled a promise. */
   readonly wake: () => void;
   readonly sleep: (ms: number) => Promise<void>;
+  readonly onSnapshotFailed: (reason: string) => void;
   readonly onStopped: (error: RaftError) => void;
 }
 
@@ -32,6 +34,7 @@ interface Disk {
   readonly state: StateDisk;
   readonly metadata: StoreMetadata;
   readonly lineage: SimLineageFile;
+  hasJoined: boolean;
 }
 
 interface Process {
@@ -86,6 +89,19 @@ export class SimNode {
     return this.#process?.calls.size ?? 0;
   }
 
+  /** Whether the node has become a voter with its present disk, and has seen that membership change end. */
+  hasJoined(): boolean {
+    if (!this.#disk.hasJoined && this.running !== undefined) {
+      const { role, change } = this.running.status();
+      this.#disk.hasJoined = (role === 'leader' || role === 'follower') && change === undefined;
+    }
+    return this.#disk.hasJoined;
+  }
+
+  shiftClock(ms: number): void {
+    this.#clock.stepWall(ms);
+  }
+
   start(): void {
     if (this.#process !== undefined || this.#isRetired) return;
     const { id } = this;
@@ -123,7 +139,7 @@ export class SimNode {
         },
         release: async () => {},
       },
-      { id, peers: this.#options.peers(), machine: this.#options.machine(), tuning: TUNING },
+      { id, peers: this.#options.peers(), join: this.#options.joins(), machine: this.#options.machine(), tuning: TUNING },
     );
     node.closed.catch(this.#options.onStopped);
     this.#process = { gate, network, node, calls: new Set() };
@@ -173,10 +189,11 @@ export class SimNode {
     this.kill();
   }
 
-  /** Leaves the node down, with an empty disk. */
-  wipe(): void {
+  /** Restarts the node with an empty disk. */
+  rebuild(): void {
     this.powerCut();
     this.#disk = this.#emptyDisk();
+    this.start();
   }
 
   /** The disk stops too, because its completions do not pass the gate. */
@@ -194,6 +211,8 @@ export class SimNode {
 
   #end(silently: boolean): boolean {
     if (this.#process === undefined) return false;
+    // Only a running node can tell, so the disk records the answer now.
+    this.hasJoined();
     const { gate, network, calls } = this.#process;
     this.#process = undefined;
     gate.die();
@@ -210,7 +229,12 @@ export class SimNode {
   /** The world's log throws at an error, which the node would catch. `onStopped` reports a stop instead. */
   #log(): LogSink {
     const sink = this.#world.log(this.id);
-    return { log: (level, event, fields) => sink.log(level === 'error' ? 'warn' : level, event, fields) };
+    return {
+      log: (level, event, fields) => {
+        sink.log(level === 'error' ? 'warn' : level, event, fields);
+        if (event === 'memory-snapshot-failed') this.#options.onSnapshotFailed(String(fields.reason));
+      },
+    };
   }
 
   #emptyDisk(): Disk {
@@ -226,6 +250,7 @@ export class SimNode {
       state,
       metadata: emptyMetadata(incarnation),
       lineage: new SimLineageFile(),
+      hasJoined: false,
     };
   }
 }

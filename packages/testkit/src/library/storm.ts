@@ -68,7 +68,13 @@ const GAP_MS_MAX = 1_500;
 /** Longer than an election timeout, and than a gap, so that faults overlap. */
 const FAULT_MS_MAX = 3_000;
 
-/** Schedules random faults, half of them on the leader. The caller must end them all after `durationMs`. */
+/** Returns the leader half of the time, and otherwise any node. */
+export function chooseVictim(target: StormTarget, random: Prng): SimNode {
+  const nodes = target.nodes();
+  return (random.chance(0.5) ? target.leader() : undefined) ?? (nodes[random.below(nodes.length)] as SimNode);
+}
+
+/** Schedules random faults. The caller must end them all after `durationMs`. */
 export function planFaults(target: StormTarget, number: number, durationMs: number): void {
   const { world } = target;
   const random = world.random.fork(`storm ${number}`);
@@ -84,8 +90,7 @@ export function planFaults(target: StormTarget, number: number, durationMs: numb
     const endsInTime = atMs + lastsMs < durationMs;
     world.time.set(atMs, () => {
       const nodes = target.nodes();
-      const victim =
-        (random.chance(0.5) ? target.leader() : undefined) ?? (nodes[random.below(nodes.length)] as SimNode);
+      const victim = chooseVictim(target, random);
       world.events.tell(`fault: ${victim.id} ${words}, for ${lastsMs} ms`);
       const end = begin({ world, name, victim, others: nodes.filter((node) => node !== victim), random });
       if (endsInTime) world.time.set(lastsMs, end);

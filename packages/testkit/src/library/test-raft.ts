@@ -1,11 +1,12 @@
 import { type Prng, UsageError } from '@flotilla/base';
 import {
-  type AnyMachine,
   type MapMachine,
   type MemoryMachine,
   RaftError,
   type RaftNode,
   type ReadonlyState,
+  type VersionedMapMachine,
+  type VersionedMemoryMachine,
 } from '@flotilla/library/assemble';
 import { CheckFailure } from '../checkers/failure.ts';
 import { partitionOf, wholeNumber } from '../user/arguments.ts';
@@ -14,9 +15,12 @@ import { Programs } from '../user/programs.ts';
 import { StalledCalls } from '../user/stalled-calls.ts';
 import type { RunOptions } from '../user/test-cluster.ts';
 import { SimWorld } from '../world/sim-world.ts';
-import { ApplyChecker, difference, stateText } from './apply-checker.ts';
+import { ApplyChecker, checkInitial } from './apply-checker.ts';
+import { type Machine, stateText, type TestMachine } from './machine.ts';
+import { Rebuilds } from './rebuilds.ts';
 import { addressOf, SimNode } from './sim-node.ts';
-import { planFaults } from './storm.ts';
+import { planFaults, type StormTarget } from './storm.ts';
+import { difference } from './texts.ts';
 
 export interface TestRaftOptions {
   /** Seed for all random choices: an integer from 0 to 2^32 - 1. Default: 1. */
@@ -39,27 +43,38 @@ const WITHIN_MS = 60_000;
 const SETTLE_MS = 60_000;
 const ADD_MS = 30_000;
 const POLL_MS = 100;
+/** How long an upgrade stays at each step, so that the program's commands meet every mix of versions. */
+const UPGRADE_STEP_MS = 1_000;
+const CLOCK_SHIFT_MS_MAX = 1e11;
 
-/** Runs a state machine of `flotilla/raft` on simulated nodes. See docs/guide/raft-library.md. */
+/** Runs a state machine of `flotilla/raft` on simulated nodes. See docs/guide/raft-testing.md. */
+export function testRaft<Command, Result, Memory, Snapshot = Memory>(
+  machine: VersionedMemoryMachine<Command, Result, Memory, Snapshot>,
+  options?: TestRaftOptions,
+): TestRaft<Command, Result, Memory>;
 export function testRaft<Command, Result, Memory, Snapshot = Memory>(
   machine: MemoryMachine<Command, Result, Memory, Snapshot>,
   options?: TestRaftOptions,
 ): TestRaft<Command, Result, Memory>;
 export function testRaft<Command, Result, Value>(
+  machine: VersionedMapMachine<Command, Result, Value>,
+  options?: TestRaftOptions,
+): TestRaft<Command, Result, ReadonlyState<Value>>;
+export function testRaft<Command, Result, Value>(
   machine: MapMachine<Command, Result, Value>,
   options?: TestRaftOptions,
 ): TestRaft<Command, Result, ReadonlyState<Value>>;
 export function testRaft(
-  machine: AnyMachine,
+  machine: TestMachine,
   options: TestRaftOptions = {},
 ): TestRaft<unknown, unknown, unknown> {
   return new TestRaft(machine, options);
 }
 
 /**
- * Real nodes on a simulated network, disks and clocks. Time passes only during `run`, `advance`, `storm` and `check`.
- * The same seed and program produce the same events. They reject with `CheckFailure` as soon as two calls of `apply`
- * for one command differ.
+ * Real nodes on a simulated network, disks and clocks. Time passes only during `run`, `advance`, `storm`, `upgrade` and
+ * `check`. These reject with `CheckFailure` as soon as two calls of `apply` for one command differ, or a snapshot loses
+ * data. The same seed and program produce the same events.
  */
 export class TestRaft<Command, Result, View> implements Disposable {
   readonly seed: number;
@@ -67,8 +82,11 @@ export class TestRaft<Command, Result, View> implements Disposable {
   readonly #programs: Programs;
   readonly #checker: ApplyChecker;
   readonly #random: Prng;
-  readonly #machine: AnyMachine;
-  readonly #upgraded = new Map<string, AnyMachine>();
+  readonly #stormTarget: StormTarget;
+  readonly #rebuilds: Rebuilds;
+  /** The machine of new nodes. */
+  #newestMachine: Machine;
+  readonly #machines = new Map<string, Machine>();
   readonly #nodes = new Map<string, SimNode>();
   /** Includes the removed nodes. */
   readonly #names = new Set<string>();
@@ -76,12 +94,14 @@ export class TestRaft<Command, Result, View> implements Disposable {
   /** Why the cluster can no longer be used. */
   #ended: Error | undefined;
   #faults = 0;
+  #stormsEndAtMs = 0;
+  #isFormed = false;
 
-  constructor(machine: AnyMachine, { seed = 1, nodes = 3, trace }: TestRaftOptions) {
+  constructor(machine: TestMachine, { seed = 1, nodes = 3, trace }: TestRaftOptions) {
     if (typeof machine?.apply !== 'function')
       throw new UsageError('testRaft needs a machine, such as { apply }');
     this.seed = wholeNumber('seed', seed, 0, 0xffff_ffff);
-    this.#machine = machine;
+    this.#newestMachine = machine;
     const world = new SimWorld(seed);
     this.#world = world;
     world.events.listener = trace;
@@ -92,12 +112,19 @@ export class TestRaft<Command, Result, View> implements Disposable {
       (error) => this.#break(error),
     );
     this.#checker = new ApplyChecker((failure) => void this.#break(failure));
+    this.#stormTarget = {
+      world,
+      nodes: () => [...this.#nodes.values()],
+      leader: () => this.#nodes.get(this.leader() ?? ''),
+    };
+    this.#rebuilds = new Rebuilds(this.#stormTarget);
     for (let at = 1; at <= wholeNumber('nodes', nodes, 1, NODES_MAX); at++) this.#create(`n${at}`);
     this.#act('the nodes start', () => {
       for (const node of this.#nodes.values()) node.start();
       if (!world.waitFor(() => this.#problem() === undefined, SETTLE_MS))
         throw new CheckFailure('liveness', `the cluster did not form: ${this.#problem()}`);
     });
+    this.#isFormed = true;
   }
 
   /** The names of all nodes that have not been removed, up or down. */
@@ -137,13 +164,13 @@ export class TestRaft<Command, Result, View> implements Disposable {
       throw new UsageError(`"${id}" cannot name a node: use up to 40 letters, digits, - and _`);
     const member = this.#find(this.#anyNode(id));
     if (!this.#nodes.has(id)) this.#act(`${id} starts empty`, () => this.#create(id).start());
-    await this.#call(member, (raft) => raft.addMember(id, addressOf(id), { timeoutMs: ADD_MS }));
+    await this.#changeMember(id, member, (raft) => raft.addMember(id, addressOf(id), { timeoutMs: ADD_MS }));
   }
 
   /** Calls `removeMember` on another node, and then stops this one. Repeat it if it rejects. */
   async removeNode(id: string): Promise<void> {
     if (!this.#names.has(id)) this.#find(id);
-    await this.#call(this.#find(this.#anyNode(id)), (raft) =>
+    await this.#changeMember(id, this.#find(this.#anyNode(id)), (raft) =>
       raft.removeMember(id).catch((error: RaftError) => {
         // An earlier call may have removed it.
         const isMember = raft.status().members.some((member) => member.id === id);
@@ -151,6 +178,29 @@ export class TestRaft<Command, Result, View> implements Disposable {
       }),
     );
     this.#act(`${id} is removed`, () => this.#retire(id));
+  }
+
+  /**
+   * Restarts the nodes with new code, one at a time, and resolves once the cluster uses its `applyVersion`. Keep
+   * proposing meanwhile: old and new code are compared on the commands that both apply.
+   */
+  async upgrade(machine: TestMachine): Promise<void> {
+    if (typeof machine?.apply !== 'function')
+      throw new UsageError('upgrade needs a machine, such as { applyVersion, apply }');
+    this.#act('an upgrade begins', () => checkInitial(this.#newestMachine, machine));
+    this.#newestMachine = machine;
+    const { applyVersion = 1 } = this.#newestMachine;
+    for (const id of this.nodes) {
+      if (!this.#nodes.has(id)) continue;
+      this.restart(id, machine);
+      await this.#until('the upgrade did not finish', () => this.#problem(id));
+      await this.advance(UPGRADE_STEP_MS);
+    }
+    await this.#until('the upgrade did not finish', () => {
+      const behind = this.#members().find((id) => this.#versionOf(id) !== applyVersion);
+      return this.#problem() ?? (behind && `${behind} does not use version ${applyVersion}`);
+    });
+    await this.advance(UPGRADE_STEP_MS);
   }
 
   // ---------- time ----------
@@ -189,23 +239,30 @@ export class TestRaft<Command, Result, View> implements Disposable {
     });
   }
 
-  /** Starts a node, killing it first if it is running. Pass a new version of the machine to test an upgrade. */
-  restart(id: string, machine?: AnyMachine): void {
+  /** Starts a node, killing it first if it is running. Pass a machine to change the code of this node alone. */
+  restart(id: string, machine?: TestMachine): void {
     const node = this.#find(id);
-    if (machine !== undefined) this.#upgraded.set(id, machine);
+    if (machine !== undefined) this.#machines.set(id, machine);
     this.#act(`${id} is started`, () => {
       node.kill();
       node.start();
     });
   }
 
-  /** Restarts a node with an empty disk. A quorum of the other nodes must keep theirs until it votes again. */
+  /**
+   * Restarts a node with an empty disk. A quorum of the other nodes must keep theirs until it votes again. If a storm is
+   * rebuilding a node, this one follows it.
+   */
   wipe(id: string): void {
     const node = this.#find(id);
-    this.#act(`${id} loses its disk`, () => {
-      node.wipe();
-      node.start();
-    });
+    this.#act(`${id} loses its disk`, () => this.#rebuilds.wipe(node));
+  }
+
+  /** Moves a node's wall clock forwards, or backwards if `ms` is negative. `recover` does not move it back. */
+  shiftClock(id: string, ms: number): void {
+    const node = this.#find(id);
+    wholeNumber('a shift of the clock', ms, -CLOCK_SHIFT_MS_MAX, CLOCK_SHIFT_MS_MAX);
+    this.#act(`the clock of ${id} moves by ${ms} ms`, () => node.shiftClock(ms));
   }
 
   /** Suspends the process, like `SIGSTOP`, until `recover`. */
@@ -234,17 +291,22 @@ export class TestRaft<Command, Result, View> implements Disposable {
     });
   }
 
-  /** Injects random crashes, power cuts, pauses and partitions for `ms` of virtual time, then calls `recover`. */
+  /**
+   * Injects random crashes, power cuts, pauses and partitions for `ms` of virtual time, then calls `recover`. With three
+   * or more nodes, it also wipes one disk at a time, and resolves only once that node votes again.
+   */
   async storm(ms: number): Promise<void> {
     wholeNumber('a storm', ms, 1, 3_600_000);
-    const target = {
-      world: this.#world,
-      nodes: () => [...this.#nodes.values()],
-      leader: () => this.#nodes.get(this.leader() ?? ''),
-    };
-    this.#act(`a storm of ${ms} ms`, () => planFaults(target, ++this.#faults, ms));
+    const { time, random } = this.#world;
+    const number = ++this.#faults;
+    this.#stormsEndAtMs = Math.max(this.#stormsEndAtMs, time.monoMs() + ms);
+    this.#act(`a storm of ${ms} ms`, () => {
+      planFaults(this.#stormTarget, number, ms);
+      this.#rebuilds.plan(random.fork(`rebuilds ${number}`), ms);
+    });
     await this.advance(ms);
     this.recover();
+    await this.#rebuilt();
   }
 
   // ---------- inspection ----------
@@ -255,14 +317,7 @@ export class TestRaft<Command, Result, View> implements Disposable {
    */
   async check(): Promise<void> {
     this.recover();
-    const until = this.#world.time.monoMs() + SETTLE_MS;
-    for (;;) {
-      const problem = this.#problem() ?? (await this.#compareStates());
-      if (problem === undefined) return;
-      if (this.#world.time.monoMs() > until)
-        throw this.#break(new CheckFailure('liveness', `the cluster did not recover: ${problem}`));
-      await this.advance(POLL_MS);
-    }
+    await this.#until('the cluster did not recover', () => this.#problem() ?? this.#compareStates());
   }
 
   /** Returns the latest events as text, oldest first. */
@@ -288,14 +343,20 @@ export class TestRaft<Command, Result, View> implements Disposable {
     const node = new SimNode(this.#world, id, {
       machine: () => this.#checker.watch(id, this.#machineOf(id)),
       peers: () => Object.fromEntries(this.nodes.map((peer) => [peer, addressOf(peer)])),
+      joins: () => this.#isFormed && this.#machineOf(id).applyVersion !== undefined,
       wake: () => this.#programs.wake(),
       sleep: (ms) => this.#programs.sleep(ms),
+      onSnapshotFailed: (reason) => {
+        if (this.#machineOf(id).applyVersion !== undefined)
+          this.#break(new CheckFailure('no error', `${id} cannot take a snapshot: ${reason}`));
+      },
       onStopped: (error) => {
         if (error.code === 'FLOTILLA_REMOVED') this.#retire(id);
         else this.#break(new CheckFailure('no error', error.message));
       },
     });
     this.#nodes.set(id, node);
+    this.#machines.set(id, this.#newestMachine);
     this.#names.add(id);
     return node;
   }
@@ -305,8 +366,42 @@ export class TestRaft<Command, Result, View> implements Disposable {
     this.#nodes.delete(id);
   }
 
-  #machineOf(id: string): AnyMachine {
-    return this.#upgraded.get(id) ?? this.#machine;
+  #machineOf(id: string): Machine {
+    return this.#machines.get(id) as Machine;
+  }
+
+  #versionOf(id: string): number | undefined {
+    return this.#nodes.get(id)?.running?.status().applyVersion;
+  }
+
+  async #changeMember(id: string, member: SimNode, change: (raft: RaftNode<Command, Result, View>) => Promise<void>): Promise<void> {
+    this.#rebuilds.changing.add(id);
+    if (this.#rebuilds.current !== undefined) await this.#rebuilt();
+    await this.#call(member, change);
+    this.#rebuilds.changing.delete(id);
+  }
+
+  /** Waits for the rebuild that a storm has begun. The time does not count towards `withinMs`. */
+  #rebuilt(): Promise<void> {
+    return this.#until('the cluster did not recover', () => {
+      const id = this.#rebuilds.current?.id;
+      if (id === undefined) return undefined;
+      this.#programs.extend(POLL_MS);
+      return this.node(id).status().problem ?? `${id} is still being rebuilt`;
+    });
+  }
+
+  /** Advances time until there is no problem. One that long outlasts the storms fails the run. */
+  async #until(failure: string, findProblem: () => Promise<string | undefined> | string | undefined): Promise<void> {
+    const { time } = this.#world;
+    const startMs = time.monoMs();
+    for (;;) {
+      const problem = await findProblem();
+      if (problem === undefined) return;
+      if (time.monoMs() > Math.max(startMs, this.#stormsEndAtMs) + SETTLE_MS)
+        throw this.#break(new CheckFailure('liveness', `${failure}: ${problem}`));
+      await this.advance(POLL_MS);
+    }
   }
 
   #find(id: string): SimNode {
@@ -338,11 +433,11 @@ export class TestRaft<Command, Result, View> implements Disposable {
           .members.map(({ id }) => id);
   }
 
-  /** Says why the members cannot all serve yet. */
-  #problem(): string | undefined {
+  /** Says why the members, or only one of them, cannot serve yet. */
+  #problem(only?: string): string | undefined {
     const members = this.#members();
     if (members.length === 0) return 'there is no leader';
-    for (const id of members) {
+    for (const id of members.filter((each) => only === undefined || each === only)) {
       if (!this.#nodes.has(id)) return `${id} has stopped, but is still a member`;
       const { role, problem } = this.node(id).status();
       if (role !== 'leader' && role !== 'follower') return problem ?? `${id} is ${role}`;
@@ -357,7 +452,8 @@ export class TestRaft<Command, Result, View> implements Disposable {
       return node.read((view) => ({
         id,
         index: node.status().appliedIndex,
-        text: stateText(this.#machineOf(id), view),
+        version: this.#versionOf(id),
+        text: stateText(this.#machineOf(id), view, this.#versionOf(id)),
       }));
     };
     const states = await this.run(() => Promise.all(this.#members().map(read))).catch((error) => {
@@ -366,7 +462,7 @@ export class TestRaft<Command, Result, View> implements Disposable {
     });
     if (typeof states === 'string') return states;
     const [first, ...others] = states;
-    if (first === undefined || others.some(({ index }) => index !== first.index))
+    if (first === undefined || others.some(({ index, version }) => index !== first.index || version !== first.version))
       return 'commands are still applied';
     const other = others.find(({ text }) => text !== first.text);
     if (other === undefined) return undefined;

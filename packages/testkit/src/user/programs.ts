@@ -38,6 +38,7 @@ export class Programs {
   #isDriving = false;
   #isWoken = false;
   #waiting = 0;
+  #extendedMs = 0;
   /** The fatal error. Once it is set, no program runs. */
   #failure: Error | undefined;
   /** Builds the error that all programs receive when a check fails. */
@@ -76,7 +77,14 @@ export class Programs {
           if (end()) reject(error);
         },
       };
-      limit = this.#time.set(withinMs, () => entry.fail(this.#stuck(withinMs)));
+      const setLimit = (ms: number): void => {
+        const extendedMs = this.#extendedMs;
+        limit = this.#time.set(ms, () => {
+          if (this.#extendedMs > extendedMs) setLimit(this.#extendedMs - extendedMs);
+          else entry.fail(this.#stuck(withinMs));
+        });
+      };
+      setLimit(withinMs);
       this.#open.add(entry);
       if (!this.#isDriving) void this.#drive();
       // A synchronous exception also rejects only this program.
@@ -89,6 +97,11 @@ export class Programs {
         },
       );
     });
+  }
+
+  /** Gives the running programs more time, for a wait that they have not asked for. */
+  extend(ms: number): void {
+    this.#extendedMs += ms;
   }
 
   /** Resolves after `ms` of virtual time. */
