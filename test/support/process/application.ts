@@ -15,7 +15,12 @@ export type NodeMajor = 20 | 22 | 24;
 
 export function nodeBinary(major: NodeMajor): string {
   if (major === 24) return process.execPath;
-  return cachedNode({ 20: '20.20.2', 22: '22.24.0' }[major], join(cache, 'flotilla'));
+  return nodeOfVersion({ 20: '20.20.2', 22: '22.24.0' }[major]);
+}
+
+/** Downloads the binary on first use. */
+export function nodeOfVersion(version: string): string {
+  return cachedNode(version, join(cache, 'flotilla'));
 }
 
 /** Returns a value for XDG_CACHE_HOME with which the installed command need not download the pinned Node.js. */
