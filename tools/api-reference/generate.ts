@@ -1,4 +1,4 @@
-// Generates the client's API reference from its doc comments, with TypeDoc.
+// Generates an API reference from doc comments, with TypeDoc.
 import { join } from 'node:path';
 import {
   Application,
@@ -16,15 +16,16 @@ import {
   type MarkdownThemeContext,
   type PluginOptions,
 } from 'typedoc-plugin-markdown';
-import { arrangePages, titleOf } from './pages.ts';
+import { arrangePages } from './pages.ts';
+import type { Reference } from './references.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 
-export const REFERENCE_DIRECTORY = join(root, 'docs', 'reference', 'client');
+export function directoryOf(reference: Reference): string {
+  return join(root, reference.directory);
+}
 
-const options: TypeDocOptions & PluginOptions = {
-  name: 'Client API',
-  entryPoints: [join(root, 'packages/client/src/index.ts')],
+const commonOptions: TypeDocOptions & PluginOptions = {
   tsconfig: join(import.meta.dirname, 'tsconfig.json'),
   plugin: [import.meta.resolve('typedoc-plugin-markdown')],
   theme: 'compact',
@@ -38,11 +39,8 @@ const options: TypeDocOptions & PluginOptions = {
   excludeProtected: true,
   excludeExternals: true,
   excludePrivate: true,
-  // The comment of `Mirror` lists its events.
-  intentionallyNotExported: ['MirrorEvents'],
   sort: ['source-order'],
   router: 'module',
-  pageTitleTemplates: { module: ({ name }) => titleOf(name) },
   indexFormat: 'table',
   hidePageHeader: true,
   hideBreadcrumbs: true,
@@ -77,7 +75,7 @@ class CompactTheme extends MarkdownTheme {
   }
 }
 
-/** Removes constructors, because applications receive every object from the client, and deprecated names. */
+/** Removes constructors, because applications receive every object from the package, and deprecated names. */
 function hide(reflection: Reflection): void {
   if (reflection.kindOf(ReflectionKind.Constructor) || reflection.isDeprecated()) {
     reflection.project.removeReflection(reflection);
@@ -96,8 +94,16 @@ function resolveIndexedType(context: Context, reflection: DeclarationReflection)
 }
 
 /** Replaces the contents of `directory` with the pages. Throws if TypeDoc reports a problem, such as a broken link. */
-export async function generateReference(directory: string): Promise<void> {
-  const app = await Application.bootstrapWithPlugins({ ...options, out: directory }, [new TSConfigReader()]);
+export async function generateReference(reference: Reference, directory: string): Promise<void> {
+  const options: TypeDocOptions & PluginOptions = {
+    ...commonOptions,
+    name: reference.title,
+    entryPoints: [join(root, reference.entryPoint)],
+    intentionallyNotExported: [...reference.notExported],
+    pageTitleTemplates: { module: ({ name }) => reference.pages.find(({ file }) => file === name)?.title ?? name },
+    out: directory,
+  };
+  const app = await Application.bootstrapWithPlugins(options, [new TSConfigReader()]);
   app.renderer.defineTheme('compact', CompactTheme);
   app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) =>
     Object.values(project.reflections).forEach(hide),
@@ -106,7 +112,7 @@ export async function generateReference(directory: string): Promise<void> {
   const project = await app.convert();
   if (project !== undefined) {
     app.validate(project);
-    arrangePages(project);
+    arrangePages(project, reference);
     await app.generateOutputs(project);
   }
   if (app.logger.hasErrors() || app.logger.hasWarnings())

@@ -1,4 +1,5 @@
-// `npm run docs`: regenerates the client's API reference.
-import { generateReference, REFERENCE_DIRECTORY } from './generate.ts';
+// `npm run docs`: regenerates the API references.
+import { directoryOf, generateReference } from './generate.ts';
+import { references } from './references.ts';
 
-await generateReference(REFERENCE_DIRECTORY);
+for (const reference of references) await generateReference(reference, directoryOf(reference));

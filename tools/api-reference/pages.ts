@@ -1,4 +1,4 @@
-// Divides the exports of the client into pages and sections, by the file that declares them.
+// Divides the exports of an entry point into pages and sections, by their names or source files.
 import {
   Comment,
   DeclarationReflection,
@@ -6,60 +6,7 @@ import {
   ReflectionGroup,
   ReflectionKind,
 } from 'typedoc';
-
-interface Page {
-  readonly file: string;
-  readonly title: string;
-  readonly introduction: string;
-  /** Patterns for source paths, by heading. A declaration belongs to the first section that matches. */
-  readonly sections: Readonly<Record<string, RegExp>>;
-}
-
-const errors: Page = {
-  file: 'errors',
-  title: 'Errors',
-  introduction: 'Every error code, with its meaning and what to do.',
-  sections: { 'Fields of errors': /errors?\.ts$/ },
-};
-
-const pages: readonly Page[] = [
-  {
-    file: 'data',
-    title: 'Connections and data',
-    introduction: '`connect` and its options, reads, writes, typed views, transactions, watches and locks.',
-    sections: {
-      Connecting: /client\/src\/connect\.ts$/,
-      'The client': /client\/src\/db\.ts$/,
-      'Records, options and results': /client\/src\/(values|promise-operations|options\/|calls\/)/,
-      'Typed views': /client\/src\/json\//,
-      Transactions: /client\/src\/transactions\//,
-      'Watches and mirrors': /client\/src\/watch\//,
-      'Locks, leases and elections': /client\/src\/leases\//,
-      Telemetry: /client\/src\/(telemetry|core\/)/,
-    },
-  },
-  errors,
-  {
-    file: 'admin',
-    title: 'Administration',
-    introduction: 'The methods of `db.admin`: status, shards, replicas, users and backups.',
-    sections: {
-      'Cluster operations': /client\/src\/(admin|compact|evidence|scale|verify)/,
-      'Users and roles': /client\/src\/auth\//,
-      Backups: /client\/src\/backup\//,
-      'Cluster state and results': /(base|wire)\/src\//,
-    },
-  },
-];
-
-const INTRODUCTION = `The exports of \`@flotilla/client\` and \`flotilla/client\`. Durations are in milliseconds. A type without a link is
-not exported by name; an editor shows its fields. For examples, see [Using the client](../../guide/client.md).
-
-These pages are generated from the doc comments in the source by \`npm run docs\`.`;
-
-const ERROR_ADVICE = `Each error extends [\`FlotillaError\`](#abstract-flotillaerror). Test for one with \`instanceof\` or by its \`code\`.
-The client retries temporary failures itself, so [\`retry\`](#retry) is advice for a new call. Before you repeat a write,
-check the error's [\`outcome\`](#outcome).`;
+import type { Page, Reference } from './references.ts';
 
 /** A section starts with what can be called, and continues with the types of arguments and results. */
 function isCallable(each: DeclarationReflection): boolean {
@@ -102,12 +49,8 @@ function contentsOf({ sections }: Page): string {
     .join('\n');
 }
 
-export function titleOf(file: string): string {
-  return pages.find((page) => page.file === file)?.title ?? file;
-}
-
 /** Moves every export into a module of its page. Throws if no section matches one. */
-export function arrangePages(project: ProjectReflection): void {
+export function arrangePages(project: ProjectReflection, { pages, introduction }: Reference): void {
   const table = tabulateErrors([...(project.children ?? [])]);
   const exports = [...(project.children ?? [])].sort(
     (a, b) => Number(isCallable(b)) - Number(isCallable(a)) || a.name.localeCompare(b.name, 'en'),
@@ -119,12 +62,13 @@ export function arrangePages(project: ProjectReflection): void {
     project.addChild(module);
     index.children.push(module);
     module.comment = commentOf(
-      `${page.introduction}\n\n${page === errors ? `${ERROR_ADVICE}\n\n${table}` : contentsOf(page)}`,
+      `${page.introduction}\n\n${page.listsErrorClasses ? table : contentsOf(page)}`,
     );
     module.groups = Object.entries(page.sections).map(([heading, pattern]) => {
       const section = new ReflectionGroup(heading, module);
       for (const each of exports) {
-        if (each.parent !== project || !pattern.test(each.sources?.[0]?.fullFileName ?? '')) continue;
+        const keys = [each.name, each.sources?.[0]?.fullFileName ?? ''];
+        if (each.parent !== project || !keys.some((key) => pattern.test(key))) continue;
         project.removeChild(each);
         each.parent = module;
         module.addChild(each);
@@ -135,7 +79,7 @@ export function arrangePages(project: ProjectReflection): void {
   }
   const unplaced = exports.filter(({ parent }) => parent === project).map(({ name }) => name);
   if (unplaced.length > 0)
-    throw new Error(`no section lists ${unplaced.join(', ')}: add a pattern to pages.ts`);
+    throw new Error(`no section lists ${unplaced.join(', ')}: add a pattern to references.ts`);
   project.groups = [index];
-  project.comment = commentOf(INTRODUCTION);
+  project.comment = commentOf(introduction);
 }

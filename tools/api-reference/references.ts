@@ -1,0 +1,121 @@
+// The entry points that have an API reference, and the pages of each.
+
+export interface Page {
+  readonly file: string;
+  readonly title: string;
+  readonly introduction: string;
+  /** Replaces the page's table of contents with a table of the error classes. */
+  readonly listsErrorClasses?: boolean;
+  /** Patterns for names or source paths, by heading. A declaration belongs to the first section that matches. */
+  readonly sections: Readonly<Record<string, RegExp>>;
+}
+
+export interface Reference {
+  readonly title: string;
+  /** The paths are relative to the repository. */
+  readonly entryPoint: string;
+  readonly directory: string;
+  readonly introduction: string;
+  readonly pages: readonly Page[];
+  /** Types that the exports mention, and that need no entry. */
+  readonly notExported: readonly string[];
+}
+
+const GENERATED = 'These pages are generated from the doc comments in the source by `npm run docs`.';
+
+const ERROR_ADVICE = `Each error extends [\`FlotillaError\`](#abstract-flotillaerror). Test for one with \`instanceof\` or by its \`code\`.
+The client retries temporary failures itself, so [\`retry\`](#retry) is advice for a new call. Before you repeat a write,
+check the error's [\`outcome\`](#outcome).
+
+The [HTTP API](../../guide/http.md#errors) and the [Raft library](../raft/errors.md) have their own lists.`;
+
+const errors: Page = {
+  file: 'errors',
+  title: 'Errors',
+  introduction: `The error codes of the client, with their meaning and what to do.\n\n${ERROR_ADVICE}`,
+  listsErrorClasses: true,
+  sections: { 'Fields of errors': /errors?\.ts$/ },
+};
+
+const clientPages: readonly Page[] = [
+  {
+    file: 'data',
+    title: 'Connections and data',
+    introduction: '`connect` and its options, reads, writes, typed views, transactions, watches and locks.',
+    sections: {
+      Connecting: /client\/src\/connect\.ts$/,
+      'The client': /client\/src\/db\.ts$/,
+      'Records, options and results': /client\/src\/(values|promise-operations|options\/|calls\/)/,
+      'Typed views': /client\/src\/json\//,
+      Transactions: /client\/src\/transactions\//,
+      'Watches and mirrors': /client\/src\/watch\//,
+      'Locks, leases and elections': /client\/src\/leases\//,
+      Telemetry: /client\/src\/(telemetry|core\/)/,
+    },
+  },
+  errors,
+  {
+    file: 'admin',
+    title: 'Administration',
+    introduction: 'The methods of `db.admin`: status, shards, replicas, users and backups.',
+    sections: {
+      'Cluster operations': /client\/src\/(admin|compact|evidence|scale|verify)/,
+      'Users and roles': /client\/src\/auth\//,
+      Backups: /client\/src\/backup\//,
+      'Cluster state and results': /(base|wire)\/src\//,
+    },
+  },
+];
+
+const raftPages: readonly Page[] = [
+  {
+    file: 'node',
+    title: 'Nodes',
+    introduction: '`openRaft` and its options, the methods and status of a node, backup and recovery.',
+    sections: {
+      'Opening a node': /^(openRaft|NodeOptions|ServiceOptions|\w*Tls\w*)$/,
+      'Using a node': /^(RaftNode|RaftService|\w*(Call|Read)Options)$/,
+      'Status and metrics': /(Status|Metrics)$/,
+      'Backup and recovery': /library\/src\/(backup|recovery)\//,
+    },
+  },
+  {
+    file: 'machine',
+    title: 'State machines',
+    introduction: 'The functions that an application provides, and their arguments.',
+    sections: { Machines: /Machine$/, 'State and context': /library\/src\/machine-api\.ts$/ },
+  },
+  {
+    file: 'errors',
+    title: 'Errors',
+    introduction: 'Every error code, and the fields of an error.',
+    sections: { 'Error codes': /^RaftErrorCode$/, 'Error classes': /Error$/ },
+  },
+];
+
+export const clientReference: Reference = {
+  title: 'Client API',
+  entryPoint: 'packages/client/src/index.ts',
+  directory: 'docs/reference/client',
+  introduction: `The exports of \`@flotilla/client\` and \`flotilla/client\`. Durations are in milliseconds. A type without a link is
+not exported by name; an editor shows its fields. For examples, see [Using the client](../../guide/client.md).
+
+${GENERATED}`,
+  pages: clientPages,
+  // The comment of `Mirror` lists its events.
+  notExported: ['MirrorEvents'],
+};
+
+export const raftReference: Reference = {
+  title: 'Raft library API',
+  entryPoint: 'packages/library/src/index.ts',
+  directory: 'docs/reference/raft',
+  introduction: `The exports of \`flotilla/raft\`. Durations are in milliseconds. For examples, see
+[Raft as a library](../../guide/raft-library.md).
+
+${GENERATED}`,
+  pages: raftPages,
+  notExported: [],
+};
+
+export const references: readonly Reference[] = [clientReference, raftReference];
