@@ -93,6 +93,11 @@ describe('snapshot and restore', () => {
     await expect(storm(cluster)).rejects.toThrow('snapshot and restore change the result of command 3');
   });
 
+  test('fail at the first snapshot if restore ignores a part of it', async () => {
+    using cluster = testRaft({ ...second, restore: ({ sum }) => ({ sum, steps: [] }) } as typeof second);
+    await expect(storm(cluster)).rejects.toThrow('restored: {"sum":2,"steps":[]}');
+  });
+
   test('may drop a cache in a machine without versions', async () => {
     using cluster = testRaft({
       initial: () => ({ sum: 0, squares: new Map<number, number>() }),
@@ -176,6 +181,15 @@ describe('an upgrade', () => {
       state.put('steps', version >= 2 ? [...(state.get('steps') as number[]), step] : step);
     using cluster = testRaft({ applyVersion: 1, apply });
     await expect(proposeDuring(cluster, () => cluster.upgrade({ applyVersion: 2, apply }))).rejects.toThrow('not iterable');
+  });
+
+  test('of a single node leaves a state that new nodes can copy', async () => {
+    using cluster = testRaft(first, { nodes: 1 });
+    await proposeDuring(cluster, async () => {
+      await cluster.upgrade(second);
+      for (const id of ['n2', 'n3']) await cluster.addNode(id);
+    });
+    expect(cluster.node('n3').status().members).toHaveLength(3);
   });
 
   test('cannot be undone', async () => {

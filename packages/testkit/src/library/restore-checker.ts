@@ -44,10 +44,10 @@ export class RestoreChecker {
       this.#fail(new CheckFailure('no error', `restore cannot read a snapshot of version ${version ?? 1}: ${error}`));
       throw error;
     }
-    // A `restore` that reuses its object leaves no original.
-    if (state === this.#original?.state) this.#original = undefined;
+    if (saved === undefined) return state;
+    this.#compare('the state', textWithoutBytes(snapshot), this.#storedText(state, version));
     // An older layout lacks the new fields, and a machine without versions may keep caches in any property.
-    if (saved !== undefined && version !== undefined && version === this.#machine.applyVersion) {
+    if (version !== undefined && version === this.#machine.applyVersion) {
       const what = 'the state: store the missing data, or keep a cache in a #private field';
       this.#compare(what, propertiesText(saved.state), propertiesText(state));
     }
@@ -58,17 +58,22 @@ export class RestoreChecker {
     const machine = this.#machine;
     const original = this.#original;
     this.#saved = undefined;
-    if (original === undefined) return machine.apply(state, command, context);
+    // A node keeps the original itself if the restored state gives another snapshot.
+    if (original === undefined || original.state === state) return machine.apply(state, command, context);
     // A state may keep parts of its command, so each needs its own.
     const expected = attempt(() => machine.apply(original.state, deserialize(serialize(command)), context));
     const actual = attempt(() => machine.apply(state, command, context));
     const what = `command ${context.index}, or apply is not deterministic`;
     this.#compare(`the result of ${what}`, expected.text, actual.text);
     if ('error' in actual) throw actual.error;
-    // Equal contents can have different bytes, as in the file of an SQLite database.
-    const stored = (each: unknown): string => textWithoutBytes(convert(machine, 'snapshot', each, context.version));
-    this.#compare(`the state after ${what}`, stored(original.state), stored(state));
+    const { version } = context;
+    this.#compare(`the state after ${what}`, this.#storedText(original.state, version), this.#storedText(state, version));
     return actual.result;
+  }
+
+  /** Omits bytes, which can differ for equal contents, as in the file of an SQLite database. */
+  #storedText(state: unknown, version: number | undefined): string {
+    return textWithoutBytes(convert(this.#machine, 'snapshot', state, version));
   }
 
   #compare(what: string, original: string, restored: string): void {

@@ -1,5 +1,5 @@
 import { hexEncode, type Prng } from '@flotilla/base';
-import { type AnyMachine, assembleNode, RaftError, type RaftService } from '@flotilla/library/assemble';
+import { type AnyMachine, assembleNode, RaftError, type AssembledNode } from '@flotilla/library/assemble';
 import type { LogSink } from '@flotilla/ports';
 import { MemoryLogStore, type MemoryWorld } from '@flotilla/storage';
 import { type MemoryNetwork, RunLengthCompressor } from '@flotilla/transport';
@@ -15,7 +15,7 @@ import type { StateDisk } from '../world/state-disks/state-disk.ts';
 import { drawTinyTables, TableDisk } from '../world/state-disks/table-disk.ts';
 import { emptyMetadata, type StoreMetadata } from '../world/store-process.ts';
 
-type Node = RaftService<unknown, unknown, unknown>;
+type Node = AssembledNode['node'];
 
 export interface SimNodeOptions {
   /** These three are read at each start. */
@@ -41,6 +41,7 @@ interface Process {
   readonly gate: ProcessGate;
   readonly network: MemoryNetwork;
   readonly node: Node;
+  readonly hasPeers: boolean;
   /** Rejects each open call. */
   readonly calls: Set<(error: Error) => void>;
 }
@@ -85,6 +86,11 @@ export class SimNode {
     return this.#process?.node;
   }
 
+  /** Whether the process was started as the only node. It must then restart before it can add one. */
+  get lacksPeers(): boolean {
+    return this.#process?.hasPeers === false;
+  }
+
   get openCalls(): number {
     return this.#process?.calls.size ?? 0;
   }
@@ -114,6 +120,7 @@ export class SimNode {
     const network = world.hub.network(id);
     const gated = new GatedNetwork(network, gate, (bytes) => world.events.mixFrame(this.#starts, bytes));
     const log = this.#log();
+    const peers = this.#options.peers();
     const { node, start, accept } = assembleNode(
       {
         clock: this.#clock,
@@ -139,10 +146,10 @@ export class SimNode {
         },
         release: async () => {},
       },
-      { id, peers: this.#options.peers(), join: this.#options.joins(), machine: this.#options.machine(), tuning: TUNING },
+      { id, peers, join: this.#options.joins(), machine: this.#options.machine(), tuning: TUNING },
     );
     node.closed.catch(this.#options.onStopped);
-    this.#process = { gate, network, node, calls: new Set() };
+    this.#process = { gate, network, node, hasPeers: Object.keys(peers).length > 1, calls: new Set() };
     gated.listen(addressOf(id), accept, (result) => {
       if ('failure' in result) throw result.failure;
     });

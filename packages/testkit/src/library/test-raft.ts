@@ -164,6 +164,7 @@ export class TestRaft<Command, Result, View> implements Disposable {
       throw new UsageError(`"${id}" cannot name a node: use up to 40 letters, digits, - and _`);
     const member = this.#find(this.#anyNode(id));
     if (!this.#nodes.has(id)) this.#act(`${id} starts empty`, () => this.#create(id).start());
+    if (member.lacksPeers) this.restart(member.id);
     await this.#changeMember(id, member, (raft) => raft.addMember(id, addressOf(id), { timeoutMs: ADD_MS }));
   }
 
