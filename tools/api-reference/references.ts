@@ -67,15 +67,31 @@ const clientPages: readonly Page[] = [
   },
 ];
 
+const RAFT_ERRORS = `The error codes of the library, and the fields of an error.
+
+Each error extends \`FlotillaError\`, and its message says what to do. Before you repeat a command, check the error's
+[\`outcome\`](../../guide/raft-library.md#timeouts-cancellation-and-errors). Most calls fail with a \`RaftError\`, whose codes are listed
+[below](#rafterrorcode). Other errors have these codes:
+
+- \`FLOTILLA_ABORTED\`: the call's \`signal\` was aborted.
+- \`FLOTILLA_USAGE\`: an option, an argument or a value is invalid, or the runtime is not supported.
+- \`FLOTILLA_LISTEN\`: the node cannot listen on its address.
+- \`FLOTILLA_DATA_DIRECTORY\`: the directory is in use, belongs to another node, or cannot be used for another reason.
+- \`FLOTILLA_CORRUPTION\`: a backup or a data directory is truncated or corrupt.
+- \`FLOTILLA_NEWER_FORMAT\`: the data needs a higher \`applyVersion\`, or a later version of Flotilla.
+- \`FLOTILLA_FILE\`: the file system failed during a backup or a recovery.
+
+The rest of this page describes the types:`;
+
 const raftPages: readonly Page[] = [
   {
     file: 'node',
     title: 'Nodes',
     introduction: '`openRaft` and its options, the methods and status of a node, backup and recovery.',
     sections: {
-      'Opening a node': /^(openRaft|NodeOptions|ServiceOptions|\w*Tls\w*)$/,
+      'Opening a node': /^(openRaft|NodeOptions)$/,
       'Using a node': /^(RaftNode|RaftService|\w*(Call|Read)Options)$/,
-      'Status and metrics': /(Status|Metrics)$/,
+      'Status and metrics': /(Status|Progress|Metrics)$/,
       'Backup and recovery': /library\/src\/(backup|recovery)\//,
     },
   },
@@ -88,8 +104,8 @@ const raftPages: readonly Page[] = [
   {
     file: 'errors',
     title: 'Errors',
-    introduction: 'Every error code, and the fields of an error.',
-    sections: { 'Error codes': /^RaftErrorCode$/, 'Error classes': /Error$/ },
+    introduction: RAFT_ERRORS,
+    sections: { 'Codes of RaftError': /^RaftErrorCode$/, 'Error classes': /Error$/ },
   },
 ];
 

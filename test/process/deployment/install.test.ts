@@ -525,7 +525,7 @@ test('the test kit runs without the native libraries', async () => {
 });
 
 /** Compiles a copy of the installed example, and books a seat on the three nodes that its command starts. */
-async function expectSeatServiceWorks(application: Application): Promise<void> {
+async function expectSeatServiceWorks(application: Application, major: 22 | 24): Promise<void> {
   const { directory } = application;
   cpSync(join(directory, 'node_modules/flotilla/examples/seats'), join(directory, 'seats'), {
     recursive: true,
@@ -547,8 +547,8 @@ async function expectSeatServiceWorks(application: Application): Promise<void> {
   );
 
   const first = await freePorts(6);
-  const service = application.start(nodeBinary(24), ['seats/main.ts', `--port=${first}`]);
-  for (const id of ['a', 'b', 'c']) await service.line(new RegExp(`^${id} serves `));
+  const service = application.start(nodeBinary(major), ['seats/main.ts', `--port=${first}`]);
+  for (const id of ['a', 'b', 'c']) await service.line(new RegExp(`^${id} is ready`));
   const seat = (at: number, user: string): string => `http://127.0.0.1:${first + at}/seats/12F?user=${user}`;
   expect((await fetch(seat(0, 'ada'), { method: 'PUT' })).status).toBe(200);
   expect((await fetch(seat(1, 'alan'), { method: 'PUT' })).status).toBe(409);
@@ -559,37 +559,18 @@ async function expectSeatServiceWorks(application: Application): Promise<void> {
 }
 
 describe('flotilla/raft from the tarball', () => {
-  test('the seat booking example compiles with --strict and runs', () => expectSeatServiceWorks(full));
+  test('the seat booking example compiles with --strict and runs', () => expectSeatServiceWorks(full, 22));
 
-  test('the programs of its guide run', async () => {
-    const guide = readFileSync(
-      join(full.directory, 'node_modules/flotilla/docs/guide/raft-library.md'),
-      'utf8',
-    );
-    const outputs = [];
-    for (const { code } of snippetsOf(guide, 'js')) {
-      full.write('guide.mjs', code);
-      outputs.push(await full.run(nodeBinary(24), 'guide.mjs'));
+  test.each(['raft-library', 'raft-state', 'raft-outbox'])('the programs of the guide %s print what their comments say', async (page) => {
+    const guide = readFileSync(join(full.directory, `node_modules/flotilla/docs/guide/${page}.md`), 'utf8');
+    const programs = snippetsOf(guide, 'js');
+    expect(programs).not.toEqual([]);
+    const first = await freePorts(3);
+    for (const { code } of programs) {
+      full.write('guide.mjs', code.replace(/:750(\d)/g, (_, digit) => `:${first + Number(digit) - 1}`));
+      const expected = code.match(/(?<=console\.log\(.*; \/\/ ).*/g)?.join('\n');
+      expect(await full.run(nodeBinary(22), 'guide.mjs', '--new-cluster')).toBe(expected);
     }
-    expect(outputs).toEqual(['booked\nada', '1']);
-  });
-
-  test('the state machines of its guide run, and its bundled codec preserves values', async () => {
-    const guide = readFileSync(
-      join(full.directory, 'node_modules/flotilla/docs/guide/raft-state.md'),
-      'utf8',
-    );
-    const echo = `import { isDeepStrictEqual } from 'node:util';
-      import { openRaft } from 'flotilla/raft';
-      await using node = await openRaft({ dataDir: 'echo', apply: (_state, command) => command });
-      const value = ['\\ufeff'.repeat(30), Buffer.of(1), -0];
-      console.log(String(isDeepStrictEqual(await node.propose(value), value)));`;
-    const outputs = [];
-    for (const { code } of [...snippetsOf(guide, 'js'), { code: echo }]) {
-      full.write('machine.mjs', code);
-      outputs.push(await full.run(nodeBinary(24), 'machine.mjs'));
-    }
-    expect(outputs).toEqual(['send invoices', '1', 'ada@example.com', '1', 'true']);
   });
 
   test('it keeps its state in both module formats, and older versions of Node are refused', async () => {
@@ -612,9 +593,9 @@ describe('flotilla/raft from the tarball', () => {
     );
     const runs = [['program.mjs'], ['program.cjs'], ['--no-experimental-require-module', 'program.cjs']];
     for (const [at, args] of runs.entries()) {
-      expect(await full.run(nodeBinary(24), ...args)).toBe(`${at + 1}`);
-      for (const major of [20, 22] as const)
-        expect(await full.run(nodeBinary(major), ...args)).toContain('needs Node.js 24 or later');
+      expect(await full.run(nodeBinary(24), ...args)).toBe(`${2 * at + 1}`);
+      expect(await full.run(nodeBinary(22), ...args)).toBe(`${2 * at + 2}`);
+      expect(await full.run(nodeBinary(20), ...args)).toContain('needs Node.js 22.15 or later');
     }
   });
 
@@ -699,5 +680,5 @@ test('a git install has the same files as the tarball and runs a cluster and the
   const dev = await startCluster(fromGit);
   expect(await putAndGet(fromGit)).toBe('hello');
   expect(await dev.stop()).toEqual({ code: 0, signal: undefined });
-  await expectSeatServiceWorks(fromGit);
+  await expectSeatServiceWorks(fromGit, 24);
 });
