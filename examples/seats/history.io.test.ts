@@ -10,7 +10,11 @@ test('the history skips the late batch of a former leader, and refuses another c
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const file = join(directory, 'history.db');
   const store = (clusterId: string, ...indexes: number[]): void =>
-    storeEvents(file, clusterId, indexes.map((index) => ({ index, type: 'book', seat: `${index}F`, user: 'ada' })));
+    storeEvents(
+      file,
+      clusterId,
+      indexes.map((index) => ({ index, type: 'book', seat: `${index}F`, user: 'ada' })),
+    );
 
   store('first', 1, 2, 4);
   store('first', 1);

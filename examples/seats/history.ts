@@ -15,7 +15,11 @@ const SCHEMA = `
   CREATE TABLE IF NOT EXISTS cursor (cluster TEXT PRIMARY KEY, command INTEGER)`;
 
 /** Copies events whenever this node leads, until it closes. After an error, the events stay in the outbox. */
-export async function copyHistory(node: SeatNode, file: string, onError: (error: unknown) => void): Promise<void> {
+export async function copyHistory(
+  node: SeatNode,
+  file: string,
+  onError: (error: unknown) => void,
+): Promise<void> {
   while (node.status().role !== 'closed') {
     try {
       if ((await copyBatch(node, file)) < BATCH_EVENTS) await sleep(POLL_MS);

@@ -3,7 +3,7 @@ import type { ReadonlyState, State, VersionedContext } from 'flotilla/raft';
 /** Version 2 adds the outbox. */
 export const applyVersion = 2;
 
-export interface Change {
+interface Change {
   readonly type: 'book' | 'cancel';
   readonly seat: string;
   readonly user: string;
@@ -12,6 +12,7 @@ export interface Change {
 /** `trim` deletes the events up to and including an index from the outbox. */
 export type Command = Change | { readonly type: 'trim'; readonly index: number };
 
+/** @public */
 export interface Booking {
   readonly user: string;
   readonly reference: string;

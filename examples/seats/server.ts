@@ -13,7 +13,17 @@ import { copyHistory } from './history.ts';
 import { apply, applyVersion, OUTBOX, oldestEvents } from './machine.ts';
 
 const text = { type: 'string' } as const;
-const { values } = parseArgs({ options: { id: text, port: text, data: text, peers: text, listen: text, history: text, join: { type: 'boolean' } } });
+const { values } = parseArgs({
+  options: {
+    id: text,
+    port: text,
+    data: text,
+    peers: text,
+    listen: text,
+    history: text,
+    join: { type: 'boolean' },
+  },
+});
 const { id, port, data, peers, listen, history, join } = values;
 if (id === undefined || port === undefined || data === undefined || peers === undefined) {
   console.error(

@@ -100,7 +100,9 @@ export async function generateReference(reference: Reference, directory: string)
     name: reference.title,
     entryPoints: [join(root, reference.entryPoint)],
     intentionallyNotExported: [...reference.notExported],
-    pageTitleTemplates: { module: ({ name }) => reference.pages.find(({ file }) => file === name)?.title ?? name },
+    pageTitleTemplates: {
+      module: ({ name }) => reference.pages.find(({ file }) => file === name)?.title ?? name,
+    },
     out: directory,
   };
   const app = await Application.bootstrapWithPlugins(options, [new TSConfigReader()]);

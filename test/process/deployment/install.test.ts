@@ -561,17 +561,23 @@ async function expectSeatServiceWorks(application: Application, major: 22 | 24):
 describe('flotilla/raft from the tarball', () => {
   test('the seat booking example compiles with --strict and runs', () => expectSeatServiceWorks(full, 22));
 
-  test.each(['raft-library', 'raft-state', 'raft-outbox'])('the programs of the guide %s print what their comments say', async (page) => {
-    const guide = readFileSync(join(full.directory, `node_modules/flotilla/docs/guide/${page}.md`), 'utf8');
-    const programs = snippetsOf(guide, 'js');
-    expect(programs).not.toEqual([]);
-    const first = await freePorts(3);
-    for (const { code } of programs) {
-      full.write('guide.mjs', code.replace(/:750(\d)/g, (_, digit) => `:${first + Number(digit) - 1}`));
-      const expected = code.match(/(?<=console\.log\(.*; \/\/ ).*/g)?.join('\n');
-      expect(await full.run(nodeBinary(22), 'guide.mjs', '--new-cluster')).toBe(expected);
-    }
-  });
+  test.each(['raft-library', 'raft-state', 'raft-outbox'])(
+    'the programs of the guide %s print what their comments say',
+    async (page) => {
+      const guide = readFileSync(join(full.directory, `node_modules/flotilla/docs/guide/${page}.md`), 'utf8');
+      const programs = snippetsOf(guide, 'js');
+      expect(programs).not.toEqual([]);
+      const first = await freePorts(3);
+      for (const { code } of programs) {
+        full.write(
+          'guide.mjs',
+          code.replace(/:750(\d)/g, (_, digit) => `:${first + Number(digit) - 1}`),
+        );
+        const expected = code.match(/(?<=console\.log\(.*; \/\/ ).*/g)?.join('\n');
+        expect(await full.run(nodeBinary(22), 'guide.mjs', '--new-cluster')).toBe(expected);
+      }
+    },
+  );
 
   test('it keeps its state in both module formats, and older versions of Node are refused', async () => {
     await compile(

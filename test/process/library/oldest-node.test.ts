@@ -14,7 +14,10 @@ afterAll(async () => {
 test('the installed library replicates, rebuilds, restarts and restores on Node.js 22.15', async () => {
   const application = await new Application({}).install((await testedTarballs()).flotilla);
   const source = readFileSync(new URL('./oldest-node-program.ts', import.meta.url), 'utf8');
-  application.write('program.mjs', stripTypeScriptTypes(source).replace('@flotilla/library', 'flotilla/raft'));
+  application.write(
+    'program.mjs',
+    stripTypeScriptTypes(source).replace('@flotilla/library', 'flotilla/raft'),
+  );
   const running = application.start(nodeOfVersion('22.15.0'), ['program.mjs', String(await freePorts(3))]);
   const { code } = await running.exit;
   expect({ code, out: running.out, err: running.err }).toEqual({

@@ -24,8 +24,15 @@ test('the history in SQLite has each change once, through kill -9, new leaders a
       `an answer for ${seat}`,
       () =>
         cluster
-          .fetch(cluster.members[attempts++ % 3] as string, type === 'book' ? 'PUT' : 'DELETE', `/seats/${seat}?user=ada`)
-          .then(({ status }) => status === 200 || status === 404, () => false),
+          .fetch(
+            cluster.members[attempts++ % 3] as string,
+            type === 'book' ? 'PUT' : 'DELETE',
+            `/seats/${seat}?user=ada`,
+          )
+          .then(
+            ({ status }) => status === 200 || status === 404,
+            () => false,
+          ),
       60_000,
     );
     expected.push({ type, seat, user: 'ada' });

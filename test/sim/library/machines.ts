@@ -32,7 +32,9 @@ export function onDisk(applyVersion: number): VersionedMapMachine<Append, string
   };
 }
 
-export function inMemory(applyVersion: number): VersionedMemoryMachine<Append, string, Map<string, string>, Snapshot> {
+export function inMemory(
+  applyVersion: number,
+): VersionedMemoryMachine<Append, string, Map<string, string>, Snapshot> {
   return {
     applyVersion,
     initial: () => new Map(),

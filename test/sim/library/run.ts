@@ -205,10 +205,9 @@ function outcomeOf(error: unknown, alsoExpected: readonly string[] = []): Outcom
 }
 
 /** Records the context of each command, at its index. */
-function observed<Machine extends { apply(state: never, command: Append, context: VersionedContext): string }>(
-  machine: Machine,
-  contexts: VersionedContext[],
-): Machine {
+function observed<
+  Machine extends { apply(state: never, command: Append, context: VersionedContext): string },
+>(machine: Machine, contexts: VersionedContext[]): Machine {
   const apply: Machine['apply'] = (state, command, context) => {
     contexts[context.index - 1] = context;
     return machine.apply(state, command, context);
@@ -217,7 +216,11 @@ function observed<Machine extends { apply(state: never, command: Append, context
 }
 
 /** Neither time nor the version may decrease, and time must not stand still after a wrong clock. */
-async function checkContexts(cluster: Cluster, contexts: readonly VersionedContext[], lastVersion: number): Promise<void> {
+async function checkContexts(
+  cluster: Cluster,
+  contexts: readonly VersionedContext[],
+  lastVersion: number,
+): Promise<void> {
   const probe = async (): Promise<VersionedContext> => {
     await cluster.advance(1_000);
     await cluster.node().propose({ key: 'probe', value: '', fails: false });
@@ -228,7 +231,10 @@ async function checkContexts(cluster: Cluster, contexts: readonly VersionedConte
   assert.equal(later.version, lastVersion);
   for (const [at, { index, timeMs, version }] of contexts.slice(1).entries()) {
     const former = contexts[at] as VersionedContext;
-    assert(timeMs >= former.timeMs && version >= former.version, `command ${index} has an earlier time or version`);
+    assert(
+      timeMs >= former.timeMs && version >= former.version,
+      `command ${index} has an earlier time or version`,
+    );
   }
 }
 
@@ -242,9 +248,11 @@ export async function runSeed(seed: number, kind: (typeof stateKinds)[number]): 
   const options = { seed, nodes: seed % 4 === 0 ? 5 : 3, trace };
   const contexts: VersionedContext[] = [];
   const machines = {
- disk: (version: number) => observed(onDisk(version), contexts),
- memory: (version: number) => observed(inMemory(version), contexts) };
-  using cluster: Cluster = kind === 'disk' ? testRaft(machines.disk(1), options) : testRaft(machines.memory(1), options);
+    disk: (version: number) => observed(onDisk(version), contexts),
+    memory: (version: number) => observed(inMemory(version), contexts),
+  };
+  using cluster: Cluster =
+    kind === 'disk' ? testRaft(machines.disk(1), options) : testRaft(machines.memory(1), options);
   const run = new Run(cluster, machines[kind]);
   await cluster.run(() => run.duringStorm(), { withinMs: WITHIN_MS });
   await cluster.check();

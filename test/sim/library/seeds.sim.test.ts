@@ -17,7 +17,15 @@ describe.each(stateKinds)('a library cluster with its state in %s', (kind) => {
     const runs: RunCounts[] = [];
     for (const seed of [4, 5, 4]) runs.push(await runSeed(seed, kind));
     expect(runs.at(-1)).toEqual(runs[0]);
-    for (const name of ['appends', 'unknown', 'wipes', 'memberChanges', 'snapshots', 'upgrades', 'wrongClocks'] as const)
+    for (const name of [
+      'appends',
+      'unknown',
+      'wipes',
+      'memberChanges',
+      'snapshots',
+      'upgrades',
+      'wrongClocks',
+    ] as const)
       expect(
         runs.some((run) => run[name] > 0),
         name,

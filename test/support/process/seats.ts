@@ -124,7 +124,11 @@ export class SeatCluster {
   /** Waits until the outbox is empty, and returns the rows that were copied from it. */
   async history(): Promise<Record<string, unknown>[]> {
     const outboxOf = async (id: string): Promise<string> => (await this.fetch(id, 'GET', '/outbox')).text();
-    await until('an empty outbox', async () => (await Promise.any(this.members.map(outboxOf))) === '[]\n', 60_000);
+    await until(
+      'an empty outbox',
+      async () => (await Promise.any(this.members.map(outboxOf))) === '[]\n',
+      60_000,
+    );
     using db = new DatabaseSync(this.historyFile, { timeout: 60_000 });
     return db.prepare('SELECT type, seat, user FROM history ORDER BY rowid').all();
   }

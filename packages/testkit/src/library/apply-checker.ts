@@ -27,8 +27,14 @@ export class ApplyChecker {
     const { applyVersion } = machine;
     const versioning: Partial<Machine> = { applyVersion };
     if (applyVersion !== undefined && machine.validate !== undefined)
-      versioning.validate = (state, command, context) => this.#validate(node, machine, state, command, context);
-    const checked = (command: unknown, context: Context, apply: () => unknown, effect: () => string): unknown => {
+      versioning.validate = (state, command, context) =>
+        this.#validate(node, machine, state, command, context);
+    const checked = (
+      command: unknown,
+      context: Context,
+      apply: () => unknown,
+      effect: () => string,
+    ): unknown => {
       const input = inputText(command, context);
       let result: unknown;
       try {
@@ -46,7 +52,9 @@ export class ApplyChecker {
         ...versioning,
         initial: machine.initial.bind(machine),
         ...(machine.snapshot && { snapshot: (state, context) => restores.snapshot(state, context?.version) }),
-        ...(machine.restore && { restore: (snapshot, context) => restores.restore(snapshot, context?.version) }),
+        ...(machine.restore && {
+          restore: (snapshot, context) => restores.restore(snapshot, context?.version),
+        }),
         apply: (state, command, context) =>
           checked(
             command,
@@ -80,7 +88,9 @@ export class ApplyChecker {
       const after = memoryText();
       if (after !== before) {
         const story = difference(['before', before], ['after', after]);
-        this.#fail(new CheckFailure('determinism', `validate changed the state at command ${context.index}`, story));
+        this.#fail(
+          new CheckFailure('determinism', `validate changed the state at command ${context.index}`, story),
+        );
       }
       if (verdict === false) this.#compare(node, context.index, { command: input, ...REJECTED });
     }

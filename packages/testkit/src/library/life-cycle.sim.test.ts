@@ -19,7 +19,12 @@ async function proposeDuring(cluster: Cluster, event: () => Promise<unknown>): P
   };
   await cluster.run(async () => {
     for (const step of [1, 2, 3]) await cluster.node().propose(step);
-    await Promise.all([propose(), event().finally(() => { isDone = true; })]);
+    await Promise.all([
+      propose(),
+      event().finally(() => {
+        isDone = true;
+      }),
+    ]);
   });
   await cluster.check();
 }
@@ -31,7 +36,12 @@ const first: VersionedMemoryMachine<number, number, { sum: number }> = {
 };
 
 /** Doubles each step, and keeps a list of them. */
-const second: VersionedMemoryMachine<number, number, { sum: number; steps: number[] }, { sum: number; steps?: number[] }> = {
+const second: VersionedMemoryMachine<
+  number,
+  number,
+  { sum: number; steps: number[] },
+  { sum: number; steps?: number[] }
+> = {
   applyVersion: 2,
   initial: () => ({ sum: 0, steps: [] }),
   apply(state, step, { version }) {
@@ -60,16 +70,19 @@ describe('a storm', () => {
     await expect(proposeDuring(cluster, () => cluster.storm(6_000))).resolves.toBeUndefined();
   });
 
-  test.each(['wipe', 'removeNode'] as const)('keeps the majority if the program calls %s during its rebuild', async (call) => {
-    using cluster = testRaft(first);
-    const isEmpty = (id: string): boolean => cluster.node(id).status().role === 'joining';
-    const interfere = async (): Promise<void> => {
-      while (!cluster.nodes.some(isEmpty)) await cluster.advance(1);
-      await cluster[call](cluster.nodes.find((id) => !isEmpty(id)) as string);
-    };
-    await proposeDuring(cluster, () => Promise.all([cluster.storm(100), interfere()]));
-    expect(await cluster.run(() => cluster.node().read(({ sum }) => sum))).toBeGreaterThanOrEqual(6);
-  });
+  test.each(['wipe', 'removeNode'] as const)(
+    'keeps the majority if the program calls %s during its rebuild',
+    async (call) => {
+      using cluster = testRaft(first);
+      const isEmpty = (id: string): boolean => cluster.node(id).status().role === 'joining';
+      const interfere = async (): Promise<void> => {
+        while (!cluster.nodes.some(isEmpty)) await cluster.advance(1);
+        await cluster[call](cluster.nodes.find((id) => !isEmpty(id)) as string);
+      };
+      await proposeDuring(cluster, () => Promise.all([cluster.storm(100), interfere()]));
+      expect(await cluster.run(() => cluster.node().read(({ sum }) => sum))).toBeGreaterThanOrEqual(6);
+    },
+  );
 });
 
 describe('snapshot and restore', () => {
@@ -77,7 +90,9 @@ describe('snapshot and restore', () => {
 
   test('fail if they lose a field that only reads use', async () => {
     using cluster = testRaft({ ...second, snapshot: ({ sum }) => ({ sum }) } as typeof second);
-    await expect(storm(cluster)).rejects.toThrow(/restore change the state[\s\S]*original: .*\[ 1 \].*\n.*restored: .*\[\]/);
+    await expect(storm(cluster)).rejects.toThrow(
+      /restore change the state[\s\S]*original: .*\[ 1 \].*\n.*restored: .*\[\]/,
+    );
   });
 
   test.each([{}, { applyVersion: 1 }])('fail if they lose a private field (%o)', async (version) => {
@@ -112,7 +127,11 @@ describe('snapshot and restore', () => {
   });
 
   test('may serialize an SQLite database', async () => {
-    const open = () => new DatabaseSync(':memory:') as DatabaseSync & { serialize(): Uint8Array; deserialize(bytes: Uint8Array): void };
+    const open = () =>
+      new DatabaseSync(':memory:') as DatabaseSync & {
+        serialize(): Uint8Array;
+        deserialize(bytes: Uint8Array): void;
+      };
     using cluster = testRaft({
       applyVersion: 1,
       initial: open,
@@ -141,16 +160,19 @@ describe('snapshot and restore', () => {
 });
 
 describe('an upgrade', () => {
-  test.each([1, 2, 3])('to a correct version passes during a storm, and takes effect (seed %i)', async (seed) => {
-    using cluster = testRaft(first, { seed });
-    await proposeDuring(cluster, () => Promise.all([cluster.storm(4_000), cluster.upgrade(second)]));
-    await cluster.run(async () => {
-      await cluster.addNode('n4');
-      const node = cluster.node('n4');
-      const sum = await node.read((state) => state.sum);
-      expect(await node.propose(5)).toBe(sum + 10);
-    });
-  });
+  test.each([1, 2, 3])(
+    'to a correct version passes during a storm, and takes effect (seed %i)',
+    async (seed) => {
+      using cluster = testRaft(first, { seed });
+      await proposeDuring(cluster, () => Promise.all([cluster.storm(4_000), cluster.upgrade(second)]));
+      await cluster.run(async () => {
+        await cluster.addNode('n4');
+        const node = cluster.node('n4');
+        const sum = await node.read((state) => state.sum);
+        expect(await node.propose(5)).toBe(sum + 10);
+      });
+    },
+  );
 
   test('gives a version to a machine that had none', async () => {
     using cluster = testRaft({ initial: first.initial, apply: (state, step: number) => (state.sum += step) });
@@ -164,11 +186,18 @@ describe('an upgrade', () => {
     ['ignores the version in apply', { ...doubling, applyVersion: 2 }, differs],
     ['ignores the version in snapshot', { ...second, snapshot: (state: unknown) => state }, differs],
     ['ignores the version in validate', { ...second, validate: () => false }, differs],
-    ['changes the state in validate', { ...first, validate: (state: { sum: number }) => state.sum++ }, /validate changed the state/],
+    [
+      'changes the state in validate',
+      { ...first, validate: (state: { sum: number }) => state.sum++ },
+      /validate changed the state/,
+    ],
     ['changes initial without a new version', { ...first, initial: second.initial }, /changes initial/],
     [
       'cannot restore an old snapshot',
-      { ...second, restore: ({ sum, steps }: { sum: number; steps: number[] }) => ({ sum, steps: [...steps] }) },
+      {
+        ...second,
+        restore: ({ sum, steps }: { sum: number; steps: number[] }) => ({ sum, steps: [...steps] }),
+      },
       /restore cannot read a snapshot of version 1: TypeError/,
     ],
   ])('fails if it %s', async (_what, next, message) => {
@@ -180,7 +209,9 @@ describe('an upgrade', () => {
     const apply = (state: State, step: number, { version }: VersionedContext): void =>
       state.put('steps', version >= 2 ? [...(state.get('steps') as number[]), step] : step);
     using cluster = testRaft({ applyVersion: 1, apply });
-    await expect(proposeDuring(cluster, () => cluster.upgrade({ applyVersion: 2, apply }))).rejects.toThrow('not iterable');
+    await expect(proposeDuring(cluster, () => cluster.upgrade({ applyVersion: 2, apply }))).rejects.toThrow(
+      'not iterable',
+    );
   });
 
   test('of a single node leaves a state that new nodes can copy', async () => {
@@ -194,7 +225,9 @@ describe('an upgrade', () => {
 
   test('cannot be undone', async () => {
     using cluster = testRaft(second);
-    await expect(proposeDuring(cluster, () => cluster.upgrade(first))).rejects.toThrow('the cluster uses applyVersion 2');
+    await expect(proposeDuring(cluster, () => cluster.upgrade(first))).rejects.toThrow(
+      'the cluster uses applyVersion 2',
+    );
   });
 });
 

@@ -26,7 +26,12 @@ export interface Machine {
 }
 
 /** Calls `snapshot` or `restore` as a node does. Without that function, it returns the value. */
-export function convert(machine: Machine, name: 'snapshot' | 'restore', value: unknown, version = 1): unknown {
+export function convert(
+  machine: Machine,
+  name: 'snapshot' | 'restore',
+  value: unknown,
+  version = 1,
+): unknown {
   if (machine[name] === undefined) return value;
   const takesVersion = machine.applyVersion !== undefined && (machine[name] as unknown) !== Array.from;
   return takesVersion ? machine[name](value, { version }) : machine[name](value);
@@ -34,5 +39,7 @@ export function convert(machine: Machine, name: 'snapshot' | 'restore', value: u
 
 /** The whole state of a machine. `view` is what its reads receive. */
 export function stateText(machine: Machine, view: unknown, version: number | undefined): string {
-  return textOf(machine.initial ? convert(machine, 'snapshot', view, version) : (view as ReadonlyState).scan());
+  return textOf(
+    machine.initial ? convert(machine, 'snapshot', view, version) : (view as ReadonlyState).scan(),
+  );
 }

@@ -41,7 +41,9 @@ export class RestoreChecker {
     try {
       state = convert(this.#machine, 'restore', snapshot, version);
     } catch (error) {
-      this.#fail(new CheckFailure('no error', `restore cannot read a snapshot of version ${version ?? 1}: ${error}`));
+      this.#fail(
+        new CheckFailure('no error', `restore cannot read a snapshot of version ${version ?? 1}: ${error}`),
+      );
       throw error;
     }
     if (saved === undefined) return state;
@@ -67,7 +69,11 @@ export class RestoreChecker {
     this.#compare(`the result of ${what}`, expected.text, actual.text);
     if ('error' in actual) throw actual.error;
     const { version } = context;
-    this.#compare(`the state after ${what}`, this.#storedText(original.state, version), this.#storedText(state, version));
+    this.#compare(
+      `the state after ${what}`,
+      this.#storedText(original.state, version),
+      this.#storedText(state, version),
+    );
     return actual.result;
   }
 

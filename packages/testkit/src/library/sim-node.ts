@@ -1,5 +1,5 @@
 import { hexEncode, type Prng } from '@flotilla/base';
-import { type AnyMachine, assembleNode, RaftError, type AssembledNode } from '@flotilla/library/assemble';
+import { type AnyMachine, type AssembledNode, assembleNode, RaftError } from '@flotilla/library/assemble';
 import type { LogSink } from '@flotilla/ports';
 import { MemoryLogStore, type MemoryWorld } from '@flotilla/storage';
 import { type MemoryNetwork, RunLengthCompressor } from '@flotilla/transport';

@@ -375,7 +375,11 @@ export class TestRaft<Command, Result, View> implements Disposable {
     return this.#nodes.get(id)?.running?.status().applyVersion;
   }
 
-  async #changeMember(id: string, member: SimNode, change: (raft: RaftNode<Command, Result, View>) => Promise<void>): Promise<void> {
+  async #changeMember(
+    id: string,
+    member: SimNode,
+    change: (raft: RaftNode<Command, Result, View>) => Promise<void>,
+  ): Promise<void> {
     this.#rebuilds.changing.add(id);
     if (this.#rebuilds.current !== undefined) await this.#rebuilt();
     await this.#call(member, change);
@@ -393,7 +397,10 @@ export class TestRaft<Command, Result, View> implements Disposable {
   }
 
   /** Advances time until there is no problem. One that long outlasts the storms fails the run. */
-  async #until(failure: string, findProblem: () => Promise<string | undefined> | string | undefined): Promise<void> {
+  async #until(
+    failure: string,
+    findProblem: () => Promise<string | undefined> | string | undefined,
+  ): Promise<void> {
     const { time } = this.#world;
     const startMs = time.monoMs();
     for (;;) {
@@ -463,7 +470,10 @@ export class TestRaft<Command, Result, View> implements Disposable {
     });
     if (typeof states === 'string') return states;
     const [first, ...others] = states;
-    if (first === undefined || others.some(({ index, version }) => index !== first.index || version !== first.version))
+    if (
+      first === undefined ||
+      others.some(({ index, version }) => index !== first.index || version !== first.version)
+    )
       return 'commands are still applied';
     const other = others.find(({ text }) => text !== first.text);
     if (other === undefined) return undefined;

@@ -20,7 +20,12 @@ export function difference(
 
 /** The enumerable properties of a value, whatever their order. */
 export function propertiesText(value: unknown): string {
-  const unlimited = { depth: null, maxArrayLength: null, maxStringLength: null, breakLength: Number.POSITIVE_INFINITY };
+  const unlimited = {
+    depth: null,
+    maxArrayLength: null,
+    maxStringLength: null,
+    breakLength: Number.POSITIVE_INFINITY,
+  };
   return inspect(value, { ...unlimited, sorted: true, compact: true });
 }
 
