@@ -91,7 +91,7 @@ const raftPages: readonly Page[] = [
     sections: {
       'Opening a node': /^(openRaft|NodeOptions)$/,
       'Using a node': /^(RaftNode|RaftService|\w*(Call|Read)Options)$/,
-      'Status and metrics': /(Status|Progress|Metrics)$/,
+      'Status and metrics': /(Status|MemberProgress|Metrics)$/,
       'Backup and recovery': /library\/src\/(backup|recovery)\//,
     },
   },
