@@ -46,7 +46,7 @@ export async function publish(db: Db, build: (signal: AbortSignal) => Promise<st
 
 /** Publishes the address of a service for as long as its process runs. */
 export async function announce(db: Db, id: string, address: string): Promise<Registration> {
-  const service = await db.register(`services/${id}`, address, { ttl: 10_000 });
+  const service = await db.register(`services/${id}`, address, { ttl: 10_000, wait: true, timeout: 30_000 });
   service.on('lost', (reason) => console.warn(reason.message));
   service.on('registered', (token) => console.log(`registered again, with token ${token}`));
   return service;

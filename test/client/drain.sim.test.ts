@@ -54,6 +54,8 @@ const calls: Readonly<Record<string, (db: Db, cluster: TestCluster) => Promise<u
     }),
   lease: (db) => db.lease('k', '', { ttl }),
   register: (db) => db.register('k', '', { ttl }),
+  tryLock: (db) => db.tryLock('job', { ttl }),
+  leader: (db) => db.election('boss').leader(),
   whoami: (db) => db.whoami(),
   'put of a view': (db, cluster) => db.json('v/', { schema: slowSchema(cluster) }).put('k', 1),
   'putMany of a view': (db) => db.json('v/').putMany({ k: 1 }),
@@ -104,6 +106,38 @@ test('a drain ends waits for locks, and no lock passes to them', () =>
     await foreign.release();
     for (const name of ['theirs', 'ours', 'free'])
       expect(await other.tryLock(name, { ttl }), name).toBeDefined();
+  }));
+
+const acquisitions: Readonly<Record<string, (db: Db) => Promise<unknown>>> = {
+  lock: (db) => db.lock('job', { ttl }),
+  'lock that has timed out': (db) => db.lock('job', { ttl, timeout: 10 }),
+  tryLock: (db) => db.tryLock('job', { ttl }),
+  'tryLock that has timed out': (db) => db.tryLock('job', { ttl, timeout: 10 }),
+  campaign: (db) => db.election('boss').campaign('me', { ttl }),
+  register: (db) => db.register('service', '', { ttl }),
+  'register with wait': (db) => db.register('service', '', { ttl, wait: true }),
+};
+
+test.each(Object.entries(acquisitions))('a drain releases the late grant of a %s', (_, acquire) =>
+  withClients(async (db, other, cluster) => {
+    await db.count();
+    for (const store of cluster.stores) cluster.slow('c1', store, 500);
+    const ended = Promise.allSettled([acquire(db)]);
+    await cluster.advance(300);
+    await Promise.all([db.close({ drain: true }), ended]);
+    await cluster.advance(2_000);
+    expect(await other.keys().toArray()).toEqual([]);
+  }),
+);
+
+test('a drain releases a lock that is handed to its waiter meanwhile', () =>
+  withClients(async (db, other, cluster) => {
+    const held = await other.lock('job', { ttl });
+    const ended = expect(db.lock('job', { ttl })).rejects.toThrow(ClosedError);
+    await cluster.advance(100);
+    for (const store of cluster.stores) cluster.slow('c1', store, 500);
+    await Promise.all([db.close({ drain: true }), held.release(), ended]);
+    expect(await other.tryLock('job', { ttl })).toBeDefined();
   }));
 
 test('every write of a hundred busy callers succeeds or is not applied', () =>

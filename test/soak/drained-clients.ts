@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { setImmediate } from 'node:timers/promises';
 import { type Context, together } from './context.ts';
 
 const CLIENTS = 5;
@@ -17,8 +18,12 @@ export async function drainedClients({ db, deployment, scale }: Context): Promis
     // A lock that was not released would last for the whole TTL.
     await own.lock('turn', { ttl, timeout: ttl / 2 });
     const pending = together(CALLS * scale, () => own.json<number>('').increment('total'));
-    await Promise.all([pending, client.close({ drain: true, timeout: ttl / 2 })]);
+    const waiting = Promise.allSettled([own.lock(`late/${number}`, { ttl })]);
+    await setImmediate();
+    const attempt = own.tryLock(`attempt/${number}`, { ttl });
+    await Promise.all([pending, waiting, attempt, client.close({ drain: true, timeout: ttl / 2 })]);
   });
+  assert.equal(await shared.count({ prefix: 'flotilla/lock/' }), 0, 'a drain has left a lock');
   const view = shared.json<number>('');
   assert.equal(await view.exists('service/0'), false);
   const records = (await view.scan().toArray()).map(({ key, value }) => [key, value]);

@@ -29,4 +29,17 @@ async function registration({ db }: Context): Promise<void> {
   assert.equal((await db.get('soak/service'))?.createVersion, service.token);
 }
 
-export const lockActivities: Readonly<Record<string, Activity>> = { 'lock queue': lockQueue, registration };
+async function restartedService({ db, deployment }: Context): Promise<void> {
+  const crashed = await deployment.connect();
+  const { token } = await crashed.register('soak/restarted', 'old', { ttl: 3_000, wait: true });
+  await crashed.close();
+  await using service = await db.register('soak/restarted', 'new', { ttl: 3_000, wait: true });
+  assert(service.token > token, 'the token did not increase');
+  assert.equal((await db.get('soak/restarted'))?.text(), 'new');
+}
+
+export const lockActivities: Readonly<Record<string, Activity>> = {
+  'lock queue': lockQueue,
+  registration,
+  'restarted service': restartedService,
+};

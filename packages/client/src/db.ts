@@ -23,7 +23,8 @@ import { JsonView } from './json/view.ts';
 import { KeySpace } from './key-space.ts';
 import { DetachedLock } from './leases/detached-lock.ts';
 import { Election } from './leases/election.ts';
-import { acquire, checkLeaseOptions, type Lease, type LeaseOptions } from './leases/lease.ts';
+import { checkedTerms, type KeyLeaseOptions, leaseKey } from './leases/key-lease.ts';
+import type { Lease, LeaseOptions } from './leases/lease.ts';
 import { NamedLock } from './leases/lock.ts';
 import { Registration } from './leases/registration.ts';
 import type { IncrementBounds, UpdateOptions } from './options/update.ts';
@@ -330,17 +331,17 @@ export class Db implements AsyncDisposable {
     return traced(this.#scope, 'mirror', Mirror.open(this.#scope, options), options?.prefix);
   }
 
-  /** Creates a record that this client renews until the lease is released. Throws `ConflictError` if the key exists. */
-  async lease(key: Bytes, value: Bytes, options: LeaseOptions): Promise<Lease> {
-    checkLeaseOptions('a lease', options);
-    return traced(this.#scope, 'lease', acquire(this.#scope, key, value, options), key);
+  /** Creates a record that this client renews until the lease is released. Without `wait`, throws `ConflictError` if the key exists. */
+  async lease(key: Bytes, value: Bytes, options: KeyLeaseOptions): Promise<Lease> {
+    const terms = checkedTerms('a lease', key, value, options);
+    return traced(this.#scope, 'lease', leaseKey(this.#scope, terms, options), key);
   }
 
   /**
    * Like `lease`, but acquires the lease again after each loss, with a new token. For announcing that a service is up,
    * not for mutual exclusion.
    */
-  register(key: Bytes, value: Bytes, options: LeaseOptions): Promise<Registration> {
+  register(key: Bytes, value: Bytes, options: KeyLeaseOptions): Promise<Registration> {
     return traced(this.#scope, 'register', Registration.open(this.#scope, key, value, options), key);
   }
 

@@ -135,6 +135,7 @@ export type {
 export type { JsonView } from './json/view.ts';
 export type { JsonEvent, JsonWatch, JsonWatchOptions } from './json/watch.ts';
 export type { Election, Leader } from './leases/election.ts';
+export type { KeyLeaseOptions } from './leases/key-lease.ts';
 export type { Lease, LeaseOptions } from './leases/lease.ts';
 export { isLockKey } from './leases/lock-key.ts';
 export type { Registration, RegistrationEvents } from './leases/registration.ts';

@@ -160,6 +160,22 @@ test('a registration waits while another record has its key, and stops with its 
     expect(await closed).toMatchObject({ code: 'FLOTILLA_CLOSED' });
   }));
 
+test.each(['lease', 'register'] as const)(
+  '%s with wait succeeds a crashed holder, but not a running one',
+  (call) =>
+    withTwo(async (first, second, cluster) => {
+      const old = await first[call]('node/1', 'first', { ttl });
+      await expect(second[call]('node/1', 'second', { ttl })).rejects.toThrow('pass wait: true');
+      const restart = () => second[call]('node/1', 'second', { ttl, wait: true, timeout: 2 * ttl });
+      await expect(restart()).rejects.toMatchObject({ name: 'DeadlineError', outcome: 'not-applied' });
+      expect(old.signal.aborted).toBe(false);
+      await first.close();
+      expect((await restart()).token).toBeGreaterThan(old.token);
+      await cluster.advance(2 * ttl);
+      expect((await second.get('node/1'))?.text()).toBe('second');
+    }),
+);
+
 test('an observer sees each leader once, in order', () =>
   withTwo(async (first, second, cluster) => {
     const seen: unknown[] = [];

@@ -1,4 +1,5 @@
 import { FlotillaError } from '@flotilla/base';
+import { admitted } from '../calls/pending.ts';
 import type { Scope } from '../calls/scope.ts';
 import type { Bytes } from '../values.ts';
 import { KeyChanges } from './key-changes.ts';
@@ -25,7 +26,7 @@ export class Election {
 
   /** Returns the current leader. */
   leader(): Promise<Leader> {
-    return this.#read(undefined);
+    return admitted(this.#scope.core, () => this.#read(undefined));
   }
 
   /** Yields the current leader, and again whenever it differs. A leader that lasts only briefly may be skipped. */

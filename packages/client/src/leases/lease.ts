@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
 import { NO_WAITER, Op, withWaiter } from '@flotilla/wire';
-import { admitted, tracked } from '../calls/pending.ts';
+import { tracked } from '../calls/pending.ts';
 import type { Scope } from '../calls/scope.ts';
 import { get, write } from '../calls/single-key.ts';
 import { type FailureCode, failure, hasLockQueues } from '../core/index.ts';
@@ -13,7 +13,7 @@ import {
   LeaseLostError,
   SessionExpiredError,
 } from '../errors.ts';
-import { checkOptions } from '../options/check.ts';
+import { checkOptions, type OptionRules } from '../options/check.ts';
 import { leaseRules } from '../options/rules.ts';
 import { type CallOptions, checkSignal, watchSignal } from '../promise-operations.ts';
 import { rejection } from '../rejection.ts';
@@ -50,8 +50,12 @@ const RENEW_AT = 1 / 3;
 export const LOST_AT = 0.8;
 const RETRY_MS = 100;
 
-export function checkLeaseOptions(call: string, options: LeaseOptions): void {
-  checkOptions(call, options, leaseRules);
+export function checkLeaseOptions(
+  call: string,
+  options: LeaseOptions,
+  rules: OptionRules = leaseRules,
+): void {
+  checkOptions(call, options, rules);
   if (wholeNumber(options.ttl, 'ttl', TTL_MIN_MS) > TIMER_MS_MAX)
     throw new InvalidArgumentError('the ttl of a lease must be less than 24 days');
 }
@@ -214,7 +218,7 @@ export function termsOf(key: Bytes, value: Bytes, ttl: number): Terms {
 
 /**
  * Throws `ConflictError` if the key exists, and with `Op.acquire` also if anyone waits for it. The options must have been
- * checked.
+ * checked, and the call admitted.
  */
 export async function acquire(
   scope: Scope,
@@ -230,10 +234,11 @@ export async function acquire(
   // The write outlasts the caller's limits, so that a late grant can be released.
   const options = { ttl, ifAbsent: true, timeout: Math.max(timeout ?? 0, core.settings.timeoutMs) };
   const operand = op === Op.put ? terms.value : withWaiter(NO_WAITER, terms.value);
-  const granting = admitted(core, async () => {
-    const { version } = await write(scope, op, terms.key, operand, options);
-    return new HeldLease(scope, terms, version, sentAtMs);
-  });
+  const written = write(scope, op, terms.key, operand, options);
+  const granting = tracked(
+    core,
+    written.then(({ version }) => new HeldLease(scope, terms, version, sentAtMs)),
+  );
   const lease = await awaitGrant(scope, granting, timeout === options.timeout ? undefined : timeout, signal);
   return usable(lease, terms);
 }

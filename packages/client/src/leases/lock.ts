@@ -1,5 +1,6 @@
 import { concatBytes, EMPTY_BYTES, utf8Encode } from '@flotilla/base';
 import { Op } from '@flotilla/wire';
+import { admitted } from '../calls/pending.ts';
 import type { Scope } from '../calls/scope.ts';
 import { get } from '../calls/single-key.ts';
 import { ConflictError, PermissionDeniedError } from '../errors.ts';
@@ -37,8 +38,10 @@ export class NamedLock {
     checkLeaseOptions('a lock', options);
     const { ttl: _, ...limits } = options;
     try {
-      const op = (await hasQueues(this.#scope, this.key, limits)) ? Op.acquire : Op.put;
-      return await acquire(this.#scope, this.key, value, options, op);
+      return await admitted(this.#scope.core, async () => {
+        const op = (await hasQueues(this.#scope, this.key, limits)) ? Op.acquire : Op.put;
+        return await acquire(this.#scope, this.key, value, options, op);
+      });
     } catch (error) {
       if (error instanceof ConflictError) return undefined;
       throw this.#explain(error, 'read and write');

@@ -44,7 +44,12 @@ export async function waitInQueue(
         );
       };
       const limit = timers.set(WITHDRAW_MS, () => end(false));
-      waiter.withdraw(end);
+      // A drain waits for the withdrawal even after the caller has stopped waiting.
+      core.work.begin();
+      waiter.withdraw((isComplete) => {
+        end(isComplete);
+        core.work.end();
+      });
     };
     const waiter = new LockWaiter(core, stored, {
       onQueued: () => {

@@ -2,7 +2,8 @@ import type { Scope } from '../calls/scope.ts';
 import type { Check } from '../transactions/types.ts';
 import type { Bytes } from '../values.ts';
 import { Emitter } from '../watch/emitter.ts';
-import { acquire, checkLeaseOptions, type Lease, type LeaseOptions, type Terms, termsOf } from './lease.ts';
+import { checkedTerms, type KeyLeaseOptions, leaseKey } from './key-lease.ts';
+import type { Lease, Terms } from './lease.ts';
 import { waitForLease } from './wait.ts';
 
 /** The events of a registration, with the argument of each. */
@@ -33,10 +34,9 @@ export class Registration extends Emitter<RegistrationEvents> implements Lease {
   #lease: Lease;
 
   /** @internal */
-  static async open(scope: Scope, key: Bytes, value: Bytes, options: LeaseOptions): Promise<Registration> {
-    checkLeaseOptions('a registration', options);
-    const terms = termsOf(key, value, options.ttl);
-    return new Registration(scope, terms, await acquire(scope, terms.key, terms.value, options));
+  static async open(scope: Scope, key: Bytes, value: Bytes, options: KeyLeaseOptions): Promise<Registration> {
+    const terms = checkedTerms('a registration', key, value, options);
+    return new Registration(scope, terms, await leaseKey(scope, terms, options));
   }
 
   private constructor(scope: Scope, terms: Terms, lease: Lease) {

@@ -45,7 +45,7 @@ export async function waitForLease(
           return await admitted(core, () => waitInQueue(scope, terms, Math.max(1, timeLeft()), signal));
         // A waiter reads first, because a failed write costs a log entry.
         const isFree = changes === undefined || (await get(scope, key, limits())) === undefined;
-        if (isFree) return await acquire(scope, key, terms.value, { ...limits(), ttl });
+        if (isFree) return await admitted(core, () => acquire(scope, key, terms.value, { ...limits(), ttl }));
         failure = undefined;
       } catch (error) {
         if (

@@ -146,6 +146,12 @@ export const leaseRules: OptionRules = {
   suggest: () => 'use, for example, { ttl: 10_000 }',
 };
 
+export const keyLeaseRules: OptionRules = {
+  ...leaseRules,
+  names: [...leaseRules.names, 'wait'],
+  booleans: ['wait'],
+};
+
 const prefixAdvice = { 'select keys with "prefix"': 'from to start end range keys match pattern filter' };
 
 export const watchRules: OptionRules = {
