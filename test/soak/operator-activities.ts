@@ -17,6 +17,7 @@ import { readErrors } from './read-errors.ts';
 import { restorePoints } from './restore-points.ts';
 import { restoredPrefix } from './restored-prefix.ts';
 import { rotatedAuthority } from './rotated-authority.ts';
+import { rotatedToken } from './rotated-token.ts';
 import { scalerAndSlowFollower } from './scaled-cluster.ts';
 import { supervisedStores } from './supervised-stores.ts';
 import { throttledBackup } from './throttled-backup.ts';
@@ -188,4 +189,5 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   'lasting findings': lastingFindings,
   'several processes': supervisedStores,
   'CA rotation': rotatedAuthority,
+  'token rotation': rotatedToken,
 };

@@ -127,6 +127,14 @@ async function slowLog({ deployment, db }: Context, signal: AbortSignal): Promis
       assert.deepEqual(new Set(counts.map(({ value }) => Number(value))), new Set([round]));
       await sleep(100, undefined, { signal });
     }
+    // This client asks the slow follower first.
+    await using reader = await deployment.clientModule.connect(deployment.addressOf('s1'));
+    const counts = await Promise.all(keys.map(async (key) => (await db.increment(key)).text));
+    const records = await reader.getMany(keys, { read: 'follower' });
+    assert.deepEqual(
+      records.map((record) => record?.text()),
+      counts,
+    );
   } finally {
     rmSync(flag);
   }

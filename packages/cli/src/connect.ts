@@ -1,5 +1,6 @@
 import type { ConnectOptions, Db } from '@flotilla/client';
 import { readTextFile } from '@flotilla/server/texts';
+import { rereading } from './auth/current-file.ts';
 import { readTokens } from './auth/token-files.ts';
 import { CommandFailure } from './failure.ts';
 import type { Access } from './globals.ts';
@@ -14,10 +15,16 @@ export function checkPostQuantum({ tlsCa, tlsPostQuantum }: Access): void {
 function readCredentials(access: Access): Partial<ConnectOptions> {
   checkPostQuantum(access);
   const { tlsCa, tlsCert, tlsKey, tlsPostQuantum: postQuantum, tokenFile } = access;
-  const cert = tlsCert === undefined ? {} : { cert: readTextFile(tlsCert) };
-  const key = tlsKey === undefined ? {} : { key: readTextFile(tlsKey) };
-  const tls = tlsCa === undefined ? {} : { tls: { ca: readTextFile(tlsCa), ...cert, ...key, postQuantum } };
-  return tokenFile === undefined ? tls : { ...tls, token: readTokens(tokenFile)[0] as string };
+  const [cert, key, ca] = [tlsCert, tlsKey, tlsCa].map((path) =>
+    path === undefined ? undefined : rereading(path, readTextFile),
+  );
+  const tokens = tokenFile === undefined ? undefined : rereading(tokenFile, readTokens);
+  return {
+    ...(ca && {
+      tls: () => ({ ca: ca(), ...(cert && { cert: cert() }), ...(key && { key: key() }), postQuantum }),
+    }),
+    ...(tokens && { token: () => tokens()[0] as string }),
+  };
 }
 
 /** Connects to a cluster. Omit `access` for a loopback cluster without authentication. */

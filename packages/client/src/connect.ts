@@ -9,6 +9,7 @@ import {
   WsNetwork,
 } from '@flotilla/transport';
 import { ClientCore, type ClientOptions, type ClientPorts, settingsOf } from './core/index.ts';
+import { Credentials } from './credentials.ts';
 import { Db } from './db.ts';
 import { portsOfClients, warnOfForeignEndpoint } from './endpoints.ts';
 import { errorOf, InvalidArgumentError } from './errors.ts';
@@ -43,9 +44,9 @@ export interface ConnectOptions extends Omit<ClientOptions, 'endpoints'> {
    * it for one of the two.
    */
   readonly timeout?: number;
-  /** Enables TLS. A function is called for each new connection, which allows certificate rotation. */
+  /** Enables TLS. A function is called for each new connection and after a denial, which allows rotation. */
   readonly tls?: TlsOptions | (() => TlsOptions);
-  /** The authentication token. A function is called for each new connection. */
+  /** The authentication token. A function is called for each new connection and after a denial, which allows rotation. */
   readonly token?: string | (() => string);
 }
 
@@ -89,13 +90,14 @@ export async function connect(target: string | ConnectOptions): Promise<Db> {
     timeout === undefined
       ? {}
       : { timeoutMs: options.timeoutMs ?? timeout, connectTimeoutMs: options.connectTimeoutMs ?? timeout };
-  const network = new WsNetwork({
-    ...(tls === undefined ? {} : { identity: identityProvider(tls) }),
-    ...(token === undefined ? {} : { token: tokenProvider(token) }),
-  });
+  const credentials = new Credentials(
+    tls === undefined ? undefined : identityProvider(tls),
+    token === undefined ? undefined : tokenProvider(token),
+  );
   const endpoints = parseEndpoints(options.endpoints);
   const ports: ClientPorts = {
-    network,
+    network: new WsNetwork(credentials.providers),
+    credentials,
     timers: new NodeTimers(),
     clock: new NodeClock(),
     random: new NodeRandom(),

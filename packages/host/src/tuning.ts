@@ -47,6 +47,8 @@ export interface HostTuning {
   readonly stateStuckMs: number;
   /** Retry interval of an unconfirmed ReadIndex round. */
   readonly readRetryMs: number;
+  /** How long a read may wait at a replica that does not lead. Undefined if no other replica could serve it. */
+  readonly readWaitMsMax?: number | undefined;
 
   readonly commitBytesMax: number;
   readonly commitWritesMax: number;
@@ -132,6 +134,7 @@ export const hostTuning: HostTuning = {
   stateSlowMs: 20_000,
   stateStuckMs: 180_000,
   readRetryMs: 250,
+  readWaitMsMax: 1_000,
   commitBytesMax: 4_194_304,
   commitWritesMax: 2_000,
   applyBytesPerTurn: 262_144,

@@ -2,6 +2,8 @@ import { createSecureContext } from 'node:tls';
 import type { ConnectOptions } from '@flotilla/client';
 import { checkHandshake, NodeClock, NodeTimers, SecretWatcher, TlsIdentity } from '@flotilla/server/endpoint';
 import { parseTokens } from '@flotilla/server/texts';
+import { rereading } from '../auth/current-file.ts';
+import { readTokens } from '../auth/token-files.ts';
 import { checkPostQuantum } from '../connect.ts';
 import { type Access, parseOption } from '../globals.ts';
 
@@ -78,6 +80,8 @@ export class GatewaySecrets implements Disposable {
 
   #token(path: string): () => string {
     const files = this.#watcher.watch({ paths: [path], make: ([text = '']) => parseTokens(text) });
-    return () => files.value[0] as string;
+    // The watcher reports changes and invalid files, but the old token may be revoked before its next check.
+    const tokens = rereading(path, readTokens, files.value);
+    return () => tokens()[0] as string;
   }
 }

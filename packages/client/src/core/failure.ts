@@ -75,6 +75,7 @@ type RetryReasonName =
   | 'crowded'
   | 'throttled'
   | 'lost'
+  | 'credentials'
   | 'unknown'
   | 'noSession'
   | 'badSession'
@@ -107,6 +108,10 @@ export const retryReasons: { readonly [name in RetryReasonName]: RetryReason } =
     text: 'writes to the shard are throttled, so that a move or a starved transaction can finish: reduce the load, or increase the timeout',
   },
   lost: { kind: 'lost', text: 'the connection was lost before the response arrived' },
+  credentials: {
+    kind: 'session',
+    text: 'the call was denied, and no connection with the new credentials is open yet',
+  },
   unknown: { kind: 'lost', text: 'leadership was lost before the outcome of the write was known' },
   noSession: { kind: 'session', text: 'no store issued a session for writes' },
   badSession: {

@@ -3,6 +3,14 @@ import type { Clock, ControlCodec, Failpoints, Hasher, Network, Random, Timers }
 import { isRegionName, limits, REGION_NAME_RULE } from '@flotilla/wire';
 import type { ClientEvent } from './client-event.ts';
 
+/** Tells the core when the network would present another token or certificate. */
+export interface CredentialSource {
+  /** Increases when a dial or `refresh` finds that the credentials have changed. */
+  readonly version: number;
+  /** Asks the application for its current credentials. */
+  refresh(): void;
+}
+
 /**
  * The core's external dependencies.
  *
@@ -15,6 +23,7 @@ export interface ClientPorts {
   readonly random: Random;
   readonly hasher: Hasher;
   readonly coldCodec: ControlCodec;
+  readonly credentials?: CredentialSource | undefined;
   /** Called synchronously; must not re-enter the core. */
   readonly observe?: (event: ClientEvent) => void;
   /** Called once for each endpoint that belongs to another cluster than the client's `clusterId`. */
@@ -115,6 +124,12 @@ export const tuning = {
   /** Delay before the next parallel dial of a single endpoint; long enough to spare a busy store. */
   singleEndpointRedial: 1_000,
   handshake: 3_000,
+  /** How often a connection looks for new credentials after ordinary denials, and tries refused ones again. */
+  credentialsCheck: 1_000,
+  /** Backoff of a denied request while its connection is replaced. */
+  deniedRetry: 25,
+  /** How long a connection with new credentials waits for the replies on its predecessor. */
+  switchWait: 1_000,
   /** How often a relayed link tries the store's own address again. */
   directRetry: 10_000,
   /** Silence before a ping, and before closing, while requests are in flight. */
@@ -133,12 +148,16 @@ export const tuning = {
   replyWait: 50,
   /** A slower handshake is taken for a stall and not for distance. */
   roundTripMax: 300,
-  /** How long reads avoid a near replica after it failed to serve one. */
+  /** Reads avoid a replica for at least this long after it failed to serve one. */
   avoidReplica: 500,
+  /** How long a read waits for one replica to fetch a cold value, if others can serve it too. */
+  coldWait: 1_000,
   /** Round trips are compared in steps of this size, so that the replicas of one site share the reads. */
   distanceStep: 10,
   backoffMin: 25,
   backoffMax: 2_000,
+  /** The longest delay that the client advises after it has refused a call. */
+  advisedDelayMax: 5_000,
   conflictMin: 2,
   conflictMax: 64,
   /** Maximum backoff while a group has no leader. */

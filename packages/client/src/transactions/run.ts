@@ -3,6 +3,7 @@ import { admitted } from '../calls/pending.ts';
 import type { Scope } from '../calls/scope.ts';
 import { TimeLimit } from '../calls/time-limit.ts';
 import { type Conflict, Contender, type Footprint, newPriority } from '../core/index.ts';
+import { advisedDelayMs } from '../core/retry/backoff.ts';
 import { InvalidArgumentError, OverloadedError } from '../errors.ts';
 import { checkOptions, typeName } from '../options/check.ts';
 import { applyOnceRules, transactionRules } from '../options/rules.ts';
@@ -94,7 +95,7 @@ const ROUND_TRIPS = 3;
 
 /** Rejects in the next turn, so that a caller that tries again at once cannot block the event loop. */
 async function refuse({ core }: Scope): Promise<never> {
-  const retryAfterMs = Math.ceil(core.backlogMs);
+  const retryAfterMs = advisedDelayMs(core.backlogMs);
   await new Promise<void>((resolve) => core.ports.timers.soon(resolve));
   throw new OverloadedError(
     `the transaction would not finish in time behind this client's earlier calls: reduce the load, or retry in ${retryAfterMs} ms`,

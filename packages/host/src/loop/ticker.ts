@@ -80,7 +80,7 @@ export class Ticker {
   }
 
   #tickReplica(replica: Replica, now: number): void {
-    const { quiescence, runner, scheduler, reads, applier } = this.#deps;
+    const { quiescence, runner, scheduler, reads } = this.#deps;
     if (replica.isLeader) {
       replica.trail.tick();
       replica.retention.releaseReadReplicas(replica);
@@ -92,8 +92,6 @@ export class Ticker {
       for (let left = this.#raftTicks(); left > 0; left--) runner.guard(replica, () => replica.raft.tick());
       scheduler.markDirty(replica);
     }
-    // Another replica can answer sooner. This includes the reads that this one accepted as leader.
-    if (!replica.isLeader && applier.isBehind(replica)) reads.drop(replica);
     reads.tick(replica, now);
   }
 

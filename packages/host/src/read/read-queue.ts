@@ -7,6 +7,7 @@ interface Round {
   readonly key: string;
   readonly context: Uint8Array;
   readonly batches: ReadBatch[];
+  readonly openedAt: number;
   index: number | undefined;
   requestedAt: number;
   /** The request timed out. */
@@ -32,6 +33,9 @@ export class ReadQueue {
   /** Confirmed and applied, but not served because the turn ran out of time. */
   readonly #ready: ReadBatch[] = [];
   #counter = 0;
+  /** An index that any new read would wait for, and since when it is known to be committed. */
+  #committedIndex = 0;
+  #committedAt = 0;
 
   constructor(raftId: RaftId, random: Random) {
     this.#raftId = raftId;
@@ -91,6 +95,7 @@ export class ReadQueue {
       key: keyOf(context),
       context,
       batches: [...batches],
+      openedAt: now,
       index: undefined,
       requestedAt: now,
       isLate: false,
@@ -173,6 +178,24 @@ export class ReadQueue {
         if ((list[at] as ReadBatch).expired(now)) list.splice(at, 1);
       }
     }
+  }
+
+  /** Samples the commit index, unless the last sample is still not applied. */
+  noteProgress(commitIndex: number, appliedIndex: number, now: number): void {
+    if (this.#committedIndex > appliedIndex) return;
+    this.#committedIndex = commitIndex;
+    this.#committedAt = now;
+  }
+
+  /**
+   * Refuses all reads if one that arrived before this time would still be waiting. The oldest round stays, without its
+   * reads, so that later reads are refused without a wait until the replica has caught up with it.
+   */
+  refuseIfOverdue(arrivedBefore: number): void {
+    const [oldest] = this.#rounds;
+    if (Math.min(this.#committedAt, oldest?.openedAt ?? arrivedBefore) >= arrivedBefore) return;
+    this.refuseAll({ kind: 'not-leader' });
+    if (oldest !== undefined) this.#rounds.push({ ...oldest, batches: [] });
   }
 
   refuseAll(refusal: Refusal): void {

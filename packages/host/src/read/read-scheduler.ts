@@ -67,15 +67,19 @@ export class ReadScheduler {
     return asked ? replicas : [];
   }
 
-  /** Drops expired reads, and retries read index requests that may have been lost. */
+  /** Drops expired and overdue reads, and retries read index requests that may have been lost. */
   tick(replica: Replica, now: number): void {
     const { reads } = replica;
+    reads.noteProgress(replica.raft.commitIndex, replica.applied.index, now);
     if (reads.isIdle) return;
     if (replica.membership.isReadReplica(replica.raftId) && replica.stalenessMs(now) > LEARNER_LAG_MS_MAX) {
       this.drop(replica);
       return;
     }
     reads.dropExpired(now);
+    // Whatever delays a follower, the leader can answer instead. This includes the reads that it accepted as leader.
+    const { readWaitMsMax } = this.#tuning;
+    if (!replica.isLeader && readWaitMsMax !== undefined) reads.refuseIfOverdue(now - readWaitMsMax);
     reads.retry(this.#failpoints.take('read-asked-again') ? now : now - this.#tuning.readRetryMs);
     this.#waiting.set(replica, reads.olderCount);
   }

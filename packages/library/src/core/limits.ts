@@ -23,6 +23,8 @@ export const libraryTuning: Partial<HostTuning> = {
   learnersStartFromSnapshot: true,
   // A follower answers its callers from its own apply, so it must learn of each commit at once.
   noticeMs: 0,
+  // A query runs on the caller's own node, however far behind that is.
+  readWaitMsMax: undefined,
   // Only many idle groups are worth quiescing.
   quiesceMs: Number.POSITIVE_INFINITY,
   // A stall of the application is indistinguishable from a stuck commit.

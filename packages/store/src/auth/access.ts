@@ -1,4 +1,5 @@
 import type { Credential, LogFields } from '@flotilla/ports';
+import { USER_CREDENTIAL } from '@flotilla/wire/internal/denials';
 import type { AuditLog } from './audit-log.ts';
 import type { CountDeleted, RangeCommand } from './range-delete-audit.ts';
 import { Level, type Rights, type RightsTable } from './rights.ts';
@@ -16,7 +17,7 @@ const needTexts: { readonly [N in Need]: string } = {
   read: 'read permission for all its keys',
   write: 'write permission for all its keys',
   session: 'a session of the same user',
-  user: 'the token or certificate of a user',
+  user: USER_CREDENTIAL,
   monitor: 'the monitor or admin role',
   admin: 'the admin role',
 };

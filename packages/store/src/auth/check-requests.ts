@@ -4,6 +4,7 @@ import {
   FrameKind,
   isKeyRead,
   type Poll,
+  protocolSupports,
   type Read,
   writeBatchDenied,
   writeBatchWait,
@@ -37,6 +38,18 @@ export function checkFrame(connection: ClientConnection, kind: number, body: Uin
 
 function frameName(kind: number): string {
   return Object.entries(FrameKind).find(([, each]) => each === kind)?.[0] ?? `frame ${kind}`;
+}
+
+/**
+ * Checks a batch that this store will redirect. The next store would refuse the connection of a revoked client, which
+ * would then wait until its timeout.
+ */
+export function checkRedirect(connection: ClientConnection, request: number, action: string): boolean {
+  const { access, protocol, replies } = connection;
+  if (access.has('user') || !protocolSupports(protocol, 'accessControl')) return true;
+  writeBatchDenied(replies, request, access.deny(action, 'user'));
+  connection.replied();
+  return false;
 }
 
 export function checkRead({ access, protocol }: Caller, read: Read, out: Writer): boolean {

@@ -1,6 +1,7 @@
 import { Reader, usableMs, type Writer } from '@flotilla/base';
-import type { ReadBatch, Refusal, Replica } from '@flotilla/host';
+import { hostTuning, type ReadBatch, type Refusal, type Replica } from '@flotilla/host';
 import { prepareBatch } from '@flotilla/kv';
+import type { TimerId } from '@flotilla/ports';
 import {
   BatchStatus,
   entryCount,
@@ -19,6 +20,7 @@ import type { Account } from '../admission/accounts.ts';
 import type { Admission } from '../admission/admission.ts';
 import { COMMAND_WEIGHT, type Rejection } from '../admission/request.ts';
 import { AuditedDeletes } from '../auth/audited-deletes.ts';
+import { checkRedirect } from '../auth/check-requests.ts';
 import { checkWrites } from '../auth/check-writes.ts';
 import type { WaitingReads } from '../expiry/waiting-reads.ts';
 import type { WriteThrottle } from '../moves/throttle/write-throttle.ts';
@@ -163,7 +165,7 @@ export class RpcService implements BatchOwner {
       return;
     }
     if (!replica.isLeader) {
-      this.#redirect(replica, request, connection);
+      if (checkRedirect(connection, request, 'write')) this.#redirect(replica, request, connection);
       return;
     }
     const { admission } = this;
@@ -293,6 +295,7 @@ export class RpcService implements BatchOwner {
       return;
     }
     const isServedHere = replica.isLeader || head.level !== ReadLevel.linearizable;
+    if (!isServedHere && !checkRedirect(connection, head.request, 'read')) return;
     const account = this.admission.accounts.open(connection);
     const limiter = isServedHere ? account.user.limiter : undefined;
     const overRate = isServedHere
@@ -318,13 +321,26 @@ export class RpcService implements BatchOwner {
   }
 
   #prefetch(replica: DataReplica, work: ClientReadBatch, head: ReadHead, reads: Reader): void {
+    const { host, clients, timers } = this.#options;
+    let limit: TimerId | undefined;
+    let isOverdue = false;
     const loaded = (): void => {
-      if (this.#options.host.replica(head.gid) === replica) this.#serve(replica, work, head);
+      if (isOverdue) return;
+      if (limit !== undefined) timers.clear(limit);
+      if (host.replica(head.gid) === replica) this.#serve(replica, work, head);
       else work.refused({ kind: 'not-leader' });
-      this.#options.clients.flush();
+      clients.flush();
     };
-    if (!replica.machine.prefetcher.reads(reads.bytes, reads.at, head.count, loaded))
+    const { readWaitMsMax } = hostTuning;
+    if (!replica.machine.prefetcher.reads(reads.bytes, reads.at, head.count, loaded)) {
       this.#serve(replica, work, head);
+    } else if (!replica.isLeader && readWaitMsMax !== undefined) {
+      limit = timers.set(readWaitMsMax, () => {
+        isOverdue = true;
+        work.postpone(0, `this replica has waited for its disk for ${readWaitMsMax} ms`);
+        clients.flush();
+      });
+    }
   }
 
   #serve(replica: Replica, work: ClientReadBatch, head: ReadHead): void {

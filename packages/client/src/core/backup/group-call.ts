@@ -160,7 +160,8 @@ class GroupCall<T> extends UnbatchedCall {
         this.#retry(this.#storeId, reply.why, reply.retryAfterMs);
         return;
       case BatchStatus.denied:
-        this.end({ failure: failure('denied', reply.why) });
+        if (this.retryDenied(reply.why, () => this.#attempt())) this.#problem = reply.why;
+        else this.end({ failure: failure('denied', reply.why) });
         return;
       case BatchStatus.notNow:
         if (reply.retryAfterMs === LOST_VALUE_DELAY_MS) this.end({ failure: coldValueLost(reply.why) });

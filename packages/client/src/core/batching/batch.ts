@@ -59,8 +59,10 @@ export class Batch implements Pending {
   readonly bytes: number;
   /** Cleared once every operation has its result. */
   list: readonly Operation[];
-  /** The responding replica has not applied a move yet. */
+  /** The responding replica lacks a shard or a cold value that another may have. */
   isBehind = false;
+  /** The longest backoff of the operations that wait for that. */
+  backoffMs = 0;
   /** The operations that the store had no time or space for. */
   deferred = 0;
   /** The entry format of a batch of writes. */

@@ -1,6 +1,7 @@
 import { isTooLate } from '@flotilla/base';
 import { failure } from '../failure.ts';
 import { type Operation, outcomeOf, Phase } from '../operations/operation.ts';
+import { advisedDelayMs } from '../retry/backoff.ts';
 import type { Group, Lane } from '../routing/group.ts';
 import type { Batch } from './batch.ts';
 import type { DispatchContext } from './dispatch-context.ts';
@@ -96,7 +97,7 @@ export function shedLoad(dispatcher: DispatchContext, lane: Lane, nowMs: number)
   if (trims) lane.nextTrimAtMs = nowMs + TRIM_EVERY_MS;
   while (takeIfLate(fresh.peek(), 0) || (trims && takeIfLate(fresh.last, drain.waitMs(lane))));
   const why = `group ${lane.group.gid} needs about ${neededMs} ms for this client's earlier calls, which is too long for the timeout`;
-  for (const operation of late) failOverloaded(dispatcher, operation, why, Math.ceil(neededMs / 2));
+  for (const operation of late) failOverloaded(dispatcher, operation, why, advisedDelayMs(neededMs / 2));
 }
 
 /** Keeps long scans, whose pages go first, from starving new ones. */

@@ -94,7 +94,9 @@ export class ReplyHandler implements BatchOwner {
         return;
       case Status.denied:
         operation.phase = Phase.waiting;
-        dispatcher.fail(operation, 'denied', result.why);
+        if (batch.link.retriesDenial(result.why))
+          dispatcher.pause(operation, tuning.deniedRetry, retryReasons.credentials);
+        else dispatcher.fail(operation, 'denied', result.why);
         return;
       default:
         operation.result = result;
@@ -114,7 +116,7 @@ export class ReplyHandler implements BatchOwner {
     // The refusal of a later batch can arrive first.
     if (now >= lane.pausedUntilMs || lane.retryReason?.kind !== 'overload') lane.retryReason = undefined;
     if (lane.needsLeader) lane.group.confirmLeader(link.storeId);
-    else if (batch.isBehind) lane.skip(link.storeId, now);
+    else if (batch.isBehind) lane.skip(link.storeId, now, batch.backoffMs);
   }
 
   onRefusal(batch: Batch, reply: Exclude<BatchReply, { status: typeof BatchStatus.results }>): void {
@@ -231,7 +233,8 @@ export class ReplyHandler implements BatchOwner {
         this.#locked(operation, retryAfterMs);
         return;
       case 'fetching':
-        // Retry on the same store, because only that store will have the value.
+        // Retry on the same store at first, because only that store will have the value.
+        batch.isBehind ||= this.#noteWait(operation) >= tuning.coldWait;
         this.#cold(batch, operation, retryAfterMs);
         return;
       case 'recalling':
@@ -243,12 +246,18 @@ export class ReplyHandler implements BatchOwner {
         batch.isBehind = true;
         const elapsedMs = this.#noteWait(operation);
         const seekMs = elapsedMs < tuning.arrival ? 0 : seekDelayMs(dispatcher.ports.random, elapsedMs);
-        dispatcher.pause(operation, Math.max(retryAfterMs, seekMs), retryReasons.notReady);
+        this.#awaitReplica(batch, operation, Math.max(retryAfterMs, seekMs), retryReasons.notReady);
         return;
       }
       default:
         reason satisfies never;
     }
+  }
+
+  /** Delays an operation for which the replica lacks a shard or a value. */
+  #awaitReplica(batch: Batch, operation: Operation, delayMs: number, retryReason: RetryReason): void {
+    batch.backoffMs = Math.max(batch.backoffMs, delayMs);
+    this.#dispatcher.pause(operation, delayMs, retryReason);
   }
 
   /** Returns the time since the operation first waited for a shard or a cold value. */
@@ -292,7 +301,7 @@ export class ReplyHandler implements BatchOwner {
       }
     }
     const delayMs = coldDelayMs(dispatcher.ports.random, retryAfterMs, elapsedMs);
-    dispatcher.pause(operation, delayMs, retryReasons.cold);
+    this.#awaitReplica(batch, operation, delayMs, retryReasons.cold);
   }
 
   /**
@@ -328,7 +337,7 @@ export class ReplyHandler implements BatchOwner {
     }
     batch.isBehind = true;
     dispatcher.needConfig();
-    dispatcher.pause(operation, tuning.staleRoute + this.#jitter(operation), retryReasons.moved);
+    this.#awaitReplica(batch, operation, tuning.staleRoute + this.#jitter(operation), retryReasons.moved);
   }
 
   /**
@@ -383,7 +392,7 @@ export class ReplyHandler implements BatchOwner {
     lane.drain.reset();
     const now = this.#now();
     if (!lane.needsLeader) {
-      lane.skip(link.storeId, now);
+      lane.skip(link.storeId, now, now - batch.sentAtMs);
       lane.misses++;
       const searchMs = lane.search.miss(now);
       if (lane.misses < lane.group.readers.length) return;
@@ -430,6 +439,7 @@ export class ReplyHandler implements BatchOwner {
     }
     batch.lane.overloads++;
     const delay = Math.max(retryAfterMs, this.#jitterOf(batch.lane.overloads - 1));
+    batch.lane.skip(batch.link.storeId, now, delay);
     dispatcher.pauseLane(batch.lane, delay, retryReason);
     this.#retry(batch.list, retryReason);
   }
@@ -438,7 +448,8 @@ export class ReplyHandler implements BatchOwner {
     const { lane } = batch;
     const retryReason = overload(why);
     lane.misses++;
-    lane.skip(batch.link.storeId, this.#now());
+    const now = this.#now();
+    lane.skip(batch.link.storeId, now, now - batch.sentAtMs);
     if (lane.needsLeader || lane.misses >= lane.group.readers.length) {
       const delay = Math.max(retryAfterMs, this.#jitterOf(Math.min(6, lane.misses)));
       this.#dispatcher.pauseLane(lane, delay, retryReason);

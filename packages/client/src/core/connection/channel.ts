@@ -1,4 +1,4 @@
-import { DecodeError, utf8Encode, Writer } from '@flotilla/base';
+import { DecodeError, u32At, utf8Encode, Writer } from '@flotilla/base';
 import type { Socket, SocketHandler, TimerId } from '@flotilla/ports';
 import {
   beginFrame,
@@ -11,6 +11,8 @@ import {
   Role,
   readClientWelcome,
   readRefusal,
+  SESSION_BYTES,
+  SESSION_USER_AT,
   sealFrame,
   writeHello,
 } from '@flotilla/wire';
@@ -40,6 +42,10 @@ export class Channel implements SocketHandler {
   readonly address: string;
   /** The store to which the one at `address` should relay the connection, or empty. */
   readonly relayTo: string;
+  /** The version of the credentials that the connection has presented. */
+  readonly credentialsVersion: number;
+  /** The user that the store has identified; undefined if it has issued no session. */
+  userId: number | undefined;
   /** Taken before the hello is sent, so no session of this channel is older. */
   helloMs = 0;
   heardMs = 0;
@@ -62,6 +68,7 @@ export class Channel implements SocketHandler {
       this.#fail('unreachable', `the handshake timed out after ${tuning.handshake} ms`);
     });
     this.#socket = ports.network.dial(address, '/client', this);
+    this.credentialsVersion = ports.credentials?.version ?? 0;
   }
 
   get isOpen(): boolean {
@@ -168,6 +175,7 @@ export class Channel implements SocketHandler {
     }
     this.#ports.timers.clear(this.#handshake);
     this.#state = 'open';
+    if (welcome.session.length === SESSION_BYTES) this.userId = u32At(welcome.session, SESSION_USER_AT);
     // Stores rate-limit a connection until it presents the cluster ID.
     if (this.#clusterId === '') this.sendBare(FrameKind.ping, utf8Encode(welcome.clusterId));
     this.#events.onWelcome(welcome, this);

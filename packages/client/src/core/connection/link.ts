@@ -14,6 +14,7 @@ import { type ClientPorts, tuning } from '../options.ts';
 import { fullJitterMs } from '../retry/backoff.ts';
 import { Session } from '../retry/session.ts';
 import { Channel, type ChannelEnd, type ChannelEvents } from './channel.ts';
+import { Reauthentication } from './reauthentication.ts';
 import { Standby, type StandbyOwner } from './standby.ts';
 
 /**
@@ -33,6 +34,7 @@ export interface Pending {
 
 export interface LinkOwner {
   readonly ports: ClientPorts;
+  readonly links: { all(): readonly Link[] };
   /** Empty until learned from a store. */
   readonly clusterId: string;
   /** Returns a reason to reject the store, or undefined to accept it. */
@@ -86,6 +88,8 @@ export class Link implements ChannelEvents, StandbyOwner {
   #isAbandoned = false;
   readonly #standby: Standby;
   #directRetryAtMs = 0;
+  /** Belongs to the latest connection that was opened. */
+  #reauthentication: Reauthentication | undefined;
 
   constructor(owner: LinkOwner, address: string, storeId?: StoreId) {
     this.#owner = owner;
@@ -131,8 +135,9 @@ export class Link implements ChannelEvents, StandbyOwner {
     return this.#channel !== undefined && !this.isOpen;
   }
 
-  /** Whether the socket's send buffer is full. The dispatcher checks again after each reply. */
+  /** Whether the socket's send buffer is full, or the connection is about to be replaced. The dispatcher checks again after each reply. */
   get isCrowded(): boolean {
+    if (this.#reauthentication?.isSwitching === true) return true;
     return this.#channel !== undefined && this.#channel.bufferedBytes >= tuning.bufferedBytesMax;
   }
 
@@ -217,6 +222,11 @@ export class Link implements ChannelEvents, StandbyOwner {
     this.#channel?.fail('lost', reason);
   }
 
+  /** Whether a request that the store has just denied should be sent again, because the client has newer credentials. */
+  retriesDenial(why: string): boolean {
+    return this.isOpen && this.#reauthentication?.onDenial(why) === true;
+  }
+
   /** Returns this store's session if it accepts new writes. Renews an ageing session in the background. */
   freshSession(nowMs: number): Session | undefined {
     const session = this.session;
@@ -251,6 +261,7 @@ export class Link implements ChannelEvents, StandbyOwner {
           channel.close('only a session was needed');
           if (welcome.storeId !== this.storeId) return;
           this.#takeSession(welcome, channel.helloMs);
+          this.#announceUser(channel);
           this.#owner.onReplies();
         },
         onFrame: () => {},
@@ -264,6 +275,7 @@ export class Link implements ChannelEvents, StandbyOwner {
 
   close(reason: string): void {
     this.#closed = true;
+    this.#reauthentication?.stop();
     this.#standby.reset();
     this.#renewal?.close(reason);
     this.#renewal = undefined;
@@ -273,7 +285,8 @@ export class Link implements ChannelEvents, StandbyOwner {
   }
 
   adopt(channel: Channel, welcome: ClientWelcome): void {
-    const reason = 'replaced by another route to the store';
+    const reason = 'replaced by another connection to the store';
+    this.#reauthentication?.stop();
     this.#channel?.close(reason);
     this.#channel = channel;
     // A store that resumes may answer the relay first, although its own address works.
@@ -305,6 +318,8 @@ export class Link implements ChannelEvents, StandbyOwner {
     const age = this.session === undefined ? Number.POSITIVE_INFINITY : channel.helloMs - this.session.bornMs;
     if (age > sessionLimits.use / 2 || this.session?.expired === true || this.session?.isRefused === true)
       this.#takeSession(welcome, channel.helloMs);
+    this.#reauthentication = new Reauthentication(this.#owner, this, channel);
+    this.#announceUser(channel);
     this.#owner.ports.observe?.({ event: 'connected', address: channel.address, storeId: welcome.storeId });
     this.#owner.onUp(this);
   }
@@ -338,6 +353,7 @@ export class Link implements ChannelEvents, StandbyOwner {
     if (channel !== this.#channel) return;
     const now = this.#owner.ports.clock.monoMs();
     this.#channel = undefined;
+    this.#reauthentication?.stop();
     this.lastEnd = end;
     this.lastAddress = channel.relayTo === '' ? channel.address : '';
     this.#owner.onFailure(channel.address, end);
@@ -348,6 +364,11 @@ export class Link implements ChannelEvents, StandbyOwner {
     this.#owner.ports.observe?.({ event: 'disconnected', address: channel.address, reason: end.reason });
     this.#failPending(end.reason);
     this.#owner.onDown(this);
+  }
+
+  #announceUser(channel: Channel): void {
+    for (const link of this.#owner.links.all())
+      if (link.isOpen) link.#reauthentication?.onOtherWelcome(channel);
   }
 
   #failpoint(point: Failpoint): boolean {

@@ -1,7 +1,7 @@
 import { DecodeError, Writer } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
 import { type BatchReply, beginFrame } from '@flotilla/wire';
-import type { ClientPorts } from '../options.ts';
+import { type ClientPorts, tuning } from '../options.ts';
 import type { Link, Pending } from './link.ts';
 
 /**
@@ -21,6 +21,7 @@ export abstract class UnbatchedCall implements Pending {
   readonly #deadlineMs: number;
   #timer: TimerId | undefined;
   #inFlight: Pending | undefined;
+  #link: Link | undefined;
   #isDone = false;
 
   constructor(ports: ClientPorts, deadlineMs: number) {
@@ -79,7 +80,15 @@ export abstract class UnbatchedCall implements Pending {
     };
     this.wait(timeout?.ms ?? Number.POSITIVE_INFINITY, () => timeout?.onTimeout());
     this.#inFlight = pending;
+    this.#link = link;
     link.request(out, kind, request, pending);
+  }
+
+  /** Handles the denial of the last attempt. If the client has newer credentials, schedules `retry` and returns true. */
+  protected retryDenied(why: string, retry: () => void): boolean {
+    if (this.#link?.retriesDenial(why) !== true) return false;
+    this.wait(tuning.deniedRetry, retry);
+    return true;
   }
 
   /** Calls `next` after the delay, unless the deadline comes first. */

@@ -104,6 +104,8 @@ export class AdminCall<M extends AdminMethod = AdminMethod> extends UnbatchedCal
         this.#outdated.add(this.#link);
         this.#lastError = this.#unsupportedText();
         this.#retryAfter(0);
+      } else if (reply.code === PERMISSION_DENIED && this.retryDenied(reply.message, () => this.attempt())) {
+        this.#lastError = reply.message;
       } else if (reply.retry === 'never') {
         const code = reply.code === PERMISSION_DENIED ? 'denied' : 'refused';
         this.failure = failure(code, reply.message, this.#outcome(), { reason: reply.code });

@@ -3,6 +3,7 @@ import { limits, ReadKind, Status, supports } from '@flotilla/wire';
 import { TRIM_EVERY_MS } from '../batching/overload.ts';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
+import { advisedDelayMs } from '../retry/backoff.ts';
 import type { ShardId } from '../routing/routes.ts';
 import { unexpectedStatus } from './get-many.ts';
 import { ReadOperation } from './operation.ts';
@@ -99,7 +100,7 @@ export class RangeCount {
   };
 
   #refuse(neededMs: number): void {
-    const retryAfterMs = Math.ceil(neededMs / 2);
+    const retryAfterMs = advisedDelayMs(neededMs / 2);
     const message = `this client's earlier calls need about ${Math.ceil(neededMs)} ms, which is too long for the timeout: reduce the load, or retry in ${retryAfterMs} ms`;
     this.#finish(failure('overloaded', message, 'not-applied', { retryAfterMs }));
   }

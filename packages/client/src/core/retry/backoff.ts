@@ -15,6 +15,14 @@ export function retryDelayMs(random: Random, failures: number): number {
   return failures === 0 ? 0 : fullJitterMs(random, failures);
 }
 
+/**
+ * The delay to advise for a call that the client has refused. The estimate extrapolates from the last replies, so it
+ * is far too high after a stall. It also counts queued calls that will be refused or time out.
+ */
+export function advisedDelayMs(estimateMs: number): number {
+  return Math.min(Math.ceil(estimateMs), tuning.advisedDelayMax);
+}
+
 /** Backoff after a conflict between transactions, which usually ends within one commit. */
 export function conflictDelayMs(random: Random, conflicts: number): number {
   return random.below(backoffMs(conflicts, tuning.conflictMin, tuning.conflictMax));

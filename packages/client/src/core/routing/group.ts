@@ -6,6 +6,7 @@ import { DrainRate } from '../batching/drain-rate.ts';
 import { OperationQueue } from '../batching/operation-queue.ts';
 import type { RetryReason } from '../failure.ts';
 import type { Operation } from '../operations/operation.ts';
+import { tuning } from '../options.ts';
 
 /**
  * A lane queues operations for one group. Writes and each kind of read have separate lanes, because a frame
@@ -73,8 +74,9 @@ export class Lane {
   /** Round-robin replica position of a lane that needs no leader. `misses` counts consecutive failures. */
   replicaCursor: number;
   misses = 0;
-  /** When each replica last failed to serve this lane. */
-  readonly failedAtMs: Map<StoreId, number> = new Map();
+  /** Until when each replica that failed to serve this lane is tried last, and the latest of these times. */
+  readonly avoidedUntilMs: Map<StoreId, number> = new Map();
+  avoidsAnyUntilMs = 0;
   readonly search: Search = new Search();
   /** Why the lane is blocked; used in timeout errors. */
   retryReason: RetryReason | undefined;
@@ -101,10 +103,14 @@ export class Lane {
     return this.retries.bytes + this.fresh.bytes;
   }
 
-  /** Directs the next batch to another replica. */
-  skip(storeId: StoreId | undefined, nowMs: number): void {
-    this.replicaCursor++;
-    if (storeId !== undefined) this.failedAtMs.set(storeId, nowMs);
+  /** Directs the next batches to other replicas, for long enough to try them all if each attempt takes `attemptMs`. */
+  skip(storeId: StoreId | undefined, nowMs: number, attemptMs: number): void {
+    if (storeId === undefined) return;
+    const { readers } = this.group;
+    const untilMs = nowMs + tuning.avoidReplica + readers.length * attemptMs;
+    this.replicaCursor = readers.indexOf(storeId) + 1;
+    this.avoidedUntilMs.set(storeId, untilMs);
+    this.avoidsAnyUntilMs = Math.max(this.avoidsAnyUntilMs, untilMs);
   }
 
   peek(): Operation | undefined {

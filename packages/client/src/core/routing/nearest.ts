@@ -35,6 +35,6 @@ export function nearestLink(
   return chosen?.link;
 }
 
-function penaltyMs({ failedAtMs }: Lane, storeId: StoreId, nowMs: number): number {
-  return Math.max(0, (failedAtMs.get(storeId) ?? Number.NEGATIVE_INFINITY) + tuning.avoidReplica - nowMs);
+function penaltyMs({ avoidedUntilMs }: Lane, storeId: StoreId, nowMs: number): number {
+  return Math.max(0, (avoidedUntilMs.get(storeId) ?? nowMs) - nowMs);
 }

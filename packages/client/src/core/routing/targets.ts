@@ -6,8 +6,8 @@ import { nearestLink } from './nearest.ts';
 
 /**
  * The store for a lane's next batch: the known leader, or else the replicas in round-robin order. Stores that
- * are down or slow to connect are skipped. Other reads go to the nearest replica if the client has a region or the
- * group spans several sites.
+ * are down or slow to connect are skipped. Other reads go to the nearest replica if the client has a region, the
+ * group spans several sites, or a replica has just failed to serve them.
  */
 
 export type Choice =
@@ -18,8 +18,8 @@ export type Choice =
 export function chooseTarget(lane: Lane, links: Links, region: string | undefined, nowMs: number): Choice {
   const group = lane.group;
   if (!lane.needsLeader) {
-    const link =
-      region !== undefined || spansSites(group, links) ? nearestLink(lane, links, region, nowMs) : undefined;
+    const isRanked = region !== undefined || nowMs < lane.avoidsAnyUntilMs || spansSites(group, links);
+    const link = isRanked ? nearestLink(lane, links, region, nowMs) : undefined;
     if (link !== undefined) return link.isOpen ? { link } : { waitMs: tuning.slowDial, allDead: false };
     return roundRobin(group, links, nowMs, lane.replicaCursor, lane.misses === 0, (cursor) => {
       lane.replicaCursor = cursor;

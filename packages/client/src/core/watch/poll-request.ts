@@ -96,7 +96,7 @@ export class PollRequest extends UnbatchedCall {
     let response: PollResponse | undefined;
     try {
       if (reply.status === BatchStatus.results) response = this.#decode(reply.results);
-      else if (reply.status === BatchStatus.denied)
+      else if (reply.status === BatchStatus.denied && !this.#link.retriesDenial(reply.why))
         response = { confirmedAtMs: this.#sentAtMs, results: [{ status: Status.denied, why: reply.why }] };
     } finally {
       // A decode error closes the connection, and the poll must still be repeated.

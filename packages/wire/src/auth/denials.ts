@@ -1,0 +1,7 @@
+/** What a denial names as missing if the credential belongs to no user. Clients recognize this text, so it must not change. */
+export const USER_CREDENTIAL = 'the token or certificate of a user';
+
+/** Whether the message of a denial says that the connection's credential has been revoked. */
+export function isRevocation(why: string): boolean {
+  return why.includes(USER_CREDENTIAL);
+}
