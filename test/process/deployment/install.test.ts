@@ -601,7 +601,7 @@ describe('flotilla/raft from the tarball', () => {
     for (const [at, args] of runs.entries()) {
       expect(await full.run(nodeBinary(24), ...args)).toBe(`${2 * at + 1}`);
       expect(await full.run(nodeBinary(22), ...args)).toBe(`${2 * at + 2}`);
-      expect(await full.run(nodeBinary(20), ...args)).toContain('needs Node.js 22.15 or later');
+      expect(await full.run(nodeBinary(20), ...args)).toContain('needs Node.js 22 (from 22.15)');
     }
   });
 
