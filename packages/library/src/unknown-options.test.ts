@@ -24,3 +24,10 @@ test.each([{ port: 1 }, { pid: 1 }, { json: null }, { version: '1.2.3' }, { peer
     ]);
   },
 );
+
+test.each(['appVersion', 'apiVersion', 'initialize', 'listener', 'secure', 'snapshotDir', 'onLoaded'])(
+  'a program may pass its own setting %s',
+  (name) => {
+    expect(check({ [name]: 1 })).toEqual([expect.stringContaining(`the option ${name} is unknown`)]);
+  },
+);

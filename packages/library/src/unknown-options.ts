@@ -1,4 +1,4 @@
-import { nearest, UsageError } from '@flotilla/base';
+import { editDistance, UsageError } from '@flotilla/base';
 import type { NodeOptions, VersionedMemoryMachine } from './api.ts';
 import type { Versioning } from './core/state/program.ts';
 
@@ -38,22 +38,21 @@ export function checkUnknownOptions(options: NodeOptions): readonly string[] {
   for (const [name, value] of Object.entries(options)) {
     if (NAMES.includes(name) || value === undefined) continue;
     const isPeers = missing.includes('peers') && /:\d+$/.test(String(value?.[options.id ?? '']));
-    const meant = isPeers
-      ? 'peers'
-      : nearest(
-          name,
-          missing.filter((each) => mayResemble(name, each)),
-        );
+    const meant = isPeers ? 'peers' : missing.find((each) => resembles(name, each));
     if (meant !== undefined)
       throw new UsageError(`the option ${name} is unknown, but resembles ${meant}: rename it, or remove it`);
-    const hint = name === 'version' ? ', or rename it to applyVersion if it is the version of apply' : '';
+    const hint = /version$/i.test(name) ? ', or rename it to applyVersion if it is the version of apply' : '';
     warnings.push(`the option ${name} is unknown and has no effect: remove it${hint}`);
   }
   return warnings;
 }
 
-/** Many unrelated words are one edit away from a short name, such as `pid` from `id`. Those need the same letters. */
-function mayResemble(given: string, known: string): boolean {
+/**
+ * Allows one edit, because two already reach unrelated words, such as `appVersion` from `applyVersion`. For a short name
+ * even one does, such as `pid` from `id`, so that needs the same letters.
+ */
+function resembles(given: string, known: string): boolean {
   const letters = (word: string): string => [...word.toLowerCase()].sort().join('');
+  if (editDistance(given.toLowerCase(), known.toLowerCase()) > 1) return false;
   return known.length > 3 || letters(given) === letters(known);
 }
