@@ -111,7 +111,8 @@ function replay(
   const warnings: string[] = [];
   if (isDiverged)
     warnings.push(
-      'the node stopped because its state differs from that of the majority: recovery keeps that state',
+      'the node stopped because its state differs from that of the majority: recovery keeps that state, and ' +
+        'discards the later commands in its log, although appliedIndex and lastIndex count them',
     );
   else if (commit < lastIndex)
     warnings.push(`the log entries after ${commit} are not known to be committed: recovery applies them`);

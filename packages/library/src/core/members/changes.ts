@@ -120,11 +120,8 @@ export class MemberChanges {
   }
 
   /** A snapshot comes from the durable state and must list its receiver. The next regular flush may be seconds away. */
-  #prepareSnapshot({
-    confState: {
-      learners: [learner],
-    },
-  }: Replica): void {
+  #prepareSnapshot(replica: Replica): void {
+    const [learner] = replica.confState.learners;
     if (learner === undefined || learner === this.#flushedFor) return;
     this.#flushedFor = learner;
     this.#context.host.flushState();
