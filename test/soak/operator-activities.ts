@@ -21,6 +21,7 @@ import { rotatedToken } from './rotated-token.ts';
 import { scalerAndSlowFollower } from './scaled-cluster.ts';
 import { supervisedStores } from './supervised-stores.ts';
 import { throttledBackup } from './throttled-backup.ts';
+import { timelines } from './timelines.ts';
 
 /** What operators do, through the installed command. */
 
@@ -181,6 +182,7 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   'restore of a prefix from an encrypted backup': restoredPrefix,
   'restore points': restorePoints,
   'history of a prefix': prefixHistory,
+  'timelines of backups': timelines,
   'join and leave': joinAndLeave,
   scale: scaling,
   'moves under load': busyMove,

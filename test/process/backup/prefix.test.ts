@@ -294,7 +294,7 @@ describe('--encryption-key', () => {
     const starts = readdirSync(directory).map((name) =>
       readFileSync(join(directory, name), 'latin1').slice(0, 7),
     );
-    expect(starts).toEqual(Array(6).fill('FLOTENC'));
+    expect(starts).toEqual(Array(7).fill('FLOTENC'));
     cpSync(join(plain, ...readdirSync(plain), 'shard-0000.records'), join(directory, 'shard-0000.records'));
     expect(await run(`backup verify ${dest} ${keyFlag(first)}`)).toMatchObject(refusal('is corrupt'));
   });

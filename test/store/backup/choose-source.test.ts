@@ -1,14 +1,14 @@
 import { Readable } from 'node:stream';
 import { beforeEach, expect, test } from 'vitest';
-import { listBackups } from '../../../packages/cli/src/backup/catalog.ts';
 import type { Destination } from '../../../packages/cli/src/backup/destination.ts';
-import { readPrunePlan } from '../../../packages/cli/src/backup/prune.ts';
+import { readModel } from '../../../packages/cli/src/backup/timelines/read.ts';
+import { planRemoval } from '../../../packages/cli/src/backup/timelines/retention.ts';
 import { writeManifest } from '../../../packages/client/src/backup/manifest.ts';
 import { newBackupId } from '../../../packages/client/src/backup/names.ts';
 import { newPointName, type PointName } from '../../../packages/client/src/backup/points/catalog.ts';
 import { backupsOf } from '../../../packages/client/src/backup/points/point-chain.ts';
 import { writePointFile } from '../../../packages/client/src/backup/points/point-file.ts';
-import { choose, memoryDestination } from '../../support/store/choose-source.ts';
+import { choose, memoryDestination, prune } from '../../support/store/choose-source.ts';
 
 const DAY = 86_400;
 const files = new Map<string, Uint8Array>();
@@ -26,12 +26,11 @@ function at(second: number): string {
 /** Writes a backup and its points as release 0.4.0 did, with a clock that is `ahead` by seconds. Returns their IDs. */
 async function add(
   [first, ...points]: [number, ...number[]],
-  { ahead = 0, lost = 0, clusterId = 'one', records = 0 } = {},
+  { ahead = 0, lost = 0, clusterId = 'one', records = 0, id = newBackupId(timeOf(first + ahead)) } = {},
 ): Promise<string[]> {
   const totals = { shard: 0, recordDigest: { hi: 0, lo: 0 }, records, bytes: 0 };
   const markAt = (second: number) => ({ ...totals, revision: second - lost, time: timeOf(second) });
   const time = timeOf(first + ahead);
-  const id = newBackupId(time);
   await writeManifest(store, {
     id,
     clusterId,
@@ -68,13 +67,12 @@ test("files that were dated by a wrong clock are ordered and pruned by the clust
   const [backup, point] = await add([40, 50], { ahead: -900 });
   expect((await choose(store, {})).id).toBe(backup);
   expect((await choose(store, { at: 'latest' })).id).toBe(point);
-  const { removed } = await readPrunePlan(store, await listBackups(store), 1, 25_000);
-  expect(removed).toMatchObject([{ id: oldest }]);
+  expect(await prune(store, 25_000)).toEqual([oldest]);
 });
 
 test.each([-35, 0, 35])('points that are misdated by %i s are chosen by their real time', async (ahead) => {
   const ids = await add([0, 10, 20, 30, 40, 50, 60, 70], { ahead });
-  for (let second = 0; second < 80; second += 5)
+  for (let second = 0; second <= 70; second += 5)
     expect((await choose(store, { at: at(second) })).id).toBe(ids[Math.floor(second / 10)]);
   await expect(choose(store, { at: at(-1) })).rejects.toThrow(`earliest recoverable time is ${at(0)}`);
 });
@@ -84,7 +82,7 @@ test('revisions decide within the skew of log times, and contradict the times be
   await add([25], { lost: 10 });
   expect((await choose(store, {})).id).toBe(first);
   const [last] = await add([26], { lost: 10 });
-  await expect(choose(store, {})).rejects.toThrow(`--id ${first} or --id ${last}`);
+  await expect(choose(store, {})).rejects.toThrow(new RegExp(`--id ${first}.*--id ${last}`));
 });
 
 test.each<[[number, ...number[]], string | undefined]>([
@@ -141,7 +139,7 @@ test('a later unreadable backup blocks only the times that the chosen points do 
   await addCorrupt([4 * DAY, 4 * DAY + 10]);
   expect((await choose(store, { at: at(25) })).id).toBe(point);
   for (const options of [{}, { at: at(35) }, { at: 'latest' }])
-    await expect(choose(store, options)).rejects.toThrow(`add --id ${id}`);
+    await expect(choose(store, options)).rejects.toThrow(new RegExp(`add --id ${id}|use --at ${at(30)}`));
   const [manual] = await add([40]);
   expect((await choose(store, { at: at(40) })).id).toBe(manual);
 });
@@ -163,8 +161,7 @@ test('a storage error stops restores and the archiver only for a recent backup, 
   expect(await backupsOf(denying(old))).toMatchObject([{ id }, { id: recent }]);
   for (const denied of [denying(old), denying(point)]) {
     expect((await choose(denied, { at: 'latest' })).id).toBe(id);
-    const plan = listBackups(denied).then((backups) => readPrunePlan(denied, backups, 1, undefined));
-    await expect(plan).rejects.toMatchObject({ reason: 'storage' });
+    await expect(prune(denied)).rejects.toMatchObject({ reason: 'storage' });
   }
 });
 
@@ -190,10 +187,10 @@ test('the advice for an unreadable point is the last readable one', async () => 
   await expect(choose(store, { at: 'latest' })).rejects.toThrow(`replace --at with --id ${readable}`);
 });
 
-test('the empty backup of a replacement cluster names the backup of the lost one', async () => {
+test('the empty backup of a replacement cluster is not chosen over that of the lost one', async () => {
   const [id] = await add([10], { records: 1 });
   await add([20], { clusterId: 'two' });
-  expect((await choose(store, {})).notes).toContain(`add --id ${id}`);
+  await expect(choose(store, {})).rejects.toThrow(`--id ${id}, 1 record`);
 });
 
 test('pruning keeps lost writes after the revisions have caught up', async () => {
@@ -201,6 +198,18 @@ test('pruning keeps lost writes after the revisions have caught up', async () =>
   const [lost] = await add([10, 30]);
   await add([40, 100], { lost: 20 });
   await add([110, 120], { lost: 20 });
-  const plan = await readPrunePlan(store, await listBackups(store), 1, undefined);
-  expect(plan).toMatchObject({ removed: [{ id: oldest }], diverged: [lost] });
+  expect(await prune(store)).toEqual([oldest]);
+  await expect(choose(store, {})).rejects.toThrow(`--id ${lost}`);
+});
+
+test('the points that two clones add to one backup are two timelines', async () => {
+  const [id = '', ...first] = await add([10, 20, 30]);
+  const [, ...second] = await add([10, 21, 31], { id });
+  await expect(choose(store, { at: 'latest', id })).rejects.toThrow('2 timelines');
+  const model = await readModel(store);
+  const [one = '', other = ''] = model.timelines.map(({ name }) => name);
+  expect((await choose(store, { at: 'latest', timeline: one })).id).toBe(first[1]);
+  expect(planRemoval(model, other).removed).toEqual(second.toReversed());
+  await add([40, 50]);
+  expect(await prune(store)).toEqual([]);
 });

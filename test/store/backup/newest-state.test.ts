@@ -1,13 +1,11 @@
 import { FlotillaError, Prng } from '@flotilla/base';
 import { backupStartTime, isBackupId, openBackup, openRestorePoint, readBackupInfo } from '@flotilla/client';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
-import { listBackups } from '../../../packages/cli/src/backup/catalog.ts';
 import type { Destination } from '../../../packages/cli/src/backup/destination.ts';
-import { readPrunePlan, removeBackup } from '../../../packages/cli/src/backup/prune.ts';
 import { CommandFailure } from '../../../packages/cli/src/failure.ts';
 import { readPointFile } from '../../../packages/client/src/backup/points/point-file.ts';
 import { Rig } from '../../support/store/archiver-rig.ts';
-import { choose, memoryDestination } from '../../support/store/choose-source.ts';
+import { choose, memoryDestination, prune } from '../../support/store/choose-source.ts';
 import { memoryFile } from '../../support/store/memory-backup-store.ts';
 
 // Each round adds one key, so the number of records identifies a state. The model uses only that and the store's clock.
@@ -93,7 +91,7 @@ class Scenario {
     if (result === undefined) return false;
 
     const { id, records, notes } = result;
-    // The two cases in which decision 141 skips an unreadable backup without points.
+    // The two cases in which decision 156 skips an unreadable backup without points.
     const isExcused = ({ name: file, storedAt }: Stored): boolean => {
       const backupId = file.split('/')[0] as string;
       if (!notes.includes(`${backupId} was skipped, because it is unreadable`) || file !== manifestOf(file))
@@ -164,8 +162,7 @@ class Scenario {
     const keepForMs = this.#pick([undefined, 4_000, 10_000]);
     const times = [LATEST, ...this.#roundEnds.filter((end) => end >= this.rig.trueTime - (keepForMs ?? 0))];
     const before = this.#present();
-    const { removed } = await readPrunePlan(store, await listBackups(store), 1, keepForMs);
-    for (const { id } of removed) await removeBackup(store, id);
+    await prune(store, keepForMs);
     for (const time of times)
       expect(newestAt(this.#present(), time), 'a needed state was pruned').toBeGreaterThanOrEqual(
         newestAt(before, time),
@@ -185,7 +182,12 @@ async function restore(
   store: Destination,
   at: unknown,
 ): Promise<{ id: string; records: number; notes: string }> {
-  const { id, notes } = await choose(store, { at });
+  const { id, notes } = await choose(store, { at }).catch((error: Error) => {
+    // A time after the last point is refused. The advised time must then give the newest state.
+    const advised = /was idle.* use --at (\S+)/.exec(error.message)?.[1];
+    if (advised === undefined) throw error;
+    return choose(store, { at: advised });
+  });
   const source = await (isBackupId(id)
     ? openBackup(store, id)
     : openRestorePoint(store, id, { temporaryFile: memoryFile }));

@@ -434,7 +434,7 @@ test.each([
   let failed = '';
   const write: typeof rig.store.write = async (name, data) => {
     await rig.store.write(name, data);
-    if (failed !== '' || !name.endsWith(file)) return;
+    if (!name.endsWith(failed || file)) return;
     failed = name;
     throw new Error('connection reset');
   };

@@ -18,6 +18,23 @@ import { memoryStore } from './memory-backup-store.ts';
 const STEP_MS = 20;
 export const EVERY_MS = 1_000;
 
+/** Advances virtual time until the program ends. */
+export async function runInSteps(program: () => Promise<void>, advance: (ms: number) => void): Promise<void> {
+  // Virtual time would race ahead while the thread pool compresses or decompresses.
+  const streams = [createBrotliCompress(), createBrotliDecompress()].map(
+    (stream) =>
+      vi.spyOn(Object.getPrototypeOf(stream) as BrotliCompress, 'end').mock.contexts as BrotliCompress[],
+  );
+  let isOver = false;
+  const running = program().finally(() => {
+    isOver = true;
+  });
+  running.catch(() => {});
+  for (await setImmediate(); !isOver; await setImmediate())
+    if (streams.every((kind) => kind.every(({ destroyed }) => destroyed))) advance(STEP_MS);
+  await running;
+}
+
 /** Runs archivers against a simulated cluster. The test must restore its mocks. */
 export class Rig {
   readonly cluster: SimCluster;
@@ -43,22 +60,8 @@ export class Rig {
     return Math.floor(this.cluster.store('s1').clock.wallMs());
   }
 
-  /** Advances virtual time until the program ends. */
-  async run(program: () => Promise<void>): Promise<void> {
-    // Virtual time would race ahead while the thread pool compresses or decompresses.
-    const streams = [createBrotliCompress(), createBrotliDecompress()].map(
-      (stream) =>
-        vi.spyOn(Object.getPrototypeOf(stream) as BrotliCompress, 'end').mock.contexts as BrotliCompress[],
-    );
-    let isOver = false;
-    const running = program().finally(() => {
-      isOver = true;
-    });
-    running.catch(() => {});
-    for (await setImmediate(); !isOver; await setImmediate())
-      if (streams.every((kind) => kind.every(({ destroyed }) => destroyed)))
-        this.cluster.world.time.advance(STEP_MS);
-    await running;
+  run(program: () => Promise<void>): Promise<void> {
+    return runInSteps(program, (ms) => this.cluster.world.time.advance(ms));
   }
 
   sleep(ms: number): Promise<void> {

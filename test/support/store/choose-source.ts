@@ -1,6 +1,9 @@
 import { PassThrough } from 'node:stream';
 import { encryptedBackupStore } from '@flotilla/client';
 import type { Destination } from '../../../packages/cli/src/backup/destination.ts';
+import { removeBackup } from '../../../packages/cli/src/backup/prune.ts';
+import { readModel } from '../../../packages/cli/src/backup/timelines/read.ts';
+import { planPrune } from '../../../packages/cli/src/backup/timelines/retention.ts';
 import type { Options } from '../../../packages/cli/src/command-spec.ts';
 import { Output } from '../../../packages/cli/src/output.ts';
 import { chooseSource } from '../../../packages/cli/src/restore/choose-source.ts';
@@ -24,4 +27,11 @@ export async function choose(store: Destination, options: Options): Promise<{ id
     options,
   );
   return { id, notes: String(stderr.read()) };
+}
+
+/** Removes what `backup prune --keep 1` plans to, and returns the IDs. */
+export async function prune(store: Destination, keepForMs?: number): Promise<readonly string[]> {
+  const { removed } = planPrune(await readModel(store), { keep: 1, keepForMs, now: Date.now() });
+  for (const id of removed) await removeBackup(store, id);
+  return removed;
 }

@@ -68,6 +68,7 @@ export async function generateBackup(to: BackupStore, count: number, valueBytes:
         yield { records: page.map((number, at) => recordOf(keyOf(number), from + at)), systemItems: [] };
       }
     },
+    ancestry: async () => ({ ancestors: [], since: 0 }),
     release: async () => {},
     close: async () => {},
   };

@@ -6,11 +6,13 @@ import {
   backupStartTime,
   isBackupId,
   readBackupBase,
-  readBackupInfo,
 } from '@flotilla/client';
+import { type Ancestry, describeBackup, readAhead, type ShardMark } from '@flotilla/client/internal/backups';
 import type { Destination } from './destination.ts';
 
 /** Finds the backups in a destination, from their manifests. */
+
+const READS_AT_ONCE = 8;
 
 export type Listed =
   /** `broken`: a backup that it depends on is missing or unreadable. */
@@ -31,42 +33,59 @@ export type Listed =
       readonly problem: string;
     };
 
+/** A backup, with the facts that place it in a timeline. */
+export type Entry =
+  | {
+      readonly backup: Extract<Listed, { clusterId: string }>;
+      readonly marks: readonly ShardMark[];
+      readonly ancestry: Ancestry | BackupError | undefined;
+    }
+  | { readonly backup: Exclude<Listed, { clusterId: string }> };
+
+export interface CatalogOptions {
+  /** Whether a failed read of a manifest ends the listing, which is the default, or makes that backup unreadable. */
+  readonly storageErrors?: 'fail' | 'unreadable';
+  readonly verifyKey?: Uint8Array | undefined;
+}
+
+export function kindOf({ base }: Pick<BackupInfo, 'base'>): string {
+  return base === undefined ? 'full' : 'incremental';
+}
+
 /** Returns the IDs of the backups, sorted. Other directories in the destination are ignored. */
 export async function backupIds(store: Destination): Promise<string[]> {
   return (await store.directories()).filter(isBackupId).sort();
 }
 
-async function infoIfComplete(store: Destination, id: string): Promise<BackupInfo | undefined> {
-  try {
-    return await readBackupInfo(store, id);
-  } catch (error) {
-    if (error instanceof BackupError && error.reason === 'not-found') return undefined;
-    throw error;
-  }
+/** Runs a few reads at a time, and returns their results in order. */
+export async function readEach<T, R>(items: readonly T[], read: (item: T) => Promise<R>): Promise<R[]> {
+  const results: R[] = [];
+  for await (const result of readAhead(items, READS_AT_ONCE, read)) results.push(result);
+  return results;
 }
 
-async function describe(
-  store: Destination,
-  id: string,
-  onError: (error: BackupError) => void,
-): Promise<Listed> {
+async function readEntry(store: Destination, id: string, verifyKey: Uint8Array | undefined): Promise<Entry> {
   try {
-    const info = await infoIfComplete(store, id);
-    if (info !== undefined) return { state: 'complete', ...info };
-    const files = await store.files(id);
-    const base = await readBackupBase(store, id);
+    const { info, manifest, ancestry } = await describeBackup(store, id, verifyKey);
     return {
+      backup: { state: 'complete', ...info },
+      marks: manifest.shards.map(({ mark }) => mark),
+      ancestry,
+    };
+  } catch (error) {
+    if (!(error instanceof BackupError) || error.reason !== 'not-found') throw error;
+  }
+  const files = await store.files(id);
+  const base = await readBackupBase(store, id);
+  return {
+    backup: {
       state: 'incomplete',
       id,
       ...(base === undefined ? {} : { base }),
       fileBytes: files.reduce((sum, { bytes }) => sum + bytes, 0),
       modifiedAt: files.reduce((last, { modifiedAt }) => Math.max(last, modifiedAt), 0),
-    };
-  } catch (error) {
-    if (!(error instanceof BackupError)) throw error;
-    onError(error);
-    return { state: 'unreadable', id, reason: error.reason, problem: error.message };
-  }
+    },
+  };
 }
 
 /** The backup and those that it depends on, newest first, as far as they exist. */
@@ -80,33 +99,38 @@ export function chainOf(backup: Listed, backups: readonly Listed[]): Listed[] {
   return chain;
 }
 
-/**
- * Describes the backups, oldest first. A wrong key is an error only if it opens none of them. `storageErrors` says whether a
- * failed read ends the listing, or makes that backup unreadable.
- */
-export async function listBackups(
+/** Describes the backups, oldest first. A wrong key is an error only if it opens none of them. */
+export async function readCatalog(
   store: Destination,
-  storageErrors: 'fail' | 'unreadable' = 'fail',
-): Promise<Listed[]> {
-  const backups: Listed[] = [];
-  const wrongKeys: BackupError[] = [];
-  const onError = (error: BackupError): void => {
-    if (error.reason === 'storage' && storageErrors === 'fail') throw error;
-    if (error.reason === 'wrong-key') wrongKeys.push(error);
-  };
-  for (const id of await backupIds(store)) backups.push(await describe(store, id, onError));
-  const wrongKey = wrongKeys.at(-1);
-  if (wrongKey !== undefined && !backups.some(({ state }) => state === 'complete')) throw wrongKey;
-  const timeOf = (backup: Listed): number => ('time' in backup ? backup.time : backupStartTime(backup.id));
-  backups.sort((left, right) => timeOf(left) - timeOf(right));
-  return backups.map((backup) => {
-    if (backup.state !== 'complete') return backup;
-    const chain = chainOf(backup, backups);
+  { storageErrors = 'fail', verifyKey }: CatalogOptions = {},
+): Promise<Entry[]> {
+  const read = (id: string): Promise<Entry> =>
+    readEntry(store, id, verifyKey).catch((error: unknown) => {
+      if (!(error instanceof BackupError) || (error.reason === 'storage' && storageErrors === 'fail'))
+        throw error;
+      return { backup: { state: 'unreadable', id, reason: error.reason, problem: error.message } };
+    });
+  const entries = await readEach(await backupIds(store), read);
+  const backups = entries.map(({ backup }) => backup);
+  const wrongKey = backups
+    .filter((each) => each.state === 'unreadable')
+    .findLast(({ reason }) => reason === 'wrong-key');
+  if (wrongKey !== undefined && !backups.some(({ state }) => state === 'complete'))
+    throw new BackupError('wrong-key', wrongKey.problem);
+  const timeOf = ({ backup }: Entry): number => ('time' in backup ? backup.time : backupStartTime(backup.id));
+  entries.sort((left, right) => timeOf(left) - timeOf(right));
+  return entries.map((entry) => {
+    if (!('marks' in entry)) return entry;
+    const chain = chainOf(entry.backup, backups);
     const isWhole =
       chain.every(({ state }) => state === 'complete') &&
       chain.some((each) => each.state === 'complete' && each.base === undefined);
-    return isWhole ? backup : { ...backup, state: 'broken' };
+    return isWhole ? entry : { ...entry, backup: { ...entry.backup, state: 'broken' } };
   });
+}
+
+export async function listBackups(store: Destination): Promise<Listed[]> {
+  return (await readCatalog(store)).map(({ backup }) => backup);
 }
 
 /** Returns the base for an incremental backup of the cluster, or the reason why the next backup must be full. */

@@ -9,7 +9,7 @@ import { untilSignal } from '../moves/until-signal.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
 import { readKeyFile } from './key-file.ts';
 import { openDestination } from './open-store.ts';
-import { timeText } from './periods.ts';
+import { timeText } from './timelines/model.ts';
 
 /** `backup follow` and `backup unfollow`. */
 

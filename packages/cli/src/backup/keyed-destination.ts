@@ -1,15 +1,8 @@
 import { BackupError, type BackupStore, encryptedBackupStore, readBackupInfo } from '@flotilla/client';
+import { isDenied } from '@flotilla/client/internal/backups';
 import { backupIds } from './catalog.ts';
 import type { Destination } from './destination.ts';
 import { readEncryptionKeys } from './encryption-keys.ts';
-
-function isDenied(error: unknown): boolean {
-  const { code, $metadata } = ((error instanceof BackupError ? error.cause : error) ?? {}) as {
-    readonly code?: string;
-    readonly $metadata?: { readonly httpStatusCode?: number };
-  };
-  return code === 'EACCES' || code === 'EPERM' || $metadata?.httpStatusCode === 403;
-}
 
 /** Reads manifests, newest first, until one is intact. A corrupt backup must not prevent a new one. */
 async function readNewest(destination: Destination): Promise<void> {

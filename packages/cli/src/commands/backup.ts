@@ -13,9 +13,15 @@ function onDestination(summary: string, ...options: string[]): ActionSpec {
 const actions = {
   create: onDestination('back up the cluster', 'incremental', 'signKey'),
   list: onDestination('list backups and restore points'),
-  history: onDestination('list the restore points that changed a prefix', 'prefix', 'hex', 'since'),
-  verify: onDestination('check a backup', 'id', 'at', 'verifyKey'),
-  prune: onDestination('remove old backups', 'keep', 'keepFor', 'plan'),
+  history: onDestination(
+    'list the restore points that changed a prefix',
+    'prefix',
+    'hex',
+    'since',
+    'timeline',
+  ),
+  verify: onDestination('check a backup', 'id', 'at', 'timeline', 'verifyKey'),
+  prune: onDestination('remove old backups', 'keep', 'keepFor', 'removeTimeline', 'plan'),
   follow: onDestination('write restore points until stopped', 'every', 'fullEvery', 'signKey'),
   unfollow: { summary: 'stop keeping changes for follow', options: [] },
 } satisfies Record<string, ActionSpec>;
@@ -59,9 +65,11 @@ export const backupCommand: CommandSpec = {
       .option('--since <duration>', 'read only the points of this last period, like 2h')
       .option('--id <id>', 'the backup to check (default: the latest)')
       .option('--at <time>', 'check the last restore point at or before this time, or latest')
+      .option('--timeline <name>', 'the timeline to read: its name or its cluster ID')
       .option('--verify-key <file>', 'require a signature by this public key')
-      .option('--keep <count>', 'keep this many backups of each cluster, and those they depend on')
+      .option('--keep <count>', 'keep this many backups of each timeline, and those they depend on')
       .option('--keep-for <duration>', 'keep what a restore to any time in this period needs, like 7d')
+      .option('--remove-timeline <name>', 'remove all backups of this timeline')
       .option('--plan', 'dry run; show which backups would be removed');
     addFlags(command, destinationFlags);
   },

@@ -1,5 +1,5 @@
 import { formatCount, plural } from '@flotilla/base';
-import { type Instant, isPoint, timeText } from '../backup/periods.ts';
+import { type Instant, isPoint, timeText } from '../backup/timelines/model.ts';
 import type { Output } from '../output.ts';
 import type { Deletion } from './largest-deletion.ts';
 import type { Change, Unseen } from './read-history.ts';
@@ -12,12 +12,12 @@ function row(point: string, writes: string, deletes: string, before: string): st
 
 export async function printHeader(
   output: Output,
-  clusterId: string,
+  { clusterId, timeline }: Readonly<Record<'clusterId' | 'timeline', string>>,
   from: number,
   to: number,
 ): Promise<void> {
-  if (output.json) return output.value({ event: 'cluster', clusterId, from, to });
-  await output.line(`Cluster ${clusterId}`);
+  if (output.json) return output.value({ event: 'cluster', clusterId, timeline, from, to });
+  await output.line(`Cluster ${clusterId}, timeline ${timeline}`);
   await output.line(`Changes before ${timeText(from)} and after ${timeText(to)} are not listed.`);
   await output.line(row('POINT', 'WRITES', 'DELETES', 'STATE BEFORE (--at)'));
 }
@@ -40,7 +40,7 @@ export function printEntry(output: Output, entry: Change | Unseen): Promise<void
 /** `flags` select the state before the deletion. `instants` are those of its cluster. */
 export async function printDeletion(
   output: Output,
-  { before, last, deletes, writes, earlierDeletes }: Deletion,
+  { before, last, deletes, writes, earlierDeletes, allEarlierDeletes }: Deletion,
   flags: readonly string[],
   instants: readonly Instant[],
 ): Promise<void> {
@@ -54,6 +54,7 @@ export async function printDeletion(
       to: last.time,
       deletes,
       earlierDeletes,
+      allEarlierDeletes,
       flags,
       writes,
       backups,
@@ -65,8 +66,8 @@ export async function printDeletion(
     for (const id of backups)
       await output.line(`A backup from that period may have more keys: compare with --id ${id} --plan`);
   }
-  if (earlierDeletes > 0)
+  if (allEarlierDeletes > 0)
     await output.line(
-      `That point has ${plural(earlierDeletes, 'delete')} too. If the mistake began there, then also restore the state before that point.`,
+      `The rows before it have ${plural(allEarlierDeletes, 'delete')} too. If the mistake began in one of them, then also restore the state before that row.`,
     );
 }

@@ -1,25 +1,23 @@
 import { BackupError } from '@flotilla/client';
-import { listBackups } from '../backup/catalog.ts';
-import type { Destination } from '../backup/destination.ts';
 import { openDestination } from '../backup/open-store.ts';
-import { type Instant, isPoint, listInstants, timeText } from '../backup/periods.ts';
+import { type Instant, instantsOf, isPoint, type Model, timeText } from '../backup/timelines/model.ts';
+import { readModel } from '../backup/timelines/read.ts';
+import { select, timelinesNamed } from '../backup/timelines/select.ts';
 import type { Context, Options } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { parseOption } from '../globals.ts';
-import { newestSource } from '../restore/choose-source.ts';
 import { parseAge } from '../restore/parse-time.ts';
-import { listUnusable } from '../restore/unusable-backups.ts';
 import { bytesOfArgument } from '../text/bytes.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
 import { printDeletion, printEntry, printHeader } from './history-report.ts';
 import { LargestDeletion } from './largest-deletion.ts';
-import { type Change, readHistory, type Unseen, unusablePeriods } from './read-history.ts';
+import { type Change, readHistory, type Unseen, unplacedPeriods } from './read-history.ts';
 
 /** Returns the flags that select an instant: its time if a restore would choose it by that, and otherwise its ID. */
-async function flagsFor(store: Destination, before: Instant): Promise<string[]> {
+function flagsFor(model: Model, before: Instant): string[] {
   const at = timeText(before.time);
   try {
-    const { chosen } = await newestSource(store, undefined, at, undefined);
+    const { chosen } = select(model, { time: before.time });
     // A point that was taken during a full backup has two files.
     if (chosen.time === before.time && isPoint(chosen) === isPoint(before)) return ['--at', at];
   } catch (error) {
@@ -49,14 +47,20 @@ export async function history({ output }: Context, location: string, options: Op
       ? 0
       : Date.now() - parseOption('--since', () => parseAge(String(options.since)));
   const store = await openDestination(output, location, options);
-  const backups = await listBackups(store, 'unreadable');
-  if (backups.every(({ state }) => state === 'incomplete'))
+  const model = await readModel(store, { storageErrors: 'unreadable' });
+  if (model.backups.every(({ state }) => state === 'incomplete'))
     throw new BackupError(
       'not-found',
       `there is no complete backup in ${store.location}: check the location`,
     );
-  const unusable = await listUnusable(store, backups);
-  const instants = await listInstants(store, backups);
+  const sections = timelinesNamed(model.timelines, options.timeline as string | undefined).flatMap(
+    ({ name, chains }) =>
+      Array.from(
+        Map.groupBy(instantsOf(chains), (each) => each.clusterId),
+        ([clusterId, own]) => ({ timeline: name, clusterId, own }),
+      ),
+  );
+  const instants = sections.flatMap(({ own }) => own);
   const progress = new LoggedProgress(output, 'reading', 'points');
   using _ = { [Symbol.dispose]: () => progress.clear() };
   const points = instants.filter((each) => isPoint(each) && each.time >= since);
@@ -69,10 +73,10 @@ export async function history({ output }: Context, location: string, options: Op
     await printEntry(output, entry);
     await output.flush();
   };
-  for (const [clusterId, own] of Map.groupBy(instants, (each) => each.clusterId)) {
+  for (const { own, ...section } of sections) {
     const from = own.reduce((first, { time }) => Math.min(first, time), Number.POSITIVE_INFINITY);
     const to = own.reduce((last, { time }) => Math.max(last, time), 0);
-    await printHeader(output, clusterId, Math.min(to, Math.max(from, since)), to);
+    await printHeader(output, section, Math.min(to, Math.max(from, since)), to);
     const deletion = new LargestDeletion();
     for await (const entry of readHistory(request, own)) {
       if (output.closed) return;
@@ -81,7 +85,7 @@ export async function history({ output }: Context, location: string, options: Op
     }
     progress.clear();
     const { found } = deletion;
-    if (found !== undefined) await printDeletion(output, found, await flagsFor(store, found.before), own);
+    if (found !== undefined) await printDeletion(output, found, flagsFor(model, found.before), own);
     else if (!output.json)
       await output.line(
         own.some(isPoint)
@@ -89,6 +93,6 @@ export async function history({ output }: Context, location: string, options: Op
           : 'This cluster has no restore points. Choose a backup from flotilla backup list.',
       );
   }
-  for (const entry of unusablePeriods(unusable, instants)) if (entry.to >= since) await print(entry);
+  for (const entry of unplacedPeriods(model.unplaced, instants)) if (entry.to >= since) await print(entry);
   if (!isComplete) throw new QuietExit(ExitCode.degraded);
 }

@@ -1,8 +1,7 @@
 import { must, plural } from '@flotilla/base';
 import { BackupError, backupStartTime, countChanges } from '@flotilla/client';
 import type { Destination } from '../backup/destination.ts';
-import type { Instant } from '../backup/periods.ts';
-import type { Unusable } from '../restore/unusable-backups.ts';
+import type { Instant, Unplaced } from '../backup/timelines/model.ts';
 
 /** Joins the restore points of all backups into the history of one prefix (decision 142). */
 
@@ -38,10 +37,10 @@ function unseen(reason: Unseen['reason'], from: number, to: number, message: str
 }
 
 /** Returns the periods of the backups without a readable manifest, whose cluster is unknown. */
-export function unusablePeriods(unusable: readonly Unusable[], instants: readonly Instant[]): Unseen[] {
+export function unplacedPeriods(unplaced: readonly Unplaced[], instants: readonly Instant[]): Unseen[] {
   const listed = new Set(instants.map(({ time }) => time));
-  return unusable.flatMap((backup) => {
-    const { id, pointTimes } = backup;
+  return unplaced.flatMap(({ backup, pointTimes }) => {
+    const { id } = backup;
     const from = pointTimes[0] ?? backupStartTime(id);
     const to = pointTimes.at(-1) ?? from;
     if (backup.state === 'unreadable') return unseen('unreadable', from, to, backup.problem);
@@ -89,7 +88,7 @@ async function* readChain(
   yield unseen('branch', branch.time, (others.at(-1) ?? branch).time, message);
 }
 
-/** Yields each point of one cluster once, oldest first, and the periods that no readable point covers. */
+/** Yields each point of one cluster in one timeline once, oldest first, and the periods that no readable point covers. */
 export async function* readHistory(
   request: Request,
   instants: readonly Instant[],

@@ -1,16 +1,24 @@
 import { formatDuration } from '@flotilla/base';
 import { BackupError, listRestorePoints, readBackupInfo, readBackupPosition } from '@flotilla/client';
-import { type Listed, listBackups } from '../backup/catalog.ts';
+import { describeBackup } from '@flotilla/client/internal/backups';
 import type { Destination } from '../backup/destination.ts';
-import { type Instant, instantAt, isPoint, listInstants, timeText } from '../backup/periods.ts';
-import { checkReadable, instantText, newestOf, positionsAt } from '../backup/positions.ts';
+import { endOf, type Instant, instantText, isPoint, timeText } from '../backup/timelines/model.ts';
+import { readModel } from '../backup/timelines/read.ts';
+import { LATEST, select } from '../backup/timelines/select.ts';
 import type { Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import type { Output } from '../output.ts';
 import { parseTime } from './parse-time.ts';
-import { checkCompared, checkUnusable, listUnusable } from './unusable-backups.ts';
 
-const LATEST = Number.POSITIVE_INFINITY;
+export interface SourceOptions {
+  /** The cluster that will receive the keys. Its own timelines are preferred. */
+  readonly liveId?: string | undefined;
+  readonly verifyKey?: Uint8Array | undefined;
+  /** Fails if the ancestry of the chosen backup is unusable. Its records can be restored without it. */
+  readonly needsAncestry?: boolean;
+}
+
+type Flags = Readonly<Partial<Record<'id' | 'at' | 'timeline', string>>>;
 
 interface Choice {
   readonly chosen: Pick<Instant, 'id' | 'backupId' | 'clusterId' | 'time'>;
@@ -19,24 +27,25 @@ interface Choice {
   readonly warnings: readonly string[];
 }
 
-/**
- * Returns the ID of the backup or the restore point that `--id` and `--at` select, and prints its time. It fails if anything
- * that may be newer cannot be read or ordered. Among several clusters, it prefers `liveId`.
- */
+/** Returns the ID of the backup or the restore point that `--id`, `--at` and `--timeline` select, and prints its time. */
 export async function chooseSource(
   output: Output,
   store: Destination,
   options: Options,
-  liveId?: string,
+  source: SourceOptions = {},
 ): Promise<string> {
-  const { id, at } = options as Readonly<Record<string, string | undefined>>;
+  const { id, at } = options as Flags;
   if (at !== undefined && id?.includes('/point-'))
     throw new CommandFailure('--id names a restore point, which has its own time: omit --at');
   const choice =
     id !== undefined && at === undefined
-      ? await named(store, id, liveId)
-      : await newestSource(store, id, at, liveId);
+      ? await named(store, id, source.liveId)
+      : await selected(store, options as Flags, source);
   report(output, choice);
+  if (source.needsAncestry === true) {
+    const { ancestry } = await describeBackup(store, choice.chosen.backupId, source.verifyKey);
+    if (ancestry instanceof BackupError) throw ancestry;
+  }
   return choice.chosen.id;
 }
 
@@ -47,14 +56,6 @@ function laterPointsWarning(end: number, time: number, liveId: string | undefine
   return [
     `restore points continue until ${timeText(end)}: ${flag} uses them, and flotilla backup history finds the time before a delete`,
   ];
-}
-
-/** A schedule may back up the replacement of a lost cluster before it is restored. */
-function emptyBackupWarning(backups: readonly Listed[], chosen: Instant): string[] {
-  const complete = backups.filter((backup) => 'clusterId' in backup);
-  const other = complete.findLast(({ clusterId, records }) => clusterId !== chosen.clusterId && records > 0);
-  if (other === undefined || complete.find(({ id }) => id === chosen.id)?.records !== 0) return [];
-  return [`this backup is empty: to use the last one of cluster ${other.clusterId}, add --id ${other.id}`];
 }
 
 async function named(store: Destination, id: string, liveId: string | undefined): Promise<Choice> {
@@ -70,50 +71,24 @@ async function named(store: Destination, id: string, liveId: string | undefined)
   return { chosen, warnings: laterPointsWarning(points.at(-1)?.time ?? 0, time, liveId) };
 }
 
-function lastTimeOf(instants: readonly Instant[]): number {
-  return instants.reduce((last, { time }) => Math.max(last, time), 0);
-}
-
-/** Points are candidates only with `at`. */
-export async function newestSource(
+async function selected(
   store: Destination,
-  id: string | undefined,
-  at: string | undefined,
-  liveId: string | undefined,
+  { id, at, timeline }: Flags,
+  { liveId, verifyKey }: SourceOptions,
 ): Promise<Choice> {
-  const backups = (await listBackups(store, 'unreadable')).filter(
-    (backup) => id === undefined || backup.id === id,
+  const model = await readModel(store, { storageErrors: 'unreadable', verifyKey });
+  const lastTime = Math.max(0, ...model.timelines.map(({ chains }) => endOf(chains).time));
+  const time = at === undefined ? undefined : parseTime(at, Date.now(), lastTime);
+  const { chosen, pointsUntil, warnings } = select(model, { time, backupId: id, timeline, liveId });
+  if (time === undefined)
+    return { chosen, warnings: [...warnings, ...laterPointsWarning(pointsUntil, chosen.time, liveId)] };
+  // The model has only the name of most points, which version 0.4.0 took from the archiver's clock.
+  const actual = chosen.position === undefined ? await readBackupPosition(store, chosen.id) : chosen;
+  if (actual.time === chosen.time) return { chosen, time, warnings };
+  throw new BackupError(
+    'not-found',
+    `a wrong clock has named ${instantText(chosen)}, which was taken at ${timeText(actual.time)}. To use it, replace --at with --id ${chosen.id}`,
   );
-  if (id !== undefined && backups.length === 0)
-    throw new BackupError('not-found', `backup ${id} does not exist: see flotilla backup list`);
-  // Listed first, because a running archiver stores each point with the complete backup before the incomplete one.
-  const unusable = await listUnusable(store, backups);
-  const instants = await listInstants(store, backups);
-  const time = at === undefined ? undefined : parseTime(at, Date.now(), lastTimeOf(instants));
-  const last = instants.findLast(({ clusterId }) => clusterId === liveId) ?? instants.at(-1);
-  if (last === undefined) {
-    const none = `there is no complete backup in ${store.location}: check the location, or run flotilla backup create`;
-    const { reason = 'not-found', problem = none } =
-      backups.findLast((backup) => backup.state === 'unreadable') ?? {};
-    throw new BackupError(reason, problem);
-  }
-
-  const { clusterId } = time === undefined ? last : instantAt(instants, time, liveId);
-  const own = instants.filter((instant) => instant.clusterId === clusterId);
-  const candidates = time === undefined ? own.filter((instant) => !isPoint(instant)) : own;
-  const positions = await positionsAt(store, candidates, time ?? LATEST);
-  const chosen = newestOf(positions);
-  await checkReadable(store, candidates, chosen);
-  checkCompared(positions, chosen);
-  const warnings = checkUnusable(unusable, own, chosen, time);
-  if (time === undefined) {
-    const end = Math.max(
-      lastTimeOf(own.filter(isPoint)),
-      ...unusable.map((each) => each.pointTimes.at(-1) ?? 0),
-    );
-    warnings.push(...laterPointsWarning(end, chosen.time, liveId), ...emptyBackupWarning(backups, chosen));
-  }
-  return { chosen, time, warnings };
 }
 
 function report(output: Output, { chosen, time, warnings }: Choice): void {

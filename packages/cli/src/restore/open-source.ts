@@ -3,7 +3,7 @@ import { readKeyFile } from '../backup/key-file.ts';
 import { openDestination } from '../backup/open-store.ts';
 import type { Options } from '../command-spec.ts';
 import type { Output } from '../output.ts';
-import { LoggedProgress } from '../text/logged-progress.ts';
+import type { SourceOptions } from './choose-source.ts';
 
 /** Verifies the backup or the restore point that `sourceFlags` select, and returns its contents. */
 export async function openSource(
@@ -11,28 +11,17 @@ export async function openSource(
   dest: string,
   options: Options,
   signal?: AbortSignal,
-  {
-    deferChecks,
-    liveId,
-  }: Pick<OpenBackupOptions, 'deferChecks'> & { readonly liveId?: string | undefined } = {},
+  { deferChecks, ...choice }: Pick<OpenBackupOptions, 'deferChecks'> & Omit<SourceOptions, 'verifyKey'> = {},
 ): Promise<RestoreSource> {
   // Loaded lazily, to keep the client out of other commands.
-  const { isBackupId, openBackup } = await import('@flotilla/client');
+  const { isBackupId } = await import('@flotilla/client');
   const { chooseSource } = await import('./choose-source.ts');
-  const { openPoint } = await import('./open-point.ts');
+  const { openInstant } = await import('./open-instant.ts');
   const verifyKey = readKeyFile('--verify-key', options.verifyKey);
   const store = await openDestination(output, dest, options, signal);
-  const id = await chooseSource(output, store, options, liveId);
+  const id = await chooseSource(output, store, options, { ...choice, verifyKey });
   if (!output.json && isBackupId(id)) output.note(`verifying backup ${id}`);
-  const progress = new LoggedProgress(output, 'verifying');
-  const source = id.includes('/point-')
-    ? await openPoint(output, store, id, { signal, verifyKey })
-    : await openBackup(store, id, {
-        signal,
-        verifyKey,
-        deferChecks,
-        onProgress: ({ records, totalRecords }) => progress.update(records, totalRecords, records),
-      }).finally(() => progress.clear());
+  const source = await openInstant(output, store, id, { signal, verifyKey, deferChecks });
   if (source.signature === 'unchecked' && !output.json)
     output.note('warning: the signature of this backup was not checked: add --verify-key');
   return source;

@@ -5,6 +5,7 @@ import type { Flags } from '../flags.ts';
 export const sourceFlags: Flags = {
   id: ['--id <id>', 'the backup to read (default: the latest)'],
   at: ['--at <time>', 'read the last restore point at or before 2026-01-15T14:30:00Z, "10m ago" or latest'],
+  timeline: ['--timeline <name>', 'the timeline to read if there are several: its name or its cluster ID'],
   verifyKey: ['--verify-key <file>', 'require a signature by this public key'],
   ...destinationFlags,
 };

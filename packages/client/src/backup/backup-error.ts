@@ -39,6 +39,15 @@ export function isNotFound(error: unknown): boolean {
   return error instanceof BackupError && error.reason === 'not-found';
 }
 
+/** Whether a file system or S3 refused a call for lack of permission. */
+export function isDenied(error: unknown): boolean {
+  const { code, $metadata } = ((error instanceof BackupError ? error.cause : error) ?? {}) as {
+    readonly code?: string;
+    readonly $metadata?: { readonly httpStatusCode?: number };
+  };
+  return code === 'EACCES' || code === 'EPERM' || $metadata?.httpStatusCode === 403;
+}
+
 /** Returns the error for the corrupt file `name`. */
 export function corruptFile(name: string, problem: string): BackupError {
   return new BackupError(

@@ -102,6 +102,7 @@ class FakeCluster implements BackupCluster {
           yield { records: records.slice(at, at + PAGE_RECORDS), systemItems: [] };
         if (shard === 0) yield { records: [], systemItems };
       },
+      ancestry: async () => ({ ancestors: [], since: 5001 }),
       release: async (shard) => void calls.push(`release ${shard}`),
       close: async (completed) => void calls.push(completed === undefined ? 'abandon' : 'complete'),
     };
@@ -285,7 +286,7 @@ describe('verification', () => {
 
   test('finds every changed byte, and every shortened, extended or missing file of a chain', async () => {
     const { to, id } = await chain();
-    const needed = [...to.files].filter(([name]) => !name.endsWith('start.json'));
+    const needed = [...to.files].filter(([name]) => !/(start|ancestry)\.json$/.test(name));
     expect(needed).toHaveLength(2 * (SHARDS + 1) + 1);
     for (const [name, file] of needed) {
       const flips = [...file].map((byte, at) => file.with(at, byte ^ 1));

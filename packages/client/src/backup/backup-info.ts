@@ -1,5 +1,5 @@
 import { correctedTime } from '../core/index.ts';
-import { BackupError, isNotFound } from './backup-error.ts';
+import { BackupError, isDenied, isNotFound } from './backup-error.ts';
 import { type ManifestContents, readManifest } from './manifest.ts';
 import { isBackupId, startName } from './names.ts';
 import { parsePointId } from './points/catalog.ts';
@@ -64,27 +64,37 @@ export async function readBackupPosition(
   return { time: correctedTime(point.time, shards), revisions: shards.map(({ revision }) => revision) };
 }
 
-/** The first file of a backup. It names the base, so that pruning keeps the base while the backup runs. */
+/**
+ * The first file of a backup. It names the base, so that pruning keeps the base while the backup runs. `hasAncestry` tells a
+ * backup that has lost its ancestry from one of an earlier version.
+ */
 export function writeStart(store: BackupStore, id: string, base: string | undefined): Promise<void> {
-  return writeJson(store, startName(id), { base });
+  return writeJson(store, startName(id), { base, hasAncestry: true });
 }
 
 /** Fails if the first file is gone. A store accepts the later files of a backup whose directory was removed. */
 export async function checkNotRemoved(store: BackupStore, id: string): Promise<void> {
   await readJson(store, startName(id)).catch((cause: unknown) => {
+    // The credentials may be allowed only to write.
+    if (isDenied(cause)) return;
     if (!isNotFound(cause)) throw cause;
     const message = `the files of backup ${id} were removed while it ran: back up again`;
     throw new BackupError('storage', message, { cause });
   });
 }
 
+export async function readStart(
+  store: BackupStore,
+  id: string,
+): Promise<{ readonly base: string | undefined; readonly hasAncestry: boolean }> {
+  const start = await readJson(store, startName(id)).catch((error: unknown) => {
+    if (!isNotFound(error)) throw error;
+  });
+  const { base, hasAncestry } = (start ?? {}) as Readonly<Record<string, unknown>>;
+  return { base: isBackupId(base) ? base : undefined, hasAncestry: hasAncestry === true };
+}
+
 /** Returns the ID of the base of a backup that may be incomplete. */
 export async function readBackupBase(store: BackupStore, id: string): Promise<string | undefined> {
-  try {
-    const start = (await readJson(store, startName(id))) as { readonly base?: unknown } | null;
-    return isBackupId(start?.base) ? start.base : undefined;
-  } catch (error) {
-    if (isNotFound(error)) return undefined;
-    throw error;
-  }
+  return (await readStart(store, id)).base;
 }

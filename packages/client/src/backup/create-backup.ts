@@ -3,11 +3,13 @@ import { type BackupPage, RecordDigest, type ShardMark } from '@flotilla/wire';
 import { clusterTimeOf } from '../core/index.ts';
 import { InvalidArgumentError, UnavailableError } from '../errors.ts';
 import { checkSignal } from '../promise-operations.ts';
+import { lacksAncestor, writeAncestry } from './ancestry.ts';
 import { BackupError } from './backup-error.ts';
 import { type BackupInfo, checkNotRemoved, infoOf, writeStart } from './backup-info.ts';
 import { BACKUP_INCREMENTS_MAX, readChain } from './chain.ts';
 import { type BackupWorkOptions, eachShard } from './each-shard.ts';
 import {
+  checksumOf,
   type Manifest,
   type ManifestContents,
   type ShardEntry,
@@ -18,7 +20,7 @@ import { storedRecord } from './merge-records.ts';
 import { checkBackupId, newBackupId, shardFileName } from './names.ts';
 import { verifyChain } from './open-backup.ts';
 import { writePageFile } from './page-file.ts';
-import type { BackupCut, BackupStore } from './ports.ts';
+import type { Ancestry, BackupCut, BackupStore } from './ports.ts';
 import { signerOf } from './signature.ts';
 
 /** The options of `backup`. */
@@ -61,12 +63,15 @@ async function readBase({ to: store, signKey }: BackupOptions, id: string): Prom
   return chain[0];
 }
 
-function checkBase({ id, clusterId, shards }: Manifest, cut: BackupCut): void {
+function checkBase(base: Manifest, cut: BackupCut, ancestry: Ancestry): void {
+  const { id, clusterId, shards } = base;
   if (clusterId !== cut.clusterId) throw unusableBase(id, `it belongs to the cluster ${clusterId}`);
   if (shards.length !== cut.shardCount)
     throw unusableBase(id, `it has ${shards.length} shards and the cluster has ${cut.shardCount}`);
   if (shards.some(({ mark }) => mark.revision > (cut.shards[mark.shard]?.revision ?? 0)))
     throw unusableBase(id, 'it contains writes that the cluster has lost');
+  if (lacksAncestor(ancestry, infoOf(base)))
+    throw unusableBase(id, 'the cluster has no record of it, and may have lost its writes');
 }
 
 interface Copy {
@@ -152,7 +157,8 @@ export async function createBackup(cluster: BackupCluster, options: BackupOption
     // A client that missed a doubling would not notice new shards that have since moved to new groups.
     if ((await cluster.shardCount()) !== cut.shardCount)
       throw new UnavailableError('the shard count doubled as the backup started: back up again');
-    if (base !== undefined) checkBase(base, cut);
+    const ancestry = await cut.ancestry();
+    if (base !== undefined) checkBase(base, cut, ancestry);
     // Read after the cut, so that it includes every revocation that preceded the data.
     const auth = await cluster.authPolicy();
     const copy: Copy = { id, store, cut, base, hasher: cluster.hasher };
@@ -176,7 +182,10 @@ export async function createBackup(cluster: BackupCluster, options: BackupOption
     }
     await checkNotRemoved(store, id);
     checkSignal(signal);
-    await writeManifest(store, contents, sign);
+    await writeAncestry(store, { id, sha256: checksumOf(contents) }, ancestry, sign);
+    // If this write fails, the destination keeps a backup that the cluster has no record of, or one that seems to have lost
+    // its manifest. Either makes a restore ask for a choice, so the write gets a second attempt.
+    await writeManifest(store, contents, sign).catch(() => writeManifest(store, contents, sign));
     completed = { id };
     return infoOf(contents);
   } finally {

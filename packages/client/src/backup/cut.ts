@@ -4,6 +4,7 @@ import { type Answer, type ClientCore, Cut } from '../core/index.ts';
 import { errorOf } from '../errors.ts';
 import { checkSignal, watchSignal } from '../promise-operations.ts';
 import { rejection } from '../rejection.ts';
+import { readClusterAncestry } from './cluster-ancestry.ts';
 import type { BackupCut } from './ports.ts';
 
 export interface CutOptions {
@@ -52,6 +53,11 @@ export async function openCut(core: ClientCore, { signal }: CutOptions = {}): Pr
     attempt: cut.attempt,
     shards: cut.shards.map(({ gid: _, ...mark }) => mark),
     pages: (shard, valuesAbove) => pagesOf(cut, shard, valuesAbove),
+    async ancestry() {
+      const archivedAt = await new Promise<Answer<number>>((resolve) => cut.archivedAt(resolve));
+      if (archivedAt.failure !== undefined) throw errorOf(archivedAt.failure);
+      return readClusterAncestry(core, archivedAt.value, signal === undefined ? {} : { signal });
+    },
     release: async (shard) => cut.release(shard),
     close,
   };

@@ -43,7 +43,7 @@ export interface Manifest extends ManifestContents {
   readonly signature?: string | undefined;
 }
 
-function checksumOf(contents: ManifestContents): string {
+export function checksumOf(contents: ManifestContents): string {
   return createHash('sha256').update(JSON.stringify(contents)).digest('hex');
 }
 

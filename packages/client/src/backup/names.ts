@@ -25,7 +25,7 @@ export function backupStartTime(id: string): number {
 }
 
 /**
- * Whether the time in a name is so long before a backup or a point that a wrong clock is an unlikely cause (decision 141).
+ * Whether the time in a name is so long before a backup or a point that a wrong clock is an unlikely cause (decision 156).
  * It is no reason to delete anything.
  * @internal
  */
@@ -45,6 +45,10 @@ export function checkBackupId(given: unknown): void {
 
 export function startName(id: string): string {
   return `${id}/start.json`;
+}
+
+export function ancestryName(id: string): string {
+  return `${id}/ancestry.json`;
 }
 
 export function manifestName(id: string): string {

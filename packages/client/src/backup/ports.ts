@@ -22,6 +22,24 @@ export interface ArchiveStore extends BackupStore {
   deleteDirectory(directory: string): Promise<void>;
 }
 
+/** An earlier backup that the cluster had recorded as its own. */
+export interface Ancestor {
+  readonly id: string;
+  /** The cluster has the writes of this backup's points up to this time. */
+  readonly pointsUntil: number;
+  /** The cluster adds no later points to this backup. */
+  readonly isClosed: boolean;
+}
+
+export interface Ancestry {
+  /** Newest first, whatever their destination. */
+  readonly ancestors: readonly Ancestor[];
+  /** Backups before this time may be missing from the list. It is 0 if the list is complete. */
+  readonly since: number;
+  /** The backup or the point that the cluster was restored from. */
+  readonly restoredFrom?: string | undefined;
+}
+
 /** The cluster's state at one instant. It stays readable, while writes continue, until it is closed. */
 export interface BackupCut {
   readonly clusterId: string;
@@ -34,6 +52,8 @@ export interface BackupCut {
    * have a value, so 0 reads a full copy. Retries across failovers.
    */
   pages(shard: number, valuesAbove: number): AsyncIterable<BackupPage>;
+  /** Reads which backups and points this state continues. No shard may have been released. */
+  ancestry(): Promise<Ancestry>;
   /** Frees a shard that has been copied, which lets it move again. */
   release(shard: number): Promise<void>;
   /** Releases the remaining shards and ends the attempt. With `completed`, the controller records the backup. */

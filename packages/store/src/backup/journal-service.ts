@@ -111,7 +111,8 @@ export class JournalService {
     let report: Uint8Array;
     call.read(false, {
       evaluate: () => {
-        report = this.#report(call.replica);
+        // Backups take this time for proof, so it must not be what an archiver has only claimed in a survey.
+        report = this.#report(call.replica, call.replica.machine.journals.usage().archivedAt);
       },
       deliver: () => {
         call.respond(report);
@@ -134,13 +135,13 @@ export class JournalService {
     });
   }
 
-  #report(replica: DataReplica): Uint8Array {
+  #report(replica: DataReplica, archivedAt: number = this.#archivedAt(replica)): Uint8Array {
     const { config, logTime } = this.#options;
     const out = new Writer(1_024);
     out.u8(BackupStatus.ok);
     journalReport.write(out, {
       configNumber: config().number,
-      archivedAt: this.#archivedAt(replica),
+      archivedAt,
       imports: replica.machine.journals.imports(),
       shards: replica.machine.journals.states(logTime()),
     });

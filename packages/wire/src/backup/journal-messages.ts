@@ -131,7 +131,7 @@ export type JournalState = ValueOf<typeof journalState>;
 /** The result of `survey`, `pause` and `confirm`. */
 export const journalReport = struct({
   configNumber: u53,
-  /** The latest time to which the cluster can be restored, as far as the store knows; 0 if there is none. */
+  /** The latest time to which the cluster can be restored, or 0. For `confirm`, only acknowledgements count. */
   archivedAt: u53,
   /** The moves that this group has yet to activate. */
   imports: list(struct({ shard: u16, moveId: u53 }), limits.shardCountMax),

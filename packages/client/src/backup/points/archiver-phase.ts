@@ -13,7 +13,7 @@ export type Phase =
   | { readonly kind: 'starting' }
   /** No full backup is running. */
   | { readonly kind: 'following'; readonly current: Current }
-  /** A full backup has no instant yet. Its chain will start at `from`, so nothing is acknowledged. */
+  /** A full backup has no instant yet. Its chain will start at `from`, so no journal is freed. */
   | {
       readonly kind: 'cutting';
       readonly current: Current;

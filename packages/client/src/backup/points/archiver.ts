@@ -1,7 +1,10 @@
 import { FlotillaError } from '@flotilla/base';
 import { type ClientCore, type JournalSurvey, Journals, journalsContinue } from '../../core/index.ts';
 import { InvalidArgumentError, RefusedError } from '../../errors.ts';
+import type { CallOptions } from '../../promise-operations.ts';
+import { lacksAncestor } from '../ancestry.ts';
 import { BackupError } from '../backup-error.ts';
+import { closePoints, readClusterAncestry } from '../cluster-ancestry.ts';
 import type { BackupCluster } from '../create-backup.ts';
 import { signerOf } from '../signature.ts';
 import {
@@ -101,7 +104,7 @@ export class Archiver {
     const { signal } = this.#options;
     const end = (): void => {
       this.#isEnded = true;
-      this.#journals.close();
+      this.#journals.interrupt();
       baseOf(this.#phase)?.abort();
       this.#wake();
     };
@@ -116,6 +119,7 @@ export class Archiver {
       throw error;
     } finally {
       end();
+      this.#journals.close();
       removeListener();
       signal?.removeEventListener('abort', end);
       await baseOf(this.#phase)?.discard();
@@ -156,7 +160,10 @@ export class Archiver {
       this.#chains.every(({ positions }) => journalsContinue(positions, shards));
     let survey = await answerOf(this.#journals.survey(this.#current?.currentAt));
     // A deposed leader may have answered, so only a linearizable report ends a chain.
-    if (!continues(survey)) survey = await answerOf(this.#journals.open());
+    if (!continues(survey)) {
+      await this.#checkRecorded();
+      survey = await answerOf(this.#journals.open());
+    }
     if (!continues(survey))
       this.#abandon(
         'the journal has ended: it outgrew its limit or was stopped, the shard count doubled, or writes were lost',
@@ -188,7 +195,8 @@ export class Archiver {
     this.#wasFollowed &&= before.archivedAt > 0 || before.shards.some(({ isOpen }) => isOpen);
     // The files are listed afterwards, when an earlier archiver can no longer acknowledge any.
     const opened = await answerOf(this.#journals.open());
-    const chain = await PointChain.resume(this.#chainOptions, this.#core.clusterId, signKey);
+    const ancestry = await readClusterAncestry(this.#core, opened.archivedAt, this.#callOptions);
+    const chain = await PointChain.resume(this.#chainOptions, this.#core.clusterId, ancestry, signKey);
     const current =
       typeof chain === 'string' || journalsContinue(chain.positions, opened.shards)
         ? chain
@@ -200,6 +208,15 @@ export class Archiver {
     if (!current.hasOldKey) onEvent?.({ event: 'resumed', id: current.backupId });
   }
 
+  /** On disks from before the backup, new journals can start at the very positions of its chain. */
+  async #checkRecorded(): Promise<void> {
+    const chain = this.#current;
+    if (chain === undefined) return;
+    const ancestry = await readClusterAncestry(this.#core, 0, this.#callOptions);
+    if (lacksAncestor(ancestry, { id: chain.backupId, time: chain.backupTime }))
+      this.#abandon(`the cluster has no record of backup ${chain.backupId}, and may have lost its writes`);
+  }
+
   #checkChain(): void {
     const phase = this.#phase;
     if (phase.kind === 'starting' || typeof phase.current === 'string') return;
@@ -207,9 +224,11 @@ export class Archiver {
     if (problem !== undefined) this.#phase = { ...phase, current: problem };
   }
 
-  async #acknowledge(point: JournalSurvey): Promise<void> {
-    if (this.#phase.kind !== 'cutting')
-      await finished(this.#journals.acknowledge(point, this.#current?.currentAt ?? 0));
+  /** Records the time of the current chain's last point. The journals stay while another chain still needs them. */
+  async #acknowledge(point: JournalSurvey, isInAllChains = true): Promise<void> {
+    const isNeeded = !isInAllChains || this.#phase.kind === 'cutting';
+    const shards = isNeeded ? point.shards.map((each) => ({ ...each, position: 0 })) : point.shards;
+    await finished(this.#journals.acknowledge({ ...point, shards }, this.#current?.currentAt ?? 0));
   }
 
   /** Proposes an entry only if an acknowledgement is missing, so that an idle cluster stays quiesced. */
@@ -217,9 +236,8 @@ export class Archiver {
     // An idle cluster has no point whose failure would show that the store is gone.
     if (this.#checker.storageError !== undefined) throw this.#checker.storageError;
     for (const chain of this.#chains) chain.currentAt = survey.time;
-    const archivedAt = this.#current?.currentAt ?? 0;
     if (
-      (archivedAt > 0 && survey.archivedAt === 0) ||
+      this.#journals.acknowledgedAt < (this.#current?.lastTime ?? 0) ||
       survey.shards.some(({ floor, position }) => floor < position)
     )
       await this.#acknowledge(survey);
@@ -237,8 +255,8 @@ export class Archiver {
       if (!journalsContinue(chain.positions, point.shards)) return;
       const stored = await chain.append(point, auth, readJournals(journals, chain.positions, point.shards));
       if (chain === this.#current) this.#options.onEvent?.({ event: 'point', ...stored });
+      await this.#acknowledge(point, chain === this.#chains.at(-1));
     }
-    await this.#acknowledge(point);
   }
 
   /** Asks the controller only after its config has changed, because a read would wake it. */
@@ -250,7 +268,7 @@ export class Archiver {
 
   async #startBase(current: PointChain | string, why: string): Promise<void> {
     const hasChain = typeof current !== 'string';
-    const from = hasChain ? current.positions : (await answerOf(this.#journals.open())).shards;
+    const from = hasChain ? current.positions : await this.#restartJournals();
     this.#options.onEvent?.({ event: 'full-backup', message: `taking a full backup, because ${why}` });
     const base = new BaseBackup(this.#clusterOf, this.#options);
     this.#phase = { kind: 'cutting', current, base, from };
@@ -259,6 +277,13 @@ export class Archiver {
     await (hasChain ? this.#sleep(CUT_WAIT_MS) : base.started);
     this.#hasStoreWorked ||= base.hasWritten;
     await this.#settleBase();
+  }
+
+  /** Returns the positions at which a chain starts that continues no other. */
+  async #restartJournals(): Promise<JournalSurvey['shards']> {
+    const { shards, archivedAt } = await answerOf(this.#journals.open());
+    await closePoints(this.#core, archivedAt, this.#callOptions);
+    return shards;
   }
 
   /** Starts the chain of a backup that has its instant, switches to it once the backup is complete, or gives it up. */
@@ -298,6 +323,11 @@ export class Archiver {
 
   get #chains(): PointChain[] {
     return chainsOf(this.#phase);
+  }
+
+  get #callOptions(): CallOptions {
+    const { signal } = this.#options;
+    return signal === undefined ? {} : { signal };
   }
 
   get #nowMs(): number {

@@ -7,11 +7,14 @@ import {
   journalReads,
 } from '../../core/index.ts';
 import { errorOf } from '../../errors.ts';
+import { closePoints } from '../cluster-ancestry.ts';
 import { readAhead } from './read-ahead.ts';
 
 /** The steps of `Journals`, as promises. */
 
 const READS_AT_ONCE = 3;
+/** The time that a running archiver gets to store and acknowledge its last point. */
+const LAST_POINT_MS = 800;
 
 export function finished<T>(task: Task<T>): Promise<T> {
   return new Promise((done) => runTask(task, { done }));
@@ -36,5 +39,14 @@ export function readJournals(
 
 export async function stopJournals(core: ClientCore): Promise<void> {
   const journals = new Journals(core);
-  await answerOf(journals.stop()).finally(() => journals.close());
+  try {
+    if ((await answerOf(journals.survey())).archivedAt > 0) {
+      await finished(journals.drop());
+      await new Promise<void>((resolve) => core.ports.timers.set(LAST_POINT_MS, resolve));
+      await closePoints(core, (await answerOf(journals.open())).archivedAt, {});
+    }
+    await answerOf(journals.stop());
+  } finally {
+    journals.close();
+  }
 }

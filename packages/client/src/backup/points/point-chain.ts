@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
 import type { JournalPositions, JournalSurvey } from '../../core/index.ts';
+import { lacksAncestor } from '../ancestry.ts';
 import { BackupError, isNotFound } from '../backup-error.ts';
 import { type BackupInfo, infoOf, readBackupInfo } from '../backup-info.ts';
 import { needsOldKey } from '../chain.ts';
 import { type Manifest, readManifest, signatureError } from '../manifest.ts';
 import { backupStartTime, isBackupId, isLongBefore, shardFileName } from '../names.ts';
-import type { ArchiveStore } from '../ports.ts';
+import type { Ancestry, ArchiveStore } from '../ports.ts';
 import { callStore } from '../store-io.ts';
 import { type LinkedPoint, linkPoints, listFiles, newPointName, type PointName } from './catalog.ts';
 import { isSignedBy, type PointFile, readPointFile, writePointFile } from './point-file.ts';
@@ -55,16 +56,19 @@ interface LastPoint {
   readonly name: LinkedPoint;
   /** Undefined if it is corrupt. */
   readonly file: PointFile | undefined;
+  /** Its backup, and the cluster's later ones, which have no points. */
+  readonly backups: readonly BackupInfo[];
 }
 
 /** Finds the end of a cluster's newest chain. */
 export async function lastPointOf(store: ArchiveStore, clusterId: string): Promise<LastPoint | undefined> {
-  for (const backup of await backupsOf(store)) {
-    const name =
-      backup.clusterId === clusterId ? linkPoints(await listFiles(store, backup.id)).at(-1) : undefined;
+  const backups = (await backupsOf(store)).filter((backup) => backup.clusterId === clusterId);
+  for (const [at, backup] of backups.entries()) {
+    const name = linkPoints(await listFiles(store, backup.id)).at(-1);
     if (name === undefined) continue;
     const manifest = await readManifest(store, backup.id);
-    return { manifest, name, file: await readPointFile(store, name.id).catch(unlessUnusable) };
+    const file = await readPointFile(store, name.id).catch(unlessUnusable);
+    return { manifest, name, file, backups: backups.slice(0, at + 1) };
   }
   return undefined;
 }
@@ -95,11 +99,12 @@ export class PointChain {
   static async resume(
     options: ChainOptions,
     clusterId: string,
+    ancestry: Ancestry,
     signKey: string | Uint8Array | undefined,
   ): Promise<PointChain | string> {
     const last = await lastPointOf(options.store, clusterId);
     if (last === undefined) return 'there are no restore points of this cluster';
-    const { manifest, name, file } = last;
+    const { manifest, name, file, backups } = last;
     if (file === undefined || name.isBroken)
       return `a restore point of backup ${manifest.id} is corrupt or missing`;
     // The signature of a point also vouches for all before it.
@@ -108,6 +113,12 @@ export class PointChain {
         ? manifest.signature === undefined
         : signatureError(manifest, signKey) === undefined && isSignedBy(file, signKey);
     if (!hasSameKey) return 'the signing key has changed';
+    // Further points would seem to continue that backup.
+    const lost = backups.find((backup) => lacksAncestor(ancestry, backup));
+    if (lost !== undefined)
+      return `the cluster has no record of backup ${lost.id}, and may have lost its writes`;
+    if (ancestry.ancestors.some(({ id, isClosed }) => id === manifest.id && isClosed))
+      return 'the journal does not continue the last restore point';
     const chain = new PointChain(options, manifest.id, infoOf(manifest).time, file.header.shards);
     chain.#last = { name, sha256: file.sha256, authSha256: file.header.authSha256 };
     chain.currentAt = name.time;

@@ -7,6 +7,8 @@ import {
   backupLimits,
   type ClusterConfig,
   clusterFormat,
+  JournalStep,
+  journalReport,
   readBackupPageResult,
   supports,
 } from '@flotilla/wire';
@@ -92,6 +94,20 @@ export class Cut {
     const { gid, revision } = must(this.shards[shard], 'a shard of the cut');
     const request = { step: BackupStep.page, attempt: this.attempt, shard, revision, valuesAbove, cursor };
     this.#calls.start({ gid, request, timeoutMs: this.#timeoutMs, decode: copyPage }, done);
+  }
+
+  /** Reads the time of the last acknowledged restore point, or 0. Every acknowledgement reaches shard 0. */
+  archivedAt(done: (answer: Answer<number>) => void): void {
+    if (this.failure !== undefined) {
+      done({ failure: this.failure });
+    } else if (supports(clusterFormat(this.#core.routes.config as ClusterConfig), 'journals')) {
+      const { gid } = must(this.shards[0], 'a shard of the cut');
+      const request = { journal: { step: JournalStep.confirm } };
+      const decode = (from: Reader): number => journalReport.read(from).archivedAt;
+      this.#calls.start({ gid, request, timeoutMs: this.#timeoutMs, decode }, done);
+    } else {
+      done({ value: 0 });
+    }
   }
 
   /** Removes the shard's mark in the background. If that fails, {@link close} removes it. */

@@ -46,6 +46,7 @@ export interface JournalSurvey {
 export class Journals {
   readonly #core: ClientCore;
   readonly #calls: GroupCalls;
+  readonly #acknowledgements: GroupCalls;
   readonly #removeListener: () => void;
   /** 0 until this archiver takes over. */
   #archiver = 0;
@@ -55,17 +56,28 @@ export class Journals {
   /** The groups that answered for that report, including the targets of moves. */
   #reporters: readonly number[] = [];
   #ended: ClientFailure | undefined;
+  #isClosed = false;
+  /** The latest time that all groups have accepted in an acknowledgement. */
+  acknowledgedAt = 0;
 
   constructor(core: ClientCore) {
     this.#core = core;
     this.#calls = new GroupCalls(core);
+    this.#acknowledgements = new GroupCalls(core);
     this.#removeListener = core.onClosed(() => this.close());
   }
 
   /** Fails all current and later steps. The journals stay open for the next archiver. */
   close(): void {
-    this.#ended ??= failure('closed', 'the client was closed');
+    this.#isClosed = true;
+    this.interrupt();
     this.#removeListener();
+    this.#acknowledgements.cancel(this.#ended);
+  }
+
+  /** Like `close`, but a point that is being stored can still be acknowledged. */
+  interrupt(): void {
+    this.#ended ??= failure('closed', 'the client was closed');
     this.#calls.cancel(this.#ended);
   }
 
@@ -95,6 +107,11 @@ export class Journals {
   /** Replaces any other archiver, and starts the journals that are closed. Every change after the result is recorded. */
   open(): Task<Answer<JournalSurvey>> {
     return this.#takeOver(JournalStep.open);
+  }
+
+  /** Closes the journals, after a survey. Their archiver can take no further point, but can acknowledge its last one. */
+  *drop(): Task {
+    yield* this.#propose([...new Set(this.#gids)].map((gid) => [gid, { step: JournalStep.drop }]));
   }
 
   /** Replaces any other archiver, and discards the journals. */
@@ -180,7 +197,10 @@ export class Journals {
       archiver: this.#archiver,
       archivedAt,
     };
-    yield* this.#propose(this.#byGroup(advanced).map(([gid, positions]) => [gid, { ...head, positions }]));
+    const failed = yield* this.#propose(
+      this.#byGroup(advanced).map(([gid, positions]) => [gid, { ...head, positions }]),
+    );
+    if (failed === undefined) this.acknowledgedAt = archivedAt;
   }
 
   *#propose(
@@ -242,8 +262,11 @@ export class Journals {
     timeoutMs: number = STEP_MS,
   ): Start<Answer<T>> {
     return (done) => {
-      if (this.#ended !== undefined) done({ failure: this.#ended });
-      else this.#calls.start({ gid, request: { journal }, timeoutMs, decode }, done);
+      const options = { gid, request: { journal }, timeoutMs, decode };
+      if (journal.step === JournalStep.acknowledge && !this.#isClosed)
+        this.#acknowledgements.start(options, done);
+      else if (this.#ended !== undefined) done({ failure: this.#ended });
+      else this.#calls.start(options, done);
     };
   }
 }

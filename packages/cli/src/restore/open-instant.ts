@@ -1,4 +1,10 @@
-import { type OpenPointOptions, openRestorePoint, type RestoreSource } from '@flotilla/client';
+import {
+  type OpenBackupOptions,
+  type OpenPointOptions,
+  openBackup,
+  openRestorePoint,
+  type RestoreSource,
+} from '@flotilla/client';
 import type { Destination } from '../backup/destination.ts';
 import type { Output } from '../output.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
@@ -7,7 +13,7 @@ import { temporaryFile } from './temporary-file.ts';
 const nouns = { reading: 'points', sorting: 'shards', verifying: 'records' } as const;
 
 /** Verifies a restore point, and shows the progress of each phase. */
-export function openPoint(
+function openPoint(
   output: Output,
   store: Destination,
   id: string,
@@ -23,4 +29,20 @@ export function openPoint(
       shown.progress.update(done, total, done);
     },
   }).finally(() => shown?.progress.clear());
+}
+
+/** Verifies a backup or a restore point, and shows the progress. */
+export function openInstant(
+  output: Output,
+  store: Destination,
+  id: string,
+  { deferChecks, ...options }: Pick<OpenBackupOptions, 'verifyKey' | 'signal' | 'deferChecks'>,
+): Promise<RestoreSource> {
+  if (id.includes('/point-')) return openPoint(output, store, id, options);
+  const progress = new LoggedProgress(output, 'verifying');
+  return openBackup(store, id, {
+    ...options,
+    deferChecks,
+    onProgress: ({ records, totalRecords }) => progress.update(records, totalRecords, records),
+  }).finally(() => progress.clear());
 }

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
-import { chooseBase, type Listed } from './catalog.ts';
-import { ABANDONED_AFTER_MS, planPrune } from './prune.ts';
+import { chooseBase, type Listed } from '../catalog.ts';
+import { chainOfBackup, modelOf } from './model.fixture.ts';
+import type { Chain } from './model.ts';
+import { ABANDONED_AFTER_MS, planPrune } from './retention.ts';
 
 const START = Date.UTC(2026, 0, 1);
 const NOW = START + 10 * ABANDONED_AFTER_MS;
@@ -10,13 +12,13 @@ function idOf(number: number): string {
   return `20260101T000000.000Z-${String(number).padStart(8, '0')}`;
 }
 
-function backup(number: number, base?: number, change: object = {}): Listed {
+function backup(number: number, base?: number, change: object = {}): Chain['backup'] {
   const link = base === undefined ? {} : { base: idOf(base) };
   return {
     state: 'complete',
     id: idOf(number),
     ...cluster,
-    time: 0,
+    time: NOW + 10_000 * number,
     records: 0,
     fileBytes: 0,
     ...link,
@@ -28,8 +30,8 @@ function incomplete(number: number, base: number, modifiedAt: number): Listed {
   return { state: 'incomplete', id: idOf(number), base: idOf(base), fileBytes: 0, modifiedAt };
 }
 
-function removed(backups: readonly Listed[], keep: number, now = NOW): number[] {
-  return planPrune(backups, new Map(), keep, now).removed.map(({ id }) => Number(id.slice(-8)));
+function removed(backups: readonly (Chain | Listed)[], keep: number, now = NOW): number[] {
+  return planPrune(modelOf(backups), { keep, now }).removed.map((id) => Number(id.slice(-8)));
 }
 
 test('pruning keeps the bases of kept backups, and removes a backup before its base', () => {
@@ -58,14 +60,12 @@ test('broken backups and those of another cluster do not displace usable ones', 
 
 test('a backup dated in the future does not displace those taken after it', () => {
   const future = backup(9, undefined, { id: '20300101T000000.000Z-00000009' });
-  const ends = new Map(
-    [future, backup(1), backup(2)].map(({ id }, at) => [id, { time: at, revisions: [at] }]),
-  );
-  expect(planPrune([backup(1), backup(2), future], ends, 1, NOW).removed).toEqual([backup(1)]);
+  const chains = [future, backup(1), backup(2)].map((each, at) => chainOfBackup(each, [at]));
+  expect(removed(chains, 1)).toEqual([1]);
 });
 
 test('a clock that is ahead does not remove the backup in progress', () => {
-  expect(removed([backup(1), incomplete(2, 1, START)], 1)).toEqual([]);
+  expect(removed([backup(1, undefined, { time: START + 1 }), incomplete(2, 1, START)], 1)).toEqual([]);
 });
 
 test('the backups of an idle clone do not displace those of its original, also across a doubling', () => {
@@ -76,18 +76,10 @@ test('the backups of an idle clone do not displace those of its original, also a
     [5, 6],
     [5, 6],
   ];
-  const revisions = new Map(history.map((each, at) => [idOf(at), { time: at, revisions: each }]));
-  expect(
-    planPrune(
-      history.map((_, at) => backup(at)),
-      revisions,
-      1,
-      NOW,
-    ),
-  ).toEqual({
-    removed: [backup(0), backup(1), backup(3)],
+  const model = modelOf(history.map((each, at) => chainOfBackup(backup(at), each)));
+  expect(planPrune(model, { keep: 1, now: NOW })).toEqual({
+    removed: [0, 1, 3].map(idOf),
     successors: new Set([idOf(2), idOf(4)]),
-    diverged: [idOf(2)],
   });
 });
 
@@ -117,12 +109,15 @@ test('the base is the latest backup of the cluster, unless the next backup must 
 });
 
 test.each([
-  ['from restored disks', 30, [idOf(1)]],
-  ['from between its points', 10, []],
-])('the points of a backup stay beside a later backup %s', (_, time, diverged) => {
-  const ends = new Map([
-    [idOf(1), { time: 20, revisions: [9] }],
-    [idOf(2), { time, revisions: [5] }],
-  ]);
-  expect(planPrune([backup(1), backup(2)], ends, 1, NOW)).toMatchObject({ removed: [], diverged });
+  ['from restored disks', 4, 2],
+  ['from between its points', 2, 1],
+])('the points of a backup stay beside a later backup %s', (_, number, timelines) => {
+  const first = chainOfBackup(backup(1), [1]);
+  const point = { ...chainOfBackup(backup(3), [9]).instants[0], backupId: idOf(1) };
+  const chains: Chain[] = [
+    { ...first, instants: [...first.instants, point] },
+    chainOfBackup(backup(number), [5]),
+  ];
+  expect(removed(chains, 1)).toEqual([]);
+  expect(modelOf(chains).timelines).toHaveLength(timelines);
 });

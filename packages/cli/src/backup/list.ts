@@ -1,0 +1,108 @@
+import { formatBytes, formatCount, formatDuration, plural } from '@flotilla/base';
+import { BackupError } from '@flotilla/client';
+import type { Context, Options } from '../command-spec.ts';
+import type { Output } from '../output.ts';
+import { type Column, tableLines } from '../text/table.ts';
+import { kindOf, type Listed } from './catalog.ts';
+import { openDestination } from './open-store.ts';
+import { isPoint, type Model, type Timeline, timeText } from './timelines/model.ts';
+import { type Period, periodsOf } from './timelines/periods.ts';
+import { readModel } from './timelines/read.ts';
+import { warn } from './warn.ts';
+
+/** `backup list`. */
+
+type BackupRow = Listed & { readonly timeline: string | undefined };
+
+interface PeriodRow extends Period {
+  readonly period: 'recoverable' | 'gap';
+  readonly timeline: string;
+}
+
+const backupColumns: readonly Column[] = [
+  { title: 'ID' },
+  { title: 'STATE' },
+  { title: 'KIND' },
+  { title: 'RECORDS', align: 'right' },
+  { title: 'SIZE', align: 'right' },
+  { title: 'SHARDS', align: 'right' },
+  { title: 'CLUSTER' },
+  { title: 'TIMELINE' },
+];
+
+const periodColumns: readonly Column[] = [
+  { title: 'PERIOD' },
+  { title: 'FROM' },
+  { title: 'TO' },
+  { title: 'LENGTH', align: 'right' },
+  { title: 'POINTS', align: 'right' },
+  { title: 'SIZE', align: 'right' },
+  { title: 'CLUSTER' },
+  { title: 'TIMELINE' },
+];
+
+function backupCells(backup: BackupRow): string[] {
+  const { id, state } = backup;
+  if (state === 'unreadable') return [id, state];
+  const size = formatBytes(backup.fileBytes);
+  if (state === 'incomplete') return [id, state, kindOf(backup), '', size];
+  const { records, shardCount, clusterId, timeline = '' } = backup;
+  return [id, state, kindOf(backup), formatCount(records), size, String(shardCount), clusterId, timeline];
+}
+
+function periodCells({ period, from, to, points, fileBytes, clusterId, timeline }: PeriodRow): string[] {
+  const size = points === 0 ? ['', ''] : [formatCount(points), formatBytes(fileBytes)];
+  return [period, timeText(from), timeText(to), formatDuration(to - from), ...size, clusterId, timeline];
+}
+
+function periodRows({ name: timeline, chains }: Timeline): PeriodRow[] {
+  return periodsOf(chains).flatMap((each, at, periods): PeriodRow[] => {
+    const row: PeriodRow = { period: 'recoverable', ...each, timeline };
+    const before = periods[at - 1];
+    if (before === undefined) return [row];
+    return [{ ...row, period: 'gap', from: before.to, to: each.from, points: 0, fileBytes: 0 }, row];
+  });
+}
+
+function printWarnings(output: Output, { backups, timelines }: Model): void {
+  for (const {
+    backup: { id },
+    ancestry,
+    instants,
+  } of timelines.flatMap(({ chains }) => chains)) {
+    const { length } = instants.filter((each) => isPoint(each) && each.isBroken);
+    const message = `${plural(length, 'point')} of backup ${id} cannot be restored, because an earlier file is missing`;
+    if (length > 0) warn(output, { event: 'broken', id, message });
+    for (const error of [ancestry, ...instants.map((each) => each.error)])
+      if (error instanceof BackupError) warn(output, { event: 'broken', id, message: error.message });
+  }
+  if (output.json) return;
+  for (const backup of backups) if (backup.state === 'unreadable') output.note(`warning: ${backup.problem}`);
+  if (timelines.length > 1)
+    output.note(
+      `warning: the destination has ${timelines.length} timelines, so a restore needs --timeline or --id. ` +
+        'If one is no longer needed, remove it with flotilla backup prune --remove-timeline',
+    );
+}
+
+export async function list({ output }: Context, location: string, options: Options): Promise<void> {
+  const model = await readModel(await openDestination(output, location, options));
+  const { timelines } = model;
+  const names = new Map(
+    timelines.flatMap(({ name, chains }) => chains.map(({ backup }) => [backup.id, name])),
+  );
+  const backups = model.backups.map((backup) => ({ ...backup, timeline: names.get(backup.id) }));
+  const hasPoints = timelines.some(({ chains }) => chains.some(({ instants }) => instants.length > 1));
+  const periods = hasPoints ? timelines.flatMap(periodRows) : [];
+  if (output.json) {
+    for (const row of [...backups, ...periods]) await output.value(row);
+  } else if (backups.length === 0) {
+    output.note(`there are no backups in ${model.location}`);
+  } else {
+    const periodLines = hasPoints ? ['', ...tableLines(periodColumns, periods.map(periodCells))] : [];
+    for (const line of [...tableLines(backupColumns, backups.map(backupCells)), ...periodLines])
+      await output.line(line);
+  }
+  await output.flush();
+  printWarnings(output, model);
+}

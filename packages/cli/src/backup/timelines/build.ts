@@ -1,0 +1,89 @@
+import { LOG_TIME_SKEW_MS } from '@flotilla/client';
+import { Continuity, continuityWith, hasSameRecords, isAhead } from './continuity.ts';
+import {
+  ancestryOf,
+  type Chain,
+  endOf,
+  hasAncestor,
+  type Instant,
+  instantsOf,
+  lastOf,
+  nameOf,
+  type Timeline,
+} from './model.ts';
+
+/** Divides the backups of a destination into timelines. */
+
+/** Whether a backup precedes one that has an earlier time. */
+function precedes(chain: Chain, other: Chain): boolean {
+  if (chain.ancestry !== undefined) return hasAncestor(other, chain.backup.id);
+  return (
+    chain.backup.time - other.backup.time <= LOG_TIME_SKEW_MS && isAhead(other.instants[0], chain.instants[0])
+  );
+}
+
+function inOrder(chains: readonly Chain[]): Chain[] {
+  const ordered: Chain[] = [];
+  for (const chain of chains.toSorted((left, right) => left.backup.time - right.backup.time))
+    ordered.splice(ordered.findLastIndex((other) => !precedes(chain, other)) + 1, 0, chain);
+  return ordered;
+}
+
+/** Returns the chains of a timeline that were taken from the cluster of a rival timeline after its last backup. */
+export function chainsAfter(timeline: readonly Chain[], rival: readonly Chain[]): Chain[] {
+  const { clusterId, time } = lastOf(rival).backup;
+  return timeline.filter(({ backup }) => backup.clusterId === clusterId && backup.time >= time);
+}
+
+/** A backup extends the most recent timeline that it continues. It also unites those that were apart only for lack of proof. */
+function timelinesOfCluster(chains: readonly Chain[]): Chain[][] {
+  const ordered = inOrder(chains);
+  let timelines: Chain[][] = [];
+  for (const chain of ordered) {
+    const continued = timelines.filter((each) => continuityWith(chain, each) >= Continuity.assumed);
+    const extended = continued.pop() ?? [];
+    const united = continued.filter(
+      (rival) =>
+        continuityWith(chain, rival) === Continuity.proven &&
+        chainsAfter(extended, rival).every((each) => continuityWith(each, rival) !== Continuity.contradicted),
+    );
+    const members = new Set([...united.flat(), ...extended, chain]);
+    timelines = timelines.filter((each) => !members.has(lastOf(each)));
+    timelines.push(ordered.filter((each) => members.has(each)));
+  }
+  return timelines;
+}
+
+/** Returns the instant of `parent` from which the cluster of `child` was restored. */
+export function sourceIn(parent: readonly Chain[], child: readonly Chain[]): Instant | undefined {
+  const source = child.map((chain) => ancestryOf(chain)?.restoredFrom).find((id) => id !== undefined);
+  return source === undefined ? undefined : instantsOf(parent).find(({ id }) => id === source);
+}
+
+function isRestoredFromEnd(child: readonly Chain[], parent: readonly Chain[]): boolean {
+  const [source, end] = [sourceIn(parent, child), endOf(parent)];
+  if (source === undefined || source.clusterId === lastOf(child).backup.clusterId) return false;
+  if (source.time === end.time) return true;
+  // An idle cluster has several instants with its last state. One after the restore shows that the cluster lives on.
+  return hasSameRecords(source, end) && child.every(({ backup }) => backup.time > end.time);
+}
+
+/** A cluster continues the timeline from whose end it was restored, unless another was restored from there too. */
+function joinRestored(parts: readonly Chain[][]): Chain[][] {
+  const wholeOf = new Map(parts.map((part) => [part, part]));
+  for (const parent of parts) {
+    const [child, ...others] = parts.filter((part) => isRestoredFromEnd(part, parent));
+    if (child === undefined || others.length > 0) continue;
+    const halves = new Set([wholeOf.get(parent), wholeOf.get(child)]);
+    const joined = [...halves].flatMap((half) => half ?? []);
+    for (const [part, whole] of wholeOf) if (halves.has(whole)) wholeOf.set(part, joined);
+  }
+  return [...new Set(wholeOf.values())];
+}
+
+export function buildTimelines(chains: readonly Chain[]): Timeline[] {
+  const clusters = Map.groupBy(chains, ({ backup }) => backup.clusterId);
+  return joinRestored([...clusters.values()].flatMap(timelinesOfCluster))
+    .sort((left, right) => endOf(left).time - endOf(right).time)
+    .map((own) => ({ name: nameOf(lastOf(own)), chains: own }));
+}

@@ -1,0 +1,188 @@
+import { BackupError, backupStartTime } from '@flotilla/client';
+import { CommandFailure, ExitCode } from '../../failure.ts';
+import { chainOf, type Listed } from '../catalog.ts';
+import { chainsAfter, sourceIn } from './build.ts';
+import { Continuity, continuityWith, hasRevisions } from './continuity.ts';
+import {
+  ancestryOf,
+  type Chain,
+  endOf,
+  type Instant,
+  instantsOf,
+  isIntact,
+  isPoint,
+  lastOf,
+  type Model,
+  type Timeline,
+} from './model.ts';
+
+/** Decides what `backup prune` removes. */
+
+/** An incomplete backup counts as in progress until nothing has been written to it for this long. */
+export const ABANDONED_AFTER_MS: number = 24 * 3_600_000;
+
+export interface PrunePlan {
+  /** The IDs of backups, or of the points of a branch. A backup precedes its base, so an interrupted prune breaks no chain. */
+  readonly removed: readonly string[];
+  /** The IDs of the backups and points that take their place, and must be verified first. */
+  readonly successors: ReadonlySet<string>;
+}
+
+interface Retention {
+  /** The number of complete backups in each timeline. */
+  readonly keep: number;
+  readonly keepForMs?: number | undefined;
+  /** This machine's time. */
+  readonly now: number;
+}
+
+export function nothingPruned(why: string): CommandFailure {
+  return new CommandFailure(`nothing was pruned, because ${why}`, ExitCode.refused, 'FLOTILLA_BACKUP');
+}
+
+function checkReadable({ backups, timelines }: Model): void {
+  for (const backup of backups) {
+    if (backup.state === 'unreadable')
+      throw nothingPruned(
+        `backup ${backup.id} may depend on any other. Repair or delete its directory first: ${backup.problem}`,
+      );
+  }
+  for (const { ancestry, instants } of timelines.flatMap(({ chains }) => chains)) {
+    for (const error of [ancestry, ...instants.map((each) => each.error)])
+      if (error instanceof BackupError && error.reason !== 'damaged') throw error;
+  }
+}
+
+/** Returns the IDs of the backups that stay whatever `keep` is. */
+function retainedIn(
+  timeline: Timeline,
+  { timelines }: Model,
+  since: number | undefined,
+): Set<string | undefined> {
+  const { chains } = timeline;
+  const ordered = instantsOf(chains)
+    .filter(isIntact)
+    .sort((left, right) => left.time - right.time);
+  const first = since === undefined ? ordered.length : ordered.findLastIndex(({ time }) => time <= since);
+  const { clusterId } = lastOf(chains).backup;
+  // An archiver may still append to it.
+  const newestPoint = ordered.findLast((each) => isPoint(each) && each.clusterId === clusterId);
+  // Revisions catch up, so without such a backup the timeline would seem to continue its rival.
+  const forks = timelines
+    .filter((rival) => rival !== timeline)
+    .map((rival) =>
+      chainsAfter(chains, rival.chains).findLast(
+        (each) => continuityWith(each, rival.chains) < Continuity.assumed,
+      ),
+    );
+  const instants = [
+    newestPoint,
+    ...ordered.slice(Math.max(0, first)),
+    ...forks.map((each) => each?.instants[0]),
+  ];
+  return new Set(instants.map((instant) => instant?.backupId));
+}
+
+/** Returns the first instant of a later chain of the timeline that has all writes of `chain`. */
+function successorIn(later: Chain, chain: Chain): Instant | undefined {
+  const end = lastOf(chain.instants);
+  if (later.backup.clusterId !== end.clusterId)
+    return later.instants.find((each) => isIntact(each) && each.time >= end.time);
+  return later.instants.find(
+    (each) => isIntact(each) && (each.time >= end.time || !isPoint(end)) && hasRevisions(each, end),
+  );
+}
+
+/** Returns the backups of a timeline that `keep` later ones replace, each with the ID of its newest successor. */
+function replacedIn(
+  { chains }: Timeline,
+  keep: number,
+  retained: ReadonlySet<string | undefined>,
+): Map<string, string> {
+  const replaced = new Map<string, string>();
+  const kept: Chain[] = [];
+  for (const chain of chains.toReversed()) {
+    const { id } = chain.backup;
+    const successors = retained.has(id) ? [] : kept.flatMap((later) => successorIn(later, chain) ?? []);
+    if (successors[0] !== undefined && successors.length >= keep) replaced.set(id, successors[0].id);
+    else kept.push(chain);
+  }
+  // The source of a restore connects the remaining backups of its cluster with the timeline.
+  for (const own of Map.groupBy(chains, ({ backup }) => backup.clusterId).values()) {
+    const source = sourceIn(chains, own);
+    if (source !== undefined && kept.some(({ backup }) => backup.clusterId === source.clusterId))
+      replaced.delete(source.backupId);
+  }
+  return replaced;
+}
+
+/** Returns the IDs of the unwanted backups that no other backup depends on, each before its base. */
+function removable(backups: readonly Listed[], isUnwanted: (id: string) => boolean): string[] {
+  const needed = new Set(
+    backups.flatMap((backup) => (isUnwanted(backup.id) ? [] : chainOf(backup, backups))),
+  );
+  return backups
+    .filter((backup) => !needed.has(backup))
+    .map((backup) => ({ id: backup.id, depth: chainOf(backup, backups).length }))
+    .sort((left, right) => right.depth - left.depth)
+    .map(({ id }) => id);
+}
+
+/** Removes the backups that later ones of their own timeline replace, and abandoned ones. */
+export function planPrune(model: Model, { keep, keepForMs, now: localNow }: Retention): PrunePlan {
+  checkReadable(model);
+  const { backups, timelines, unplaced } = model;
+  const chains = timelines.flatMap((timeline) => timeline.chains);
+  // Time has passed only if both this machine and the cluster say so.
+  const now = chains.length === 0 ? 0 : Math.min(localNow, endOf(chains).time);
+  const since = keepForMs === undefined ? undefined : now - keepForMs;
+  const successorOf = new Map(
+    timelines.flatMap((timeline) => [...replacedIn(timeline, keep, retainedIn(timeline, model, since))]),
+  );
+  for (const { backup, isCopied, pointTimes } of unplaced) {
+    if (backup.state !== 'incomplete') continue;
+    const { id, modifiedAt } = backup;
+    const startedAt = backupStartTime(id);
+    if (now - Math.max(modifiedAt, startedAt) <= ABANDONED_AFTER_MS) continue;
+    // One that has lost its manifest may be the end of another timeline.
+    const replaces = (chain: Chain): boolean =>
+      !isCopied ||
+      ancestryOf(chain)?.ancestors.some(
+        (each) => each.id === id && each.pointsUntil >= (pointTimes.at(-1) ?? 0),
+      ) === true;
+    const successor = chains.findLast(
+      (chain) => chain.backup.state === 'complete' && chain.backup.time > startedAt && replaces(chain),
+    );
+    if (successor !== undefined) successorOf.set(id, successor.backup.id);
+  }
+  const removed = removable(backups, (id) => successorOf.has(id));
+  return { removed, successors: new Set(removed.flatMap((id) => successorOf.get(id) ?? [])) };
+}
+
+/** Removes a whole timeline. It needs the current name, so that no backup is removed that the operator has not seen. */
+export function planRemoval(model: Model, name: string): PrunePlan {
+  checkReadable(model);
+  const timeline = model.timelines.find((each) => each.name === name);
+  if (timeline === undefined)
+    throw nothingPruned(
+      `no timeline is named ${JSON.stringify(name)}. A name changes with each backup: see flotilla backup list`,
+    );
+  const others = model.timelines.filter((each) => each !== timeline);
+  if (others.length === 0)
+    throw nothingPruned(`${name} is the only timeline. To remove its old backups, use --keep`);
+  const shared = new Set(others.flatMap(({ chains }) => instantsOf(chains).map(({ id }) => id)));
+  const own = instantsOf(timeline.chains).filter(({ id }) => !shared.has(id));
+  const ownIds = new Set(own.map(({ id }) => id));
+  const dependent = model.backups.find(
+    (each) => !ownIds.has(each.id) && 'base' in each && ownIds.has(each.base ?? ''),
+  );
+  if (dependent !== undefined)
+    throw nothingPruned(
+      `the ${dependent.state} backup ${dependent.id} has its base in that timeline. Try again when a prune with --keep has removed that backup`,
+    );
+  const branch = own.filter(({ backupId }) => shared.has(backupId)).map(({ id }) => id);
+  return {
+    removed: [...branch.reverse(), ...removable(model.backups, (id) => ownIds.has(id))],
+    successors: new Set([lastOf(lastOf(others).chains).backup.id]),
+  };
+}

@@ -1,0 +1,203 @@
+import { generateKeyPairSync } from 'node:crypto';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { readModel } from '../../../packages/cli/src/backup/timelines/read.ts';
+import { planRemoval } from '../../../packages/cli/src/backup/timelines/retention.ts';
+import { describeBackup, writeAncestry } from '../../../packages/client/src/backup/ancestry.ts';
+import { choose, prune } from '../../support/store/choose-source.ts';
+import { openById, SharedDestination, type Site } from '../../support/store/shared-destination.ts';
+
+let world: SharedDestination;
+let site: Site;
+
+beforeEach(() => {
+  world = new SharedDestination();
+  site = world.addSite();
+});
+afterEach(() => vi.restoreAllMocks());
+
+async function timelines(): Promise<string[][]> {
+  return (await readModel(world.store)).timelines.map(({ chains }) => chains.map(({ backup }) => backup.id));
+}
+
+async function backUpAfter(prefix: string, from = site, times = 1): Promise<string> {
+  await from.write(prefix, times);
+  return from.backUp();
+}
+
+async function restored(id: string): Promise<Site> {
+  const from = await openById(world.store, id);
+  const target = world.addSite(from.shardCount);
+  await target.use((db) => db.admin.restore({ from }));
+  return target;
+}
+
+test('a rollback starts a timeline after the revisions have caught up, and only its name removes the old one', () =>
+  world.run(async () => {
+    const rollBack = site.snapshot();
+    const lost = await backUpAfter('lost');
+    rollBack();
+    await site.write('lost', 50);
+    await expect(site.use((db) => db.admin.backup({ to: world.store, base: lost }))).rejects.toThrow(
+      'no record of it',
+    );
+    const failed = (await world.store.directories()).at(-1) ?? '';
+    const [first, last] = [await site.backUp(), await backUpAfter('more')];
+    expect(await prune(world.store)).toEqual([first]);
+    expect(await timelines()).toEqual([[lost], [last]]);
+    await expect(choose(world.store, {})).rejects.toThrow(`--timeline ${lost.slice(-8)} for cluster`);
+    expect((await choose(world.store, { timeline: lost.slice(-8) })).id).toBe(lost);
+    await expect(readModel(world.store).then((model) => planRemoval(model, lost.slice(-8)))).rejects.toThrow(
+      failed,
+    );
+    await world.store.deleteDirectory(failed);
+    expect(planRemoval(await readModel(world.store), lost.slice(-8)).removed).toEqual([lost]);
+    await world.store.deleteDirectory(lost);
+    const model = await readModel(world.store);
+    expect(() => planRemoval(model, last.slice(-8))).toThrow('the only timeline');
+    expect(() => planRemoval(model, first.slice(-8))).toThrow('no timeline is named');
+  }));
+
+test.each(['runs on', 'is stopped', 'is unfollowed'])(
+  'the loss of one point is noticed if the archiver %s',
+  (what) =>
+    world.run(async () => {
+      await site.follow();
+      await world.sleep(2_000);
+      const rollBack = site.snapshot();
+      await site.write('lost');
+      await world.sleep(1_000);
+      if (what !== 'runs on') await site.stopArchiver();
+      rollBack();
+      await site.write('other', 50);
+      if (what === 'is unfollowed') await site.use((db) => db.admin.unfollow());
+      await world.sleep(4_000);
+      for (const prefix of ['a', 'b']) await backUpAfter(prefix);
+      await prune(world.store);
+      expect(await timelines()).toHaveLength(2);
+    }),
+);
+
+test.each([false, true])(
+  'a journal that starts again at the same position continues no points (restart: %s)',
+  (restarts) =>
+    world.run(async () => {
+      const rollBack = site.snapshot();
+      await site.write('lost');
+      await site.follow();
+      await world.sleep(2_000);
+      if (restarts) await site.stopArchiver();
+      rollBack();
+      if (restarts) await site.follow();
+      await world.sleep(5_000);
+      expect(await timelines()).toHaveLength(2);
+    }),
+);
+
+test('an archiver does not continue its points past a backup that the cluster has lost', () =>
+  world.run(async () => {
+    await site.follow();
+    await world.sleep(2_000);
+    await site.stopArchiver();
+    const rollBack = site.snapshot();
+    await backUpAfter('lost');
+    rollBack();
+    await site.write('other', 50);
+    await site.follow();
+    await world.sleep(2_000);
+    await expect(choose(world.store, { at: 'latest' })).rejects.toThrow('2 timelines');
+  }));
+
+test('a busy cluster keeps its timeline whenever its archiver ends, and through a doubling', () =>
+  world.run(async () => {
+    let isBusy = true;
+    const writing = site.use(async (db) => {
+      while (isBusy) await db.increment('counter');
+    });
+    const { write } = world.store;
+    world.store.write = (name, data) => write(name, data).then(() => world.sleep(100));
+    for (let round = 0; round < 8; round++) {
+      await site.follow();
+      await world.sleep(2_000 + 40 * round);
+      if (round === 3)
+        await site.use((db) => db.admin.doubleShards({ from: 2 })).then(() => world.sleep(10_000));
+      if (round % 2 === 0) await site.stopArchiver();
+      await site.use((db) => db.admin.unfollow());
+    }
+    isBusy = false;
+    await writing;
+    const id = await site.backUp();
+    await prune(world.store);
+    expect(await timelines()).toEqual([[expect.any(String), id]]);
+  }));
+
+test('a cluster continues the timeline from whose end it was restored', () =>
+  world.run(async () => {
+    await site.follow();
+    await world.sleep(1_000);
+    await site.write('a');
+    await world.sleep(1_000);
+    await site.stopArchiver();
+    const second = await restored((await choose(world.store, { at: 'latest' })).id);
+    const third = await restored(await backUpAfter('b', second));
+    await third.use((db) => db.admin.doubleShards({ from: 2 }));
+    const id = await backUpAfter('c', third);
+    expect((await choose(world.store, {})).id).toBe(id);
+    await prune(world.store);
+    expect(await timelines()).toEqual([[id]]);
+  }));
+
+test('a restored cluster competes with later backups of its source, and with a second restore', () =>
+  world.run(async () => {
+    const source = await backUpAfter('a');
+    const first = await backUpAfter('b', await restored(source));
+    const second = await backUpAfter('c', await restored(source));
+    expect(await timelines()).toEqual([[source], [first], [second]]);
+    await world.store.deleteDirectory(second);
+    const later = await backUpAfter('d');
+    expect(await timelines()).toEqual([[first], [source, later]]);
+  }));
+
+test('a backup without its ancestry proves nothing, until the next one does', () =>
+  world.run(async () => {
+    const ids = [await backUpAfter('a'), await backUpAfter('b')];
+    world.files.delete(`${ids[1]}/ancestry.json`);
+    await expect(choose(world.store, {})).rejects.toThrow('ancestry.json is corrupt: it is missing');
+    expect(await prune(world.store)).toEqual([]);
+    ids.push(await backUpAfter('c'));
+    expect(await timelines()).toEqual([ids]);
+  }));
+
+test('a backup needs neither to read its destination nor free space in the cluster', () =>
+  world.run(async () => {
+    const first = await backUpAfter('a');
+    site.cluster.store('s1').freeBytes = 1_000;
+    await world.sleep(3_000);
+    const read = (): never => {
+      throw Object.assign(new Error('denied'), { code: 'EACCES' });
+    };
+    const second = await site.backUp({ ...world.store, read });
+    expect(await timelines()).toEqual([[first, second]]);
+  }));
+
+test('a lost reply to the write of a manifest starts no timeline', () =>
+  world.run(async () => {
+    const write: typeof world.store.write = async (name, data) => {
+      const isFirst = !world.files.has(name);
+      await world.store.write(name, data);
+      if (isFirst && name.endsWith('manifest.json')) throw new Error('connection reset');
+    };
+    const ids = [await site.backUp({ ...world.store, write }), await backUpAfter('a')];
+    expect(await timelines()).toEqual([ids]);
+  }));
+
+test('the ancestry of a signed backup needs the same signature', () =>
+  world.run(async () => {
+    const signKey = generateKeyPairSync('ml-dsa-44').privateKey.export({ type: 'pkcs8', format: 'pem' });
+    const { id } = await site.use((db) => db.admin.backup({ to: world.store, signKey }));
+    const { manifest, ancestry } = await describeBackup(world.store, id, signKey);
+    expect(ancestry).toEqual({ ancestors: [], since: 0 });
+    await writeAncestry(world.store, manifest, { ancestors: [], since: 1 });
+    expect((await describeBackup(world.store, id, signKey)).ancestry).toMatchObject({
+      reason: 'bad-signature',
+    });
+  }));
