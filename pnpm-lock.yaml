@@ -17,7 +17,7 @@ importers:
         specifier: ^1.7.0
         version: 1.10.0
       abstract-level:
-        specifier: ^3.1.1
+        specifier: '*'
         version: 3.1.1
       lmdb:
         specifier: 3.5.6

@@ -19,7 +19,7 @@ test('a range, a tag and a workspace package with a version are not exact', () =
       flotilla: 'workspace:@flotilla/library@*',
     },
     devDependencies: { vitest: 'latest', '@types/node': '24.19.2' },
-    peerDependencies: { zod: '4.x', yaml: '^2.9.1' },
+    peerDependencies: { zod: '4.x', yaml: '^2.9.1', level: '*' },
   }).map((found) => found.rule);
   expect(rules).toEqual([
     'dependencies has ws ^8.23.0',

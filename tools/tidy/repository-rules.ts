@@ -17,14 +17,14 @@ const exactVersion = /^\d+\.\d+\.\d+(?:-[\w.]+)?$/;
 const workspaceAlias = /^workspace:@flotilla\/\w+@\*$/;
 
 /**
- * Versions are exact; packages of this repository come from the workspace. A peer may be a caret range, because the
+ * Versions are exact; packages of this repository come from the workspace. A peer may be a caret range or `*`, because the
  * application chooses its version.
  */
 export function checkVersions(file: string, manifest: Manifest): readonly Violation[] {
   const kinds = ['dependencies', 'devDependencies', 'peerDependencies', 'optionalDependencies'] as const;
   return kinds.flatMap((kind) =>
     Object.entries(manifest[kind] ?? {}).flatMap(([name, version]): Violation[] => {
-      if (workspaceAlias.test(version)) return [];
+      if (workspaceAlias.test(version) || (kind === 'peerDependencies' && version === '*')) return [];
       const own = name.startsWith('@flotilla/');
       const least = kind === 'peerDependencies' ? version.replace(/^\^/, '') : version;
       if (own ? version === 'workspace:*' : exactVersion.test(least)) return [];

@@ -31,6 +31,9 @@ export class FlotillaLevel<K = string, V = string> extends AbstractLevel<Uint8Ar
   readonly #hasAtomicBatches: boolean;
 
   constructor(db: Db, location: string, options?: FlotillaLevelOptions<K, V>) {
+    // The package accepts any version of its peer (decision 152). Version 3 added `has`.
+    if (!('has' in AbstractLevel.prototype))
+      throw new TypeError('FlotillaLevel needs abstract-level 3: run npm install abstract-level@3');
     checkClient('FlotillaLevel', db);
     if (typeof location !== 'string' || location === '')
       throw new TypeError("FlotillaLevel needs the name of a database: use new FlotillaLevel(db, 'name')");

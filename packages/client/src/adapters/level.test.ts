@@ -1,0 +1,12 @@
+import { AbstractLevel } from 'abstract-level';
+import { expect, onTestFinished, test } from 'vitest';
+import type { Db } from '../db.ts';
+import { FlotillaLevel } from './level.ts';
+
+test('an abstract-level older than version 3 is refused', () => {
+  const { prototype } = AbstractLevel;
+  const members = Object.getOwnPropertyDescriptors(prototype);
+  onTestFinished(() => void Object.defineProperties(prototype, members));
+  Reflect.deleteProperty(prototype, 'has');
+  expect(() => new FlotillaLevel({} as Db, 'name')).toThrow('npm install abstract-level@3');
+});
