@@ -84,6 +84,29 @@ test('a recovered cluster is not reported as scaled until its groups have three 
   expect(api.state).toMatchObject({ stores: '3', status: 'scaled to 3 stores' });
 });
 
+test('the status names a group with fewer replicas than before a recovery, however long ago', async () => {
+  const { api, config, group, connect, rounds } = await scaledTo(5);
+  Object.assign(group, { gid: 1 });
+  Object.assign(config.controller, { gid: 0 });
+  const former = { ...config, groups: [{ ...group, replicas: config.stores }] };
+  const history = Array.from({ length: 1_200 }, (_, at) => ({
+    number: at + 1,
+    author: at === 200 || at === 201 ? 'flotilla recover' : 'root',
+  }));
+  const admin = {
+    config: async (number = history.length) => (number === 200 ? former : { ...config, number }),
+    configs: vi.fn(async (from: number, limit: number) => ({
+      configs: history.slice(from - 1, from - 1 + limit),
+    })),
+  };
+  const clusterId = 'ours-r1-00000000';
+  connect.mockResolvedValue({ clusterId, admin } as unknown as Db);
+  Object.assign(api.state, { clusterId });
+  await rounds(2);
+  expect(api.state.status).toMatch(/^scaled to 5 stores; .*\(group 1 has 3 of 5\)/);
+  expect(admin.configs).toHaveBeenCalledTimes(3);
+});
+
 test('a pod is removed after its drain, and its store is forgotten after its deletion', async () => {
   const { api, stores, runs, admin, rounds } = await scaledTo(4);
   api.target = '3';

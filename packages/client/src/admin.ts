@@ -123,12 +123,7 @@ export class Admin {
    * stores are too few, too small or in the wrong failure domains.
    */
   scale(options: ScaleOptions = {}): Promise<ScalePlan> {
-    return runScale(
-      this.#core,
-      (call) => this.#observe(call),
-      (call) => this.moves(call),
-      options,
-    );
+    return runScale(this.#core, (call) => this.#observe(call), this, options);
   }
 
   /** Creates groups on the given stores: `join({ 3: ['s1', 's2', 's3'] })`. Idempotent. */

@@ -113,6 +113,19 @@ test.each([
   }),
 );
 
+test('a run of scale continues', () =>
+  withClient(async ({ root, db, app, revoke }) => {
+    await root.admin.auth.grantUser('alice', { roles: ['admin'] });
+    const started = Promise.withResolvers<unknown>();
+    const run = db.admin.scale({ onStep: started.resolve });
+    await started.promise;
+    app.token = 'next';
+    await revoke();
+    app.handshakes = 0;
+    expect(await run).toMatchObject({ groups: 3 });
+    expect(app.handshakes).toBeGreaterThan(0);
+  }));
+
 test('a backup continues', () =>
   withClient(async ({ root, db, app, revoke }) => {
     await root.admin.auth.grantUser('alice', { roles: ['admin'] });

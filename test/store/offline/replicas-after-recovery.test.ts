@@ -49,3 +49,23 @@ test('a store that was always alone is healthy with advice, and a recovery takes
   });
   expect(groupsReducedByRecovery(recoveredClusterId('c', 1), plan(cluster, 's1').config)).toEqual([]);
 });
+
+test.each([
+  [5, []],
+  [3, [expect.stringContaining('group 1 has 3 of 5')]],
+])('on %i stores, scale gives a group its five voters back or says that it has not', async (count, notes) => {
+  const cluster = ClusterFixture.start({ count: 5, shardCount: 2, groups: [['s1', 's2', 's3', 's4', 's5']] });
+  cluster.run(1_000);
+  recover(cluster, 's1');
+  for (const store of cluster.stores.slice(1, count)) {
+    store.wipe();
+    store.start();
+  }
+  cluster.run(5_000);
+  await cluster.drive(async () => {
+    const { admin } = await cluster.connect();
+    expect(await admin.scale({ groups: 1 })).toMatchObject({ replicated: [0, 1], notes });
+    expect(await admin.scale({ groups: 1 })).toMatchObject({ copies: 0, notes });
+    expect((await admin.config()).groups[0]?.replicas).toHaveLength(count);
+  });
+});

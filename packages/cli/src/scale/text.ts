@@ -38,8 +38,8 @@ export function stepText(step: ScaleStep): string {
 /** Describes the voters that are added after a recovery; empty if there are none. */
 export function replicationLines({ replicated }: ScalePlan, verb: 'give' | 'gave'): string[] {
   if (replicated === undefined) return [];
-  const more = 'if there were more before, add them with flotilla replicas';
-  return [`${verb} ${groupNames(replicated)} three replicas after the recovery; ${more}`];
+  const more = 'or as many as before if that number is known and the stores allow it';
+  return [`${verb} ${groupNames(replicated)} three replicas after the recovery, ${more}`];
 }
 
 /** `4 groups on 4 stores, after copying about 12 MiB`. */

@@ -22,7 +22,10 @@ import type { ScaleTarget } from './steps.ts';
 
 /** Chooses the stores, groups and voters that a cluster has after scaling (decision 120). */
 
-export type ScaleStatus = Pick<StatusPage, 'stores' | 'groups'> & { readonly clusterId?: string };
+export type ScaleStatus = Pick<StatusPage, 'stores' | 'groups'> & {
+  readonly clusterId?: string;
+  readonly beforeRecovery?: ClusterConfig | undefined;
+};
 
 export interface Goal {
   readonly wanted: readonly LayoutStore[];

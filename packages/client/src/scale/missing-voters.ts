@@ -1,7 +1,18 @@
-import { placementOf, planPlacement, plural } from '@flotilla/base';
-import type { ClusterConfig, GroupRecord } from '@flotilla/wire';
-import { groupsReducedByRecovery, REDUNDANT_VOTERS } from '@flotilla/wire/internal/redundancy';
-import { idsOf, policyRefusal, refusal, type ScaleStatus, storesOf } from './goal.ts';
+import { formatList, placementOf, planPlacement, plural, sameGroup } from '@flotilla/base';
+import {
+  type ClusterConfig,
+  CONFIG_SUMMARIES_MAX,
+  type ConfigSummary,
+  type GroupRecord,
+  recoveryCount,
+} from '@flotilla/wire';
+import {
+  groupsReducedByRecovery,
+  RECOVERY_AUTHOR,
+  REDUNDANT_VOTERS,
+} from '@flotilla/wire/internal/redundancy';
+import type { CallOptions } from '../promise-operations.ts';
+import { groupName, idsOf, policyRefusal, refusal, type ScaleStatus, storesOf } from './goal.ts';
 import type { ScaleTarget } from './steps.ts';
 
 /** After a recovery, voters are added first. Spreading single replicas would make the loss of any disk a loss of data. */
@@ -18,6 +29,54 @@ interface VoterPlan {
   readonly bytes: number;
   /** The config after the steps, from which the rest is planned. */
   readonly after: ClusterConfig;
+}
+
+export interface ConfigHistory {
+  config(number: number | undefined, call: CallOptions): Promise<ClusterConfig>;
+  configs(
+    from: number,
+    limit: number,
+    call: CallOptions,
+  ): Promise<{ readonly configs: readonly ConfigSummary[] }>;
+}
+
+/** Returns the config that precedes the last recovery. There is none if no replica of the controller survived it. */
+export async function configBeforeRecovery(
+  history: ConfigHistory,
+  clusterId: string,
+  call: CallOptions = {},
+): Promise<ClusterConfig | undefined> {
+  if (recoveryCount(clusterId) === 0) return undefined;
+  let hasSeenRecovery = false;
+  for (let last = (await history.config(undefined, call)).number; last > 0; last -= CONFIG_SUMMARIES_MAX) {
+    const count = Math.min(last, CONFIG_SUMMARIES_MAX);
+    const { configs } = await history.configs(last - count + 1, count, call);
+    for (const { number, author } of configs.toReversed()) {
+      if (author === RECOVERY_AUTHOR) hasSeenRecovery = true;
+      else if (hasSeenRecovery) return history.config(number, call);
+    }
+  }
+  return undefined;
+}
+
+function formerVoters(group: GroupRecord, former: ClusterConfig | undefined): number {
+  const record = group.gid === 0 ? former?.controller : former?.groups.find((each) => sameGroup(each, group));
+  return record?.replicas.length ?? 0;
+}
+
+/** Names the groups that have fewer voters than before the recovery; empty if there are none. */
+export function fewerVotersNotes(
+  { controller, groups }: ClusterConfig,
+  former: ClusterConfig | undefined,
+): string[] {
+  const counts = [controller, ...groups].flatMap((group) => {
+    const [now, before] = [group.replicas.length, formerVoters(group, former)];
+    return now < before && !group.leaving ? `${groupName(group.gid)} has ${now} of ${before}` : [];
+  });
+  if (counts.length === 0) return [];
+  return [
+    `there are fewer replicas than before the recovery (${formatList(counts)}): add them with flotilla replicas`,
+  ];
 }
 
 /** Whether `scale` would add voters. */
@@ -48,7 +107,10 @@ export function planMissingVoters(
     const { gid } = group;
     const policy = placementOf(config.extensions?.placements, gid);
     const members = membersOf(group);
-    const chosen = planPlacement(policy, members, wanted, REDUNDANT_VOTERS);
+    const count = Math.max(REDUNDANT_VOTERS, formerVoters(group, status.beforeRecovery));
+    const chosen =
+      planPlacement(policy, members, wanted, count) ??
+      planPlacement(policy, members, wanted, REDUNDANT_VOTERS);
     if (chosen === undefined) throw policyRefusal({ gid, policy }, wanted);
     const added = wanted.filter((store) => chosen.includes(store) && !members.includes(store));
     if (gid !== 0) for (const store of added) store.replicas++;

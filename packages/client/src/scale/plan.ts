@@ -9,7 +9,7 @@ import {
 import { checkSpace, costOf } from './cost.ts';
 import { type Goal, goalOf, groupName, idsOf, type ScaleStatus } from './goal.ts';
 import type { Replacement } from './layout.ts';
-import { planMissingVoters, type VoterStep } from './missing-voters.ts';
+import { fewerVotersNotes, planMissingVoters, type VoterStep } from './missing-voters.ts';
 import { locationsOf, resolveNames } from './names.ts';
 import { notesOf } from './notes.ts';
 import type { ScalePlan, ScaleStep, ScaleTarget } from './steps.ts';
@@ -54,7 +54,7 @@ export function planScale(
   const voters = planMissingVoters(config, status, { ...target, without });
   const goal = goalOf(voters.after, status, { ...target, without });
   const cost = costOf(config, status, goal, moves);
-  const notes = notesOf(config, goal);
+  const notes = [...fewerVotersNotes(voters.after, status.beforeRecovery), ...notesOf(config, goal)];
   const open = openCopies(config);
   const obstacle = obstacleOf(config, status, goal);
   const isWaiting = open > 0 || obstacle !== undefined;

@@ -8,7 +8,7 @@ import { scaleRules } from '../options/rules.ts';
 import type { CallOptions } from '../promise-operations.ts';
 import { wholeNumber } from '../values.ts';
 import { refusal, type ScaleStatus } from './goal.ts';
-import type { VoterStep } from './missing-voters.ts';
+import { type ConfigHistory, configBeforeRecovery, type VoterStep } from './missing-voters.ts';
 import { ambiguityNotes, checkRemainingNodes, locationsOf, resolveNames } from './names.ts';
 import { type Planned, planScale, shardStep } from './plan.ts';
 import { type CopyStatus, StallDetector } from './stall.ts';
@@ -50,7 +50,7 @@ interface Taken {
 export async function runScale(
   core: ClientCore,
   observe: (call: CallOptions) => Promise<ClusterState>,
-  moves: (call: CallOptions) => Promise<readonly MoveProgress[]>,
+  admin: ConfigHistory & { moves(call: CallOptions): Promise<readonly MoveProgress[]> },
   options: ScaleOptions,
 ): Promise<ScalePlan> {
   checkOptions('admin.scale', options, scaleRules);
@@ -64,7 +64,9 @@ export async function runScale(
   const nameNotes = ambiguityNotes(names, locations);
   const withNotes = (plan: ScalePlan): ScalePlan => ({ ...plan, notes: [...nameNotes, ...plan.notes] });
   const taken: Taken = { steps: [], copies: 0, bytes: 0 };
-  const planFrom = async (current: ClusterState): Promise<Planned> => {
+  const beforeRecovery = await configBeforeRecovery(admin, core.clusterId, call);
+  const planFrom = async ([config, status]: ClusterState): Promise<Planned> => {
+    const current = [config, { ...status, beforeRecovery }] as const;
     const step = estimate === true ? undefined : shardStep(...current, target);
     return planScale(...current, target, taken.steps, step && (await previewMoves(core, step, call)));
   };
@@ -92,7 +94,7 @@ export async function runScale(
       if (!isTemporary(error)) throw error;
       failure = error.message;
     };
-    const readMoves = () => moves(call).catch(tolerate);
+    const readMoves = () => admin.moves(call).catch(tolerate);
     // Copies that wait for a known reason are not stalled.
     const running = plan.obstacle === undefined ? plan.copies : 0;
     const stall = state && (await stalls.observe(core.ports.clock.monoMs(), running, state[1], readMoves));

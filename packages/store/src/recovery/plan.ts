@@ -23,6 +23,7 @@ import {
   withLearners,
   withPublicKey,
 } from '@flotilla/wire';
+import { RECOVERY_AUTHOR } from '@flotilla/wire/internal/redundancy';
 import { highest } from './copies.ts';
 import { afterDoublings, pairHalves, reopenDoubling } from './plan-doubling.ts';
 import { planShards, type ShardPlan, servesAsPlanned } from './plan-shards.ts';
@@ -309,7 +310,7 @@ function recoveredConfig(
     }),
     number: nextConfigNumber(former, reports),
     cause: 'recover from a lost quorum',
-    author: 'flotilla recover',
+    author: RECOVERY_AUTHOR,
     atMs: Math.floor(maxOf([former.atMs, ...reports.map(({ atMs }) => atMs)])),
     format: maxOf([clusterFormat(former), ...contentsOf(reports).map(({ format }) => format)]),
     shards: shards.map(({ owner, epoch, shard }) => {

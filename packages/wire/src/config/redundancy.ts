@@ -1,6 +1,9 @@
 import { recoveryCount } from './cluster-id.ts';
 import type { ClusterConfig, GroupRecord } from './config.ts';
 
+/** The author of the configs that a recovery writes. Stored histories contain this text, so it must not change. */
+export const RECOVERY_AUTHOR = 'flotilla recover';
+
 /** The fewest voters with which a group survives a failure. */
 export const REDUNDANT_VOTERS = 3;
 

@@ -1,6 +1,10 @@
 import { formatList } from '@flotilla/base';
-import type { Db } from '@flotilla/client';
-import { lacksVoters } from '@flotilla/client/internal/missing-voters';
+import type { ClusterConfig, Db } from '@flotilla/client';
+import {
+  configBeforeRecovery,
+  fewerVotersNotes,
+  lacksVoters,
+} from '@flotilla/client/internal/missing-voters';
 import { CommandFailure, failureOf } from '../../failure.ts';
 import type { KubernetesObjects, StatefulSet, StateMap } from './objects.ts';
 import {
@@ -23,6 +27,7 @@ export class Scaler {
   readonly #connect: () => Promise<Db>;
   readonly #log: (text: string) => void;
   #db: Db | undefined;
+  #beforeRecovery: ClusterConfig | undefined;
   #run: ScaleRun | undefined;
   #status = 'starting';
   /** By the wall clock, because the monotonic clock stops while a machine is suspended. */
@@ -74,7 +79,10 @@ export class Scaler {
     if (minimum < least || set.spec.replicas < least) return this.#reserve(state, set, least);
     if (target === undefined) throw new CommandFailure(TARGET_ADVICE);
 
-    this.#db ??= await this.#connect();
+    if (this.#db === undefined) {
+      this.#db = await this.#connect();
+      this.#beforeRecovery = await configBeforeRecovery(this.#db.admin, this.#db.clusterId);
+    }
     const config = await this.#db.admin.config();
     const surplus = podStores(set, config).filter(({ ordinal }) => ordinal >= target);
     const { clusterId } = this.#db;
@@ -87,7 +95,10 @@ export class Scaler {
     // Once the target has been reached, replicas and leaders stay where self-repair or an operator puts them.
     const isReached = this.#run?.isDone() ?? state.data?.stores === String(target);
     const hasReplicas = config.groups.length > 0 && !lacksVoters(clusterId, config);
-    if (isReached && needed === target && hasReplicas) return this.#finish(this.#db, state, set, surplus);
+    if (isReached && needed === target && hasReplicas) {
+      const status = await this.#finish(this.#db, state, set, surplus);
+      return [status, ...fewerVotersNotes(config, this.#beforeRecovery)].join('; ');
+    }
     await this.#objects.record(state, { stores: '' });
     const stores = Array.from({ length: target }, (_, ordinal) => `${set.metadata.name}-${ordinal}`);
     if (needed > target) checkSpread(await this.#db.admin.status(), stores);
