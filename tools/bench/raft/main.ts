@@ -1,8 +1,10 @@
 // Compares `flotilla/raft` with the store and with hashicorp/raft, and measures how a new node catches up.
 //
 //   npm run bench:raft
+import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { releasedPackage } from '../../../test/compat/released-package.ts';
 import { workingTree } from '../../../test/support/process/checkout.ts';
 import { freePorts, temporaryDirectory } from '../../../test/support/process/resources.ts';
 import { endAll, Running } from '../../../test/support/process/running.ts';
@@ -23,18 +25,29 @@ const options = readOptions('Measures three nodes of flotilla/raft beside the st
     fallback: '100000',
     help: 'operations before the measurements of the library and the store',
   },
+  against: {
+    fallback: '',
+    help: 'a release, whose package is then the only baseline of the current package',
+  },
+  'in-memory': { fallback: false, help: 'keeps the state in a Map of 1,000 keys, with snapshot and restore' },
   state: { fallback: '1GB', help: 'state that the new node receives; 0 omits that part' },
 });
 const rounds = positiveOption(options, 'rounds');
 const timing = { warmupSeconds: 1, seconds: positiveOption(options, 'seconds') };
 const warmupOperations = positiveOption(options, 'warmup-ops');
 const stateBytes = bytesOf(options.state);
-const load = loadOf('put', 512);
+const isInMemory = options['in-memory'];
+const load = { ...loadOf('put', 512), ...(isInMemory && { keys: 1_000 }) };
+const SOURCES = join(workingTree.root, 'packages/library/src/index.ts');
+const BUNDLE = 'dist/bundle/esm/raft.js';
 const FOUNDERS = ['a', 'b', 'c'];
+const RATE_TARGETS: Readonly<Record<string, number>> = { store: 1, 'hashicorp/raft': 2 };
+const RELEASE_RATE_TARGET = 0.95;
 const SAMPLE_MS = 100;
 
 /** With all callers, and with one. */
 type Rates = Readonly<Record<'many' | 'one', Pick<Measurement, 'opsPerSecond' | 'p50Ms'>>>;
+type System = readonly [name: string, measure: () => Promise<Rates>];
 type Round = Record<string, Rates>;
 
 async function addresses(count: number): Promise<string[]> {
@@ -42,8 +55,18 @@ async function addresses(count: number): Promise<string[]> {
   return Array.from({ length: count }, (_, at) => `127.0.0.1:${port + at}`);
 }
 
-function startNode(id: string, peers: NodeTask['peers'], catchUp?: NodeTask['catchUp']): Running {
-  const task = { id, dataDir: temporaryDirectory(), peers, load, timing, warmupOperations, catchUp };
+function startNode(id: string, peers: NodeTask['peers'], more: Partial<NodeTask> = {}): Running {
+  const task = {
+    id,
+    dataDir: temporaryDirectory(),
+    peers,
+    load,
+    timing,
+    warmupOperations,
+    entry: SOURCES,
+    isInMemory: false,
+    ...more,
+  };
   const args = ['--conditions=flotilla-source', join(import.meta.dirname, 'node.ts'), JSON.stringify(task)];
   return new Running(args, { file: process.execPath });
 }
@@ -57,10 +80,10 @@ function firstEvent<T>(nodes: readonly Running[], name: string): Promise<T> {
   return Promise.race(nodes.map((node) => node.event(name))) as Promise<T>;
 }
 
-async function library(): Promise<Rates> {
+async function library(entry: string): Promise<Rates> {
   const peers = peersAt(await addresses(FOUNDERS.length));
   return firstEvent(
-    FOUNDERS.map((id) => startNode(id, peers)),
+    FOUNDERS.map((id) => startNode(id, peers, { entry, isInMemory })),
     'measured',
   );
 }
@@ -94,9 +117,18 @@ async function hashicorp(file: string): Promise<Rates> {
   return firstEvent(nodes, 'measured');
 }
 
-async function compare(): Promise<void> {
-  const systems: [string, () => Promise<Rates>][] = [
-    ['library', library],
+function packages(release: string): System[] {
+  const released = releasedPackage(release);
+  execFileSync('npm', ['run', 'pack', '--', '--bundle'], { cwd: workingTree.root });
+  return [
+    ['library', () => library(join(workingTree.root, BUNDLE))],
+    [release, () => library(join(released, BUNDLE))],
+  ];
+}
+
+async function otherSystems(): Promise<System[]> {
+  const systems: System[] = [
+    ['library', () => library(SOURCES)],
     ['store', store],
   ];
   if (existsSync(join(DEBIAN_GOPATH, 'src/github.com/hashicorp/raft-boltdb'))) {
@@ -107,6 +139,10 @@ async function compare(): Promise<void> {
       'The store is the only baseline. To add hashicorp/raft, install golang-go and golang-github-hashicorp-raft-boltdb-dev.\n',
     );
   }
+  return systems;
+}
+
+async function compare(systems: readonly System[]): Promise<void> {
   const results: Round[] = [];
   for (let number = 0; number < rounds; number++) {
     const round: Round = {};
@@ -135,7 +171,7 @@ async function compare(): Promise<void> {
   printRatios(
     systems.slice(1).flatMap(([name]) => [
       row(`Proposals/s of ${load.callers} callers`, name, ({ many }) => many.opsPerSecond, {
-        least: name === 'store' ? 1 : 2,
+        least: RATE_TARGETS[name] ?? RELEASE_RATE_TARGET,
       }),
       row(
         'Median ms of one caller',
@@ -151,7 +187,7 @@ async function catchUp(): Promise<void> {
   const places = await addresses(FOUNDERS.length + 1);
   const peers = peersAt(places);
   const added = { id: 'd', address: places.at(-1) as string, bytes: stateBytes };
-  const founders = FOUNDERS.map((id) => startNode(id, peers, added));
+  const founders = FOUNDERS.map((id) => startNode(id, peers, { catchUp: added }));
   progress(`writing ${options.state} of state`);
   await firstEvent(founders, 'filled');
   progress('adding a node');
@@ -187,6 +223,6 @@ async function catchUp(): Promise<void> {
 }
 
 await withCleanUp(async () => {
-  await compare();
+  await compare(options.against === '' ? await otherSystems() : packages(options.against));
   if (stateBytes > 0) await catchUp();
 });

@@ -2,7 +2,7 @@
 // events. The only argument is a `NodeTask` as JSON.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { randomValue } from '../../../packages/cli/src/bench/random.ts';
-import { openRaft, type State } from '../../../packages/library/src/index.ts';
+import type * as Library from '../../../packages/library/src/index.ts';
 import { closedLoop, type Step, warmUp } from '../lib/closed-loop.ts';
 import type { Load, Timing } from '../lib/load.ts';
 import { printLine } from '../lib/program.ts';
@@ -11,6 +11,9 @@ export interface NodeTask {
   readonly id: string;
   readonly dataDir: string;
   readonly peers: Readonly<Record<string, string>>;
+  /** The file that exports `openRaft`. */
+  readonly entry: string;
+  readonly isInMemory: boolean;
   readonly load: Load;
   readonly timing: Timing;
   readonly warmupOperations: number;
@@ -18,15 +21,28 @@ export interface NodeTask {
   readonly catchUp?: { readonly id: string; readonly address: string; readonly bytes: number };
 }
 
+type Put = [key: string, value: Uint8Array];
+
 const FILL = { callers: 256, valueBytes: 16_000 };
 const CATCH_UP_CALLERS = 16;
 const TIMEOUT = { timeoutMs: 120_000 };
 
-const { load, timing, warmupOperations, catchUp, ...place }: NodeTask = JSON.parse(process.argv[2] ?? '');
-const node = await openRaft({
-  ...place,
-  apply: (state: State<Uint8Array>, [key, value]: [string, Uint8Array]) => state.put(key, value),
-});
+const { entry, isInMemory, load, timing, warmupOperations, catchUp, ...place }: NodeTask = JSON.parse(
+  process.argv[2] ?? '',
+);
+const { openRaft }: typeof Library = await import(entry);
+const node = isInMemory
+  ? await openRaft({
+      ...place,
+      initial: () => new Map<string, Uint8Array>(),
+      apply: (state, [key, value]: Put): void => void state.set(key, value),
+      snapshot: (state) => [...state],
+      restore: (entries) => new Map(entries),
+    })
+  : await openRaft({
+      ...place,
+      apply: (state: Library.State<Uint8Array>, [key, value]: Put) => state.put(key, value),
+    });
 process.on('SIGTERM', () => process.exit());
 
 const keyOf = (prefix: string, number: number): string => `${prefix}-${String(number).padStart(10, '0')}`;
