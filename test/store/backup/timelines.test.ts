@@ -4,6 +4,7 @@ import { readModel } from '../../../packages/cli/src/backup/timelines/read.ts';
 import { planRemoval } from '../../../packages/cli/src/backup/timelines/retention.ts';
 import { describeBackup, writeAncestry } from '../../../packages/client/src/backup/ancestry.ts';
 import { choose, prune } from '../../support/store/choose-source.ts';
+import { recover } from '../../support/store/recovery.ts';
 import { openById, SharedDestination, type Site } from '../../support/store/shared-destination.ts';
 
 let world: SharedDestination;
@@ -155,6 +156,20 @@ test('a restored cluster competes with later backups of its source, and with a s
     await world.store.deleteDirectory(second);
     const later = await backUpAfter('d');
     expect(await timelines()).toEqual([[first], [source, later]]);
+  }));
+
+test('a recovered cluster does not continue the source of its restore, however many backups follow', () =>
+  world.run(async () => {
+    const source = await backUpAfter('a');
+    const target = await restored(source);
+    const { cluster } = target;
+    recover(cluster, 's1');
+    await world.sleep(3_000);
+    for (let timeMs = 0; timeMs < 1_000; timeMs++)
+      cluster.admin('recordBackup', { requestId: cluster.core.requestId(), id: 'elsewhere', timeMs });
+    const id = await target.backUp();
+    expect(await prune(world.store)).toEqual([]);
+    expect(await timelines()).toEqual([[source], [id]]);
   }));
 
 test('a backup without its ancestry proves nothing, until the next one does', () =>

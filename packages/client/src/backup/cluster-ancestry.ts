@@ -6,6 +6,7 @@ import {
   RestorePhase,
   RestoreStep,
   readConfig,
+  recoveryCount,
 } from '@flotilla/wire';
 import { adminCall } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
@@ -26,7 +27,6 @@ const INSPECT_MS = 5_000;
 const RECORDED = /^backup (\S+) completed$/;
 /** Recorded in place of a backup's ID, with the time of the last acknowledged point. */
 const POINTS_END = /^points-until-(\d{1,15})$/;
-const RECOVERY_AUTHOR = 'flotilla recover';
 
 interface History {
   readonly config: ClusterConfig;
@@ -63,12 +63,9 @@ function ancestryOf({ summaries }: History, archivedAt: number): Ancestry {
   return { ancestors: [...ancestors.values()], since: oldest?.number === 1 ? 0 : (oldest?.atMs ?? 0) };
 }
 
-async function restoreSourceOf(
-  core: ClientCore,
-  { config, summaries }: History,
-): Promise<string | undefined> {
+async function restoreSourceOf(core: ClientCore, { config }: History): Promise<string | undefined> {
   // A recovery keeps the record of the restore, but may have lost the restored data.
-  if (summaries.some(({ author }) => author === RECOVERY_AUTHOR)) return undefined;
+  if (recoveryCount(core.clusterId) > 0) return undefined;
   try {
     const steps = new RestoreSteps(core, 'any', config.depth ?? 0, INSPECT_MS);
     const { phase, backupId } = await steps.send(0, { step: RestoreStep.inspect });

@@ -35,12 +35,20 @@ export function chainsAfter(timeline: readonly Chain[], rival: readonly Chain[])
   return timeline.filter(({ backup }) => backup.clusterId === clusterId && backup.time >= time);
 }
 
+/** If an ancestry does not reach back to a timeline, the backup can continue it only if it is the most recent. */
+function candidatesFor(chain: Chain, timelines: readonly Chain[][]): readonly Chain[][] {
+  if (chain.ancestry === undefined) return timelines;
+  return timelines.filter((each) => each === timelines.at(-1) || hasAncestor(chain, lastOf(each).backup.id));
+}
+
 /** A backup extends the most recent timeline that it continues. It also unites those that were apart only for lack of proof. */
 function timelinesOfCluster(chains: readonly Chain[]): Chain[][] {
   const ordered = inOrder(chains);
   let timelines: Chain[][] = [];
   for (const chain of ordered) {
-    const continued = timelines.filter((each) => continuityWith(chain, each) >= Continuity.assumed);
+    const continued = candidatesFor(chain, timelines).filter(
+      (each) => continuityWith(chain, each) >= Continuity.assumed,
+    );
     const extended = continued.pop() ?? [];
     const united = continued.filter(
       (rival) =>
