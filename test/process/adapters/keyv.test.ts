@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { Db } from '@flotilla/client';
 import { KeyvFlotilla } from '@flotilla/client/keyv';
 import Keyv6 from 'keyv';
-import { beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { Keyv5 } from '../../../tools/keyv-suite/index.ts';
 import { manyKeys, useClient } from './fixture.ts';
 
@@ -49,6 +49,19 @@ describe.each(Object.entries(versions))('Keyv %s', (_, create) => {
       await keyv.clear();
     }
     expect(await Array.fromAsync(db.keys(), ({ key }) => key)).toEqual(Object.keys(others));
+  });
+
+  test('warns only when an adapter gets a second namespace', () => {
+    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+    const store = new KeyvFlotilla(db);
+    create(store, {}).namespace = 'books';
+    create(store, { namespace: 'books' });
+    expect(warn).not.toHaveBeenCalled();
+    create(store, { namespace: 'authors' });
+    expect(warn).toHaveBeenCalledExactlyOnceWith(
+      expect.stringContaining('from "books" to "authors"'),
+      expect.objectContaining({ code: 'FLOTILLA_SHARED_ADAPTER' }),
+    );
   });
 
   test.each([

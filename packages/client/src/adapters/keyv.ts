@@ -6,20 +6,39 @@ import { checkClient, mapInSteps, prefixOf } from './shared.ts';
  * namespaces to an adapter only if it has all of these methods.
  */
 
+/** Keyv 5 sets this namespace if it is given none. Libraries such as Cacheable then set their own. */
+const DEFAULT_NAMESPACE = 'keyv';
+
 /**
  * A storage adapter for Keyv 5 and 6, which keeps its entries under `keyv/NAMESPACE/`. Each Keyv instance needs its own
  * adapter. It never closes the client.
  */
 export class KeyvFlotilla {
-  /** Set by Keyv. */
-  namespace?: string;
   /** Keyv 5 provides `iterator` only for the dialects that it knows. */
   readonly opts: Readonly<Record<string, string>> = { dialect: 'etcd' };
   readonly #db: Db;
+  #namespace: string | undefined;
 
   constructor(db: Db) {
     checkClient('KeyvFlotilla', db);
     this.#db = db;
+  }
+
+  /** Set by Keyv. */
+  get namespace(): string | undefined {
+    return this.#namespace;
+  }
+
+  set namespace(namespace: string | undefined) {
+    const current = this.#namespace;
+    // This cannot be an error, because the test suite of Keyv shares an adapter.
+    if (current !== undefined && current !== DEFAULT_NAMESPACE && current !== namespace)
+      process.emitWarning(
+        `a KeyvFlotilla changed its namespace from "${current}" to "${namespace ?? ''}". Keyv instances that share it ` +
+          "can read, overwrite and clear each other's entries: create a new KeyvFlotilla(db) for each",
+        { type: 'FlotillaWarning', code: 'FLOTILLA_SHARED_ADAPTER' },
+      );
+    this.#namespace = namespace;
   }
 
   get #prefix(): string {
