@@ -40,6 +40,11 @@ test('invalid credentials are rejected before dialling', async () => {
   for (const [options, message] of [
     [{ token: 'two words' }, /^token: must be non-empty printable ASCII/],
     [{ token: () => '\n' }, /^token: must be non-empty printable ASCII/],
+    [{ token: () => Promise.resolve('secret') as never }, /^token: a promise is not supported/],
+    [{ token: () => Buffer.from('secret') as never }, /^token: must be a string, not bytes/],
+    [{ token: () => undefined as never }, /^token: must be a string, not undefined/],
+    [{ tls: () => Promise.resolve({ ca: '' }) as never }, /^tls: a promise is not supported/],
+    [{ tls: { key } as never }, /^tls: ca is missing/],
     [{ tls: { ca: 'no certificate' } }, /^tls: the CA certificate is not in PEM form/],
     [{ tls: () => ({ ca: new Uint8Array(10), key }) }, /^tls: the CA certificate is not/],
   ] as const) {

@@ -13,7 +13,7 @@ import { Credentials } from './credentials.ts';
 import { Db } from './db.ts';
 import { portsOfClients, warnOfForeignEndpoint } from './endpoints.ts';
 import { errorOf, InvalidArgumentError } from './errors.ts';
-import { checkOptions } from './options/check.ts';
+import { checkOptions, typeName } from './options/check.ts';
 import { connectRules, tlsRules } from './options/rules.ts';
 import { timeoutOf } from './promise-operations.ts';
 import { rejection } from './rejection.ts';
@@ -108,14 +108,19 @@ export async function connect(target: string | ConnectOptions): Promise<Db> {
   return connectOver(ports, { ...options, ...timeouts, endpoints });
 }
 
+const NOT_ASYNC =
+  'a promise is not supported: load the value in advance, and return it from a synchronous function';
+
 /** Returns a provider of the TLS identity, which is rebuilt only when the PEM contents change. */
 function identityProvider(tls: TlsOptions | (() => TlsOptions)): () => TlsIdentity {
   let seen = '';
   let identity: TlsIdentity | undefined;
   const latest = (): TlsIdentity => {
     const given = typeof tls === 'function' ? tls() : tls;
+    if (given instanceof Promise) throw new InvalidArgumentError(NOT_ASYNC);
     checkOptions('tls', given, tlsRules);
     const { ca, cert, key, postQuantum } = given;
+    if (ca === undefined) throw new InvalidArgumentError("ca is missing: pass the cluster's CA certificate");
     const material = { ca: pemText(ca) as string, cert: pemText(cert), key: pemText(key), postQuantum };
     const texts = JSON.stringify(material);
     if (identity === undefined || texts !== seen) identity = new TlsIdentity(material);
@@ -132,7 +137,14 @@ function identityProvider(tls: TlsOptions | (() => TlsOptions)): () => TlsIdenti
 
 /** Returns a token provider. Trims whitespace, because token files usually end with a newline. */
 function tokenProvider(token: string | (() => string)): () => string {
-  const latest = (): string => (typeof token === 'function' ? token() : token).trim();
+  const latest = (): string => {
+    const given: unknown = typeof token === 'function' ? token() : token;
+    if (typeof given === 'string') return given.trim();
+    if (given instanceof Promise) throw new InvalidArgumentError(`token: ${NOT_ASYNC}`);
+    throw new InvalidArgumentError(
+      `token: must be a string, not ${typeName(given)}: to read a file, use readFileSync(path, 'utf8')`,
+    );
+  };
   if (/^[\x21-\x7e]+$/.test(latest())) return latest;
   throw new InvalidArgumentError('token: must be non-empty printable ASCII without spaces');
 }
