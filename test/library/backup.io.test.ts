@@ -175,3 +175,13 @@ test('verifying a state in memory runs restore on all of it', async () => {
     '3000 items',
   );
 });
+
+test('a backup or a directory of an older applyVersion has a warning', async () => {
+  const [{ node, dataDir }, from] = [await nodeWith(1), newPath()];
+  await node.backup(from, patient);
+  await node.close();
+  for (const source of [{ dataDir }, { dataDir: newPath(), from }]) {
+    const { warnings } = await recoverRaft({ ...machine, ...source, applyVersion: 3, dryRun: true });
+    expect(warnings).toContainEqual(expect.stringContaining('still implements version 2'));
+  }
+});

@@ -10,6 +10,7 @@ import { withFileRemedy } from '../backup/errors.ts';
 import { reporterOf } from '../backup/progress.ts';
 import { checkOptions, checkRuntime, checkTimers } from '../check-options.ts';
 import type { AnyMachine } from '../core/node-core.ts';
+import { supportedBy } from '../core/versions.ts';
 import { sinkOf } from '../open.ts';
 import { checkUnknownOptions } from '../unknown-options.ts';
 import type { RecoveryOptions, RecoverySummary } from './api.ts';
@@ -55,7 +56,8 @@ export async function recoverRaft(
   };
   await checkTimers();
   try {
-    return await (from === undefined ? recoverSurvivor(recovery) : restoreBackup(recovery, from));
+    const summary = await (from === undefined ? recoverSurvivor(recovery) : restoreBackup(recovery, from));
+    return withVersionWarning(summary, options);
   } catch (error) {
     if (!(error instanceof FlotillaError)) throw withFileRemedy(error);
     // The storage advises a rebuild from the other nodes, but this directory may be the last one.
@@ -65,6 +67,16 @@ export async function recoverRaft(
       message = `${dataDir} cannot be recovered: ${message}. ${advice}`;
     throw Object.assign(error, { stack: error.stack?.replace(error.message, () => message), message });
   }
+}
+
+/** Nothing shows whether the code still has its old branches, and no other node is left to compare the result with. */
+function withVersionWarning(summary: RecoverySummary, machine: AnyMachine): RecoverySummary {
+  const { applyVersion, warnings } = summary;
+  if (applyVersion === supportedBy(machine).applyVersion) return summary;
+  const warning =
+    'the state has a lower applyVersion than this code: recover it and first open it with code that still ' +
+    `implements version ${applyVersion}, because other code can compute a wrong state without an error`;
+  return { ...summary, warnings: [...warnings, warning] };
 }
 
 /** Stricter than `openRaft`, because an ignored option could turn a dry run into a real one. */
