@@ -256,3 +256,9 @@ test('a running node changes its certificate and CA, and refuses unsuitable ones
   await a.close();
   expect(a.metrics()).toMatchObject({ hasLeader: 0, connectedVoters: 1 });
 });
+
+test('a node that has not joined a cluster yet closes without an error', async () => {
+  const node = await openRaft({ dataDir: temporaryDirectory(), join: true, apply: () => {} });
+  await node.close();
+  await expect(node.closed).resolves.toBeUndefined();
+});

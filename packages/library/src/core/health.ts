@@ -75,6 +75,14 @@ export class Health {
           'its disk: open it with join: true',
       );
     }
+    if (members.length === 1 && members[0] === id && peerIds.length > 1) {
+      warnings.push(
+        `node ${id} is the only member, so the state has only one copy: call addMember for the other nodes in peers, ` +
+          'or open it without them',
+      );
+    }
+    const ofChange = replica && this.#waitingChange(replica);
+    if (ofChange !== undefined) warnings.push(ofChange);
     return warnings;
   }
 
@@ -119,6 +127,18 @@ export class Health {
     return reported.digests.firstIndex + reported.digests.digests.length / 4 - 1;
   }
 
+  /** An addition or a rebuild needs its new node. A removal needs a majority of the remaining members. */
+  #waitingChange(replica: Replica): string | undefined {
+    const change = changeOf(replica);
+    if (change === undefined) return undefined;
+    const { adding, removing } = change;
+    const remaining = replica.members.map(({ storeId }) => storeId).filter((id) => id !== removing);
+    const needed = adding === undefined ? remaining : [adding];
+    const missing = this.#missing(needed);
+    if (2 * missing.length < needed.length) return undefined;
+    return `a change of the members waits, because there is ${missing.join(' and ')}: start that node, or remove it`;
+  }
+
   #unavailability(): string | undefined {
     const { divergence, session, bootstrap, reports } = this.#sources;
     const { host, peerIds } = this.#context;
@@ -129,7 +149,13 @@ export class Health {
       return [need, ...this.#missing(peerIds)].join('; ');
     }
     if (replica.leaderStore() !== undefined) return session.refusal;
-    const places = newestPlaces(reports.newestView());
+    const members = reports.newestView()?.members ?? [];
+    // Until a rebuild ends, an election counts the node's former place, which comes first.
+    const places = members.filter(
+      (place) =>
+        place === members.find(({ storeId }) => storeId === place.storeId) &&
+        !replica.confState.learners.includes(place.raftId),
+    );
     const emptied = places.filter(
       ({ storeId, storeIncarnation }) =>
         (host.peer(storeId)?.incarnation ?? storeIncarnation) !== storeIncarnation,
@@ -166,10 +192,8 @@ export class Health {
 }
 
 /** One place per node. A node that is being rebuilt has two. */
-function newestPlaces(
-  view: { readonly members: readonly ReplicaPlace[] } | undefined,
-): readonly ReplicaPlace[] {
-  return [...new Map(view?.members.map((place) => [place.storeId, place])).values()];
+function newestPlaces(replica: Replica | undefined): readonly ReplicaPlace[] {
+  return [...new Map(replica?.members.map((place) => [place.storeId, place])).values()];
 }
 
 function changeOf(replica: Replica): ServiceStatus['change'] {

@@ -300,7 +300,7 @@ export class NodeCore {
     const isDrained = this.#closeAtMs !== undefined && host.drain() && this.#calls.size === 0;
     if (failure !== undefined || isDrained || now() >= (this.#closeAtMs ?? Number.POSITIVE_INFINITY)) {
       // The next start may run other code, which must not apply these commands again. Closing the storage awaits the flush.
-      if (failure === undefined) host.flushState();
+      if (failure === undefined && this.#context.replica() !== undefined) host.flushState();
       this.#stop(failure);
       return;
     }
@@ -363,7 +363,8 @@ export class NodeCore {
       if (call.deadlineMs > nowMs) continue;
       this.#counts.timeoutsTotal++;
       problem ??=
-        this.#health.problem() ?? 'check the load and the connections of the nodes, or allow more time';
+        this.#health.problem() ??
+        'check status().warnings, the load and the connections of the nodes, or allow more time';
       const { outcome } = call;
       call.reject(
         new RaftError('FLOTILLA_TIMEOUT', `the call timed out and ${effectOf(outcome)}: ${problem}`, {
