@@ -50,6 +50,7 @@ export interface AssembledNode {
   readonly node: Omit<RaftService<unknown, unknown, unknown>, 'setTls' | 'backup'>;
   readonly start: () => void;
   readonly accept: (socket: Socket, path: SocketPath) => SocketHandler | undefined;
+  readonly exportState: NodeCore['exportState'];
   /** Stops the node at once. Its open calls and `closed` reject. */
   readonly fail: (reason: string) => void;
 }
@@ -142,6 +143,7 @@ export function assembleNode(ports: NodePorts, settings: NodeSettings): Assemble
       if (core.status().role !== 'closed') mesh.start();
     },
     accept: (socket, path) => (path === '/peer' ? mesh.acceptPeer(socket) : undefined),
+    exportState: () => core.exportState(),
     fail: (reason) => core.fail(reason),
   };
 }

@@ -129,7 +129,7 @@ export async function openRaft(
     rethrowWithRemedy(error);
   }
   const { node, start, fail } = assembled;
-  backups = new Backups(node, directory);
+  backups = new Backups(assembled, directory);
   new DirectoryMonitor({ storeId: id, health, timers, log, onFatal: fail });
   start();
   // Only the opened state shows whether other members expect this node at its former address.

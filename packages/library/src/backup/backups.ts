@@ -4,21 +4,24 @@ import { type DataDirectory, unusedBackupPath, writeBackup } from '@flotilla/ser
 import type { AssembledNode } from '../assemble.ts';
 import { GROUP } from '../core/context.ts';
 import { RaftError } from '../core/errors.ts';
+import type { MachineRecord } from '../core/formats.ts';
 import { storedRecord } from '../core/state/machine.ts';
 import type { BackupOptions, BackupSummary } from '../recovery/api.ts';
 import { withFileRemedy } from './errors.ts';
 import { reporterOf } from './progress.ts';
-import { commitState, pagesOf, positionOf } from './stored-state.ts';
+import { commitState, pageOf, pagesOf, positionOf } from './stored-state.ts';
 
 /** Writes the backups of a running node. It writes one at a time, which leaves a snapshot of the storage for Raft. */
 export class Backups {
   readonly #node: AssembledNode['node'];
+  readonly #exportState: AssembledNode['exportState'];
   readonly #directory: DataDirectory;
   readonly #stopped = Promise.withResolvers<void>();
   #running: Promise<BackupSummary> | undefined;
 
-  constructor(node: AssembledNode['node'], directory: DataDirectory) {
+  constructor({ node, exportState }: AssembledNode, directory: DataDirectory) {
     this.#node = node;
+    this.#exportState = exportState;
     this.#directory = directory;
   }
 
@@ -48,6 +51,20 @@ export class Backups {
     const path = unusedBackupPath(file);
     await this.#node.read(() => {}, { timeoutMs: options.timeoutMs, signal: options.signal });
     this.#checkOpen();
+    const header = { clusterId: this.#node.status().clusterId ?? '', createdAtMs };
+    const write = async (
+      record: MachineRecord | undefined,
+      pages: Iterable<Uint8Array>,
+    ): Promise<BackupSummary> => {
+      const size = await writeBackup(path, header, pages, (bytes) => {
+        report({ phase: 'copying', bytes, totalBytes: undefined });
+        this.#checkOpen();
+      });
+      return { ...header, ...positionOf(record), bytes: size };
+    };
+    // The stored form of an object in memory has commands, which the code that restores it may apply differently.
+    const exported = this.#exportState();
+    if (exported !== undefined) return write(exported.record, exported.rows.map(pageOf));
     // A snapshot shows only what is durable. The commit may never complete if the node stops.
     await Promise.race([commitState(stateStore), this.#stopped.promise]);
     this.#checkOpen();
@@ -55,13 +72,7 @@ export class Backups {
     if (view === undefined) throw busy('sends its state to other nodes');
     try {
       const prefix = machinePrefix(GROUP, recordOf(logStore, GROUP).generation);
-      const header = { clusterId: this.#node.status().clusterId ?? '', createdAtMs };
-      const position = positionOf(storedRecord(view, prefix));
-      const size = await writeBackup(path, header, pagesOf(view, prefix), (bytes) => {
-        report({ phase: 'copying', bytes, totalBytes: undefined });
-        this.#checkOpen();
-      });
-      return { ...header, ...position, bytes: size };
+      return await write(storedRecord(view, prefix), pagesOf(view, prefix));
     } finally {
       view.close();
     }

@@ -1,6 +1,7 @@
 import { prefixEnd, Writer } from '@flotilla/base';
 import { type StateStore, type StateView, scanPage, writeRecord } from '@flotilla/ports';
 import { FIRST_VERSIONS, type MachineRecord } from '../core/formats.ts';
+import type { StoredRow } from '../core/state/machine.ts';
 import type { StateSummary } from '../recovery/api.ts';
 
 /** Access to the stored state of a machine from outside the host. */
@@ -19,6 +20,12 @@ export function* pagesOf(view: StateView, prefix: Uint8Array): Generator<Uint8Ar
     from = scanPage(view, from, prefixEnd(prefix), take, { isBulk: true });
     if (page.length > 0) yield page.bytes.subarray(0, page.length);
   }
+}
+
+export function pageOf([key, value]: StoredRow): Uint8Array {
+  const page = new Writer();
+  writeRecord(page, key, value);
+  return page.finish();
 }
 
 export function commitState(store: StateStore): Promise<void> {

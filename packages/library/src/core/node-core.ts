@@ -3,7 +3,7 @@ import { Host, type HostPorts, type HostTuning, isWaitingForUpgrade } from '@flo
 import { Lane } from '@flotilla/ports';
 import type { MapMachine, MemoryMachine, NodeMetrics, ServiceStatus } from '../api.ts';
 import { Call, type Done } from './calls.ts';
-import { GROUP, type NodeContext } from './context.ts';
+import { GROUP, machineOf, type NodeContext } from './context.ts';
 import { DIVERGED, DivergenceCheck } from './divergence.ts';
 import { effectOf, FENCED, messageOf, RaftError, REBUILD_NODE, withNodeAdvice } from './errors.ts';
 import { entryMessage, FORMAT, LibraryFrame } from './formats.ts';
@@ -20,7 +20,7 @@ import { metricsOf } from './metrics.ts';
 import { isAllowedOnFullDisk, Leader } from './proposals/leader.ts';
 import { Session } from './proposals/session.ts';
 import { Reads } from './reads.ts';
-import { LibraryMachine, type MachineOptions } from './state/machine.ts';
+import { type ExportedState, LibraryMachine, type MachineOptions } from './state/machine.ts';
 import { mapProgram } from './state/map-program.ts';
 import { MemoryProgram } from './state/memory-program.ts';
 import { isRemoved, placesOf } from './state/roster.ts';
@@ -196,6 +196,12 @@ export class NodeCore {
     return { ...status, role: 'closed', leader: undefined, members, problem: this.#failure?.message };
   }
 
+  /** Undefined unless the state is an object in memory that can be encoded. */
+  exportState(): ExportedState | undefined {
+    const replica = this.#context.replica();
+    return replica && machineOf(replica).export();
+  }
+
   metrics(): NodeMetrics {
     return metricsOf(this.#context, this.status(), { openCalls: this.#calls.size, ...this.#counts });
   }
@@ -299,8 +305,7 @@ export class NodeCore {
     const failure = this.#checkReplica();
     const isDrained = this.#closeAtMs !== undefined && host.drain() && this.#calls.size === 0;
     if (failure !== undefined || isDrained || now() >= (this.#closeAtMs ?? Number.POSITIVE_INFINITY)) {
-      // The next start may run other code, which must not apply these commands again. Closing the storage awaits the flush.
-      if (failure === undefined && this.#context.replica() !== undefined) host.flushState();
+      if (failure === undefined) this.#storeState();
       this.#stop(failure);
       return;
     }
@@ -317,6 +322,14 @@ export class NodeCore {
     if (this.#ticks % PROBLEM_TICKS === 0) this.#health.logProblem();
     // Unlike a problem, a warning is not expected during the first seconds.
     if (this.#ticks % PROBLEM_TICKS === 1) this.#health.logWarnings();
+  }
+
+  /** The next start may run other code, which must not apply recent commands again. Closing the storage awaits the flush. */
+  #storeState(): void {
+    const replica = this.#context.replica();
+    if (replica === undefined) return;
+    if (replica.members.length === 1 && replica.isLeader) machineOf(replica).checkpoint();
+    this.#context.host.flushState();
   }
 
   /** Returns the reason why the node must stop, if there is one. */

@@ -1,4 +1,4 @@
-import { concatBytes, NewerFormatError, UsageError, Writer } from '@flotilla/base';
+import { concatBytes, NewerFormatError, UsageError, utf8Encode, Writer } from '@flotilla/base';
 import type { GroupMachine } from '@flotilla/host';
 import type { Hasher, StateStore, StateView } from '@flotilla/ports';
 import type { ReplicaPlace } from '@flotilla/wire';
@@ -21,6 +21,17 @@ import { DigestHistory } from './digest-history.ts';
 import { contextOf, type Program, synchronous } from './program.ts';
 import { decideRequest, initialRoster } from './roster.ts';
 import { Transaction } from './transaction.ts';
+
+const RECORD = Uint8Array.of(0);
+const DATA = Uint8Array.of(1);
+
+/** The key lacks the machine's prefix. */
+export type StoredRow = readonly [key: Uint8Array, value: Uint8Array];
+
+export interface ExportedState {
+  readonly record: MachineRecord;
+  readonly rows: readonly StoredRow[];
+}
 
 export interface MachineOptions {
   readonly store: StateStore;
@@ -49,7 +60,7 @@ export class LibraryMachine implements GroupMachine {
   constructor(options: MachineOptions) {
     this.#options = options;
     this.#recordKey = recordKey(options.prefix);
-    this.#dataPrefix = concatBytes(options.prefix, Uint8Array.of(1));
+    this.#dataPrefix = concatBytes(options.prefix, DATA);
     this.#record = storedRecord(options.store, options.prefix);
     this.history = new DigestHistory(this.#record?.index ?? 0, this.#record?.digestLow ?? 0);
   }
@@ -133,6 +144,22 @@ export class LibraryMachine implements GroupMachine {
     );
   }
 
+  /** Changes when later snapshots are due, so all members must do it at the same entry. */
+  checkpoint(): void {
+    if (this.versions.format === 1) return;
+    const transaction = this.#begin();
+    this.#options.program.checkpoint?.(transaction);
+    transaction.commit(new Writer());
+  }
+
+  /** Returns a state in memory as it would be stored after a checkpoint. */
+  export(): ExportedState | undefined {
+    const rows = this.#options.program.export?.(this.versions);
+    if (rows === undefined) return undefined;
+    const data = rows.map(([key, value]): StoredRow => [concatBytes(DATA, utf8Encode(key)), value]);
+    return { record: { ...this.record }, rows: [[RECORD, recordMessage.encode(this.record)], ...data] };
+  }
+
   #emptyRecord(): MachineRecord {
     const { kind } = this.#options.program;
     return {
@@ -181,6 +208,8 @@ export class LibraryMachine implements GroupMachine {
   ): void {
     const view = { logIndex, members: this.#options.members(), roster: record.roster };
     const { answer, roster = record.roster } = decideRequest(view, request);
+    // The new node must receive the state, and not commands that its code may apply differently.
+    if (roster.lastRaftId > record.roster.lastRaftId) this.checkpoint();
     record.roster = roster;
     call?.resolve(answer);
   }
@@ -244,7 +273,7 @@ export class LibraryMachine implements GroupMachine {
 }
 
 export function recordKey(prefix: Uint8Array): Uint8Array {
-  return concatBytes(prefix, Uint8Array.of(0));
+  return concatBytes(prefix, RECORD);
 }
 
 /** Returns undefined before the first entry. */

@@ -32,6 +32,13 @@ function keyOf(area: string, position: number): string {
   return area + String(position).padStart(8, '0');
 }
 
+function partsOf(snapshot: Uint8Array): [string, Uint8Array][] {
+  const parts: [string, Uint8Array][] = [];
+  for (let at = 0; at < snapshot.length; at += VALUE_BYTES_MAX)
+    parts.push([keyOf(SNAPSHOT, parts.length), snapshot.subarray(at, at + VALUE_BYTES_MAX)]);
+  return parts;
+}
+
 /**
  * Keeps an object in the map, as a snapshot and a journal of the commands since. A command replaces both with a new
  * snapshot once the journal is as large as the last one, so the cost per command does not grow with the state. All
@@ -119,6 +126,30 @@ export class MemoryProgram implements Program {
     }
   }
 
+  checkpoint(transaction: Transaction): void {
+    if (this.#journalLength === 0) return;
+    try {
+      this.#writeSnapshot(transaction, this.#state);
+    } catch (error) {
+      this.#snapshotFailed(error);
+    }
+  }
+
+  export(versions: Versions): [string, Uint8Array][] | undefined {
+    if (this.#snapshotBytes === 0) return undefined;
+    try {
+      const parts = partsOf(this.#encode(this.#state, versions));
+      if (versions.format === 1) return parts;
+      return [
+        ...parts,
+        [VERSIONS, encodeValue([[SNAPSHOT_POSITION, versions.applyVersion]], versions.format)],
+      ];
+    } catch (error) {
+      this.#snapshotFailed(error);
+      return undefined;
+    }
+  }
+
   view(): unknown {
     return this.#state;
   }
@@ -138,10 +169,9 @@ export class MemoryProgram implements Program {
     this.#state = isRestored ? this.#restored(state, snapshot, transaction.versions) : state;
     if (this.#hasOlderSnapshot()) this.#setVersionChanges(transaction, [[SNAPSHOT_POSITION, applyVersion]]);
     for (let at = 0; at < this.#journalLength; at++) transaction.set(keyOf(JOURNAL, at), undefined);
-    for (let at = 0; at < Math.max(snapshot.length, this.#snapshotBytes); at += VALUE_BYTES_MAX) {
-      const part = at < snapshot.length ? snapshot.subarray(at, at + VALUE_BYTES_MAX) : undefined;
-      transaction.set(keyOf(SNAPSHOT, at / VALUE_BYTES_MAX), part);
-    }
+    for (let at = 0; at * VALUE_BYTES_MAX < this.#snapshotBytes; at++)
+      transaction.set(keyOf(SNAPSHOT, at), undefined);
+    for (const [key, part] of partsOf(snapshot)) transaction.set(key, part);
     if (snapshot.length > ADVISED_SNAPSHOT_BYTES) {
       const advice = 'snapshots of this size block the event loop: keep the state in the map on disk';
       this.#log.log('warn', 'memory-state-large', { bytes: snapshot.length, advice });
