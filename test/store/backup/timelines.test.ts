@@ -2,6 +2,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { readModel } from '../../../packages/cli/src/backup/timelines/read.ts';
 import { planRemoval } from '../../../packages/cli/src/backup/timelines/retention.ts';
+import { LATEST, select } from '../../../packages/cli/src/backup/timelines/select.ts';
 import { describeBackup, writeAncestry } from '../../../packages/client/src/backup/ancestry.ts';
 import { choose, prune } from '../../support/store/choose-source.ts';
 import { recover } from '../../support/store/recovery.ts';
@@ -170,6 +171,31 @@ test('a recovered cluster does not continue the source of its restore, however m
     const id = await target.backUp();
     expect(await prune(world.store)).toEqual([]);
     expect(await timelines()).toEqual([[source], [id]]);
+  }));
+
+test('a live cluster does not receive the keys of a copy that was restored from it', () =>
+  world.run(async () => {
+    const source = await backUpAfter('a');
+    const copy = await backUpAfter('b', await restored(source));
+    const liveId = (await describeBackup(world.store, source)).info.clusterId;
+    const model = await readModel(world.store);
+    for (const time of [undefined, LATEST]) expect(select(model, { time, liveId }).chosen.id).toBe(source);
+    expect(select(model, { time: LATEST, liveId, backupId: copy }).chosen.id).toBe(copy);
+  }));
+
+test("a time before a cluster's oldest backup selects its origin, but no unrelated cluster", () =>
+  world.run(async () => {
+    const source = await backUpAfter('a');
+    const rollBack = site.snapshot();
+    await backUpAfter('b');
+    rollBack();
+    await backUpAfter('c');
+    await backUpAfter('d', await restored(source));
+    const at = new Date((await describeBackup(world.store, source)).info.time).toISOString();
+    expect((await choose(world.store, { at })).id).toBe(source);
+    await backUpAfter('e', world.addSite());
+    await expect(choose(world.store, { at })).rejects.toThrow('several clusters have used it');
+    expect((await choose(world.store, { at, timeline: source })).id).toBe(source);
   }));
 
 test('a backup without its ancestry proves nothing, until the next one does', () =>

@@ -1,6 +1,7 @@
 import { plural } from '@flotilla/base';
 import { BackupError, backupStartTime, isLongBefore } from '@flotilla/client';
 import { lacksAncestor } from '@flotilla/client/internal/backups';
+import { sourceIn } from './build.ts';
 import { isAhead } from './continuity.ts';
 import {
   ancestryOf,
@@ -88,6 +89,25 @@ function restrictedTo(model: Model, backupId: string): Model {
   return { ...model, timelines, unplaced: model.unplaced.filter(isNamed) };
 }
 
+/** Whether its ancestry shows no origin in another timeline. It may then have had data of its own before its first backup. */
+function isIndependent({ chains }: Timeline, timelines: readonly Timeline[]): boolean {
+  const [first] = chains;
+  if (first?.ancestry === undefined) return false;
+  const { clusterId, time } = first.backup;
+  const earlier = timelines.flatMap((each) => each.chains).filter(({ backup }) => backup.time < time);
+  return (
+    sourceIn(earlier, chains) === undefined && !earlier.some(({ backup }) => backup.clusterId === clusterId)
+  );
+}
+
+/** A cluster that still runs has no successor: whatever was restored from it is a copy. */
+function timelinesOfLive(timelines: readonly Timeline[], liveId: string | undefined): Timeline[] {
+  return timelines.flatMap(({ name, chains }) => {
+    const last = chains.findLastIndex(({ backup }) => backup.clusterId === liveId);
+    return last < 0 ? [] : { name, chains: chains.slice(0, last + 1) };
+  });
+}
+
 function selectTimeline({ timelines, unplaced, location }: Model, request: Request): Timeline {
   const { time = LATEST, liveId } = request;
   if (timelines.length === 0) {
@@ -104,8 +124,9 @@ function selectTimeline({ timelines, unplaced, location }: Model, request: Reque
       `nothing is as old as ${timeText(time)}: the earliest recoverable time is ${timeText(first)}`,
     );
   }
-  const own = begun.filter(({ chains }) => chains.some(({ backup }) => backup.clusterId === liveId));
-  const candidates = own.length > 0 ? own : begun;
+  const own = timelinesOfLive(begun, liveId);
+  const candidates =
+    own.length > 0 ? own : timelines.filter((each) => begun.includes(each) || isIndependent(each, timelines));
   if (candidates.length > 1) throw competing(candidates);
   return lastOf(candidates);
 }
