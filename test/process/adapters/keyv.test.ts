@@ -51,17 +51,35 @@ describe.each(Object.entries(versions))('Keyv %s', (_, create) => {
     expect(await Array.fromAsync(db.keys(), ({ key }) => key)).toEqual(Object.keys(others));
   });
 
-  test('warns only when an adapter gets a second namespace', () => {
+  test.each([
+    [{ namespace: 'books' }, { namespace: 'authors' }],
+    [{}, { namespace: 'authors' }],
+    [{ namespace: 'books' }, {}],
+  ])('an adapter that %j and %j share warns, and refuses to clear', async (...options) => {
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+    const code = 'FLOTILLA_SHARED_ADAPTER';
     const store = new KeyvFlotilla(db);
-    create(store, {}).namespace = 'books';
-    create(store, { namespace: 'books' });
-    expect(warn).not.toHaveBeenCalled();
-    create(store, { namespace: 'authors' });
+    const caches = options.map((each) => create(store, each));
     expect(warn).toHaveBeenCalledExactlyOnceWith(
-      expect.stringContaining('from "books" to "authors"'),
-      expect.objectContaining({ code: 'FLOTILLA_SHARED_ADAPTER' }),
+      expect.stringContaining('create a new KeyvFlotilla(db) for each'),
+      expect.objectContaining({ code }),
     );
+    for (const [at, keyv] of caches.entries()) await keyv.set(`key${at}`, at);
+    for (const keyv of caches) await expect(keyv.clear()).rejects.toMatchObject({ code });
+    expect(await db.count()).toBe(2);
+  });
+
+  test('one instance can change its namespace', async () => {
+    using warn = vi.spyOn(process, 'emitWarning');
+    const keyv = open();
+    for (const namespace of ['books', 'authors']) {
+      keyv.namespace = namespace;
+      await keyv.set('key', namespace);
+    }
+    await keyv.clear();
+    expect(await db.count()).toBe(1);
+    expect(await open({ namespace: 'books' }).get('key')).toBe('books');
+    expect(warn).not.toHaveBeenCalled();
   });
 
   test.each([

@@ -6,8 +6,10 @@ import { checkClient, mapInSteps, prefixOf } from './shared.ts';
  * namespaces to an adapter only if it has all of these methods.
  */
 
-/** Keyv 5 sets this namespace if it is given none. Libraries such as Cacheable then set their own. */
-const DEFAULT_NAMESPACE = 'keyv';
+const SHARED_CODE = 'FLOTILLA_SHARED_ADAPTER';
+const SHARED_MESSAGE =
+  "several Keyv instances use one KeyvFlotilla, so they can read and overwrite each other's entries, and clear() is " +
+  'refused: create a new KeyvFlotilla(db) for each, and add error listeners to Keyv instead of the adapter';
 
 /**
  * A storage adapter for Keyv 5 and 6, which keeps its entries under `keyv/NAMESPACE/`. Each Keyv instance needs its own
@@ -16,29 +18,22 @@ const DEFAULT_NAMESPACE = 'keyv';
 export class KeyvFlotilla {
   /** Keyv 5 provides `iterator` only for the dialects that it knows. */
   readonly opts: Readonly<Record<string, string>> = { dialect: 'etcd' };
+  /** Set by Keyv. */
+  namespace: string | undefined = undefined;
   readonly #db: Db;
-  #namespace: string | undefined;
+  #instances = 0;
 
   constructor(db: Db) {
     checkClient('KeyvFlotilla', db);
     this.#db = db;
   }
 
-  /** Set by Keyv. */
-  get namespace(): string | undefined {
-    return this.#namespace;
-  }
-
-  set namespace(namespace: string | undefined) {
-    const current = this.#namespace;
-    // This cannot be an error, because the test suite of Keyv shares an adapter.
-    if (current !== undefined && current !== DEFAULT_NAMESPACE && current !== namespace)
-      process.emitWarning(
-        `a KeyvFlotilla changed its namespace from "${current}" to "${namespace ?? ''}". Keyv instances that share it ` +
-          "can read, overwrite and clear each other's entries: create a new KeyvFlotilla(db) for each",
-        { type: 'FlotillaWarning', code: 'FLOTILLA_SHARED_ADAPTER' },
-      );
-    this.#namespace = namespace;
+  /** For Keyv only. The adapter emits no events, but each instance subscribes once, which reveals a shared adapter. */
+  on(_event: string, _listener: unknown): this {
+    // This cannot be an error, because the test suite of Keyv writes through a shared adapter.
+    if (++this.#instances === 2)
+      process.emitWarning(SHARED_MESSAGE, { type: 'FlotillaWarning', code: SHARED_CODE });
+    return this;
   }
 
   get #prefix(): string {
@@ -92,8 +87,14 @@ export class KeyvFlotilla {
     return new Set(results).size > 1 ? results : results.includes(true);
   }
 
-  /** Deletes the entries of this namespace. */
+  /** Deletes the entries of this namespace. A shared adapter refuses, because it cannot tell which instance calls. */
   async clear(): Promise<void> {
+    if (this.#instances > 1)
+      throw Object.assign(new Error(SHARED_MESSAGE), {
+        code: SHARED_CODE,
+        retry: 'never',
+        outcome: 'not-applied',
+      });
     await this.#db.deleteRange({ prefix: this.#prefix });
   }
 
