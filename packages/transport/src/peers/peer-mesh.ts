@@ -501,7 +501,14 @@ export class PeerMesh implements PeerLinks {
 
   #closed(link: Link, reason: string): void {
     this.#unauthenticated.delete(link);
-    if (this.#directory.discovery.closed(link)) return;
+    const seed = this.#directory.discovery.closed(link);
+    if (seed !== undefined) {
+      const { address, answer } = seed;
+      // A store without a cluster is in no status, so only its log can explain the wait.
+      if (answer === 'none' && this.#clusterId === '' && this.#state === 'running')
+        this.#log.logLimited(address, 'info', 'peer-unreachable', { address, reason });
+      return;
+    }
     const slot = this.#dialler.closed(link, reason);
     if (slot === undefined) return;
     const isLinkLost = slot.link === link;

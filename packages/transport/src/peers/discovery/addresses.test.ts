@@ -159,6 +159,17 @@ describe('discovery', () => {
     lab.until(() => s2.fabric.addressOf('s1') === 's1:7401', 5000);
   });
 
+  test.each([
+    ['', [{ address: 'absent:7401', reason: 'connection timed out' }]],
+    ['ours', []],
+  ])('only a store without a cluster logs why a seed is unreachable (cluster "%s")', (clusterId, events) => {
+    const lab = new MeshLab();
+    const s1 = lab.store('s1', { seeds: ['absent:7401', 's1:7401'], clusterId });
+    s1.fabric.want(['s2']);
+    lab.time.advance(9000);
+    expect(s1.events('peer-unreachable')).toEqual(events);
+  });
+
   test('retries seeds with backoff until one responds, then stops', () => {
     const lab = new MeshLab();
     const s1 = lab.store('s1', { seeds: ['s2:7401', 's1:7401'] });

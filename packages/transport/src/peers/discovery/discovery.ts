@@ -110,15 +110,15 @@ export class Discovery {
     return this.#seeds.filter(({ address }) => !addresses.includes(address)).map(({ answer }) => answer);
   }
 
-  /** Returns whether the link belonged to a seed. The seed is retried later if discovery is still needed. */
-  closed(link: Link): boolean {
+  /** Returns the seed that the link belonged to, if any. The seed is retried later if discovery is still needed. */
+  closed(link: Link): Readonly<Pick<Seed, 'address' | 'answer'>> | undefined {
     const seed = this.#seeds.find((candidate) => candidate.link === link);
-    if (seed === undefined) return false;
+    if (seed === undefined) return undefined;
     seed.link = undefined;
     // Successful attempts also increase the backoff: an immediate retry is unlikely to learn more.
     seed.backoff.failed();
     this.advance();
-    return true;
+    return seed;
   }
 
   stop(): void {
