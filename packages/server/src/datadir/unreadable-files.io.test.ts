@@ -1,4 +1,4 @@
-import fs, { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import fs, { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,7 +6,7 @@ import type { DataDirectory } from '@flotilla/storage';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { AddressBookFile } from '../address-book-file.ts';
 import { checkNotFenced, checkNotRecovering, readJournal } from '../recovery/markers.ts';
-import { LineageFile } from './lineage-file.ts';
+import { checkLineageFile, LineageFile } from './lineage-file.ts';
 
 let path: string;
 beforeEach(() => {
@@ -37,6 +37,14 @@ test('an unreadable lineage file ends the start, which would replace it', () => 
   failReads();
   expect(() => new LineageFile({ path } as DataDirectory, { log: () => {} })).toThrow(
     `${join(path, 'lineage')} cannot be read`,
+  );
+});
+
+test('a failed read has the path that the finding about the next start shows', () => {
+  const file = join(path, 'lineage');
+  mkdirSync(file);
+  expect(() => checkLineageFile(path)).toThrow(
+    expect.objectContaining({ cause: expect.objectContaining({ path: file }) }),
   );
 });
 

@@ -1,6 +1,6 @@
 /** A read can return wrong bytes without an error. These functions let no decision depend on a single read. */
 import { readFileSync, readSync } from 'node:fs';
-import { isReadError } from '@flotilla/base';
+import { isReadError, usingFile } from '@flotilla/base';
 import { readUncached } from './system-disk.ts';
 
 /** Reads a small file. If that fails, or `decode` throws, it reads the file again from the disk itself. */
@@ -8,7 +8,7 @@ export function decodeFile<T>(path: string, decode: (bytes: Uint8Array) => T): T
   try {
     return decode(readFileSync(path));
   } catch {
-    return decode(readUncached(path) ?? readFileSync(path));
+    return decode(usingFile(path, () => readUncached(path) ?? readFileSync(path)));
   }
 }
 
