@@ -1,12 +1,16 @@
 import { FlotillaError, fileProblemOf } from '@flotilla/base';
 
-class FileError extends FlotillaError {
+export class FileError extends FlotillaError {
   override readonly code = 'FLOTILLA_FILE';
   override readonly retry = 'never';
 }
 
 /** Gives an error of the file system a code and a remedy. Returns other errors unchanged. */
 export function withFileRemedy(cause: unknown): unknown {
+  if (cause instanceof FlotillaError && cause.code === 'FLOTILLA_VIEW_UNAVAILABLE') {
+    const advice = 'check the disk of dataDir and its free space, and write backups to another volume';
+    return new FileError(`the backup could not read the state to its end: ${advice}`, {}, { cause });
+  }
   const problem = cause instanceof FlotillaError ? undefined : fileProblemOf(cause);
   return problem === undefined ? cause : new FileError(problem.text, {}, { cause });
 }

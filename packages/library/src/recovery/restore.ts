@@ -9,6 +9,7 @@ import { STORAGE_FORMAT } from '../core/limits.ts';
 import { newClusterId } from '../core/members/bootstrap.ts';
 import { storedRecord } from '../core/state/machine.ts';
 import type { RecoverySummary } from './api.ts';
+import { unlessDiskFull } from './full-disk.ts';
 import { parseMark, withMark } from './marks.ts';
 import { foundCluster, offlineMachine, type Recovery, withDirectory } from './rewrite.ts';
 
@@ -45,7 +46,7 @@ export async function restoreBackup(recovery: Recovery, path: string): Promise<R
       const generation = ([...storedReplicas(stateStore)].at(-1)?.generation ?? 0) + 1;
       await read(async (page, bytes) => {
         putPage(stateStore, generation, page);
-        if (stateStore.pendingBytes >= COMMIT_BYTES) await commitState(stateStore);
+        if (stateStore.pendingBytes >= COMMIT_BYTES) await unlessDiskFull(directory, commitState(stateStore));
         report({ phase: 'copying', bytes, totalBytes });
       });
       await foundCluster(directory, record, generation, 1);

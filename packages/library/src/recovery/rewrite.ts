@@ -10,6 +10,7 @@ import { type AnyMachine, programOf } from '../core/node-core.ts';
 import { LibraryMachine, type MachineOptions, recordKey } from '../core/state/machine.ts';
 import { initialRoster } from '../core/state/roster.ts';
 import type { Progress } from './api.ts';
+import { unlessDiskFull } from './full-disk.ts';
 import { parseMark } from './marks.ts';
 
 /** The steps that are common to a recovery and a restore. */
@@ -84,9 +85,10 @@ export async function foundCluster(
     recordMessage.encode({ ...record, roster, sessions: [] }),
   );
   putForcedMeta(stateStore, forced);
-  await commitState(stateStore);
-  await new Promise<void>((resolve, reject) =>
+  await unlessDiskFull(directory, commitState(stateStore));
+  const logged = new Promise<void>((resolve, reject) =>
     logStore.commit(forcedLogWrites(logStore, forced), (failure) => (failure ? reject(failure) : resolve())),
   );
+  await unlessDiskFull(directory, logged);
   await directory.changeCluster(parseMark(clusterId).clusterId);
 }
