@@ -1,21 +1,25 @@
-import { UsageError } from '@flotilla/base';
+import { editDistance, UsageError } from '@flotilla/base';
 import type { ScanRange } from '../../api.ts';
 
-const BOUNDS: readonly string[] = ['prefix', 'start', 'end'];
-const OPTIONS: readonly string[] = [...BOUNDS, 'reverse', 'limit'];
+const OPTIONS: readonly string[] = ['prefix', 'start', 'end', 'reverse', 'limit'];
 /** The options of other stores, and variants of ours. The outcome of commands depends on this, so it is part of format 2. */
-const MISTAKEN = /^(gte?|lte?|after|before|from|to|begin|stop|offset|cursor)$|^(pref|start|end|rever|lim)/i;
+const FOREIGN =
+  /^(gte?|lte?|after|before|from|to|begin|stop|min|max|offset|cursor|match|pattern|range|descending|prefixes|key_?prefix|end|(start|end|begin)s?_?(key|at|after|before|with))$/i;
+
+/** `end` is too short for this test: unrelated words such as `env` would match. */
+function isMisspelt(name: string): boolean {
+  return OPTIONS.some((option) => option !== 'end' && editDistance(name.toLowerCase(), option) <= 1);
+}
 
 /**
- * Refuses a range that would select other keys than its author meant. Unrelated properties may accompany a bound,
- * because machines pass whole commands as ranges.
+ * Refuses a range that would select other keys than its author meant. Unrelated properties are allowed, because released
+ * machines pass whole commands as ranges.
  */
 export function checkRange(range: ScanRange): void {
   if (Object.prototype.toString.call(range) !== '[object Object]')
     throw new UsageError("the range of a scan must be an object, such as { prefix: 'users/' }");
-  const hasBound = BOUNDS.some((name) => name in range);
   for (const name of Object.keys(range)) {
-    if (!OPTIONS.includes(name) && (!hasBound || MISTAKEN.test(name)))
+    if (!OPTIONS.includes(name) && (FOREIGN.test(name) || isMisspelt(name)))
       throw new UsageError(`a scan has no option ${name}: use ${OPTIONS.join(', ')}`);
   }
   if (range.reverse && range.reverse !== true) throw new UsageError('reverse must be true or false');
