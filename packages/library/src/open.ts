@@ -24,6 +24,13 @@ import { formerAddress } from './own-address.ts';
 import { checkNotMarked, markFenced } from './recovery/marks.ts';
 import { checkUnknownOptions } from './unknown-options.ts';
 
+// The first overload types options of type `any`, and the last one types `ReturnType`. Both must stay as released.
+
+/** Opens a node whose state is an object in memory, and whose machine has no `applyVersion`. */
+export function openRaft<Command, Result, Memory, Snapshot = Memory>(
+  options: MemoryMachine<Command, Result, Memory, Snapshot> &
+    NodeOptions<Command, Result> & { readonly applyVersion?: undefined },
+): Promise<RaftNode<Command, Result, Memory>>;
 /** Opens a node whose state is an object in memory. It resolves without waiting for the other nodes. */
 export function openRaft<Command, Result, Memory, Snapshot = Memory>(
   options: VersionedMemoryMachine<Command, Result, Memory, Snapshot> & NodeOptions<Command, Result>,
@@ -32,10 +39,6 @@ export function openRaft<Command, Result, Memory, Snapshot = Memory>(
 export function openRaft<Command, Result, Value = unknown>(
   options: VersionedMapMachine<Command, Result, Value> & NodeOptions<Command, Result>,
 ): Promise<RaftService<Command, Result, ReadonlyState<Value>>>;
-/** Opens a node whose state is an object in memory, and whose machine has no `applyVersion`. */
-export function openRaft<Command, Result, Memory, Snapshot = Memory>(
-  options: MemoryMachine<Command, Result, Memory, Snapshot> & NodeOptions<Command, Result>,
-): Promise<RaftNode<Command, Result, Memory>>;
 /** Opens a node whose state is an ordered map on disk, and whose machine has no `applyVersion`. */
 export function openRaft<Command, Result, Value = unknown>(
   options: MapMachine<Command, Result, Value> & NodeOptions<Command, Result>,

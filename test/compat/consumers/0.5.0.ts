@@ -71,6 +71,9 @@ export async function useLibrary(isTest: boolean): Promise<boolean> {
   if (isTest) map = fakeNode;
   let memory = await openRaft({ ...inMemory, dataDir: 'memory' });
   memory = patient(memory);
+  let untyped = await openRaft(JSON.parse('{}'));
+  untyped = patient(untyped);
+  await untyped.close();
   await memory.read((state) => inMemory.restore?.(inMemory.snapshot?.(state) ?? inMemory.initial()));
   return { joining: false, follower: true, candidate: true, leader: true, closed: false }[map.status().role];
 }
