@@ -4,6 +4,7 @@ import { LoggedProgress } from '../text/logged-progress.ts';
 import { chooseBase, listBackups } from './catalog.ts';
 import type { Destination } from './destination.ts';
 import { removeBackup } from './prune.ts';
+import { warn } from './warn.ts';
 
 interface Task {
   readonly database: Db;
@@ -25,8 +26,14 @@ async function attempt(
     last = now;
     progress?.update(now.records, now.totalRecords, now.records);
   };
+  const onUnrecorded = (id: string, error: Error): void => {
+    const message =
+      `backup ${id} can be restored, but the cluster may not have recorded it, so the next backup may start a new timeline. ` +
+      `Check flotilla backup list after that backup. The cause: ${error.message}`;
+    warn(output, { event: 'unrecorded', id, message });
+  };
   try {
-    return await database.admin.backup({ to: store, base, signKey, signal, onProgress });
+    return await database.admin.backup({ to: store, base, signKey, signal, onProgress, onUnrecorded });
   } catch (error) {
     // If this fails too, a later prune removes the files.
     if (last !== undefined) await removeBackup(store, last.id).catch(() => {});

@@ -428,3 +428,13 @@ describe('the records of a prefix', () => {
     await expect(read(to, id, 'user:8')).rejects.toMatchObject(failure('damaged', 'checksum does not match'));
   });
 });
+
+test('a backup that the cluster could not record is complete, and is reported', async () => {
+  const { cluster, to } = setUp(10);
+  const error = new Error('no leader');
+  const cut = await cluster.openCut();
+  cluster.openCut = async () => ({ ...cut, close: () => Promise.reject(error) });
+  const reports: unknown[] = [];
+  const { id } = await createBackup(cluster, { to, onUnrecorded: (...report) => reports.push(report) });
+  expect(reports).toEqual([[id, error]]);
+});

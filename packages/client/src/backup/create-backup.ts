@@ -31,6 +31,8 @@ export interface BackupOptions extends BackupWorkOptions {
   readonly base?: string | undefined;
   /** Signs the backup: an ML-DSA private key in PEM form. A base must be signed by the same key. */
   readonly signKey?: string | Uint8Array | undefined;
+  /** Called if the backup is complete, but the cluster did not confirm that it has recorded it. */
+  readonly onUnrecorded?: ((id: string, error: Error) => void) | undefined;
 }
 
 /** What a backup needs from a cluster. */
@@ -190,6 +192,8 @@ export async function createBackup(cluster: BackupCluster, options: BackupOption
     return infoOf(contents);
   } finally {
     // The manifest alone decides the result. The cluster drops a cut that is not closed.
-    await cut.close(completed).catch(() => {});
+    await cut.close(completed).catch((error: Error) => {
+      if (completed !== undefined) options.onUnrecorded?.(id, error);
+    });
   }
 }

@@ -233,7 +233,7 @@ export const compactRules: OptionRules = {
 };
 
 export const backupRules: OptionRules = {
-  names: ['to', 'base', 'signKey', 'onProgress', 'signal'],
+  names: ['to', 'base', 'signKey', 'onProgress', 'onUnrecorded', 'signal'],
   essential: ['to', 'base', 'signKey'],
   harmful: adviceByName({
     'a backup has no dry run, and would be executed': PREVIEWS,
