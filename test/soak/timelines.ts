@@ -19,7 +19,7 @@ export async function timelines({ deployment }: Context): Promise<void> {
   await backUpNewCluster('first', false);
   await backUpNewCluster('second', true);
   await backUpNewCluster('unrelated', false);
-  assert.match(await deployment.flotilla('backup', 'prune', DEST, '--keep', '1'), /removed 1 of 3/);
+  assert.match(await deployment.flotilla('backup', 'prune', DEST, '--keep', '1'), /removed 0 of 3/);
   await assert.rejects(dump, /2 timelines/);
   const name = readdirSync(deployment.pathOf(DEST)).sort().at(-1)?.slice(-8) ?? '';
   assert.match(await dump('--timeline', name), /unrelated/);

@@ -144,8 +144,29 @@ test('a cluster continues the timeline from whose end it was restored', () =>
     await third.use((db) => db.admin.doubleShards({ from: 2 }));
     const id = await backUpAfter('c', third);
     expect((await choose(world.store, {})).id).toBe(id);
-    await prune(world.store);
-    expect(await timelines()).toEqual([[id]]);
+    expect(await prune(world.store)).toEqual([]);
+    expect(await timelines()).toEqual([[expect.any(String), expect.any(String), id]]);
+  }));
+
+test('each cluster of a timeline is selected, pruned and removed separately', () =>
+  world.run(async () => {
+    const [old, source] = [await backUpAfter('a'), await backUpAfter('b')];
+    const staging = await restored(source);
+    const [oldCopy, copy] = [await backUpAfter('c', staging), await backUpAfter('d', staging)];
+    const { clusterId } = (await describeBackup(world.store, source)).info;
+    for (const at of [undefined, 'latest']) {
+      for (const timeline of [clusterId, old, source.slice(-8)]) {
+        expect((await choose(world.store, { at, timeline })).id).toBe(source);
+        expect((await choose(world.store, { at, timeline, id: old })).id).toBe(old);
+        await expect(choose(world.store, { at, timeline, id: copy })).rejects.toThrow(
+          'is not in the timeline',
+        );
+      }
+    }
+    expect(await prune(world.store)).toEqual([old, oldCopy]);
+    const model = await readModel(world.store);
+    expect(select(model, { liveId: clusterId, timeline: copy }).chosen.id).toBe(copy);
+    for (const id of [source, copy]) expect(planRemoval(model, id.slice(-8)).removed).toEqual([id]);
   }));
 
 test('a restored cluster competes with later backups of its source, and with a second restore', () =>

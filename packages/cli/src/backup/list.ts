@@ -5,7 +5,7 @@ import type { Output } from '../output.ts';
 import { type Column, tableLines } from '../text/table.ts';
 import { kindOf, type Listed } from './catalog.ts';
 import { openDestination } from './open-store.ts';
-import { isPoint, type Model, type Timeline, timeText } from './timelines/model.ts';
+import { isPoint, lastOf, type Model, partsOf, type Timeline, timeText } from './timelines/model.ts';
 import { type Period, periodsOf } from './timelines/periods.ts';
 import { readModel } from './timelines/read.ts';
 import { warn } from './warn.ts';
@@ -55,9 +55,14 @@ function periodCells({ period, from, to, points, fileBytes, clusterId, timeline 
   return [period, timeText(from), timeText(to), formatDuration(to - from), ...size, clusterId, timeline];
 }
 
-function periodRows({ name: timeline, chains }: Timeline): PeriodRow[] {
-  return periodsOf(chains).flatMap((each, at, periods): PeriodRow[] => {
-    const row: PeriodRow = { period: 'recoverable', ...each, timeline };
+function periodRows(whole: Timeline): PeriodRow[] {
+  const names = new Map(partsOf(whole).map(({ name, chains }) => [lastOf(chains).backup.clusterId, name]));
+  return periodsOf(whole.chains).flatMap((each, at, periods): PeriodRow[] => {
+    const row: PeriodRow = {
+      period: 'recoverable',
+      ...each,
+      timeline: names.get(each.clusterId) ?? whole.name,
+    };
     const before = periods[at - 1];
     if (before === undefined) return [row];
     return [{ ...row, period: 'gap', from: before.to, to: each.from, points: 0, fileBytes: 0 }, row];
@@ -89,7 +94,7 @@ export async function list({ output }: Context, location: string, options: Optio
   const model = await readModel(await openDestination(output, location, options));
   const { timelines } = model;
   const names = new Map(
-    timelines.flatMap(({ name, chains }) => chains.map(({ backup }) => [backup.id, name])),
+    timelines.flatMap(partsOf).flatMap(({ name, chains }) => chains.map(({ backup }) => [backup.id, name])),
   );
   const backups = model.backups.map((backup) => ({ ...backup, timeline: names.get(backup.id) }));
   const hasPoints = timelines.some(({ chains }) => chains.some(({ instants }) => instants.length > 1));

@@ -1,6 +1,14 @@
 import { BackupError } from '@flotilla/client';
 import { openDestination } from '../backup/open-store.ts';
-import { type Instant, instantsOf, isPoint, type Model, timeText } from '../backup/timelines/model.ts';
+import {
+  type Instant,
+  instantsOf,
+  isPoint,
+  lastOf,
+  type Model,
+  partsOf,
+  timeText,
+} from '../backup/timelines/model.ts';
 import { readModel } from '../backup/timelines/read.ts';
 import { select, timelinesNamed } from '../backup/timelines/select.ts';
 import type { Context, Options } from '../command-spec.ts';
@@ -53,13 +61,13 @@ export async function history({ output }: Context, location: string, options: Op
       'not-found',
       `there is no complete backup in ${store.location}: check the location`,
     );
-  const sections = timelinesNamed(model.timelines, options.timeline as string | undefined).flatMap(
-    ({ name, chains }) =>
-      Array.from(
-        Map.groupBy(instantsOf(chains), (each) => each.clusterId),
-        ([clusterId, own]) => ({ timeline: name, clusterId, own }),
-      ),
-  );
+  const sections = timelinesNamed(model.timelines, options.timeline as string | undefined)
+    .flatMap(partsOf)
+    .map(({ name, chains }) => ({
+      timeline: name,
+      clusterId: lastOf(chains).backup.clusterId,
+      own: instantsOf(chains),
+    }));
   const instants = sections.flatMap(({ own }) => own);
   const progress = new LoggedProgress(output, 'reading', 'points');
   using _ = { [Symbol.dispose]: () => progress.clear() };

@@ -4,7 +4,7 @@ import { describeBackup } from '@flotilla/client/internal/backups';
 import type { Destination } from '../backup/destination.ts';
 import { endOf, type Instant, instantText, isPoint, timeText } from '../backup/timelines/model.ts';
 import { readModel } from '../backup/timelines/read.ts';
-import { LATEST, select } from '../backup/timelines/select.ts';
+import { checkInTimeline, LATEST, select } from '../backup/timelines/select.ts';
 import type { Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import type { Output } from '../output.ts';
@@ -34,12 +34,12 @@ export async function chooseSource(
   options: Options,
   source: SourceOptions = {},
 ): Promise<string> {
-  const { id, at } = options as Flags;
+  const { id, at, timeline } = options as Flags;
   if (at !== undefined && id?.includes('/point-'))
     throw new CommandFailure('--id names a restore point, which has its own time: omit --at');
   const choice =
     id !== undefined && at === undefined
-      ? await named(store, id, source.liveId)
+      ? await named(store, id, timeline, source)
       : await selected(store, options as Flags, source);
   report(output, choice);
   if (source.needsAncestry === true) {
@@ -58,7 +58,14 @@ function laterPointsWarning(end: number, time: number, liveId: string | undefine
   ];
 }
 
-async function named(store: Destination, id: string, liveId: string | undefined): Promise<Choice> {
+async function named(
+  store: Destination,
+  id: string,
+  timeline: string | undefined,
+  { liveId, verifyKey }: SourceOptions,
+): Promise<Choice> {
+  if (timeline !== undefined)
+    checkInTimeline(await readModel(store, { storageErrors: 'unreadable', verifyKey }), id, timeline);
   const { id: backupId, clusterId } = await readBackupInfo(store, id.split('/point-')[0] as string);
   const { time } = await readBackupPosition(store, id);
   const chosen = { id, backupId, clusterId, time };

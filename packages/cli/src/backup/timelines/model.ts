@@ -103,6 +103,12 @@ export function nameOf({ backup, branch }: Chain): string {
   return branch ?? lastOf(backup.id.split('-'));
 }
 
+/** Divides a timeline by cluster. Nothing shows whether a restored cluster replaces its source or is a copy, so each part has a name. */
+export function partsOf({ chains }: Timeline): Timeline[] {
+  const clusters = Map.groupBy(chains, ({ backup }) => backup.clusterId);
+  return Array.from(clusters.values(), (own) => ({ name: nameOf(lastOf(own)), chains: own }));
+}
+
 export function timeText(time: number): string {
   return new Date(time).toISOString();
 }

@@ -13,6 +13,7 @@ import {
   isPoint,
   lastOf,
   type Model,
+  partsOf,
   type Timeline,
 } from './model.ts';
 
@@ -29,7 +30,7 @@ export interface PrunePlan {
 }
 
 interface Retention {
-  /** The number of complete backups in each timeline. */
+  /** The number of complete backups of each cluster in each timeline. */
   readonly keep: number;
   readonly keepForMs?: number | undefined;
   /** This machine's time. */
@@ -55,21 +56,20 @@ function checkReadable({ backups, timelines }: Model): void {
 
 /** Returns the IDs of the backups that stay whatever `keep` is. */
 function retainedIn(
-  timeline: Timeline,
-  { timelines }: Model,
+  part: Timeline,
+  parts: readonly Timeline[],
   since: number | undefined,
 ): Set<string | undefined> {
-  const { chains } = timeline;
+  const { chains } = part;
   const ordered = instantsOf(chains)
     .filter(isIntact)
     .sort((left, right) => left.time - right.time);
   const first = since === undefined ? ordered.length : ordered.findLastIndex(({ time }) => time <= since);
-  const { clusterId } = lastOf(chains).backup;
   // An archiver may still append to it.
-  const newestPoint = ordered.findLast((each) => isPoint(each) && each.clusterId === clusterId);
+  const newestPoint = ordered.findLast(isPoint);
   // Revisions catch up, so without such a backup the timeline would seem to continue its rival.
-  const forks = timelines
-    .filter((rival) => rival !== timeline)
+  const forks = parts
+    .filter((rival) => rival !== part)
     .map((rival) =>
       chainsAfter(chains, rival.chains).findLast(
         (each) => continuityWith(each, rival.chains) < Continuity.assumed,
@@ -86,8 +86,6 @@ function retainedIn(
 /** Returns the first instant of a later chain of the timeline that has all writes of `chain`. */
 function successorIn(later: Chain, chain: Chain): Instant | undefined {
   const end = lastOf(chain.instants);
-  if (later.backup.clusterId !== end.clusterId)
-    return later.instants.find((each) => isIntact(each) && each.time >= end.time);
   return later.instants.find(
     (each) => isIntact(each) && (each.time >= end.time || !isPoint(end)) && hasRevisions(each, end),
   );
@@ -107,12 +105,6 @@ function replacedIn(
     if (successors[0] !== undefined && successors.length >= keep) replaced.set(id, successors[0].id);
     else kept.push(chain);
   }
-  // The source of a restore connects the remaining backups of its cluster with the timeline.
-  for (const own of Map.groupBy(chains, ({ backup }) => backup.clusterId).values()) {
-    const source = sourceIn(chains, own);
-    if (source !== undefined && kept.some(({ backup }) => backup.clusterId === source.clusterId))
-      replaced.delete(source.backupId);
-  }
   return replaced;
 }
 
@@ -128,7 +120,7 @@ function removable(backups: readonly Listed[], isUnwanted: (id: string) => boole
     .map(({ id }) => id);
 }
 
-/** Removes the backups that later ones of their own timeline replace, and abandoned ones. */
+/** Removes the backups that later ones of their own cluster and timeline replace, and abandoned ones. */
 export function planPrune(model: Model, { keep, keepForMs, now: localNow }: Retention): PrunePlan {
   checkReadable(model);
   const { backups, timelines, unplaced } = model;
@@ -136,9 +128,15 @@ export function planPrune(model: Model, { keep, keepForMs, now: localNow }: Rete
   // Time has passed only if both this machine and the cluster say so.
   const now = chains.length === 0 ? 0 : Math.min(localNow, endOf(chains).time);
   const since = keepForMs === undefined ? undefined : now - keepForMs;
+  const parts = timelines.flatMap(partsOf);
   const successorOf = new Map(
-    timelines.flatMap((timeline) => [...replacedIn(timeline, keep, retainedIn(timeline, model, since))]),
+    parts.flatMap((part) => [...replacedIn(part, keep, retainedIn(part, parts, since))]),
   );
+  // The source of a restore connects two parts of a timeline.
+  for (const timeline of timelines) {
+    const sources = partsOf(timeline).flatMap((part) => sourceIn(timeline.chains, part.chains) ?? []);
+    for (const { backupId } of sources) successorOf.delete(backupId);
+  }
   for (const { backup, isCopied, pointTimes } of unplaced) {
     if (backup.state !== 'incomplete') continue;
     const { id, modifiedAt } = backup;
@@ -159,15 +157,16 @@ export function planPrune(model: Model, { keep, keepForMs, now: localNow }: Rete
   return { removed, successors: new Set(removed.flatMap((id) => successorOf.get(id) ?? [])) };
 }
 
-/** Removes a whole timeline. It needs the current name, so that no backup is removed that the operator has not seen. */
+/** Removes one cluster's part of a timeline. It needs the current name, so that no backup is removed that the operator has not seen. */
 export function planRemoval(model: Model, name: string): PrunePlan {
   checkReadable(model);
-  const timeline = model.timelines.find((each) => each.name === name);
+  const parts = model.timelines.flatMap(partsOf);
+  const timeline = parts.find((each) => each.name === name);
   if (timeline === undefined)
     throw nothingPruned(
       `no timeline is named ${JSON.stringify(name)}. A name changes with each backup: see flotilla backup list`,
     );
-  const others = model.timelines.filter((each) => each !== timeline);
+  const others = parts.filter((each) => each !== timeline);
   if (others.length === 0)
     throw nothingPruned(`${name} is the only timeline. To remove its old backups, use --keep`);
   const shared = new Set(others.flatMap(({ chains }) => instantsOf(chains).map(({ id }) => id)));

@@ -33,7 +33,7 @@ export interface Request {
   readonly backupId?: string | undefined;
   /** The value of `--timeline`. */
   readonly timeline?: string | undefined;
-  /** The cluster that will receive the keys. Its own timelines are preferred. */
+  /** The cluster that will receive the keys. Its own timelines are preferred, unless one is named. */
   readonly liveId?: string | undefined;
 }
 
@@ -48,17 +48,35 @@ function notFound(message: string): BackupError {
   return new BackupError('not-found', message);
 }
 
+/** Returns the timelines that have a matching chain, without the clusters that were restored from its cluster. */
+function endingWith(timelines: readonly Timeline[], matches: (chain: Chain) => boolean): Timeline[] {
+  return timelines.flatMap(({ chains }) => {
+    const clusterId = chains.find(matches)?.backup.clusterId;
+    const own = chains.slice(0, chains.findLastIndex(({ backup }) => backup.clusterId === clusterId) + 1);
+    return own.length === 0 ? [] : { name: nameOf(lastOf(own)), chains: own };
+  });
+}
+
 /** Accepts a cluster ID, or any name that a timeline has had, because its name changes with each backup. */
 export function timelinesNamed(
   timelines: readonly Timeline[],
   name: string | undefined,
 ): readonly Timeline[] {
   if (name === undefined) return timelines;
-  const found = timelines.filter(({ chains }) =>
-    chains.some((chain) => [nameOf(chain), chain.backup.id, chain.backup.clusterId].includes(name)),
+  const found = endingWith(timelines, (chain) =>
+    [nameOf(chain), chain.backup.id, chain.backup.clusterId].includes(name),
   );
   if (found.length > 0) return found;
   throw notFound(`there is no timeline ${JSON.stringify(name)}: see flotilla backup list`);
+}
+
+/** Fails if a backup or a point is known to lie outside the named timeline. */
+export function checkInTimeline({ timelines }: Model, id: string, name: string | undefined): void {
+  const hasId = ({ chains }: Timeline): boolean => instantsOf(chains).some((each) => each.id === id);
+  if (!timelinesNamed(timelines, name).some(hasId) && timelines.some(hasId))
+    throw notFound(
+      `${id} is not in the timeline ${name}: see flotilla backup list, and omit --id or --timeline`,
+    );
 }
 
 function competing(timelines: readonly Timeline[]): BackupError {
@@ -100,14 +118,6 @@ function isIndependent({ chains }: Timeline, timelines: readonly Timeline[]): bo
   );
 }
 
-/** A cluster that still runs has no successor: whatever was restored from it is a copy. */
-function timelinesOfLive(timelines: readonly Timeline[], liveId: string | undefined): Timeline[] {
-  return timelines.flatMap(({ name, chains }) => {
-    const last = chains.findLastIndex(({ backup }) => backup.clusterId === liveId);
-    return last < 0 ? [] : { name, chains: chains.slice(0, last + 1) };
-  });
-}
-
 function selectTimeline({ timelines, unplaced, location }: Model, request: Request): Timeline {
   const { time = LATEST, liveId } = request;
   if (timelines.length === 0) {
@@ -124,7 +134,8 @@ function selectTimeline({ timelines, unplaced, location }: Model, request: Reque
       `nothing is as old as ${timeText(time)}: the earliest recoverable time is ${timeText(first)}`,
     );
   }
-  const own = timelinesOfLive(begun, liveId);
+  const own =
+    request.timeline === undefined ? endingWith(begun, ({ backup }) => backup.clusterId === liveId) : [];
   const candidates =
     own.length > 0 ? own : timelines.filter((each) => begun.includes(each) || isIndependent(each, timelines));
   if (candidates.length > 1) throw competing(candidates);
@@ -241,6 +252,7 @@ function checkCompared(chains: readonly Chain[], chosen: Instant): void {
 
 export function select(whole: Model, request: Request): Selection {
   const { time, backupId } = request;
+  if (backupId !== undefined) checkInTimeline(whole, backupId, request.timeline);
   const named = { ...whole, timelines: timelinesNamed(whole.timelines, request.timeline) };
   const model = backupId === undefined ? named : restrictedTo(named, backupId);
   const timeline = selectTimeline(model, request);
