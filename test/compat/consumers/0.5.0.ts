@@ -72,7 +72,7 @@ export async function useLibrary(isTest: boolean): Promise<boolean> {
   let memory = await openRaft({ ...inMemory, dataDir: 'memory' });
   memory = patient(memory);
   let untyped = await openRaft(JSON.parse('{}'));
-  untyped = patient(untyped);
+  if (isTest) untyped = fakeNode;
   await untyped.close();
   await memory.read((state) => inMemory.restore?.(inMemory.snapshot?.(state) ?? inMemory.initial()));
   return { joining: false, follower: true, candidate: true, leader: true, closed: false }[map.status().role];

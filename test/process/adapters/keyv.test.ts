@@ -17,7 +17,7 @@ beforeEach(() => {
 
 const versions = {
   5: (store: KeyvFlotilla, options: object) =>
-    new Keyv5(store, { ...options, throwOnErrors: true }) as unknown as Keyv6,
+    new Keyv5({ store, ...options, throwOnErrors: true }) as unknown as Keyv6,
   6: (store: KeyvFlotilla, options: object) => new Keyv6(store, options),
 };
 
