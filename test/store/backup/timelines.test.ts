@@ -180,6 +180,20 @@ test('a restored cluster competes with later backups of its source, and with a s
     expect(await timelines()).toEqual([[first], [source, later]]);
   }));
 
+test('a prune does not make a copy continue an idle cluster that was backed up after it', () =>
+  world.run(async () => {
+    const source = await backUpAfter('a');
+    const staging = await restored(source);
+    const [first, proof] = [await backUpAfter('b', staging), await backUpAfter('c', staging)];
+    await site.use((db) => db.admin.backup({ to: world.store, base: source }));
+    await backUpAfter('d', staging);
+    expect(await prune(world.store)).toEqual([first]);
+    await expect(choose(world.store, {})).rejects.toThrow('2 timelines');
+    await backUpAfter('e');
+    expect(await prune(world.store)).toContain(proof);
+    expect(await timelines()).toHaveLength(2);
+  }));
+
 test('a recovered cluster does not continue the source of its restore, however many backups follow', () =>
   world.run(async () => {
     const source = await backUpAfter('a');

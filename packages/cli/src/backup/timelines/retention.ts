@@ -2,7 +2,7 @@ import { BackupError, backupStartTime } from '@flotilla/client';
 import { CommandFailure, ExitCode } from '../../failure.ts';
 import { chainOf, type Listed } from '../catalog.ts';
 import { chainsAfter, sourceIn } from './build.ts';
-import { Continuity, continuityWith, hasRevisions } from './continuity.ts';
+import { Continuity, continuityWith, hasRevisions, hasSameRecords } from './continuity.ts';
 import {
   ancestryOf,
   type Chain,
@@ -54,6 +54,13 @@ function checkReadable({ backups, timelines }: Model): void {
   }
 }
 
+/** Returns the last backup of a copy that shows that its idle source lived on. Without it, the copy looks like a replacement. */
+function proofOfCopy(copy: readonly Chain[], original: readonly Chain[]): Chain | undefined {
+  const [source, end] = [sourceIn(original, copy), endOf(original)];
+  if (source === undefined || !hasSameRecords(source, end)) return undefined;
+  return copy.findLast(({ backup }) => backup.time <= end.time);
+}
+
 /** Returns the IDs of the backups that stay whatever `keep` is. */
 function retainedIn(
   part: Timeline,
@@ -70,11 +77,12 @@ function retainedIn(
   // Revisions catch up, so without such a backup the timeline would seem to continue its rival.
   const forks = parts
     .filter((rival) => rival !== part)
-    .map((rival) =>
+    .flatMap((rival) => [
       chainsAfter(chains, rival.chains).findLast(
         (each) => continuityWith(each, rival.chains) < Continuity.assumed,
       ),
-    );
+      proofOfCopy(chains, rival.chains),
+    ]);
   const instants = [
     newestPoint,
     ...ordered.slice(Math.max(0, first)),
