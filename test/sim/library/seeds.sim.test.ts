@@ -32,3 +32,7 @@ describe.each(stateKinds)('a library cluster with its state in %s', (kind) => {
       ).toBe(true);
   });
 });
+
+test('an upgrade includes a node that is still being added', async () => {
+  await expect(runSeed(820_021, 'disk')).resolves.toHaveProperty('hash');
+});

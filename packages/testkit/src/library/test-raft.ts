@@ -191,7 +191,8 @@ export class TestRaft<Command, Result, View> implements Disposable {
     this.#act('an upgrade begins', () => checkInitial(this.#newestMachine, machine));
     this.#newestMachine = machine;
     const { applyVersion = 1 } = this.#newestMachine;
-    for (const id of this.nodes) {
+    // A node that is being added goes first, because the members raise the version without waiting for it.
+    for (const id of new Set([...this.#rebuilds.changing, ...this.nodes])) {
       if (!this.#nodes.has(id)) continue;
       this.restart(id, machine);
       await this.#until('the upgrade did not finish', () => this.#problem(id));
