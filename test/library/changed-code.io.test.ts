@@ -32,11 +32,14 @@ test('a backup and a closed single node keep an object in memory, whatever the n
   }
 });
 
-test('a rebuilt node copies an object in memory, and applies no earlier command', async () => {
+test('a leader with changed code does not pass its object in memory on to a rebuilt node', async () => {
   const cluster = await TestCluster.start({ machine: adding(1) });
-  const [leader, rebuilt] = cluster.byRole();
-  for (let count = 0; count < 5; count++) await cluster.finish(leader.node.propose(null));
-  rebuilt.settings = { ...rebuilt.settings, machine: adding(100) };
+  const [correct, changed, rebuilt] = cluster.byRole();
+  for (let count = 0; count < 5; count++) await cluster.finish(correct.node.propose(null));
+  await cluster.run(500);
+  changed.settings = { ...changed.settings, machine: adding(100) };
+  await cluster.finish(changed.crash().start().node.transferLeadership(changed.id));
   await cluster.finish(rebuilt.crash().wipe().start().node.ready());
+  expect(await cluster.finish(changed.node.read(sumOf))).toBe(401);
   expect(await cluster.finish(rebuilt.node.read(sumOf))).toBe(5);
 });

@@ -144,7 +144,7 @@ export class LibraryMachine implements GroupMachine {
     );
   }
 
-  /** Changes when later snapshots are due, so all members must do it at the same entry. */
+  /** Changes when later snapshots are due, so only a sole member may do it. */
   checkpoint(): void {
     if (this.versions.format === 1) return;
     const transaction = this.#begin();
@@ -208,8 +208,6 @@ export class LibraryMachine implements GroupMachine {
   ): void {
     const view = { logIndex, members: this.#options.members(), roster: record.roster };
     const { answer, roster = record.roster } = decideRequest(view, request);
-    // The new node must receive the state, and not commands that its code may apply differently.
-    if (roster.lastRaftId > record.roster.lastRaftId) this.checkpoint();
     record.roster = roster;
     call?.resolve(answer);
   }
