@@ -53,7 +53,8 @@ test('among several clusters, only the live one is chosen without a name', () =>
     );
     expect(idAt(shared, time, 'one')).toBe(time === undefined ? 'a' : 'a/20');
   }
-  expect(idAt(shared, 19, 'two')).toBe('a/11');
+  expect(() => idAt(shared, 19, 'two')).toThrow('--timeline a for cluster one');
+  expect(select(modelOf(shared), { time: 19, liveId: 'two', timeline: 'a' }).chosen.id).toBe('a/11');
   expect(select(modelOf(shared), { timeline: 'two' }).chosen.id).toBe('b');
 });
 

@@ -107,10 +107,10 @@ function restrictedTo(model: Model, backupId: string): Model {
   return { ...model, timelines, unplaced: model.unplaced.filter(isNamed) };
 }
 
-/** Whether its ancestry shows no origin in another timeline. It may then have had data of its own before its first backup. */
+/** Whether nothing shows an origin in another timeline. It may then have had data of its own before its first backup. */
 function isIndependent({ chains }: Timeline, timelines: readonly Timeline[]): boolean {
   const [first] = chains;
-  if (first?.ancestry === undefined) return false;
+  if (first === undefined) return false;
   const { clusterId, time } = first.backup;
   const earlier = timelines.flatMap((each) => each.chains).filter(({ backup }) => backup.time < time);
   return (
