@@ -249,13 +249,16 @@ test('a script lists 10,000 keys, and more with one SCAN per call', async () => 
   expect(await db.count({ prefix: 'many:' })).toBe(0);
 });
 
-test('MSET and DEL take 10,000 keys, also in one shard', async () => {
+test('MSET takes 10,000 keys and DEL more, also in one shard', async () => {
   const client = open();
   for (const prefix of ['spread', '{one}']) {
     const keys = times(10_000, (at) => `${prefix}${at}`);
     expect(await client.call(['MSET', ...keys.flatMap((key) => [key, 'x'.repeat(100)])])).toBe('+OK');
-    expect(await client.call(['DEL', ...keys, 'more'])).toMatch(/^-ERR .* at most 10000 keys/);
-    expect(await client.call(['DEL', ...keys])).toBe(':10000');
+    const tooMany = [...keys, 'more'];
+    expect(await client.call(['MSET', ...tooMany.flatMap((key) => [key, ''])])).toMatch(
+      /^-ERR .* at most 10000 keys/,
+    );
+    expect(await client.call(['DEL', ...tooMany])).toBe(':10000');
     expect(await db.count({ prefix })).toBe(0);
   }
 });
