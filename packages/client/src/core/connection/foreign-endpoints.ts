@@ -4,7 +4,7 @@ import type { ClientPorts } from '../options.ts';
 import type { Channel, ChannelEnd } from './channel.ts';
 import { probe } from './probe.ts';
 
-/** Spares short-lived clients the additional handshakes. */
+/** Short-lived clients close before this delay, and avoid the additional handshakes. */
 const PROBE_DELAY_MS = 1000;
 
 /**
