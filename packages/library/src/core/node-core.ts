@@ -267,6 +267,8 @@ export class NodeCore {
       program: programOf(machine, log),
       members: () => this.#context.replica()?.members ?? [],
       takeCalls: (sessionId, sequence) => this.#session.takeCalls(sessionId, sequence),
+      // Until the raise is durable, a restart needs the code of the former version.
+      onRaised: () => this.#context.ports.timers.soon(() => this.#context.host.flushState()),
       onApplied,
     });
   }

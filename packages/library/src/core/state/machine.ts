@@ -42,6 +42,8 @@ export interface MachineOptions {
   readonly members: () => readonly ReplicaPlace[];
   /** Returns the calls that wait for an entry, if this node has proposed it. */
   readonly takeCalls: (sessionId: number, sequence: number) => readonly Call[] | undefined;
+  /** Called inside apply, when the cluster has raised its versions. */
+  readonly onRaised?: () => void;
   readonly onApplied: ((command: unknown, result: unknown, context: ApplyContext) => void) | undefined;
 }
 
@@ -53,8 +55,6 @@ export class LibraryMachine implements GroupMachine {
   readonly #digestInput = new Writer();
   /** Undefined until the first entry. */
   #record: MachineRecord | undefined;
-  /** The log index of a raise that is not durable yet. Until it is, a restart needs the former version of `apply`. */
-  #raiseIndex: number | undefined;
   readonly history: DigestHistory;
 
   constructor(options: MachineOptions) {
@@ -83,10 +83,6 @@ export class LibraryMachine implements GroupMachine {
     return this.#options.program;
   }
 
-  get awaitsDurable(): boolean {
-    return this.#raiseIndex !== undefined;
-  }
-
   sessionOf(raftId: number): Readonly<SessionRow> | undefined {
     return this.#record?.sessions.find((row) => row.raftId === raftId);
   }
@@ -109,7 +105,7 @@ export class LibraryMachine implements GroupMachine {
     this.#record ??= this.#emptyRecord();
     const record = this.#record;
     if (body.kind === 'raise') {
-      this.#raise(record, logIndex, body.versions);
+      this.#raise(record, body.versions);
       return;
     }
     record.timeMs = Math.max(record.timeMs, timeMs);
@@ -132,9 +128,7 @@ export class LibraryMachine implements GroupMachine {
       this.#options.store.put(this.#recordKey, recordMessage.encode(this.#record));
   }
 
-  durable(logIndex: number): void {
-    if (logIndex >= (this.#raiseIndex ?? 0)) this.#raiseIndex = undefined;
-  }
+  durable(): void {}
 
   /** Runs a query on the applied state. Throws only for a fault of the storage. */
   query(query: (state: unknown) => unknown): Settled {
@@ -179,7 +173,7 @@ export class LibraryMachine implements GroupMachine {
     if (advice !== undefined) throw new NewerFormatError(advice, { ...versions });
   }
 
-  #raise(record: MachineRecord, logIndex: number, versions: Versions): void {
+  #raise(record: MachineRecord, versions: Versions): void {
     const former = this.versions;
     if (!isAbove(versions, former)) return;
     this.#checkSupport(versions);
@@ -189,7 +183,7 @@ export class LibraryMachine implements GroupMachine {
     // Digests belong to commands. The next snapshot covers these writes.
     transaction.commit(new Writer());
     record.versions = versions;
-    this.#raiseIndex = logIndex;
+    this.#options.onRaised?.();
   }
 
   /** Replaces the member's session, and drops those of former members. */
