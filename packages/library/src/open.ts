@@ -24,9 +24,7 @@ import { formerAddress } from './own-address.ts';
 import { checkNotMarked, markFenced } from './recovery/marks.ts';
 import { checkUnknownOptions } from './unknown-options.ts';
 
-// The first overload types options of type `any`, and the last one types `ReturnType`. Both must stay as released.
-
-/** Opens a node whose state is an object in memory, and whose machine has no `applyVersion`. */
+/** Opens a node without an `applyVersion`. This overload comes first so that options of type `any` give a `RaftNode`. */
 export function openRaft<Command, Result, Memory, Snapshot = Memory>(
   options: MemoryMachine<Command, Result, Memory, Snapshot> &
     NodeOptions<Command, Result> & { readonly applyVersion?: undefined },
@@ -39,6 +37,10 @@ export function openRaft<Command, Result, Memory, Snapshot = Memory>(
 export function openRaft<Command, Result, Value = unknown>(
   options: VersionedMapMachine<Command, Result, Value> & NodeOptions<Command, Result>,
 ): Promise<RaftService<Command, Result, ReadonlyState<Value>>>;
+/** Opens a node whose state is an object in memory, and whose machine has no `applyVersion`. */
+export function openRaft<Command, Result, Memory, Snapshot = Memory>(
+  options: MemoryMachine<Command, Result, Memory, Snapshot> & NodeOptions<Command, Result>,
+): Promise<RaftNode<Command, Result, Memory>>;
 /** Opens a node whose state is an ordered map on disk, and whose machine has no `applyVersion`. */
 export function openRaft<Command, Result, Value = unknown>(
   options: MapMachine<Command, Result, Value> & NodeOptions<Command, Result>,
