@@ -1,5 +1,5 @@
 import { FlotillaError, fileProblemOf } from '@flotilla/base';
-import { isViewUnavailable } from '@flotilla/ports';
+import { ViewUnavailableError } from '@flotilla/ports';
 
 export class FileError extends FlotillaError {
   override readonly code = 'FLOTILLA_FILE';
@@ -8,7 +8,7 @@ export class FileError extends FlotillaError {
 
 /** Gives an error of the file system a code and a remedy. Returns other errors unchanged. */
 export function withFileRemedy(cause: unknown): unknown {
-  if (isViewUnavailable(cause)) {
+  if (cause instanceof ViewUnavailableError) {
     const advice = 'check the disk of dataDir and its free space, and write backups to another volume';
     return new FileError(`the backup could not read the state to its end: ${advice}`, {}, { cause });
   }
