@@ -5,7 +5,7 @@ import type { Checkout } from '../../support/process/checkout.ts';
 import type { Cluster } from '../../support/process/cluster.ts';
 import { settled, shardsOf } from '../../support/process/shards.ts';
 import { until } from '../../support/process/waits.ts';
-import { compareVersions, describeRelease } from '../releases.ts';
+import { compareVersions, describeRelease, recordedReleases } from '../releases.ts';
 import { clientOf, command, STORES, storeBinary, untilHealthy } from './mixed-versions.ts';
 
 /** Transfers the leadership of group N to `stores[N]`. Group 0 is the controller. */
@@ -84,10 +84,12 @@ export async function rollBack(
   release: Checkout,
   current: Checkout,
 ): Promise<void> {
-  const converted = describeRelease(release.name).format < 3;
+  const { format } = describeRelease(release.name);
+  const oldestVersion = recordedReleases().find((name) => describeRelease(name).format === format);
+  const converted = format < 3;
   if (converted) await expectDirectoryRefused(cluster, id, release);
   const answer = JSON.parse(await current.output(['upgrade', 'rollback', '--json', cluster.store(id).data]));
-  assert.partialDeepStrictEqual(answer, { converted, oldestVersion: release.name });
+  assert.partialDeepStrictEqual(answer, { converted, oldestVersion });
 }
 
 async function expectDirectoryRefused(cluster: Cluster, id: string, release: Checkout): Promise<void> {
