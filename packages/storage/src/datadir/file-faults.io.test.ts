@@ -35,24 +35,29 @@ async function established(): Promise<DataDirectory> {
   return directory;
 }
 
+function commitToLog({ logStore }: DataDirectory): Promise<Error | undefined> {
+  const group = { gid: ++gid, incarnation: 1 };
+  const confState = { voters: [1], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+  const replica = {
+    group,
+    raftId: 1,
+    generation: 1,
+    start: { index: 0, term: 0, confState },
+    removed: false,
+  };
+  return new Promise((resolve) => logStore.commit([{ group, replica }], resolve));
+}
+
 describe.each([
   ['log', 'wal/0000000001.wal'],
   ['state', 'state/tables/data.mdb'],
 ])('the %s file', (name, fileName) => {
   const file = (): string => join(path, fileName);
 
-  function commit({ logStore, stateStore }: DataDirectory): Promise<Error | undefined> {
-    const group = { gid: ++gid, incarnation: 1 };
-    const confState = { voters: [1], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
-    const replica = {
-      group,
-      raftId: 1,
-      generation: 1,
-      start: { index: 0, term: 0, confState },
-      removed: false,
-    };
-    if (name === 'log') return new Promise((resolve) => logStore.commit([{ group, replica }], resolve));
-    stateStore.put(Uint8Array.of(1, gid), Uint8Array.of(2));
+  function commit(directory: DataDirectory): Promise<Error | undefined> {
+    if (name === 'log') return commitToLog(directory);
+    const { stateStore } = directory;
+    stateStore.put(Uint8Array.of(1, ++gid), Uint8Array.of(2));
     return new Promise((resolve) => stateStore.commit(resolve, 'soon'));
   }
 
@@ -94,6 +99,15 @@ describe.each([
     expect(directory.health.fileFault()).toMatch(new RegExp(`${change}.*put them back.*has a quorum.*empty`));
     await directory.close();
     expect(await pending).toBeInstanceOf(Error);
+  });
+
+  test('accepts no commit after it was replaced by an up-to-date copy', async () => {
+    const directory = await established();
+    onTestFinished(() => directory.close());
+    expect(await commit(directory)).toBeUndefined();
+    copyFileSync(file(), `${file()}.copy`);
+    renameSync(`${file()}.copy`, file());
+    expect((await commit(directory))?.message).toContain(`${fileName} was replaced`);
   });
 
   test('accepts commits while its path cannot be checked, and still detects a change', async () => {
@@ -179,4 +193,12 @@ test('a short file is accepted if only free pages are missing, and refused if a 
   await reader.close();
   truncateSync(file, valueEnd - 1);
   expect(() => checkFileLength(file)).toThrow(/is truncated/);
+});
+
+test('the log accepts no commit after only its unused end was truncated', async () => {
+  const directory = await established();
+  onTestFinished(() => directory.close());
+  const file = join(path, 'wal/0000000001.wal');
+  truncateSync(file, statSync(file).size - 1);
+  expect((await commitToLog(directory))?.message).toContain('was truncated');
 });

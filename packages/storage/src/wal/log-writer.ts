@@ -212,7 +212,7 @@ export class LogWriter {
 
   #write(works: readonly LogWork[], frame: Uint8Array, offset: number, written: () => void): void {
     writeDurably(this.#file.fd, frame, offset, (cause) => {
-      const fault = this.#guard.check([]);
+      const fault = this.#guard.checkWritten(frame, offset);
       if (fault !== undefined) this.#fail(works, fault);
       else if (cause === null) {
         this.#guard.watch(this.#file, frame, offset);

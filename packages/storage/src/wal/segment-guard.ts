@@ -1,4 +1,4 @@
-import { fstatSync, readSync, type Stats, statSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readSync, type Stats, statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { equalBytes } from '@flotilla/base';
 import { changedWhileOpen, type DataDirectoryError } from '../datadir/errors.ts';
@@ -48,8 +48,42 @@ export class SegmentGuard {
     ]);
   }
 
+  /**
+   * Checks the active file after `frame` was written at `offset`. It avoids `stat` unless something is wrong: after a
+   * `stat`, Linux 6.13 and later give the next write a new timestamp, so each commit would also change the inode.
+   */
+  checkWritten(frame: Uint8Array, offset: number): DataDirectoryError | undefined {
+    const active = this.#active;
+    return active !== undefined && this.#isReadable(active, frame, offset)
+      ? this.#status.fault
+      : this.check([]);
+  }
+
   close(): void {
     this.#active = undefined;
+  }
+
+  /** Whether a restart would find the new frame, its predecessor and the end of the file under the segment's path. */
+  #isReadable({ path, segment }: OpenSegment, frame: Uint8Array, offset: number): boolean {
+    try {
+      const fd = openSync(path, 'r');
+      try {
+        return (
+          this.#contains(fd, frame.subarray(0, FRAME_HEADER_BYTES), offset) &&
+          this.#contains(fd, this.#expected, this.#expectedAt) &&
+          readSync(fd, this.#found, 0, 1, segment.capacity - 1) === 1
+        );
+      } finally {
+        closeSync(fd);
+      }
+    } catch {
+      return false;
+    }
+  }
+
+  #contains(fd: number, header: Uint8Array, offset: number): boolean {
+    const bytes = readSync(fd, this.#found, 0, FRAME_HEADER_BYTES, offset);
+    return bytes === FRAME_HEADER_BYTES && equalBytes(this.#found, header);
   }
 
   #contentChange({ fd, path }: OpenSegment): string | undefined {
