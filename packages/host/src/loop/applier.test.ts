@@ -124,23 +124,34 @@ test('compaction stops at the applied index of the Raft core, even if more is du
   expect([replica.durableIndex, dropped]).toEqual([3, []]);
 });
 
-test('during a log write a leader applies immediately, and a follower after its acknowledgement', () => {
+test('during a log write only a follower with much to apply waits for its acknowledgement', () => {
   const events: string[] = [];
   const stateStore = { beforeCommit: () => {}, pendingBytes: 0 } as unknown as StateStore;
   const applier = applierOn(stateStore, {
     committer: { hasJustTaken: () => true },
     resume: () => events.push('a turn is due'),
   });
-  for (const role of ['follower', 'leader']) {
+  for (const [role, unappliedBytes] of [
+    ['follower', 5_000],
+    ['leader', 5_000],
+    ['light follower', 400],
+  ] as const) {
     const applyQueue = [{ entries: [{ index: 1, data: new Uint8Array(10) }], responses: [] }];
-    const replica = { applyQueue, isLeader: role === 'leader', applyEntry: () => events.push(role) };
+    const replica = {
+      applyQueue,
+      unappliedBytes,
+      applied: { index: 1 },
+      raft: { lastIndex: 2 },
+      isLeader: role === 'leader',
+      applyEntry: () => events.push(role),
+    };
     applier.add(replica as unknown as Replica);
   }
   applier.run(0);
   // The next commit has already started. A follower that is never idle must still apply.
   applier.releaseHeld();
   applier.run(0);
-  expect(events).toEqual(['leader', 'a turn is due', 'follower']);
+  expect(events).toEqual(['leader', 'light follower', 'a turn is due', 'follower']);
 });
 
 test('a dropped replica writes back its cached state', () => {

@@ -12,6 +12,9 @@ import type { Replica } from '../replica/replica.ts';
 import type { HostTuning } from '../tuning.ts';
 import type { Committer } from './committer.ts';
 
+/** Entries of this total size take less time to apply than a log commit takes to sync. */
+const APPLY_DURING_SYNC_BYTES = 4096;
+
 /** A replica's applied index, and the generation that it refers to. */
 interface AppliedPosition {
   readonly generation: number;
@@ -128,10 +131,12 @@ export class Applier {
   /**
    * Schedules the replica for apply. A busy follower learns of a commit together with the next entries.
    * Writers wait for those entries, so the follower persists them first and applies while the leader
-   * processes the acknowledgement. This delays its reads by one sync.
+   * processes the acknowledgement. This delays its reads by one sync. A few small entries are applied during
+   * the sync instead, which saves a turn.
    */
   add(replica: Replica): void {
-    if (replica.isLeader || !this.#committer.hasJustTaken(replica)) this.#queue.add(replica);
+    const isSmall = replica.unappliedBytes <= APPLY_DURING_SYNC_BYTES;
+    if (replica.isLeader || isSmall || !this.#committer.hasJustTaken(replica)) this.#queue.add(replica);
     else this.#held.add(replica);
   }
 
