@@ -130,6 +130,8 @@ export class AppendPacer {
     const isRepeat = last?.index === index && last.term === term;
     if (isRepeat && now < last.at + last.restMs) return false;
     if (!this.#admitOrQueue(replica, to, index)) return false;
+    // In a series of appends, the next one announces the commit index. A heartbeat does so for the last one.
+    if (last !== undefined && now - last.at < this.#tuning.noticeMs) replica.appends.emptyAt.set(to, now);
     const restMs = isRepeat ? backoffMs(1, last.restMs, REPEAT_MS_MAX) : this.#tuning.noticeMs;
     replica.appends.withEntries.set(to, { term, index, isRepeat, at: now, restMs });
     return true;

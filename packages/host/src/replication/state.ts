@@ -16,7 +16,7 @@ interface LastAppend {
 /** The last appends that a leader sent, by follower. */
 export interface AppendHistory {
   readonly withEntries: Map<RaftId, LastAppend>;
-  /** When the last append without entries was sent. */
+  /** When the last append without entries was sent, or was made unnecessary by a series of appends. */
   readonly emptyAt: Map<RaftId, number>;
 }
 
