@@ -20,6 +20,7 @@ export interface RangeCacheStats {
 /** What the pool and its owner need of a `RangeCache`. */
 interface PooledCache {
   readonly gid: number;
+  readonly groupBytes: number;
   clear(): void;
   evict(chunk: RangeChunk): void;
   prefetchFill(done: () => void): boolean;
@@ -39,7 +40,7 @@ export class RangeCachePool {
   readonly chunkRecords: number;
   readonly fillLimits: FillLimits;
   readonly verifies: boolean;
-  /** The caches that may hold memory. The owner must clear those whose groups it has closed. */
+  /** The caches of the groups that are scanned. The owner must clear those whose groups it has closed. */
   readonly caches: Set<PooledCache> = new Set();
   /** The only cache that has a fill. The owner must run its steps. */
   filling: PooledCache | undefined;
@@ -73,6 +74,13 @@ export class RangeCachePool {
       return false;
     missedSeeks.delete(place);
     return true;
+  }
+
+  /** Whether memory is free, and would hold all records of the groups that are scanned. A fill then need not wait for a second miss. */
+  get hasRoomForAll(): boolean {
+    let bytes = this.fillLimits.bytes;
+    for (const cache of this.caches) bytes += cache.groupBytes;
+    return bytes <= this.#chunkBytesMax && !this.isFull;
   }
 
   get isFull(): boolean {

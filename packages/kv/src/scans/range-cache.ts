@@ -8,6 +8,9 @@ import { RangeChunk } from './range-chunk.ts';
 import { RangeFill } from './range-fill.ts';
 import { endOf, KEYS_END } from './scan-bounds.ts';
 
+/** The approximate memory of a cached record, apart from its key and value. */
+const RECORD_OVERHEAD_BYTES = 72;
+
 /** Visits the items in [begin, end) of a chunk. Returns false to stop. */
 type ChunkVisitor = (chunk: RangeChunk, begin: number, end: number) => boolean;
 
@@ -21,6 +24,8 @@ type ChunkVisitor = (chunk: RangeChunk, begin: number, end: number) => boolean;
 export class RangeCache {
   readonly gid: number;
   readonly pool: RangeCachePool;
+  /** The approximate memory that all records of the group would take, as of the last miss. */
+  groupBytes = 0;
   readonly #store: StateStore;
   readonly #hasher: Hasher;
   readonly #table: ShardTable;
@@ -29,6 +34,8 @@ export class RangeCache {
   /** Disjoint, and in ascending order. */
   #chunks: RangeChunk[] = [];
   #fill: RangeFill | undefined;
+  /** The fill in the opposite direction that follows the current one. */
+  #nextFill: RangeFill | undefined;
 
   constructor(gid: number, pool: RangeCachePool, store: StateStore, hasher: Hasher, table: ShardTable) {
     this.gid = gid;
@@ -104,17 +111,38 @@ export class RangeCache {
   noteMiss(read: Read, bound: Uint8Array, seeks: number): void {
     const { pool } = this;
     const { reverse } = read;
+    pool.caches.add(this);
     this.#hasher.hash(bound);
-    if (!pool.admits(this.#hasher.low ^ this.gid, seeks, this.#shards.length)) return;
-    const index = this.#search(bound, reverse);
-    const gap = reverse
-      ? new RangeChunk(this.#chunks[index - 1]?.to ?? EMPTY_BYTES, retained(bound))
-      : new RangeChunk(retained(bound), this.#chunks[index]?.from ?? KEYS_END);
+    const isEarly = seeks > 1 && this.#fillsAtFirstMiss(read);
+    if (!isEarly && !pool.admits(this.#hasher.low ^ this.gid, seeks, this.#shards.length)) return;
+    const gap = this.#gapAt(bound, reverse);
     if (pool.isFull && gap.covers(read.key)) gap.from = retained(read.key);
     if (pool.isFull && gap.covers(endOf(read))) gap.to = retained(endOf(read));
-    this.#fill = new RangeFill(this.#store, this.#shards, gap, reverse, pool.fillLimits);
+    this.#fill = this.#fillOf(gap, reverse);
+    // Fills in one direction leave a gap behind each, and ever smaller gaps take ever longer to be found.
+    if (isEarly) this.#nextFill = this.#fillOf(this.#gapAt(bound, !reverse), !reverse);
     pool.filling = this;
-    pool.caches.add(this);
+  }
+
+  #fillsAtFirstMiss(read: Read): boolean {
+    if (this.pool.filling !== undefined || resumesAfterKey(read)) return false;
+    this.groupBytes = 0;
+    for (const { recordBytes, recordCount } of this.#shards)
+      this.groupBytes += recordBytes + RECORD_OVERHEAD_BYTES * recordCount;
+    return this.pool.hasRoomForAll;
+  }
+
+  /** The keys from `bound` to the next chunk in a direction. `bound` must not lie inside a chunk. */
+  #gapAt(bound: Uint8Array, reverse: boolean): RangeChunk {
+    const index = this.#search(bound, false);
+    return reverse
+      ? new RangeChunk(this.#chunks[index - 1]?.to ?? EMPTY_BYTES, retained(bound))
+      : new RangeChunk(retained(bound), this.#chunks[index]?.from ?? KEYS_END);
+  }
+
+  #fillOf(gap: RangeChunk, reverse: boolean): RangeFill | undefined {
+    if (compareBytes(gap.from, gap.to) >= 0) return undefined;
+    return new RangeFill(this.#store, this.#shards, gap, reverse, this.pool.fillLimits);
   }
 
   /** See {@link RangeFill.prefetch}. */
@@ -127,15 +155,18 @@ export class RangeCache {
     const fill = must(this.#fill, 'a fill');
     fill.step();
     if (!fill.isDone) return;
-    this.#endFill();
-    this.pool.chargeFill(this.#shards.length + fill.chunk.length);
+    const { pool } = this;
+    pool.chargeFill(this.#shards.length + fill.chunk.length);
     this.#replace(this.#search(fill.chunk.from, false), 0, this.#divide(fill.chunk));
-    this.pool.trim();
+    pool.trim();
+    if (this.#nextFill === undefined || pool.isFull) this.#endFill();
+    else [this.#fill, this.#nextFill] = [this.#nextFill, undefined];
   }
 
   #endFill(): void {
     if (this.#fill !== undefined) this.pool.filling = undefined;
     this.#fill = undefined;
+    this.#nextFill = undefined;
   }
 
   #divide(chunk: RangeChunk): RangeChunk[] {
@@ -171,6 +202,11 @@ export class RangeCache {
     }
     return low;
   }
+}
+
+/** Whether a read begins just after a key, as the later pages of an ascending pass do. Such a page is rarely read again. */
+function resumesAfterKey({ key }: Read): boolean {
+  return key.at(-1) === 0;
 }
 
 /** The bounds of a read are views of its request. */
