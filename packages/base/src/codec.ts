@@ -16,7 +16,7 @@ const TWO_32 = 0x1_0000_0000;
 /** Scratch space for float conversion, the only one that needs a `DataView`. */
 const floatView = viewOf(new Uint8Array(8));
 
-/** Returns zeroed bytes. */
+/** Returns at least `length` bytes. As after a reset, the writer does not clear them. */
 type Allocate = (length: number) => Uint8Array;
 
 function allocateSeparately(length: number): Uint8Array {

@@ -37,6 +37,11 @@ export interface Socket {
    * ignored after a close.
    */
   send(bytes: Uint8Array): void;
+  /**
+   * Sends a copy of one message without waiting for further ones, so the caller may reuse the bytes. If it returns false,
+   * it has sent nothing, and the caller must use `send`.
+   */
+  trySendNow?(bytes: Uint8Array): boolean;
   /** Sends buffered messages now. Only for networks that coalesce the messages of one callback. */
   flush?(): void;
   /** Closes gracefully; messages already sent may still arrive. */

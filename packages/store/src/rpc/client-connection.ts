@@ -30,12 +30,11 @@ import type { ConfigChange } from '../config/holder.ts';
 import { clientProtocolMin, OLD_CLIENT_REFUSAL } from '../doubling/old-clients.ts';
 import type { ClientEnd, RelayedClient } from '../relay/tunnel-ends.ts';
 import type { Backlog, BackloggedClient } from './backlog.ts';
+import { allocateReply, REUSED_BYTES_MAX, recycleReply } from './reply-buffers.ts';
 
 const HELLO_MS = 3_000;
 /** A reply frame of this size is sent before the turn ends. */
 const REPLY_BYTES_SOFT = 262_144;
-/** A larger reply buffer is released with its frame, so that a connection does not retain its peak size. */
-const KEPT_BYTES_MAX = 65_536;
 /** Reads are deferred once a client has more than this unread, until it is down to half. */
 const CONGESTED_BYTES = 8_388_608;
 /** The same threshold while the total backlog of all clients is large. */
@@ -80,7 +79,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
   readonly #owner: ConnectionOwner;
   readonly #socket: Socket;
   readonly #failpoints: Failpoints;
-  readonly #replies: Writer = new Writer(1024);
+  readonly #replies: Writer = new Writer(FRAME_HEADER_BYTES, allocateReply);
   #state: 'greeting' | 'open' | 'relaying' | 'closed' = 'greeting';
   /** Set if the client asked for another store, which then receives all its frames. */
   #tunnel: ClientEnd | undefined;
@@ -201,10 +200,12 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
   /** Sends the buffered replies. */
   flush(): void {
     if (this.#state !== 'open' || this.#replies.length === FRAME_HEADER_BYTES) return;
-    const isLarge = this.#replies.bytes.length > KEPT_BYTES_MAX;
-    const frame = sealFrame(this.#replies, FrameKind.reply, this.#owner.hasher, isLarge);
+    const buffer = this.#replies.bytes;
+    const frame = sealFrame(this.#replies, FrameKind.reply, this.#owner.hasher, true);
     beginFrame(this.#replies);
-    this.#send(frame);
+    if (this.#socket.trySendNow?.(frame) === true) this.#countSent(frame);
+    else this.#send(buffer.length > REUSED_BYTES_MAX ? frame : frame.slice());
+    recycleReply(buffer);
   }
 
   deliver(frame: Uint8Array, trust: TrustLevel | undefined): void {
@@ -214,6 +215,10 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
 
   #send(frame: Uint8Array): void {
     this.#socket.send(frame);
+    this.#countSent(frame);
+  }
+
+  #countSent(frame: Uint8Array): void {
     this.#sentBytes += frame.length;
     this.#owner.backlog.sent(frame.length);
     const isSlow = this.waitingBytes > BUFFERED_BYTES_MAX;

@@ -1,4 +1,4 @@
-import { allocateShortLived, DecodeError, isTooLate, Reader, Writer } from '@flotilla/base';
+import { DecodeError, isTooLate, Reader, Writer } from '@flotilla/base';
 import type { ReadBatch, Refusal } from '@flotilla/host';
 import type { ColdHole, ReadContext, ScanSteps } from '@flotilla/kv';
 import {
@@ -22,6 +22,7 @@ import { checkRead } from '../auth/check-requests.ts';
 import type { DataReplica } from '../node/data-replicas.ts';
 import { replaceResults } from '../tiering/failed-results.ts';
 import type { ClientConnection } from './client-connection.ts';
+import { allocateReply, recycleReply } from './reply-buffers.ts';
 import type { BatchOwner } from './write-batch.ts';
 
 /** Reads beyond this many result bytes are deferred to another batch, so that the reply fits in a frame. */
@@ -156,7 +157,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
 
   #begin(): void {
     const capacity = Math.min(RESULT_BYTES * Math.max(1, this.#head.count), INITIAL_BYTES_MAX);
-    const out = new Writer(capacity, allocateShortLived);
+    const out = new Writer(capacity, allocateReply);
     this.#cutoff = Math.min(this.#cutoff, this.#leaderTime ?? this.#owner.logTime());
     const expiry = { cutoff: this.#cutoff, awaited: 0 };
     const isStale = this.#head.level === ReadLevel.stale;
@@ -267,6 +268,8 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
   }
 
   #fill({ out, cold: results, lengthAt, executed }: Evaluation): void {
+    // A waiting reply is charged for its whole buffer, and a reused one may be much larger than the reply.
+    out.bytes = out.finish();
     const replica = this.#replica;
     // Only a leader knows that the stub of a stale read is current. Elsewhere the client is sent to the next replica.
     const isCurrent =
@@ -298,7 +301,9 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
   #reply(): void {
     const { out, deferred } = this.#evaluation as Evaluation;
     this.#refund(deferred);
-    this.#connection.replies.raw(out.bytes.subarray(0, out.length));
+    const buffer = out.bytes;
+    this.#connection.replies.raw(out.take());
+    recycleReply(buffer);
     this.#connection.replied();
   }
 

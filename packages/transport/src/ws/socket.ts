@@ -5,7 +5,12 @@ import type { WebSocket } from 'ws';
 import { ReadThrottle, type ReadThrottleOptions } from '../admission/read-throttle.ts';
 import { realTimers } from '../platform/real-timers.ts';
 import { provenName } from '../tls/peer-verification.ts';
-import { SMALL_MESSAGE_BYTES_MAX, smallFrame } from './small-frame.ts';
+import {
+  IMMEDIATE_MESSAGE_BYTES_MAX,
+  SMALL_MESSAGE_BYTES_MAX,
+  smallFrame,
+  writeFrameNow,
+} from './small-frame.ts';
 
 /** The RFC 6455 close codes sent here. ws itself sends 1002, 1007, 1008 and 1009. */
 const NORMAL = 1000;
@@ -130,6 +135,13 @@ export class WsSocket implements Socket {
       this.#failure = `the other end reads too slowly: more than ${this.#bufferedBytesMax} bytes are buffered`;
       this.terminate();
     }
+  }
+
+  trySendNow(bytes: Uint8Array): boolean {
+    if (this.#closing !== undefined || this.#ws.readyState > this.#ws.OPEN) return false;
+    if (this.#stream?.writableLength !== 0 || bytes.length > IMMEDIATE_MESSAGE_BYTES_MAX) return false;
+    writeFrameNow(this.#stream, bytes, this.#isDialled);
+    return true;
   }
 
   flush(): void {

@@ -480,7 +480,7 @@ export class Dispatcher implements DispatchContext {
       batch.format = formatOfBatch(list, this.routes);
       const out = encodeWrites(list, session, batch.format, lane.group.gid, request, this.routes, bytes, now);
       this.#batches.add(batch);
-      link.request(out, FrameKind.write, request, batch);
+      link.request(out, FrameKind.write, request, batch, batch.operations === this.#count);
       return true;
     }
     const reads = collectReads(this, lane, link, maxOperations);
@@ -488,7 +488,7 @@ export class Dispatcher implements DispatchContext {
     const out = encodeReads(reads.list, lane, request, this.routes, reads.bytes, now);
     const batch = new Batch(this.#replyHandler, lane, link, reads.list, reads.bytes, now);
     this.#batches.add(batch);
-    link.request(out, FrameKind.read, request, batch);
+    link.request(out, FrameKind.read, request, batch, batch.operations === this.#count);
     if (batch.isLargeRead) link.flush();
     return true;
   }

@@ -80,9 +80,10 @@ export class Channel implements SocketHandler {
     return this.#socket.bufferedBytes;
   }
 
-  /** Sends one sealed frame; ignored unless open. */
-  send(frame: Uint8Array): void {
-    if (this.#state === 'open') this.#socket.send(frame);
+  /** Sends one sealed frame; ignored unless open. With `isLast`, it does not wait for further frames of this turn. */
+  send(frame: Uint8Array, isLast = false): void {
+    if (this.#state !== 'open') return;
+    if (!isLast || this.#socket.trySendNow?.(frame) !== true) this.#socket.send(frame);
   }
 
   flush(): void {

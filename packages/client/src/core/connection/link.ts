@@ -164,13 +164,13 @@ export class Link implements ChannelEvents, StandbyOwner {
     return this.#request;
   }
 
-  /** Seals and sends the frame; the reply goes to `pending`. */
-  request(out: Writer, kind: number, number: number, pending: Pending): void {
+  /** Seals and sends the frame; the reply goes to `pending`. For `isLast`, see {@link Channel.send}. */
+  request(out: Writer, kind: number, number: number, pending: Pending, isLast = false): void {
     const channel = must(this.#channel, 'a request needs an open connection');
     if (this.pending.size === 0) channel.heardMs = this.#owner.ports.clock.monoMs();
     this.pending.set(number, pending);
     this.inFlight += pending.operations;
-    channel.send(sealFrame(out, kind, this.#owner.ports.hasher, true));
+    channel.send(sealFrame(out, kind, this.#owner.ports.hasher, true), isLast);
     if (pending.operations > 0) this.#owner.onRequest();
   }
 
