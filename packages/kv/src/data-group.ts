@@ -201,7 +201,7 @@ export class DataGroup {
     this.backups = backups;
     this.journals = journals;
     this.ranges = options.rangeCaches && new RangeCache(gid, options.rangeCaches, store, hasher, shards);
-    this.#reader = new GroupReader(store, group, lookup, records, this.ranges);
+    this.#reader = new GroupReader(store, group, lookup, records, this.ranges, hasher);
     this.prefetcher = new Prefetcher(store, shards, group, this.#reader);
     this.tier = new TierReader(store, group, shards, items, wanted);
     this.wanted = wanted;
@@ -362,6 +362,7 @@ export class DataGroup {
    * balancing.
    */
   *loads(): Generator<ShardLoad> {
+    this.#reader.countScans();
     for (const { number, state, epoch, operations, trafficBytes } of this.#shards.known) {
       if (state === ShardState.serving) yield { shard: number, epoch, operations, bytes: trafficBytes };
     }

@@ -1,7 +1,8 @@
 import { compareBytes, equalBytes, Writer } from '@flotilla/base';
-import type { DryRun, StateStore, StateView } from '@flotilla/ports';
+import type { DryRun, Hasher, StateStore, StateView } from '@flotilla/ports';
 import {
   depthOfField,
+  encodeOtherShards,
   everyShard,
   isKeyRead,
   isScanRead,
@@ -12,6 +13,7 @@ import {
   writeRefused,
   writeStatus,
 } from '@flotilla/wire';
+import { groupDigest, namesWholeGroup } from '@flotilla/wire/internal/group-digest';
 import { writeRestoring } from '../commands/batch.ts';
 import { executeCount } from '../commands/count.ts';
 import { discardFrom, executeGet, executeScan, type ReadContext } from '../commands/shard-reads.ts';
@@ -21,14 +23,18 @@ import { MergedPage } from '../scans/merged-page.ts';
 import { MergedScan } from '../scans/merged-scan.ts';
 import type { RangeCache } from '../scans/range-cache.ts';
 import { endOf } from '../scans/scan-bounds.ts';
+import { ShardSelection } from '../scans/shard-selection.ts';
 import type { Shard } from '../shards/shard.ts';
 import type { ShardLookup } from '../shards/shard-lookup.ts';
 import type { GroupRecord } from './group-record.ts';
 
+/** Takes the place of the first shard for the scans that name a whole group. */
+const WHOLE_GROUP = -1;
+
 interface AdmittedShards {
   readonly epoch: number;
   readonly otherShards: Uint8Array;
-  readonly shards: readonly Shard[];
+  readonly selection: ShardSelection;
 }
 
 /** Finds the shards that a read names, and executes it on the applied state. */
@@ -36,9 +42,10 @@ export class GroupReader {
   readonly #store: StateStore;
   readonly #group: GroupRecord;
   readonly #lookup: ShardLookup;
+  readonly #hasher: Hasher;
   readonly #records: RecordTable;
   readonly #cached: CachedReads | undefined;
-  /** The lists of merged scans since the last entry, by first shard. All clients send the same few. */
+  /** The shards of merged scans since the last entry, by first shard. All clients send the same few. */
   readonly #admitted = new Map<number, AdmittedShards>();
 
   constructor(
@@ -47,10 +54,12 @@ export class GroupReader {
     lookup: ShardLookup,
     records: RecordTable,
     ranges: RangeCache | undefined,
+    hasher: Hasher,
   ) {
     this.#store = store;
     this.#group = group;
     this.#lookup = lookup;
+    this.#hasher = hasher;
     this.#records = records;
     this.#cached = ranges && new CachedReads(ranges);
   }
@@ -61,7 +70,14 @@ export class GroupReader {
 
   /** Must be called whenever the state may change. */
   invalidate(): void {
-    if (this.#admitted.size > 0) this.#admitted.clear();
+    if (this.#admitted.size === 0) return;
+    this.countScans();
+    this.#admitted.clear();
+  }
+
+  /** Brings the load counters of the shards up to date. */
+  countScans(): void {
+    for (const { selection } of this.#admitted.values()) selection.countScans();
   }
 
   /** Returns the reads that a scan or count will make. */
@@ -96,7 +112,7 @@ export class GroupReader {
    * The page covers all named shards or none. The merge fails if a shard is not served here at the named depth and epoch, if it
    * is being restored, if a transaction locks a key that the page covers, or if too much must be read before the first record.
    * A result has one status, so it cannot say which shard failed and why. The answer is then always `notMerged`. The client
-   * repeats the scan with one read per shard, and each of those returns its own redirect, wait or gap.
+   * repeats the scan with smaller sets, down to one read per shard, and each of those returns its own redirect, wait or gap.
    *
    * By the time of a failure, `out` may hold the redirect of one shard or part of a page. Both are discarded.
    */
@@ -105,14 +121,15 @@ export class GroupReader {
     const paused = steps?.paused;
     if (steps !== undefined) steps.paused = undefined;
     const before = paused?.page.begin ?? out.length;
-    const shards = this.#admitAll(read, out);
+    const selection = this.#admitAll(read, out);
     // A snapshot replaces the shards of a paused scan.
-    const isCurrent = shards !== undefined && (paused === undefined || paused.shards[0] === shards[0]);
-    if (!isCurrent || !(paused?.run(steps) ?? this.#beginPage(store, read, shards, out, context))) {
+    const isCurrent =
+      selection !== undefined && (paused === undefined || paused.shards[0] === selection.shards[0]);
+    if (!isCurrent || !(paused?.run(steps) ?? this.#beginPage(store, read, selection, out, context))) {
       discardFrom(out, before, context);
       writeStatus(out, Status.notMerged);
     } else if (steps?.paused === undefined && context?.isDryRun !== true) {
-      for (const shard of shards) shard.operations++;
+      selection.uncountedScans++;
     }
   }
 
@@ -120,30 +137,47 @@ export class GroupReader {
   #beginPage(
     store: StateView,
     read: Read,
-    shards: readonly Shard[],
+    selection: ShardSelection,
     out: Writer,
     context: ReadContext | undefined,
   ): boolean {
     const page = new MergedPage(store, this.#group, read, context, out);
     if (compareBytes(read.key, endOf(read)) >= 0) return page.end(false);
-    const more = this.#cached?.merge(page, shards, context);
+    const more = this.#cached?.merge(page, selection, context);
     if (more !== undefined) return page.end(more);
     discardFrom(out, page.begin, context);
-    return new MergedScan(new MergedPage(store, this.#group, read, context, out), shards).run(context?.steps);
+    return new MergedScan(new MergedPage(store, this.#group, read, context, out), selection.shards).run(
+      context?.steps,
+    );
   }
 
-  #admitAll(read: Read, out: Writer): readonly Shard[] | undefined {
+  #admitAll(read: Read, out: Writer): ShardSelection | undefined {
     const otherShards = read.otherShards as Uint8Array;
-    const known = this.#admitted.get(read.shard);
-    if (known?.epoch === read.epoch && equalBytes(known.otherShards, otherShards)) return known.shards;
+    const key = namesWholeGroup(read) ? WHOLE_GROUP : read.shard;
+    const known = this.#admitted.get(key);
+    if (known?.epoch === read.epoch && equalBytes(known.otherShards, otherShards)) return known.selection;
+    const shards = key === WHOLE_GROUP ? this.#admitGroup(otherShards) : this.#admitList(read, out);
+    if (shards === undefined) return undefined;
+    known?.selection.countScans();
+    const selection = new ShardSelection(shards);
+    this.#admitted.set(key, { epoch: read.epoch, otherShards: new Uint8Array(otherShards), selection });
+    return selection;
+  }
+
+  #admitGroup(digest: Uint8Array): readonly Shard[] | undefined {
+    const shards = this.#lookup.allServing();
+    if (shards.length === 0 || shards.some(({ restoring }) => restoring !== undefined)) return undefined;
+    const named = shards.map(({ number, depth, epoch }) => ({ shard: number, depth, epoch }));
+    return equalBytes(groupDigest(encodeOtherShards(named), this.#hasher), digest) ? shards : undefined;
+  }
+
+  #admitList(read: Read, out: Writer): readonly Shard[] | undefined {
     const shards: Shard[] = [];
     const isAdmitted = everyShard(read, (field, epoch) => {
       const shard = this.#admitRead(field, epoch, out);
       return shard !== undefined && shards.push(shard) > 0;
     });
-    if (!isAdmitted) return undefined;
-    this.#admitted.set(read.shard, { epoch: read.epoch, otherShards: new Uint8Array(otherShards), shards });
-    return shards;
+    return isAdmitted ? shards : undefined;
   }
 
   /** Returns the shard that a read names, or writes why it cannot be read here. */

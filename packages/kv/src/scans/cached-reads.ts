@@ -9,6 +9,7 @@ import { CacheCheck } from './cache-check.ts';
 import type { MergedPage } from './merged-page.ts';
 import type { RangeCache } from './range-cache.ts';
 import { endOf } from './scan-bounds.ts';
+import type { ShardSelection } from './shard-selection.ts';
 
 /** A read skips the items of the shards that it does not name. Beyond this many for each that it names, seeks are cheaper. */
 const SKIPS_PER_SHARD = 2_048;
@@ -26,6 +27,8 @@ const largeRecord = new Scratch();
 export class CachedReads {
   readonly #cache: RangeCache;
   #lastRead = 0;
+  /** The shards that have the mark `#lastRead`. No list is used again after an entry has been applied. */
+  #selected: readonly Shard[] | undefined;
 
   constructor(cache: RangeCache) {
     this.#cache = cache;
@@ -35,7 +38,11 @@ export class CachedReads {
    * Adds the records to a page of a non-empty range, and returns whether there are more. Returns undefined if they are not all
    * cached; the caller must then discard the page.
    */
-  merge(page: MergedPage, shards: readonly Shard[], context: ReadContext | undefined): boolean | undefined {
+  merge(
+    page: MergedPage,
+    { shards, locked }: ShardSelection,
+    context: ReadContext | undefined,
+  ): boolean | undefined {
     let more = false;
     const isCached = this.#visit(page.store, page.read, shards, context, (shard, name, record, isLarge) => {
       more = page.hasExpired(shard, record)
@@ -44,7 +51,7 @@ export class CachedReads {
       return !more;
     });
     if (!isCached) return undefined;
-    for (const shard of shards) page.noteLocks(shard);
+    for (const shard of locked) page.noteLocks(shard);
     return more;
   }
 
@@ -69,12 +76,15 @@ export class CachedReads {
 
   /** Marks the shards of a read. Returns false if it names one twice. */
   #select(shards: readonly Shard[]): boolean {
+    if (shards === this.#selected) return true;
+    this.#selected = undefined;
     const id = ++this.#lastRead;
     for (const shard of shards) {
       if (shard.ranges === undefined) this.#cache.reset();
       if (shard.lastCachedRead === id) return false;
       shard.lastCachedRead = id;
     }
+    this.#selected = shards;
     return true;
   }
 

@@ -10,6 +10,8 @@ import type { MergedPage } from './merged-page.ts';
 
 /** Stored bytes, expired records included, after which a merge reads no further record. */
 const READ_BYTES_MAX = 3 * limits.scanPageBytes;
+/** The limit applies once for this many shards, because a merge needs the first record of each. */
+const SHARDS_PER_READ_LIMIT = 256;
 const FIRST_BUFFER_BYTES = 16_384;
 const SPARE_BUFFER_BYTES_MAX = 524_288;
 const SPARE_BUFFERS_MAX = 8;
@@ -56,7 +58,7 @@ export class MergedScan {
   readonly #sharedBytes: number;
   readonly #batchBytes: number;
   #opened = 0;
-  #readBytes = 0;
+  #readBytesLeft: number;
   /** A limit or a lock has ended the reading. */
   #isStopped = false;
   /** The state of `#fill`, kept here so that all calls share one visitor. */
@@ -74,6 +76,7 @@ export class MergedScan {
     this.#nameAt = (shards[0] as Shard).recordHead.length;
     this.#sharedBytes = read.hasEnd ? commonPrefixBytes(read.key, read.to) : 0;
     this.#batchBytes = page.bytesLeft / shards.length;
+    this.#readBytesLeft = READ_BYTES_MAX * Math.ceil(shards.length / SHARDS_PER_READ_LIMIT);
   }
 
   /** Continues the page, until it ends or `steps` pauses it. Returns false if the caller must discard the page. */
@@ -161,8 +164,8 @@ export class MergedScan {
     const record = readWhole === undefined ? stored : stored.subarray(0, VALUE_HEAD_BYTES);
     const unread = readWhole === undefined ? 0 : recordValueBytes(stored);
     const source = this.#source as Source;
-    this.#readBytes += key.length + record.length;
-    this.#isStopped = this.#readBytes > READ_BYTES_MAX;
+    this.#readBytesLeft -= key.length + record.length;
+    this.#isStopped = this.#readBytesLeft < 0;
     if (this.#isStopped) return false;
     if (this.page.hasExpired(source.shard, record)) {
       this.#isStopped = !this.page.skip(source.shard, key.subarray(this.#nameAt), record);

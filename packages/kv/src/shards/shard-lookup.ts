@@ -36,6 +36,11 @@ export class ShardLookup {
     return undefined;
   }
 
+  /** Returns the shards that this group serves, in ascending order. */
+  allServing(): Shard[] {
+    return this.#shards.known.filter(({ state }) => state === ShardState.serving);
+  }
+
   /** Whether this replica still serves the keys as part of a shard of a lower depth. */
   #isBeforeSplit(number: number, depth: number): boolean {
     const parent = depth === 0 ? undefined : this.#shards.get(number % this.#shards.countAt(depth - 1));

@@ -24,6 +24,7 @@ import {
   writeClientWelcome,
   writeRefusal,
 } from '@flotilla/wire';
+import { ALL_CAPABILITIES } from '@flotilla/wire/internal/capabilities';
 import type { Access } from '../auth/access.ts';
 import { assignSession } from '../auth/session-owner.ts';
 import type { ConfigChange } from '../config/holder.ts';
@@ -320,6 +321,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
         : assignSession(owner.newSession(), this.access.rights),
       wallMs: owner.wallMs(),
       config: configForProtocol(config.encoded, version),
+      capabilities: ALL_CAPABILITIES,
     });
     this.#socket.send(sealFrame(out, FrameKind.welcome, owner.hasher, true));
   }

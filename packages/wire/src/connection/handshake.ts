@@ -23,6 +23,8 @@ import { lineage } from './lineage.ts';
 
 /** Distinguishes a lineage from other trailing bytes of a hello. */
 const LINEAGE_TAG = 0x4c;
+/** Distinguishes the capabilities from other trailing bytes of a welcome. */
+const CAPABILITIES_TAG = 0x43;
 const text = text16(1024);
 const address = text16(limits.addressBytes);
 
@@ -86,6 +88,8 @@ const clientWelcome = extensibleMessage(
     wallMs: f64,
     /** Encoded cluster config, empty while the store knows none. */
     config: bytes32(limits.clientFrameBytes),
+    /** The bits of `Capability`. Absent before 0.6.0. */
+    capabilities: omittable(appended(u32, CAPABILITIES_TAG)),
   }),
 );
 export type ClientWelcome = ValueOf<typeof clientWelcome>;

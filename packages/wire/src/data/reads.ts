@@ -1,5 +1,6 @@
 import { DecodeError, EMPTY_BYTES, Reader, Writer } from '@flotilla/base';
 import { limits } from '../limits.ts';
+import { namesWholeGroup } from './group-digest.ts';
 import { shardField } from './placement.ts';
 
 /**
@@ -13,6 +14,7 @@ import { shardField } from './placement.ts';
  *
  * Since protocol 2, a scan can merge several shards of the group into one page. Its kind then has the bit
  * `MERGED`, and it ends with the further shards as bytes16: (shard u16 · epoch u32)…
+ * For a store with the capability `groupScans`, a digest of all shards of the group can replace that list.
  */
 
 const MERGED = 0x80;
@@ -70,7 +72,7 @@ export interface Read {
   reverse: boolean;
   limit: number;
   bytesMax: number;
-  /** The further shards of a merged scan, from {@link encodeOtherShards}. */
+  /** The further shards of a merged scan, from {@link encodeOtherShards}, or the digest of a whole group. */
   otherShards?: Uint8Array | undefined;
 }
 
@@ -83,7 +85,7 @@ export function encodeOtherShards(shards: readonly Pick<Read, 'shard' | 'depth' 
   return out.take();
 }
 
-/** Tests the shards of a decoded read, in order, until one fails. */
+/** Tests the shards that a decoded read lists, in order, until one fails. */
 export function everyShard(read: Read, test: (shard: number, epoch: number) => boolean): boolean {
   if (!test(read.shard, read.epoch)) return false;
   for (const from = new Reader(read.otherShards ?? EMPTY_BYTES); from.remaining > 0; ) {
@@ -160,6 +162,6 @@ export function readRead(from: Reader, read: Read): void {
   if (kind === ReadKind.count && read.reverse) throw new DecodeError('a count cannot be reversed');
   if (kind === read.kind) return;
   read.otherShards = from.bytes16(OTHER_SHARD_BYTES * (limits.mergedScanShards - 1));
-  if (read.otherShards.length % OTHER_SHARD_BYTES !== 0)
+  if (read.otherShards.length % OTHER_SHARD_BYTES !== 0 && !namesWholeGroup(read))
     throw new DecodeError(`a list of shards cannot have ${read.otherShards.length} bytes`);
 }

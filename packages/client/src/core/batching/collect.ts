@@ -1,4 +1,6 @@
 import { commandFormat, ENTRY_FORMAT, hasSession, protocolSupports, ReadKind, Status } from '@flotilla/wire';
+import { Capability } from '@flotilla/wire/internal/capabilities';
+import { namesWholeGroup } from '@flotilla/wire/internal/group-digest';
 import type { Link } from '../connection/link.ts';
 import { failure, retryReasons } from '../failure.ts';
 import type { Operation, ReadOperation, WriteOperation } from '../operations/operation.ts';
@@ -106,6 +108,12 @@ export function failExpired(dispatcher: DispatchContext, operation: WriteOperati
   dispatcher.settle(operation);
 }
 
+function canMerge({ capabilities, protocol }: Link, read: ReadOperation): boolean {
+  return namesWholeGroup(read)
+    ? (capabilities & Capability.groupScans) !== 0
+    : protocolSupports(protocol, 'mergedScans');
+}
+
 export function collectReads(
   dispatcher: DispatchContext,
   lane: Lane,
@@ -119,7 +127,7 @@ export function collectReads(
   while (list.length < countMax) {
     const operation = nextOf(dispatcher, lane) as ReadOperation | undefined;
     if (operation === undefined) break;
-    if (operation.otherShards !== undefined && !protocolSupports(link.protocol, 'mergedScans')) {
+    if (operation.otherShards !== undefined && !canMerge(link, operation)) {
       operation.result = { status: Status.notMerged };
       dispatcher.settle(operation);
       continue;

@@ -62,6 +62,8 @@ export class Link implements ChannelEvents, StandbyOwner {
   session: Session | undefined;
   /** Negotiated in the last handshake. */
   protocol = 0;
+  /** The bits of `Capability` that the store announced. */
+  capabilities = 0;
   /** Commands and reads in flight. */
   inFlight = 0;
   /** Write batches in flight, of all groups. */
@@ -308,6 +310,7 @@ export class Link implements ChannelEvents, StandbyOwner {
     }
     this.storeId = welcome.storeId;
     this.protocol = welcome.protocol;
+    this.capabilities = welcome.capabilities ?? 0;
     this.#failures = 0;
     this.#isAbandoned = false;
     this.#pongDueMs = Number.POSITIVE_INFINITY;

@@ -3,7 +3,7 @@ import { limits, type PageRecord, ReadKind, Status } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
 import type { ShardId } from '../routing/routes.ts';
-import { type ShardSet, setOfOne } from '../routing/shard-sets.ts';
+import { type ShardSet, setOfOne, singlesOf } from '../routing/shard-sets.ts';
 import { type ReadChoice, unexpectedStatus } from './get-many.ts';
 import { ReadOperation } from './operation.ts';
 import { isEmptyRange, type KeyRange, taggedPrefix } from './range.ts';
@@ -12,8 +12,8 @@ import { isEmptyRange, type KeyRange, taggedPrefix } from './range.ts';
  * Scans a range in key order. Keys are hashed across shards, so the cursor merges several streams of pages.
  * When one stream's buffer is empty, it refills all nearly empty buffers, with one frame per group.
  *
- * A stream begins with a set of shards, which their group merges. It divides into one stream per shard if
- * the group declines, or if the scan turns out to be long (decision 81).
+ * A stream begins with all shards of a group, which merges them. If the group declines, the stream divides into lists
+ * of shards, and then into single shards. It also does so if the scan turns out to be long (decisions 81 and 172).
  *
  * A scan is not a snapshot: each page reflects its shard at the time of the read. If a shard moves, the scan
  * resumes at the new group after the last key received.
@@ -178,11 +178,11 @@ export class ScanCursor {
     }
     this.#hasResults = true;
     if (result?.status === Status.split) {
-      this.#divide(stream, this.#core.routes.children(stream.set), this.#deadlineMs());
+      this.#divide(stream, this.#core.routes.children(stream.set).map(setOfOne), this.#deadlineMs());
       return;
     }
     if (result?.status === Status.notMerged && page.otherShards !== undefined) {
-      this.#divide(stream, [stream.set, ...stream.set.others], page.deadlineMs);
+      this.#divide(stream, stream.set.parts ?? singlesOf(stream.set), page.deadlineMs);
       return;
     }
     if (result?.status === Status.gap) {
@@ -268,13 +268,13 @@ export class ScanCursor {
   }
 
   /**
-   * Divides a stream into one for each shard. Each part resumes where the stream had got to. The records already
+   * Divides a stream into one for each set. Each part resumes where the stream had got to. The records already
    * buffered stay with the first.
    */
-  #divide(stream: Stream, [first, ...others]: readonly [ShardId, ...ShardId[]], deadlineMs: number): void {
-    stream.set = setOfOne(first);
+  #divide(stream: Stream, [first, ...others]: readonly ShardSet[], deadlineMs: number): void {
+    stream.set = must(first, 'a part');
     stream.limit = this.#firstLimit(stream.set);
-    const parts = [stream, ...others.map((id) => this.#open(setOfOne(id), stream))];
+    const parts = [stream, ...others.map((set) => this.#open(set, stream))];
     for (const part of parts) this.#request(part, deadlineMs);
   }
 
@@ -312,7 +312,7 @@ export class ScanCursor {
     if (held * this.#shardCount >= this.#remaining * sizeOf(set)) return;
     if (stream.wasFull && set.others.length > 0) {
       // Separate pages carry more records per seek and per round trip.
-      this.#divide(stream, [set, ...set.others], deadlineMs);
+      this.#divide(stream, singlesOf(set), deadlineMs);
       return;
     }
     const { level, maxAgeMs, reverse, keysOnly = false, withTtl = false } = this.#options;

@@ -1,19 +1,27 @@
 import type { Hasher } from '@flotilla/ports';
 import { encodeOtherShards, limits } from '@flotilla/wire';
+import { groupDigest } from '@flotilla/wire/internal/group-digest';
 import type { Routes, ShardId } from './routes.ts';
 
 /** Shards of one group that a scan reads with one request. The request is routed by the first of them. */
 export interface ShardSet extends ShardId {
   readonly others: readonly ShardId[];
-  /** `others` with their epochs, as a request names them; undefined if there are none. */
+  /** How a request names `others`: as a list, or by the digest of the group. Undefined if there are none. */
   readonly otherShards: Uint8Array | undefined;
+  /** For a whole group: the same shards as lists, which older stores and a group with further shards also accept. */
+  readonly parts?: readonly ShardSet[];
 }
 
 export function setOfOne({ shard, depth }: ShardId): ShardSet {
   return { shard, depth, others: [], otherShards: undefined };
 }
 
-/** Divides all shards into sets, once for each version of the routes. A store declines a set that is out of date. */
+/** Returns a set for each shard of a set. */
+export function singlesOf(set: ShardSet): ShardSet[] {
+  return [set, ...set.others].map(setOfOne);
+}
+
+/** Divides all shards into one set per group, once for each version of the routes. A store declines a set that is out of date. */
 export class ShardSets {
   readonly #routes: Routes;
   #version = -1;
@@ -32,7 +40,7 @@ export class ShardSets {
       const gid = routes.owner[id.shard] as number;
       let list = open.get(gid);
       // Shards without an owner may be assigned to different groups.
-      if (list === undefined || list.length === limits.mergedScanShards || gid === 0) {
+      if (list === undefined || gid === 0) {
         list = [];
         lists.push(list);
         open.set(gid, list);
@@ -40,12 +48,35 @@ export class ShardSets {
       list.push(id);
     }
     this.#version = routes.version;
-    this.#sets = lists.map(([first, ...others]) => {
-      const set = setOfOne(first as ShardId);
-      if (others.length === 0) return set;
-      const named = others.map((id) => ({ ...id, epoch: routes.epoch[id.shard] as number }));
-      return { ...set, others, otherShards: encodeOtherShards(named) };
-    });
+    this.#sets = lists.map((list) =>
+      setOfGroup(
+        list.map((id) => ({ ...id, epoch: routes.epoch[id.shard] as number })),
+        hasher,
+      ),
+    );
     return this.#sets;
   }
+}
+
+interface NamedShard extends ShardId {
+  readonly epoch: number;
+}
+
+function setOfList([first, ...others]: readonly NamedShard[]): ShardSet {
+  const set = setOfOne(first as ShardId);
+  return others.length === 0 ? set : { ...set, others, otherShards: encodeOtherShards(others) };
+}
+
+function setOfGroup(shards: readonly NamedShard[], hasher: Hasher): ShardSet {
+  const set = setOfOne(shards[0] as ShardId);
+  if (shards.length === 1) return set;
+  const parts: ShardSet[] = [];
+  for (let at = 0; at < shards.length; at += limits.mergedScanShards)
+    parts.push(setOfList(shards.slice(at, at + limits.mergedScanShards)));
+  return {
+    ...set,
+    others: shards.slice(1),
+    otherShards: groupDigest(encodeOtherShards(shards), hasher),
+    parts,
+  };
 }

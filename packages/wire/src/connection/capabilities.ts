@@ -1,0 +1,11 @@
+/**
+ * The bits with which a store's welcome announces requests that not every store of its protocol understands. A client
+ * must also work without each of them.
+ */
+export const Capability = {
+  /** A merged scan can name all shards of a group by their digest. */
+  groupScans: 1,
+} as const;
+
+/** What the stores of this version announce. */
+export const ALL_CAPABILITIES: number = Object.values(Capability).reduce((all, bit) => all | bit, 0);
