@@ -121,11 +121,11 @@ test.each([1, 2, 3, 4, 5, 6])(
 );
 
 test.each([false, true])(
-  'a scan is cached after two misses, and then reads no stored record (reverse: %s)',
+  'a scan is cached after one miss, and then reads no stored record (reverse: %s)',
   (reverse) => {
     const cached = new Cached(64, { chunkRecords: 128, verifies: false });
     cached.load('a', 300);
-    expect(cached.warm('a', { reverse })).toBe(2);
+    expect(cached.warm('a', { reverse })).toBe(1);
     const reads = [vi.spyOn(cached.rig.store, 'scan'), vi.spyOn(cached.rig.store, 'get')];
     expect(cached.keys('a')).toHaveLength(300);
     const range = { kind: ReadKind.count, key: bytes('a'), hasEnd: true, to: bytes('a~') };
