@@ -1,7 +1,8 @@
-import { type VirtualTime, Writer, Xxh64 } from '@flotilla/base';
+import { equalBytes, type VirtualTime, Writer, Xxh64 } from '@flotilla/base';
 import {
   type ClusterConfig,
   defaultPolicy,
+  encodeOtherShards,
   everyShard,
   limits,
   MovePhase,
@@ -12,6 +13,7 @@ import {
   shardOf,
   writeConfig,
 } from '@flotilla/wire';
+import { groupDigest, namesWholeGroup } from '@flotilla/wire/internal/group-digest';
 import type { FakeNetwork } from './fake-network.ts';
 import { FakeShard } from './fake-shard.ts';
 import { FakeStore, type Seen, type SeenRead, type SeenWrite } from './fake-store.ts';
@@ -84,13 +86,26 @@ export class FakeCluster {
   /** Answers a merged scan from a temporary shard that holds the records of all those named. */
   serveMerged(out: Writer, gid: number, read: Read): void {
     const all = Object.assign(new FakeShard(), { owner: gid, epoch: read.epoch });
-    const isServed = everyShard(read, (field, epoch) => {
-      const shard = this.shard(field);
-      for (const [name, record] of shard.records) all.records.set(name, record);
-      return shard.gaps === 0 && shard.admit(new Writer(), gid, { shard: field, epoch });
-    });
+    const listed = namesWholeGroup(read) ? this.#withList(gid, read) : read;
+    const isServed =
+      listed !== undefined &&
+      everyShard(listed, (field, epoch) => {
+        const shard = this.shard(field);
+        for (const [name, record] of shard.records) all.records.set(name, record);
+        return shard.gaps === 0 && shard.admit(new Writer(), gid, { shard: field, epoch });
+      });
     if (isServed) all.serveRead(out, gid, read);
     else out.u8(Status.notMerged);
+  }
+
+  /** Replaces the digest of a read by the shards of the group, if it is theirs. */
+  #withList(gid: number, read: Read): Read | undefined {
+    const owned = this.shards.flatMap(({ owner, epoch, splits }, shard) =>
+      owner === gid ? [{ shard, depth: splits.length, epoch }] : [],
+    );
+    const digest = groupDigest(encodeOtherShards(owned), this.hasher);
+    if (!equalBytes(digest, read.otherShards as Uint8Array)) return undefined;
+    return { ...read, otherShards: encodeOtherShards(owned.slice(1)) };
   }
 
   /** Splits every shard. Clients learn of it from replies, or from the next config that is pushed. */

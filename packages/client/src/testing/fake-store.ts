@@ -83,6 +83,7 @@ export class FakeStore implements FakePeer {
   refusal: { code: string; message: string } | undefined;
   knowsConfig = true;
   protocol = 1;
+  capabilities = 0;
   issuesSessions = true;
   onAdmin: ((end: FakeEnd, body: Uint8Array) => void) | undefined;
   onPoll: ((end: FakeEnd, body: Uint8Array) => void) | undefined;
@@ -151,6 +152,7 @@ export class FakeStore implements FakePeer {
     this.#send(end, FrameKind.welcome, (out) =>
       writeClientWelcome(out, {
         protocol: this.protocol,
+        capabilities: this.capabilities,
         clusterId: cluster.clusterId,
         storeId: this.id,
         session: this.issuesSessions ? session : EMPTY_BYTES,

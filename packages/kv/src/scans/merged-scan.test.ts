@@ -16,10 +16,12 @@ import {
   stampEntry,
   transactionFields,
 } from '@flotilla/wire';
+import { groupDigest } from '@flotilla/wire/internal/group-digest';
 import { describe, expect, test } from 'vitest';
 import type { ScanSteps } from '../commands/shard-reads.ts';
 import { recoveryEntry, upgradeEntry } from '../entries.ts';
 import { bytes, EPOCH, Rig, read, sessionOf } from '../testing/rig.ts';
+import { RangeCachePool } from './range-cache-pool.ts';
 
 const NOT_MERGED = { status: Status.notMerged };
 
@@ -133,6 +135,49 @@ describe('a merged scan in steps', () => {
   });
 });
 
+describe('a scan of a whole group', () => {
+  const named = (shards: readonly number[]) => shards.map((shard) => ({ shard, epoch: EPOCH }));
+  const whole = (rig: Rig, shards = named([0, 1, 2])) =>
+    merging([], { otherShards: groupDigest(encodeOtherShards(shards), rig.hasher) });
+
+  test('returns the records of all shards, and counts as an operation of each', () => {
+    const rig = filled();
+    rig.restart();
+    expect(pageOf(rig, whole(rig)).keys.join('')).toBe('acegik');
+    rig.put('b', 'v');
+    expect(pageOf(rig, whole(rig)).keys.join('')).toBe('abcegik');
+    expect([...rig.group.loads()].map(({ operations }) => operations)).toEqual([3, 2, 2]);
+  });
+
+  test.each([
+    ['fewer shards', named([0, 1])],
+    ['more shards', named([0, 1, 2, 3])],
+    ['another epoch', [...named([0, 1]), { shard: 2, epoch: EPOCH + 1 }]],
+    ['another depth', [...named([0, 1]), { shard: 2, depth: 1, epoch: EPOCH }]],
+  ])('is declined if the client expects %s', (_, shards) => {
+    const rig = filled();
+    expect(rig.read(whole(rig)).status).toBe(Status.page);
+    expect(rig.read(whole(rig, shards))).toEqual(NOT_MERGED);
+  });
+
+  test('is declined if a shard is frozen between its steps', () => {
+    const rig = filled();
+    const move = { shard: 2, moveId: 9, epoch: EPOCH + 1 };
+    rig.step({ step: MoveStep.beginExport, ...move });
+    const freeze = () =>
+      rig.step({ step: MoveStep.freeze, ...move, pos: rig.group.shard(2)?.revision ?? 0, target: 9 });
+    expect(inSteps(rig, whole(rig), freeze)).toEqual(NOT_MERGED);
+    expect(pageOf(rig, whole(rig, named([0, 1]))).keys.join('')).toBe('acgi');
+  });
+
+  test('may read the first record of each of 1,024 shards', () => {
+    const shards = [...Array(1_024).keys()];
+    const rig = Rig.serving(shards, { shardCount: shards.length });
+    for (const shard of shards) rig.put(`k${shard}`, 'v'.repeat(4_000), { shard });
+    expect(pageOf(rig, { ...whole(rig, named(shards)), limit: 2 }).keys).toEqual(['k0', 'k1']);
+  });
+});
+
 describe('a merged scan is declined', () => {
   test.each([
     ['another epoch', { shard: 1, epoch: EPOCH + 1 }],
@@ -225,6 +270,18 @@ describe('a merged scan and a prepared transaction', () => {
     const rig = filled();
     prepare(rig, { shard: 1, checks: [], writes: [{ key: bytes('z'), value: bytes('new'), ttl: 0 }] });
     expect(rig.read(merging([1, 2]))).toEqual(NOT_MERGED);
+  });
+
+  test('a pending write stops a cached page too', () => {
+    const rangeCaches = new RangeCachePool({ bytesMax: 1 << 20 });
+    const rig = Rig.serving([0, 1, 2], { rangeCaches });
+    rig.apply(upgradeEntry(2));
+    while (rangeCaches.stats.hits === 0) {
+      expect(pageOf(rig, merging([1, 2])).keys).toEqual([]);
+      rangeCaches.filling?.continueFill();
+    }
+    prepare(rig, { shard: 1, checks: [], writes: [{ key: bytes('z'), value: bytes('new'), ttl: 0 }] });
+    expect([rig.read(merging([1, 2])), rangeCaches.stats.hits]).toEqual([NOT_MERGED, 2]);
   });
 
   test('a checked record is not seen to expire', () => {

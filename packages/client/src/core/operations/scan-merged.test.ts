@@ -1,5 +1,7 @@
 import { Prng, utf8Encode } from '@flotilla/base';
 import { everyShard, limits } from '@flotilla/wire';
+import { Capability } from '@flotilla/wire/internal/capabilities';
+import { namesWholeGroup } from '@flotilla/wire/internal/group-digest';
 import { expect, test } from 'vitest';
 import { Harness, type HarnessOptions } from '../../testing/harness.ts';
 import { boundedRange, prefixRange } from './range.ts';
@@ -8,9 +10,17 @@ import { boundedRange, prefixRange } from './range.ts';
 
 const keysOf = (count: number): string[] => Array.from({ length: count }, (_, at) => `k${10_000 + at}`);
 
-function filled(count: number, options: HarnessOptions, oldStores: readonly string[] = []) {
+/** The stores in `groupScans` have that capability. */
+function filled(
+  count: number,
+  options: HarnessOptions & { groupScans?: readonly string[] },
+  oldStores: readonly string[] = [],
+) {
   const harness = new Harness(options, ({ stores }) => {
-    for (const store of stores.values()) store.protocol = oldStores.includes(store.id) ? 1 : 2;
+    for (const store of stores.values()) {
+      store.protocol = oldStores.includes(store.id) ? 1 : 2;
+      if (options.groupScans?.includes(store.id)) store.capabilities = Capability.groupScans;
+    }
   }).warm();
   const keys = keysOf(count);
   harness.fill(keys);
@@ -18,10 +28,11 @@ function filled(count: number, options: HarnessOptions, oldStores: readonly stri
 }
 
 /** The number of shards in each read that the stores received since the last call. */
-function widths({ cluster }: Harness): number[] {
+function widths({ cluster }: Harness): (number | 'group')[] {
   const reads = cluster.reads.flatMap((seen) => seen.reads);
   cluster.seen.length = 0;
   return reads.map((read) => {
+    if (namesWholeGroup(read)) return 'group';
     let count = 0;
     everyShard(read, () => ++count > 0);
     return count;
@@ -42,6 +53,21 @@ test('a group with more shards than a read may name gets several reads', () => {
   const { harness, keys } = filled(200, { shards: limits.mergedScanShards + 1, groups: [1] });
   expect(harness.drain(harness.cursor())).toEqual(keys);
   expect(widths(harness)).toEqual([limits.mergedScanShards, 1]);
+});
+
+test('only a store that announces it gets one read for a whole group', () => {
+  const { harness, keys } = filled(200, { shards: 1_024, groupScans: ['s1'] });
+  expect(harness.drain(harness.cursor())).toEqual(keys);
+  expect(widths(harness).sort()).toEqual([128, 128, 128, 128, 'group']);
+});
+
+test('after a move, only the list with the moved shard is read shard by shard, and only once', () => {
+  const { harness, cluster, keys } = filled(200, { shards: 260, groupScans: ['s1', 's2'] });
+  cluster.shard(258).moveTo(2);
+  expect(harness.drain(harness.cursor())).toEqual(keys);
+  expect(widths(harness).sort()).toEqual([1, 1, 1, 128, 128, 2, 2, 'group', 'group']);
+  expect(harness.drain(harness.cursor())).toEqual(keys);
+  expect(widths(harness)).toEqual(['group', 'group']);
 });
 
 test('a long scan continues shard by shard after its first pages', () => {
@@ -109,7 +135,7 @@ test('a declined page keeps its deadline', () => {
 test.each([1, 2, 3])('random scans agree with a model while shards move and split (seed %i)', (seed) => {
   const random = new Prng(seed);
   for (let round = 0; round < 25; round++) {
-    const options = { shards: 1 + random.below(12) };
+    const options = { shards: 1 + random.below(12), groupScans: round % 3 === 0 ? [] : ['s1'] };
     const { harness, cluster, keys } = filled(random.below(2_500), options, random.chance(0.2) ? ['s2'] : []);
     // A run of keys in one shard takes several merged pages.
     const run = keysOf(random.below(200)).map((key) => `k105{tag}${key}`);
