@@ -11,7 +11,7 @@ import type { Load, Measurement, Timing } from '../lib/load.ts';
 import { progress } from '../lib/program.ts';
 import { ratesDuring } from '../lib/rates.ts';
 import { diskReadBytes, processorMs } from '../lib/vitals.ts';
-import { type Records, randomRecords } from './records.ts';
+import { expectRecords, type Records, randomRecords } from './records.ts';
 
 /** Starts, fills and measures a local cluster of any checkout, through the client of that checkout. */
 
@@ -115,10 +115,6 @@ export async function fillAndCompact(
     progress(`    compacting ${id}`);
     await db.admin.compact(id);
   }
-}
-
-export function expectRecords(found: number, expected: number): void {
-  if (found !== expected) throw new Error(`read ${found} records instead of ${expected}: keys are missing`);
 }
 
 export function stepOf(db: Db, load: Load, records: Records = randomRecords(load)): Step {

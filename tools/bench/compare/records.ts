@@ -15,6 +15,10 @@ export function randomRecords({ valueBytes }: Load): Records {
   return { name: 'random', keyAt: benchKey, valueAt: () => randomValue(valueBytes) };
 }
 
+export function expectRecords(found: number, expected: number): void {
+  if (found !== expected) throw new Error(`read ${found} records instead of ${expected}: keys are missing`);
+}
+
 /** With 64 shards, one copy then fills eight blocks of 4 KiB in each. */
 const COPY_MIB_MIN = 2;
 

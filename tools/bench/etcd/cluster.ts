@@ -14,10 +14,14 @@ export interface EtcdCluster {
 }
 
 /** Starts three members on loopback, with default settings but a larger quota. Does not wait for a leader. */
-export async function startEtcd(directory: string = temporaryDirectory()): Promise<EtcdCluster> {
+export async function startEtcd(
+  directory: string = temporaryDirectory(),
+  flags: readonly string[] = [],
+  ports?: Parameters<typeof freePorts>[1],
+): Promise<EtcdCluster> {
   // The members store each other's addresses, so a restart needs the same ports.
   const portFile = join(directory, 'first-port');
-  if (!existsSync(portFile)) writeFileSync(portFile, `${await freePorts(2 * MEMBERS.length)}`);
+  if (!existsSync(portFile)) writeFileSync(portFile, `${await freePorts(2 * MEMBERS.length, ports)}`);
   const port = Number(readFileSync(portFile, 'utf8'));
   const client = (at: number): string => `http://127.0.0.1:${port + at}`;
   const peer = (at: number): string => `http://127.0.0.1:${port + MEMBERS.length + at}`;
@@ -33,7 +37,9 @@ export async function startEtcd(directory: string = temporaryDirectory()): Promi
       '--quota-backend-bytes',
       `${QUOTA_BYTES}`,
     ];
-    return new Running([...place, ...urls, ...peers, '--initial-cluster', members], { file: 'etcd' });
+    return new Running([...place, ...urls, ...peers, '--initial-cluster', members, ...flags], {
+      file: 'etcd',
+    });
   });
   return {
     endpoints: MEMBERS.map(client),

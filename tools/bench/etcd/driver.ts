@@ -2,14 +2,13 @@ import { join } from 'node:path';
 import { buildGo, outputOf, requirePrograms } from '../lib/external.ts';
 import type { Load, Measurement, Timing } from '../lib/load.ts';
 import { progress } from '../lib/program.ts';
+import { LoadGenerator } from '../slices/generator.ts';
 import type { EtcdCluster } from './cluster.ts';
 
 export interface EtcdLoad extends Omit<Load, 'workload'> {
   readonly workload: Load['workload'] | 'lock' | 'ycsb';
   /** Default: all callers share one. */
   readonly connections?: number;
-  /** The file with the requests of `ycsb`. */
-  readonly trace?: string;
 }
 
 /** Runs main.go, which loads etcd through its Go client. */
@@ -27,7 +26,7 @@ export class EtcdDriver {
     requirePrograms(['etcd', 'go'], 'etcd-server, golang-go and golang-etcd-server-dev');
     const version = /\d\S*/.exec(await outputOf('etcd', ['--version']))?.[0] ?? 'of unknown version';
     progress(`building the driver for etcd ${version}`);
-    const sources = ['main.go', 'replay.go'].map((name) => join(import.meta.dirname, name));
+    const sources = ['main.go', 'replay.go', 'serve.go'].map((name) => join(import.meta.dirname, name));
     return new EtcdDriver(await buildGo(sources), version);
   }
 
@@ -41,31 +40,36 @@ export class EtcdDriver {
     await this.#run(cluster, load, { action: 'warm', operations });
   }
 
-  async measure(
-    cluster: EtcdCluster,
-    load: EtcdLoad,
-    timing: Timing,
-    warmupOperations = 0,
-  ): Promise<Measurement> {
-    const flags = {
-      action: 'measure',
-      operations: warmupOperations,
-      warmup: `${timing.warmupSeconds}s`,
-      duration: `${timing.seconds}s`,
-    };
+  async measure(cluster: EtcdCluster, load: EtcdLoad, timing: Timing): Promise<Measurement> {
+    const flags = { action: 'measure', warmup: `${timing.warmupSeconds}s`, duration: `${timing.seconds}s` };
     return JSON.parse(await this.#run(cluster, load, flags));
   }
 
-  #run({ endpoints }: EtcdCluster, load: EtcdLoad, more: Record<string, string | number>): Promise<string> {
-    const { valueBytes, scanDigits = 2, ...named } = load;
-    const flags = {
-      endpoints: endpoints.join(),
-      ...named,
-      'value-size': valueBytes,
-      'scan-digits': scanDigits,
-      ...more,
-    };
-    const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
-    return outputOf(this.#program, args);
+  /** Compacts the history, and defragments every member. */
+  async compact(cluster: EtcdCluster, load: EtcdLoad): Promise<void> {
+    await this.#run(cluster, load, { action: 'compact' });
   }
+
+  /** Starts a load generator that replays YCSB traces. */
+  serve(cluster: EtcdCluster, load: EtcdLoad): Promise<LoadGenerator> {
+    return LoadGenerator.start(this.#program, argumentsOf(cluster, load, { action: 'serve' }));
+  }
+
+  #run(cluster: EtcdCluster, load: EtcdLoad, more: Flags): Promise<string> {
+    return outputOf(this.#program, argumentsOf(cluster, load, more));
+  }
+}
+
+type Flags = Readonly<Record<string, string | number>>;
+
+function argumentsOf({ endpoints }: EtcdCluster, load: EtcdLoad, more: Flags): string[] {
+  const { valueBytes, scanDigits = 2, ...named } = load;
+  const flags = {
+    endpoints: endpoints.join(),
+    ...named,
+    'value-size': valueBytes,
+    'scan-digits': scanDigits,
+    ...more,
+  };
+  return Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
 }

@@ -25,12 +25,11 @@ import (
 
 var (
 	endpoints   = flag.String("endpoints", "", "comma-separated client URLs of all members")
-	workload    = flag.String("workload", "put", "put, get, scan, txn, lock or ycsb")
-	action      = flag.String("action", "measure", "fill writes the keys of the workload, warm runs -operations, and measure runs them and then for -duration")
+	workload    = flag.String("workload", "put", "put, get, scan, txn, lock or, for fill, ycsb")
+	action      = flag.String("action", "measure", "fill writes the keys of the workload, warm runs -operations, measure runs them and then for -duration, compact frees unused space, and serve runs the jobs on standard input")
 	operations  = flag.Int64("operations", 0, "operations of the warm-up")
 	callers     = flag.Int("callers", 128, "concurrent operations")
 	connections = flag.Int("connections", 1, "clients that the callers are divided among, each with its own TCP connection")
-	trace       = flag.String("trace", "", "file with the requests of the workload ycsb")
 	scanDigits  = flag.Int("scan-digits", 2, "a scan reads the keys that differ only in this many last digits")
 	keys        = flag.Int("keys", 100000, "number of 16-byte keys")
 	valueSize   = flag.Int("value-size", 128, "bytes per value")
@@ -142,16 +141,16 @@ func write(ctx context.Context, client *clientv3.Client, key string) error {
 	return err
 }
 
-func randomValue() string {
-	bytes := make([]byte, *valueSize)
+func randomValue() string { return randomBytes(*valueSize) }
+
+func randomBytes(size int) string {
+	bytes := make([]byte, size)
 	rand.Read(bytes)
 	return string(bytes)
 }
 
 func prepare(client *clientv3.Client) (operation, error) {
 	switch *workload {
-	case "ycsb":
-		return readTrace(*trace).next, nil
 	case "put":
 		return func(ctx context.Context, client *clientv3.Client, random *rand.Rand) error {
 			return write(ctx, client, plainKey(random.Intn(*keys)))
@@ -191,7 +190,7 @@ func prepare(client *clientv3.Client) (operation, error) {
 			return mutex.Unlock(ctx)
 		}, nil
 	}
-	return nil, fmt.Errorf("-workload: %q is unknown: use put, get, scan, txn, lock or ycsb", *workload)
+	return nil, fmt.Errorf("-workload: %q is unknown: use put, get, scan, txn or lock", *workload)
 }
 
 func fill(client *clientv3.Client) {
@@ -203,6 +202,19 @@ func fill(client *clientv3.Client) {
 		preload(client, recordKey, randomValue)
 	default:
 		preload(client, plainKey, randomValue)
+	}
+}
+
+// Discards old revisions, and rewrites the database of each member.
+func compact(client *clientv3.Client, urls []string) {
+	ctx := context.Background()
+	response, err := client.Get(ctx, plainKey(0))
+	must(err)
+	_, err = client.Compact(ctx, response.Header.Revision, clientv3.WithCompactPhysical())
+	must(err)
+	for _, url := range urls {
+		_, err = client.Defragment(ctx, url)
+		must(err)
 	}
 }
 
@@ -305,6 +317,11 @@ func main() {
 	case "fill":
 		fill(clients[0])
 		awaitMembers(urls)
+	case "compact":
+		compact(clients[0], urls)
+	case "serve":
+		awaitMembers(urls)
+		serve(clients)
 	case "warm", "measure":
 		awaitMembers(urls)
 		run, err := prepare(clients[0])
@@ -314,6 +331,6 @@ func main() {
 			must(json.NewEncoder(os.Stdout).Encode(measure(clients, run)))
 		}
 	default:
-		log.Fatalf("-action: %q is unknown: use fill, warm or measure", *action)
+		log.Fatalf("-action: %q is unknown: use fill, compact, serve, warm or measure", *action)
 	}
 }

@@ -3,26 +3,36 @@ package main
 
 import (
 	"context"
-	"encoding/json"
+	"encoding/binary"
 	"fmt"
-	"math/rand"
 	"os"
+	"strconv"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"go.etcd.io/etcd/clientv3"
 )
 
-type request struct {
-	Kind   string
-	Record int
-	Limit  int
-	To     string
-}
+const (
+	kindRead = iota
+	kindReadLatest
+	kindUpdate
+	kindInsert
+	kindScan
+	kindReadModifyWrite
+	kindPut
+	kindGet
+)
+
+const (
+	requestBytes    = 16
+	smallValueBytes = 128
+)
 
 type replay struct {
-	Suffix   string
-	Requests []request
+	suffix   string
+	requests []byte
 
 	sent       int64
 	nextInsert int64
@@ -35,40 +45,51 @@ type replay struct {
 func recordKey(record int) string { return fmt.Sprintf("user%010d", uint32(record)*0x9e3779b9) }
 
 func readTrace(path string) *replay {
-	text, err := os.ReadFile(path)
+	requests, err := os.ReadFile(path)
 	must(err)
-	r := &replay{nextInsert: int64(*keys), readable: int64(*keys), acknowledged: map[int64]bool{}}
-	must(json.Unmarshal(text, r))
-	return r
+	return &replay{
+		suffix:       strconv.FormatInt(time.Now().UnixMilli(), 36),
+		requests:     requests,
+		nextInsert:   int64(*keys),
+		readable:     int64(*keys),
+		acknowledged: map[int64]bool{},
+	}
 }
 
-func (r *replay) next(ctx context.Context, client *clientv3.Client, _ *rand.Rand) error {
-	next := r.Requests[int(atomic.AddInt64(&r.sent, 1)-1)%len(r.Requests)]
-	switch next.Kind {
-	case "read":
-		return read(ctx, client, 1, r.key(next.Record))
-	case "readLatest":
-		return read(ctx, client, 1, r.key(int(atomic.LoadInt64(&r.readable))-1-next.Record))
-	case "update":
-		return write(ctx, client, r.key(next.Record))
-	case "insert":
+func (r *replay) next(ctx context.Context, client *clientv3.Client) error {
+	request := r.requests[int(atomic.AddInt64(&r.sent, 1)-1)*requestBytes%len(r.requests):]
+	field := func(at int) int { return int(binary.LittleEndian.Uint32(request[4*at:])) }
+	kind, record, limit, last := field(0), field(1), field(2), field(3)
+	switch kind {
+	case kindRead:
+		return read(ctx, client, 1, r.key(record))
+	case kindReadLatest:
+		return read(ctx, client, 1, r.key(int(atomic.LoadInt64(&r.readable))-1-record))
+	case kindUpdate:
+		return write(ctx, client, r.key(record))
+	case kindInsert:
 		return r.insert(ctx, client)
-	case "scan":
-		return read(ctx, client, next.Limit, r.key(next.Record), clientv3.WithRange(next.To), clientv3.WithLimit(int64(next.Limit)))
-	case "readModifyWrite":
-		if err := read(ctx, client, 1, r.key(next.Record)); err != nil {
+	case kindScan:
+		return read(ctx, client, limit, r.key(record), clientv3.WithRange(recordKey(last)+"~"), clientv3.WithLimit(int64(limit)))
+	case kindReadModifyWrite:
+		if err := read(ctx, client, 1, r.key(record)); err != nil {
 			return err
 		}
-		return write(ctx, client, r.key(next.Record))
+		return write(ctx, client, r.key(record))
+	case kindPut:
+		_, err := client.Put(ctx, plainKey(record), randomBytes(smallValueBytes))
+		return err
+	case kindGet:
+		return read(ctx, client, 1, plainKey(record))
 	}
-	return fmt.Errorf("-trace: the request kind %q is unknown", next.Kind)
+	return fmt.Errorf("the trace has the unknown request kind %d", kind)
 }
 
 func (r *replay) key(record int) string {
 	if record < *keys {
 		return recordKey(record)
 	}
-	return recordKey(record) + r.Suffix
+	return recordKey(record) + r.suffix
 }
 
 func (r *replay) insert(ctx context.Context, client *clientv3.Client) error {

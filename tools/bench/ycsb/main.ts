@@ -1,117 +1,137 @@
-// Compares Flotilla with etcd on the YCSB core workloads, with one caller per client. tools/bench/README.md describes the method.
+// Compares Flotilla with etcd and other subjects on the YCSB core workloads. tools/bench/README.md describes the method.
 //
-//   npm run bench:ycsb -- [--rows a,put,writer] [--rounds 3] [--plot FILE.svg] [--reference CHECKOUT]
-import { cpSync, existsSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
-import { Checkout, workingTree } from '../../../test/support/process/checkout.ts';
-import { temporaryDirectory } from '../../../test/support/process/resources.ts';
+//   npm run bench -- ycsb [--subjects this,etcd,0.5.0,floor] [--rows a,put,writer] [--data DIR] [--plot FILE.svg]
+import { existsSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { loadOnce } from '../compare/data-set.ts';
 import { withCleanUp } from '../lib/clean-up.ts';
-import { outputOf } from '../lib/external.ts';
-import type { Measurement } from '../lib/load.ts';
-import { positiveOption, progress, readOptions, refuse } from '../lib/program.ts';
-import { rounded } from '../lib/ratios.ts';
-import { etcdSystem } from './etcd.ts';
-import { flotillaSystem } from './flotilla.ts';
-import { type CaseName, executionOrder, isYcsb, type Plan, type System, workloadNames } from './plan.ts';
-import { type Pair, printTwoClients, printWorkloads, type Results, workloadsSvg } from './report.ts';
-import { traceOf } from './trace.ts';
+import { bytesOf, positiveOption, printLine, progress, readOptions, refuse } from '../lib/program.ts';
+import { DEFAULT_SHARDS } from '../slices/flotilla.ts';
+import { interleave } from '../slices/interleave.ts';
+import { MemoryLimit } from '../slices/memory-limit.ts';
+import { rowsOption, sliceOptions, sliceSettingsOf } from '../slices/options.ts';
+import { type Instance, type Subject, startCopies, startLimited } from '../slices/subject.ts';
+import { Report } from './report.ts';
+import { allRows, inExecutionOrder } from './rows.ts';
+import { loadersOf, type Settings } from './subjects.ts';
+import { type Mix, pack, traceOf } from './trace.ts';
+import { TwoClients } from './two-clients.ts';
 
-const ROWS = [...Object.keys(workloadNames), 'writer', 'light'];
-/** Excludes the simultaneous start of all callers. */
-const RAMP_SECONDS = 0.2;
+const ROW_IDS = [...allRows.map(({ id }) => id), 'writer', 'light'];
 const REQUESTS_PER_KEY = 2;
 const TRACE_LENGTH_MAX = 1_000_000;
+const WARMUP_SLICES = 4;
+/** Each round starts with puts, or B and D would run uncompiled code. Few callers keep etcd's write buffer small. */
+const FIRST_PUT_CALLERS = 8;
 
 const options = readOptions(
-  'Compares Flotilla with etcd on the YCSB core workloads. Prints Markdown tables after each round.',
+  'Compares the first subject with the others on the YCSB core workloads. Prints Markdown tables after each round.',
   {
-    rows: { fallback: ROWS.join(), help: 'rows to measure' },
-    rounds: { fallback: '3', help: 'measurements of each row' },
-    seconds: { fallback: '3', help: 'duration of a measurement' },
-    'warmup-ops': { fallback: '20000', help: 'operations before it; a tenth as many for e' },
+    subjects: {
+      fallback: 'this,etcd',
+      help: 'any of this, etcd, floor, self, slowed, a release such as 0.5.0, and the path of an installed checkout',
+    },
+    reference: { fallback: '', help: 'installed checkout; short for --subjects this,PATH' },
+    rows: { fallback: ROW_IDS.join(), help: 'rows to measure' },
+    ...sliceOptions,
+    'warmup-ops': {
+      fallback: '',
+      help: 'extends the warm-up to this many operations; a tenth as many for e and put1',
+    },
     keys: { fallback: '100000', help: 'stored records' },
     connections: { fallback: '64', help: 'clients, each with one caller' },
-    reference: { fallback: '', help: 'installed checkout of Flotilla to compare with, instead of etcd' },
-    plot: { fallback: '', help: 'SVG file for the rates' },
+    shards: { fallback: `${DEFAULT_SHARDS}`, help: "Flotilla's shards" },
+    'memory-limit': { fallback: '', help: 'memory of each server including its page cache, such as 768MiB' },
+    plot: { fallback: '', help: 'SVG file for the rates of the first two subjects' },
   },
 );
-const count = (name: keyof typeof options): number => Math.ceil(positiveOption(options, name));
-const rows = options.rows.split(',');
-const unknown = rows.find((row) => !ROWS.includes(row));
-if (unknown !== undefined) refuse(`--rows: there is no row "${unknown}": choose from ${ROWS.join(', ')}`);
-if (options.reference !== '' && !existsSync(join(options.reference, 'node_modules/node')))
-  refuse(
-    `--reference: ${options.reference} is not an installed checkout: run "npm run flotilla -- --version" in it`,
-  );
+
+function memoryLimitOf(size: string): MemoryLimit {
+  try {
+    return new MemoryLimit(bytesOf(size));
+  } catch (cause) {
+    return refuse(
+      `--memory-limit: ${(cause as Error).message}\nThe limit needs a cgroup in which this user may create others: see "Large data" in tools/bench/README.md.`,
+    );
+  }
+}
+
+const count = (name: 'keys' | 'connections' | 'shards' | 'warmup-ops'): number =>
+  Math.ceil(positiveOption(options, name));
+const ids = rowsOption(options.rows, ROW_IDS);
+const rows = allRows.filter(({ id }) => ids.includes(id));
+const names = options.reference === '' ? options.subjects.split(',') : ['this', resolve(options.reference)];
+// The rows with two clients do not need etcd to be installed.
+const loaders = loadersOf(names.filter((name) => rows.length > 0 || name !== 'etcd'));
 if (!existsSync(dirname(options.plot))) refuse(`--plot: create the directory ${dirname(options.plot)} first`);
-const roundCount = count('rounds');
-const plan: Plan = {
-  workloads: executionOrder.filter((each) => rows.includes(each)),
-  writer: rows.includes('writer'),
-  light: rows.includes('light'),
+if (options.plot !== '' && rows.every(({ callers }) => callers === 1))
+  refuse('--plot needs a row other than put1, writer and light');
+const warmupOperations = options['warmup-ops'] === '' ? 0 : count('warmup-ops');
+const limit = options['memory-limit'] === '' ? undefined : memoryLimitOf(options['memory-limit']);
+const settings: Settings = {
   keys: count('keys'),
   connections: count('connections'),
-  warmupOperations: count('warmup-ops'),
-  timing: { warmupSeconds: RAMP_SECONDS, seconds: positiveOption(options, 'seconds') },
-  traceFile: (letter) => join(traces, `${letter}.json`),
+  shards: count('shards'),
+  ...sliceSettingsOf(options),
 };
-if (options.plot !== '' && plan.workloads.length === 0)
-  refuse('--plot needs a row other than writer and light');
-const traces = temporaryDirectory();
+const { keys, connections, seconds, warmupSeconds } = settings;
 
-function writeTraces(): void {
-  const length = Math.min(REQUESTS_PER_KEY * plan.keys, TRACE_LENGTH_MAX);
-  for (const letter of plan.workloads.filter(isYcsb))
-    writeFileSync(
-      plan.traceFile(letter),
-      JSON.stringify(traceOf(letter, plan.keys, length, letter.charCodeAt(0))),
+const traceFile = (mix: Mix): string => join(settings.data, `trace-${mix}-${keys}`, 'requests');
+
+async function writeTraces(): Promise<void> {
+  const length = Math.min(REQUESTS_PER_KEY * keys, TRACE_LENGTH_MAX);
+  for (const mix of ['put' as const, ...rows.map((row) => row.mix)]) {
+    const file = traceFile(mix);
+    await loadOnce(dirname(file), async () =>
+      writeFileSync(file, pack(traceOf(mix, keys, length, mix.charCodeAt(0)))),
     );
+  }
 }
 
-async function chooseSystems(): Promise<System[]> {
-  const ours = flotillaSystem('Flotilla', workingTree, plan);
-  if (options.reference === '') return plan.workloads.length === 0 ? [ours] : [ours, await etcdSystem(plan)];
-  const root = resolve(options.reference);
-  return [ours, flotillaSystem(basename(root), new Checkout(basename(root), root), plan)];
-}
-
-/** Starts from a copy of the loaded data, so that every round measures a restarted cluster with the same contents. */
-async function measure(system: System, loaded: string): Promise<Results> {
-  const directory = temporaryDirectory();
-  cpSync(loaded, directory, { recursive: true });
-  // Otherwise the kernel would write the copy during a measurement.
-  await outputOf('sync', []);
-  const results = new Map<CaseName, Measurement>();
-  await system.measure(directory, (name, found) => {
-    results.set(name, found);
-    const [rate, p50, p99] = [found.opsPerSecond, found.p50Ms, found.p99Ms].map(rounded);
-    progress(`  ${system.name}, ${name}: ${rate}/s, p50 ${p50} ms, p99 ${p99} ms`);
-  });
-  rmSync(directory, { recursive: true });
-  return results;
+async function measureRows(instances: readonly Instance[], round: number, report: Report): Promise<void> {
+  const firstPuts = {
+    workload: traceFile('put'),
+    callers: Math.min(FIRST_PUT_CALLERS, connections),
+    seconds: warmupSeconds,
+    operations: warmupOperations / 2,
+  };
+  progress('warming up');
+  await interleave(instances, firstPuts, 1, round);
+  for (const row of inExecutionOrder(rows)) {
+    const { mix, callers = connections, warmupScale = { seconds: 1, operations: 1 } } = row;
+    const job = { workload: traceFile(mix), callers, seconds, operations: 0 };
+    const warmup = {
+      ...job,
+      seconds: warmupScale.seconds * warmupSeconds,
+      operations: warmupScale.operations * warmupOperations,
+    };
+    const cold = await interleave(instances, warmup, WARMUP_SLICES, round);
+    report.add({ row, cold, warm: await interleave(instances, job, settings.slices, round) });
+  }
+  report.print();
+  if (options.plot !== '') writeFileSync(options.plot, report.svg(connections));
 }
 
 await withCleanUp(async () => {
-  const runs = (await chooseSystems()).map((system) => ({
-    system,
-    loaded: temporaryDirectory(),
-    rounds: [] as Results[],
-  }));
-  const names = runs.map(({ system }) => system.name);
-  writeTraces();
-  for (const { system, loaded } of runs) {
-    progress(`loading ${system.name}`);
-    await system.load(loaded);
-  }
-  const pairs: Pair<Results>[] = [];
-  for (let round = 0; round < roundCount; round++) {
-    progress(`round ${round + 1} of ${roundCount}`);
-    for (const { system, loaded, rounds } of round % 2 === 0 ? runs : runs.toReversed())
-      rounds.push(await measure(system, loaded));
-    const [ours, reference] = runs.map(({ rounds }) => rounds[round]);
-    if (ours !== undefined && reference !== undefined) pairs.push([ours, reference]);
-    printWorkloads(plan, names, pairs);
-    for (const { system, rounds } of runs) printTwoClients(system.name, rounds);
-    if (options.plot !== '') writeFileSync(options.plot, workloadsSvg(plan, names, pairs));
+  const subjects: Subject[] = [];
+  for (const load of loaders) subjects.push(await load(settings));
+  await writeTraces();
+  if (options.prepare) return;
+  if (limit !== undefined && new Set(subjects.map(({ data }) => data)).size < subjects.length)
+    throw new Error('--memory-limit does not copy the data: name only one subject of each version');
+  const report = new Report(
+    subjects.map(({ name }) => name),
+    rows,
+  );
+  const twoClients = subjects.map(({ name }) => new TwoClients(name, ids, { ...settings, warmupOperations }));
+  for (let round = 0; round < settings.rounds; round++) {
+    printLine(`Results up to round ${round + 1} of ${settings.rounds}:\n`);
+    await using running = new AsyncDisposableStack();
+    const instances = await (limit === undefined
+      ? startCopies(subjects, running)
+      : startLimited(subjects, running, limit));
+    if (rows.length > 0) await measureRows(instances, round, report);
+    for (const [at, { cluster }] of instances.entries())
+      if (cluster !== undefined) await twoClients[at]?.measure(cluster);
   }
 });

@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
 import { type Client, Replay } from './replay.ts';
-import { type Request, recordKey } from './trace.ts';
+import { pack, type Request, recordKey } from './trace.ts';
 
 function replayOf(...kinds: Request['kind'][]): Replay {
-  return new Replay({ suffix: 'd', requests: kinds.map((kind) => ({ kind, record: 0 })) }, 10);
+  return new Replay(pack(kinds.map((kind) => ({ kind, record: 0 }))), 10, 'd');
 }
 
 const client: Client = { get: async () => 'record', put: async () => {}, scan: vi.fn() };
@@ -18,7 +18,10 @@ test('a record becomes the latest only when all earlier inserts are acknowledged
   reply.resolve();
   await slowInsert;
   await replay.next({ ...client, get });
-  expect(get.mock.calls).toEqual([[recordKey(9)], [`${recordKey(11)}d`]]);
+  expect(get.mock.calls).toEqual([
+    [recordKey(9), 1_000],
+    [`${recordKey(11)}d`, 1_000],
+  ]);
 });
 
 test('a read-modify-write writes 1,000 bytes, and only after it has read the record', async () => {

@@ -1,17 +1,45 @@
+import { readFileSync } from 'node:fs';
+import { benchKey } from '../../../packages/cli/src/bench/operations.ts';
 import { randomValue } from '../../../packages/cli/src/bench/random.ts';
-import { expectRecords } from '../compare/flotilla.ts';
-import { RECORD_BYTES, type Request, recordKey, type Trace } from './trace.ts';
+import { expectRecords } from '../compare/records.ts';
+import { serveJobs } from '../slices/generator.ts';
+import { keyAfter, RECORD_BYTES, type Request, recordKey, requestAt, SMALL_VALUE_BYTES } from './trace.ts';
 
-/** The methods of the client that a replay calls. */
+type Key = string | Uint8Array;
+
+/** A client of Flotilla or of the floor. */
 export interface Client {
-  get(key: string): Promise<unknown>;
-  put(key: string, value: Uint8Array): Promise<unknown>;
-  scan(range: { from: string; to: string; limit: number }): AsyncIterable<unknown>;
+  /** The floor stores nothing, so it needs the size of the value. */
+  get(key: Key, valueBytes: number): Promise<unknown>;
+  put(key: Key, value: Uint8Array): Promise<unknown>;
+  /** Returns the number of records that it has read. */
+  scan(range: { from: string; to: string; limit: number }): Promise<number>;
 }
 
-/** Sends the requests of a trace to Flotilla, by the same rules as etcd/replay.go. */
+export interface ReplaySettings {
+  /** The number of loaded records. */
+  readonly keys: number;
+  readonly connections: number;
+}
+
+/** Runs a load generator whose workloads are trace files. Each caller has its own client, so no two calls share a request. */
+export async function serveTraces(
+  { keys, connections }: ReplaySettings,
+  connect: () => Promise<Client>,
+): Promise<void> {
+  const clients: Client[] = [];
+  while (clients.length < connections) clients.push(await connect());
+  await serveJobs((file) => {
+    const replay = new Replay(readFileSync(file), keys, Date.now().toString(36));
+    return (caller) => replay.next(clients[caller] as Client);
+  });
+}
+
+/** Sends the requests of a packed trace, by the same rules as etcd/replay.go. All callers take from this one sequence. */
 export class Replay {
-  readonly #trace: Trace;
+  readonly #trace: Buffer;
+  /** Ends each inserted key, so that a replay does not overwrite the inserts of another. */
+  readonly #suffix: string;
   readonly #loaded: number;
   #sent = 0;
   #nextInsert: number;
@@ -19,7 +47,8 @@ export class Replay {
   #readable: number;
   readonly #acknowledged = new Set<number>();
 
-  constructor(trace: Trace, loaded: number) {
+  constructor(trace: Buffer, loaded: number, suffix: string) {
+    this.#suffix = suffix;
     this.#trace = trace;
     this.#loaded = loaded;
     this.#nextInsert = loaded;
@@ -27,8 +56,7 @@ export class Replay {
   }
 
   next(db: Client): Promise<unknown> {
-    const { requests } = this.#trace;
-    const request = requests[this.#sent++ % requests.length] as Request;
+    const request = requestAt(this.#trace, this.#sent++);
     const { kind, record } = request;
     switch (kind) {
       case 'read':
@@ -40,18 +68,22 @@ export class Replay {
       case 'insert':
         return this.#insert(db);
       case 'scan':
-        return this.#scan(db, request as Required<Request>);
+        return this.#scan(db, request);
       case 'readModifyWrite':
         return this.#read(db, record).then(() => this.#write(db, record));
+      case 'put':
+        return db.put(benchKey(record), randomValue(SMALL_VALUE_BYTES));
+      case 'get':
+        return db.get(benchKey(record), SMALL_VALUE_BYTES).then(expectRecord);
     }
   }
 
   #key(record: number): string {
-    return record < this.#loaded ? recordKey(record) : recordKey(record) + this.#trace.suffix;
+    return record < this.#loaded ? recordKey(record) : recordKey(record) + this.#suffix;
   }
 
   async #read(db: Client, record: number): Promise<void> {
-    expectRecords((await db.get(this.#key(record))) === undefined ? 0 : 1, 1);
+    expectRecord(await db.get(this.#key(record), RECORD_BYTES));
   }
 
   #write(db: Client, record: number): Promise<unknown> {
@@ -65,9 +97,11 @@ export class Replay {
     while (this.#acknowledged.delete(this.#readable)) this.#readable++;
   }
 
-  async #scan(db: Client, { record, limit, to }: Required<Request>): Promise<void> {
-    let found = 0;
-    for await (const _ of db.scan({ from: this.#key(record), to, limit })) found++;
-    expectRecords(found, limit);
+  async #scan(db: Client, { record, limit, last }: Required<Request>): Promise<void> {
+    expectRecords(await db.scan({ from: this.#key(record), to: keyAfter(last), limit }), limit);
   }
+}
+
+function expectRecord(record: unknown): void {
+  expectRecords(record === undefined ? 0 : 1, 1);
 }

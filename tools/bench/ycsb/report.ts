@@ -1,89 +1,137 @@
-import type { Measurement } from '../lib/load.ts';
+import { formatCount } from '../../../packages/base/src/index.ts';
 import { barsSvg } from '../lib/plot.ts';
-import { printTable } from '../lib/program.ts';
-import { medianRound, rounded } from '../lib/ratios.ts';
-import { type CaseName, type Plan, type Workload, workloadNames } from './plan.ts';
+import { printTable, progress } from '../lib/program.ts';
+import type { Slice } from '../slices/interleave.ts';
+import {
+  comparisonCells,
+  cpuShareCell,
+  diskReads,
+  figureCell,
+  figureIn,
+  idleCoresCell,
+  type Metric,
+  medianLatency,
+  p99Cell,
+  type Rounds,
+  rate,
+  ratioCell,
+  totalCpu,
+} from '../slices/metrics.ts';
+import type { Row } from './rows.ts';
 
-export type Results = ReadonlyMap<CaseName, Measurement>;
-/** The measured system, and its reference. */
-export type Pair<T> = readonly [T, T];
-
-interface Comparison {
-  /** From the round with the median ratio. */
-  readonly sides: Pair<Measurement>;
-  readonly ratioCells: readonly [median: string, rounds: string];
+/** One row of one round, with the slices of each subject. */
+interface RowResult {
+  readonly row: Row;
+  readonly cold: readonly Slice[][];
+  readonly warm: readonly Slice[][];
 }
 
-function compare(rounds: readonly Pair<Measurement | undefined>[], field: keyof Measurement): Comparison {
-  const pairs = rounds as readonly Pair<Measurement>[];
-  const ratioIn = ([of, to]: Pair<Measurement>): number => of[field] / to[field];
-  const sides = medianRound(pairs, ratioIn);
-  return {
-    sides,
-    ratioCells: [ratioIn(sides).toFixed(2), pairs.map((pair) => ratioIn(pair).toFixed(2)).join(', ')],
-  };
-}
+/** Collects the slices of all rounds, and compares the first subject with each of the others. */
+export class Report {
+  readonly #names: readonly string[];
+  readonly #rows: readonly Row[];
+  readonly #results: RowResult[] = [];
 
-function compareWorkloads(plan: Plan, rounds: readonly Pair<Results>[]): [Workload, Comparison][] {
-  return (Object.keys(workloadNames) as Workload[])
-    .filter((each) => plan.workloads.includes(each))
-    .map((each) => [
-      each,
-      compare(
-        rounds.map(([of, to]) => [of.get(each), to.get(each)]),
-        'opsPerSecond',
-      ),
-    ]);
-}
+  constructor(names: readonly string[], rows: readonly Row[]) {
+    this.#names = names;
+    this.#rows = rows;
+  }
 
-export function printWorkloads(plan: Plan, names: readonly string[], rounds: readonly Pair<Results>[]): void {
-  const rows = compareWorkloads(plan, rounds).map(([workload, { sides, ratioCells }]) => [
-    workloadNames[workload],
-    ...sides.map(({ opsPerSecond }) => `${rounded(opsPerSecond)}/s`),
-    ...ratioCells,
-    ...sides.map(({ p99Ms }) => `${rounded(p99Ms)} ms`),
-  ]);
-  if (rows.length > 0)
-    printTable(['Workload', ...names, 'Ratio', 'Rounds', ...names.map((name) => `p99, ${name}`)], rows);
-}
+  /** Also reports the row's figures over all rounds so far. */
+  add(result: RowResult): void {
+    this.#results.push(result);
+    for (const [subject, name] of [...this.#names.entries()].slice(1))
+      for (const cells of this.#comparisons(result.row, subject))
+        progress(`to ${name}: | ${cells.join(' | ')} |`);
+  }
 
-const twoClientRows = [
-  [
-    'Puts of a bulk writer beside a light client',
-    'writer beside light',
-    'writer alone',
-    'opsPerSecond',
-    '/s',
-  ],
-  ['Median put of a light client beside a greedy one', 'light beside greedy', 'light alone', 'p50Ms', ' ms'],
-] as const;
-
-export function printTwoClients(name: string, rounds: readonly Results[]): void {
-  const rows = twoClientRows
-    .filter(([, beside]) => rounds[0]?.has(beside))
-    .map(([title, beside, alone, field, unit]) => {
-      const { sides, ratioCells } = compare(
-        rounds.map((round) => [round.get(beside), round.get(alone)]),
-        field,
+  print(): void {
+    const [first = ''] = this.#names;
+    for (const [subject, name] of [...this.#names.entries()].slice(1))
+      printTable(
+        ['Workload', first, name, 'Ratio, warm', 'Ratio, cold', 'Ratio of CPU time'],
+        this.#rows.flatMap((row) => this.#comparisons(row, subject)),
       );
-      return [
-        title,
-        ...sides.map((side) => `${rounded(side[field])}${unit}`),
-        ...ratioCells,
-        ...sides.map(({ p99Ms }) => `${rounded(p99Ms)} ms`),
-      ];
-    });
-  if (rows.length > 0)
-    printTable([name, 'Beside', 'Alone', 'Ratio', 'Rounds', 'p99, beside', 'p99, alone'], rows);
-}
+    printTable(
+      [
+        'Workload',
+        'Subject',
+        'Cold',
+        'Warm',
+        'p99',
+        'CPU per operation',
+        'Servers',
+        'Deferred',
+        'Cores when idle',
+        'Disk reads per operation',
+      ],
+      this.#rows.flatMap((row) =>
+        this.#names.map((name, subject) => [
+          subject === 0 ? row.title : '',
+          name,
+          ...this.#details(row, subject),
+        ]),
+      ),
+    );
+    printTable(
+      ['Peak memory', 'Three servers', 'Client'],
+      this.#names.map((name, subject) => [
+        name,
+        this.#peak(subject, 'serversMiB'),
+        this.#peak(subject, 'clientMiB'),
+      ]),
+    );
+  }
 
-export function workloadsSvg(plan: Plan, names: readonly string[], rounds: readonly Pair<Results>[]): string {
-  return barsSvg({
-    title: `Operations per second, ${plan.connections} clients of one caller each`,
-    names,
-    groups: compareWorkloads(plan, rounds).map(([workload, { sides }]) => ({
-      label: workloadNames[workload],
-      values: sides.map(({ opsPerSecond }) => opsPerSecond),
-    })),
-  });
+  /** Plots the warm rates of the first two subjects. */
+  svg(connections: number): string {
+    const names = this.#names.slice(0, 2);
+    return barsSvg({
+      title: `Operations per second, ${connections} clients of one caller each`,
+      names,
+      groups: this.#rows
+        .filter(({ callers }) => callers === undefined)
+        .map((row) => ({
+          label: row.title,
+          values: names.map((_, subject) => figureIn(rate, this.#slices(row, subject).warm)),
+        })),
+    });
+  }
+
+  #slices(row: Row, subject: number): Record<'cold' | 'warm', Rounds> {
+    const rounds = this.#results.filter((result) => result.row === row);
+    return {
+      cold: rounds.map(({ cold }) => cold[subject] ?? []),
+      warm: rounds.map(({ warm }) => warm[subject] ?? []),
+    };
+  }
+
+  #comparisons(row: Row, subject: number): string[][] {
+    const [ours, theirs] = [this.#slices(row, 0), this.#slices(row, subject)];
+    const cellsOf = (metric: Metric): string[] => [
+      ...comparisonCells(metric, ours.warm, theirs.warm),
+      ratioCell(metric, ours.cold, theirs.cold),
+    ];
+    const rates = [row.title, ...cellsOf(rate), ratioCell(totalCpu, ours.warm, theirs.warm)];
+    return row.callers === 1 ? [rates, [`${row.title}, median latency`, ...cellsOf(medianLatency)]] : [rates];
+  }
+
+  #details(row: Row, subject: number): string[] {
+    const { cold, warm } = this.#slices(row, subject);
+    const shares = (['serverMs', 'deferredMs'] as const).map((part) => cpuShareCell(part, warm));
+    return [
+      figureCell(rate, cold),
+      figureCell(rate, warm),
+      p99Cell(warm),
+      figureCell(totalCpu, warm),
+      ...shares,
+      idleCoresCell(warm),
+      figureCell(diskReads, warm),
+    ];
+  }
+
+  #peak(subject: number, field: 'serversMiB' | 'clientMiB'): string {
+    const slices = this.#rows.flatMap((row) => Object.values(this.#slices(row, subject)).flat(2));
+    return `${formatCount(Math.max(...slices.map((slice) => slice[field])))} MiB`;
+  }
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { fnvHash } from './distributions.ts';
-import { type Request, recordKey, traceOf } from './trace.ts';
+import { keyAfter, pack, type Request, recordKey, requestAt, traceOf } from './trace.ts';
 
 const RECORDS = 1_000;
 const LENGTH = 20_000;
@@ -15,11 +15,22 @@ test.each([
   ['d', { readLatest: 0.95, insert: 0.05 }],
   ['e', { scan: 0.95, insert: 0.05 }],
   ['f', { read: 0.5, readModifyWrite: 0.5 }],
+  ['put', { put: 1 }],
+  ['get', { get: 1 }],
 ] as const)('workload %s has the mix %j, on loaded records', (letter, mix) => {
-  const { requests } = traceOf(letter, RECORDS, LENGTH, 1);
+  const requests = traceOf(letter, RECORDS, LENGTH, 1);
   for (const [name, share] of Object.entries(mix))
     expect(Math.abs(shareOf(requests, ({ kind }) => kind === name) - share)).toBeLessThan(0.01);
   expect(shareOf(requests, ({ kind, record }) => kind in mix && record >= 0 && record < RECORDS)).toBe(1);
+});
+
+test('a packed trace has the same requests, and repeats', () => {
+  const requests = traceOf('e', RECORDS, 100, 1);
+  const packed = pack(requests);
+  expect(Array.from({ length: 200 }, (_, at) => requestAt(packed, at))).toMatchObject([
+    ...requests,
+    ...requests,
+  ]);
 });
 
 test('the seed determines the trace', () => {
@@ -32,14 +43,14 @@ test("the hash gives the numbers in YCSB's first two keys", () => {
 });
 
 test('the most popular records are the hashes of the first ranks', () => {
-  const { requests } = traceOf('c', RECORDS, LENGTH, 1);
+  const requests = traceOf('c', RECORDS, LENGTH, 1);
   expect(shareOf(requests, ({ record }) => record === 211)).toBeCloseTo(0.038, 2);
   expect(shareOf(requests, ({ record }) => record === 620)).toBeCloseTo(0.019, 2);
   expect(new Set(requests.map(({ record }) => record)).size).toBe(RECORDS);
 });
 
 test("the ages of recent reads follow Zipf's law", () => {
-  const reads = traceOf('d', RECORDS, 10 * LENGTH, 1).requests.filter(({ kind }) => kind === 'readLatest');
+  const reads = traceOf('d', RECORDS, 10 * LENGTH, 1).filter(({ kind }) => kind === 'readLatest');
   const weightOf = (length: number): number =>
     Array.from({ length }, (_, at) => (at + 1) ** -0.99).reduce((sum, each) => sum + each);
   // The approximation itself is 4% too high for the newest ten.
@@ -50,7 +61,7 @@ test("the ages of recent reads follow Zipf's law", () => {
 });
 
 test('scan lengths are uniform from 1 to 100', () => {
-  const scans = traceOf('e', 20_000, LENGTH, 1).requests.filter(({ kind }) => kind === 'scan');
+  const scans = traceOf('e', 20_000, LENGTH, 1).filter(({ kind }) => kind === 'scan');
   expect(new Set(scans.map(({ limit }) => limit))).toEqual(
     new Set(Array.from({ length: 100 }, (_, at) => at + 1)),
   );
@@ -60,9 +71,9 @@ test('scan lengths are uniform from 1 to 100', () => {
 
 test('the range of a scan holds exactly its records, also at the end of the keys', () => {
   const keys = Array.from({ length: 150 }, (_, record) => recordKey(record));
-  const scans = traceOf('e', keys.length, 200, 1).requests.filter(({ kind }) => kind === 'scan');
+  const scans = traceOf('e', keys.length, 200, 1).filter(({ kind }) => kind === 'scan');
   const counts = scans.map(
-    ({ record, to = '' }) => keys.filter((key) => key >= recordKey(record) && key < to).length,
+    ({ record, last = 0 }) => keys.filter((key) => key >= recordKey(record) && key < keyAfter(last)).length,
   );
   expect(counts).toEqual(scans.map(({ limit }) => limit));
 });

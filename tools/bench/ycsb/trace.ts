@@ -5,9 +5,14 @@ import { scrambledZipfian, zipfian } from './distributions.ts';
 
 /** Ten fields of 100 bytes, stored as one value. */
 export const RECORD_BYTES = 1_000;
+/** The values of the mixes `put` and `get`, which have their own keys. */
+export const SMALL_VALUE_BYTES = 128;
+const SMALL_KEYS_MAX = 100_000;
 const SCAN_RECORDS_MAX = 100;
 
-type Kind = 'read' | 'readLatest' | 'update' | 'insert' | 'scan' | 'readModifyWrite';
+const KINDS = ['read', 'readLatest', 'update', 'insert', 'scan', 'readModifyWrite', 'put', 'get'] as const;
+type Kind = (typeof KINDS)[number];
+const REQUEST_BYTES = 16;
 
 export interface Request {
   readonly kind: Kind;
@@ -15,54 +20,87 @@ export interface Request {
   readonly record: number;
   /** How many records a scan returns. */
   readonly limit?: number;
-  /** A key after the last record of a scan. Without it, etcd would count all later keys. */
-  readonly to?: string;
+  /** The last loaded record in the range of a scan. */
+  readonly last?: number;
 }
 
-export interface Trace {
-  /** Ends each inserted key, so that a workload does not overwrite the inserts of another. */
-  readonly suffix: string;
-  /** All callers take from this one sequence, which repeats. */
-  readonly requests: readonly Request[];
-}
+export type Mix = 'a' | 'b' | 'c' | 'd' | 'e' | 'f' | 'put' | 'get';
 
-export type Letter = 'a' | 'b' | 'c' | 'd' | 'e' | 'f';
-
-const mixes: Readonly<Record<Letter, readonly [percent: number, kind: Kind, otherwise: Kind]>> = {
+const mixes: Readonly<Record<Mix, readonly [percent: number, kind: Kind, otherwise: Kind]>> = {
   a: [50, 'read', 'update'],
   b: [95, 'read', 'update'],
   c: [100, 'read', 'read'],
   d: [95, 'readLatest', 'insert'],
   e: [95, 'scan', 'insert'],
   f: [50, 'read', 'readModifyWrite'],
+  put: [100, 'put', 'put'],
+  get: [100, 'get', 'get'],
 };
 
-/** Hashed, so that inserts are spread over the key range. The odd factor keeps the keys distinct. */
+export function smallKeysOf(records: number): number {
+  return Math.min(records, SMALL_KEYS_MAX);
+}
+
+/** The odd factor keeps the hashes distinct. */
+function hashOf(record: number): number {
+  return Math.imul(record, 0x9e3779b9) >>> 0;
+}
+
+/** Hashed, so that inserts are spread over the key range. */
 export function recordKey(record: number): string {
-  return `user${String(Math.imul(record, 0x9e3779b9) >>> 0).padStart(10, '0')}`;
+  return `user${String(hashOf(record)).padStart(10, '0')}`;
+}
+
+/** The end of a scan. Without one, etcd would count all later keys. */
+export function keyAfter(record: number): string {
+  return `${recordKey(record)}~`;
 }
 
 function scansOf(records: number): (record: number, wanted: number) => Request {
-  const sorted = Array.from({ length: records }, (_, record) => recordKey(record)).sort();
-  const positions = new Map(sorted.map((key, at) => [key, at]));
+  const sorted = Uint32Array.from({ length: records }, (_, record) => record).sort(
+    (left, right) => hashOf(left) - hashOf(right),
+  );
+  const positions = new Uint32Array(records);
+  for (const [at, record] of sorted.entries()) positions[record] = at;
   return (record, wanted) => {
-    const first = positions.get(recordKey(record)) as number;
+    const first = positions[record] as number;
     const limit = Math.min(wanted, records - first);
-    return { kind: 'scan', record, limit, to: `${sorted[first + limit - 1]}~` };
+    return { kind: 'scan', record, limit, last: sorted[first + limit - 1] as number };
   };
 }
 
-export function traceOf(letter: Letter, records: number, length: number, seed: number): Trace {
+export function traceOf(mix: Mix, records: number, length: number, seed: number): Request[] {
   const random = seededRandom(seed);
   const uniform = (): number => random(2 ** 32) / 2 ** 32;
   const [popular, age, scan] = [scrambledZipfian(records), zipfian(records), scansOf(records)];
-  const [percent, usual, otherwise] = mixes[letter];
+  const [percent, usual, otherwise] = mixes[mix];
   const next = (): Request => {
     const kind = random(100) < percent ? usual : otherwise;
     if (kind === 'insert') return { kind, record: 0 };
     if (kind === 'readLatest') return { kind, record: age(uniform()) };
+    if (kind === 'put' || kind === 'get') return { kind, record: random(smallKeysOf(records)) };
     const record = popular(uniform());
     return kind === 'scan' ? scan(record, 1 + random(SCAN_RECORDS_MAX)) : { kind, record };
   };
-  return { suffix: letter, requests: Array.from({ length }, next) };
+  return Array.from({ length }, next);
+}
+
+/** Four little-endian u32 per request. As objects, a trace would slow down the garbage collector of the load generator. */
+export function pack(requests: readonly Request[]): Buffer {
+  const packed = Buffer.alloc(REQUEST_BYTES * requests.length);
+  let at = 0;
+  for (const { kind, record, limit = 0, last = 0 } of requests)
+    for (const field of [KINDS.indexOf(kind), record, limit, last]) at = packed.writeUInt32LE(field, at);
+  return packed;
+}
+
+/** The trace repeats after its last request. */
+export function requestAt(packed: Buffer, number: number): Required<Request> {
+  const at = (REQUEST_BYTES * number) % packed.length;
+  return {
+    kind: KINDS[packed.readUInt32LE(at)] as Kind,
+    record: packed.readUInt32LE(at + 4),
+    limit: packed.readUInt32LE(at + 8),
+    last: packed.readUInt32LE(at + 12),
+  };
 }

@@ -1,0 +1,126 @@
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import type { Db } from '../../../packages/client/src/index.ts';
+import { installRelease, recordedReleases } from '../../../test/compat/releases.ts';
+import { Checkout, workingTree } from '../../../test/support/process/checkout.ts';
+import { freePorts } from '../../../test/support/process/resources.ts';
+import { Store } from '../../../test/support/process/server.ts';
+import { leaderOf } from '../../../test/support/process/shards.ts';
+import { loadOnce } from '../compare/data-set.ts';
+import { type LocalCluster, TIMEOUT_MS } from '../compare/flotilla.ts';
+import { refuse } from '../lib/program.ts';
+import { LoadGenerator } from './generator.ts';
+import type { MemoryLimit } from './memory-limit.ts';
+import type { SliceSettings } from './options.ts';
+import { ports, type Subject } from './subject.ts';
+
+/** Any version of Flotilla as a subject: three stores with default settings, and the groups that `flotilla scale` creates. */
+
+export const DEFAULT_SHARDS = 256;
+const IDS = ['s1', 's2', 's3'];
+/** The share of a container's limit that a store takes as its budget. */
+const BUDGET_SHARE = 0.75;
+
+export interface FlotillaSetup {
+  readonly shards: number;
+  /** Distinguishes the directories of data sets. */
+  readonly dataSet: string;
+  load(cluster: LocalCluster): Promise<void>;
+  /** The load generator, which receives `ClientSettings` and `scriptSettings`. */
+  readonly script: string;
+  readonly scriptSettings: object;
+}
+
+export interface ClientSettings {
+  /** The entry point of the subject's own client library. */
+  readonly library: string;
+  readonly options: { readonly endpoints: string[]; readonly timeoutMs: number };
+}
+
+/** Ends the program unless `checkoutOf` accepts the name. */
+export function requireCheckout(name: string): void {
+  if (name === 'this' || recordedReleases().includes(name)) return;
+  if (name !== '' && existsSync(join(name, 'node_modules/node'))) return;
+  refuse(
+    `"${name}" is neither a release nor an installed checkout: see --help, or run "npm run flotilla -- --version" in that directory`,
+  );
+}
+
+/** A release runs from its sources, like the working tree. A bundle would differ in its use of memory. */
+export function checkoutOf(name: string, data: string): Checkout {
+  if (name === 'this') return new Checkout('Flotilla', workingTree.root);
+  if (!recordedReleases().includes(name)) return new Checkout(basename(name), realpathSync(name));
+  return installRelease(name, join(data, `release-${name}`));
+}
+
+async function startCluster(
+  checkout: Checkout,
+  { directory, port, flags }: { directory: string; port: number; flags: readonly string[] },
+  running: AsyncDisposableStack,
+  limit?: MemoryLimit,
+): Promise<LocalCluster> {
+  const endpoints = IDS.map((_, at) => `127.0.0.1:${port + at}`);
+  const args = [`--join=${endpoints.join()}`, ...flags];
+  const stores = IDS.map(
+    (id, at) =>
+      new Store({ id, binary: checkout, address: endpoints[at] as string, data: join(directory, id), args }),
+  );
+  running.defer(async () => void (await Promise.all(stores.map((store) => store.stop()))));
+  const starts = stores.map((store) => store.start());
+  for (const { pid } of stores) limit?.add(pid);
+  await Promise.all(starts);
+  const client = await checkout.import('@flotilla/client');
+  const connect = (): Promise<Db> => client.connect({ endpoints, timeoutMs: TIMEOUT_MS });
+  return { db: running.use(await connect()), stores, checkout, connect };
+}
+
+/** Elections would give each cluster another placement, and with it another cost of replication. */
+async function placeLeaders(db: Db, leaders: SliceSettings['leaders']): Promise<void> {
+  for (let gid = 0; gid <= IDS.length; gid++) {
+    const store = IDS[leaders === 'spread' ? gid % IDS.length : 0] as string;
+    if ((await leaderOf(db, gid)) !== store) await db.admin.transferLeader(gid, store);
+  }
+}
+
+function endpointsOf({ stores }: LocalCluster): string[] {
+  return stores.map(({ address }) => address);
+}
+
+async function createData(checkout: Checkout, directory: string, setup: FlotillaSetup): Promise<void> {
+  await using running = new AsyncDisposableStack();
+  const port = await freePorts(IDS.length, ports.loading);
+  const flags = [`--bootstrap=${IDS.join()}`, `--shards=${setup.shards}`];
+  const cluster = await startCluster(checkout, { directory, port, flags }, running);
+  await checkout.output(['scale', `--endpoints=${endpointsOf(cluster).join()}`]);
+  await setup.load(cluster);
+}
+
+/** Checkouts with the same version number share their loaded data. */
+export async function flotillaSubject(
+  checkout: Checkout,
+  setup: FlotillaSetup,
+  settings: SliceSettings,
+): Promise<Subject> {
+  const { version } = JSON.parse(readFileSync(join(checkout.root, 'package.json'), 'utf8'));
+  const data = join(settings.data, `flotilla-${version}-${setup.shards}-${setup.dataSet}`);
+  await loadOnce(data, () => createData(checkout, data, setup));
+  return {
+    name: checkout.name,
+    data,
+    async start(directory, running, limit) {
+      const port = await freePorts(IDS.length, ports.measuring);
+      const flags =
+        limit === undefined ? [] : [`--memory=${Math.floor((BUDGET_SHARE * limit.bytes) / 2 ** 20)}MiB`];
+      const cluster = await startCluster(checkout, { directory, port, flags }, running, limit);
+      await placeLeaders(cluster.db, settings.leaders);
+      const client: ClientSettings = {
+        library: checkout.entryPoints.get('@flotilla/client') as string,
+        options: { endpoints: endpointsOf(cluster), timeoutMs: TIMEOUT_MS },
+      };
+      const generator = running.use(
+        await LoadGenerator.startScript(setup.script, { ...client, ...setup.scriptSettings }),
+      );
+      return { serverPids: cluster.stores.map(({ pid }) => pid), generator, cluster };
+    },
+  };
+}

@@ -1,0 +1,95 @@
+import { join } from 'node:path';
+import { randomValue } from '../../../packages/cli/src/bench/random.ts';
+import { loadOnce } from '../compare/data-set.ts';
+import { fill, fillAndCompact } from '../compare/flotilla.ts';
+import type { Records } from '../compare/records.ts';
+import { type EtcdCluster, startEtcd } from '../etcd/cluster.ts';
+import { EtcdDriver, type EtcdLoad } from '../etcd/driver.ts';
+import { floorSubject } from '../floor/subject.ts';
+import { loadOf } from '../lib/load.ts';
+import { refuse } from '../lib/program.ts';
+import { checkoutOf, type FlotillaSetup, flotillaSubject, requireCheckout } from '../slices/flotilla.ts';
+import type { SliceSettings } from '../slices/options.ts';
+import { slowed } from '../slices/slowdown.ts';
+import { ports, type Subject } from '../slices/subject.ts';
+import type { ReplaySettings } from './replay.ts';
+import { RECORD_BYTES, recordKey, smallKeysOf } from './trace.ts';
+
+/** Loads the subjects that `--subjects` names. */
+
+export interface Settings extends SliceSettings, ReplaySettings {
+  readonly shards: number;
+}
+
+const records: Records = { name: 'ycsb', keyAt: recordKey, valueAt: () => randomValue(RECORD_BYTES) };
+
+/** etcd keeps all entries since its last snapshot in memory, also after a restart. By default, those are up to 100,000. */
+const SNAPSHOT_COUNT = { loading: 20, limited: 10_000 };
+
+function flotillaSetup({ keys, connections, shards }: Settings): FlotillaSetup {
+  return {
+    shards,
+    dataSet: `ycsb-${keys}`,
+    async load(cluster) {
+      await fill(cluster.db, loadOf('put', 1, keys), records);
+      await fillAndCompact(cluster, loadOf('put', 1, smallKeysOf(keys)));
+    },
+    script: join(import.meta.dirname, 'generator.ts'),
+    scriptSettings: { keys, connections },
+  };
+}
+
+async function startMembers(
+  directory: string,
+  running: AsyncDisposableStack,
+  snapshotCount?: number,
+): Promise<EtcdCluster> {
+  const flags = snapshotCount === undefined ? [] : [`--snapshot-count=${snapshotCount}`];
+  const cluster = await startEtcd(directory, flags, ports.etcd);
+  running.defer(async () => void (await cluster.stop()));
+  return cluster;
+}
+
+async function etcdSubject({ keys, connections, data: parent }: Settings): Promise<Subject> {
+  const driver = await EtcdDriver.build();
+  const load: EtcdLoad = { workload: 'ycsb', callers: connections, keys, valueBytes: RECORD_BYTES };
+  const data = join(parent, `etcd-${driver.serverVersion}-ycsb-${keys}`);
+  await loadOnce(data, async () => {
+    await using running = new AsyncDisposableStack();
+    const cluster = await startMembers(data, running, SNAPSHOT_COUNT.loading);
+    await driver.fill(cluster, load);
+    await driver.fill(cluster, loadOf('put', 1, smallKeysOf(keys)));
+    await driver.compact(cluster, load);
+  });
+  return {
+    name: `etcd ${driver.serverVersion}`,
+    data,
+    async start(directory, running, limit) {
+      const cluster = await startMembers(directory, running, limit && SNAPSHOT_COUNT.limited);
+      for (const pid of cluster.pids) limit?.add(pid);
+      const generator = running.use(await driver.serve(cluster, { ...load, connections }));
+      return { serverPids: cluster.pids, generator };
+    },
+  };
+}
+
+type Loader = (settings: Settings) => Subject | Promise<Subject>;
+
+function checkoutLoader(name: string): Loader {
+  requireCheckout(name);
+  return (settings) => flotillaSubject(checkoutOf(name, settings.data), flotillaSetup(settings), settings);
+}
+
+const namedLoaders = new Map<string, Loader>([
+  ['etcd', etcdSubject],
+  ['floor', floorSubject],
+  ['self', async (settings) => ({ ...(await checkoutLoader('this')(settings)), name: 'Second cluster' })],
+  ['slowed', async (settings) => slowed(await checkoutLoader('this')(settings))],
+]);
+
+/** Ends the program if a name is invalid. */
+export function loadersOf(names: readonly string[]): Loader[] {
+  if (new Set(names).size < names.length)
+    refuse('--subjects: name each subject once; "self" is a second cluster of this checkout');
+  return names.map((name) => namedLoaders.get(name) ?? checkoutLoader(name));
+}
