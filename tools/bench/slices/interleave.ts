@@ -42,11 +42,11 @@ function cpuMsOf({ serverPids, generator }: Instance): number {
 }
 
 /** Keeps the flushes, merges and garbage collection of one subject out of the slice of the next. */
-async function untilIdle(instances: readonly Instance[]): Promise<void> {
+async function untilIdle(instance: Instance): Promise<void> {
   for (let waitedMs = 0; waitedMs < IDLE.waitMsMax; waitedMs += IDLE.intervalMs) {
-    const before = instances.map(cpuMsOf);
+    const before = cpuMsOf(instance);
     await pause(IDLE.intervalMs);
-    if (instances.every((each, at) => cpuMsOf(each) - (before[at] as number) <= IDLE.cpuMs)) return;
+    if (cpuMsOf(instance) - before <= IDLE.cpuMs) return;
   }
   progress(
     `warning: a subject is still busy after ${IDLE.waitMsMax / 1000} s without load, and will disturb the next slice`,
@@ -54,7 +54,7 @@ async function untilIdle(instances: readonly Instance[]): Promise<void> {
 }
 
 /** Returns a function that ends the idle period after the slice. */
-async function runSlice(instance: Instance, all: readonly Instance[], job: Job): Promise<() => Slice> {
+async function runSlice(instance: Instance, job: Job): Promise<() => Slice> {
   const { generator, serverPids } = instance;
   const before = usageOf(instance);
   await generator.run({ ...job, seconds: 0, operations: WAKE_OPERATIONS });
@@ -64,7 +64,7 @@ async function runSlice(instance: Instance, all: readonly Instance[], job: Job):
     serversMiB: sum(serverPids.map((pid) => memoryMiB({ pid }))),
     clientMiB: memoryMiB(generator),
   };
-  await untilIdle(all);
+  await untilIdle(instance);
   const [after, idleSince] = [usageOf(instance), performance.now()];
   const atIdle = after.serverMs + after.clientMs;
   return () => ({
@@ -98,11 +98,11 @@ export async function interleave(
     slices: [] as Slice[],
     endSlice: (): void => {},
   }));
-  await untilIdle(instances);
+  await Promise.all(instances.map(untilIdle));
   for (let pass = round * count; pass < (round + 1) * count; pass++) {
     for (const account of orderOf(accounts, pass)) {
       account.endSlice();
-      const end = await runSlice(account.instance, instances, part);
+      const end = await runSlice(account.instance, part);
       account.endSlice = () => void account.slices.push(end());
     }
   }

@@ -8,7 +8,7 @@ export const sliceOptions = {
   rounds: { fallback: '3', help: 'rounds, each with newly started clusters' },
   seconds: { fallback: '3', help: 'measured time per row, subject and round' },
   slices: { fallback: '6', help: 'slices that this time is divided into' },
-  warmup: { fallback: '2', help: 'seconds of load before it; 4 times as long for ycsb row e' },
+  warmup: { fallback: '4', help: 'seconds of load before it; 4 times as long for ycsb row e' },
   leaders: {
     fallback: 'spread',
     help: "Flotilla's leaders: spread as after scale, or together on one store",
