@@ -135,6 +135,36 @@ test.each([false, true])(
   },
 );
 
+test.each([false, true])('the first miss fills in both directions (reverse: %s)', (reverse) => {
+  const cached = new Cached(4, { chunkRecords: 128 });
+  for (const prefix of 'abc') cached.load(prefix, 20);
+  expect([...'bac'].map((prefix) => cached.isCached(prefix, { reverse }))).toEqual([false, true, true]);
+});
+
+test('a group that is larger than the cache is cached only after two misses', () => {
+  const cached = new Cached(4, { bytesMax: 60_000 });
+  cached.load('a', 1_000);
+  expect(cached.warm('a', { limit: 1 })).toBe(2);
+});
+
+test.each([false, true])(
+  'one pass displaces no cached range, whether or not the keys fit (reverse: %s)',
+  (reverse) => {
+    for (const count of [100, 200, 300, 350, 1_000]) {
+      const cached = new Cached(4, { bytesMax: 60_000 });
+      cached.load('a', 20);
+      cached.load('b', count);
+      cached.warm('a');
+      let total = 0;
+      for (let page = [reverse ? '~' : '']; page.length > 0; total += page.length) {
+        const last = bytes(page.at(-1) as string);
+        page = cached.keys('', { reverse, limit: 10, ...(reverse ? { to: last } : { key: keyAfter(last) }) });
+      }
+      expect([total, cached.isCached('a')]).toEqual([count + 20, true]);
+    }
+  },
+);
+
 test('a queue stays cached, in constant memory', () => {
   const cached = new Cached(4);
   cached.load('q', 40);
