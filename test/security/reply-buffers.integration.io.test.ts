@@ -32,10 +32,10 @@ import { Authority } from './certificates.ts';
 // Stores reuse the buffers of replies. The real client would hide a damaged frame by reconnecting, so these clients decode their own.
 
 const HOST = '127.0.0.1';
-/** Each kind of WebSocket header, and replies on both sides of the limits for reuse. */
-const SIZES = [10, 3_000, 60_000, 125_000, 120_000, 125_000, 100_000, 125_000, 270_000];
+/** Each kind of WebSocket header, in replies that are small enough for a reused buffer. */
+const SIZES = [10, 3_000, 60_000, 125_000, 120_000, 125_000, 100_000, 125_000];
 /** About 7 MB for each client: more than the kernel buffers, and less than makes a store defer reads. */
-const READS = Array.from({ length: 8 }, () => SIZES).flat();
+const READS = [...Array.from({ length: 11 }, () => SIZES).flat(), 140_000];
 const hasher = new Xxh64();
 
 type Tls = ConstructorParameters<typeof TlsIdentity>[0];
@@ -140,7 +140,7 @@ test.each([false, true])(
     await using db = await connect({ endpoints: [store.address], ...(tls && { tls }) });
     await db.admin.join({ 1: ['s1'] });
     for (const letter of 'abcd')
-      for (const size of new Set(SIZES)) await db.put(letter + size, letter.repeat(size));
+      for (const size of new Set(READS)) await db.put(letter + size, letter.repeat(size));
 
     const slow = [await openClient('a', store, tls), await openClient('b', relay, tls)];
     const fast = [await openClient('c', store, tls), await openClient('d', relay, tls)];
