@@ -31,7 +31,7 @@ import type { ConfigChange } from '../config/holder.ts';
 import { clientProtocolMin, OLD_CLIENT_REFUSAL } from '../doubling/old-clients.ts';
 import type { ClientEnd, RelayedClient } from '../relay/tunnel-ends.ts';
 import type { Backlog, BackloggedClient } from './backlog.ts';
-import { allocateReply, REUSED_BYTES_MAX, recycleReply } from './reply-buffers.ts';
+import { allocateReply, isUnshared, recycleReply } from './reply-buffers.ts';
 
 const HELLO_MS = 3_000;
 /** A reply frame of this size is sent before the turn ends. */
@@ -205,7 +205,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
     const frame = sealFrame(this.#replies, FrameKind.reply, this.#owner.hasher, true);
     beginFrame(this.#replies);
     if (this.#socket.trySendNow?.(frame) === true) this.#countSent(frame);
-    else this.#send(buffer.length > REUSED_BYTES_MAX ? frame : frame.slice());
+    else this.#send(isUnshared(buffer) ? frame : frame.slice());
     recycleReply(buffer);
   }
 

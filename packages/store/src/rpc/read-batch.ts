@@ -269,7 +269,9 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
 
   #fill({ out, cold: results, lengthAt, executed }: Evaluation): void {
     // A waiting reply is charged for its whole buffer, and a reused one may be much larger than the reply.
+    const buffer = out.bytes;
     out.bytes = out.finish();
+    recycleReply(buffer);
     const replica = this.#replica;
     // Only a leader knows that the stub of a stale read is current. Elsewhere the client is sent to the next replica.
     const isCurrent =

@@ -1,3 +1,4 @@
+import { allocateShortLived } from '@flotilla/base';
 import { FRAME_HEADER_BYTES } from '@flotilla/wire';
 
 /**
@@ -5,27 +6,28 @@ import { FRAME_HEADER_BYTES } from '@flotilla/wire';
  * outgrow six of them. A spare buffer still holds an earlier reply, so its user must write every byte that it sends.
  */
 
-const REUSED_BYTES_MIN = 2_048;
-export const REUSED_BYTES_MAX = 262_144;
-const SPARE_BYTES_MAX = 4_194_304;
+/** Replies up to this size come from a slab instead. */
+const SMALL_BYTES_MAX = 2_048;
+const BUFFER_BYTES = 131_072;
+const SPARE_BUFFERS_MAX = 32;
 
 const spare: Uint8Array[] = [];
-let spareBytes = 0;
 
-/** Returns at least `length` bytes. A spare buffer that is too small is dropped, so the sizes adapt to the replies. */
+/** Returns at least `length` bytes. Without a spare buffer it returns no more, because thousands of replies may be waiting. */
 export function allocateReply(length: number): Uint8Array {
-  // An idle connection holds only the header of its next frame.
-  if (length <= FRAME_HEADER_BYTES || length > REUSED_BYTES_MAX) return new Uint8Array(length);
-  const buffer = spare.pop();
-  spareBytes -= buffer?.length ?? 0;
-  if (buffer !== undefined && buffer.length >= length) return buffer;
-  return new Uint8Array(Math.max(length, REUSED_BYTES_MIN));
+  // An idle connection holds the header of its next frame, which must not retain a slab.
+  if (length <= FRAME_HEADER_BYTES || length > BUFFER_BYTES) return new Uint8Array(length);
+  if (length <= SMALL_BYTES_MAX) return allocateShortLived(length);
+  return spare.pop() ?? new Uint8Array(length);
 }
 
-/** Offers a buffer for the next reply. Nothing may retain a view of it. */
+/** Whether a buffer is neither reused nor part of a slab, so that a socket may retain it. */
+export function isUnshared(buffer: Uint8Array): boolean {
+  return buffer.length > BUFFER_BYTES;
+}
+
+/** Takes back the buffer of a reply. If the reply found no spare buffer, this adds one for the next. */
 export function recycleReply(buffer: Uint8Array): void {
-  const { length } = buffer;
-  if (length < REUSED_BYTES_MIN || length > REUSED_BYTES_MAX || spareBytes + length > SPARE_BYTES_MAX) return;
-  spare.push(buffer);
-  spareBytes += length;
+  if (buffer.length <= SMALL_BYTES_MAX || isUnshared(buffer) || spare.length === SPARE_BUFFERS_MAX) return;
+  spare.push(buffer.length === BUFFER_BYTES ? buffer : new Uint8Array(BUFFER_BYTES));
 }
