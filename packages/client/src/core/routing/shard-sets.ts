@@ -50,7 +50,7 @@ export class ShardSets {
     this.#version = routes.version;
     this.#sets = lists.map((list) =>
       setOfGroup(
-        list.map((id) => ({ ...id, epoch: routes.epoch[id.shard] as number })),
+        list.map(({ shard, depth }) => ({ shard, depth, epoch: routes.epoch[shard] as number })),
         hasher,
       ),
     );
