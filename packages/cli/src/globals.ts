@@ -1,12 +1,7 @@
-import {
-  type PostQuantum,
-  parseAddresses,
-  parseDuration,
-  parsePostQuantum,
-  parseSecretPath,
-} from '@flotilla/server/texts';
+import { type PostQuantum, parseAddresses, parseDuration, parsePostQuantum } from '@flotilla/server/texts';
 import { Command } from 'commander';
 import { CommandFailure } from './failure.ts';
+import { secretPathOf } from './stdin.ts';
 
 /** Options that every command takes, before or after its name. */
 
@@ -122,7 +117,7 @@ function readAccess(options: Readonly<Record<string, string | undefined>>, envir
     const text = given ?? variable(environment, name);
     return text === undefined
       ? undefined
-      : parseOption(given === undefined ? name : flag, () => parseSecretPath(text));
+      : parseOption(given === undefined ? name : flag, () => secretPathOf(text));
   };
   const mode = options.tlsPostQuantum ?? variable(environment, 'FLOTILLA_TLS_POST_QUANTUM');
   const modePlace = options.tlsPostQuantum === undefined ? 'FLOTILLA_TLS_POST_QUANTUM' : '--tls-post-quantum';

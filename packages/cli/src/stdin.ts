@@ -2,7 +2,8 @@ import { constants, createReadStream, openSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { withPath } from '@flotilla/base';
-import { resolvePath } from '@flotilla/server/texts';
+import { STANDARD_INPUT_PATH, wasSecretOnStandardInput } from '@flotilla/server/internal/secret-input';
+import { parseSecretPath, resolvePath } from '@flotilla/server/texts';
 import type { Io } from './command-spec.ts';
 import { CommandFailure } from './failure.ts';
 
@@ -12,6 +13,11 @@ export const STANDARD_INPUT = '-';
 
 /** Reading stops once the input exceeds the value size limit. */
 const VALUE_BYTES_MAX = 1_048_576;
+
+/** Returns the path of a token, key or certificate. */
+export function secretPathOf(file: string): string {
+  return file === STANDARD_INPUT ? STANDARD_INPUT_PATH : parseSecretPath(file);
+}
 
 export function inputName(file: string): string {
   return file === STANDARD_INPUT ? 'standard input' : file;
@@ -28,6 +34,8 @@ async function openFile(file: string): Promise<AsyncIterable<Uint8Array>> {
 }
 
 export async function* openInput(file: string, io: Io): AsyncGenerator<Uint8Array> {
+  if (file === STANDARD_INPUT && wasSecretOnStandardInput())
+    throw new CommandFailure('standard input is already in use: pass the secret in a file');
   try {
     yield* file === STANDARD_INPUT ? io.stdin : await openFile(resolvePath(file));
   } catch (error) {

@@ -4,7 +4,7 @@ import { usingFile } from '@flotilla/base';
 import { parseTokens, readTextFile } from '@flotilla/server/texts';
 import { CommandFailure, failureOf } from '../failure.ts';
 
-/** Tokens are passed in files, because arguments and output end up in shell histories and logs. */
+/** Tokens are passed in files or pipes, because arguments end up in shell histories and logs. */
 
 export function readTokens(path: string): readonly string[] {
   const text = readTextFile(path);
@@ -15,9 +15,13 @@ export function readTokens(path: string): readonly string[] {
   }
 }
 
+export function generateToken(): string {
+  return randomBytes(32).toString('hex');
+}
+
 /** Fails if the file exists. */
 export function createTokenFile(path: string): string {
-  const token = randomBytes(32).toString('hex');
+  const token = generateToken();
   const fd = openSync(path, 'wx', 0o600);
   try {
     usingFile(path, () => {

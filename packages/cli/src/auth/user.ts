@@ -1,13 +1,14 @@
 import { formatBytes } from '@flotilla/base';
 import type { AuthAdmin, ChangeResult, RateLimits } from '@flotilla/client';
-import { parseBytes } from '@flotilla/server/texts';
+import { parseBytes, resolvePath } from '@flotilla/server/texts';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { numberOf } from '../commands/arguments.ts';
 import { printChange } from '../commands/change.ts';
-import { CommandFailure } from '../failure.ts';
+import { CommandFailure, failureOf } from '../failure.ts';
+import { secretPathOf } from '../stdin.ts';
 import { tableLines } from '../text/table.ts';
 import { type Action, actions, checkAction, repeated, repeatedList } from './arguments.ts';
-import { readTokens, withNewToken } from './token-files.ts';
+import { generateToken, readTokens, withNewToken } from './token-files.ts';
 
 interface UserOptions {
   readonly role?: readonly string[];
@@ -65,19 +66,34 @@ async function listUsers({ output }: Context, auth: AuthAdmin): Promise<void> {
   for (const line of tableLines(columns, rows)) await output.line(line);
 }
 
-function change(
+async function change(
   auth: AuthAdmin,
   action: 'add' | 'grant' | 'revoke' | 'remove',
   name: string,
   options: UserOptions,
+  created: readonly string[] = [],
 ): Promise<ChangeResult> {
   if (action === 'remove') return auth.removeUser(name);
-  const { role: roles = [], cert: certificates = [], tokenId: tokenIds = [], tokensFrom, newToken } = options;
-  const tokens = tokensFrom === undefined ? [] : readTokens(tokensFrom);
+  const { role: roles = [], cert: certificates = [], tokenId: tokenIds = [], tokensFrom } = options;
+  const tokens = tokensFrom === undefined ? [] : readTokens(secretPathOf(tokensFrom));
   if (action === 'revoke') return auth.revokeUser(name, { roles, certificates, tokens, tokenIds });
-  const grant = (...created: string[]): Promise<ChangeResult> =>
-    auth[`${action}User`](name, { roles, certificates, tokens: [...tokens, ...created] });
-  return newToken === undefined ? grant() : withNewToken(newToken, grant);
+  return auth[`${action}User`](name, { roles, certificates, tokens: [...tokens, ...created] });
+}
+
+/** Prints only the token to standard output, unless the grant has certainly failed. */
+async function printNewToken(
+  { output }: Context,
+  grant: (token: string) => Promise<ChangeResult>,
+): Promise<void> {
+  const token = generateToken();
+  const print = (result?: ChangeResult): Promise<void> =>
+    output.json ? output.value({ ...result, token }) : output.line(token);
+  const result = await grant(token).catch(async (error: unknown) => {
+    if (failureOf(error).report.outcome !== 'not-applied') await print();
+    throw error;
+  });
+  await print(result);
+  if (!output.json) output.note(result.message);
 }
 
 export const userCommand: CommandSpec = {
@@ -113,8 +129,8 @@ export const userCommand: CommandSpec = {
         'the NAME of a certificate for flotilla://CLUSTER/client/NAME; repeatable',
         repeated,
       )
-      .option('--new-token <file>', 'generate a token and save it in this new file')
-      .option('--tokens-from <file>', 'the existing tokens in this file')
+      .option('--new-token <file>', 'generate a token and save it in this new file; - prints it')
+      .option('--tokens-from <file>', 'the existing tokens in this file; - is standard input')
       .option(
         '--token-id <id>',
         'the token to revoke, as shown by user list; repeatable or comma-separated',
@@ -143,7 +159,12 @@ export const userCommand: CommandSpec = {
     const action = text as Action | 'limit';
     if (action === 'limit') return limitUser(context, name, options);
     const { auth } = (await context.database()).admin;
-    if (action === 'list') await listUsers(context, auth);
-    else await printChange(context, await change(auth, action, name, options), false);
+    if (action === 'list') return listUsers(context, auth);
+    const { newToken } = options as UserOptions;
+    const apply = (...created: string[]): Promise<ChangeResult> =>
+      change(auth, action, name, options, created);
+    if (newToken === '-') return printNewToken(context, apply);
+    const result = await (newToken === undefined ? apply() : withNewToken(resolvePath(newToken), apply));
+    await printChange(context, result, false);
   },
 };

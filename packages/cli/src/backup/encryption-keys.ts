@@ -1,8 +1,10 @@
 import { createReadStream } from 'node:fs';
+import { Readable } from 'node:stream';
 import { fileProblemOf, withPath } from '@flotilla/base';
-import { parseSecretPath } from '@flotilla/server/texts';
+import { readSecretBytes, STANDARD_INPUT_PATH } from '@flotilla/server/internal/secret-input';
 import { CommandFailure } from '../failure.ts';
 import { parseOption } from '../globals.ts';
+import { secretPathOf } from '../stdin.ts';
 import { decodeInput } from '../transfer/decode.ts';
 
 const FLAG = '--encryption-key';
@@ -12,7 +14,9 @@ const ADVICE = 'A key is a line of 64 hexadecimal digits, as written by flotilla
 async function readText(path: string): Promise<string> {
   let text = '';
   try {
-    for await (const chunk of decodeInput(createReadStream(path))) {
+    const input =
+      path === STANDARD_INPUT_PATH ? Readable.from([readSecretBytes(path)]) : createReadStream(path);
+    for await (const chunk of decodeInput(input)) {
       text += Buffer.from(chunk).toString('latin1');
       if (text.length > FILE_BYTES_MAX)
         throw new Error(`it is larger than ${FILE_BYTES_MAX} bytes. ${ADVICE}`);
@@ -27,7 +31,7 @@ async function readText(path: string): Promise<string> {
 
 /** Reads a file with one key per line. `#` starts a comment. No error quotes the contents. */
 export async function readEncryptionKeys(argument: string): Promise<Uint8Array[]> {
-  const path = parseOption(FLAG, () => parseSecretPath(argument));
+  const path = parseOption(FLAG, () => secretPathOf(argument));
   const keys = (await readText(path)).split(/\r\n?|\n/).flatMap((line, at) => {
     const digits = line.replace(/#.*/, '').trim();
     if (digits === '') return [];

@@ -99,10 +99,14 @@ export function createBackupKey(directory: KeyDirectory): Issued {
   return { subject: 'signed backups', files: [directory.pathOf(name, 'pub'), directory.pathOf(name, 'key')] };
 }
 
+export function generateEncryptionKey(): string {
+  return randomBytes(32).toString('hex');
+}
+
 export function createEncryptionKey(directory: KeyDirectory): Issued {
   const name = 'backup-encryption';
   directory.checkUnused(name, 'create a new key in another --dir');
-  directory.create(name, 'key', `${randomBytes(32).toString('hex')}\n`);
+  directory.create(name, 'key', `${generateEncryptionKey()}\n`);
   return { subject: 'encrypted backups', files: [directory.pathOf(name, 'key')] };
 }
 

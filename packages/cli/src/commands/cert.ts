@@ -133,7 +133,11 @@ export const certCommand: CommandSpec = {
   actions,
   options: (command) => {
     command
-      .option('--dir <directory>', 'directory of the CA and the new files', 'certs')
+      .option(
+        '--dir <directory>',
+        'directory of the CA and the new files; - prints an encryption key',
+        'certs',
+      )
       .option(
         '--cluster <name>',
         `cluster name in the identities (default: the CA's, or "${DEFAULT_CLUSTER}" for a new CA)`,
@@ -148,12 +152,20 @@ export const certCommand: CommandSpec = {
   },
   check([text = '', ...words], options) {
     const action = actionOf(text, options);
+    if (options.dir === '-' && action !== 'encryption-key')
+      throw new CommandFailure(
+        `cert ${action} uses several files, so it cannot print them: set --dir to a directory`,
+      );
     const takesNames = 'argument' in actions[action];
     if (takesNames && words.length === 0) throw new CommandFailure(`cert ${action} needs one or more names`);
     if (!takesNames && words.length > 0)
       throw new CommandFailure(`cert ${action} takes no names: see cert --help`);
   },
   async run({ output }, [text, ...words], options) {
+    if (options.dir === '-') {
+      const key = (await import('../cert/issue.ts')).generateEncryptionKey();
+      return output.json ? output.value({ key }) : output.line(key);
+    }
     const action = text as Action;
     const names = namesOf(words, options);
     for (const issued of await perform(action, names, options))

@@ -1,18 +1,12 @@
 import { once } from 'node:events';
 import type { GatewayOptions } from '@flotilla/gateway';
-import {
-  addressText,
-  type HostPort,
-  isLoopback,
-  parseAddress,
-  parseDuration,
-  parseSecretPath,
-} from '@flotilla/server/texts';
+import { addressText, type HostPort, isLoopback, parseAddress, parseDuration } from '@flotilla/server/texts';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import type { GatewaySecrets } from '../gateway/secrets.ts';
 import { type Access, parseOption } from '../globals.ts';
 import { untilSignal } from '../moves/until-signal.ts';
+import { secretPathOf } from '../stdin.ts';
 import { flagOf, integerOption } from './arguments.ts';
 
 const REDIS_ADDRESS = '127.0.0.1:6379';
@@ -113,7 +107,7 @@ function listenerTls(options: Options, access: Access, secrets: GatewaySecrets):
   const pathOf = (name: string): string => {
     const path = options[name];
     if (typeof path !== 'string') throw new CommandFailure('give both --listen-cert and --listen-key');
-    return parseOption(flagOf(name), () => parseSecretPath(path));
+    return parseOption(flagOf(name), () => secretPathOf(path));
   };
   const latest = secrets.listener(pathOf('listenCert'), pathOf('listenKey'));
   return () => ({ ...latest(), postQuantum: access.tlsPostQuantum });
