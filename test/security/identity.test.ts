@@ -38,7 +38,7 @@ describe('TlsIdentity', () => {
       [{ key: otherKey }, /^the key cannot be used with the certificate: .*mismatch/],
       [{ key: encrypted }, /^the key must be an unencrypted private key in PEM form/],
       [{ key: issued.cert }, /^the key must be an unencrypted private key in PEM form/],
-      [{ ca: other.ca }, /^the certificate was not issued by the configured CA/],
+      [{ ca: other.ca }, /^the certificate was not issued by the configured CA.*complete the chain/],
       [{ cert: ca }, /^the certificate has no valid identity: .* and has none$/],
       [await authority.issue(['https://example']), /and has URI:https:\/\/example$/],
       [await authority.issue(['flotilla://c/store/a', 'flotilla://c/store/b']), /needs exactly one URI/],

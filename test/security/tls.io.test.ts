@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -35,6 +36,10 @@ beforeAll(async () => {
 });
 
 networkContract('the WebSocket network over TLS', async () => realLab({ identity: s1 }));
+
+networkContract('the WebSocket network over optional TLS', async () =>
+  realLab({ identity: s1, allowsPlaintext: true }),
+);
 
 describe('TLS between stores and clients', () => {
   const networks: TestNetwork[] = [];
@@ -88,11 +93,16 @@ describe('TLS between stores and clients', () => {
     path: SocketPath,
     identity: Identities | undefined,
     token?: string,
+    more: WsNetworkOptions = {},
   ): Promise<Dialled> {
     let result: string | undefined;
     let refusal: string | undefined;
     const messages: Uint8Array[] = [];
-    const network = new WsNetwork({ identity, token: token === undefined ? undefined : () => token });
+    const network = new WsNetwork({
+      identity,
+      token: token === undefined ? undefined : () => token,
+      ...more,
+    });
     const socket = network.dial(address, path, {
       onOpen: () => {
         result = `open ${socket.provenStoreId}`;
@@ -124,6 +134,41 @@ describe('TLS between stores and clients', () => {
     stream.resume().write(text);
     await new Promise((resolve) => stream.on('close', resolve));
   }
+
+  describe('while plaintext is allowed', () => {
+    const allowed = { allowsPlaintext: true };
+    const dialled = async ({ address }: TestServer, path: SocketPath, identity?: Identities) =>
+      (await dial(address, path, identity, undefined, allowed)).result;
+
+    test('stores use TLS if both have it, and plaintext otherwise', async () => {
+      const server = await listen(s1, allowed);
+      expect(await dialled(server, '/peer', s2)).toBe('open s1');
+      expect(await dialled(server, '/peer')).toBe('open undefined');
+      expect(server.accepted.map(({ provenStoreId }) => provenStoreId)).toEqual(['s2', undefined]);
+      expect(await dialled(await listen(undefined), '/peer', s2)).toBe('open undefined');
+    });
+
+    test('a client never falls back', async () => {
+      expect(await dialled(await listen(undefined), '/client', client)).toBe(
+        'there is no TLS at the other end',
+      );
+    });
+
+    test('a certificate that is refused causes no fallback', async () => {
+      const server = await listen(s1, allowed);
+      const foreign = await identityOf('flotilla://c1/store/s2', await Authority.make());
+      expect(await dialled(server, '/peer', foreign)).toMatch(/not issued by a trusted CA, or its chain/);
+      expect(await dialled(server, '/peer', client)).toMatch(/requires a store certificate/);
+      expect(server.accepted).toEqual([]);
+    });
+
+    test.each(['', 'G', '\x16'])('a connection that is silent after %j is closed', async (sent) => {
+      const { address } = await listen(s1, allowed);
+      const stream = connect(Number(address.split(':')[1]), '127.0.0.1').resume();
+      stream.write(sent);
+      expect(await once(stream, 'close')).toEqual([false]);
+    });
+  });
 
   test('ignores an upgrade that follows pipelined requests', async () => {
     const server = await listen(s1);

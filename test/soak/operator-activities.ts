@@ -8,6 +8,7 @@ import { startArchiver } from '../support/process/archiver.ts';
 import { writeRecords } from './application-activities.ts';
 import { busyMove } from './busy-move.ts';
 import { type Activity, type Context, RECORDS } from './context.ts';
+import { enabledTls } from './enabled-tls.ts';
 import { foreignEndpoint } from './foreign-endpoint.ts';
 import { importFormats } from './import-formats.ts';
 import { lastingFindings } from './lasting-findings.ts';
@@ -190,6 +191,7 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   restart,
   'lasting findings': lastingFindings,
   'several processes': supervisedStores,
+  'enabling TLS': enabledTls,
   'CA rotation': rotatedAuthority,
   'token rotation': rotatedToken,
 };

@@ -50,7 +50,7 @@ function adviceFor(address: string, reason: string, access: Access): string | un
   if (reason.includes('no TLS at the other end'))
     return `${address} does not use TLS: omit --tls-ca and the other --tls flags, and unset the FLOTILLA_TLS_* variables`;
   if (reason.includes('not issued by a trusted CA'))
-    return `the certificate of ${address} was not issued by a CA in ${tlsCa}: set --tls-ca to the root CA certificate of this cluster`;
+    return `the certificate of ${address} was not issued by a CA in ${tlsCa}: set --tls-ca to the root CA certificate of this cluster, or complete the chain in the store's --tls-cert`;
   if (/certificate (has expired|is not yet valid)/.test(reason))
     return `${address}: ${reason}: check the clock of this machine, and renew the store's --tls-cert or the CA in --tls-ca`;
   if (reason.includes('its certificate identifies'))

@@ -59,6 +59,8 @@ export interface Socket {
   readonly receivedBytes?: number;
   /** `host:port` of the remote end, for diagnostics. */
   readonly remoteAddress: string;
+  /** What has kept a dial from connecting so far, if that is known. For the message of a timeout. */
+  readonly dialProblem?: string | undefined;
   /** The authenticated store ID of the remote end; undefined if the network does not authenticate. */
   readonly provenStoreId?: StoreId | undefined;
   /** What an accepted client proved; undefined if the network does not authenticate. */

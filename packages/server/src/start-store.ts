@@ -17,6 +17,7 @@ import {
 import { entryFormats } from '@flotilla/wire';
 import { accessFlagsOf } from './access/access-flags.ts';
 import { Authenticator, type AuthenticatorOptions } from './access/authenticator.ts';
+import { PlaintextCallers } from './access/plaintext-callers.ts';
 import { readRecoveryTokens } from './access/recovery-tokens.ts';
 import { Secrets } from './access/secrets.ts';
 import { PinoSink } from './adapters/pino-sink.ts';
@@ -131,20 +132,29 @@ async function compose(
     identity: secrets.identity,
     tokens: secrets.tokens,
     recoveryTokens,
+    trustsPlaintext: config.allowPlaintext === 'anonymous',
     accessOf: (client) => handlers.accessOf(client),
     clock,
     log,
   });
   const descriptors = new DescriptorBudget({ storeId, limit: openFilesLimit(), clock, log });
+  const plaintext =
+    config.allowPlaintext &&
+    new PlaintextCallers({ storeId, userOf: (request) => authenticator.userOf(request), clock, log });
   const network = new WsNetwork({
     identity: secrets.identity,
+    allowsPlaintext: plaintext !== undefined,
     origins: config.origins,
     refuseClient: (request, openClients) =>
       authenticator.refusal(request) ?? descriptors.refusal(openClients, handlers.storeCount()),
-    credentialOf: (request) => authenticator.credentialOf(request),
+    credentialOf: (request) => {
+      plaintext?.record(request);
+      return authenticator.credentialOf(request);
+    },
     onTurnedAway: (from, why) => log.log('warn', 'connection-refused', { from, why }),
     tuning: { ...descriptors.tuning, connectionsPerAddressMax: config.connectionsPerAddress },
     onHttpRequest: (request, response) => {
+      plaintext?.record(request);
       const { http } = handlers;
       if (http === undefined) response.writeHead(503).end('starting\n');
       else
@@ -280,6 +290,7 @@ async function compose(
         () => monitor.conditions(),
         () => nextStart.conditions(),
         () => descriptors.conditions(),
+        () => plaintext?.conditions(mesh.unauthenticatedPeers()) ?? [],
         () => secrets.conditions(handlers.storeCount()),
       ],
     },
@@ -322,7 +333,7 @@ async function compose(
     console: consoleRoutes({
       node,
       browser,
-      hosts: { hasTls: secrets.identity !== undefined, address, origins: config.origins },
+      hosts: { address, origins: config.origins },
       clock,
       credentialOf: (request) => authenticator.credentialOf(request),
     }),

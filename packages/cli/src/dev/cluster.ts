@@ -20,6 +20,7 @@ const KEEPALIVE_MS = 1_000_000_000;
 /** Variables that the user may have set for another cluster. Local stores must not inherit them. */
 const clearedVariables = {
   FLOTILLA_ADVERTISE: undefined,
+  FLOTILLA_ALLOW_PLAINTEXT: undefined,
   FLOTILLA_BOOTSTRAP: undefined,
   FLOTILLA_JOIN: undefined,
   FLOTILLA_TLS_CA: undefined,

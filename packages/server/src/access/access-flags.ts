@@ -11,7 +11,7 @@ const files = {
 
 type AccessConfig = Pick<
   StoreConfig,
-  (typeof files)[keyof typeof files] | 'id' | 'insecure' | 'tlsPostQuantum'
+  (typeof files)[keyof typeof files] | 'id' | 'insecure' | 'tlsPostQuantum' | 'allowPlaintext'
 >;
 
 /**
@@ -28,5 +28,6 @@ export function accessFlagsOf(
     return path === undefined ? [] : [[flag, resolve(path).replace(ownName, () => otherId)] as const];
   });
   const others = config.tlsPostQuantum === undefined ? [] : ['--tls-post-quantum', config.tlsPostQuantum];
+  if (config.allowPlaintext !== undefined) others.push('--allow-plaintext', config.allowPlaintext);
   return { files: Object.fromEntries(paths), others: config.insecure ? [...others, '--insecure'] : others };
 }

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http';
+import { TLSSocket } from 'node:tls';
 import type { Clock, Credential, LogSink, Socket } from '@flotilla/ports';
 import type { Access } from '@flotilla/store';
 import { provenName, type Refusal, senderOf, type TlsIdentity } from '@flotilla/transport';
@@ -12,6 +13,8 @@ export interface AuthenticatorOptions {
   /** Undefined without a token file. */
   readonly tokens: (() => TokenList) | undefined;
   readonly recoveryTokens?: TokenList | undefined;
+  /** Whether a connection without TLS needs no credential, although the store has TLS. */
+  readonly trustsPlaintext?: boolean;
   /** Returns undefined until the store has loaded its users and roles. */
   readonly accessOf: (client: Pick<Socket, 'credential' | 'remoteAddress'>) => Access | undefined;
   readonly clock: Clock;
@@ -36,7 +39,7 @@ export class Authenticator {
    * its users and never lends them its own rights.
    */
   credentialOf(request: IncomingMessage): Credential {
-    const { identity, tokens, recoveryTokens } = this.#options;
+    const { identity, tokens, recoveryTokens, trustsPlaintext } = this.#options;
     const cluster = identity?.().name?.cluster;
     const proven = cluster === undefined ? undefined : provenName(request.socket);
     const name = proven?.cluster === cluster ? proven : undefined;
@@ -44,7 +47,11 @@ export class Authenticator {
     if (token !== undefined && recoveryTokens?.has(token) === true)
       return { kind: 'operator', id: 'recovery token', isTrusted: true };
     const isShared = token !== undefined && tokens?.().has(token) === true;
-    const isTrusted = isShared || name !== undefined || (identity === undefined && tokens === undefined);
+    const isOpen =
+      identity === undefined
+        ? tokens === undefined
+        : trustsPlaintext === true && !(request.socket instanceof TLSSocket);
+    const isTrusted = isShared || name !== undefined || isOpen;
     // A command in a store's container also sends the first token of the store's token file.
     if (name?.role === 'store' && (token === undefined || isShared))
       return { kind: 'operator', id: `certificate of store ${name.id}`, isTrusted };
@@ -54,12 +61,16 @@ export class Authenticator {
       : { kind: 'certificate', id: name.id, isTrusted };
   }
 
+  userOf(request: IncomingMessage): string | undefined {
+    return this.#accessOf(request, this.credentialOf(request))?.rights.user?.name;
+  }
+
   /** Returns the rejection, or undefined if the request is allowed. */
   refusal(request: IncomingMessage): Refusal | undefined {
     const { name, rule } = routeOf(request.url);
     if (rule === 'open') return undefined;
     const credential = this.credentialOf(request);
-    const access = this.#options.accessOf({ credential, remoteAddress: request.socket.remoteAddress ?? '' });
+    const access = this.#accessOf(request, credential);
     if (access === undefined) return { status: 503, text: 'the store is starting' };
     if (access.has(rule)) {
       // The store checks each request on a client's connection.
@@ -71,6 +82,10 @@ export class Authenticator {
     if (credential.isTrusted) return { status: 401, text };
     if (credential.kind === 'token') return this.#invalidToken(access.address);
     return { status: 401, text: 'authentication requires a token, or a certificate of this cluster' };
+  }
+
+  #accessOf({ socket }: IncomingMessage, credential: Credential): Access | undefined {
+    return this.#options.accessOf({ credential, remoteAddress: socket.remoteAddress ?? '' });
   }
 
   /**

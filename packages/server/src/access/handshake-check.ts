@@ -5,9 +5,13 @@ import { connect, createServer, type SecureContextOptions, type TLSSocket } from
 /** The roles in which a certificate would be rejected, each with OpenSSL's reason. */
 export type Rejections = { readonly server?: string; readonly client?: string };
 
+const INCOMPLETE_CHAIN = 'complete its chain: append every intermediate certificate to it';
+
 const ADVICE: Readonly<Record<string, string>> = {
   INVALID_PURPOSE: 'reissue it with the extended key usages serverAuth and clientAuth',
   UNABLE_TO_GET_ISSUER_CERT: 'add the issuers of the CA, up to the self-signed root, to the CA file',
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: INCOMPLETE_CHAIN,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: INCOMPLETE_CHAIN,
   CERT_HAS_EXPIRED: 'renew it or its expired issuer',
   CERT_NOT_YET_VALID: 'check the clocks of this machine and of the issuer',
 };

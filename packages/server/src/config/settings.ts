@@ -49,6 +49,8 @@ export interface StoreConfig {
   readonly tlsKey: string | undefined;
   readonly tlsCa: string | undefined;
   readonly tlsPostQuantum?: PostQuantum | undefined;
+  /** Also accepts connections without TLS. The value is what such a client must present. */
+  readonly allowPlaintext?: 'anonymous' | 'token' | undefined;
   /** Undefined disables token authentication. */
   readonly tokenFile: string | undefined;
   readonly recoveryTokenFile?: string | undefined;
@@ -298,6 +300,16 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     placeholder: 'MODE',
     help: 'prefer (default) or require a post-quantum key exchange',
   },
+  allowPlaintext: {
+    schema: z.enum(['anonymous', 'token'], {
+      error: 'use token if clients without TLS must send a token, or else anonymous',
+    }),
+    fallback: undefined,
+    placeholder: 'MODE',
+    help:
+      'also work with stores and clients without TLS, while a running cluster enables it; anonymous admits ' +
+      'any such client, and token only those with a token',
+  },
   tokenFile: {
     schema: secretPath,
     fallback: undefined,
@@ -442,6 +454,10 @@ export function crossValidate(config: StoreConfig): readonly SettingError[] {
   }
   if (config.tlsPostQuantum === 'require' && tls.length === 0) {
     errors.push({ setting: 'tlsPostQuantum', text: 'it needs TLS: set --tls-cert, --tls-key and --tls-ca' });
+  }
+  if (config.allowPlaintext !== undefined && tls.length === 0) {
+    const text = 'it is for a store with TLS: set --tls-cert, --tls-key and --tls-ca, or remove it';
+    errors.push({ setting: 'allowPlaintext', text });
   }
   if (!isLoopback(host) && !config.insecure && tls.length === 0) {
     const text =

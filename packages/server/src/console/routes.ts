@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http';
+import { TLSSocket } from 'node:tls';
 import type { Clock, Credential } from '@flotilla/ports';
 import type { StoreNode } from '@flotilla/store';
 import { formatAddress } from '@flotilla/transport';
@@ -20,7 +21,7 @@ export interface ConsoleRoutes {
 export interface ConsoleRouteOptions {
   readonly node: Pick<StoreNode, 'traffic'>;
   readonly browser: KeyBrowser;
-  readonly hosts: KeyHosts;
+  readonly hosts: Omit<KeyHosts, 'hasTls'>;
   readonly clock: Clock;
   readonly credentialOf: (request: IncomingMessage) => Credential;
 }
@@ -31,17 +32,19 @@ export function consoleRoutes(options: ConsoleRouteOptions): ConsoleRoutes {
     credential: credentialOf(request),
     remoteAddress: formatAddress(request.socket.remoteAddress ?? '?', request.socket.remotePort ?? 0),
   });
+  const queryOf = ({ headers, socket }: IncomingMessage): ReadonlyMap<string, Uint8Array> =>
+    keyQueryOf(headers, { ...hosts, hasTls: socket instanceof TLSSocket });
   return {
     prefixes(request) {
       // It has no parameters, but the same protection from other sites.
-      keyQueryOf(request.headers, hosts);
+      queryOf(request);
       return browser.prefixes(callerOf(request));
     },
     keys(request) {
-      return browser.page(callerOf(request), Object.fromEntries(keyQueryOf(request.headers, hosts)));
+      return browser.page(callerOf(request), Object.fromEntries(queryOf(request)));
     },
     value(request) {
-      return browser.record(callerOf(request), keyQueryOf(request.headers, hosts).get('key'));
+      return browser.record(callerOf(request), queryOf(request).get('key'));
     },
     async traffic({ url = '' }) {
       const storeId = new URLSearchParams(url.split('?')[1]).get('store') ?? '';

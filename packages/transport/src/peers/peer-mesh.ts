@@ -332,6 +332,14 @@ export class PeerMesh implements PeerLinks {
     }));
   }
 
+  /** The connected stores that have presented no certificate. */
+  unauthenticatedPeers(): readonly StoreId[] {
+    const slots = this.#peers
+      .slots()
+      .filter(({ link }) => link !== undefined && link.provenStoreId === undefined);
+    return [...new Set(slots.map(({ peer }) => peer.storeId))].sort();
+  }
+
   #self(): LocalIdentity {
     const { identity } = this.#options;
     return {

@@ -48,9 +48,13 @@ export class TlsIdentity {
     this.name = own[0] === undefined ? undefined : nameOf(own[0]);
     const isIssued = own.some((each) => authorities.some((authority) => isIssuedBy(each, authority)));
     if (own.length > 0 && !isIssued) {
-      throw new UsageError('the certificate was not issued by the configured CA, so peers would reject it', {
-        inputs: ['cert', 'ca'],
-      });
+      throw new UsageError(
+        'the certificate was not issued by the configured CA, so peers would reject it. If an intermediate CA issued it, ' +
+          'complete the chain: append the intermediate certificates to it',
+        {
+          inputs: ['cert', 'ca'],
+        },
+      );
     }
     if (own[0]?.ca === true) {
       throw new UsageError(

@@ -9,12 +9,12 @@ type LookupCallback = (error: Error | null, addresses?: readonly dns.LookupAddre
 
 const loopback = [{ address: '127.0.0.1', family: 4 }];
 
-function slowResolver() {
+function slowResolver(tuning = {}) {
   const lookups: LookupCallback[] = [];
   const lookup = (_host: string, _options: object, callback: LookupCallback): void =>
     void lookups.push(callback);
   vi.spyOn(dns, 'lookup').mockImplementation(lookup as never);
-  const network = new WsNetwork();
+  const network = new WsNetwork({ tuning });
   const dial = (host = 'store.test') => {
     const { promise: ended, resolve: onClose } = Promise.withResolvers<string>();
     const socket = network.dial(`${host}:1`, '/peer', { onOpen: () => {}, onMessage: () => {}, onClose });
@@ -73,4 +73,17 @@ test('discards late failures, and late results after ten seconds', async () => {
   vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 10_001);
   await giveUp();
   expect(lookups).toHaveLength(3);
+});
+
+test('a dial that times out names a silent resolver', async () => {
+  const { dial } = slowResolver({ handshakeTimeoutMs: 1 });
+  expect(await dial().ended).toBe('the DNS lookup of store.test got no answer');
+});
+
+test('a resolver that has answered is not blamed', async () => {
+  const { asked: lookups, dial } = slowResolver();
+  const { socket, ended } = dial();
+  lookups[0]?.(null, loopback);
+  expect(socket.dialProblem).toBeUndefined();
+  await ended;
 });

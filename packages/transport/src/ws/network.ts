@@ -11,6 +11,7 @@ import { upgradeDirectly } from './direct-upgrade.ts';
 import { DnsLookups, rotated } from './dns-lookups.ts';
 import { http } from './node-http.ts';
 import type { WsNetworkOptions } from './options.ts';
+import { preferTls } from './plaintext.ts';
 import { readRefusal } from './refusal.ts';
 import { listenWs } from './server.ts';
 import { WsSocket } from './socket.ts';
@@ -38,12 +39,13 @@ export class WsNetwork implements Network {
 
   dial(address: string, path: SocketPath, handler: SocketHandler): Socket {
     const tuning = this.#tuning;
+    let target: HostPort;
     let url: URL;
     let stream: NetSocket;
     let identity: TlsIdentity | undefined;
     let headers: Record<string, string>;
     try {
-      const target = parseAddress(address);
+      target = parseAddress(address);
       url = new URL(`ws://${address}${path}`);
       const token = this.#options.token?.();
       headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
@@ -54,22 +56,27 @@ export class WsNetwork implements Network {
       return failLater(address, (error as Error).message, handler);
     }
     const isSecure = this.#options.identity !== undefined;
+    const mayFallBack = isSecure && path === '/peer' && this.#options.allowsPlaintext === true;
+    const connectPlaintext = (): NetSocket => {
+      stream = this.#connect(target, path, undefined);
+      return stream;
+    };
     const options: MoreClientOptions = {
       headers,
       perMessageDeflate: false,
       maxPayload: payloadBytesMax[path],
       maxFragments: tuning.fragmentsMax,
       maxBufferedChunks: tuning.bufferedChunksMax,
-      handshakeTimeout: tuning.handshakeTimeoutMs,
       closeTimeout: tuning.closeTimeoutMs,
       skipUTF8Validation: true,
       // Masking keeps browser scripts from poisoning proxies, which does not apply here. A zero mask saves
       // the sender a copy of every message and the receiver a pass over it.
       generateMask: (mask) => mask.fill(0),
-      createConnection: (() => stream) as typeof connect,
+      createConnection: ((_options: unknown, done: (error: Error | null) => void) =>
+        mayFallBack ? preferTls(stream, connectPlaintext, done) : stream) as unknown as typeof connect,
       // Send nothing, especially not the token, until the server's certificate is verified.
       finishRequest: (request: ClientRequest) => {
-        if (isSecure) stream.once('secureConnect', () => request.end());
+        if (isSecure && !mayFallBack) stream.once('secureConnect', () => request.end());
         else request.end();
       },
     };
@@ -81,11 +88,21 @@ export class WsNetwork implements Network {
         : new WebSocket(url, SUBPROTOCOL, options);
     const socket = new WsSocket(ws, address, tuning.bufferedBytesMax, true);
     socket.attach(handler);
+    if (isIP(target.host) === 0) {
+      socket.dialProblem = `the DNS lookup of ${target.host} got no answer`;
+      stream.once('lookup', () => {
+        socket.dialProblem = undefined;
+      });
+    }
+    // ws does not close a connection that `preferTls` has not passed on yet.
+    if (mayFallBack) ws.once('close', () => stream.destroy());
     ws.once('unexpected-response', (_request, response) => {
       readRefusal(response, (refusal, reason) => socket.refused(refusal, reason));
     });
-    // The ws timeout restarts with every received byte; this one is absolute.
-    const timeout = realTimers.setTimeout(() => socket.terminate(), tuning.handshakeTimeoutMs);
+    // The timeout option of ws would restart with every received byte.
+    const timeout = realTimers.setTimeout(() => {
+      socket.fail(socket.dialProblem ?? `the handshake timed out after ${tuning.handshakeTimeoutMs} ms`);
+    }, tuning.handshakeTimeoutMs);
     ws.once('close', () => realTimers.clearTimeout(timeout));
     ws.once('open', () => {
       realTimers.clearTimeout(timeout);

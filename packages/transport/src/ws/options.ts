@@ -12,6 +12,11 @@ export interface WsNetworkOptions {
    * changed identity does not affect open ones.
    */
   readonly identity?: (() => TlsIdentity) | undefined;
+  /**
+   * With `identity`, also accepts connections without TLS, and dials `/peer` without TLS if the other end has none.
+   * Such peers are not authenticated. A dial of `/client` always requires TLS.
+   */
+  readonly allowsPlaintext?: boolean | undefined;
   /** Browser origins that may open `/client`, such as `https://shop.example`. All others are refused. */
   readonly origins?: readonly string[] | undefined;
   /**

@@ -2,6 +2,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo, Socket as NetSocket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { TLSSocket } from 'node:tls';
 import type { Listener, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { type ServerOptions, WebSocketServer } from 'ws';
 import { formatAddress, isRebindable, parseAddress, senderOf } from '../address.ts';
@@ -14,6 +15,7 @@ import { provenName, verificationFailure } from '../tls/peer-verification.ts';
 import { listenError } from './listen-error.ts';
 import { http } from './node-http.ts';
 import type { WsNetworkOptions } from './options.ts';
+import { acceptPlaintext } from './plaintext.ts';
 import type { Refusal } from './refusal.ts';
 import { WsSocket } from './socket.ts';
 import { payloadBytesMax, SUBPROTOCOL, type WsTuning } from './tuning.ts';
@@ -26,7 +28,13 @@ const PEER_FREE_BYTES = 128 * 1024;
 export interface ListenRequest
   extends Pick<
     WsNetworkOptions,
-    'onHttpRequest' | 'identity' | 'origins' | 'refuseClient' | 'credentialOf' | 'onTurnedAway'
+    | 'onHttpRequest'
+    | 'identity'
+    | 'allowsPlaintext'
+    | 'origins'
+    | 'refuseClient'
+    | 'credentialOf'
+    | 'onTurnedAway'
   > {
   readonly address: string;
   readonly tuning: WsTuning;
@@ -95,6 +103,8 @@ class WsListener implements Listener {
       request.onTurnedAway?.(remote, why),
     );
     this.server = makeServer(tuning, identity, (incoming, response) => this.#serve(incoming, response));
+    if (identity !== undefined && request.allowsPlaintext === true)
+      acceptPlaintext(this.server, tuning.headersTimeoutMs);
     this.server.maxConnections = tuning.connectionsMax;
     this.server.on('drop', (dropped) => {
       const why = `${tuning.connectionsMax} connections are open`;
@@ -171,13 +181,14 @@ class WsListener implements Listener {
    */
   #mayBeRebound({ socket, headers }: IncomingMessage): boolean {
     const isLoopback = senderOf(socket.localAddress ?? '') === undefined;
-    return isLoopback && this.#request.identity === undefined && isRebindable(headers.host ?? '');
+    return isLoopback && !(socket instanceof TLSSocket) && isRebindable(headers.host ?? '');
   }
 
   /** Requires mutual TLS between stores. The peer handshake then checks the store ID. */
   #refusePeer({ socket }: IncomingMessage): Refusal | undefined {
     const identity = this.#request.identity?.();
     if (identity === undefined) return undefined;
+    if (this.#request.allowsPlaintext === true && !(socket instanceof TLSSocket)) return undefined;
     const theirs = provenName(socket);
     if (theirs?.role === 'store' && theirs.cluster === identity.name?.cluster) return undefined;
     const found =

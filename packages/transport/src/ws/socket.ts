@@ -5,6 +5,7 @@ import type { WebSocket } from 'ws';
 import { ReadThrottle, type ReadThrottleOptions } from '../admission/read-throttle.ts';
 import { realTimers } from '../platform/real-timers.ts';
 import { provenName } from '../tls/peer-verification.ts';
+import { lacksTls } from './plaintext.ts';
 import {
   IMMEDIATE_MESSAGE_BYTES_MAX,
   SMALL_MESSAGE_BYTES_MAX,
@@ -27,6 +28,7 @@ export class WsSocket implements Socket {
   readonly remoteAddress: string;
   provenStoreId: StoreId | undefined;
   credential: Credential | undefined;
+  dialProblem: string | undefined;
   readonly #ws: WebSocket;
   readonly #bufferedBytesMax: number;
   /** The end that dialled must mask its frames. */
@@ -65,6 +67,7 @@ export class WsSocket implements Socket {
   opened(stream: NetSocket | undefined): void {
     this.#stream = stream;
     this.#opened = true;
+    this.dialProblem = undefined;
     const name = provenName(stream);
     if (name?.role === 'store') this.provenStoreId = name.id;
   }
@@ -103,11 +106,15 @@ export class WsSocket implements Socket {
     this.#throttle?.vouch(standing);
   }
 
+  fail(reason: string): void {
+    this.#failure ??= reason;
+    this.terminate();
+  }
+
   /** Handles a rejected upgrade. */
   refused(refusal: string | undefined, reason: string): void {
     this.#refusal = refusal;
-    this.#failure ??= reason;
-    this.terminate();
+    this.fail(reason);
     // The close event of ws needs `process.nextTick`, which the application's tests may have replaced.
     realTimers.nextTick(() => this.#closed(CONNECTION_LOST, ''));
   }
@@ -204,15 +211,16 @@ export class WsSocket implements Socket {
 const UNTRUSTED =
   /SELF_SIGNED_CERT|UNABLE_TO_GET_ISSUER_CERT|UNABLE_TO_VERIFY_LEAF_SIGNATURE|CERT_SIGNATURE_FAILURE/;
 
-function failureText(error: Error & { readonly code?: string }): string {
+function failureText(error: NodeJS.ErrnoException): string {
   // Raised for a host with several addresses; it has no message of its own.
   if (error instanceof AggregateError) return error.errors.map(failureText).join('; ');
+  if (error.syscall === 'getaddrinfo') return `the DNS lookup failed (${error.message})`;
   // Node's errors do not mention a TLS mismatch between the two ends.
-  if (error.code === 'ERR_SSL_WRONG_VERSION_NUMBER') return 'there is no TLS at the other end';
+  if (lacksTls(error)) return 'there is no TLS at the other end';
   if (error.message.includes('alert handshake failure'))
     return 'the two ends have no TLS algorithm in common; one may require post-quantum TLS, which needs OpenSSL 3.5';
   if (UNTRUSTED.test(error.code ?? ''))
-    return `its certificate was not issued by a trusted CA (${error.message})`;
+    return `its certificate was not issued by a trusted CA, or its chain lacks an intermediate certificate (${error.message})`;
   if (error.message !== 'socket hang up') return error.message;
   return 'the other end closed the connection without a response; it may require TLS, or lack file descriptors';
 }

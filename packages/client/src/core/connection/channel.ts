@@ -65,7 +65,7 @@ export class Channel implements SocketHandler {
     this.#clusterId = clusterId;
     this.#events = events;
     this.#handshake = ports.timers.set(tuning.handshake, () => {
-      this.#fail('unreachable', `the handshake timed out after ${tuning.handshake} ms`);
+      this.#fail('unreachable', this.dialProblem ?? `the handshake timed out after ${tuning.handshake} ms`);
     });
     this.#socket = ports.network.dial(address, '/client', this);
     this.credentialsVersion = ports.credentials?.version ?? 0;
@@ -73,6 +73,10 @@ export class Channel implements SocketHandler {
 
   get isOpen(): boolean {
     return this.#state === 'open';
+  }
+
+  get dialProblem(): string | undefined {
+    return this.#socket.dialProblem;
   }
 
   /** Bytes queued in the socket. */

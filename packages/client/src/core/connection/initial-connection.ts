@@ -11,6 +11,9 @@ const TLS_ADVICE = 'check the TLS settings of this client against those of the s
 /** The transport's reasons for a handshake that failed although the store runs. */
 const TLS_MISMATCH = /certificate|no TLS/;
 
+const DNS_ADVICE = 'check the host names in the endpoints, and the DNS server of this machine';
+const DNS_FAILURE = /the DNS lookup/;
+
 /** A store says this only of an invalid token, but a proxy may mean a passing overload. */
 const RATE_LIMITED = 'too-many-attempts';
 
@@ -118,15 +121,14 @@ export class InitialConnection {
 
   #failure(): ClientFailure {
     const all = this.#tried.map(({ link, address }) => {
-      return `${address}: ${link.lastEnd?.reason ?? `no response within ${this.#timeoutMs} ms`}`;
+      return `${address}: ${link.lastEnd?.reason ?? link.dialProblem ?? `no response within ${this.#timeoutMs} ms`}`;
     });
     const reasons = [...new Set(all)];
     const isLimited = this.#tried.some(({ link }) => link.lastEnd?.refusal === RATE_LIMITED);
     const decisive = this.#permanentRefusal() ?? (isLimited ? RATE_LIMITED : '');
-    const isMismatch = reasons.some((reason) => TLS_MISMATCH.test(reason));
     const { code, advice } = permanentRefusals[decisive] ?? {
       code: 'unavailable',
-      advice: isMismatch ? TLS_ADVICE : ADVICE,
+      advice: adviceFor(reasons),
     };
     return failure(code, `no store could be used (${reasons.join('; ')}): ${advice}`, 'not-applied', {
       reasons,
@@ -140,4 +142,9 @@ export class InitialConnection {
     this.#links.dropDoubles();
     this.#done(result);
   }
+}
+
+function adviceFor(reasons: readonly string[]): string {
+  if (reasons.every((reason) => DNS_FAILURE.test(reason))) return DNS_ADVICE;
+  return reasons.some((reason) => TLS_MISMATCH.test(reason)) ? TLS_ADVICE : ADVICE;
 }

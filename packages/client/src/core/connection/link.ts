@@ -137,6 +137,10 @@ export class Link implements ChannelEvents, StandbyOwner {
     return this.#channel !== undefined && !this.isOpen;
   }
 
+  get dialProblem(): string | undefined {
+    return this.#channel?.dialProblem;
+  }
+
   /** Whether the socket's send buffer is full, or the connection is about to be replaced. The dispatcher checks again after each reply. */
   get isCrowded(): boolean {
     if (this.#reauthentication?.isSwitching === true) return true;

@@ -1,6 +1,7 @@
 import { type StoreId, shell } from '@flotilla/base';
 import type { LinkReport } from '../status/vitals.ts';
 import type { FindingContext } from './context.ts';
+import { adviceForLink } from './link-advice.ts';
 import { SILENT_MS } from './stores.ts';
 
 /** A connection as reported by one of its ends. */
@@ -66,11 +67,12 @@ function partition(forward: LinkEnd, back: LinkEnd, { config, addProblem }: Find
   const address = config.stores.find(({ storeId }) => storeId === forward.to)?.address ?? '';
   const [host = '', port = ''] = address.split(/:(?=\d+$)/);
   const withErrors = [forward, back].filter(({ link }) => link.lastError !== '');
+  const evidence = withErrors.map(({ from, link }) => `${from} says: ${link.lastError}`).join('; ');
   addProblem({
     severity: 'warning',
     what: `stores ${forward.from} and ${forward.to} are running but cannot reach each other`,
-    evidence: withErrors.map(({ from, link }) => `${from} says: ${link.lastError}`).join('; '),
-    next: `check the network between them; on the machine of ${forward.from}, try`,
+    evidence,
+    next: adviceForLink(evidence, `check the network between them; on the machine of ${forward.from}, try`),
     command: shell`nc -vz ${host.replace(/^\[|\]$/g, '')} ${port}`,
   });
 }

@@ -3,6 +3,7 @@ import { type GroupStatus, LINEAGE_CONFLICT } from '@flotilla/wire';
 import type { Vitals } from '../status/vitals.ts';
 import { groupsByStore, type IncomingLink, linksToSilentStores } from './by-store.ts';
 import { type FindingContext, formatGroups, startCommand } from './context.ts';
+import { adviceForLink } from './link-advice.ts';
 import { processesOf } from './processes.ts';
 
 const CLOCK_AHEAD_MAX_MS = 2_000;
@@ -90,7 +91,7 @@ function diagnoseSilence(seen: readonly IncomingLink[]): Record<'how' | 'next' |
   const withError = seen.find(({ link }) => link.lastError !== '');
   return {
     how: 'does not answer',
-    next: 'restart it with the same settings',
+    next: adviceForLink(withError?.link.lastError ?? '', 'restart it with the same settings'),
     details: withError === undefined ? '' : `${withError.from} says: ${withError.link.lastError}`,
   };
 }
