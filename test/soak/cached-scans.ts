@@ -45,6 +45,13 @@ export async function cachedScans(
     assert.deepEqual(await list(), expected);
     assert.deepEqual(await list(true), expected.toReversed());
     assert.equal(await db.count(range), expected.length);
+    // Concurrent pages of all sizes pass through the reused reply buffers.
+    await together(8, async () => {
+      const [at, limit] = [random.below(Math.max(1, expected.length)), 1 + random.below(50)];
+      const scan = db.scan({ from: expected[at]?.[0] ?? PREFIX, to: `${PREFIX}~`, limit, ...limits });
+      const found = await Array.fromAsync(scan, (each) => [each.key, each.text()]);
+      assert.deepEqual(found, expected.slice(at, at + limit));
+    });
     const page = await Array.fromAsync(
       db.keys({ ...range, after: expected[0]?.[0] ?? PREFIX, limit: 10 }),
       ({ key }) => key,
