@@ -13,7 +13,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { execNode, fail } from './exec-node.mjs';
+import { execNode, fail, ignoreUserSignals, inspectorFlags } from './exec-node.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const windows = process.platform === 'win32';
@@ -114,7 +114,7 @@ function run(args) {
   // Enabling the cache from within the program is too late for the TypeScript parser, half of a command's run
   // time.
   process.env.NODE_COMPILE_CACHE ??= join(root, 'node_modules', '.cache', 'flotilla', 'compiled');
-  execNode(pinnedNode, ['--conditions=flotilla-source', ...args]);
+  execNode(pinnedNode, [...inspectorFlags, '--conditions=flotilla-source', ...args]);
 }
 
 /** npm runs scripts in the root of the checkout. The command resolves paths from where npm was called. */
@@ -126,6 +126,7 @@ function passCallerDirectory() {
 
 const script = process.argv[2];
 if (script === undefined) fail('Usage: node tools/bootstrap.mjs SCRIPT [ARGUMENT...]');
+ignoreUserSignals();
 ensureInstalled();
 passCallerDirectory();
 run([join(root, script), ...process.argv.slice(3)]);

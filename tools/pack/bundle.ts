@@ -35,6 +35,8 @@ const WITHOUT_ACCELERATORS = {
  * files, and Node resolves, reads and links each of them.
  */
 const startupChunks = [
+  // The command sets its signal handlers before it loads the rest.
+  { name: 'signals', test: /packages[\\/]server[\\/]src[\\/]signal-policy\.ts$/, priority: 4 },
   // Apart from the client, which the stores' worker threads do not need.
   { name: 'base', test: /packages[\\/]base[\\/]src[\\/]/, priority: 3 },
   { name: 'connect', test: /packages[\\/]client[\\/]src[\\/]connect\.ts$/, priority: 2 },

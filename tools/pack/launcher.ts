@@ -4,7 +4,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import manifest from '../../package.json' with { type: 'json' };
-import { execNode, fail } from '../exec-node.mjs';
+import { execNode, fail, ignoreUserSignals, inspectorFlags } from '../exec-node.mjs';
 
 const pinned = manifest.devDependencies.node;
 const wantedMajor = Number.parseInt(pinned, 10);
@@ -23,4 +23,7 @@ async function pinnedNode(): Promise<string> {
 }
 
 if (Number.parseInt(process.versions.node, 10) >= wantedMajor) await import(main.href);
-else execNode(await pinnedNode(), [fileURLToPath(main), ...process.argv.slice(2)]);
+else {
+  ignoreUserSignals();
+  execNode(await pinnedNode(), [...inspectorFlags, fileURLToPath(main), ...process.argv.slice(2)]);
+}

@@ -1,7 +1,9 @@
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { shellWord } from '@flotilla/base';
+import { allowsInspector, exitCodeAfter, forwardStopSignals } from '@flotilla/server/internal/signal-policy';
 import { resolvePath } from '@flotilla/server/texts';
 
 /** Child processes run in the same mode as this one: from source (with the export condition) or compiled. */
@@ -16,7 +18,9 @@ export interface Invocation {
 
 export function nodeInvocation(script: string, args: readonly string[]): Invocation {
   const conditions = fromSources ? ['--conditions=flotilla-source'] : [];
-  return { file: process.execPath, args: [...conditions, script, ...args] };
+  // The flag also covers the time before the script has set its handlers.
+  const inspector = allowsInspector() ? [] : ['--disable-sigusr1'];
+  return { file: process.execPath, args: [...inspector, ...conditions, script, ...args] };
 }
 
 export function ownInvocation(args: readonly string[]): Invocation {
@@ -24,17 +28,17 @@ export function ownInvocation(args: readonly string[]): Invocation {
 }
 
 export interface ExitStatus {
-  readonly code: number | undefined;
+  /** After a signal, 128 plus its number. */
+  readonly code: number;
   readonly signal: string | undefined;
 }
 
-/** Runs the command to completion in the caller's directory, with inherited stdio. */
-export function runInForeground({ file, args }: Invocation): Promise<ExitStatus> {
+/** Runs the command to completion in the caller's directory, with inherited stdio. It receives this process's stop signals. */
+export async function runInForeground({ file, args }: Invocation): Promise<ExitStatus> {
+  const unlisten = forwardStopSignals((signal) => child.kill(signal));
   const child = spawn(file, args, { stdio: 'inherit', cwd: resolvePath('.') });
-  return new Promise((resolve, reject) => {
-    child.on('error', reject);
-    child.on('exit', (code, signal) => resolve({ code: code ?? undefined, signal: signal ?? undefined }));
-  });
+  const [code, signal] = await once(child, 'exit').finally(unlisten);
+  return { code: code ?? exitCodeAfter(signal), signal: signal ?? undefined };
 }
 
 /** Formats the invocation as a quoted shell command. */

@@ -1,5 +1,6 @@
 import { FlotillaError } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
+import { setProcessKind } from '@flotilla/server/internal/signal-policy';
 import { type Command, CommanderError } from 'commander';
 import type { CommandSpec, Context, Io } from './command-spec.ts';
 import { commandTree } from './command-tree.ts';
@@ -16,12 +17,13 @@ import {
 import { type Globals, readGlobals } from './globals.ts';
 import { invokedAs } from './invoked-as.ts';
 import { Output } from './output.ts';
+import { processKindOf } from './signals/process-kind.ts';
 import { usageMessage } from './suggestions.ts';
 
 /** Command dispatch and error reporting. */
 
-/** Commands that run unattended. Their supervisor may never read stderr, so exit must not block on it. */
-export const SERVICES: readonly (string | undefined)[] = ['store', 'dev', 'gateway'];
+/** The commands that run servers. */
+export const SERVERS: readonly (string | undefined)[] = ['store', 'dev', 'gateway'];
 
 /** What a command runs in. */
 export interface Surroundings extends Pick<Context, 'io' | 'output' | 'commands' | 'inShell'> {
@@ -109,6 +111,7 @@ async function runSpec(spec: CommandSpec, command: Command, surroundings: Surrou
     // A variadic argument (`<gids...>`) arrives as an array.
     const given = command.processedArgs.flat().filter((argument) => argument !== undefined);
     const args = given.map(String);
+    if (base.inShell !== true) setProcessKind(processKindOf(command.name(), args, options));
     spec.check?.(args, options);
     await spec.run(context, args, options);
   } catch (error) {

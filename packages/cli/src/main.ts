@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 import nodeModule from 'node:module';
 
-/** The entry point. Checks the Node version and enables the compile cache, so it imports all other code dynamically. */
+/** The entry point. It imports all other code dynamically, after the version check, the compile cache and the signal handlers. */
 
 const wantedMajor = 24;
 const major = Number(process.versions.node.split('.')[0]);
@@ -16,6 +16,9 @@ if (major < wantedMajor) {
 
 // The compile cache halves startup time. A named import would fail on Node 20, before the version check.
 nodeModule.enableCompileCache();
+
+const { applySignalPolicy } = await import('@flotilla/server/internal/signal-policy');
+applySignalPolicy();
 
 if (import.meta.url.endsWith('.ts')) {
   const { shortenSourceImports } = await import('./source-imports.ts');

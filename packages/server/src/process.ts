@@ -9,7 +9,7 @@ import {
   withDescriptorAdvice,
 } from './health/descriptor-shortage.ts';
 import type { StaticPages } from './http.ts';
-import { onShutdownSignal } from './shutdown-signals.ts';
+import { exitCodeAfter, onStop } from './signal-policy.ts';
 import { type RunningStore, startStore } from './start-store.ts';
 
 /** Runs a store as a process: signals, lifecycle events and exit codes. */
@@ -43,7 +43,7 @@ export async function runStoreProcess(config: StoreConfig, hooks: ProcessHooks):
   const log = new PinoSink({ level: config.logLevel, storeId: config.id });
   process.on('exit', () => log.flush());
   guardProcess(log);
-  const asked = shutdownSignal();
+  const asked = shutdownSignal(log);
   const parentGone = parentExit(hooks.parent);
   const store = await startStore(config, {
     log,
@@ -87,14 +87,16 @@ function watchReadiness(store: RunningStore, firstReady: (text: string) => void)
 }
 
 /** Resolves on the first shutdown signal. A later SIGINT exits immediately. */
-function shutdownSignal(): Promise<string> {
+function shutdownSignal(log: LogSink): Promise<string> {
   return new Promise((resolve) => {
-    onShutdownSignal(['SIGTERM', 'SIGINT'], {
-      asked: resolve,
-      askedAgain: (signal) => {
-        if (signal === 'SIGINT') process.exit(130);
+    onStop(
+      {
+        stop: resolve,
+        force: (signal) => process.exit(exitCodeAfter(signal)),
+        ignored: () => log.log('info', 'hangup-ignored', {}),
       },
-    });
+      'service',
+    );
   });
 }
 
@@ -119,8 +121,6 @@ function guardProcess(log: LogSink): void {
   };
   process.on('uncaughtException', stop);
   process.on('unhandledRejection', stop);
-  // Closing the terminal must not stop a store.
-  process.on('SIGHUP', () => log.log('info', 'hangup-ignored', {}));
 }
 
 function die(log: LogSink, reason: string, exitCode: number): never {

@@ -1,8 +1,8 @@
 import { formatBytes, formatDuration, plural } from '@flotilla/base';
 import type { Context, Options } from '../command-spec.ts';
 import { history } from '../history/history.ts';
-import { untilSignal } from '../moves/until-signal.ts';
 import { openSource } from '../restore/open-source.ts';
+import { untilSignal } from '../signals/until-signal.ts';
 import { kindOf } from './catalog.ts';
 import { createBackup } from './create.ts';
 import { follow, unfollow } from './follow.ts';

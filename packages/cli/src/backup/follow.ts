@@ -5,7 +5,7 @@ import { parseDuration } from '@flotilla/server/texts';
 import type { Context, Options } from '../command-spec.ts';
 import { flagOf } from '../commands/arguments.ts';
 import { parseOption } from '../globals.ts';
-import { untilSignal } from '../moves/until-signal.ts';
+import { untilSignal } from '../signals/until-signal.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
 import { readKeyFile } from './key-file.ts';
 import { openDestination } from './open-store.ts';

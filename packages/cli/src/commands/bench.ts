@@ -15,8 +15,8 @@ import { needsPreload, type Workload, type WorkloadName, workloads } from '../be
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
 import { parseOption } from '../globals.ts';
-import { untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
+import { untilSignal } from '../signals/until-signal.ts';
 import { tableLines } from '../text/table.ts';
 import { integerOption } from './arguments.ts';
 

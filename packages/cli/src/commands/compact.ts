@@ -1,6 +1,6 @@
 import { formatBytes } from '@flotilla/base';
 import type { CommandSpec } from '../command-spec.ts';
-import { interrupted, untilSignal } from '../moves/until-signal.ts';
+import { interrupted, untilSignal } from '../signals/until-signal.ts';
 import { Progress } from '../text/progress.ts';
 
 export const compactCommand: CommandSpec = {

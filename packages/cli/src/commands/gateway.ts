@@ -5,7 +5,7 @@ import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import type { GatewaySecrets } from '../gateway/secrets.ts';
 import { type Access, parseOption } from '../globals.ts';
-import { untilSignal } from '../moves/until-signal.ts';
+import { untilSignal } from '../signals/until-signal.ts';
 import { secretPathOf } from '../stdin.ts';
 import { flagOf, integerOption } from './arguments.ts';
 

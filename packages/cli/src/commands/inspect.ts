@@ -205,6 +205,6 @@ export const inspectCommand: CommandSpec = {
         CORRUPTION,
       );
     }
-    if (code !== 0) throw new QuietExit((code ?? ExitCode.refused) as ExitCode);
+    if (code !== 0) throw new QuietExit(code as ExitCode);
   },
 };

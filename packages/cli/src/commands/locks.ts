@@ -6,7 +6,7 @@ import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { parseOption } from '../globals.ts';
 import { runGuarded } from '../guarded-command.ts';
-import { untilSignal } from '../moves/until-signal.ts';
+import { untilSignal } from '../signals/until-signal.ts';
 import { bytesOfArgument, jsonField, printable } from '../text/bytes.ts';
 
 /** The `lock` and `elect` commands. */

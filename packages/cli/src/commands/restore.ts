@@ -1,10 +1,10 @@
 import type { CommandSpec } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import { addFlags, type Flags, rejectFlags } from '../flags.ts';
-import { untilSignal } from '../moves/until-signal.ts';
 import { openSource } from '../restore/open-source.ts';
 import { RESTORE_TIMEOUT_MS, runRestore } from '../restore/run-restore.ts';
 import { sourceFlags } from '../restore/source-flags.ts';
+import { untilSignal } from '../signals/until-signal.ts';
 
 const clusterFlags: Flags = {
   skipAuth: ['--skip-auth', "omit the backup's users and roles, and do not enable access control"],

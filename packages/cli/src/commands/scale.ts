@@ -1,8 +1,8 @@
 import { formatBytes, formatList } from '@flotilla/base';
 import type { ScalePlan, ScaleTarget } from '@flotilla/client';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
-import { interrupted, untilSignal } from '../moves/until-signal.ts';
 import { outcomeText, planLines, replicationLines, stepText } from '../scale/text.ts';
+import { interrupted, untilSignal } from '../signals/until-signal.ts';
 import { WaitProgress } from '../text/wait-progress.ts';
 import { integerOption, storesOrNodesOf } from './arguments.ts';
 

@@ -28,7 +28,7 @@ export const simCommand: CommandSpec = {
   async run({ output }, args) {
     // Commander consumed --json as a global flag, so add it back.
     const flags = output.json ? ['--json'] : [];
-    const { code = 1 } = await runInForeground(nodeInvocation(simulator(), [...args, ...flags]));
+    const { code } = await runInForeground(nodeInvocation(simulator(), [...args, ...flags]));
     if (code !== 0) throw new QuietExit(code as 1);
   },
 };

@@ -1,7 +1,7 @@
 import type { WatchEvent } from '@flotilla/client';
 import type { CommandSpec } from '../command-spec.ts';
-import { untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
+import { untilSignal } from '../signals/until-signal.ts';
 import { jsonField, printable } from '../text/bytes.ts';
 import { bytesOf, hexOption, keyOf, wholeNumberOf } from './data-arguments.ts';
 

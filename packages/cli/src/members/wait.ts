@@ -1,6 +1,6 @@
 import type { Db } from '@flotilla/client';
 import type { Context } from '../command-spec.ts';
-import { interrupted, untilSignal } from '../moves/until-signal.ts';
+import { interrupted, untilSignal } from '../signals/until-signal.ts';
 import { activeReplacements, type ReplicaProgress, type Watched } from './progress.ts';
 import { watchPhases, watchReplicas } from './watch.ts';
 

@@ -1,7 +1,7 @@
 import type { Db } from '@flotilla/client';
 import type { Output } from '../output.ts';
+import { interrupted, untilSignal } from '../signals/until-signal.ts';
 import { type MoveInput, snapshotLines } from '../text/moves.ts';
-import { interrupted, untilSignal } from './until-signal.ts';
 import { type WatchSource, watchChanges, watchLive } from './watch.ts';
 
 export async function printMoves(output: Output, moves: readonly MoveInput[]): Promise<void> {

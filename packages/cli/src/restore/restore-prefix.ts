@@ -3,7 +3,7 @@ import type { SavedRecord } from '@flotilla/client';
 import type { Context, Options } from '../command-spec.ts';
 import { CommandFailure, ExitCode, failureOf } from '../failure.ts';
 import { historyAdvice } from '../history/advice.ts';
-import { untilSignal } from '../moves/until-signal.ts';
+import { untilSignal } from '../signals/until-signal.ts';
 import { bytesOfArgument, printable } from '../text/bytes.ts';
 import { KEY_BYTES_MAX } from '../transfer/record.ts';
 import { PrefixReport } from './prefix-report.ts';

@@ -1,8 +1,8 @@
 import type { Db } from '@flotilla/client';
 import { CommandFailure, failureOf } from '../failure.ts';
-import { interrupted, untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
 import { polls } from '../poll.ts';
+import { interrupted, untilSignal } from '../signals/until-signal.ts';
 import { WaitProgress } from '../text/wait-progress.ts';
 
 const POLL_MS = 300;

@@ -1,3 +1,4 @@
+import { exitCodeAfter, forwardStopSignals } from '@flotilla/server/internal/signal-policy';
 import type { Context, Options } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { openInput, STANDARD_INPUT } from '../stdin.ts';
@@ -5,9 +6,7 @@ import { readLines } from '../transfer/line-reader.ts';
 import { completeLine } from './complete-line.ts';
 import { History } from './history.ts';
 import { Prompt } from './prompt.ts';
-import { exitCodeAfter, Session } from './session.ts';
-
-const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+import { Session } from './session.ts';
 
 export async function runShell(context: Context, options: Options): Promise<void> {
   const { stdin, stderr } = context.io;
@@ -16,15 +15,14 @@ export async function runShell(context: Context, options: Options): Promise<void
   let prompt: Prompt | undefined;
   const ask = isInteractive ? async (question: string) => prompt?.ask(question) : undefined;
   const session = new Session({ ...context, io: { ...context.io, ask } }, options);
-  const onSignal = (signal: NodeJS.Signals): void => {
+  const unlisten = forwardStopSignals((signal) => {
     session.interrupt(signal);
     if (isInteractive && signal === 'SIGINT') prompt?.discardPending();
     else {
       stop.abort(signal);
       prompt?.close();
     }
-  };
-  for (const signal of signals) process.on(signal, onSignal);
+  });
   try {
     let exitCode: number = ExitCode.done;
     if (isInteractive) {
@@ -38,7 +36,7 @@ export async function runShell(context: Context, options: Options): Promise<void
     if (stop.signal.aborted) exitCode = exitCodeAfter(stop.signal.reason);
     if (exitCode !== ExitCode.done) throw new QuietExit(exitCode as ExitCode);
   } finally {
-    for (const signal of signals) process.off(signal, onSignal);
+    unlisten();
     prompt?.close();
     session.connection.close();
   }

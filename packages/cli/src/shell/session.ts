@@ -1,16 +1,16 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { constants } from 'node:os';
 import { Readable } from 'node:stream';
+import { exitCodeAfter } from '@flotilla/server/internal/signal-policy';
 import { SAME_SIGNAL_MS } from '@flotilla/server/signals';
 import { ownInvocation } from '../child-command.ts';
 import type { Commands, Context, Io, Options } from '../command-spec.ts';
 import { commandTree } from '../command-tree.ts';
-import { dispatch, outputFor, reported, SERVICES } from '../dispatch.ts';
+import { dispatch, outputFor, reported, SERVERS } from '../dispatch.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
 import { globalArguments } from '../globals.ts';
-import { isAwaitingSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
+import { isAwaitingSignal } from '../signals/until-signal.ts';
 import { parseWords } from '../words.ts';
 import { SharedConnection } from './shared-connection.ts';
 import { argumentsOf } from './split-line.ts';
@@ -35,10 +35,6 @@ interface RunningCommand {
   signalledAtMs?: number;
   /** The signal for which its connections were closed. */
   closedBy?: NodeJS.Signals;
-}
-
-export function exitCodeAfter(signal: NodeJS.Signals): ExitCode {
-  return (128 + constants.signals[signal]) as ExitCode;
 }
 
 /** Runs the lines of a shell, one at a time. */
@@ -97,7 +93,8 @@ export class Session {
     const running = this.#running;
     if (running === undefined) return;
     running.signalledAtMs ??= performance.now();
-    if (running.child !== undefined) running.child.kill(signal);
+    // `backup follow` ignores SIGHUP, but must end with its shell.
+    if (running.child !== undefined) running.child.kill(signal === 'SIGHUP' ? 'SIGTERM' : signal);
     else if (!isAwaitingSignal() || performance.now() - running.signalledAtMs > SAME_SIGNAL_MS) {
       running.closedBy = signal;
       const error = interruption(signal, 'not-applied');
@@ -108,7 +105,7 @@ export class Session {
 
   async #execute(argv: readonly string[], output: Output): Promise<void> {
     const { name = '' } = parseWords((await commandTree(this.#commands, argv)).program, argv);
-    if (name === 'shell' || SERVICES.includes(name))
+    if (name === 'shell' || SERVERS.includes(name))
       throw new CommandFailure(`${name} cannot run in the shell: start it in another terminal`);
     if (SEPARATE.includes(name)) return this.#runChild(argv, output);
     const connections = {
@@ -128,7 +125,7 @@ export class Session {
     const child = spawn(file, args, { stdio: ['ignore', 'inherit', 'inherit'], env: this.#io.environment });
     this.#running = { output, child };
     const [code, signal] = (await once(child, 'exit')) as [ExitCode | null, NodeJS.Signals];
-    if (code !== ExitCode.done) throw new QuietExit(code ?? exitCodeAfter(signal));
+    if (code !== ExitCode.done) throw new QuietExit(code ?? (exitCodeAfter(signal) as ExitCode));
   }
 
   /** Replaces "the client was closed" with its cause. */
@@ -141,10 +138,15 @@ export class Session {
 }
 
 function interruption(signal: NodeJS.Signals, outcome: string): CommandFailure {
-  return new CommandFailure('the command was interrupted', exitCodeAfter(signal), 'FLOTILLA_ABORTED', {
-    retry: 'never',
-    outcome,
-  });
+  return new CommandFailure(
+    'the command was interrupted',
+    exitCodeAfter(signal) as ExitCode,
+    'FLOTILLA_ABORTED',
+    {
+      retry: 'never',
+      outcome,
+    },
+  );
 }
 
 function noInput(): NodeJS.ReadStream {

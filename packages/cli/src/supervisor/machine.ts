@@ -1,4 +1,4 @@
-import { onShutdownSignal } from '@flotilla/server/signals';
+import { onStop } from '@flotilla/server/internal/signal-policy';
 import { CommandFailure, ExitCode, failureOf } from '../failure.ts';
 import type { Output } from '../output.ts';
 import {
@@ -43,20 +43,16 @@ export class Machine {
   /** Resolves after a signal has stopped all stores. Rejects if one is misconfigured or fails to stop, or if none is left. */
   async run(): Promise<void> {
     const supervisor = this.#supervisor;
-    const unlisten = onShutdownSignal(['SIGINT', 'SIGTERM'], {
-      asked: () => supervisor.stop(),
-      askedAgain: (signal) => {
-        if (signal === 'SIGINT') supervisor.signal('SIGKILL');
+    const unlisten = onStop({
+      stop: () => supervisor.stop(),
+      force: () => supervisor.signal('SIGKILL'),
+      ignored: (signal) => {
+        for (const store of supervisor.stores) if (this.#listening.has(store)) store.signal(signal);
       },
     });
-    const forwardHangup = (): void => {
-      for (const store of supervisor.stores) if (this.#listening.has(store)) store.signal('SIGHUP');
-    };
-    process.on('SIGHUP', forwardHangup);
     try {
       await supervisor.run();
     } finally {
-      process.off('SIGHUP', forwardHangup);
       unlisten();
     }
     if (supervisor.failure !== undefined) throw supervisor.failure;

@@ -1,7 +1,7 @@
 import type { Db, TierStatus } from '@flotilla/client';
-import { interrupted, untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
 import { polls, transientFailures } from '../poll.ts';
+import { interrupted, untilSignal } from '../signals/until-signal.ts';
 import { WaitProgress } from '../text/wait-progress.ts';
 import { problemsOf, totalsOf } from './status-text.ts';
 

@@ -5,7 +5,7 @@ import { resolvePath } from '@flotilla/server/texts';
 import type { Context, Options } from '../../command-spec.ts';
 import { ownConnections } from '../../connections.ts';
 import { CommandFailure, messageOf } from '../../failure.ts';
-import { untilSignal } from '../../moves/until-signal.ts';
+import { untilSignal } from '../../signals/until-signal.ts';
 import { KubernetesObjects } from './objects.ts';
 import { Scaler } from './scaler.ts';
 

@@ -1,7 +1,6 @@
+import { onStop } from '@flotilla/server/internal/signal-policy';
 import { SAME_SIGNAL_MS } from '@flotilla/server/signals';
 import { CommandFailure, ExitCode } from '../failure.ts';
-
-const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 let running = 0;
 
@@ -15,18 +14,21 @@ export async function untilSignal<T>(
   work: (signal: AbortSignal) => Promise<T>,
   stop: AbortController = new AbortController(),
 ): Promise<T> {
-  const onSignal = (): void => stop.abort();
-  const release = (): void => {
-    for (const signal of signals) process.off(signal, onSignal);
-  };
-  for (const signal of signals) process.on(signal, onSignal);
-  stop.signal.addEventListener('abort', () => setTimeout(release, SAME_SIGNAL_MS).unref());
+  let duplicatesEnded: Promise<void> | undefined;
+  const release = onStop({
+    stop: () => {
+      duplicatesEnded = new Promise((resolve) => setTimeout(resolve, SAME_SIGNAL_MS).unref());
+      stop.abort();
+    },
+  });
   running++;
   try {
     return await work(stop.signal);
   } finally {
     running--;
-    if (!stop.signal.aborted) release();
+    // A duplicate of the signal must not end the process while it prints its result.
+    if (duplicatesEnded === undefined) release();
+    else void duplicatesEnded.then(release);
   }
 }
 

@@ -7,6 +7,6 @@ test('a duplicate signal is absorbed for one second, then default handling resum
   const others = process.listenerCount('SIGHUP');
   const wasAsked = await untilSignal(async (signal) => process.emit('SIGHUP') && signal.aborted);
   expect([wasAsked, process.listenerCount('SIGHUP')]).toEqual([true, others + 1]);
-  vi.advanceTimersByTime(1_000);
+  await vi.advanceTimersByTimeAsync(1_000);
   expect(process.listenerCount('SIGHUP')).toBe(others);
 });
