@@ -41,6 +41,7 @@ import { StartMonitor } from './health/start-monitor.ts';
 import { type HttpHandlers, type StaticPages, serveHttp } from './http.ts';
 import { httpHandlers } from './http-handlers.ts';
 import { resolveLocation } from './kubernetes-location.ts';
+import { detectManager, type Launch, launchOf } from './launch.ts';
 import { openListener } from './listen.ts';
 import { ObjectStores } from './objects/object-stores.ts';
 import { checkNotFenced, checkNotRecovering, FENCED_REASON, markFenced } from './recovery/markers.ts';
@@ -61,6 +62,8 @@ export interface StartHooks {
   readonly isDev?: boolean;
   /** Returns the settings that a start would have now, so that a mistake in their file is reported before it. */
   readonly readSettings?: (() => Promise<StoreConfig>) | undefined;
+  /** For the command with which `doctor` suggests restarting another store. */
+  readonly settingsFile?: Launch['settingsFile'];
 }
 
 export interface RunningStore {
@@ -87,7 +90,7 @@ export async function startStore(config: StoreConfig, hooks: StartHooks): Promis
     checkNotRecovering(directory.path);
     const store = await compose(
       { ...config, memory },
-      { pages: new Map(), isDev: false, readSettings: undefined, ...hooks, log },
+      { pages: new Map(), isDev: false, readSettings: undefined, settingsFile: undefined, ...hooks, log },
       directory,
       timers,
       hasher,
@@ -102,7 +105,14 @@ export async function startStore(config: StoreConfig, hooks: StartHooks): Promis
 
 async function compose(
   config: StoreConfig & { readonly memory: number },
-  { onFatal, log, pages, isDev, readSettings }: Required<StartHooks> & { readonly log: EventFindings },
+  {
+    onFatal,
+    log,
+    pages,
+    isDev,
+    readSettings,
+    settingsFile,
+  }: Required<StartHooks> & { readonly log: EventFindings },
   directory: DataDirectory,
   timers: NodeTimers,
   hasher: Hasher,
@@ -217,6 +227,8 @@ async function compose(
   const discarded = new DiscardedCommits(storeId, directory.path);
   let identityStored: Promise<void> = Promise.resolve();
   const objectStores = new ObjectStores();
+  // Restarting the container or the service of `flotilla dev` would restart all stores, and may delete their data.
+  const launch = isDev ? {} : { manager: detectManager(), settingsFile };
   const node: StoreNode = new StoreNode(
     {
       clock,
@@ -246,6 +258,7 @@ async function compose(
       node: config.node,
       isDev,
       accessFlags: (otherId) => accessFlagsOf(config, otherId),
+      launchOf: (otherId) => launchOf(launch, storeId, otherId),
       version,
       clusterId,
       bootstrap: config.bootstrap.includes(storeId) ? config.bootstrap : undefined,

@@ -42,6 +42,8 @@ export interface StoreOptions {
   readonly node?: string | undefined;
   /** The TLS and token flags with which another store probably runs, for the command that restarts it. */
   readonly accessFlags?: AccessFlags | undefined;
+  /** How another store was probably started, for the command that restarts it. */
+  readonly launchOf?: ((storeId: StoreId) => Launch) | undefined;
   /** `flotilla dev` started the store. */
   readonly isDev?: boolean;
   /** The software version, for display. */
@@ -92,3 +94,13 @@ export type AccessFlags = (storeId: StoreId) => {
   readonly files: Readonly<Record<string, string>>;
   readonly others: readonly string[];
 };
+
+export interface Launch {
+  /** Undefined for a store that was started by hand. */
+  readonly manager?:
+    | { readonly kind: 'systemd'; readonly unit: string; readonly isUserUnit: boolean }
+    | { readonly kind: 'kubernetes' | 'docker' | 'podman' }
+    | undefined;
+  /** The file of `--config`. It is complete if the store needs no flag or variable besides. */
+  readonly settingsFile?: { readonly path: string; readonly isComplete: boolean } | undefined;
+}

@@ -29,6 +29,28 @@ describe('flotilla dev', () => {
     },
   );
 
+  test.each([
+    ['0.0.0.0', 'add --secure, or --insecure'],
+    ['0.0.0.0:7401', 'is not an IPv4 address'],
+  ])('refuses --host %s', async (host, advice) => {
+    expect(await flotilla(['dev', '--ephemeral', '--host', host])).toMatchObject({
+      code: 1,
+      err: expect.stringContaining(advice),
+    });
+  });
+
+  test.runIf(process.platform === 'linux')('serves clients and the HTTP API on --host', async () => {
+    const port = await freePorts(2);
+    const cluster = await Cluster.start({
+      stores: 1,
+      port,
+      args: ['--host', '127.0.0.2', '--http-port', `${port + 1}`],
+    });
+    expect(cluster.endpoints).toEqual([`127.0.0.2:${port}`]);
+    expect((await cluster.run(['put', 'key', 'value'])).code).toBe(0);
+    expect((await fetch(`http://127.0.0.2:${port + 1}/readyz`)).status).toBe(200);
+  });
+
   test('restarts with its data on different ports', async () => {
     const first = await Cluster.start();
     expect((await first.run(['put', 'moved', 'away'])).code).toBe(0);

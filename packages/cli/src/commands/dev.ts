@@ -1,8 +1,9 @@
 import { mkdirSync, mkdtempSync } from 'node:fs';
+import { isIPv4 } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { plural } from '@flotilla/base';
-import { resolveDataPath } from '@flotilla/server/texts';
+import { DEFAULT_HOST, isLoopback, resolveDataPath } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import type { CommandSpec, Options } from '../command-spec.ts';
 import { connector } from '../connect.ts';
@@ -32,6 +33,16 @@ function directoryOf({ dir }: Options): string {
   );
 }
 
+function hostOf(options: Options): string {
+  const host = String(options.host ?? DEFAULT_HOST);
+  if (!isIPv4(host))
+    throw new CommandFailure(`--host: "${host}" is not an IPv4 address: use 0.0.0.0 for all addresses`);
+  if (isLoopback(host) || options.secure === true || options.insecure === true) return host;
+  throw new CommandFailure(
+    `--host ${host} can be reached from other machines without TLS: add --secure, or --insecure if the network is trusted`,
+  );
+}
+
 function devOptions(options: Options, directory: string): DevOptions {
   const shards = integerOption(options, 'shards', 1, SHARD_COUNT_MAX);
   const groups = integerOption(options, 'groups', 0, 64);
@@ -41,6 +52,7 @@ function devOptions(options: Options, directory: string): DevOptions {
   return {
     directory,
     stores: integerOption(options, 'stores', 1, 32),
+    host: hostOf(options),
     port: integerOption(options, 'port', 1, 65_535),
     groups,
     shards,
@@ -68,6 +80,10 @@ export const devCommand: CommandSpec = {
     command
       .option('--dir <directory>', `data directory (default: "${DEFAULT_DIRECTORY}")`)
       .option('--stores <n>', 'number of stores: s1, s2, …', '3')
+      .option(
+        '--host <address>',
+        `IPv4 address to listen on; 0.0.0.0 in a container (default: ${DEFAULT_HOST})`,
+      )
       .option('--port <port>', 'port of the first store; the others use consecutive ports', '7401')
       .option(
         '--http-port <port>',
@@ -77,6 +93,7 @@ export const devCommand: CommandSpec = {
       .option('--shards <n>', `number of shards in a new cluster (default: ${newCluster.shards})`)
       .option('--ephemeral', 'use a temporary data directory and delete it on exit')
       .option('--secure', 'use TLS, with certificates that are created in the data directory')
+      .option('--insecure', 'allow a --host other than loopback without TLS')
       .option('--restart', 'restart stores that exit')
       .option('--restore <dest>', 'load a backup into the new cluster, which takes its shard count');
     addFlags(command, sourceFlags, '--restore');

@@ -4,7 +4,7 @@ import { defaultHttpPort, serveHttpApi } from './http-api.ts';
 
 test('a busy port is replaced unless the user has chosen it', async () => {
   const warn = vi.fn();
-  const plan = { stores: [], endpoints: [], groups: {} };
+  const plan = { stores: [], listenHost: '127.0.0.1', endpoints: [], groups: {} };
   const globals = { timeoutMs: 1000, access: {} } as Globals;
   await using first = await serveHttpApi(plan, defaultHttpPort(7501), globals, warn);
   const port = Number(new URL(first.url).port);

@@ -2,11 +2,10 @@ import { readFileSync } from 'node:fs';
 import type { HttpGateway, HttpGatewayOptions } from '@flotilla/gateway/http';
 import { CommandFailure } from '../failure.ts';
 import type { Globals } from '../globals.ts';
-import type { DevPlan } from './plan.ts';
+import { type DevPlan, reachableAddress } from './plan.ts';
 
 /** The HTTP API of `flotilla dev`, which the supervising process serves. */
 
-const HOST = '127.0.0.1';
 const ANY_PORT = 0;
 const DEFAULT_PORTS = { store: 7401, http: 7400 };
 
@@ -56,17 +55,17 @@ export async function serveHttpApi(
   warn: (message: string) => void,
 ): Promise<DevHttpApi> {
   const http = await import('@flotilla/gateway/http');
-  const settings = { ...settingsOf(plan, globals), host: HOST, warn };
+  const settings = { ...settingsOf(plan, globals), host: plan.listenHost, warn };
   const start = (at: number): Promise<HttpGateway> => http.HttpGateway.start({ ...settings, port: at });
   const gateway = await start(port).catch((error: NodeJS.ErrnoException) => {
     if (error.syscall === undefined) throw error;
-    const problem = `cannot serve the HTTP API on ${HOST}:${port} (${error.code})`;
+    const problem = `cannot serve the HTTP API on ${plan.listenHost}:${port} (${error.code})`;
     if (isRequired) throw new CommandFailure(`${problem}: choose another --http-port`);
     warn(`warning: ${problem}, so it uses a free port. Choose one with --http-port`);
     return start(ANY_PORT);
   });
   return {
-    url: `${settings.tls === undefined ? 'http' : 'https'}://${HOST}:${gateway.port}`,
+    url: `${settings.tls === undefined ? 'http' : 'https'}://${reachableAddress(plan.listenHost, gateway.port)}`,
     // The stores have stopped, so no request can finish.
     [Symbol.asyncDispose]: () => gateway.close(0),
   };

@@ -13,3 +13,15 @@ test("a store stopped before bootstrap is not mistaken for another cluster's", (
   }
   expect(checkData(planDev({ directory, stores: 2, port: 7401, groups: 1, shards: 4 }))).toBe(true);
 });
+
+test('stores that listen on all addresses advertise loopback', () => {
+  const { stores } = planDev({
+    directory: 'd',
+    stores: 2,
+    host: '0.0.0.0',
+    port: 7401,
+    groups: 1,
+    shards: 4,
+  });
+  expect(stores[1]?.args.join(' ')).toMatch(/--listen 0.0.0.0:7402 .*--advertise 127.0.0.1:7402 --insecure/);
+});

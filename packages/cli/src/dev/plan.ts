@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { addressText, DEFAULT_HOST, isLoopback, isWildcard } from '@flotilla/server/texts';
 import { CommandFailure } from '../failure.ts';
 import type { StoreLaunch } from '../supervisor/store-process.ts';
 
@@ -8,6 +9,8 @@ import type { StoreLaunch } from '../supervisor/store-process.ts';
 export interface DevOptions {
   readonly directory: string;
   readonly stores: number;
+  /** The IPv4 address to listen on. */
+  readonly host?: string;
   readonly port: number;
   readonly groups: number;
   readonly shards: number;
@@ -23,6 +26,7 @@ export interface DevCredentials {
 
 export interface DevPlan {
   readonly stores: readonly StoreLaunch[];
+  readonly listenHost: string;
   readonly endpoints: readonly string[];
   /** The stores of each data group, by gid. */
   readonly groups: Readonly<Record<number, readonly string[]>>;
@@ -30,22 +34,27 @@ export interface DevPlan {
   readonly credentials?: DevCredentials;
 }
 
-const HOST = '127.0.0.1';
 const REPLICAS = 3;
 
 function idOf(at: number): string {
   return `s${at + 1}`;
 }
 
+/** The address of a listener for this machine. Clients that cannot reach it are relayed by their endpoint. */
+export function reachableAddress(host: string, port: number): string {
+  return addressText({ host: isWildcard(host) ? DEFAULT_HOST : host, port });
+}
+
 export function planDev(options: DevOptions): DevPlan {
-  const { directory, stores, port, groups, shards } = options;
+  const { directory, stores, host = DEFAULT_HOST, port, groups, shards } = options;
   if (port + stores - 1 > 65_535) {
     throw new CommandFailure(`--port ${port} is too high for ${stores} stores: the highest port is 65535`);
   }
   const ids = Array.from({ length: stores }, (_, at) => idOf(at));
-  const endpoints = ids.map((_, at) => `${HOST}:${port + at}`);
+  const endpoints = ids.map((_, at) => reachableAddress(host, port + at));
   const bootstrapIds = ids.slice(0, REPLICAS);
   return {
+    listenHost: host,
     endpoints,
     groups: Object.fromEntries(
       Array.from({ length: groups }, (_, at) => [at + 1, replicasOf(ids, at)] as const),
@@ -54,7 +63,10 @@ export function planDev(options: DevOptions): DevPlan {
       const address = endpoints[at] as string;
       const data = join(directory, id);
       const others = endpoints.filter((endpoint) => endpoint !== address);
-      const args = ['store', '--id', id, '--listen', address, '--data', data];
+      const args = ['store', '--id', id, '--listen', `${host}:${port + at}`, '--data', data];
+      if (isWildcard(host)) args.push('--advertise', address);
+      // This has no effect on a store with TLS.
+      if (!isLoopback(host)) args.push('--insecure');
       if (others.length > 0) args.push('--join', others.join(','));
       if (bootstrapIds.includes(id))
         args.push('--bootstrap', bootstrapIds.join(','), '--shards', String(shards));

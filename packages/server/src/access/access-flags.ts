@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import type { StoreConfig } from '../config/settings.ts';
+import { replaceId } from '../launch.ts';
 
 const files = {
   '--tls-ca': 'tlsCa',
@@ -22,10 +23,9 @@ export function accessFlagsOf(
   config: AccessConfig,
   otherId: string,
 ): { files: Record<string, string>; others: string[] } {
-  const ownName = new RegExp(`(?<![A-Za-z0-9])${config.id.replaceAll('.', '\\.')}(?![A-Za-z0-9])`, 'g');
   const paths = Object.entries(files).flatMap(([flag, setting]) => {
     const path = config[setting];
-    return path === undefined ? [] : [[flag, resolve(path).replace(ownName, () => otherId)] as const];
+    return path === undefined ? [] : [[flag, replaceId(resolve(path), config.id, otherId)] as const];
   });
   const others = config.tlsPostQuantum === undefined ? [] : ['--tls-post-quantum', config.tlsPostQuantum];
   if (config.allowPlaintext !== undefined) others.push('--allow-plaintext', config.allowPlaintext);

@@ -3,6 +3,7 @@ import type { Clock, LogSink } from '@flotilla/ports';
 import { openTablesMax, readThreadsMax } from '@flotilla/storage';
 import { defaultWsTuning, type Refusal, type WsTuning } from '@flotilla/transport';
 import type { StatusProblem } from '@flotilla/wire';
+import { DESCRIPTOR_SETTING } from './descriptor-shortage.ts';
 
 /** For Node.js itself, the log, merges, locks, certificates and name lookups. */
 const OWN_DESCRIPTORS = 48;
@@ -64,7 +65,7 @@ export class DescriptorBudget {
         severity: 'warning',
         what: `store ${storeId} is refusing clients for lack of file descriptors`,
         evidence: last.reason,
-        next: 'close unused clients, or restart the store with a higher limit (LimitNOFILE in systemd)',
+        next: `close unused clients, or restart the store with a higher limit (${DESCRIPTOR_SETTING})`,
         command: '',
       },
     ];

@@ -1,8 +1,11 @@
 import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
+import { descriptorSetting } from '../launch.ts';
 
-export const DESCRIPTOR_ADVICE =
-  "The store has no free file descriptor: raise ulimit -n or the system's fs.file-max, and restart it";
+/** Determined at the start, because that needs a descriptor. */
+export const DESCRIPTOR_SETTING: string = descriptorSetting();
+
+export const DESCRIPTOR_ADVICE: string = `The store has no free file descriptor: raise ${DESCRIPTOR_SETTING} or the system's fs.file-max, and restart it`;
 
 export function isDescriptorShortage(error: unknown): boolean {
   const code = (error as NodeJS.ErrnoException | undefined)?.code;

@@ -5,6 +5,7 @@ import { shell } from '@flotilla/base';
 import { EMPTY_CONFIG } from '@flotilla/controller';
 import type { ClusterConfig } from '@flotilla/wire';
 import { expect, test } from 'vitest';
+import type { Launch } from '../../ports.ts';
 import type { StoreReport } from '../status/report.ts';
 import { startCommand } from './context.ts';
 import { findProblems } from './problems.ts';
@@ -13,7 +14,9 @@ import { findProblems } from './problems.ts';
 
 /** Runs a command in a shell whose programs only print their arguments. Returns undefined if the shell refuses. */
 function argumentsOf(command: string, env: Readonly<Record<string, string>> = {}): string[] | undefined {
-  const programs = ['flotilla', 'nc'].map((name) => `${name}() { printf '%s\\0' "$@"; }`);
+  const programs = ['flotilla', 'nc', 'sudo', 'docker', 'kubectl'].map(
+    (name) => `${name}() { printf '%s\\0' "$@"; }`,
+  );
   const { status, stdout } = spawnSync('/bin/sh', ['-c', [...programs, command].join('\n')], {
     env,
     encoding: 'utf8',
@@ -44,6 +47,24 @@ test('the start command does not run until the data directory is supplied', () =
     ...['--data', '/my data', '--join', "a;b'$(c):7402"],
     ...['--tls-key', '/my $keys/eu-1.a.key'],
   ]);
+});
+
+test.each<[Launch, string]>([
+  [
+    { manager: { kind: 'systemd', unit: 'a\\x2d@s1', isUserUnit: false } },
+    'systemctl reset-failed a\\x2d@s1 systemctl restart a\\x2d@s1',
+  ],
+  [{ manager: { kind: 'docker' } }, 'restart box'],
+  [{ manager: { kind: 'kubernetes' } }, 'describe pod db-0'],
+  [{ settingsFile: { path: '/hidden', isComplete: true } }, 'store --id s1 --config /file'],
+  [
+    { settingsFile: { path: '/hidden', isComplete: false } },
+    'store --id s1 --config /file --listen h:7401 --data /data',
+  ],
+])('the start command fits %j', (launch, expected) => {
+  const command = startCommand({ config: configOf({ s1: 'h:7401' }), launchOf: () => launch }, 's1');
+  const env = { CONTAINER_OF_s1: 'box', POD_OF_s1: 'db-0', CONFIG_OF_s1: '/file', DATA_OF_s1: '/data' };
+  expect(argumentsOf(command, env)).toEqual(expected.split(' '));
 });
 
 test('a start command without paths does not run until they are supplied', () => {

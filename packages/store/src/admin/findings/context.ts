@@ -1,11 +1,12 @@
 import { formatList, type StoreId, shell, shellWord } from '@flotilla/base';
 import type { ClusterConfig, GroupStatus, StatusProblem } from '@flotilla/wire';
-import type { AccessFlags } from '../../ports.ts';
+import type { AccessFlags, Launch } from '../../ports.ts';
 import type { StoreReport } from '../status/report.ts';
 import { processesOf } from './processes.ts';
 
 export interface StartOptions {
   readonly accessFlags?: AccessFlags | undefined;
+  readonly launchOf?: ((storeId: StoreId) => Launch) | undefined;
   /** Whether findings may name files. Only admins learn where private keys and tokens are kept. */
   readonly showsPaths?: boolean;
   /** The last known node of a store that did not report. */
@@ -38,13 +39,21 @@ export function formatGroups(gids: readonly number[]): string {
 }
 
 /**
- * Returns the command that restarts a store. Its data directory is not known here, and any other directory
+ * Returns the command that restarts a store in the way that it was started (decision 180).
+ *
+ * Its data directory is not known here, and any other directory
  * would start an empty store, so the command takes it from a variable and fails while that is unset. The same
  * applies to paths that are not shown. Kubernetes restarts pods itself, so for a pod the command shows why
  * it is not starting. For a store of `--processes`, the command starts all stores of its machine.
  */
 export function startCommand(
-  { config: { stores }, accessFlags, showsPaths, nodeOf }: StartOptions & Pick<FindingContext, 'config'>,
+  {
+    config: { stores },
+    accessFlags,
+    launchOf,
+    showsPaths,
+    nodeOf,
+  }: StartOptions & Pick<FindingContext, 'config'>,
   down: StoreId,
 ): string {
   const { first: storeId, count, ids } = processesOf(stores, down);
@@ -53,21 +62,41 @@ export function startCommand(
   const [, pod, namespace] = /^(\w[\w-]*)\.[^.:]+\.(\w[\w-]*)\.svc[.:]/.exec(address) ?? [];
   if (pod !== undefined && namespace !== undefined)
     return shell`kubectl --namespace ${namespace} describe pod ${pod}`;
-  const fromVariable = (flag: string, what: string): string => {
-    const variable = `${flag.slice(2).toUpperCase()}_OF_${storeId}`.replace(/\W/g, '_');
-    return `${flag} "\${${variable}:?set it to ${what}}"`;
-  };
-  const words = [
-    shell`flotilla store --id ${storeId} --listen ${address}`,
-    fromVariable('--data', 'the existing data directory'),
-  ];
+  const { manager, settingsFile } = launchOf?.(storeId) ?? {};
+  if (manager !== undefined) return managerCommand(manager, storeId);
+  const fileFlag = (flag: string, path: string): string =>
+    `${flag} ${showsPaths ? shellWord(path) : variable(flag.slice(2), storeId, 'the path')}`;
+  const words = [shell`flotilla store --id ${storeId}`];
+  if (settingsFile !== undefined) words.push(fileFlag('--config', settingsFile.path));
+  if (settingsFile?.isComplete) return words.join(' ');
+  words.push(shell`--listen ${address}`, '--data', variable('data', storeId, 'the existing data directory'));
   if (count > 1) words.push(`--processes ${count}`);
   const node = nodeOf?.(down);
   if (node) words.push(shell`--node ${node}`);
   const others = stores.filter((store) => !ids.includes(store.storeId)).slice(0, 3);
   if (others.length > 0) words.push(shell`--join ${others.map((store) => store.address).join(',')}`);
   const access = accessFlags?.(storeId) ?? { files: {}, others: [] };
-  for (const [flag, path] of Object.entries(access.files))
-    words.push(showsPaths ? `${flag} ${shellWord(path)}` : fromVariable(flag, 'the path'));
+  for (const [flag, path] of Object.entries(access.files)) words.push(fileFlag(flag, path));
   return [...words, ...access.others.map(shellWord)].join(' ');
+}
+
+function managerCommand(manager: NonNullable<Launch['manager']>, storeId: StoreId): string {
+  if (manager.kind === 'systemd') {
+    const systemctl = manager.isUserUnit ? 'systemctl --user' : 'sudo systemctl';
+    // systemd refuses to start a unit that has reached its start limit.
+    return ['reset-failed', 'restart']
+      .map((verb) => [systemctl, verb, shellWord(manager.unit)].join(' '))
+      .join('; ');
+  }
+  const words =
+    manager.kind === 'kubernetes'
+      ? ['kubectl describe pod', variable('pod', storeId, 'the name of the pod')]
+      : [manager.kind, 'restart', variable('container', storeId, 'the name of the container')];
+  return words.join(' ');
+}
+
+/** A shell variable that fails the command while it is unset. */
+function variable(name: string, storeId: StoreId, what: string): string {
+  const identifier = `${name.toUpperCase()}_OF_${storeId}`.replace(/\W/g, '_');
+  return `"\${${identifier}:?set it to ${what}}"`;
 }

@@ -65,7 +65,10 @@ function unresponsive(
   const { how, next, details } = diagnoseSilence(seen);
   if (details !== '') facts.push(details);
   const { first, count } = processesOf(config.stores, storeId);
-  const supervised = `. It runs under --processes: restart the service of ${first}, or stop its other stores before this command`;
+  const isManaged = context.launchOf?.(first).manager !== undefined;
+  const supervised = isManaged
+    ? '. It runs under --processes, so the other stores of its machine restart too'
+    : `. It runs under --processes: restart the service of ${first}, or stop its other stores before this command`;
   addProblem({
     severity: 'warning',
     what: `store ${storeId} (${address}) ${how}`,

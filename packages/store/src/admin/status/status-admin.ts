@@ -87,6 +87,7 @@ export class StatusAdmin {
       config: config(),
       reports,
       accessFlags: options.accessFlags,
+      launchOf: options.launchOf,
       isDev: options.isDev,
       proven,
       nodeOf: (id) => nodes.nodeOf(id),
