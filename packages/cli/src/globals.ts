@@ -1,7 +1,7 @@
 import { type PostQuantum, parseAddresses, parseDuration, parsePostQuantum } from '@flotilla/server/texts';
 import { Command } from 'commander';
 import { CommandFailure } from './failure.ts';
-import { secretPathOf } from './stdin.ts';
+import { secretPathOf } from './secret-path.ts';
 
 /** Options that every command takes, before or after its name. */
 

@@ -2,8 +2,8 @@ import { constants, createReadStream, openSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { withPath } from '@flotilla/base';
-import { STANDARD_INPUT_PATH, wasSecretOnStandardInput } from '@flotilla/server/internal/secret-input';
-import { parseSecretPath, resolvePath } from '@flotilla/server/texts';
+import { wasSecretOnStandardInput } from '@flotilla/server/internal/secret-input';
+import { resolvePath } from '@flotilla/server/texts';
 import type { Io } from './command-spec.ts';
 import { CommandFailure } from './failure.ts';
 
@@ -13,11 +13,6 @@ export const STANDARD_INPUT = '-';
 
 /** Reading stops once the input exceeds the value size limit. */
 const VALUE_BYTES_MAX = 1_048_576;
-
-/** Returns the path of a token, key or certificate. */
-export function secretPathOf(file: string): string {
-  return file === STANDARD_INPUT ? STANDARD_INPUT_PATH : parseSecretPath(file);
-}
 
 export function inputName(file: string): string {
   return file === STANDARD_INPUT ? 'standard input' : file;

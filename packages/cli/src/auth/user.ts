@@ -5,7 +5,7 @@ import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { numberOf } from '../commands/arguments.ts';
 import { printChange } from '../commands/change.ts';
 import { CommandFailure, failureOf } from '../failure.ts';
-import { secretPathOf } from '../stdin.ts';
+import { secretPathOf } from '../secret-path.ts';
 import { tableLines } from '../text/table.ts';
 import { type Action, actions, checkAction, repeated, repeatedList } from './arguments.ts';
 import { generateToken, readTokens, withNewToken } from './token-files.ts';

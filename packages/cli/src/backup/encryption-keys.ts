@@ -4,7 +4,7 @@ import { fileProblemOf, withPath } from '@flotilla/base';
 import { readSecretBytes, STANDARD_INPUT_PATH } from '@flotilla/server/internal/secret-input';
 import { CommandFailure } from '../failure.ts';
 import { parseOption } from '../globals.ts';
-import { secretPathOf } from '../stdin.ts';
+import { secretPathOf } from '../secret-path.ts';
 import { decodeInput } from '../transfer/decode.ts';
 
 const FLAG = '--encryption-key';

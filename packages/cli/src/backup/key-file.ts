@@ -1,6 +1,6 @@
 import { readSecretBytes } from '@flotilla/server/internal/secret-input';
 import { parseOption } from '../globals.ts';
-import { secretPathOf } from '../stdin.ts';
+import { secretPathOf } from '../secret-path.ts';
 
 /** Returns the contents of the file that `--sign-key` or `--verify-key` names, if the flag is present. */
 export function readKeyFile(flag: string, path: unknown): Uint8Array | undefined {

@@ -5,8 +5,8 @@ import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import type { GatewaySecrets } from '../gateway/secrets.ts';
 import { type Access, parseOption } from '../globals.ts';
+import { secretPathOf } from '../secret-path.ts';
 import { untilSignal } from '../signals/until-signal.ts';
-import { secretPathOf } from '../stdin.ts';
 import { flagOf, integerOption } from './arguments.ts';
 
 const REDIS_ADDRESS = '127.0.0.1:6379';
