@@ -5,6 +5,7 @@ import { Cluster } from '../../support/process/cluster.ts';
 import { waitForExit } from '../../support/process/processes.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll, Running } from '../../support/process/running.ts';
+import { until } from '../../support/process/waits.ts';
 
 // The commands for transactions, locks, elections, expiry and ranges, against one shared cluster.
 
@@ -135,6 +136,59 @@ test.each(['SIGINT', 'SIGQUIT'] as const)(
     expect((await holder.exit).code).toBe(143);
   },
 );
+
+/** Resolves after the next renewal of a lock. */
+async function renewal(name: string): Promise<void> {
+  const version = async () => (await cluster.json(['get', `flotilla/lock/${name}`]))[0]?.version;
+  const before = await version();
+  await until('a renewal', async () => (await version()) !== before);
+}
+
+test('lock renews the lock for as long as its command needs to stop', async () => {
+  const script = 'trap "echo cleaning" TERM; trap "exit 5" USR1; echo "pid $$"; while :; do sleep 0.1; done';
+  const holder = start('lock', 'slow', '--ttl', '6s', '--', 'sh', '-c', script);
+  const pid = Number((await holder.line(/^pid/)).slice(4));
+  holder.signal('SIGTERM');
+  await holder.line(/^waiting for the command to stop/);
+  // Longer than the first deadline of the watchdog.
+  for (let round = 0; round < 3; round++) await renewal('slow');
+  process.kill(pid, 'SIGUSR1');
+  expect((await holder.exit).code).toBe(5);
+});
+
+test('lock is held until the children of its command have ended, and fails if it interrupts them', async () => {
+  const holder = start('lock', 'children', '--', 'sh', '-c', 'sleep 600 &');
+  await holder.line(/^the command has exited/);
+  expect((await start('lock', 'children', '--try', '--', 'true').exit).code).toBe(1);
+  expect((await holder.stop()).code).toBe(143);
+});
+
+test.each([
+  ['SIGKILL', { signal: 'SIGKILL' }],
+  ['SIGSTOP', { code: 3 }],
+] as const)('the command and its children end when lock gets %s', async (signal, exit) => {
+  const holder = start(
+    'lock',
+    signal,
+    '--ttl',
+    '6s',
+    '--',
+    'sh',
+    '-c',
+    'trap "" TERM; sleep 600 & echo "pid $!"; wait',
+  );
+  const pid = Number((await holder.line(/^pid/)).slice(4));
+  await renewal(signal);
+  holder.signal(signal);
+  await waitForExit(pid).finally(() => holder.signal('SIGCONT'));
+  expect(await holder.exit).toMatchObject(exit);
+});
+
+test('lock reports a command that does not exist', async () => {
+  const holder = start('lock', 'absent', '--', './absent');
+  expect((await holder.exit).code).toBe(1);
+  expect(holder.err.join()).toContain('./absent');
+});
 
 test('a candidate takes over when the leader resigns', async () => {
   expect(await cluster.run(['elect', 'boss'])).toMatchObject({ code: 1, out: 'no leader' });

@@ -1,12 +1,13 @@
 import { once } from 'node:events';
 import type { Leader, Lease, LeaseOptions } from '@flotilla/client';
+import type { HeldLease } from '@flotilla/client/internal/leases';
 import { parseDuration } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { parseOption } from '../globals.ts';
-import { runGuarded } from '../guarded-command.ts';
-import { untilSignal } from '../signals/until-signal.ts';
+import { runGuarded } from '../lock/guarded-command.ts';
+import { interrupted, untilSignal } from '../signals/until-signal.ts';
 import { bytesOfArgument, jsonField, printable } from '../text/bytes.ts';
 
 /** The `lock` and `elect` commands. */
@@ -58,6 +59,7 @@ const lock: CommandSpec = {
     command.option('--try', 'exit with 1 at once if the lock is held or has waiters');
   },
   async run(context, [text = '', ...command], options) {
+    const { output } = context;
     const name = bytesOfArgument(text, 'the name', false);
     const database = await context.database();
     await untilSignal(async (signal) => {
@@ -72,11 +74,13 @@ const lock: CommandSpec = {
           ExitCode.refused,
           'FLOTILLA_CONFLICT',
         );
+      if (signal.aborted) throw interrupted('the command was not run');
       const code = await runGuarded(command, {
         env: { ...context.io.environment, FLOTILLA_LOCK_TOKEN: String(lease.token) },
         stdin: context.inShell === true ? 'ignore' : 'inherit',
-        stop: AbortSignal.any([signal, lease.signal]),
+        lease: lease as HeldLease,
         graceMs: KILL_AFTER * terms.ttl,
+        note: (message) => output.note(output.json ? JSON.stringify({ event: 'warning', message }) : message),
       });
       if (lease.signal.aborted) throw lost(lease, 'the command was stopped', 'unknown');
       if (code !== 0) throw new QuietExit(code as ExitCode);

@@ -95,6 +95,11 @@ export class HeldLease implements Lease {
     return this.#ended.signal;
   }
 
+  /** The time until the lease ends unless it is renewed. */
+  get remainingMs(): number {
+    return this.#validUntilMs - this.#now();
+  }
+
   release(): Promise<void> {
     this.#end('it was released');
     this.#released ??= tracked(this.#scope.core, this.#delete()).catch((error) => {
