@@ -1,3 +1,4 @@
+import { writeSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
 import { fileProblemOf } from '@flotilla/base';
 import { DiskReadError, type LogSink } from '@flotilla/ports';
@@ -32,6 +33,8 @@ export interface ProcessHooks {
   readonly pages: StaticPages;
   /** `flotilla dev` started the store. */
   readonly isDev?: boolean;
+  /** The descriptor of the log. Default: standard error. */
+  readonly logFd?: number | undefined;
   /** Returns the settings that a start would have now. */
   readonly readSettings?: (() => Promise<StoreConfig>) | undefined;
 }
@@ -40,7 +43,12 @@ export interface ProcessHooks {
 export async function runStoreProcess(config: StoreConfig, hooks: ProcessHooks): Promise<number> {
   // Otherwise V8 runs a full collection after every 64 MiB of buffers, even if most were freed (decision 42).
   setTimeout(() => setFlagsFromString('--external-memory-accounted-in-global-limit'), FLAG_DELAY_MS).unref();
-  const log = new PinoSink({ level: config.logLevel, storeId: config.id });
+  const { logFd } = hooks;
+  const log = new PinoSink({
+    level: config.logLevel,
+    storeId: config.id,
+    ...(logFd !== undefined && { write: (bytes: Uint8Array) => writeSync(logFd, bytes) }),
+  });
   process.on('exit', () => log.flush());
   guardProcess(log);
   const asked = shutdownSignal(log);

@@ -1,10 +1,21 @@
-import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import {
+  closeSync,
+  constants,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@flotilla/client';
 import { afterAll, expect, test } from 'vitest';
 import { freePorts, occupy, removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
-import { endAll, flotilla, Running } from '../../support/process/running.ts';
+import { commandLine, endAll, flotilla, Running } from '../../support/process/running.ts';
 import { crashStore, readyPid } from '../../support/process/supervised.ts';
+import { until } from '../../support/process/waits.ts';
 
 afterAll(async () => {
   await endAll();
@@ -62,9 +73,17 @@ test('a single store becomes the first of two, and runs alone again only when th
   await db.admin.scale({ without: ['s1.2'] });
   await running.line(/"store":"s1\.2".*(?:group-dismantled|replica-replaced)/);
   expect((await running.stop()).code).toBe(0);
-  await start().event('ready');
+  running = start();
+  await running.event('ready');
   expect((await db.get('key'))?.text()).toBe('value');
   expect(readdirSync(join(cwd, 'data/processes/2'))).toContain('identity.json');
+
+  await until(
+    's1.2 to be forgotten',
+    async () => (await flotilla(['forget', 's1.2', '--endpoints', `127.0.0.1:${port}`])).code === 0,
+  );
+  await running.stop();
+  expect((await flotilla(['recover', 'data', '--plan'], { cwd })).out).toMatch(/once you start s1$/);
 });
 
 test('the second store serves while the first is damaged, and keeps its data when that is rebuilt', async () => {
@@ -115,4 +134,59 @@ test('a missing certificate is reported with the command that adds it', async ()
     /^wrote certs\/s1\.2\.crt and certs\/s1\.2\.key for \S+\/store\/s1\.2,.*$/,
   );
   expect((await run('cert renew s1')).err).toContain('s1.2 must be renewed too');
+});
+
+test('auto starts the stores that it can on a machine that has gained cores', async () => {
+  const { cwd, port, args } = await machine();
+  const cores =
+    "require('node:os').availableParallelism = () => 4; require('node:module').syncBuiltinESMExports();";
+  writeFileSync(join(cwd, 'cores.cjs'), cores);
+  const options = { cwd, env: { NODE_OPTIONS: '--require ./cores.cjs' } };
+  const tls = ['--tls-ca=certs/ca.crt', '--tls-cert=certs/s1.crt', '--tls-key=certs/s1.key'];
+  const auto = [...args, ...tls, '--processes=auto', '--memory=2GiB'];
+  await flotilla(['cert', 'ca'], { cwd });
+  await flotilla(['cert', 'store', 's1'], { cwd });
+  let running = new Running(auto, options);
+  await running.line(/running only 1 of 2 stores.*cert store s1 --processes 2/);
+  await running.event('ready');
+  await running.stop();
+
+  // A store that has run before is never left out.
+  mkdirSync(join(cwd, 'data/processes/2'), { recursive: true });
+  expect(await flotilla(auto, options)).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('store s1.2 needs'),
+  });
+
+  await flotilla(['cert', 'store', 's1', '--processes=2'], { cwd });
+  await using _ = (await occupy(port + 1)).on('connection', (socket) => socket.destroy());
+  running = new Running(auto, options);
+  expect(await running.event('store-ended')).toMatchObject({ id: 's1.2', restart: false });
+  await readyPid(running, 's1');
+  expect((await running.stop()).code).toBe(0);
+});
+
+test('the stores start and stop while nobody reads their log', async () => {
+  const { cwd, port, args } = await machine();
+  execFileSync('mkfifo', ['log'], { cwd });
+  const pipe = openSync(join(cwd, 'log'), constants.O_RDWR | constants.O_NONBLOCK);
+  expect(() => {
+    for (;;) writeSync(pipe, Buffer.alloc(4096));
+  }).toThrow('EAGAIN');
+  const running = new Running(['-c', `exec ${commandLine([...args, '--processes=2'])} >log 2>&1`], {
+    cwd,
+    file: 'sh',
+  });
+  for (const each of [port, port + 1])
+    await until(
+      'a ready store',
+      () =>
+        fetch(`http://127.0.0.1:${each}/readyz`).then(
+          ({ ok }) => ok,
+          () => false,
+        ),
+      60_000,
+    );
+  expect((await running.stop()).code).toBe(0);
+  closeSync(pipe);
 });

@@ -42,9 +42,10 @@ async function readConfig(
 }
 
 /** Returns the number of stores to run. Throws if that would omit one that holds replicas. */
-async function checkedCount(config: StoreConfig): Promise<number> {
+async function checkedCount(config: StoreConfig, warn: (message: string) => void): Promise<number> {
   const { processCount } = await import('@flotilla/server/config');
-  const count = processCount(config);
+  const { certifiedCount } = await import('../supervisor/launches.ts');
+  const count = certifiedCount(config, processCount(config), warn);
   // A supervisor does not otherwise load the server.
   if (processDirectories(config.data).some(({ number }) => number > count))
     await (await import('@flotilla/server')).checkOmittedStores(config, count);
@@ -87,19 +88,25 @@ export const storeCommand: CommandSpec = {
         'run one supervised store, and stop when standard input closes',
       ).hideHelp(),
     );
+    command.addOption(
+      new Option('--log-fd <n>', 'log to this inherited descriptor').argParser(Number).hideHelp(),
+    );
     command.addOption(new Option('--dev', 'the store belongs to flotilla dev').hideHelp());
   },
   async run({ io, output }, _args, options) {
     const path = (options.config as string | undefined) ?? variable(io.environment, 'FLOTILLA_CONFIG');
     const config = await readConfig(options, io.environment, path);
+    const warn = (message: string): void =>
+      output.note(output.json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`);
     // Not an error: an existing store must still start.
     for (const name of ['zone', 'node'] as const) {
       if (!VARIABLE.test(config[name] ?? '')) continue;
-      const message = `the ${name} "${config[name]}" is used as written, because variables are not expanded: set FLOTILLA_${name.toUpperCase()} instead`;
-      output.note(output.json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`);
+      warn(
+        `the ${name} "${config[name]}" is used as written, because variables are not expanded: set FLOTILLA_${name.toUpperCase()} instead`,
+      );
     }
     const isSupervised = options.exitWithParent === true;
-    const count = isSupervised ? 1 : await checkedCount(config);
+    const count = isSupervised ? 1 : await checkedCount(config, warn);
     if (count > 1) {
       const { launchesOf } = await import('../supervisor/launches.ts');
       return new Machine(launchesOf(config, count, options, path), config.drainTimeout, output).run();
@@ -116,6 +123,7 @@ export const storeCommand: CommandSpec = {
       },
       pages: consolePages(),
       parent: isSupervised ? io.stdin : undefined,
+      logFd: options.logFd as number | undefined,
       isDev: options.dev === true,
       // A pipe can be read only once.
       readSettings:

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Db } from '@flotilla/client';
-import { onShutdownSignal } from '@flotilla/server/signals';
+import { onStop } from '@flotilla/server/internal/signal-policy';
 import { ownInvocation, shellLine } from '../child-command.ts';
 import { CommandFailure, ExitCode } from '../failure.ts';
 import type { Output } from '../output.ts';
@@ -73,9 +73,9 @@ export class DevCluster {
   /** Resolves after shutdown. Rejects if a store fails to start or restart. */
   async run(): Promise<void> {
     const supervisor = this.#supervisor;
-    const unlisten = onShutdownSignal(['SIGINT', 'SIGTERM', 'SIGHUP'], {
-      asked: () => supervisor.stop(),
-      askedAgain: () => supervisor.signal('SIGKILL'),
+    const unlisten = onStop({
+      stop: () => supervisor.stop(),
+      force: () => supervisor.signal('SIGKILL'),
     });
     // Signal handlers do not keep the event loop alive, and all stores may be down until restarted manually.
     const keepalive = setInterval(() => {}, KEEPALIVE_MS);

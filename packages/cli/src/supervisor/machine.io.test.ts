@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { EventEmitter } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Output } from '../output.ts';
@@ -22,8 +22,9 @@ function start() {
     return child as unknown as ChildProcess;
   });
   const stores = ['a', 'b'].map((id) => ({ id, address: '', data: '', args: [id] }));
-  const output = new Output({ json: true, stdout: new PassThrough().resume(), stderr: new PassThrough() });
-  return { ...children, running: new Machine(stores, 8_000, output).run() };
+  const stdout = new PassThrough().resume();
+  const output = new Output({ json: true, stdout, stderr: new PassThrough() });
+  return { ...children, stdout, running: new Machine(stores, 8_000, output).run() };
 }
 
 function exitRepeatedly(children: readonly FakeChild[], code: number, pauseMs: number): void {
@@ -51,6 +52,15 @@ test('a store that fails before it is ready stays down alone', async () => {
   a[0]?.emit('exit', 70);
   vi.advanceTimersByTime(60_000);
   expect([a.length, b[0]?.kill.mock.calls]).toEqual([1, []]);
+  b[0]?.emit('exit', 70);
+  await expect(running).rejects.toMatchObject({ exitCode: 70 });
+});
+
+test('the cause of a failed spawn is reported, and the other store keeps running', async () => {
+  const { a, b, stdout, running } = start();
+  a[0]?.emit('error', new Error('spawn node EAGAIN'));
+  expect(JSON.parse((await once(stdout, 'data'))[0])).toMatchObject({ id: 'a', error: 'spawn node EAGAIN' });
+  expect(b[0]?.kill).not.toHaveBeenCalled();
   b[0]?.emit('exit', 70);
   await expect(running).rejects.toMatchObject({ exitCode: 70 });
 });

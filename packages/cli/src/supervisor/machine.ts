@@ -83,8 +83,8 @@ export class Machine {
         void supervisor.report({ event: 'stopped', id, address, pid: store.pid }, `store ${id} stopped`);
       else supervisor.stop(failure(`${ended} during the shutdown. It recovers at its next start`));
     } else if (!isClean && exit.signal === undefined && !this.#started.has(id)) {
-      const early = `${ended} before it was ready`;
-      if (exit.code === ExitCode.refused) {
+      const early = exit.error !== undefined ? ended : `${ended} before it was ready`;
+      if (exit.code === ExitCode.refused && store.launch.isOptional !== true) {
         const message = `${early}, so all stores were stopped. Correct the error that it logged above`;
         supervisor.stop(failure(message, ExitCode.refused));
       } else this.#abandon(id, exit, early);

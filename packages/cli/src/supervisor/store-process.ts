@@ -3,6 +3,7 @@ import { closeSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs'
 import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import { ownInvocation } from '../child-command.ts';
+import { ExitCode } from '../failure.ts';
 import type { Environment } from '../globals.ts';
 
 /** A store as a child process. It prints lifecycle events as JSON lines. */
@@ -17,6 +18,8 @@ export interface StoreLaunch {
   readonly environment?: Environment;
   /** Default: the standard error of this process. */
   readonly logFile?: string;
+  /** `--processes auto` added this store, so its configuration error must not stop the others. */
+  readonly isOptional?: boolean;
 }
 
 export type StoreEvent = Readonly<Record<string, unknown>>;
@@ -24,10 +27,14 @@ export type StoreEvent = Readonly<Record<string, unknown>>;
 export interface StoreExit {
   readonly code: number | undefined;
   readonly signal: string | undefined;
+  /** Why the process could not be started. */
+  readonly error?: string;
 }
 
 export interface StoreProcessHooks {
   readonly onEvent: (event: StoreEvent) => void;
+  /** Receives what a store without a log file prints beside its log, such as an error in its settings. */
+  readonly onErrorOutput: (text: string) => void;
   readonly onExit: (exit: StoreExit) => void;
 }
 
@@ -63,14 +70,18 @@ export class StoreProcess {
     // With `--exit-with-parent`, the store exits when its stdin closes. The kernel closes that pipe even if
     // the supervisor is killed, so no store is orphaned.
     const { file, args } = ownInvocation([...launch.args, '--json', '--exit-with-parent']);
-    this.#child = spawn(file, args, {
-      stdio: ['pipe', 'pipe', log?.fd ?? 'inherit'],
+    // The log uses descriptor 3. A pipe that is shared as descriptor 2 becomes blocking for all its writers
+    // whenever one of them starts or exits.
+    this.#child = spawn(file, log === undefined ? [...args, '--log-fd=3'] : args, {
+      stdio: log === undefined ? ['pipe', 'pipe', 'pipe', process.stderr.fd] : ['pipe', 'pipe', log.fd],
       env: { ...process.env, ...launch.environment },
     });
     if (log !== undefined) closeSync(log.fd);
     this.#child.stdin?.on('error', () => {});
-    const { stdout } = this.#child;
-    if (stdout !== null) {
+    // The streams are missing if no descriptors were left.
+    const { stdout, stderr } = this.#child;
+    stderr?.setEncoding('utf8').on('data', hooks.onErrorOutput);
+    if (stdout) {
       createInterface({ input: stdout }).on('line', (line) => {
         const event = parseEvent(line);
         if (event !== undefined) hooks.onEvent(event);
@@ -81,7 +92,9 @@ export class StoreProcess {
       this.#exited = true;
       hooks.onExit(exit);
     };
-    this.#child.on('error', () => ended({ code: 1, signal: undefined }));
+    this.#child.on('error', ({ message }) =>
+      ended({ code: ExitCode.broken, signal: undefined, error: message }),
+    );
     this.#child.on('exit', (code, signal) => ended({ code: code ?? undefined, signal: signal ?? undefined }));
   }
 
@@ -130,6 +143,7 @@ function parseEvent(line: string): StoreEvent | undefined {
   }
 }
 
-export function exitText({ code, signal }: StoreExit): string {
+export function exitText({ code, signal, error }: StoreExit): string {
+  if (error !== undefined) return `could not be started (${error})`;
   return signal === undefined ? `ended with exit code ${code}` : `was ended by ${signal}`;
 }

@@ -83,6 +83,7 @@ export class Supervisor {
   #start(launch: StoreLaunch): StoreProcess {
     const store: StoreProcess = new StoreProcess(launch, {
       onEvent: (event) => this.#options.onEvent(store, event),
+      onErrorOutput: (text) => this.#options.output.draw(text),
       onExit: (exit) => {
         this.#options.onExit(store, exit);
         this.#checkStopped();
