@@ -10,5 +10,6 @@ COPY --from=build /image /
 USER 65532:65532
 EXPOSE 7401
 ENTRYPOINT ["/usr/local/bin/node", "/app/dist/main.js"]
-# For container engines without their own probes. Does not support TLS; Kubernetes ignores it.
-HEALTHCHECK --start-period=60s CMD ["/usr/local/bin/node", "--eval", "fetch('http://127.0.0.1:7401/livez').then(({ ok }) => process.exit(ok ? 0 : 1))"]
+# For container engines without their own probes. Kubernetes ignores it. It checks a store without TLS, or else a
+# gateway's port for Redis or HTTP. Replace it if you use other ports.
+HEALTHCHECK --start-period=60s CMD ["/usr/local/bin/node", "--eval", "fetch('http://127.0.0.1:7401/livez').then(({ ok }) => ok, () => Promise.any([6379, 7400].map((port) => events.once(net.connect(port, '127.0.0.1'), 'connect')))).then((ok) => process.exit(ok ? 0 : 1))"]

@@ -52,6 +52,7 @@ function* podProblems({ spec }: PodTemplate): Generator<string> {
   if (!has(spec.securityContext, { runAsNonRoot: true, seccompProfile: { type: 'RuntimeDefault' } })) {
     yield 'its pods may run as root, or make any system call';
   }
+  if (spec.restartPolicy === 'OnFailure') yield 'its log is deleted when it fails';
   if (spec.automountServiceAccountToken !== false) yield 'its pods get a token for the API of Kubernetes';
   if (spec.enableServiceLinks !== false) yield 'services put variables of their own among the settings';
   for (const shared of ['hostNetwork', 'hostPID', 'hostIPC']) {

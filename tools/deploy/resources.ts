@@ -81,6 +81,7 @@ export interface PodTemplate {
 }
 
 export interface PodSpec {
+  readonly restartPolicy?: string;
   readonly terminationGracePeriodSeconds?: number;
   readonly automountServiceAccountToken?: boolean;
   readonly enableServiceLinks?: boolean;

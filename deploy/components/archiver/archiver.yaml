@@ -7,6 +7,8 @@ metadata:
     app.kubernetes.io/component: archiver
 spec:
   replicas: 1
+  # The archiver exits at its start if it cannot use the cluster or the destination. A rollout must not succeed then.
+  minReadySeconds: 30
   strategy:
     type: Recreate
   selector:

@@ -21,7 +21,8 @@ spec:
         metadata:
           labels: *labels
         spec:
-          restartPolicy: OnFailure
+          # With OnFailure, Kubernetes would delete the pod of a failed job, and so its log.
+          restartPolicy: Never
           automountServiceAccountToken: false
           enableServiceLinks: false
           securityContext:

@@ -18,12 +18,19 @@ spec:
       backoffLimit: 6
       # A job that never ends would block all later ones.
       activeDeadlineSeconds: 82800
+      podFailurePolicy:
+        rules:
+          - action: Ignore
+            onPodConditions: [{ type: DisruptionTarget, status: "True" }]
+          # Each retry of a failed prune would take another backup.
+          - action: FailJob
+            onExitCodes: { containerName: prune, operator: NotIn, values: [0] }
       template:
         metadata:
           labels: *labels
         spec:
-          # With Never, each retry of a failed prune would take another backup.
-          restartPolicy: OnFailure
+          # With OnFailure, Kubernetes would delete the pod of a failed job, and so its log.
+          restartPolicy: Never
           automountServiceAccountToken: false
           enableServiceLinks: false
           securityContext:

@@ -58,9 +58,15 @@ test('a store runs from the image as an unprivileged user, passes its health che
   chmodSync(directory, 0o755);
   if (uid.uid !== undefined) chownSync(data, uid.uid, uid.uid);
   const address = `127.0.0.1:${await freePorts(1)}`;
-  /** Maps image paths to the local directory and replaces the default port. */
+  const gatewayPort = await freePorts(1);
+  /** Maps image paths to the local directory and replaces the default ports. */
   const localize = (words: readonly string[]): readonly string[] =>
-    words.map((word) => word.replace(/^(?=\/)/, image).replace('127.0.0.1:7401', address));
+    words.map((word) =>
+      word
+        .replace(/^(?=\/)/, image)
+        .replace('127.0.0.1:7401', address)
+        .replace(/\[6379, 7400\]/, `[${gatewayPort}]`),
+    );
   const start = (command: readonly string[], args: readonly string[]): Running => {
     const [file = '', ...words] = localize(command);
     return new Running([...words, ...args], { file, cwd: '/', ...uid });
@@ -75,12 +81,14 @@ test('a store runs from the image as an unprivileged user, passes its health che
   expect((await fetch(`http://${address}/console`)).status).toBe(200);
   const gateway = start(entrypoint, [
     'gateway',
-    `--listen=127.0.0.1:${await freePorts(1)}`,
+    `--listen=127.0.0.1:${gatewayPort}`,
     `--endpoints=${address}`,
   ]);
   await gateway.line(/^gateway is ready/);
-  expect(await gateway.stop()).toEqual({ code: 0, signal: undefined });
   expect(await store.stop()).toEqual({ code: 0, signal: undefined });
+  // As in a gateway's container, nothing listens on the store's port now.
+  expect(await health()).toMatchObject({ code: 0 });
+  expect(await gateway.stop()).toEqual({ code: 0, signal: undefined });
 });
 
 test.skipIf(!hasS3Server)('the image includes the S3 client', async () => {
