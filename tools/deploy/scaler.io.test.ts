@@ -53,7 +53,7 @@ async function scaledTo(count: number) {
   const rounds = async (times: number): Promise<void> => {
     for (let round = 0; round < times; round++) await scaler.reconcile();
   };
-  return { api, config, stores, group, runs, admin, connect, log, rounds };
+  return { api, config, stores, group, runs, admin, connect, log, rounds, scaler };
 }
 
 test('pods are protected and added without a cluster, but never removed', async () => {
@@ -68,6 +68,17 @@ test('pods are protected and added without a cluster, but never removed', async 
     replicas: 6,
     state: { minReplicas: '6', status: 'waiting: no store responds' },
   });
+});
+
+test('the scaler is ready only after it has seen the cluster, and not while it is denied', async () => {
+  const { admin, rounds, scaler } = await scaledTo(3);
+  const states = [scaler.isReady];
+  for (const isDenied of [false, true, false]) {
+    if (isDenied) admin.config.mockRejectedValueOnce(new CommandFailure('permission denied'));
+    await rounds(1);
+    states.push(scaler.isReady);
+  }
+  expect(states).toEqual([false, true, false, true]);
 });
 
 test('a recovered cluster is not reported as scaled until its groups have three replicas', async () => {

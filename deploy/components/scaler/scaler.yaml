@@ -47,6 +47,17 @@ spec:
           env:
             - name: FLOTILLA_ENDPOINTS
               value: flotilla:7401
+            # Not an argument, which an older image would reject.
+            - name: FLOTILLA_SCALER_MONITOR
+              value: "[::]:7402"
+          ports:
+            - name: monitor
+              containerPort: 7402
+          # Ready once the cluster has its wanted size, and until a step fails.
+          readinessProbe:
+            httpGet: { path: /readyz, port: monitor }
+            periodSeconds: 2
+            timeoutSeconds: 2
           resources:
             requests:
               cpu: 50m

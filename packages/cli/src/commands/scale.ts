@@ -1,12 +1,21 @@
 import { formatBytes, formatList } from '@flotilla/base';
 import type { ScalePlan, ScaleTarget } from '@flotilla/client';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
+import { addFlags, type Flags, rejectFlags } from '../flags.ts';
 import { outcomeText, planLines, replicationLines, stepText } from '../scale/text.ts';
 import { interrupted, untilSignal } from '../signals/until-signal.ts';
 import { WaitProgress } from '../text/wait-progress.ts';
 import { integerOption, storesOrNodesOf } from './arguments.ts';
 
 const GROUPS_MAX = 65_536;
+
+const scalerFlags: Flags = {
+  monitor: ['--monitor <address>', 'host and port for /readyz (FLOTILLA_SCALER_MONITOR)'],
+  appTokenFile: [
+    '--app-token-file <file>',
+    'in a new cluster, enable access control and add the user app with this token',
+  ],
+};
 
 function targetOf(options: Options): ScaleTarget {
   const lists = (options.without ?? []) as readonly string[];
@@ -84,12 +93,14 @@ export const scaleCommand: CommandSpec = {
         'directory with the files token, ca.crt and namespace',
         '/var/run/secrets/kubernetes.io/serviceaccount',
       );
+    addFlags(command, scalerFlags, '--statefulset');
   },
   async run(context, _args, options) {
     if (options.statefulset !== undefined) {
       const { serveScaler } = await import('../scale/kubernetes/serve.ts');
       return serveScaler(context, options);
     }
+    rejectFlags(options, scalerFlags, 'needs --statefulset');
     const { output } = context;
     const target = targetOf(options);
     const isDryRun = options.plan === true;

@@ -7,7 +7,7 @@ import type { StatefulSet, StateMap } from './objects.ts';
 
 const ANNOTATION = 'flotilla/stores';
 /** The first three pods are the seeds of all others. */
-const STORES_MIN = 3;
+export const STORES_MIN = 3;
 export const STORES_MAX = 1_024;
 
 export const TARGET_ADVICE: string = `set the StatefulSet's annotation ${ANNOTATION} to a number from ${STORES_MIN} to ${STORES_MAX}`;

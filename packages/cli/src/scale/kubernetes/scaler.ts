@@ -30,6 +30,7 @@ export class Scaler {
   #beforeRecovery: ClusterConfig | undefined;
   #run: ScaleRun | undefined;
   #status = 'starting';
+  #isReady = false;
   /** By the wall clock, because the monotonic clock stops while a machine is suspended. */
   #targetReadAtMs = 0;
 
@@ -39,6 +40,11 @@ export class Scaler {
     this.#log = log;
   }
 
+  /** Whether this process has seen the cluster at its wanted size, and no step has failed since. */
+  get isReady(): boolean {
+    return this.#isReady;
+  }
+
   /** Takes the next step. After a failure, the next call starts again with the current credentials. */
   async reconcile(): Promise<void> {
     let status: string;
@@ -46,6 +52,7 @@ export class Scaler {
       status = (await this.#step()) ?? this.#status;
     } catch (error) {
       status = `waiting: ${failureOf(error).report.message}`;
+      this.#isReady = false;
       await this.disconnect();
     }
     if (status !== this.#status) this.#log(status);
@@ -143,6 +150,7 @@ export class Scaler {
     }
     await this.#objects.record(state, { stores: String(set.spec.replicas) });
     await this.#stopRun();
+    this.#isReady = true;
     return `scaled to ${set.spec.replicas} stores`;
   }
 

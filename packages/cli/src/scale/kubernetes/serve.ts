@@ -1,12 +1,16 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { resolvePath } from '@flotilla/server/texts';
+import type { Db } from '@flotilla/client';
+import { parseAddress, parseSecretPath, resolvePath } from '@flotilla/server/texts';
 import type { Context, Options } from '../../command-spec.ts';
 import { ownConnections } from '../../connections.ts';
 import { CommandFailure, messageOf } from '../../failure.ts';
+import { parseOption, variable } from '../../globals.ts';
 import { untilSignal } from '../../signals/until-signal.ts';
+import { checkAdmin, secureNewCluster, type TokenFiles } from './access.ts';
 import { KubernetesObjects } from './objects.ts';
+import { serveReadiness } from './readiness.ts';
 import { Scaler } from './scaler.ts';
 
 const POLL_MS = 2_000;
@@ -29,18 +33,44 @@ async function objectsOf(options: Options): Promise<KubernetesObjects> {
   return new KubernetesObjects({ api, credentials, name, namespace: namespace.trim() });
 }
 
+function tokenFilesOf({ globals }: Context, { appTokenFile }: Options): TokenFiles | undefined {
+  if (appTokenFile === undefined) return undefined;
+  const jobs = globals.access.tokenFile;
+  if (jobs === undefined)
+    throw new CommandFailure('--app-token-file needs --token-file, whose token becomes that of an admin');
+  return { jobs, app: parseOption('--app-token-file', () => parseSecretPath(String(appTokenFile))) };
+}
+
+async function connect({ globals, output }: Context, tokenFiles: TokenFiles | undefined): Promise<Db> {
+  const db = await ownConnections.open(globals, globals.timeoutMs);
+  try {
+    await checkAdmin(db);
+    if (tokenFiles !== undefined) await secureNewCluster(db, tokenFiles, (text) => output.note(text));
+    return db;
+  } catch (error) {
+    await db.close();
+    throw error;
+  }
+}
+
 /** Runs the scaler until a signal arrives. */
-export async function serveScaler({ globals, output }: Context, options: Options): Promise<void> {
+export async function serveScaler(context: Context, options: Options): Promise<void> {
+  const { io, output } = context;
+  const tokenFiles = tokenFilesOf(context, options);
   const scaler = new Scaler(
     await objectsOf(options),
-    () => ownConnections.open(globals, globals.timeoutMs),
+    () => connect(context, tokenFiles),
     (text) => output.note(text),
   );
+  const monitor =
+    (options.monitor as string | undefined) ?? variable(io.environment, 'FLOTILLA_SCALER_MONITOR');
+  const address = monitor === undefined ? undefined : parseOption('--monitor', () => parseAddress(monitor));
+  const stopServing = address && (await serveReadiness(address, () => scaler.isReady));
   await untilSignal(async (signal) => {
     while (!signal.aborted) {
       await scaler.reconcile();
       await sleep(POLL_MS, undefined, { signal }).catch(() => {});
     }
     await scaler.disconnect();
-  });
+  }).finally(stopServing);
 }
