@@ -4,7 +4,7 @@
 //
 //   usr/local/bin/node        the pinned Node binary
 //   usr/local/bin/flotilla    the CLI, for `kubectl exec`
-//   app/                      compiled code and runtime dependencies
+//   app/                      compiled code, runtime dependencies, and the manifests for `kubernetes init`
 //   usr/share/licenses/       the licenses of Flotilla and Node; each dependency has its own in app/
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -45,6 +45,7 @@ export function buildImage(directory: string): void {
   // Copy workspace packages instead of linking them, because only this directory goes into the image.
   const options = ['--config.inject-workspace-packages=true', '--filter', '@flotilla/cli'];
   run('npx', '--yes', packageManager, ...options, 'deploy', '--prod', app);
+  cpSync(join(root, 'deploy'), join(app, 'deploy'), { recursive: true });
   cpSync(process.execPath, join(bin, 'node'));
   cpSync(join(root, 'deploy', 'flotilla'), join(bin, 'flotilla'));
   copyLicenses(join(directory, 'usr', 'share', 'licenses'));

@@ -11,6 +11,7 @@ import { type Activity, type Context, RECORDS } from './context.ts';
 import { enabledTls } from './enabled-tls.ts';
 import { foreignEndpoint } from './foreign-endpoint.ts';
 import { importFormats } from './import-formats.ts';
+import { kubernetesInstallation } from './kubernetes-installation.ts';
 import { lastingFindings } from './lasting-findings.ts';
 import { exportCorruptCopy } from './offline-export.ts';
 import { prefixHistory } from './prefix-history.ts';
@@ -192,6 +193,7 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   'lasting findings': lastingFindings,
   'several processes': supervisedStores,
   'enabling TLS': enabledTls,
+  'Kubernetes installation': kubernetesInstallation,
   'CA rotation': rotatedAuthority,
   'token rotation': rotatedToken,
 };

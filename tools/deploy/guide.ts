@@ -1,10 +1,12 @@
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** Extracts the recipes and example overlays from the Kubernetes guide, so that tests run what it says. */
 
 const root = join(import.meta.dirname, '..', '..');
-const guide = readFileSync(join(root, 'docs', 'operations', 'kubernetes.md'), 'utf8');
+const guide = globSync('docs/operations/kubernetes*.md', { cwd: root })
+  .map((page) => readFileSync(join(root, page), 'utf8'))
+  .join('\n');
 
 /** Returns the commands of the first `console` block under a heading. */
 export function recipe(heading: string): string[] {
@@ -18,8 +20,19 @@ export function recipe(heading: string): string[] {
   return lines.map((line) => line.replace(/ &&$/, ''));
 }
 
-/** Fills a directory with a copy of `deploy/` and the guide's YAML examples, each named by its first line. */
+/** Fills a directory with a copy of `deploy/` and, in `shop/`, the overlays that the guide of 0.5.0 told users to write. */
 export function writeWorkspace(directory: string): void {
+  cpSync(join(root, 'deploy'), join(directory, 'deploy'), { recursive: true });
+  cpSync(join(import.meta.dirname, 'overlays-of-0.5.0'), join(directory, 'shop'), { recursive: true });
+}
+
+/** The guide's examples of entries in `patches`. */
+export function examplePatches(): string[] {
+  return [...guide.matchAll(/^```yaml\n(- .*?)^```$/gms)].map(([, text = '']) => text);
+}
+
+/** Fills a directory with a copy of `deploy/` and the guide's overlays, each named by its first line. */
+export function writeExampleOverlays(directory: string): void {
   cpSync(join(root, 'deploy'), join(directory, 'deploy'), { recursive: true });
   for (const [, folder = '', text = ''] of guide.matchAll(
     /^```yaml\n# (\S+)\/kustomization.yaml\n(.*?)^```$/gms,

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { environmentName, loadConfig, settingNames } from '../../packages/server/src/config/index.ts';
 import { removeDirectories, temporaryDirectory } from '../../test/support/process/resources.ts';
 import { environmentOf } from './environment.ts';
-import { writeWorkspace } from './guide.ts';
+import { writeExampleOverlays, writeWorkspace } from './guide.ts';
 import { hasKubectl, render } from './kustomize.ts';
 import { checkManifests } from './policies.ts';
 import {
@@ -27,7 +27,7 @@ beforeAll(() => {
 });
 afterAll(removeDirectories);
 
-test.skipIf(!hasKubectl)('the overlays in the guide set the namespace and image of stores and jobs', () => {
+test.skipIf(!hasKubectl)('the overlays of 0.5.0 set the namespace and image of stores and jobs', () => {
   const workspace = temporaryDirectory();
   writeWorkspace(workspace);
   const resources = ['stores', 'join', 'backup'].flatMap((name) => render(join(workspace, 'shop', name)));
@@ -47,6 +47,15 @@ test.skipIf(!hasKubectl)('the overlays in the guide set the namespace and image 
   expect(resources.find(({ kind }) => kind === 'ClusterRoleBinding')).toMatchObject({
     subjects: [{ name: 'flotilla', namespace: 'shop' }],
   });
+});
+
+test.skipIf(!hasKubectl)('only one overlay in the guide contains the stores', () => {
+  const workspace = temporaryDirectory();
+  writeExampleOverlays(workspace);
+  const shop = join(workspace, 'shop');
+  const resources = readdirSync(shop).flatMap((name) => render(join(shop, name)));
+  expect(checkManifests(resources)).toEqual([]);
+  expect(ofKind(resources, 'StatefulSet')).toHaveLength(1);
 });
 
 test.skipIf(!hasKubectl)('the three-region overlay spreads six stores over regions and zones', () => {
@@ -98,7 +107,7 @@ test.skipIf(!hasKubectl)('the component gateway-http opens the port of the HTTP 
   });
 });
 
-test.skipIf(!hasKubectl)('the gateway in the guide has TLS and a prefix', () => {
+test.skipIf(!hasKubectl)('the gateway overlay of 0.5.0 has TLS and a prefix', () => {
   const workspace = temporaryDirectory();
   writeWorkspace(workspace);
   const [{ spec }] = ofKind(render(join(workspace, 'shop', 'gateway')), 'Deployment') as [Deployment];
@@ -107,7 +116,7 @@ test.skipIf(!hasKubectl)('the gateway in the guide has TLS and a prefix', () => 
   ]);
 });
 
-test.skipIf(!hasKubectl)('the archiver in the guide has TLS, and its job only prunes', () => {
+test.skipIf(!hasKubectl)('the archiver overlay of 0.5.0 has TLS, and its job only prunes', () => {
   const workspace = temporaryDirectory();
   writeWorkspace(workspace);
   const resources = ['stores', 'archiver'].map((name) => render(join(workspace, 'shop', name)));

@@ -15,6 +15,7 @@ import { evidenceCommand } from './commands/evidence.ts';
 import { gatewayCommand } from './commands/gateway.ts';
 import { healthCommands } from './commands/health.ts';
 import { inspectCommand } from './commands/inspect.ts';
+import { kubernetesCommand } from './commands/kubernetes.ts';
 import { transferCommands } from './commands/load-dump.ts';
 import { lockCommands } from './commands/locks.ts';
 import { memberCommands } from './commands/members.ts';
@@ -34,7 +35,7 @@ import { watchCommand } from './commands/watch.ts';
 
 /** All commands, by task. The help, the reference and completion are generated from this table. */
 export const commandTable: readonly Section[] = [
-  { heading: 'Run servers', commands: [devCommand, storeCommand, gatewayCommand] },
+  { heading: 'Run servers', commands: [devCommand, storeCommand, gatewayCommand, kubernetesCommand] },
   { heading: 'Read and write keys', commands: [...dataCommands, txnCommand] },
   { heading: 'Watch and coordinate', commands: [watchCommand, ...lockCommands] },
   { heading: 'Import, export and back up', commands: [...transferCommands, backupCommand, restoreCommand] },

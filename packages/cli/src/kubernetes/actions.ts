@@ -1,0 +1,133 @@
+import { randomBytes } from 'node:crypto';
+import { existsSync, lstatSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { shell } from '@flotilla/base';
+import { parseSecretPath, readTextFile } from '@flotilla/server/texts';
+import { readEncryptionKeys } from '../backup/encryption-keys.ts';
+import type { Options } from '../command-spec.ts';
+import { CommandFailure } from '../failure.ts';
+import { parseOption } from '../globals.ts';
+import { version } from '../version.ts';
+import { parseBackupEnvironment } from './backup-environment.ts';
+import { copyManifests, hasManifests, versionOfManifests } from './manifests.ts';
+import { overlayText } from './overlay.ts';
+import { createSecrets, issueCertificates, readScope } from './secrets.ts';
+import { daysOption, maxStoresOption, settingsOf } from './settings.ts';
+
+/** The actions of `flotilla kubernetes` (decision 176). None of them contacts a cluster. */
+
+interface Report {
+  /** Printed with `--json`. The field names are a public interface. */
+  readonly result: object;
+  readonly lines: readonly string[];
+  readonly warnings?: readonly string[];
+}
+
+type Action = (directory: string, options: Options) => Promise<Report>;
+
+const unusedName = (path: string, kind: string): string =>
+  `${resolve(path)}.${kind}-${randomBytes(4).toString('hex')}`;
+
+/** The directory appears whole or not at all. */
+async function createDirectory<T>(path: string, fill: (partial: string) => T | Promise<T>): Promise<T> {
+  const partial = unusedName(path, 'partial');
+  mkdirSync(dirname(partial), { recursive: true });
+  mkdirSync(partial);
+  try {
+    const result = await fill(partial);
+    renameSync(partial, path);
+    return result;
+  } finally {
+    rmSync(partial, { recursive: true, force: true });
+  }
+}
+
+function certificatesText(maxStores: number, expires: string): string {
+  return `certificates for the gateways and up to ${maxStores} stores, valid until ${expires.slice(0, 10)}`;
+}
+
+const init: Action = async (directory, options) => {
+  const settings = settingsOf(options);
+  if (lstatSync(directory, { throwIfNoEntry: false }) !== undefined)
+    throw new CommandFailure(
+      `${directory} already exists, and nothing was written: name a new directory. To change an installation, edit its kustomization.yaml`,
+    );
+  const { backupEnv, encryptionKey } = options as Readonly<Record<string, string | undefined>>;
+  const { variables, warnings } = parseBackupEnvironment(
+    backupEnv === undefined
+      ? ''
+      : readTextFile(parseOption('--backup-env', () => parseSecretPath(backupEnv))),
+  );
+  const encryptionKeys = encryptionKey === undefined ? undefined : await readEncryptionKeys(encryptionKey);
+  const expires = await createDirectory(directory, async (partial) => {
+    // First, so that Git also ignores the secrets of a command that was killed.
+    writeFileSync(join(partial, '.gitignore'), '/secrets\n/deploy.*\n');
+    writeFileSync(join(partial, 'kustomization.yaml'), overlayText(settings));
+    copyManifests(join(partial, 'deploy'));
+    await createSecrets(join(partial, 'secrets'), settings, variables, encryptionKeys);
+    return issueCertificates(join(partial, 'secrets'), settings, settings.days);
+  });
+  const { namespace, maxStores } = settings;
+  const secrets = join(directory, 'secrets');
+  const lines = [
+    `wrote ${directory}, with ${certificatesText(maxStores, expires)}`,
+    '',
+    `Git ignores ${secrets}. Keep a copy of it outside Kubernetes and the backup destination:`,
+    '  without backup-encryption.key, the backups cannot be restored',
+    '  without ca.key, the certificates cannot be renewed',
+    '',
+    'To install a new cluster, run:',
+    shell`  kubectl apply -k ${secrets}`,
+    shell`  kubectl apply -k ${directory}`,
+    `  kubectl rollout status -n ${namespace} deployment -l app.kubernetes.io/name=flotilla`,
+  ];
+  return { result: { directory, secrets, maxStores, expires }, lines, warnings };
+};
+
+const renew: Action = async (directory, options) => {
+  const secrets = join(directory, 'secrets');
+  const scope = readScope(secrets);
+  const maxStores = maxStoresOption(options, scope.maxStores, scope.maxStores);
+  const expires = await issueCertificates(secrets, { ...scope, maxStores }, daysOption(options));
+  const lines = [
+    `wrote ${certificatesText(maxStores, expires)}`,
+    shell`Update your copy of the secrets, and run: kubectl apply -k ${secrets}`,
+  ];
+  return { result: { directory, secrets, maxStores, expires }, lines };
+};
+
+const upgrade: Action = async (directory) => {
+  const overlay = join(directory, 'kustomization.yaml');
+  const text = existsSync(overlay) ? readTextFile(overlay) : '';
+  if (!/(?<!\.\.\/)deploy\/overlays\/production/.test(text))
+    throw new CommandFailure(
+      `${directory} is not an installation: name the directory that kubernetes init wrote`,
+    );
+  const deploy = join(directory, 'deploy');
+  const current = hasManifests(directory) ? versionOfManifests(deploy) : undefined;
+  if (current !== undefined && current.localeCompare(version, 'en', { numeric: true }) > 0)
+    throw new CommandFailure(
+      `${deploy} has version ${current}, but this command has ${version}: install the version to upgrade to`,
+    );
+  // Someone may have edited these files.
+  const previous = existsSync(deploy) ? unusedName(deploy, 'previous') : undefined;
+  await createDirectory(deploy, (partial) => {
+    copyManifests(partial);
+    if (previous !== undefined) renameSync(deploy, previous);
+  });
+  const lines = [
+    `wrote the manifests of version ${version} to ${deploy}`,
+    ...(previous === undefined ? [] : [`The previous ones are in ${previous}, which you may delete.`]),
+    shell`Review the changes, and run: kubectl apply -k ${directory}`,
+  ];
+  const warnings = /^[^#\n]*\b(?:newTag|digest):/m.test(text)
+    ? [`${overlay} sets the tag or digest of an image: change it to that of version ${version}`]
+    : [];
+  return { result: { directory, version, previous }, lines, warnings };
+};
+
+export const kubernetesActions: Readonly<Record<'init' | 'renew' | 'upgrade', Action>> = {
+  init,
+  renew,
+  upgrade,
+};
