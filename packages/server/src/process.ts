@@ -11,7 +11,7 @@ import {
 } from './health/descriptor-shortage.ts';
 import type { StaticPages } from './http.ts';
 import { exitCodeAfter, onStop } from './signal-policy.ts';
-import { type RunningStore, startStore } from './start-store.ts';
+import { type RunningStore, type StartHooks, startStore } from './start-store.ts';
 
 /** Runs a store as a process: signals, lifecycle events and exit codes. */
 
@@ -37,6 +37,7 @@ export interface ProcessHooks {
   readonly logFd?: number | undefined;
   /** Returns the settings that a start would have now. */
   readonly readSettings?: (() => Promise<StoreConfig>) | undefined;
+  readonly settingsFile?: StartHooks['settingsFile'];
 }
 
 /** Runs until a signal; resolves to the exit code. Rejects if the store cannot start. */
@@ -58,6 +59,7 @@ export async function runStoreProcess(config: StoreConfig, hooks: ProcessHooks):
     pages: hooks.pages,
     isDev: hooks.isDev === true,
     readSettings: hooks.readSettings,
+    settingsFile: hooks.settingsFile,
     onFatal: (reason, code) => die(log, withDescriptorAdvice(reason), code),
   });
   const { address } = store;

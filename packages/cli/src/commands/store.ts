@@ -1,7 +1,9 @@
 import { readFileSync, statSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
+import { resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
+import { isDeepStrictEqual } from 'node:util';
 import { usingFile } from '@flotilla/base';
 import type { StoreConfig } from '@flotilla/server/config';
 import { processDirectories, resolvePath, VARIABLE } from '@flotilla/server/texts';
@@ -50,6 +52,12 @@ async function checkedCount(config: StoreConfig, warn: (message: string) => void
   if (processDirectories(config.data).some(({ number }) => number > count))
     await (await import('@flotilla/server')).checkOmittedStores(config, count);
   return count;
+}
+
+/** Whether the file alone would start this store, or its supervisor, which derives the store's flags. */
+async function hasAllSettings(path: string, config: StoreConfig, isSupervised: boolean): Promise<boolean> {
+  const alone = await readConfig({}, {}, path).catch(() => undefined);
+  return isSupervised ? (alone?.processes ?? 1) !== 1 : isDeepStrictEqual(alone, config);
 }
 
 export const storeCommand: CommandSpec = {
@@ -115,6 +123,8 @@ export const storeCommand: CommandSpec = {
     const { consolePages } = await import('@flotilla/console');
     // Flush now, because a store rarely exits in a way that flushes the cache.
     flushCompileCache();
+    // A pipe can be read only once.
+    const hasFile = path !== undefined && statSync(resolvePath(path)).isFile();
     const exitCode = await runStoreProcess(config, {
       announce: (event, fields, text) => {
         void (output.json ? output.value({ event, ...fields }) : output.line(text)).then(() =>
@@ -125,11 +135,13 @@ export const storeCommand: CommandSpec = {
       parent: isSupervised ? io.stdin : undefined,
       logFd: options.logFd as number | undefined,
       isDev: options.dev === true,
-      // A pipe can be read only once.
-      readSettings:
-        path !== undefined && statSync(resolvePath(path)).isFile()
-          ? () => readConfig(options, io.environment, path)
-          : undefined,
+      ...(hasFile && {
+        readSettings: () => readConfig(options, io.environment, path),
+        settingsFile: {
+          path: resolve(resolvePath(path)),
+          isComplete: await hasAllSettings(path, config, isSupervised),
+        },
+      }),
     }).catch((error: unknown) => {
       throw isSupervised && options.dev !== true ? supervisedFailure(error) : error;
     });
