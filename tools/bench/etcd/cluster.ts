@@ -10,6 +10,8 @@ export interface EtcdCluster {
   /** Client URLs. */
   readonly endpoints: readonly string[];
   readonly pids: readonly number[];
+  /** The data directories, in the order of `pids`. */
+  readonly directories: readonly string[];
   stop(): Promise<unknown>;
 }
 
@@ -25,18 +27,12 @@ export async function startEtcd(
   const port = Number(readFileSync(portFile, 'utf8'));
   const client = (at: number): string => `http://127.0.0.1:${port + at}`;
   const peer = (at: number): string => `http://127.0.0.1:${port + MEMBERS.length + at}`;
+  const dataOf = (at: number): string => join(directory, `m${at}`);
   const members = MEMBERS.map((at) => `m${at}=${peer(at)}`).join(',');
   const servers = MEMBERS.map((at) => {
     const urls = ['--listen-client-urls', client(at), '--advertise-client-urls', client(at)];
     const peers = ['--listen-peer-urls', peer(at), '--initial-advertise-peer-urls', peer(at)];
-    const place = [
-      '--name',
-      `m${at}`,
-      '--data-dir',
-      join(directory, `m${at}`),
-      '--quota-backend-bytes',
-      `${QUOTA_BYTES}`,
-    ];
+    const place = ['--name', `m${at}`, '--data-dir', dataOf(at), '--quota-backend-bytes', `${QUOTA_BYTES}`];
     return new Running([...place, ...urls, ...peers, '--initial-cluster', members, ...flags], {
       file: 'etcd',
     });
@@ -44,6 +40,7 @@ export async function startEtcd(
   return {
     endpoints: MEMBERS.map(client),
     pids: servers.map(({ pid }) => pid),
+    directories: MEMBERS.map(dataOf),
     // One at a time, because a leader waits for seconds if it hands over to a member that is stopping.
     stop: async () => {
       for (const server of servers) await server.stop();

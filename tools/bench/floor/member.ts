@@ -13,7 +13,7 @@ const writeAt = promisify(write);
 
 /** A preallocated circular file with group commit. Each batch starts with the u32 index of its last entry. */
 function openLog(path: string, onDurable: (index: number) => void): (batch: Buffer) => void {
-  // One large write would create large pages in the page cache, and each sync would then write a whole one.
+  // Small writes keep the folios of the page cache small, which makes later syncs cheaper.
   for (let size = FILL_BYTES; size <= LOG_BYTES; size += FILL_BYTES)
     writeFileSync(path, Buffer.alloc(FILL_BYTES), { flag: 'a', flush: size === LOG_BYTES });
   const file = openSync(path, constants.O_WRONLY | constants.O_DSYNC);

@@ -67,7 +67,7 @@ async function startCluster(
   );
   running.defer(async () => void (await Promise.all(stores.map((store) => store.stop()))));
   const starts = stores.map((store) => store.start());
-  for (const { pid } of stores) limit?.add(pid);
+  for (const { pid, data } of stores) limit?.add(pid, data);
   await Promise.all(starts);
   const client = await checkout.import('@flotilla/client');
   const connect = (): Promise<Db> => client.connect({ endpoints, timeoutMs: TIMEOUT_MS });

@@ -1,7 +1,11 @@
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Running } from '../../../test/support/process/running.ts';
+import { filesIn } from '../lib/vitals.ts';
 
 const MOUNT = '/sys/fs/cgroup';
+/** Joins the cgroup $0, and reads the files that follow. */
+const READ_FILES = 'echo $$ > "$0/cgroup.procs" && exec cat "$@" > /dev/null';
 
 interface Cgroup {
   readonly version: 1 | 2;
@@ -26,7 +30,7 @@ export class MemoryLimit {
   readonly bytes: number;
   readonly #own: Cgroup;
   readonly #changes = new DisposableStack();
-  readonly #unlimited: string[] = [];
+  readonly #unlimited: { directory: string; reader: Running }[] = [];
 
   /** The cgroups are removed when this process exits, by which time the servers have stopped. */
   constructor(bytes: number) {
@@ -38,16 +42,26 @@ export class MemoryLimit {
     if (this.#own.version === 2) this.#enableController(leaf);
   }
 
-  /** Call it right after the server is spawned, because pages stay charged to the cgroup that first used them. */
-  add(pid: number): void {
+  /**
+   * Call it right after the server is spawned, because pages stay charged to the cgroup that first used them.
+   * The server's data is read once, so that every subject starts with as much of it cached as the limit allows.
+   */
+  add(pid: number, data: string): void {
     const directory = this.#create(pid);
     moveInto(directory, pid);
-    this.#unlimited.push(directory);
+    this.#unlimited.push({
+      directory,
+      reader: new Running(['-c', READ_FILES, directory, ...filesIn(data)], { file: 'sh' }),
+    });
   }
 
   /** Limits the servers that have been added. */
-  enforce(): void {
-    for (const directory of this.#unlimited.splice(0)) this.#apply(directory);
+  async enforce(): Promise<void> {
+    for (const { directory, reader } of this.#unlimited.splice(0)) {
+      // Its exit code is ignored, because a starting server may delete files.
+      await reader.exit;
+      this.#apply(directory);
+    }
   }
 
   #apply(directory: string): void {

@@ -61,7 +61,7 @@ export async function startLimited(
     await outputOf('sync', ['--file-system', subject.data]);
     evictFromPageCache(subject.data);
     instances.push(await subject.start(subject.data, running, limit));
-    limit.enforce();
+    await limit.enforce();
   }
   return instances;
 }

@@ -66,7 +66,7 @@ async function etcdSubject({ keys, connections, data: parent }: Settings): Promi
     data,
     async start(directory, running, limit) {
       const cluster = await startMembers(directory, running, limit && SNAPSHOT_COUNT.limited);
-      for (const pid of cluster.pids) limit?.add(pid);
+      for (const [at, pid] of cluster.pids.entries()) limit?.add(pid, cluster.directories[at] as string);
       const generator = running.use(await driver.serve(cluster, { ...load, connections }));
       return { serverPids: cluster.pids, generator };
     },
