@@ -2,7 +2,7 @@
 // up to a directory, dumps it, and restores the backup into another cluster. During the backup and the dump, a client
 // alternates gets and puts at a fixed rate. The incremental backup follows a change of 1% of the values.
 //
-//   npm run bench:backup -- [--size 1GB] [--small 100MB] [--rounds 3] [--rate 1000] [--seconds 10]
+//   npm run bench -- backup [--size 1GB] [--small 100MB] [--rounds 3] [--rate 1000] [--seconds 10]
 import { formatBytes } from '../../packages/base/src/index.ts';
 import { removeDirectories } from '../../test/support/process/resources.ts';
 import { endAll } from '../../test/support/process/running.ts';

@@ -1,7 +1,7 @@
 // Measures the CPU time per record of one replica's part in a restore, a move, a split and a snapshot. It runs in one
 // process, on real tables, without log or network. Each figure includes the flushes and merges that follow. Linux only.
 //
-//   node tools/bootstrap.mjs tools/bench/bulk-data.ts [--keys 1000000] [--value 128] [--memory 2GB]
+//   npm run bench -- bulk-data [--keys 1000000] [--value 128] [--memory 2GB]
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,6 @@
 // Measures the CPU time of an installed `flotilla get`, relative to that of an empty Node process. Needs Linux.
 //
-//   node tools/bootstrap.mjs tools/bench/command-start.ts [--rounds 5]
+//   npm run bench -- command-start [--rounds 5]
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

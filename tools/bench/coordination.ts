@@ -2,7 +2,7 @@
 // Each round starts one cluster at a time, and ratios are taken within a round. A transfer reads and writes two accounts, and
 // retries after a conflict. etcd is driven through one connection of its Go client to the leader.
 //
-//   npm run bench:coordination -- [--rows hot-key,locks] [--seconds 2] [--warmup-ops 10000] [--rounds 3]
+//   npm run bench -- coordination [--rows hot-key,locks] [--seconds 2] [--warmup-ops 10000] [--rounds 3]
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { installRelease } from '../../test/compat/releases.ts';

@@ -1,6 +1,6 @@
 // Measures throughput by concurrency, value size and group count, and latency by offered load.
 //
-//   node tools/bootstrap.mjs tools/bench/curves.ts [--only callers,values,groups,load] [--seconds 4]
+//   npm run bench -- curves [--only callers,values,groups,load] [--seconds 4]
 //
 // Each curve uses a fresh three-store `flotilla dev` cluster on the same machine as the callers, and is
 // written to `--out` as a data file and a plot.

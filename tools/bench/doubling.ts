@@ -1,6 +1,6 @@
 // Measures client latency while 64 shards double. The data is loaded once, and each round starts from a copy of it.
 //
-//   node tools/bootstrap.mjs tools/bench/doubling.ts [--size 1GB] [--rounds 3] [--rate 1000] [--seconds 10]
+//   npm run bench -- doubling [--size 1GB] [--rounds 3] [--rate 1000] [--seconds 10]
 
 import { execFileSync } from 'node:child_process';
 import { cpSync, rmSync } from 'node:fs';

@@ -1,7 +1,7 @@
 // Measures write unavailability during failover. Sends SIGKILL to a store that leads groups, under load, and
 // prints each group's longest gap between acknowledged writes. The store restarts before the next run.
 //
-//   node tools/bootstrap.mjs tools/bench/failover.ts [--runs 10] [--callers 16] [--json]
+//   npm run bench -- failover [--runs 10] [--callers 16] [--json]
 //
 // The gap includes failure detection, the election, and the client's discovery of the new leader.
 import { Xxh64 } from '../../packages/base/src/index.ts';

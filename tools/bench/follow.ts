@@ -1,6 +1,6 @@
 // Measures the cost of `backup follow`, as ratios of on to off in one cluster of three stores. The archiver runs on the same machine.
 //
-//   node tools/bootstrap.mjs tools/bench/follow.ts [--rounds 3] [--every 10] [--shards 64]
+//   npm run bench -- follow [--rounds 3] [--every 10] [--shards 64]
 import { randomValue } from '../../packages/cli/src/bench/random.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/support/process/cluster.ts';

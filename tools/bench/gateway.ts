@@ -1,6 +1,6 @@
 // Compares redis-benchmark through the gateway with the native client, on one cluster.
 //
-//   node tools/bootstrap.mjs tools/bench/gateway.ts [--requests 200000] [--rounds 3]
+//   npm run bench -- gateway [--requests 200000] [--rounds 3]
 import { seededRandom } from '../../packages/cli/src/bench/random.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/support/process/cluster.ts';

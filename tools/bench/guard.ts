@@ -1,6 +1,6 @@
 // Detects regressions in units that are independent of machine speed and load.
 //
-//   npm run bench:guard [-- --update | --roles]
+//   npm run bench -- guard [--update | --roles]
 //
 // Exits with 1 if a cost per call exceeds its baseline by more than 3 %, or if a rate of ordinary traffic is more than 10 %
 // below its baseline. `--update` rewrites the baselines in tools/bench/guard; explain the change in the commit.
@@ -76,6 +76,6 @@ if (options.measure) {
     writeBaseline(RATES, rates);
     for (const { text } of checks) console.log(`saved: ${text}`);
   } else {
-    report(checks, 'If this is intended, run `npm run bench:guard -- --update` and say why in the commit.');
+    report(checks, 'If this is intended, run `npm run bench -- guard --update` and say why in the commit.');
   }
 }

@@ -1,6 +1,6 @@
 // Measures the CPU time, memory and traffic of idle groups on each of three stores.
 //
-//   node tools/bootstrap.mjs tools/bench/idle.ts [--groups 2,1000] [--seconds 30]
+//   npm run bench -- idle [--groups 2,1000] [--seconds 30]
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/support/process/cluster.ts';
 import { removeDirectories } from '../../test/support/process/resources.ts';

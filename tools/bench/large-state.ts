@@ -1,6 +1,6 @@
 // Measures random overwrites and uncached reads at the level of the state store, in one process. Linux only.
 //
-//   node tools/bootstrap.mjs tools/bench/large-state.ts --data DIR [--keys 1000000] [--puts 2000000] [--memory 2GB]
+//   npm run bench -- large-state --data DIR [--keys 1000000] [--puts 2000000] [--memory 2GB]
 
 import { existsSync, readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';

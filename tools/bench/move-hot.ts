@@ -1,7 +1,7 @@
 // Moves a shard back and forth under heavy writes, and measures move duration, throttled writes and the write
 // pause.
 //
-//   node tools/bootstrap.mjs tools/bench/move-hot.ts [--rate 5000] [--moves 6]
+//   npm run bench -- move-hot [--rate 5000] [--moves 6]
 //
 // Two harder cases are unique keys during a long copy, and small appends to large records:
 //

@@ -1,6 +1,6 @@
 // Measures the write pause of a moving shard at several sizes, and the effect on writes to other shards.
 //
-//   node tools/bootstrap.mjs tools/bench/move-pause.ts [--sizes 1MB:20,100MB:10,1GB:3] [--rate 1000]
+//   npm run bench -- move-pause [--sizes 1MB:20,100MB:10,1GB:3] [--rate 1000]
 //     [--pace 32MiB]
 //
 // A gap is the longest time between acknowledged writes to the shard during one move, as seen by the writers.

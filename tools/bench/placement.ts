@@ -1,7 +1,7 @@
 // Compares fixed shards with consistent hashing using virtual nodes: key balance across groups, and the
 // fraction of keys moved when a group joins or leaves. The results are computed, not timed.
 //
-//   node tools/bootstrap.mjs tools/bench/placement.ts [--rings 100]
+//   npm run bench -- placement [--rings 100]
 //
 // One ring is generated for each of `--rings` seeds. Ring cells show the mean and, in parentheses, the 95th
 // percentile. Fixed shards are placed deterministically and hold equal fractions of the keys.

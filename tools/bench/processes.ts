@@ -1,6 +1,6 @@
 // Compares the CPU time per put of the busiest process, for three machines with different values of --processes.
 //
-//   node tools/bootstrap.mjs tools/bench/processes.ts
+//   npm run bench -- processes
 import { randomValue } from '../../packages/cli/src/bench/random.ts';
 import { connect } from '../../packages/client/src/index.ts';
 import { processId } from '../../packages/server/src/config/texts.ts';

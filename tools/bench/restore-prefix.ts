@@ -1,7 +1,7 @@
 // Compares the restore of a prefix with a full restore. Each round restores a generated backup into a new cluster of three
 // stores, deletes 1% of the keys, and restores them. Times include the start of the command.
 //
-//   npm run bench:restore-prefix -- [--records 5000000] [--value-bytes 128] [--rounds 3]
+//   npm run bench -- restore-prefix [--records 5000000] [--value-bytes 128] [--rounds 3]
 import assert from 'node:assert/strict';
 import { DirectoryStore } from '../../packages/cli/src/backup/directory-store.ts';
 import { connect } from '../../packages/client/src/index.ts';

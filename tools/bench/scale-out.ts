@@ -1,7 +1,7 @@
 // Grows a cluster with `scale`, and measures each size and each change.
 //
-//   node tools/bootstrap.mjs tools/bench/scale-out.ts [--plot FILE.svg]
-//   node tools/bootstrap.mjs tools/bench/scale-out.ts --endpoints HOST:PORT --callers 4096
+//   npm run bench -- scale-out [--plot FILE.svg]
+//   npm run bench -- scale-out --endpoints HOST:PORT --callers 4096
 //
 // Local stores share the machine's cores, so each gets the same small log bandwidth, which makes the stores the limit.
 import { writeFileSync } from 'node:fs';

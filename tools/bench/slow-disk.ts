@@ -1,6 +1,6 @@
 // Measures puts while the log writes of one store are delayed, relative to the same cluster just before.
 //
-//   node tools/bootstrap.mjs tools/bench/slow-disk.ts [--rounds 3] [--callers 8]
+//   npm run bench -- slow-disk [--rounds 3] [--callers 8]
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { randomValue } from '../../packages/cli/src/bench/random.ts';

@@ -1,7 +1,7 @@
 // Measures what a large data set costs a cluster under full load: stalls, memory, disk space, and the time to stop and
 // start. Linux only.
 //
-//   node tools/bootstrap.mjs tools/bench/sustained.ts [--keys 5000000] [--seconds 40] [--rounds 3] [--data DIR]
+//   npm run bench -- sustained [--keys 5000000] [--seconds 40] [--rounds 3] [--data DIR]
 import { join, resolve } from 'node:path';
 import { LOOP_SAMPLE_MS } from '../../packages/server/src/metrics/process-metrics.ts';
 import { workingTree } from '../../test/support/process/checkout.ts';

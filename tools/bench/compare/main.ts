@@ -1,6 +1,6 @@
 // Measures puts, gets and scans against their targets. tools/bench/README.md describes the method.
 //
-//   npm run bench:compare -- [--rows put1,scan] [--rounds 3] [--seconds 3] [--warmup 4] [--keys 100000]
+//   npm run bench -- compare [--rows put1,scan] [--rounds 3] [--seconds 3] [--warmup 4] [--keys 100000]
 //                            [--large 1000000,5000000] [--records FILE] [--memory 512MiB] [--data DIR] [--prepare]
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';

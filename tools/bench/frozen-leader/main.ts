@@ -1,7 +1,7 @@
 // Compares how long a write takes after the leader's process receives SIGSTOP. Both systems run three members with
 // default settings, one system after the other.
 //
-//   node tools/bootstrap.mjs tools/bench/frozen-leader/main.ts [--runs 7]
+//   npm run bench -- frozen-leader [--runs 7]
 import { removeDirectories } from '../../../test/support/process/resources.ts';
 import { endAll } from '../../../test/support/process/running.ts';
 import { pause } from '../../../test/support/process/waits.ts';

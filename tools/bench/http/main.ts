@@ -1,7 +1,7 @@
 // Measures the HTTP API against etcd's JSON gateway and the native client, and the cost of open watches.
 // wrk generates the HTTP load of both systems. They take turns within each round, while the other is idle.
 //
-//   npm run bench:http -- [--rows requests,streams] [--seconds 2] [--warmup-ops 5000] [--rounds 3]
+//   npm run bench -- http [--rows requests,streams] [--seconds 2] [--warmup-ops 5000] [--rounds 3]
 import type { Db } from '../../../packages/client/src/index.ts';
 import { workingTree } from '../../../test/support/process/checkout.ts';
 import { type HttpServer, startHttpGateway } from '../../../test/support/process/http.ts';

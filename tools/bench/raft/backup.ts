@@ -1,6 +1,6 @@
 // Measures the memory and the proposal rate of one node of `flotilla/raft` during a backup, and then a restore.
 //
-//   node tools/bootstrap.mjs tools/bench/raft/backup.ts
+//   npm run bench -- raft-backup
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { randomValue } from '../../../packages/cli/src/bench/random.ts';

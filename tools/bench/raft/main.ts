@@ -1,6 +1,6 @@
 // Compares `flotilla/raft` with the store and with hashicorp/raft, and measures how a new node catches up.
 //
-//   npm run bench:raft
+//   npm run bench -- raft
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

@@ -2,8 +2,8 @@
 // Each operation runs on a new copy of a loaded cluster, and its records are counted afterwards. A slow operation of the
 // release is extrapolated from its progress; see `--window`.
 //
-//   npm run bench:scale -- [--only join,double] [--rounds 3] [--records 5000000] [--bytes 1GB] [--window 30] [--data DIR]
-//   npm run bench:scale -- --only cpu,control [--stores 3,6,9] [--simulated 25,50,100]
+//   npm run bench -- scale [--only join,double] [--rounds 3] [--records 5000000] [--bytes 1GB] [--window 30] [--data DIR]
+//   npm run bench -- scale --only cpu,control [--stores 3,6,9] [--simulated 25,50,100]
 import { resolve } from 'node:path';
 import { temporaryDirectory } from '../../../test/support/process/resources.ts';
 import { RELEASE } from '../compare/cases.ts';

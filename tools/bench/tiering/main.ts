@@ -1,7 +1,7 @@
 // Measures tiered storage against its targets, with SeaweedFS on loopback. The data is loaded once, and each round starts from a
 // copy of it.
 //
-//   npm run bench:tiering -- [--size 1GB] [--rounds 3] [--seconds 2]
+//   npm run bench -- tiering [--size 1GB] [--rounds 3] [--seconds 2]
 import { execFileSync } from 'node:child_process';
 import { cpSync, rmSync } from 'node:fs';
 import { connect } from '../../../packages/client/src/index.ts';
