@@ -67,6 +67,9 @@ export function parseBackupEnvironment(text: string): BackupEnvironment {
   }
   if (variables.has('AWS_ACCESS_KEY_ID') !== variables.has('AWS_SECRET_ACCESS_KEY'))
     throw invalid('set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or neither');
+  // The AWS CLI reads both names, but the S3 client only the first.
+  const region = variables.get('AWS_REGION') ?? variables.get('AWS_DEFAULT_REGION');
+  if (region !== undefined) variables.set('AWS_REGION', region);
   return { variables, warnings: [...warningsOf(variables, ignored)] };
 }
 

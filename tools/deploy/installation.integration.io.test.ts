@@ -1,0 +1,211 @@
+import { execFileSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import { appendFileSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, describe, expect, test, vi } from 'vitest';
+import { KeyDirectory } from '../../packages/cli/src/cert/key-directory.ts';
+import { runInProcess } from '../../packages/cli/src/testing/run-in-process.ts';
+import { version } from '../../packages/cli/src/version.ts';
+import { removeDirectories, temporaryDirectory } from '../../test/support/process/resources.ts';
+import { examplePatches } from './guide.ts';
+import { hasKubectl, render } from './kustomize.ts';
+import { checkManifests } from './policies.ts';
+import { jobsOf, ofKind, type PodSpec, type Resource } from './resources.ts';
+
+// `flotilla kubernetes`, and what kustomize makes of its files.
+
+afterAll(removeDirectories);
+
+const REQUIRED = ['--namespace=shop', '--image=registry.example:5000/flotilla', '--backup=s3://backups/shop'];
+
+const kubernetes = (...args: string[]) => runInProcess(['kubernetes', ...args]);
+const refusal = (text: string) => ({ code: 1, err: expect.stringContaining(text) });
+const read = (...path: string[]): string => readFileSync(join(...path), 'utf8');
+
+async function init(...args: string[]): Promise<string> {
+  const directory = join(temporaryDirectory(), 'my production');
+  expect(await kubernetes('init', directory, ...REQUIRED, ...args)).toMatchObject({ code: 0 });
+  return directory;
+}
+
+function secretFiles(directory: string): Record<string, string> {
+  const secrets = join(directory, 'secrets');
+  return Object.fromEntries(readdirSync(secrets).map((name) => [name, read(secrets, name)]));
+}
+
+/** The data of the Secrets and the ConfigMap, by name. */
+function renderSecrets(directory: string): Record<string, Record<string, string>> {
+  const objects: (Resource & { data?: object })[] = render(join(directory, 'secrets'));
+  return Object.fromEntries(objects.map(({ metadata, data = {} }) => [metadata.name, data]));
+}
+
+function podsOf(resources: readonly Resource[]): PodSpec[] {
+  const owners = [
+    ...ofKind(resources, 'StatefulSet'),
+    ...ofKind(resources, 'Deployment'),
+    ...jobsOf(resources),
+  ];
+  return owners.map(({ spec }) => spec.template.spec);
+}
+
+test.each([
+  ['--namespace=Shop', '--namespace'],
+  ['--image=https://registry.example/flotilla', '--image'],
+  ['--backup=/mnt/backups', 's3://BUCKET/PREFIX'],
+  ['--backup=s3://backups/a\nb', 's3://BUCKET/PREFIX'],
+  ['--stores=2', '--stores'],
+  ['--max-stores=129', '--max-stores'],
+  ['--cpu=0m', '--cpu'],
+  ['--memory=4', 'like 8Gi'],
+  ['--memory=1279Mi', 'too small'],
+  ['--storage-class="', '--storage-class'],
+  ['--backup-env=missing.env', 'missing.env'],
+  ['--encryption-key=missing.key', 'missing.key'],
+])('init refuses %j, and writes nothing', async (option, problem) => {
+  const parent = temporaryDirectory();
+  expect(await kubernetes('init', join(parent, 'new'), ...REQUIRED, option)).toMatchObject(refusal(problem));
+  expect(readdirSync(parent)).toEqual([]);
+});
+
+test('a failed init leaves nothing, and a repeated one changes nothing', async () => {
+  const parent = temporaryDirectory();
+  const directory = join(parent, 'new');
+  using write = vi.spyOn(KeyDirectory.prototype, 'writeCertificate');
+  write.mockImplementationOnce(() => {
+    throw new Error('the disk is full');
+  });
+  expect((await kubernetes('init', directory, ...REQUIRED)).err).toContain('the disk is full');
+  expect(readdirSync(parent)).toEqual([]);
+  await kubernetes('init', directory, ...REQUIRED);
+  const before = secretFiles(directory);
+  expect(await kubernetes('init', directory, ...REQUIRED)).toMatchObject(refusal('already exists'));
+  expect(secretFiles(directory)).toEqual(before);
+  expect(statSync(join(directory, 'secrets')).mode & 0o777).toBe(0o700);
+});
+
+test('init takes over all keys of existing backups', async () => {
+  const file = join(temporaryDirectory(), 'kept.key');
+  const keys = `${'ab'.repeat(32)}\n${'cd'.repeat(32)}\n`;
+  writeFileSync(file, keys.replaceAll('\n', '\r\n'));
+  expect(secretFiles(await init('--encryption-key', file))['backup-encryption.key']).toBe(keys);
+});
+
+test('renew changes only the certificates, and never lowers their number', async () => {
+  const directory = await init('--max-stores=4', '--days=1');
+  const before = secretFiles(directory);
+  expect(await kubernetes('renew', directory, '--max-stores=3')).toMatchObject(refusal('--max-stores'));
+  await kubernetes('renew', directory);
+  const changed = Object.entries(secretFiles(directory)).filter(([name, text]) => before[name] !== text);
+  expect(changed.map(([name]) => name)).toEqual([
+    ...[0, 1, 2, 3].map((at) => `flotilla-${at}.crt`),
+    'gateway.crt',
+  ]);
+  for (const [, text] of changed) {
+    const certificate = new X509Certificate(text);
+    expect(certificate.validToDate.getTime()).toBeGreaterThan(Date.now() + 364 * 86_400_000);
+    expect(certificate.checkHost('localhost')).toBe('localhost');
+  }
+});
+
+test('upgrade replaces older or missing manifests, and keeps everything else', async () => {
+  const directory = await init('--image=flotilla:pinned');
+  const base = join(directory, 'deploy', 'base', 'kustomization.yaml');
+  const state = () => [read(base), read(directory, 'kustomization.yaml'), secretFiles(directory)];
+  const before = state();
+  writeFileSync(base, 'newTag: 100.0.0');
+  expect(await kubernetes('upgrade', directory)).toMatchObject(refusal('has version 100.0.0'));
+  writeFileSync(base, 'newTag: 0.0.1');
+  const { out, err } = await kubernetes('upgrade', directory, '--json');
+  expect(read(JSON.parse(out).previous, 'base', 'kustomization.yaml')).toBe('newTag: 0.0.1');
+  expect(err).toContain('sets the tag');
+  expect(state()).toEqual(before);
+  rmSync(join(directory, 'deploy'), { recursive: true });
+  await kubernetes('upgrade', directory);
+  expect(state()).toEqual(before);
+  expect(await kubernetes('upgrade', temporaryDirectory())).toMatchObject(refusal('not an installation'));
+});
+
+describe.skipIf(!hasKubectl)('the rendered installation', () => {
+  test('has every file that a pod names, but not the key of the CA', async () => {
+    const directory = await init();
+    const secrets = renderSecrets(directory);
+    expect(JSON.stringify(secrets).replaceAll('\\n', '')).not.toContain(
+      btoa(read(directory, 'secrets', 'ca.key')),
+    );
+    expect(secrets['flotilla-backup']).toEqual({ BACKUP_DEST: btoa('s3://backups/shop') });
+    const pods = podsOf(render(directory));
+    expect(pods).toHaveLength(6);
+    for (const { containers, volumes = [] } of pods) {
+      const { image, args = [], env, volumeMounts = [] } = containers[0] ?? {};
+      const mounted = volumeMounts.flatMap(({ name, mountPath, subPathExpr }) => {
+        const { secretName = '', items } = volumes.find((volume) => volume.name === name)?.secret ?? {};
+        const keys = Object.keys(secrets[secretName] ?? {}).filter(
+          (key) => items?.some((item) => item.key === key) ?? true,
+        );
+        if (subPathExpr === undefined) return keys.map((key) => `${mountPath}/${key}`);
+        return keys.includes(subPathExpr.replace('$(FLOTILLA_ID)', 'flotilla-11')) ? [mountPath] : [];
+      });
+      const named = JSON.stringify([args, env])
+        .replaceAll('$(FLOTILLA_ID)', 'flotilla-11')
+        .match(/\/etc\/[^"]+/g);
+      expect(mounted).toEqual(expect.arrayContaining(named ?? ['any file']));
+      expect(mounted.join()).not.toMatch(/flotilla-\d+\.key/);
+      expect(args.join().includes('--encryption-key')).toBe(args.includes('$(BACKUP_DEST)'));
+      expect(image).toBe(`registry.example:5000/flotilla:${version}`);
+    }
+  });
+
+  test('has the given settings, and accepts further components and the patches in the guide', async () => {
+    const sizes = '--stores=5 --cpu=0.5 --memory=1280Mi --storage=1T --storage-class=no';
+    const directory = await init(
+      ...sizes.split(' '),
+      '--namespace=no',
+      '--image=a/b:1.10',
+      '--prometheus-operator',
+    );
+    const overlay = join(directory, 'kustomization.yaml');
+    writeFileSync(overlay, read(overlay).replace('# - ', '- deploy/components/allow-plaintext\n  - '));
+    appendFileSync(overlay, examplePatches().join('').replaceAll(/^/gm, '  '));
+    const resources = render(directory);
+    expect(checkManifests(resources)).toEqual([]);
+    const container = { image: 'a/b:1.10', resources: { requests: { cpu: '0.5', memory: '1280Mi' } } };
+    const claim = { storageClassName: 'no', resources: { requests: { storage: '1T' } } };
+    expect(ofKind(resources, 'StatefulSet')).toMatchObject([
+      {
+        metadata: { namespace: 'no', annotations: { 'flotilla/stores': '5' } },
+        spec: { template: { spec: { containers: [container] } }, volumeClaimTemplates: [{ spec: claim }] },
+      },
+    ]);
+    const text = JSON.stringify(resources);
+    for (const part of [
+      'PodMonitor',
+      'flotilla-tiering',
+      'ALLOW_PLAINTEXT',
+      'FLOTILLA_SHARDS',
+      'role-arn',
+      'reader-no',
+    ])
+      expect(text).toContain(part);
+    // A Job could not be applied again after a change.
+    expect(ofKind(resources, 'Job')).toEqual([]);
+  });
+
+  test('is the same in a clone, which has no secrets', async () => {
+    const directory = await init();
+    const clone = temporaryDirectory();
+    for (const args of [['init'], ['add', '.'], ['checkout-index', '--all', `--prefix=${clone}/`]])
+      execFileSync('git', args, { cwd: directory, stdio: 'ignore', env: { PATH: process.env.PATH } });
+    expect(readdirSync(clone)).toEqual(['.gitignore', 'deploy', 'kustomization.yaml']);
+    expect(render(clone)).toEqual(render(directory));
+    expect(await kubernetes('renew', clone)).toMatchObject(refusal('not in Git'));
+  });
+
+  test('can grow to 128 certificates, which fit the annotation of kubectl apply', async () => {
+    const directory = await init(`--namespace=${'n'.repeat(63)}`);
+    await kubernetes('renew', directory, '--max-stores=128');
+    const secrets = renderSecrets(directory);
+    expect(secrets['flotilla-certificates']).toEqual({ maxStores: '128' });
+    expect(Object.keys(secrets['flotilla-store-keys'] ?? {})).toHaveLength(128);
+    expect(JSON.stringify(secrets['flotilla-tls']).length).toBeLessThan(250 * 1024);
+  });
+});
