@@ -118,6 +118,12 @@ test('checks a command without the name of the program, if it has a flag or an a
   ]);
 });
 
+test('takes a process substitution for one argument', async () => {
+  const command = 'flotilla status --token-file <(cat a | head)';
+  expect(await problemsIn('a.sh', command)).toEqual([]);
+  expect(await problemsIn('a.sh', `${command} --unknown`)).toHaveLength(1);
+});
+
 test('checks a flag that a patch appends', async () => {
   const patch = (flag: string): string => `patch: |\n  - { path: /containers/0/args/-, value: ${flag} }`;
   expect(await problemsIn('a.yaml', patch('--prefix=a'))).toEqual([]);

@@ -19,8 +19,8 @@ export const VALUE = 'VALUE';
 
 /** The program, but not the user, directory, image or Kubernetes object of the same name. */
 const PROGRAM =
-  /(?<![\w/.@:=-]|\s-[gnou] |statefulset |service |name: )(?:\S*bin\/)?flotilla(?: --)? +(?!--(?!\w))/g;
-const WORD = String.raw`(?:'[^']*'|"(?:\\.|[^"\\])*"|\$\([^)]*\)|<[a-z.-]+>|\\.|[^\s|&;<>()'"\x60\\])+`;
+  /(?<![\w/.@:=-]|\s-[gnou] |--name |statefulset |service |name: )(?:\S*bin\/)?flotilla(?: --)? +(?!--(?!\w))/g;
+const WORD = String.raw`(?:'[^']*'|"(?:\\.|[^"\\])*"|[$<]\([^)]*\)|<[a-z.-]+>|\\.|[^\s|&;<>()'"\x60\\])+`;
 const SHELL_TOKEN = new RegExp(
   String.raw`[ \t]*(?:\\\n|\d?[<>]+&?(?![a-z.-]+>) *${WORD}|(?!#)(${WORD}))`,
   'gy',
@@ -36,7 +36,7 @@ function lineAt(text: string, offset: number): number {
 /** The words of the first command, without its quotes and redirections. */
 function shellWords(text: string): string[] {
   return [...text.matchAll(SHELL_TOKEN)].flatMap(([, word]) =>
-    word === undefined ? [] : (splitLine(word.replace(/\$\([^)]*\)/g, VALUE)).current?.text ?? ''),
+    word === undefined ? [] : (splitLine(word.replace(/[$<]\([^)]*\)/g, VALUE)).current?.text ?? ''),
   );
 }
 
