@@ -43,27 +43,15 @@ export function bytesOf(given: Bytes, what: string, advice = ''): Uint8Array {
   throw new InvalidArgumentError(`${what} must be a string or a Uint8Array, not ${typeof given}${advice}`);
 }
 
-/** An array for each length of a short text. V8 passes an ordinary array as arguments much faster than a typed one. */
-const charCodes = Array.from({ length: SHORT_BYTES_MAX + 1 }, (_, length) => Array.from({ length }, () => 0));
-
 /** Decodes UTF-8. Short ASCII bypasses the decoder, which would first move the array off the V8 heap. */
 export function textOf(bytes: Uint8Array): string {
-  const codes = charCodes[bytes.length];
-  if (codes === undefined) return decoder.decode(bytes);
-  for (let at = 0; at < codes.length; at++) {
-    const code = bytes[at] as number;
-    if (code >= 0x80) return decoder.decode(bytes);
-    codes[at] = code;
-  }
-  return String.fromCharCode.apply(undefined, codes);
+  const isPlain = bytes.length <= SHORT_BYTES_MAX && isAscii(bytes);
+  return isPlain ? Reflect.apply(String.fromCharCode, undefined, bytes) : decoder.decode(bytes);
 }
 
-/** For a short key, a loop is faster than `slice`. */
-export function copyOfKey(key: Uint8Array): Uint8Array {
-  if (key.length > SHORT_BYTES_MAX) return key.slice();
-  const copy = new Uint8Array(key.length);
-  for (let at = 0; at < key.length; at++) copy[at] = key[at] as number;
-  return copy;
+function isAscii(bytes: Uint8Array): boolean {
+  for (let at = 0; at < bytes.length; at++) if ((bytes[at] as number) >= 0x80) return false;
+  return true;
 }
 
 export function keyOf(given: Bytes): Uint8Array {

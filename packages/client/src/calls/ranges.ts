@@ -1,27 +1,28 @@
 import { keyAfter, Reader } from '@flotilla/base';
 import { type PageRecord, supports } from '@flotilla/wire';
 import { boundedRange, type KeyRange, RangeCount, ScanCursor, type ScanOptions } from '../core/index.ts';
+import { errorOf } from '../errors.ts';
 import { checkOptions } from '../options/check.ts';
 import { readRules, scanRules } from '../options/rules.ts';
 import { printable } from '../printable.ts';
 import {
   type CallOptions,
+  checkSignal,
   levelOf,
   type ReadOptions,
   recordOf,
   runToEnd,
   timeoutOf,
+  watchSignal,
 } from '../promise-operations.ts';
 import {
   type Bytes,
-  copyOfKey,
   type KeyInfo,
   type KeyRecord,
   type RangeOptions,
   textOf,
   wholeNumber,
 } from '../values.ts';
-import { CursorIterator } from './cursor-iterator.ts';
 import type { Scope } from './scope.ts';
 
 /** Calls that read a range of keys. */
@@ -63,12 +64,32 @@ function openCursor(scope: Scope, options: ScanRange, keysOnly: boolean): ScanCu
  * Yields the converted records of a cursor. `open` runs at the first iteration, so that an invalid argument rejects
  * like any other failure.
  */
-export function iterate<T>(
+export async function* iterate<T>(
   open: () => ScanCursor,
   options: CallOptions,
   convert: (record: PageRecord) => T,
 ): AsyncGenerator<T, void, undefined> {
-  return new CursorIterator(open, options, convert);
+  const cursor = open();
+  checkSignal(options.signal);
+  const unwatch = watchSignal(options.signal, cursor);
+  try {
+    for (;;) {
+      const record = cursor.take();
+      if (record !== undefined) {
+        yield convert(record);
+        continue;
+      }
+      if (cursor.failure !== undefined) throw errorOf(cursor.failure);
+      if (cursor.isDone) return;
+      await new Promise<void>((resolve) => {
+        cursor.fill(resolve);
+        cursor.sendEarly();
+      });
+    }
+  } finally {
+    unwatch();
+    cursor.close();
+  }
 }
 
 export function scan(scope: Scope, options: ScanRange): AsyncGenerator<KeyRecord, void, undefined> {
@@ -76,7 +97,7 @@ export function scan(scope: Scope, options: ScanRange): AsyncGenerator<KeyRecord
     () => openCursor(scope, options, false),
     options,
     (found) => {
-      const record = recordOf(copyOfKey(scope.keys.visible(found.key)), undefined, found);
+      const record = recordOf(scope.keys.visible(found.key).slice(), undefined, found);
       return found.ttl === undefined ? record : Object.assign(record, { ttl: found.ttl });
     },
   );
@@ -87,7 +108,7 @@ export function scanKeys(scope: Scope, options: ScanRange): AsyncGenerator<KeyIn
     () => openCursor(scope, options, true),
     options,
     ({ key, version, createVersion, ttl }) => {
-      const keyBytes = copyOfKey(scope.keys.visible(key));
+      const keyBytes = scope.keys.visible(key).slice();
       const info = { key: textOf(keyBytes), keyBytes, version, createVersion };
       return printable(options.withTtl === true && ttl !== undefined ? { ...info, ttl } : info);
     },
