@@ -1,6 +1,7 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
+import { setTimeout } from 'node:timers/promises';
 
 /**
  * Both ends of the protocol of a load generator process. It prints a line when it has connected, and then answers each line of
@@ -14,6 +15,8 @@ export interface Job {
   readonly callers: number;
   readonly seconds: number;
   readonly operations: number;
+  /** A wait before the loop, which counts towards the result's duration. The generator of etcd ignores it. */
+  readonly delaySeconds?: number;
 }
 
 export interface JobResult {
@@ -71,9 +74,13 @@ export class LoadGenerator implements AsyncDisposable {
   }
 }
 
-async function runJob({ callers, seconds, operations }: Job, operation: Operation): Promise<JobResult> {
+async function runJob(
+  { callers, seconds, operations, delaySeconds }: Job,
+  operation: Operation,
+): Promise<JobResult> {
   const begin = performance.now();
-  const end = begin + seconds * 1000;
+  if (delaySeconds !== undefined) await setTimeout(delaySeconds * 1000);
+  const end = performance.now() + seconds * 1000;
   const latenciesUs: number[] = [];
   let left = operations;
   const loop = async (caller: number): Promise<void> => {

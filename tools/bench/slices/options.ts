@@ -5,7 +5,7 @@ import { positiveOption, refuse } from '../lib/program.ts';
 /** The options of all programs that measure in slices. */
 
 export const sliceOptions = {
-  rounds: { fallback: '3', help: 'rounds, each with newly started clusters' },
+  rounds: { fallback: '4', help: 'rounds, each with newly started clusters' },
   seconds: { fallback: '3', help: 'measured time per row, subject and round' },
   slices: { fallback: '6', help: 'slices that this time is divided into' },
   warmup: { fallback: '4', help: 'seconds of load before it; 4 times as long for ycsb row e' },

@@ -20,7 +20,6 @@ import { TwoClients } from './two-clients.ts';
 const ROW_IDS = [...allRows.map(({ id }) => id), 'writer', 'light'];
 const REQUESTS_PER_KEY = 2;
 const TRACE_LENGTH_MAX = 1_000_000;
-const WARMUP_SLICES = 4;
 /** Each round starts with puts, or B and D would run uncompiled code. Few callers keep etcd's write buffer small. */
 const FIRST_PUT_CALLERS = 8;
 
@@ -105,7 +104,7 @@ async function measureRows(instances: readonly Instance[], round: number, report
       seconds: warmupScale.seconds * warmupSeconds,
       operations: warmupScale.operations * warmupOperations,
     };
-    const cold = await interleave(instances, warmup, WARMUP_SLICES, round);
+    const cold = await interleave(instances, warmup, settings.slices, round);
     report.add({ row, cold, warm: await interleave(instances, job, settings.slices, round) });
   }
   report.print();
