@@ -15,6 +15,11 @@ export class Fifo<T> {
     return this.#items[this.#head];
   }
 
+  some(test: (item: T) => boolean): boolean {
+    for (let at = this.#head; at < this.#items.length; at++) if (test(this.#items[at] as T)) return true;
+    return false;
+  }
+
   shift(): T | undefined {
     if (this.#head === this.#items.length) return undefined;
     const item = this.#items[this.#head] as T;

@@ -50,6 +50,7 @@ import { TierReader } from './tiering/tier-reader.ts';
 import { WantedValues } from './tiering/wanted-values.ts';
 import { ReservationGate } from './transactions/admission.ts';
 import { TransactionApplier, type TransactionCounts } from './transactions/applier.ts';
+import type { RecentWrites } from './transactions/recent-writes.ts';
 import { TransactionTable } from './transactions/transaction-table.ts';
 import { PollReader } from './watch/poll-reader.ts';
 import { WatchTable } from './watch/watch-table.ts';
@@ -110,6 +111,7 @@ export class DataGroup {
   readonly #timeEntries: TimeEntries;
   readonly #entries: EntryApplier;
   readonly #reader: GroupReader;
+  readonly #recentWrites: RecentWrites;
 
   constructor(options: DataGroupOptions) {
     assert(
@@ -201,7 +203,8 @@ export class DataGroup {
     this.backups = backups;
     this.journals = journals;
     this.ranges = options.rangeCaches && new RangeCache(gid, options.rangeCaches, store, hasher, shards);
-    this.#reader = new GroupReader(store, group, lookup, records, this.ranges, hasher);
+    this.#reader = new GroupReader(store, group, lookup, records, this.ranges, hasher, writer.recentWrites);
+    this.#recentWrites = writer.recentWrites;
     this.prefetcher = new Prefetcher(store, shards, group, this.#reader);
     this.tier = new TierReader(store, group, shards, items, wanted);
     this.wanted = wanted;
@@ -237,6 +240,7 @@ export class DataGroup {
   /** Rebuilds in-memory state from storage, discarding unflushed changes. Must be called first. */
   load(): void {
     this.#reader.invalidate();
+    this.#recentWrites.reset();
     this.#sessions.clear();
     this.transactions.clear();
     this.#watches.clear();
@@ -289,6 +293,7 @@ export class DataGroup {
   apply(index: number, entry: Uint8Array, out: Writer | undefined): void {
     if (this.transactions.committed.length > 0) this.transactions.committed = [];
     this.#reader.invalidate();
+    this.#recentWrites.beginEntry(index);
     this.#entries.apply(index, entry, out);
   }
 

@@ -10,13 +10,24 @@ import {
   ReadKind,
   Status,
   shardOfField,
+  writeOk,
   writeRefused,
   writeStatus,
 } from '@flotilla/wire';
 import { groupDigest, namesWholeGroup } from '@flotilla/wire/internal/group-digest';
+import type { RangeValidation } from '@flotilla/wire/internal/scan-stamps';
 import { writeRestoring } from '../commands/batch.ts';
 import { executeCount } from '../commands/count.ts';
-import { discardFrom, executeGet, executeScan, type ReadContext } from '../commands/shard-reads.ts';
+import {
+  cutoffOf,
+  discardFrom,
+  executeGet,
+  executeScan,
+  type ReadContext,
+  scannedSpan,
+  writeLocked,
+} from '../commands/shard-reads.ts';
+import { isExpired } from '../records/record-format.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import { CachedReads } from '../scans/cached-reads.ts';
 import { MergedPage } from '../scans/merged-page.ts';
@@ -26,6 +37,7 @@ import { endOf } from '../scans/scan-bounds.ts';
 import { ShardSelection } from '../scans/shard-selection.ts';
 import type { Shard } from '../shards/shard.ts';
 import type { ShardLookup } from '../shards/shard-lookup.ts';
+import type { RecentWrites } from '../transactions/recent-writes.ts';
 import type { GroupRecord } from './group-record.ts';
 
 /** Takes the place of the first shard for the scans that name a whole group. */
@@ -44,6 +56,7 @@ export class GroupReader {
   readonly #lookup: ShardLookup;
   readonly #hasher: Hasher;
   readonly #records: RecordTable;
+  readonly #recentWrites: RecentWrites;
   readonly #cached: CachedReads | undefined;
   /** The shards of merged scans since the last entry, by first shard. All clients send the same few. */
   readonly #admitted = new Map<number, AdmittedShards>();
@@ -55,12 +68,14 @@ export class GroupReader {
     records: RecordTable,
     ranges: RangeCache | undefined,
     hasher: Hasher,
+    recentWrites: RecentWrites,
   ) {
     this.#store = store;
     this.#group = group;
     this.#lookup = lookup;
     this.#hasher = hasher;
     this.#records = records;
+    this.#recentWrites = recentWrites;
     this.#cached = ranges && new CachedReads(ranges);
   }
 
@@ -88,7 +103,8 @@ export class GroupReader {
 
   #read(store: StateView, read: Read, out: Writer, context: ReadContext | undefined): void {
     if (read.otherShards !== undefined) {
-      this.#readMerged(store, read, out, context);
+      if (read.validation === undefined) this.#readMerged(store, read, out, context);
+      else this.#validate(read, read.validation, out, context);
       return;
     }
     const shard = this.#admitRead(read.shard, read.epoch, out);
@@ -111,8 +127,9 @@ export class GroupReader {
    *
    * The page covers all named shards or none. The merge fails if a shard is not served here at the named depth and epoch, if it
    * is being restored, if a transaction locks a key that the page covers, or if too much must be read before the first record.
-   * A result has one status, so it cannot say which shard failed and why. The answer is then always `notMerged`. The client
+   * A result has one status, so it cannot say which shard failed and why. The answer is then `notMerged`. The client
    * repeats the scan with smaller sets, down to one read per shard, and each of those returns its own redirect, wait or gap.
+   * Only a scan that wants a stamp is told to wait for a lock, because its transaction would otherwise have to lock every shard.
    *
    * By the time of a failure, `out` may hold the redirect of one shard or part of a page. Both are discarded.
    */
@@ -127,7 +144,8 @@ export class GroupReader {
       selection !== undefined && (paused === undefined || paused.shards[0] === selection.shards[0]);
     if (!isCurrent || !(paused?.run(steps) ?? this.#beginPage(store, read, selection, out, context))) {
       discardFrom(out, before, context);
-      writeStatus(out, Status.notMerged);
+      if (read.wantsStamp === true && selection !== undefined && isLocked(selection, read)) writeLocked(out);
+      else writeStatus(out, Status.notMerged);
     } else if (steps?.paused === undefined && context?.isDryRun !== true) {
       selection.uncountedScans++;
     }
@@ -141,14 +159,37 @@ export class GroupReader {
     out: Writer,
     context: ReadContext | undefined,
   ): boolean {
-    const page = new MergedPage(store, this.#group, read, context, out);
+    const page = new MergedPage(store, this.#group, this.#recentWrites, read, context, out);
     if (compareBytes(read.key, endOf(read)) >= 0) return page.end(false);
     const more = this.#cached?.merge(page, selection, context);
     if (more !== undefined) return page.end(more);
     discardFrom(out, page.begin, context);
-    return new MergedScan(new MergedPage(store, this.#group, read, context, out), selection.shards).run(
-      context?.steps,
-    );
+    return new MergedScan(
+      new MergedPage(store, this.#group, this.#recentWrites, read, context, out),
+      selection.shards,
+    ).run(context?.steps);
+  }
+
+  /** Answers whether a range has been as in its page ever since the stamp, and no other transaction is about to change it. */
+  #validate(
+    read: Read,
+    { stamp, attempt }: RangeValidation,
+    out: Writer,
+    context: ReadContext | undefined,
+  ): void {
+    const before = out.length;
+    const selection = this.#admitAll(read, out);
+    discardFrom(out, before, context);
+    const hasExpiredIn = (shard: Shard): boolean =>
+      isExpired(stamp.expiresAt, cutoffOf(context, this.#group.timeOf(shard)));
+    const isValid =
+      selection !== undefined &&
+      stamp.index > 0 &&
+      this.#recentWrites.isUnchanged(scannedSpan(read, undefined), stamp.index) &&
+      (stamp.expiresAt === 0 || !selection.shards.some(hasExpiredIn)) &&
+      !isLocked(selection, read, attempt);
+    if (isValid) writeOk(out, 0);
+    else writeStatus(out, Status.notMerged);
   }
 
   #admitAll(read: Read, out: Writer): ShardSelection | undefined {
@@ -188,4 +229,12 @@ export class GroupReader {
     writeRestoring(out);
     return undefined;
   }
+}
+
+/** Whether an attempt other than `own` has prepared a write in the range of a scan. */
+function isLocked({ locked }: ShardSelection, read: Read, own?: RangeValidation['attempt']): boolean {
+  const spans = [scannedSpan(read, undefined)];
+  return locked
+    .flatMap(({ transactions }) => transactions?.holders(spans, []) ?? [])
+    .some(({ attempt }) => attempt.seq !== own?.seq || !equalBytes(attempt.session, own.session));
 }

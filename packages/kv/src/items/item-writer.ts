@@ -10,10 +10,11 @@ import {
   recordValue,
   recordValueBytes,
 } from '../records/record-format.ts';
-import type { Shard } from '../shards/shard.ts';
+import { type Shard, ShardState } from '../shards/shard.ts';
 import type { ShardCopy } from '../shards/shard-copy.ts';
 import type { Split } from '../split/split.ts';
 import { placeholderOf } from '../tiering/stub.ts';
+import { RecentWrites } from '../transactions/recent-writes.ts';
 import type { Feed } from '../watch/feed.ts';
 import type { PreviousValue } from '../watch/history.ts';
 import { addStoredHash } from './item-codec.ts';
@@ -32,7 +33,8 @@ import { ItemHandle } from './item-handle.ts';
  * 1. Move (`openExport`). The item's entry in the change index moves to the new revision. The former entry is found by the
  *    former revision, so this comes before step 3.
  * 2. Backup (`mark`). The former bytes are saved as an image. They are read from the store, so this too comes before step 3.
- * 3. The item is stored or deleted. The digests, the counts, the expiry index, the handle and the range cache are updated with it.
+ * 3. The item is stored or deleted. The digests, the counts, the expiry index, the handle, the range cache and the recent writes are
+ *    updated with it.
  * 4. Split (`split`). If the copy has passed the item, step 3 is repeated in the halves. The other steps are not: a half has
  *    no export or mark, and it receives the parent's events as items.
  * 5. Watch (`feeds`). A change of a matching record appends an event. Two events cannot share a revision, so an event may
@@ -53,6 +55,7 @@ import { ItemHandle } from './item-handle.ts';
  * is also part of the shard record or of the items, so a list would have to be rebuilt after every load and transition.
  */
 export class ItemWriter {
+  readonly recentWrites: RecentWrites = new RecentWrites();
   readonly #store: StateStore;
   readonly #hasher: Hasher;
   readonly #changes: ChangeIndex;
@@ -126,7 +129,10 @@ export class ItemWriter {
     if (openExport !== undefined) this.#changes.record(openExport, item, stored, shard.revision);
     if (mark !== undefined) mark.saveImage(this.#store, item);
     this.#replaceIn(shard, item, stored);
-    if (item.kind === ItemKind.record) shard.ranges?.set(shard, item.name, stored);
+    if (item.kind === ItemKind.record) {
+      shard.ranges?.set(shard, item.name, stored);
+      if (shard.state === ShardState.serving) this.recentWrites.add(item.name);
+    }
     if (split !== undefined) this.#mirror(split, item, stored);
     shard.journal?.append(item, stored, shard.revision);
   }
@@ -147,6 +153,7 @@ export class ItemWriter {
     if (shard.openExport === undefined && shard.mark === undefined && shard.split === undefined) {
       shard.dirty = true;
       shard.ranges = undefined;
+      if (shard.state === ShardState.serving) this.recentWrites.forget();
       this.insertUnobserved(shard, sorted);
       return;
     }

@@ -1,6 +1,7 @@
 import { keyAfter, type Writer } from '@flotilla/base';
 import type { StateView } from '@flotilla/ports';
 import { beginPage, endPage, type Read, ReadKind } from '@flotilla/wire';
+import { stampPage } from '@flotilla/wire/internal/scan-stamps';
 import {
   cutoffOf,
   EXPIRED_MAX,
@@ -17,6 +18,7 @@ import type { GroupRecord } from '../group/group-record.ts';
 import { keyUnder } from '../records/keys.ts';
 import { isExpired, recordExpiresAt, recordValueBytes, recordVersion } from '../records/record-format.ts';
 import type { Shard } from '../shards/shard.ts';
+import type { RecentWrites } from '../transactions/recent-writes.ts';
 import type { Intent } from '../transactions/shard-transactions.ts';
 
 /** Writes the page of a scan of several shards. It applies the rules of limits, expiry and locks to records in scan order. */
@@ -34,6 +36,9 @@ export class MergedPage {
   readonly #countAt: number;
   readonly #clockMs: number;
   readonly #intents: Intent[] = [];
+  readonly #recentWrites: RecentWrites;
+  /** The expiry time is that of the records added so far. */
+  readonly #stamp: { readonly index: number; expiresAt: number } | undefined;
   #count = 0;
   #expired = 0;
   #lastName: Uint8Array | undefined;
@@ -41,6 +46,7 @@ export class MergedPage {
   constructor(
     store: StateView,
     group: GroupRecord,
+    recentWrites: RecentWrites,
     read: Read,
     context: ReadContext | undefined,
     out: Writer,
@@ -52,6 +58,8 @@ export class MergedPage {
     this.countLeft = countMax;
     this.bytesLeft = bytesMax;
     this.#group = group;
+    this.#recentWrites = recentWrites;
+    this.#stamp = read.wantsStamp === true ? { index: recentWrites.stamp(), expiresAt: 0 } : undefined;
     this.#context = context;
     this.#out = out;
     this.#countAt = beginPage(out, read.kind !== ReadKind.scan);
@@ -95,6 +103,8 @@ export class MergedPage {
     const nowMs = Math.max(this.#group.timeOf(shard), this.#clockMs);
     writeScanned(out, read, name, record, nowMs, this.#context?.holes);
     if (this.#context?.isDryRun !== true) shard.trafficBytes += out.length - before;
+    if (this.#stamp !== undefined)
+      this.#stamp.expiresAt = earlierExpiry(this.#stamp.expiresAt, recordExpiresAt(record));
     this.#count++;
     this.countLeft--;
     this.bytesLeft -= size;
@@ -102,13 +112,25 @@ export class MergedPage {
     return true;
   }
 
-  /** Returns false if the page must be discarded: it makes no progress, or a transaction is about to write a key that it covers. */
+  /**
+   * Returns false if the page must be discarded: it makes no progress, or a transaction is about to write a key that it covers.
+   * A page with a stamp is also discarded if its range has changed between its steps.
+   */
   end(more: boolean): boolean {
     if (more && this.#count === 0) return false;
     endPage(this.#out, this.#countAt, this.#count, more);
-    if (this.#intents.length === 0) return true;
+    if (this.#intents.length === 0 && this.#stamp === undefined) return true;
     const last = more ? this.#lastName : undefined;
     const span = scannedSpan(this.read, last === undefined || this.read.reverse ? last : keyAfter(last));
+    if (this.#stamp !== undefined) {
+      if (!this.#recentWrites.isUnchanged(span, this.#stamp.index)) return false;
+      stampPage(this.#out, this.#stamp);
+    }
     return !this.#intents.some(({ exclusive }) => exclusive.overlaps(span));
   }
+}
+
+/** An expiry time of 0 means never. */
+function earlierExpiry(left: number, right: number): number {
+  return left === 0 || right === 0 ? left + right : Math.min(left, right);
 }

@@ -5,6 +5,8 @@
 export const Capability = {
   /** A merged scan can name all shards of a group by their digest. */
   groupScans: 1,
+  /** A merged scan can return a stamp, and a later read can validate the range against it. */
+  scanStamps: 2,
 } as const;
 
 /** What the stores of this version announce. */

@@ -2,6 +2,7 @@ import { DecodeError, EMPTY_BYTES, Reader, Writer } from '@flotilla/base';
 import { limits } from '../limits.ts';
 import { namesWholeGroup } from './group-digest.ts';
 import { shardField } from './placement.ts';
+import { type RangeValidation, readValidation, writeValidation } from './scan-stamps.ts';
 
 /**
  * Body of a `read` frame:
@@ -15,9 +16,14 @@ import { shardField } from './placement.ts';
  * Since protocol 2, a scan can merge several shards of the group into one page. Its kind then has the bit
  * `MERGED`, and it ends with the further shards as bytes16: (shard u16 · epoch u32)…
  * For a store with the capability `groupScans`, a digest of all shards of the group can replace that list.
+ *
+ * With the capability `scanStamps`, the kind of a merged scan can also have the bit `WANTS_STAMP` or `VALIDATES`. The latter
+ * appends a validation.
  */
 
 const MERGED = 0x80;
+const WANTS_STAMP = 0x40;
+const VALIDATES = 0x20;
 const OTHER_SHARD_BYTES = 6;
 
 export const ReadKind = {
@@ -74,6 +80,10 @@ export interface Read {
   bytesMax: number;
   /** The further shards of a merged scan, from {@link encodeOtherShards}, or the digest of a whole group. */
   otherShards?: Uint8Array | undefined;
+  /** The page of a merged scan must reflect one instant, and carry its stamp. */
+  wantsStamp?: boolean | undefined;
+  /** A merged scan validates its range instead of returning a page. */
+  validation?: RangeValidation | undefined;
 }
 
 export function encodeOtherShards(shards: readonly Pick<Read, 'shard' | 'depth' | 'epoch'>[]): Uint8Array {
@@ -106,6 +116,8 @@ export function emptyRead(): Read {
     limit: 0,
     bytesMax: 0,
     otherShards: undefined,
+    wantsStamp: undefined,
+    validation: undefined,
   };
 }
 
@@ -129,8 +141,12 @@ export function readReadHead(from: Reader): ReadHead {
   };
 }
 
+function mergeFlags({ wantsStamp, validation }: Read): number {
+  return MERGED | (wantsStamp === true ? WANTS_STAMP : 0) | (validation === undefined ? 0 : VALIDATES);
+}
+
 export function writeRead(out: Writer, read: Read): void {
-  out.u8(read.otherShards === undefined ? read.kind : read.kind | MERGED);
+  out.u8(read.otherShards === undefined ? read.kind : read.kind | mergeFlags(read));
   out.u16(shardField(read));
   out.u32(read.epoch);
   out.bytes16(read.key);
@@ -140,14 +156,18 @@ export function writeRead(out: Writer, read: Read): void {
   out.bool(read.reverse);
   out.u16(read.limit);
   out.u32(read.bytesMax);
-  if (read.otherShards !== undefined) out.bytes16(read.otherShards);
+  if (read.otherShards === undefined) return;
+  out.bytes16(read.otherShards);
+  if (read.validation !== undefined) writeValidation(out, read.validation);
 }
 
 /** Decodes the next read into `read`. Throws `DecodeError` if it is malformed or exceeds a limit. */
 export function readRead(from: Reader, read: Read): void {
   const kind = from.u8();
-  read.kind = (kind & ~MERGED) as ReadKind;
+  read.kind = ((kind & MERGED) === 0 ? kind : kind & ~(MERGED | WANTS_STAMP | VALIDATES)) as ReadKind;
   read.otherShards = undefined;
+  read.wantsStamp = undefined;
+  read.validation = undefined;
   read.shard = from.u16();
   read.epoch = from.u32();
   read.key = from.bytes16(limits.keyBytes + 1);
@@ -164,4 +184,6 @@ export function readRead(from: Reader, read: Read): void {
   read.otherShards = from.bytes16(OTHER_SHARD_BYTES * (limits.mergedScanShards - 1));
   if (read.otherShards.length % OTHER_SHARD_BYTES !== 0 && !namesWholeGroup(read))
     throw new DecodeError(`a list of shards cannot have ${read.otherShards.length} bytes`);
+  if ((kind & WANTS_STAMP) !== 0) read.wantsStamp = true;
+  if ((kind & VALIDATES) !== 0) read.validation = readValidation(from);
 }

@@ -1,6 +1,7 @@
 import { DecodeError, EMPTY_BYTES, putU53, type Reader, type Writer } from '@flotilla/base';
 import { limits } from '../limits.ts';
 import { protocolSupports } from '../versions.ts';
+import { readPageEnd, type ScanStamp } from './scan-stamps.ts';
 import { type WaitReason, waitDelays } from './wait-reasons.ts';
 
 /**
@@ -37,7 +38,7 @@ export const Status = {
   /** Read: version u53 · createVersion u53 · value bytes32. */
   record: 14,
   absent: 15,
-  /** Read: count u32 · (key bytes16 · version u53 · createVersion u53 · value bytes32)… · more u8. */
+  /** Read: count u32 · (key bytes16 · version u53 · createVersion u53 · value bytes32)… · more u8 · [stamp]. */
   page: 16,
   /** The leader is throttling writes to this shard: retry after ms u16. */
   throttled: 17,
@@ -145,7 +146,12 @@ export type Result =
       readonly createVersion: number;
       readonly size: number;
     }
-  | { readonly status: typeof Status.page; readonly records: readonly PageRecord[]; readonly more: boolean }
+  | {
+      readonly status: typeof Status.page;
+      readonly records: readonly PageRecord[];
+      readonly more: boolean;
+      readonly stamp?: ScanStamp;
+    }
   | { readonly status: typeof Status.counted; readonly count: number; readonly next: Uint8Array }
   | { readonly status: typeof Status.gap; readonly next: Uint8Array }
   | {
@@ -361,7 +367,7 @@ export function readResult(from: Reader): Result {
           status === Status.page ? record : { ...record, ttl: from.u53() || Number.POSITIVE_INFINITY },
         );
       }
-      return { status: Status.page, records, more: from.bool() };
+      return { status: Status.page, records, ...readPageEnd(from) };
     }
     case Status.outOfRangeWithValue:
       return { status: Status.outOfRange, current: from.bytes16(limits.keyBytes) };

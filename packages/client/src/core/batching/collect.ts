@@ -1,4 +1,12 @@
-import { commandFormat, ENTRY_FORMAT, hasSession, protocolSupports, ReadKind, Status } from '@flotilla/wire';
+import {
+  commandFormat,
+  ENTRY_FORMAT,
+  hasSession,
+  protocolSupports,
+  type Read,
+  ReadKind,
+  Status,
+} from '@flotilla/wire';
 import { Capability } from '@flotilla/wire/internal/capabilities';
 import { namesWholeGroup } from '@flotilla/wire/internal/group-digest';
 import type { Link } from '../connection/link.ts';
@@ -108,7 +116,12 @@ export function failExpired(dispatcher: DispatchContext, operation: WriteOperati
   dispatcher.settle(operation);
 }
 
-function canMerge({ capabilities, protocol }: Link, read: ReadOperation): boolean {
+/** After this many waits for a lock, a scan reads each shard separately. Only then do the stores protect it from starvation. */
+const MERGED_LOCK_WAITS_MAX = 4;
+
+function canMerge({ capabilities, protocol }: Link, read: Read & Operation): boolean {
+  if (read.wantsStamp === true || read.validation !== undefined)
+    return (capabilities & Capability.scanStamps) !== 0 && read.lockWaits < MERGED_LOCK_WAITS_MAX;
   return namesWholeGroup(read)
     ? (capabilities & Capability.groupScans) !== 0
     : protocolSupports(protocol, 'mergedScans');

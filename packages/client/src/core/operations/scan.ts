@@ -1,5 +1,6 @@
-import { compareBytes, keyAfter, must } from '@flotilla/base';
+import { compareBytes, groupBy, keyAfter, must } from '@flotilla/base';
 import { limits, type PageRecord, ReadKind, Status } from '@flotilla/wire';
+import type { ScanStamp } from '@flotilla/wire/internal/scan-stamps';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
 import type { ShardId } from '../routing/routes.ts';
@@ -39,7 +40,10 @@ export interface ScanOptions extends ReadChoice {
   readonly expected?: number;
   /** The only shard that can hold keys of the range is the one of this key. */
   readonly shardKey?: Uint8Array;
-  /** With this option, every shard is read separately. */
+  /**
+   * Receives the pages by shard. A transaction needs one check for each, and their number is limited. With this option, a
+   * group therefore merges only its first page, and only if the scan is short.
+   */
   readonly onPage?: (page: ScannedPage) => void;
 }
 
@@ -48,10 +52,19 @@ export interface ScannedPage extends ShardId {
   readonly from: Uint8Array;
   readonly to: Uint8Array | undefined;
   readonly records: readonly PageRecord[];
+  /** Set if the records are part of a merged page. */
+  readonly merged?: MergedOrigin | undefined;
+}
+
+/** The shards and the stamp of a merged page. */
+export interface MergedOrigin {
+  readonly set: ShardSet;
+  readonly stamp: ScanStamp;
 }
 
 class Page extends ReadOperation {
   readonly stream: Stream;
+  wantsStamp = false;
   readonly #owner: ScanCursor;
   constructor(owner: ScanCursor, stream: Stream) {
     super();
@@ -75,8 +88,8 @@ interface Stream {
   limit: number;
   /** The shards may have records beyond those buffered. */
   more: boolean;
-  /** The last page was as large as a page can be. */
-  wasFull: boolean;
+  /** The next pages are read from each shard separately. */
+  shouldDivide: boolean;
   pending: Page | undefined;
 }
 
@@ -196,15 +209,20 @@ export class ScanCursor {
       this.#fail(unexpectedStatus('scan', result?.status));
       return;
     }
+    if (page.wantsStamp && !this.#keepsMerged(page, result.records.length, result.more)) {
+      this.#divide(stream, singlesOf(stream.set), this.#deadlineMs());
+      return;
+    }
     const hadHead = stream.at < stream.records.length;
     stream.records = hadHead ? [...stream.records.slice(stream.at), ...result.records] : result.records;
     stream.at = 0;
     for (const record of result.records) stream.heldBytes += bytesOf(record);
     stream.more = result.more;
-    stream.wasFull = result.records.length < page.limit || page.limit === limits.scanPageRecords;
+    stream.shouldDivide =
+      page.wantsStamp || result.records.length < page.limit || page.limit === limits.scanPageRecords;
     const last = result.records.at(-1);
     if (last !== undefined) this.#resumeAfter(stream, last.key);
-    this.#report(page, result.records, result.more);
+    this.#report(page, result.records, result.more, result.stamp);
     if (!hadHead) {
       this.#missing--;
       if (stream.records.length > 0) this.#add(stream);
@@ -212,22 +230,39 @@ export class ScanCursor {
     if (this.#canContinue()) this.#wake();
   }
 
+  /** Whether a merged page is of use to `onPage`: the scan is short, and the routes still map its keys to its shards. */
+  #keepsMerged({ stream: { set }, limit }: Page, count: number, more: boolean): boolean {
+    const isLong = more && (count < limit || limit === this.#pageRecordsMax(set));
+    return !isLong && ![set, ...set.others].some((id) => this.#core.routes.hasSplit(id));
+  }
+
+  #wantsStamp({ others }: ShardSet): boolean {
+    return this.#options.onPage !== undefined && others.length > 0;
+  }
+
   /**
    * Reports a page and the range that it covers. A page ends where the stream now resumes, or at the end of the
    * range.
    */
-  #report({ stream, key, to, hasEnd }: Page, records: readonly PageRecord[], more: boolean): void {
+  #report(
+    { stream, key, to, hasEnd }: Page,
+    records: readonly PageRecord[],
+    more: boolean,
+    stamp?: ScanStamp,
+  ): void {
     const { reverse, onPage } = this.#options;
     if (onPage === undefined) return;
     const end = hasEnd ? to : undefined;
     const from = more && reverse ? (stream.to as Uint8Array) : key;
-    onPage({
-      shard: stream.set.shard,
-      depth: stream.set.depth,
-      from,
-      to: more && !reverse ? stream.from : end,
-      records,
-    });
+    const until = more && !reverse ? stream.from : end;
+    const { set } = stream;
+    const { routes, ports } = this.#core;
+    const merged = stamp && { set, stamp };
+    const byShard = groupBy(records, (record) =>
+      set.others.length === 0 ? set.shard : routes.shards(ports.hasher, record.key)[0]?.shard,
+    );
+    for (const { shard, depth } of [set, ...set.others])
+      onPage({ shard, depth, from, to: until, records: byShard.get(shard) ?? [], merged });
   }
 
   #canContinue(): boolean {
@@ -239,9 +274,7 @@ export class ScanCursor {
     const { routes, shardSets, ports } = this.#core;
     const key = this.#options.shardKey ?? taggedPrefix(this.#range);
     const sets =
-      key === undefined && this.#options.onPage === undefined
-        ? shardSets.all(ports.hasher)
-        : routes.shards(ports.hasher, key).map(setOfOne);
+      key === undefined ? shardSets.all(ports.hasher) : routes.shards(ports.hasher, key).map(setOfOne);
     for (const set of sets) this.#shardCount += sizeOf(set);
     this.#shardRecordsMax = Math.max(PAGE_RECORDS_MIN, Math.floor(BUFFER_RECORDS / this.#shardCount));
     this.#shardBytesMax = Math.max(PAGE_BYTES_MIN, Math.floor(BUFFER_BYTES / this.#shardCount));
@@ -259,7 +292,7 @@ export class ScanCursor {
       to,
       limit: this.#firstLimit(set),
       more: true,
-      wasFull: false,
+      shouldDivide: false,
       pending: undefined,
     };
     this.#streams.push(stream);
@@ -283,7 +316,12 @@ export class ScanCursor {
     const records = Math.min(this.#options.expected ?? this.#remaining, BUFFER_RECORDS);
     const fraction = sizeOf(set) / this.#shardCount;
     const share = records * fraction;
-    return Math.min(this.#pageRecordsMax(set), Math.ceil(share + 2 * Math.sqrt(share * (1 - fraction))) + 1);
+    const limit = Math.ceil(share + 2 * Math.sqrt(share * (1 - fraction))) + 1;
+    // After a page with a stamp, the second read is one per shard.
+    return Math.min(
+      this.#pageRecordsMax(set),
+      this.#wantsStamp(set) ? Math.min(2 * limit, records + 1) : limit,
+    );
   }
 
   #pageRecordsMax(set: ShardSet): number {
@@ -310,7 +348,7 @@ export class ScanCursor {
     if (held * 2 > stream.limit || stream.heldBytes * 2 > bytesMax || limit <= 0) return;
     // The stream already holds its share of the remaining limit.
     if (held * this.#shardCount >= this.#remaining * sizeOf(set)) return;
-    if (stream.wasFull && set.others.length > 0) {
+    if (stream.shouldDivide && set.others.length > 0) {
       // Separate pages carry more records per seek and per round trip.
       this.#divide(stream, singlesOf(set), deadlineMs);
       return;
@@ -324,6 +362,7 @@ export class ScanCursor {
     page.shard = set.shard;
     page.depth = set.depth;
     page.otherShards = set.otherShards;
+    page.wantsStamp = this.#wantsStamp(set);
     page.key = stream.from;
     page.hasEnd = stream.to !== undefined;
     if (stream.to !== undefined) page.to = stream.to;

@@ -31,6 +31,7 @@ import { coldDelayMs, conflictDelayMs } from '../retry/backoff.ts';
 import type { Session } from '../retry/session.ts';
 import { ShardProbe } from '../routing/shard-probe.ts';
 import { busiestKey, exclusivePart, homeOf, partsByShard, type TransactionRequest } from './parts.ts';
+import { type MergedRange, planValidation, ValidationRead } from './range-validation.ts';
 import { Step } from './step.ts';
 import type { Tickets } from './tickets.ts';
 
@@ -56,6 +57,8 @@ interface OpenAttempt {
   /** The parts in the home's group, the home's own first. */
   readonly local: readonly Part[];
   readonly participants: readonly number[];
+  /** The ranges to validate between the prepares and the commit. */
+  readonly ranges: readonly MergedRange[];
   /** From now on only the home's answer can prove that the attempt did not commit. */
   mayCommit: boolean;
 }
@@ -64,6 +67,8 @@ interface OpenAttempt {
  * Commits a transaction: with one command if its shards are in one group, and otherwise after preparing the shards of the
  * other groups. An attempt that fails without a conflict is followed by a new one. On success, none of `failure`,
  * `conflict` and `failedUpdate` is set.
+ *
+ * The first attempt may validate scanned ranges by reads. Later attempts lock and check them in every shard.
  */
 export class TransactionCommit {
   failure: ClientFailure | undefined;
@@ -77,6 +82,8 @@ export class TransactionCommit {
   readonly #done: (commit: TransactionCommit) => void;
   readonly #steps = new Set<Step>();
   readonly #probes = new Set<ShardProbe>();
+  readonly #validations = new Set<ValidationRead>();
+  #isFirstAttempt = true;
   #parts: readonly Part[] = [];
   #attempt: OpenAttempt | undefined;
   #timer: TimerId | undefined;
@@ -128,10 +135,12 @@ export class TransactionCommit {
       this.#finish();
       return;
     }
-    this.#parts = partsByShard(core, this.#request);
-    const home = homeOf(core, this.#parts);
+    const plan = this.#isFirstAttempt ? planValidation(core, this.#request) : undefined;
+    const ranges = plan?.ranges ?? [];
+    this.#parts = plan?.parts ?? partsByShard(core, this.#request);
+    const home = plan?.home ?? homeOf(core, this.#parts);
     if (home === undefined) {
-      this.#finish();
+      this.#validate(ranges, () => this.#finish());
       return;
     }
     // The dispatcher would refuse only the steps that need the format, after others have taken locks.
@@ -156,7 +165,8 @@ export class TransactionCommit {
       return;
     }
     const { owner } = core.routes;
-    const isLocal = ({ shard }: Part): boolean => !this.#preparesAll && owner[shard] === owner[home.shard];
+    const isLocal = ({ shard }: Part): boolean =>
+      plan === undefined && !this.#preparesAll && owner[shard] === owner[home.shard];
     const others = this.#parts.filter((part) => part !== home);
     const remote = others.filter((part) => !isLocal(part));
     const { priority, tickets } = this.#request;
@@ -172,6 +182,7 @@ export class TransactionCommit {
       home: home.shard,
       local: [home, ...others.filter(isLocal)],
       participants: remote.map(({ shard }) => shard),
+      ranges,
       mayCommit: false,
     };
     this.#attempt = attempt;
@@ -246,7 +257,37 @@ export class TransactionCommit {
     } else if (attempt.mayCommit) {
       this.#finish();
     } else if (this.#steps.size === 0) {
-      this.#commit(attempt, false);
+      this.#validate(attempt.ranges, () => this.#commit(attempt, false));
+    }
+  }
+
+  /**
+   * Calls `next` if all ranges are unchanged. The transaction then takes effect at the moment when this method was called: it
+   * held all its locks, and each range was between its scan and its validation.
+   */
+  #validate(ranges: readonly MergedRange[], next: () => void): void {
+    if (ranges.length === 0) {
+      next();
+      return;
+    }
+    for (const range of ranges) {
+      const read = new ValidationRead(range, this.#attempt?.id, () => this.#validated(read, next));
+      read.deadlineMs = this.#deadlineMs;
+      this.#validations.add(read);
+    }
+    // A read can fail at once, which empties the set.
+    for (const read of this.#validations) this.#core.submit(read);
+  }
+
+  #validated(read: ValidationRead, next: () => void): void {
+    if (!this.#validations.delete(read)) return;
+    if (read.failure !== undefined) {
+      this.#fail(read.failure);
+    } else if (!read.isConfirmed) {
+      this.#endAttempt();
+      this.start();
+    } else if (this.#validations.size === 0) {
+      next();
     }
   }
 
@@ -381,6 +422,10 @@ export class TransactionCommit {
   /** Releases the locks at once if the attempt cannot have committed. Otherwise the leaders find out. */
   #endAttempt(): void {
     const core = this.#core;
+    const validations = [...this.#validations];
+    this.#validations.clear();
+    for (const read of validations) core.giveUp(read, 'aborted', 'the attempt has ended');
+    this.#isFirstAttempt = false;
     const attempt = this.#attempt;
     if (attempt === undefined) return;
     this.#attempt = undefined;

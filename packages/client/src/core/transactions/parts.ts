@@ -9,7 +9,7 @@ import {
   type TransactionWrite,
 } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
-import type { ScannedPage } from '../operations/scan.ts';
+import type { MergedOrigin, ScannedPage } from '../operations/scan.ts';
 import type { ShardId } from '../routing/routes.ts';
 import type { Tickets } from './tickets.ts';
 
@@ -18,6 +18,8 @@ export type PlacedCheck = TransactionCheck & {
   readonly place?: ShardId;
   /** The start of the whole range. Transactions that conflict over any page of it queue for this key. */
   readonly scanStart?: Uint8Array;
+  /** One read can validate all checks that stem from this merged page. */
+  readonly merged?: MergedOrigin | undefined;
 };
 
 export interface TransactionRequest {
@@ -28,6 +30,8 @@ export interface TransactionRequest {
   readonly priority: number;
   /** Lets the transaction queue for keys that others lock. */
   readonly tickets?: Tickets;
+  /** Ranges of up to this many shards are locked together with the keys, which saves a round trip. Default: 32. */
+  readonly lockedShardsMax?: number;
   /** @deprecated Use `tickets`. */
   readonly turns?: Tickets;
 }
@@ -52,7 +56,7 @@ export function newPriority(core: ClientCore): number {
 /**
  * Returns the reads that a transaction without writes must repeat to validate them, or undefined if it has to commit.
  * Versions never repeat, so present keys that are unchanged at a second read all held between the two. An absent key or
- * a range may have changed and changed back, and needs locks.
+ * a range may have changed and changed back, and needs locks or a stamp.
  */
 export function checksToReread(
   checks: readonly PlacedCheck[],
@@ -140,5 +144,6 @@ export function pageCheck(
     to: to ?? EMPTY_BYTES,
     count: inside.length,
     version,
+    merged: page.merged,
   };
 }

@@ -149,7 +149,13 @@ export class SimTransaction {
     const caller = this.#caller;
     const { core } = caller;
     const { priority, tickets } = this.#contender;
-    const request = { ...this.footprint, priority, tickets };
+    // Simulated clusters have few shards. Half of the transactions commit as in a large one.
+    const request = {
+      ...this.footprint,
+      priority,
+      tickets,
+      ...(priority % 2 === 0 && { lockedShardsMax: 0 }),
+    };
     this.outcome = 'unknown';
     caller.onCommit();
     const { failure, conflict, failedUpdate } = yield* resultOf<TransactionCommit>((done) =>
