@@ -30,6 +30,7 @@ import { Observers } from './observers.ts';
 import { audit, backupAndDoubling, load, operatorActivities } from './operator-activities.ts';
 import { requestIds } from './request-ids.ts';
 import { ResourceSamples } from './resources.ts';
+import { scanningTransactions } from './scanning-transactions.ts';
 import { shellActivities } from './shell-activities.ts';
 import { Levels } from './steady/levels.ts';
 import { requestsToGateway, requestsToStore, storeFiller } from './steady/requests.ts';
@@ -108,6 +109,7 @@ function allActivities(): [string, Activity][] {
     ...typedActivities,
     'Keyv and Level': keyvAndLevel,
     'cached scans': cachedScans,
+    'scanning transactions': scanningTransactions,
     'request IDs': requestIds,
     'a cluster of the Raft library': libraryCluster,
     'upgrade and recovery of the Raft library': libraryRecovery,

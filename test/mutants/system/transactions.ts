@@ -71,6 +71,20 @@ const validation: readonly Row[] = [
     ),
   ],
   [
+    'transaction-stamp-ignores-writes',
+    'a read confirms a range only if no entry has changed it since its stamp',
+    ['write skew'],
+    skew,
+    changeOf('kv/transactions/recent-writes.ts')('index > since &&', 'false &&'),
+  ],
+  [
+    'transaction-stamp-ignores-locks',
+    'a read confirms a range only if no other attempt has prepared a write in it',
+    ['write skew'],
+    skew,
+    changeOf('kv/group/group-reader.ts')('!isLocked(selection, read, attempt)', 'true'),
+  ],
+  [
     'transaction-without-writes-not-validated',
     'a read-only transaction validates its reads',
     ['bank'],

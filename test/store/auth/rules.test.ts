@@ -123,6 +123,25 @@ test.each(Object.entries(ReadKind))('read %s has a rule', (_, kind) => {
   expect(statuses).toEqual([Status.denied, isKeyRead(kind) ? Status.absent : ofRange]);
 });
 
+test('the validation of a range needs the right to read it', () => {
+  const request = 200;
+  const validation = { stamp: { index: 0, expiresAt: 0 }, attempt: attemptOf(alice) };
+  const read = {
+    ...emptyRead(),
+    kind: ReadKind.scan,
+    epoch: 1,
+    hasEnd: true,
+    otherShards: EMPTY_BYTES,
+    validation,
+  };
+  alice.frame(FrameKind.read, (out) => {
+    writeReadHead(out, { request, gid: 1, level: 0, maxAgeMs: 0, timeLeftMs: 5_000, count: 2 });
+    for (const from of ['b/', 'a/'])
+      writeRead(out, { ...read, key: utf8Encode(from), to: utf8Encode(`${from}z`) });
+  });
+  expect(alice.results(request).map(({ status }) => status)).toEqual([Status.denied, Status.notMerged]);
+});
+
 test('only two admin methods need no role', () => {
   expect(adminMethods.filter((method) => adminSpecs[method].access === 'user').sort()).toEqual([
     'config',

@@ -129,10 +129,8 @@ export class ItemWriter {
     if (openExport !== undefined) this.#changes.record(openExport, item, stored, shard.revision);
     if (mark !== undefined) mark.saveImage(this.#store, item);
     this.#replaceIn(shard, item, stored);
-    if (item.kind === ItemKind.record) {
-      shard.ranges?.set(shard, item.name, stored);
-      if (shard.state === ShardState.serving) this.recentWrites.add(item.name);
-    }
+    if (item.kind === ItemKind.record) shard.ranges?.set(shard, item.name, stored);
+    if (item.kind === ItemKind.record && shard.state === ShardState.serving) this.recentWrites.add(item.name);
     if (split !== undefined) this.#mirror(split, item, stored);
     shard.journal?.append(item, stored, shard.revision);
   }

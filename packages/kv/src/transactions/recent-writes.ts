@@ -33,6 +33,8 @@ export class RecentWrites {
   }
 
   beginEntry(index: number): void {
+    // Until now it was unknown which entries precede the list.
+    if (this.#index === 0) this.forget();
     this.#index = index;
   }
 

@@ -240,6 +240,18 @@ export const decoders: readonly Decoder[] = [
     ),
   ],
   [
+    'validation of a range',
+    (bytes) => readRead(new Reader(bytes), emptyRead()),
+    written((out) =>
+      writeRead(out, {
+        ...emptyRead(),
+        kind: ReadKind.scan,
+        otherShards: new Uint8Array(8),
+        validation: { stamp: { index: 7, expiresAt: 9 }, attempt: { session: new Uint8Array(16), seq: 1 } },
+      }),
+    ),
+  ],
+  [
     'read head',
     (bytes) => readReadHead(new Reader(bytes)),
     written((out) =>

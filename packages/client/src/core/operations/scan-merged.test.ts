@@ -76,8 +76,8 @@ test('a long scan continues shard by shard after its first pages', () => {
   expect(widths(harness)).toEqual([4, 4, ...Array(8).fill(1)]);
 });
 
-test('a scan that reports its pages reads each shard separately', () => {
-  const { harness, keys } = filled(100, { shards: 8 });
+test('a scan that reports its pages reads each shard separately at stores without stamps', () => {
+  const { harness, keys } = filled(100, { shards: 8, groupScans: ['s1'] });
   expect(harness.drain(harness.cursor(boundedRange(), { onPage: () => {} }))).toEqual(keys);
   expect(widths(harness)).toEqual(Array(8).fill(1));
 });
