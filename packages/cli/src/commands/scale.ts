@@ -1,5 +1,5 @@
 import { formatBytes, formatList } from '@flotilla/base';
-import type { ScalePlan, ScaleTarget } from '@flotilla/client';
+import type { Db, ScalePlan, ScaleTarget } from '@flotilla/client';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { addFlags, type Flags, rejectFlags } from '../flags.ts';
 import { outcomeText, planLines, replicationLines, stepText } from '../scale/text.ts';
@@ -26,11 +26,11 @@ function targetOf(options: Options): ScaleTarget {
 }
 
 async function follow(
-  { output, database }: Context,
+  { output }: Context,
+  { admin }: Db,
   target: ScaleTarget,
   signal: AbortSignal,
 ): Promise<ScalePlan> {
-  const { admin } = await database();
   const progress = new WaitProgress(output, 'move');
   let [total, totalBytes] = [0, 0];
   try {
@@ -104,9 +104,10 @@ export const scaleCommand: CommandSpec = {
     const { output } = context;
     const target = targetOf(options);
     const isDryRun = options.plan === true;
+    const database = await context.database();
     const result = isDryRun
-      ? await (await context.database()).admin.scale({ ...target, plan: true })
-      : await untilSignal((signal) => follow(context, target, signal));
+      ? await database.admin.scale({ ...target, plan: true })
+      : await untilSignal((signal) => follow(context, database, target, signal));
     if (output.json) await output.value(result);
     else await output.line((isDryRun ? planLines : resultLines)(result).join('\n'));
   },

@@ -1,7 +1,7 @@
 import type { WatchEvent } from '@flotilla/client';
 import type { CommandSpec } from '../command-spec.ts';
 import type { Output } from '../output.ts';
-import { untilSignal } from '../signals/until-signal.ts';
+import { interrupted, untilSignal } from '../signals/until-signal.ts';
 import { jsonField, printable } from '../text/bytes.ts';
 import { bytesOf, hexOption, keyOf, wholeNumberOf } from './data-arguments.ts';
 
@@ -58,6 +58,8 @@ export const watchCommand: CommandSpec = {
       } catch (error) {
         if (!signal.aborted) throw error;
       }
+      if (signal.aborted && Number.isFinite(left))
+        throw interrupted('fewer changes than --limit were printed');
     });
   },
 };
