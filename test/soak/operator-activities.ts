@@ -21,6 +21,7 @@ import { restoredPrefix } from './restored-prefix.ts';
 import { rotatedAuthority } from './rotated-authority.ts';
 import { rotatedToken } from './rotated-token.ts';
 import { scalerAndSlowFollower } from './scaled-cluster.ts';
+import { signals } from './signals.ts';
 import { supervisedStores } from './supervised-stores.ts';
 import { throttledBackup } from './throttled-backup.ts';
 import { timelines } from './timelines.ts';
@@ -192,6 +193,7 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   restart,
   'lasting findings': lastingFindings,
   'several processes': supervisedStores,
+  signals,
   'enabling TLS': enabledTls,
   'Kubernetes installation': kubernetesInstallation,
   'CA rotation': rotatedAuthority,

@@ -1,0 +1,88 @@
+import { execFileSync } from 'node:child_process';
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { signalPolicy } from '@flotilla/server/internal/signal-policy';
+import { expect, test } from 'vitest';
+import { commandTable } from '../../../packages/cli/src/command-table.ts';
+import { Running, root } from '../../support/process/running.ts';
+import { briefCommands, endlessCommands, offlineCommands, waitingCommands } from './cases.ts';
+
+const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+const namesOf = (lines: readonly string[]) => new Set(lines.map((line) => line.split(' ')[0]));
+
+function sourcesWith(pattern: RegExp): string[] {
+  return globSync('packages/*/src/**/*.ts', { cwd: root })
+    .filter((path) => !path.endsWith('.test.ts') && pattern.test(read(path)))
+    .sort();
+}
+
+test('cases.ts lists every command', () => {
+  const listed = [
+    ...endlessCommands.map(({ line }) => line),
+    ...waitingCommands,
+    ...offlineCommands,
+    ...briefCommands,
+  ];
+  expect(namesOf(listed)).toEqual(
+    namesOf(commandTable.flatMap(({ commands }) => commands.map(({ usage }) => usage))),
+  );
+});
+
+test('the manual has the table of the policy', () => {
+  const words = {
+    stop: 'Stops',
+    drain: 'Stops',
+    ignore: 'Ignored',
+    terminate: 'Ends at once',
+    suspend: 'Suspends',
+  };
+  const rows = Object.entries(signalPolicy).map(
+    ([signal, { service, lock, command }]) =>
+      `| ${signal} | ${words[service]} | ${words[lock]} | ${words[command]} |`,
+  );
+  expect(
+    read('docs/operations/signals.md')
+      .replaceAll(/ +/g, ' ')
+      .match(/^\| SIG.*/gm),
+  ).toEqual(rows);
+});
+
+test('only the policy and separate programs listen for signals', () => {
+  expect(sourcesWith(/process\.(on|once|addListener)\((?!'[a-z])|onShutdownSignal\(/)).toEqual([
+    'packages/cli/src/lock/lock-watchdog.ts',
+    'packages/server/src/shutdown-signals.ts',
+    'packages/server/src/signal-policy.ts',
+    'packages/testkit/src/sim-main.ts',
+  ]);
+  expect(sourcesWith(/signal-policy/).filter((path) => !path.startsWith('packages/cli/'))).toEqual([
+    'packages/server/src/process.ts',
+  ]);
+});
+
+test('importing the libraries adds no signal handler', () => {
+  const program = `for (const name of ['client', 'raft', 'testkit']) await import(\`./dist/bundle/esm/\${name}.js\`);
+    console.log(process.eventNames().filter((name) => String(name).startsWith('SIG')));`;
+  const cwd = process.env.FLOTILLA_TEST_PACKAGE;
+  expect(
+    execFileSync(process.execPath, ['--input-type=module', '-e', program], { cwd, encoding: 'utf8' }),
+  ).toBe('[]\n');
+});
+
+test.each(['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT'])(
+  'a launcher without execve, as on Node 20, ignores the user signals and forwards %s',
+  async (signal) => {
+    const child = `process.on('${signal}', () => process.exit(7)); process.kill(process.pid, 'SIGUSR1');
+    setInterval(() => {}, 1000); console.log('ready');`;
+    const launcher = `import { execNode, ignoreUserSignals, inspectorFlags } from './tools/exec-node.mjs';
+    process.execve = undefined;
+    ignoreUserSignals();
+    execNode(process.execPath, [...inspectorFlags, '-e', process.argv[1]]);`;
+    const running = new Running(['--input-type=module', '-e', launcher, child], {
+      file: process.execPath,
+      env: { NODE_OPTIONS: '--inspect-port=0' },
+    });
+    await running.line(/^ready/);
+    for (const each of ['SIGUSR1', 'SIGUSR2', signal]) process.kill(running.pid, each);
+    expect([(await running.exit).code, running.err]).toEqual([7, []]);
+  },
+);
