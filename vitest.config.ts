@@ -45,8 +45,8 @@ const timed =
 const smoke = 'test/process/smoke.test.ts';
 const long = 'test/**/*.long.test.ts';
 
-/** Calls that replace modules, name resolution or the environment, which libraries may cache. */
-const NEEDS_OWN_WORKER = /\b(?:vi\.(?:mock|resetModules|stubEnv|stubGlobal)|resolveFrom)\(/;
+/** Calls that replace modules or the environment, which libraries may cache. */
+const NEEDS_OWN_WORKER = /\bvi\.(?:mock|resetModules|stubEnv|stubGlobal)\(/;
 
 /** The files of a project share workers, because loading and optimizing the code takes longer than most tests. */
 function project(

@@ -42,7 +42,7 @@ function run(args: readonly string[], fault = ''): Run {
 describe.runIf(process.platform === 'linux')('.ci/run', () => {
   test('runs the same commands without an argument as in the jobs of the workflow', () => {
     const all = run([]);
-    expect(all).toMatchObject({ status: 0, lastLine: '12 passed, 0 failed, 6 skipped' });
+    expect(all).toMatchObject({ status: 0, lastLine: '14 passed, 0 failed, 7 skipped' });
     expect(all.commands).toContain('npm test');
     const jobs = phases.map((phase) => run([phase]));
     for (const job of jobs)
@@ -67,13 +67,25 @@ describe.runIf(process.platform === 'linux')('.ci/run', () => {
     [
       'failed tests',
       '*guard) echo 1 passed, 3 failed, 0 skipped; exit 1;;',
-      '11 passed, 3 failed, 5 skipped',
+      '13 passed, 3 failed, 6 skipped',
     ],
-    ['a failure after the summary', '*guard) trap "exit 1" EXIT;;', '12 passed, 1 failed, 6 skipped'],
-    ['a failure in the background', '*soak*) trap "exit 1" EXIT;;', '12 passed, 1 failed, 6 skipped'],
-    ['a missing summary', '"npm test") exit 0;;', '10 passed, 1 failed, 5 skipped'],
-    ['a failed installation', 'install-programs*) exit 1;;', '12 passed, 1 failed, 6 skipped'],
+    ['a failure after the summary', '*guard) trap "exit 1" EXIT;;', '14 passed, 1 failed, 7 skipped'],
+    ['a failure in the background', '*soak*) trap "exit 1" EXIT;;', '14 passed, 1 failed, 7 skipped'],
+    ['a missing summary', '"npm test") exit 0;;', '12 passed, 1 failed, 6 skipped'],
+    ['a failed installation', 'install-programs*) exit 1;;', '14 passed, 1 failed, 7 skipped'],
   ])('counts %s', (_, fault, lastLine) => {
     expect(run([], fault)).toMatchObject({ status: 1, lastLine });
+  });
+
+  test.each([
+    ['kubernetes', 77, 0],
+    ['kubernetes', 0, 1],
+    ['kubernetes', 1, 1],
+    ['guard', 77, 1],
+  ])('if %s skips every test and exits with %i, counts %i failures', (phase, code, failed) => {
+    expect(run([phase], `*${phase}*) echo 0 passed, 0 failed, 2 skipped; exit ${code};;`)).toMatchObject({
+      status: failed,
+      lastLine: `0 passed, ${failed} failed, 2 skipped`,
+    });
   });
 });

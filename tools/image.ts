@@ -19,7 +19,7 @@ function run(file: string, ...args: readonly string[]): void {
 }
 
 /** Compiles every package into its `dist` directory. */
-export function compile(): void {
+function compile(): void {
   run(process.execPath, join('node_modules', 'typescript', 'bin', 'tsc'), '-b');
 }
 

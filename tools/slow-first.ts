@@ -12,7 +12,6 @@ const slow = [
   'models/model.integration.io',
   'mutants/system.integration.io',
   'crash-images/crash-images.integration.io',
-  'process/deployment/kubernetes',
   'process/deployment/install',
   'process/commands/dev',
   'process/sharding/moves',

@@ -47,7 +47,8 @@ export async function step(name, args, { count = asOneCheck, environment = {} } 
   total.failed += failed;
   total.skipped += skipped;
   const seconds = ((performance.now() - start) / 1000).toFixed(1);
-  process.stdout.write(`== ${name}: ${failed === 0 ? 'ok' : 'FAILED'} in ${seconds} s\n`);
+  const success = passed === 0 && skipped > 0 ? 'SKIPPED' : 'ok';
+  process.stdout.write(`== ${name}: ${failed === 0 ? success : 'FAILED'} in ${seconds} s\n`);
 }
 
 export function finish() {

@@ -69,10 +69,8 @@ const suites = {
   'last-copy': [vitest('test/process/storage/last-copy.long')],
   // Three machines of three processes, as network namespaces, through the loss and replacement of one.
   machines: [bootstrap('test/machines/main.ts')],
-  // Pods are restarted, added and removed under heavy writes.
-  pods: [vitest('test/process/deployment/kubernetes'), { FLOTILLA_REST_MS: '15' }],
-  // The Kubernetes guide against a real control plane. Run `.ci/install-control-plane` first.
-  'control-plane': [vitest('test/process/deployment/control-plane.long')],
+  // The Kubernetes manual under real kubelets.
+  kubernetes: [bootstrap('test/kubernetes/main.ts')],
   // Both client packages through webpack and Rollup, and in production builds of Next.js.
   bundlers: [vitest('test/process/applications/bundlers.long')],
   next: [vitest('test/process/applications/next.long')],
@@ -143,6 +141,18 @@ const suites = {
   'mutants-system': [bootstrap('test/mutants/main.ts', 'system')],
 };
 
+/**
+ * A suite exits with 77 if this machine cannot run it.
+ * @param {number} code
+ */
+function count(code) {
+  return {
+    passed: Number(code === 0),
+    failed: Number(code !== 0 && code !== 77),
+    skipped: Number(code === 77),
+  };
+}
+
 const words = process.argv.slice(2);
 const firstOption = words.findIndex((word) => word.startsWith('-'));
 const named = firstOption < 0 ? words : words.slice(0, firstOption);
@@ -161,7 +171,8 @@ if (words[0] === '--list') {
 } else {
   process.stdout.write(`FLOTILLA_SEED=${seed}\n`);
   for (const [name, [args, environment]] of Object.entries(suites)) {
-    if (named.length === 0 || named.includes(name)) await step(name, [...args, ...options], { environment });
+    if (named.length === 0 || named.includes(name))
+      await step(name, [...args, ...options], { environment, count });
   }
   finish();
 }

@@ -20,10 +20,13 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        phase: [quick, guard, simulation, integration, soak, timed]
+        phase: [quick, guard, simulation, integration, soak, timed, kubernetes]
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: .ci/run ${{ matrix.phase }}
+        env:
+          # The runner has Docker and kind.
+          FLOTILLA_KUBERNETES: kind

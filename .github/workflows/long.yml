@@ -36,21 +36,20 @@ jobs:
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
-          # The suite `upgrade` installs each release from the history.
+          # The suites `upgrade` and `kubernetes` install releases from the history.
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: |
           .ci/install-programs "$RUNNER_TEMP/programs"
           echo "$RUNNER_TEMP/programs/bin" >>"$GITHUB_PATH"
-      - if: matrix.suite == 'control-plane'
-        run: npm run build && .ci/install-control-plane
       - run: |
           if [ -n "$SEED" ]; then export FLOTILLA_SEED=$SEED; fi
           npm run test:long -- "$SUITE"
         env:
           SUITE: ${{ matrix.suite }}
           SEED: ${{ inputs.seed }}
+          FLOTILLA_KUBERNETES: kind
       - if: failure()
         uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
         with:

@@ -2,7 +2,7 @@ import type { Container, Labels } from './resources.ts';
 
 /** Computes a container's environment from its manifest and pod, as Kubernetes does. */
 
-export interface PodIdentity {
+interface PodIdentity {
   readonly name: string;
   readonly namespace: string;
   readonly labels: Labels;
@@ -34,6 +34,6 @@ export function environmentOf(container: Container, pod: PodIdentity): Record<st
 }
 
 /** Expands `$(NAME)` references. Unknown references are left unchanged. */
-export function expand(text: string, variables: Readonly<Record<string, string>>): string {
+function expand(text: string, variables: Readonly<Record<string, string>>): string {
   return text.replace(/\$\((\w+)\)/g, (whole, name: string) => variables[name] ?? whole);
 }

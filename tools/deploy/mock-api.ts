@@ -6,8 +6,8 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { Authority } from '../../test/security/certificates.ts';
-import { NAMESPACE } from './pod-network.ts';
 
+export const NAMESPACE = 'default';
 const SET = `/apis/apps/v1/namespaces/${NAMESPACE}/statefulsets/flotilla`;
 const STATE = `/api/v1/namespaces/${NAMESPACE}/configmaps/flotilla-scaler`;
 

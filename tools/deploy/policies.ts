@@ -15,7 +15,7 @@ import {
  */
 
 /** The usual TTL of cluster DNS records. */
-export const DNS_TTL_SECONDS = 30;
+const DNS_TTL_SECONDS = 30;
 
 /** The smallest container that "Memory" in docs/reference/limits.md recommends. */
 const STORE_MEBIBYTES = 1_280;
@@ -139,7 +139,7 @@ function* probeProblems(container: Container): Generator<string> {
 }
 
 /** Resolves a container port by name or number. */
-export function portOf({ ports = [] }: Container, wanted: string | number): number | undefined {
+function portOf({ ports = [] }: Container, wanted: string | number): number | undefined {
   return ports.find((port) => port.name === wanted || port.containerPort === wanted)?.containerPort;
 }
 

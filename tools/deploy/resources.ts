@@ -1,4 +1,4 @@
-/** The subset of Kubernetes resource types used by the policy checks and local pods. */
+/** The subset of Kubernetes resource types used by the policy checks. */
 
 export interface Resource {
   readonly apiVersion: string;
@@ -36,7 +36,7 @@ export interface Deployment extends Resource {
 
 export interface Job extends Resource {
   readonly kind: 'Job';
-  readonly spec: { readonly backoffLimit: number; readonly template: PodTemplate };
+  readonly spec: { readonly template: PodTemplate };
 }
 
 interface CronJob extends Resource {
@@ -44,7 +44,7 @@ interface CronJob extends Resource {
   readonly spec: { readonly jobTemplate: Pick<Job, 'spec'> };
 }
 
-export interface Service extends Resource {
+interface Service extends Resource {
   readonly kind: 'Service';
   readonly spec: {
     readonly clusterIP?: string;
@@ -101,8 +101,6 @@ interface Volume {
     readonly secretName: string;
     readonly items?: readonly { readonly key: string; readonly path: string }[];
   };
-  readonly persistentVolumeClaim?: { readonly claimName: string };
-  readonly projected?: object;
 }
 
 export interface Container {
@@ -133,12 +131,9 @@ interface EnvironmentVariable {
   readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
 }
 
-export interface Probe {
-  readonly httpGet: { readonly path: string; readonly port: string | number; readonly scheme?: 'HTTPS' };
+interface Probe {
+  readonly httpGet: { readonly path: string; readonly port: string | number };
   readonly initialDelaySeconds?: number;
-  readonly periodSeconds?: number;
-  readonly timeoutSeconds?: number;
-  readonly failureThreshold?: number;
 }
 
 type Known = StatefulSet | Deployment | Job | CronJob | Service | NetworkPolicy | PodDisruptionBudget;

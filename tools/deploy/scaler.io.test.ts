@@ -7,8 +7,7 @@ import { Scaler } from '../../packages/cli/src/scale/kubernetes/scaler.ts';
 import { runInProcess } from '../../packages/cli/src/testing/run-in-process.ts';
 import type { Db, ScaleOptions, ScalePlan } from '../../packages/client/src/index.ts';
 import { removeDirectories, temporaryDirectory } from '../../test/support/process/resources.ts';
-import { MockApi } from './mock-api.ts';
-import { NAMESPACE } from './pod-network.ts';
+import { MockApi, NAMESPACE } from './mock-api.ts';
 
 // The scaler's decisions, with a mock API server and a mock cluster. The long suite `control-plane` uses real ones.
 

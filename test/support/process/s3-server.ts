@@ -18,9 +18,10 @@ export async function startS3Server(bucket: string): Promise<Record<string, stri
   return (await runS3Server(bucket)).environment;
 }
 
-/** Like `startS3Server`, for a caller that also stops or suspends the server. */
+/** Like `startS3Server`, for a caller that also stops or suspends the server, or needs the S3 API at another address. */
 export async function runS3Server(
   bucket: string,
+  apiHost: string = HOST,
 ): Promise<{ readonly server: Running; readonly environment: Record<string, string> }> {
   const directory = temporaryDirectory();
   const identities = [
@@ -37,7 +38,7 @@ export async function runS3Server(
     `-dir=${directory}`,
     `-ip=${HOST}`,
     `-ip.bind=${HOST}`,
-    `-s3.ip.bind=${HOST}`,
+    `-s3.ip.bind=${apiHost}`,
     '-master.telemetry=false',
     '-master.peers=none',
     '-master.volumeSizeLimitMB=128',
@@ -58,7 +59,7 @@ export async function runS3Server(
     );
   await until('the bucket', created);
   const environment = {
-    AWS_ENDPOINT_URL_S3: `http://${HOST}:${first}`,
+    AWS_ENDPOINT_URL_S3: `http://${apiHost}:${first}`,
     AWS_ACCESS_KEY_ID: credentials.accessKey,
     AWS_SECRET_ACCESS_KEY: credentials.secretKey,
     AWS_SESSION_TOKEN: '',

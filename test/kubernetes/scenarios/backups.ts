@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict';
+import { recipe } from '../manual.ts';
+import { writeRecords } from '../records.ts';
+import { expectSpread, flotilla } from '../stores.ts';
+import { eventually, type Workspace } from '../workspace.ts';
+import { initValues } from './install.ts';
+
+/** Waits until the destination has a restore point that includes all earlier writes. */
+export async function waitForRestorePoint(workspace: Workspace): Promise<void> {
+  const nowMs = Date.now();
+  await workspace.run('kubectl rollout status deployment/flotilla-archiver');
+  await eventually('a restore point', async () => {
+    // An idle cluster gets no restore point.
+    await flotilla(workspace, 'put marker 1');
+    const list = await workspace.run(`${recipe('Restore points')} --json`);
+    return (list.match(/.+/g) ?? []).some((row) => JSON.parse(row).to > nowMs);
+  });
+}
+
+/** With a wrong S3 key, the recipe of a job ends and prints the cause. The log remains afterwards. */
+export async function failedJob(workspace: Workspace): Promise<void> {
+  await workspace.run(
+    `kubectl patch secret flotilla-backup -p '{"stringData":{"AWS_SECRET_ACCESS_KEY":"wrong"}}'`,
+  );
+  const commands = recipe('Restoring a lost cluster');
+  const { exit, out, err } = workspace.start(commands.slice(commands.indexOf('kubectl create job')));
+  assert.equal((await exit).code, 1, err.join('\n'));
+  assert.match(out.join('\n'), /signature/i);
+  await workspace.run('kubectl wait --for=condition=Failed --timeout=1m job/flotilla-restore');
+  assert.match(await workspace.run('kubectl logs job/flotilla-restore'), /signature/i);
+  await workspace.run('kubectl delete job flotilla-restore');
+  await workspace.follow('Rotating the S3 key');
+}
+
+/** The namespace is deleted, and of the installation's files only the encryption key is left. The data and the users return. */
+export async function restore(workspace: Workspace): Promise<void> {
+  // The first backup then precedes the records, so that only a restore point has them.
+  await waitForRestorePoint(workspace);
+  await workspace.follow('Adding a user');
+  const expectRecords = await writeRecords(workspace, 'orders');
+  await waitForRestorePoint(workspace);
+  await workspace.run('kubectl create job prune --from=cronjob/flotilla-prune');
+  await workspace.run('kubectl wait --for=condition=Complete --timeout=5m job/prune');
+  const digest = () => flotilla(workspace, 'dump "" | sort | sha256sum');
+  const before = await digest();
+
+  await workspace.deleteNamespace();
+  await workspace.run('mv production/secrets/{backup-encryption.key,orders.token} . && rm -r production');
+  await workspace.follow('If only the encryption key is left', initValues());
+  await workspace.follow('Restoring a lost cluster');
+
+  await expectRecords();
+  assert.equal(await digest(), before);
+  await flotilla(workspace, 'put orders/new 1 --token-file - <orders.token');
+  await flotilla(workspace, 'put app/restored 1 --token-file - <production/secrets/app.token');
+  await waitForRestorePoint(workspace);
+  await expectSpread(workspace, 3);
+}

@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict';
+import { writeRecords } from '../records.ts';
+import { expectSpread, flotilla } from '../stores.ts';
+import { eventually, type Workspace } from '../workspace.ts';
+import { waitForRestorePoint } from './backups.ts';
+
+/** Two of the three stores lose their volumes, and the cluster is recovered from the third. */
+export async function lostQuorum(workspace: Workspace): Promise<void> {
+  const expectRecords = await writeRecords(workspace, 'lost-quorum');
+  // The survivor has applied every record once its replicas equal the others.
+  await flotilla(workspace, 'verify');
+  const { clusterId } = await expectSpread(workspace, 3);
+  await workspace.run(
+    'kubectl delete pvc data-flotilla-{1,2} --wait=false && kubectl delete pod flotilla-{1,2}',
+  );
+  await eventually('the loss to be reported', async () =>
+    /lost the disks of a quorum/.test(await flotilla(workspace, 'status').catch(String)),
+  );
+
+  await workspace.follow('Stopping the stores');
+  assert.match(await workspace.follow('Copying the survivors'), /rebuild from flotilla-0/);
+  assert.match(workspace.read('flotilla-0.jsonl'), /"lost-quorum\/0"/);
+  await workspace.follow('Rebuilding the cluster');
+  assert.notEqual((await expectSpread(workspace, 3)).clusterId, clusterId);
+  await expectRecords();
+  await workspace.follow('Removing the safety copy');
+  await flotilla(workspace, 'put app/recovered 1 --token-file - <production/secrets/app.token');
+  await waitForRestorePoint(workspace);
+}

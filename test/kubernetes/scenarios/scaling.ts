@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict';
+import { asApp, underLoad } from '../load.ts';
+import { writeRecords } from '../records.ts';
+import { expectSpread, flotilla, incarnations, waitForScaler } from '../stores.ts';
+import { eventually, type Workspace } from '../workspace.ts';
+
+async function expectSize(workspace: Workspace, count: number): Promise<void> {
+  const { stores } = await expectSpread(workspace, count);
+  for (const { storeId, replicas } of stores) assert(replicas > 0, `${storeId} is empty`);
+  assert.equal(await workspace.get('statefulset/flotilla', '.status.replicas'), `${count}`);
+}
+
+async function evictScalerDuringMoves(workspace: Workspace): Promise<void> {
+  await eventually('shards to move', async () => /"shard"/.test(await flotilla(workspace, 'moves --json')));
+  const pod = await workspace.get('pods -l app.kubernetes.io/component=scaler', '.items[0].metadata.name');
+  await workspace.evict(pod);
+  await workspace.run(`kubectl wait --for=delete --timeout=5m pod/${pod}`);
+  await flotilla(workspace, 'policy --move-rate unlimited');
+}
+
+/** The overlay still asks for three stores. */
+async function shrink(workspace: Workspace): Promise<void> {
+  await workspace.run('kubectl apply -k production');
+  await waitForScaler(workspace, 3);
+  await expectSize(workspace, 3);
+}
+
+/** The cluster grows to five stores and shrinks to three. It does so again on the retained volumes. */
+export async function scaling(workspace: Workspace): Promise<void> {
+  const expectRecords = await writeRecords(workspace, 'scaling');
+  await assert.rejects(workspace.follow('Scaling', { '=5': '=13' }), /must be from 3 to 12/);
+  await underLoad(workspace, asApp, async () => {
+    await flotilla(workspace, 'policy --move-rate 64KB');
+    await Promise.all([workspace.follow('Scaling'), evictScalerDuringMoves(workspace)]);
+    await expectSize(workspace, 5);
+    const before = await incarnations(workspace);
+    await shrink(workspace);
+
+    await workspace.follow('Scaling');
+    await expectSize(workspace, 5);
+    assert.deepEqual(await incarnations(workspace), before);
+    await shrink(workspace);
+  });
+  await expectRecords();
+  await flotilla(workspace, 'verify');
+}
