@@ -17,6 +17,7 @@ import { endAll } from '../../support/process/running.ts';
 const STORE = 'store --id s9 --listen 127.0.0.1:0 --bootstrap s9';
 const TLS = '--tls-ca WORK/ca.crt --tls-cert WORK/s9.crt --tls-key WORK/s9.key';
 const GATEWAY = 'gateway --listen 127.0.0.1:0';
+const INIT = 'kubernetes init --namespace shop --image flotilla --backup s3://backups';
 const BENCH = 'bench --duration 100ms --warmup 1ms --callers 1';
 
 /** Command lines by the flag or argument that `PATH` is given to. A later flag overrides an earlier one. */
@@ -57,6 +58,9 @@ const reads: Uses = {
   'scale --kubernetes-credentials': [
     'scale --statefulset s --kubernetes-api https://127.0.0.1:1 --kubernetes-credentials PATH',
   ],
+  'kubernetes dir': ['kubernetes renew PATH', 'kubernetes upgrade PATH'],
+  'kubernetes --backup-env': [`${INIT} WORK/overlay --backup-env PATH`],
+  'kubernetes --encryption-key': [`${INIT} WORK/overlay --encryption-key PATH`],
   'user --tokens-from': ['user add alice --tokens-from PATH'],
   'cert --dir': ['cert store s1 --dir PATH', 'cert renew s1 --dir PATH'],
   'backup dest': [
@@ -80,14 +84,19 @@ const writes: Uses = {
   'store --data': [`${STORE} --data PATH`],
   'dev --dir': ['dev --port PORT --stores 1 --dir PATH'],
   'cert --dir': ['cert ca --dir PATH', 'cert backup-key --dir PATH', 'cert encryption-key --dir PATH'],
+  'kubernetes dir': [`${INIT} PATH`],
   'user --new-token': ['user add alice --new-token PATH'],
   'backup dest': ['backup create PATH'],
   'debug --out': ['debug bundle --out PATH'],
   'bench --out': [`${BENCH} --out PATH`],
 };
 
-/** A store must start while the Kubernetes API is unusable, so it only logs this failure. */
-const optional = ['store --kubernetes-credentials'];
+const optional = [
+  // A store must start while the Kubernetes API is unusable, so it only logs this failure.
+  'store --kubernetes-credentials',
+  // The scaler reads this file only in a new cluster. It logs a failure and tries again.
+  'scale --app-token-file',
+];
 
 const faults = {
   EACCES: { place: 'denied', text: /permission denied \(EACCES\)\. Run as its owner/, uses: [reads, writes] },

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync, lstatSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { shell } from '@flotilla/base';
+import { shell, withPath } from '@flotilla/base';
 import { parseSecretPath, readTextFile } from '@flotilla/server/texts';
 import { readEncryptionKeys } from '../backup/encryption-keys.ts';
 import type { Options } from '../command-spec.ts';
@@ -9,6 +9,7 @@ import { CommandFailure } from '../failure.ts';
 import { parseOption } from '../globals.ts';
 import { version } from '../version.ts';
 import { parseBackupEnvironment } from './backup-environment.ts';
+import { exists } from './exists.ts';
 import { copyManifests, hasManifests, versionOfManifests } from './manifests.ts';
 import { overlayText } from './overlay.ts';
 import { createSecrets, issueCertificates, readScope } from './secrets.ts';
@@ -37,6 +38,8 @@ async function createDirectory<T>(path: string, fill: (partial: string) => T | P
     const result = await fill(partial);
     renameSync(partial, path);
     return result;
+  } catch (error) {
+    throw withPath(error, path);
   } finally {
     rmSync(partial, { recursive: true, force: true });
   }
@@ -48,7 +51,7 @@ function certificatesText(maxStores: number, expires: string): string {
 
 const init: Action = async (directory, options) => {
   const settings = settingsOf(options);
-  if (lstatSync(directory, { throwIfNoEntry: false }) !== undefined)
+  if (exists(directory))
     throw new CommandFailure(
       `${directory} already exists, and nothing was written: name a new directory. To change an installation, edit its kustomization.yaml`,
     );
@@ -98,7 +101,7 @@ const renew: Action = async (directory, options) => {
 
 const upgrade: Action = async (directory) => {
   const overlay = join(directory, 'kustomization.yaml');
-  const text = existsSync(overlay) ? readTextFile(overlay) : '';
+  const text = exists(overlay) ? readTextFile(overlay) : '';
   if (!/(?<!\.\.\/)deploy\/overlays\/production/.test(text))
     throw new CommandFailure(
       `${directory} is not an installation: name the directory that kubernetes init wrote`,
@@ -110,7 +113,7 @@ const upgrade: Action = async (directory) => {
       `${deploy} has version ${current}, but this command has ${version}: install the version to upgrade to`,
     );
   // Someone may have edited these files.
-  const previous = existsSync(deploy) ? unusedName(deploy, 'previous') : undefined;
+  const previous = exists(deploy) ? unusedName(deploy, 'previous') : undefined;
   await createDirectory(deploy, (partial) => {
     copyManifests(partial);
     if (previous !== undefined) renameSync(deploy, previous);

@@ -1,10 +1,11 @@
-import { existsSync, renameSync, writeFileSync } from 'node:fs';
+import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readTextFile } from '@flotilla/server/texts';
 import { createTokenFile } from '../auth/token-files.ts';
 import { createAuthority, createEncryptionKey, createLeaves, renewLeaves } from '../cert/issue.ts';
 import { KeyDirectory } from '../cert/key-directory.ts';
 import { CommandFailure } from '../failure.ts';
+import { exists } from './exists.ts';
 import { CA_DAYS, type Settings } from './settings.ts';
 
 /** The directory `secrets` of an installation: its keys, and a kustomization that turns them into Secrets. */
@@ -111,7 +112,7 @@ export async function createSecrets(
 /** Returns what the certificates were last issued for. Throws unless they can be issued again. */
 export function readScope(path: string): Scope {
   const file = join(path, KUSTOMIZATION);
-  const missing = [path, file, join(path, 'ca.key')].find((each) => !existsSync(each));
+  const missing = [path, file, join(path, 'ca.key')].find((each) => !exists(each));
   if (missing !== undefined)
     throw new CommandFailure(
       `${missing} does not exist: name the directory that kubernetes init wrote. Its secrets are not in Git, so copy them from where you keep them`,
