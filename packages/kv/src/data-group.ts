@@ -254,6 +254,7 @@ export class DataGroup {
 
   /** Rebuilds the in-memory state of a serving shard from its items, after a load, a move or a split. */
   #loadServing(shard: Shard): void {
+    this.#recentWrites.forget();
     findNextDue(this.#store, shard, 0);
     if (!supports(this.#group.format, 'systemItems')) return;
     this.transactions.load(shard);

@@ -16,6 +16,7 @@ import type { RangeValidation, ScanStamp } from '@flotilla/wire/internal/scan-st
 import { expect, test, vi } from 'vitest';
 import type { ReadContext, ScanSteps } from '../commands/shard-reads.ts';
 import { recoveryEntry, upgradeEntry } from '../entries.ts';
+import { Move } from '../testing/move.ts';
 import { bytes, EPOCH, Rig, read, sessionOf } from '../testing/rig.ts';
 import { RECENT_WRITES_BYTES, WRITE_OVERHEAD_BYTES } from './recent-writes.ts';
 
@@ -102,6 +103,20 @@ test.each<[string, boolean, (rig: Rig) => unknown]>([
   expect(isValid(rig, stamp)).toBe(true);
   change(rig);
   expect(isValid(rig, stamp)).toBe(expected);
+});
+
+test('a stamp is not valid after a shard has left and returned with a new key', () => {
+  const rig = filled();
+  const other = new Rig({ gid: 8 });
+  other.apply(upgradeEntry(4));
+  const stamp = scan(rig);
+  new Move(rig, other, { moveId: 10 }).run();
+  other.put('e', 'v', { epoch: EPOCH + 1 });
+  new Move(other, rig, { moveId: 11, epoch: EPOCH + 1 }).run();
+  // A client names the first shard at its latest epoch.
+  const current = { ...range, epoch: EPOCH + 2 };
+  expect(rig.read({ ...current, wantsStamp: true }).status).toBe(Status.page);
+  expect(rig.read({ ...current, validation: { stamp, attempt: undefined } }).status).toBe(Status.notMerged);
 });
 
 test('a stamp from before the first entry after a restart is never valid', () => {
