@@ -71,7 +71,7 @@ export class SegmentGuard {
         return (
           this.#contains(fd, frame.subarray(0, FRAME_HEADER_BYTES), offset) &&
           this.#contains(fd, this.#expected, this.#expectedAt) &&
-          readSync(fd, this.#found, 0, 1, segment.capacity - 1) === 1
+          readSync(fd, this.#found, 0, 1, Math.max(segment.capacity, offset + frame.length) - 1) === 1
         );
       } finally {
         closeSync(fd);
