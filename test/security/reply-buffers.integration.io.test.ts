@@ -136,8 +136,8 @@ test.each([false, true])(
     const tls = authority && { ca: authority.ca, ...(await authority.issue(['flotilla://c1/client/shop'])) };
     const store = await start('s1', authority, { bootstrap: 's1', shards: '1' });
     const relay = await start('s2', authority, { join: store.address });
-    await Promise.all([store.ready, relay.ready]);
     await using db = await connect({ endpoints: [store.address], ...(tls && { tls }) });
+    await expect.poll(async () => (await db.admin.config()).stores, { timeout: 60_000 }).toHaveLength(2);
     await db.admin.join({ 1: ['s1'] });
     for (const letter of 'abcd')
       for (const size of new Set(READS)) await db.put(letter + size, letter.repeat(size));
