@@ -111,3 +111,16 @@ test('a long scan has one check per shard', () =>
     const parts = commands.mock.calls.flatMap(([, command]) => partsOf(command));
     expect(parts.flatMap(({ checks }) => checks)).toHaveLength(64);
   }));
+
+test('a transaction that has reserved its range also locks it', () =>
+  withRecords(async (db) => {
+    const commands = vi.spyOn(TransactionApplier.prototype, 'apply');
+    let runs = 0;
+    await db.transaction(async (tx) => {
+      await countAndWrite(tx);
+      if (++runs <= 3) await db.put(`a/new${runs}`, 'v');
+      commands.mockClear();
+    });
+    const parts = commands.mock.calls.flatMap(([, command]) => partsOf(command));
+    expect([runs, parts.flatMap(({ checks }) => checks).length]).toEqual([4, 64]);
+  }));

@@ -72,7 +72,10 @@ function finish(
   contender.lastRun = run;
   const { checks, writes } = receipt?.addTo(run) ?? run;
   const isReadOnly = tx.explicit.length === 0 && writes.length === 0;
-  return (isReadOnly ? validate : commit)(scope, { checks, writes, priority, tickets }, options, tx.results);
+  // A prepare ends the reservation in its shard, so it must lock the scanned ranges there too.
+  const locking = contender.hasReservation && { lockedShardsMax: Number.POSITIVE_INFINITY };
+  const request = { checks, writes, priority, tickets, ...locking };
+  return (isReadOnly ? validate : commit)(scope, request, options, tx.results);
 }
 
 /** Returns a conflict unless the body saw consistent data. If that stays unknown, the error that says why is thrown. */

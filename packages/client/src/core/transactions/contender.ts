@@ -64,6 +64,10 @@ export class Contender implements TicketOwner {
     this.tickets = new Tickets(core, this, () => this.#reservation?.release());
   }
 
+  get hasReservation(): boolean {
+    return this.#reservation !== undefined;
+  }
+
   /** @deprecated Use `tickets`. */
   get turns(): Tickets {
     return this.tickets;
