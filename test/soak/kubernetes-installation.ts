@@ -36,6 +36,7 @@ export async function kubernetesInstallation({ deployment }: Context, signal: Ab
   const monitor = deployment.separateAddress(PODS.length);
   const scaler = new Server({
     id: 'scaler',
+    env: { FLOTILLA_SCALER_MONITOR: monitor },
     binary,
     args: [
       'scale',
@@ -43,7 +44,6 @@ export async function kubernetesInstallation({ deployment }: Context, signal: Ab
       `--kubernetes-api=${api.url}`,
       `--kubernetes-credentials=${directory}`,
       `--endpoints=${endpoints}`,
-      `--monitor=${monitor}`,
       `--app-token-file=${secret('app.token')}`,
       ...access,
     ],

@@ -10,7 +10,6 @@ import { integerOption, storesOrNodesOf } from './arguments.ts';
 const GROUPS_MAX = 65_536;
 
 const scalerFlags: Flags = {
-  monitor: ['--monitor <address>', 'host and port for /readyz (FLOTILLA_SCALER_MONITOR)'],
   appTokenFile: [
     '--app-token-file <file>',
     'in a new cluster, enable access control and add the user app with this token',

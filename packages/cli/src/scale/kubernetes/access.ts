@@ -2,14 +2,15 @@ import type { Db } from '@flotilla/client';
 import { readTokens } from '../../auth/token-files.ts';
 import { CommandFailure } from '../../failure.ts';
 
-/** The scaler's part in access control (decision 177). */
+/** Enables access control in a new cluster, and checks the scaler's own rights (decision 177). */
 
-/** The second is that of `components/gateway-prefix`. */
+/** The keys that the user `app` may use. `deploy/components/gateway-prefix` stores the keys of Redis clients under `redis/`. */
 const APP_PREFIXES = ['app/', 'redis/'];
 
 export interface TokenFiles {
-  /** The scaler's own. */
+  /** The token file of the administrator `jobs`, as whom the scaler connects. */
   readonly jobs: string;
+  /** The token file of the user `app`. */
   readonly app: string;
 }
 
@@ -30,7 +31,7 @@ export async function secureNewCluster(
       await auth.addUser(user, { roles: [role], tokens: readTokens(files[user]) });
   };
   await addUser('jobs', 'admin');
-  // Until every store has confirmed this, any user's token would have all rights.
+  // Add `app` only afterwards: until every store enforces access control, any user's token has all rights.
   await auth.enable();
   if (!roles.some(({ name }) => name === 'app'))
     await auth.addRole('app', { read: APP_PREFIXES, write: APP_PREFIXES });
@@ -38,7 +39,7 @@ export async function secureNewCluster(
   log('enabled access control, with the users jobs and app');
 }
 
-/** Any user can read the config, so a missing role would otherwise show only at the next change of size. */
+/** Throws if the scaler's user lacks the role `admin`. Without this check, only the next change of size would fail. */
 export async function checkAdmin(db: Db): Promise<void> {
   const { authEnabled, user, roles } = await db.whoami();
   if (authEnabled && user !== undefined && !roles.includes('admin'))

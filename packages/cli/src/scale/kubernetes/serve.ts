@@ -10,7 +10,7 @@ import { parseOption, variable } from '../../globals.ts';
 import { untilSignal } from '../../signals/until-signal.ts';
 import { checkAdmin, secureNewCluster, type TokenFiles } from './access.ts';
 import { KubernetesObjects } from './objects.ts';
-import { serveReadiness } from './readiness.ts';
+import { MONITOR_VARIABLE, serveReadiness } from './readiness.ts';
 import { Scaler } from './scaler.ts';
 
 const POLL_MS = 2_000;
@@ -62,9 +62,9 @@ export async function serveScaler(context: Context, options: Options): Promise<v
     () => connect(context, tokenFiles),
     (text) => output.note(text),
   );
-  const monitor =
-    (options.monitor as string | undefined) ?? variable(io.environment, 'FLOTILLA_SCALER_MONITOR');
-  const address = monitor === undefined ? undefined : parseOption('--monitor', () => parseAddress(monitor));
+  const monitor = variable(io.environment, MONITOR_VARIABLE);
+  const address =
+    monitor === undefined ? undefined : parseOption(MONITOR_VARIABLE, () => parseAddress(monitor));
   const stopServing = address && (await serveReadiness(address, () => scaler.isReady));
   await untilSignal(async (signal) => {
     while (!signal.aborted) {
