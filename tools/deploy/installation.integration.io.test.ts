@@ -1,12 +1,21 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, execSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { appendFileSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test, vi } from 'vitest';
 import { KeyDirectory } from '../../packages/cli/src/cert/key-directory.ts';
 import { runInProcess } from '../../packages/cli/src/testing/run-in-process.ts';
 import { version } from '../../packages/cli/src/version.ts';
 import { removeDirectories, temporaryDirectory } from '../../test/support/process/resources.ts';
+import { commandLine } from '../../test/support/process/running.ts';
 import { examplePatches } from './guide.ts';
 import { hasKubectl, render } from './kustomize.ts';
 import { checkManifests } from './policies.ts';
@@ -88,6 +97,14 @@ test('init takes over all keys of existing backups', async () => {
   const keys = `${'ab'.repeat(32)}\n${'cd'.repeat(32)}\n`;
   writeFileSync(file, keys.replaceAll('\n', '\r\n'));
   expect(secretFiles(await init('--encryption-key', file))['backup-encryption.key']).toBe(keys);
+});
+
+test('init reads the variables from standard input, but not also the key', async () => {
+  const directory = join(temporaryDirectory(), 'new');
+  const args = ['init', directory, ...REQUIRED, '--backup-env', '-'];
+  expect(await kubernetes(...args, '--encryption-key=-')).toMatchObject(refusal('cannot both'));
+  execSync(`echo AWS_REGION=north | ${commandLine(['kubernetes', ...args])}`, { stdio: 'pipe' });
+  expect(secretFiles(directory)['backup.env']).toContain('AWS_REGION=north\n');
 });
 
 test('renew changes only the certificates, and never lowers their number', async () => {
@@ -190,8 +207,23 @@ describe.skipIf(!hasKubectl)('the rendered installation', () => {
     expect(ofKind(resources, 'Job')).toEqual([]);
   });
 
+  test('has one type for all secrets, which a renewal keeps and no other installation has', async () => {
+    const typesOf = (directory: string) => {
+      const objects: (Resource & { type?: string })[] = render(join(directory, 'secrets'));
+      return [...new Set(objects.flatMap(({ type }) => type ?? []))];
+    };
+    const directory = await init();
+    const types = typesOf(directory);
+    expect(types).toEqual([expect.stringMatching(/^flotilla\/installation-/)]);
+    expect(await kubernetes('renew', directory, '--max-stores=13')).toMatchObject({ code: 0 });
+    expect(typesOf(directory)).toEqual(types);
+    expect(typesOf(await init())).not.toEqual(types);
+  });
+
   test('is the same in a clone, which has no secrets', async () => {
     const directory = await init();
+    mkdirSync(join(directory, 'safety-copy'));
+    writeFileSync(join(directory, 'safety-copy', 'flotilla-0.jsonl'), '{}');
     const clone = temporaryDirectory();
     for (const args of [['init'], ['add', '.'], ['checkout-index', '--all', `--prefix=${clone}/`]])
       execFileSync('git', args, { cwd: directory, stdio: 'ignore', env: { PATH: process.env.PATH } });

@@ -23,11 +23,12 @@ export async function failedJob(workspace: Workspace): Promise<void> {
     `kubectl patch secret flotilla-backup -p '{"stringData":{"AWS_SECRET_ACCESS_KEY":"wrong"}}'`,
   );
   const commands = recipe('Restoring a lost cluster');
-  const { exit, out, err } = workspace.start(commands.slice(commands.indexOf('kubectl create job')));
+  const { exit, out, err } = workspace.start(commands.slice(commands.lastIndexOf('kubectl create job')));
   assert.equal((await exit).code, 1, err.join('\n'));
   assert.match(out.join('\n'), /signature/i);
   await workspace.run('kubectl wait --for=condition=Failed --timeout=1m job/flotilla-restore');
   assert.match(await workspace.run('kubectl logs job/flotilla-restore'), /signature/i);
+  await assert.rejects(workspace.follow('Restoring a lost cluster'), /already exists/);
   await workspace.run('kubectl delete job flotilla-restore');
   await workspace.follow('Rotating the S3 key');
 }
@@ -48,6 +49,7 @@ export async function restore(workspace: Workspace): Promise<void> {
   await workspace.run('mv production/secrets/{backup-encryption.key,orders.token} . && rm -r production');
   await workspace.follow('If only the encryption key is left', initValues());
   await workspace.follow('Restoring a lost cluster');
+  await assert.rejects(workspace.follow('Restoring a lost cluster'), /it has \d+ keys/);
 
   await expectRecords();
   assert.equal(await digest(), before);

@@ -53,6 +53,18 @@ async function checkAccess(workspace: Workspace, ca: string): Promise<void> {
   );
 }
 
+async function checkSecondInstallationFails(workspace: Workspace): Promise<void> {
+  const versions = () => workspace.get('secrets', '.items[*].metadata.resourceVersion');
+  const before = await versions();
+  await assert.rejects(
+    workspace.follow('Installing', { production: 'second', ...initValues() }),
+    /field is immutable/,
+  );
+  assert.equal(await versions(), before);
+  await workspace.follow('Secrets of another installation', { 'backup-encryption.key': 'saved.key' });
+  assert.equal(workspace.read('saved.key'), workspace.read('production/secrets/backup-encryption.key'));
+}
+
 export async function checkInstallation(workspace: Workspace): Promise<void> {
   assert.equal(await flotilla(workspace, 'get app/greeting'), 'hello');
   for (const { storeId, node, zone } of (await expectSpread(workspace, 3)).stores) {
@@ -67,6 +79,7 @@ export async function checkInstallation(workspace: Workspace): Promise<void> {
   await checkGateway(workspace, ca);
   await checkMetrics(workspace, ca);
   await checkAccess(workspace, ca);
+  await checkSecondInstallationFails(workspace);
   // The API server warns of each existing pod that violates the standard.
   await workspace.run(
     `kubectl label --warnings-as-errors namespace ${workspace.namespace} pod-security.kubernetes.io/enforce=restricted`,

@@ -19,7 +19,7 @@ export async function lostQuorum(workspace: Workspace): Promise<void> {
 
   await workspace.follow('Stopping the stores');
   assert.match(await workspace.follow('Copying the survivors'), /rebuild from flotilla-0/);
-  assert.match(workspace.read('flotilla-0.jsonl'), /"lost-quorum\/0"/);
+  assert.match(workspace.read('production/safety-copy/flotilla-0.jsonl'), /"lost-quorum\/0"/);
   await workspace.follow('Rebuilding the cluster');
   assert.notEqual((await expectSpread(workspace, 3)).clusterId, clusterId);
   await expectRecords();

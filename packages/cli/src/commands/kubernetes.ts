@@ -8,7 +8,10 @@ const initFlags: Flags = {
   namespace: ['--namespace <name>', 'the Kubernetes namespace (required)'],
   image: ['--image <name>', 'the container image (required); without a tag, the version of the manifests'],
   backup: ['--backup <url>', 'the destination of restore points, as s3://BUCKET/PREFIX (required)'],
-  backupEnv: ['--backup-env <file>', 'AWS_ variables for the destination, as lines of NAME=VALUE'],
+  backupEnv: [
+    '--backup-env <file>',
+    'AWS_ variables for the destination, as lines of NAME=VALUE; - is standard input',
+  ],
   encryptionKey: ['--encryption-key <file>', 'the key of existing backups (default: a new key)'],
   stores: ['--stores <n>', 'number of stores (default: 3)'],
   cpu: ['--cpu <cores>', 'CPU request of each store, like 4 or 500m (default: 2)'],
@@ -61,7 +64,7 @@ export const kubernetesCommand: CommandSpec = {
   },
   async run({ output }, [action, directory = ''], options) {
     if (directory === '')
-      throw new CommandFailure('the directory is empty text: give a name, like production');
+      throw new CommandFailure('the name of the directory is empty: give a name, like production');
     // The X.509 library is slow to load.
     const { kubernetesActions } = await import('../kubernetes/actions.ts');
     const perform = kubernetesActions[action as keyof typeof kubernetesActions];

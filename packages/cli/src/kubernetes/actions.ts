@@ -2,11 +2,12 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { shell, withPath } from '@flotilla/base';
-import { parseSecretPath, readTextFile } from '@flotilla/server/texts';
+import { readTextFile } from '@flotilla/server/texts';
 import { readEncryptionKeys } from '../backup/encryption-keys.ts';
 import type { Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import { parseOption } from '../globals.ts';
+import { secretPathOf } from '../secret-path.ts';
 import { version } from '../version.ts';
 import { parseBackupEnvironment } from './backup-environment.ts';
 import { exists } from './exists.ts';
@@ -53,22 +54,25 @@ const init: Action = async (directory, options) => {
   const settings = settingsOf(options);
   if (exists(directory))
     throw new CommandFailure(
-      `${directory} already exists, and nothing was written: name a new directory. To change an installation, edit its kustomization.yaml`,
+      `${directory} already exists, and nothing was written. If it holds an installation, keep it, because its keys cannot be created again: edit its kustomization.yaml or secrets/backup.env, and continue with kubectl apply. For another cluster, name a new directory, namespace and backup destination`,
     );
   const { backupEnv, encryptionKey } = options as Readonly<Record<string, string | undefined>>;
+  if (backupEnv === '-' && encryptionKey === '-')
+    throw new CommandFailure(
+      '--backup-env and --encryption-key cannot both read standard input: name a file for one',
+    );
   const { variables, warnings } = parseBackupEnvironment(
-    backupEnv === undefined
-      ? ''
-      : readTextFile(parseOption('--backup-env', () => parseSecretPath(backupEnv))),
+    backupEnv === undefined ? '' : readTextFile(parseOption('--backup-env', () => secretPathOf(backupEnv))),
   );
   const encryptionKeys = encryptionKey === undefined ? undefined : await readEncryptionKeys(encryptionKey);
   const expires = await createDirectory(directory, async (partial) => {
     // First, so that Git also ignores the secrets of a command that was killed.
-    writeFileSync(join(partial, '.gitignore'), '/secrets\n/deploy.*\n');
+    writeFileSync(join(partial, '.gitignore'), '/secrets\n/safety-copy\n/deploy.*\n');
     writeFileSync(join(partial, 'kustomization.yaml'), overlayText(settings));
     copyManifests(join(partial, 'deploy'));
     await createSecrets(join(partial, 'secrets'), settings, variables, encryptionKeys);
-    return issueCertificates(join(partial, 'secrets'), settings, settings.days);
+    const installationId = randomBytes(8).toString('hex');
+    return issueCertificates(join(partial, 'secrets'), { ...settings, installationId }, settings.days);
   });
   const { namespace, maxStores } = settings;
   const secrets = join(directory, 'secrets');

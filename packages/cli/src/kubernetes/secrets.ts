@@ -10,7 +10,10 @@ import { CA_DAYS, type Settings } from './settings.ts';
 
 /** The directory `secrets` of an installation: its keys, and a kustomization that turns them into Secrets. */
 
-type Scope = Pick<Settings, 'namespace' | 'maxStores'>;
+interface Scope extends Pick<Settings, 'namespace' | 'maxStores'> {
+  /** Part of the type of each Secret. A type is immutable, so Kubernetes refuses the secrets of another installation. */
+  readonly installationId: string;
+}
 
 const KUSTOMIZATION = 'kustomization.yaml';
 
@@ -25,6 +28,7 @@ function hostsOf(service: string, { namespace }: Scope): string[] {
 }
 
 function kustomizationText(scope: Scope): string {
+  const type = `flotilla/installation-${scope.installationId}`;
   const files = (suffix: string): string =>
     storesOf(scope)
       .map((store) => `      - ${store}.${suffix}`)
@@ -42,19 +46,25 @@ configMapGenerator:
     literals: [maxStores=${scope.maxStores}]
 secretGenerator:
   - name: flotilla-app
+    type: ${type}
     files: [ca.crt, token=app.token]
   - name: flotilla-backup
+    type: ${type}
     envs: [backup.env]
   - name: flotilla-backup-key
+    type: ${type}
     files: [key=backup-encryption.key]
   - name: flotilla-gateway
+    type: ${type}
     files: [ca.crt, gateway.crt, gateway.key]
   - name: flotilla-tls
+    type: ${type}
     files:
       - ca.crt
       - tokens=jobs.token
 ${files('crt')}
   - name: flotilla-store-keys
+    type: ${type}
     files:
 ${files('key')}
 `;
@@ -120,6 +130,10 @@ export function readScope(path: string): Scope {
   const text = readTextFile(file);
   const namespace = /^namespace: ["']?([a-z\d-]+)/m.exec(text)?.[1];
   const maxStores = /maxStores=(\d+)/.exec(text)?.[1];
-  if (namespace !== undefined && maxStores !== undefined) return { namespace, maxStores: Number(maxStores) };
-  throw new CommandFailure(`${file} lacks namespace or maxStores: restore it from your copy of the secrets`);
+  const installationId = /flotilla\/installation-(\w+)/.exec(text)?.[1];
+  if (namespace !== undefined && maxStores !== undefined && installationId !== undefined)
+    return { namespace, maxStores: Number(maxStores), installationId };
+  throw new CommandFailure(
+    `${file} lacks namespace, maxStores or type: restore it from your copy of the secrets`,
+  );
 }
