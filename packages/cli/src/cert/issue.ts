@@ -70,16 +70,21 @@ export async function createLeaves(
   return issued;
 }
 
-/** Replaces certificates with new ones for the same keys, identities and hosts. */
+/** Replaces certificates with new ones for the same keys, identities and hosts, plus `addedHosts`. */
 export async function renewLeaves(
   directory: KeyDirectory,
   names: readonly string[],
   days: number,
+  addedHosts: readonly string[] = [],
 ): Promise<Issued[]> {
   const authority = readAuthority(directory);
   const issued: Issued[] = [];
   for (const subject of names.map((name) => readSubject(directory, name, authority))) {
-    const pem = await leafCertificate(authority, subject, days);
+    const pem = await leafCertificate(
+      authority,
+      { ...subject, hosts: [...subject.hosts, ...addedHosts] },
+      days,
+    );
     directory.writeCertificate(subject.name, pem);
     issued.push({
       subject: subject.uri,

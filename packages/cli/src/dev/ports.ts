@@ -9,6 +9,10 @@ export async function checkPortsFree(addresses: readonly string[]): Promise<void
   const taken = results.filter(({ code }) => code !== undefined);
   if (taken.length === 0) return;
   const list = taken.map(({ address }) => address).join(', ');
+  if (taken.some(({ code }) => code === 'EADDRNOTAVAIL'))
+    throw new CommandFailure(
+      `cannot listen on ${list}: this machine does not have that address. Set --host to one of its addresses, or to 0.0.0.0 for all.`,
+    );
   const why = taken.some(({ code }) => code === 'EADDRINUSE')
     ? 'address already in use, possibly by another flotilla dev'
     : `bind failed with ${taken[0]?.code}`;

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { shellWord } from '@flotilla/base';
+import { isWildcard } from '@flotilla/server/texts';
 import { KeyDirectory } from '../cert/key-directory.ts';
 import type { Access } from '../globals.ts';
 import type { DevCredentials, DevPlan } from './plan.ts';
@@ -22,6 +23,14 @@ async function createMissing(files: KeyDirectory, storeIds: readonly string[]): 
     files.create('console', 'token', `${randomBytes(32).toString('hex')}\n`);
 }
 
+/** Adds an IP address to the certificates that lack it. They may come from a run with another `--host`. */
+async function addAddress(files: KeyDirectory, names: readonly string[], address: string): Promise<void> {
+  if (isWildcard(address) || HOSTS.includes(address)) return;
+  const { renewLeaves } = await import('../cert/issue.ts');
+  const lacking = names.filter((name) => files.read(name).certificate.checkIP(address) === undefined);
+  await renewLeaves(files, lacking, DAYS, [address]);
+}
+
 /** Creates the credentials that do not exist yet, and returns a plan whose stores use them. */
 export async function securePlan(
   plan: DevPlan,
@@ -29,10 +38,10 @@ export async function securePlan(
   { tlsPostQuantum }: Access,
 ): Promise<DevPlan> {
   const files = new KeyDirectory(join(directory, 'certs'));
-  await createMissing(
-    files,
-    plan.stores.map(({ id }) => id),
-  );
+  const storeIds = plan.stores.map(({ id }) => id);
+  await createMissing(files, storeIds);
+  // The HTTP API serves with the client's certificate.
+  await addAddress(files, [...storeIds, CLIENT], plan.listenHost);
   const credentialsOf = (name: string): DevCredentials => ({
     tlsCa: files.pathOf('ca', 'crt'),
     tlsCert: files.pathOf(name, 'crt'),
