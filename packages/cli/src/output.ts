@@ -154,9 +154,15 @@ export class Output {
     this.#closed = true;
   }
 
-  /** Writes a warning, progress note or summary to stderr. */
+  /** Writes a progress note or summary to stderr. */
   note(text: string): void {
     this.draw(`${text}\n`);
+  }
+
+  /** Writes a warning to stderr, as an event with --json. `file` is the input that it concerns. */
+  warn(message: string, file?: string): void {
+    const text = file === undefined ? message : `${file}: ${message}`;
+    this.note(this.json ? JSON.stringify({ event: 'warning', file, message }) : `warning: ${text}`);
   }
 
   /** Writes raw text to stderr. */

@@ -170,7 +170,6 @@ export const certCommand: CommandSpec = {
     const names = namesOf(words, options);
     for (const issued of await perform(action, names, options))
       await (output.json ? output.value(issued) : output.line(issuedText(issued)));
-    for (const message of warningsOf(action, names, options))
-      output.note(output.json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`);
+    for (const message of warningsOf(action, names, options)) output.warn(message);
   },
 };

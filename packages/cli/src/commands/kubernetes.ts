@@ -69,8 +69,7 @@ export const kubernetesCommand: CommandSpec = {
     const { kubernetesActions } = await import('../kubernetes/actions.ts');
     const perform = kubernetesActions[action as keyof typeof kubernetesActions];
     const { result, lines, warnings = [] } = await perform(resolvePath(directory), options);
-    for (const message of warnings)
-      output.note(output.json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`);
+    for (const message of warnings) output.warn(message);
     await (output.json ? output.value(result) : output.line(lines.join('\n')));
   },
 };

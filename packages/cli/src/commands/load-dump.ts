@@ -73,9 +73,7 @@ function warnOnce(output: Output, file: string, beforeReport: () => void): (mess
     if (seen.has(message)) return;
     seen.add(message);
     beforeReport();
-    output.note(
-      output.json ? JSON.stringify({ event: 'warning', file, message }) : `warning: ${file}: ${message}`,
-    );
+    output.warn(message, file);
   };
 }
 

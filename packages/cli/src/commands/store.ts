@@ -104,8 +104,7 @@ export const storeCommand: CommandSpec = {
   async run({ io, output }, _args, options) {
     const path = (options.config as string | undefined) ?? variable(io.environment, 'FLOTILLA_CONFIG');
     const config = await readConfig(options, io.environment, path);
-    const warn = (message: string): void =>
-      output.note(output.json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`);
+    const warn = (message: string): void => output.warn(message);
     // Not an error: an existing store must still start.
     for (const name of ['zone', 'node'] as const) {
       if (!VARIABLE.test(config[name] ?? '')) continue;

@@ -7,5 +7,5 @@ export function warnOfOtherDirectories(data: string, output: Output): void {
   const others = processDirectories(data).map(({ path }) => path);
   if (others.length === 0) return;
   const message = `this covers only the first store of the machine: repeat the command for ${formatList(others)}`;
-  output.note(output.json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`);
+  output.warn(message);
 }

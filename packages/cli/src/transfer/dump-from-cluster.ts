@@ -22,7 +22,7 @@ async function* dumpedRecords(
   } catch (error) {
     if (failureOf(error).report.code !== 'FLOTILLA_UNSUPPORTED') throw error;
     const message = 'the dump omits expiry times, because some stores are too old to report them';
-    output.note(output.json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`);
+    output.warn(message);
     yield* database.scan({ prefix, ...(after === undefined ? {} : { after }), ...globals.read });
   }
 }

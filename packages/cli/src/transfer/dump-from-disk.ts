@@ -14,8 +14,7 @@ export async function dumpFromDisk(
   output: Output,
 ): Promise<void> {
   let isCorrupt = false;
-  const note = (message: string): void =>
-    output.note(output.json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`);
+  const note = (message: string): void => output.warn(message);
   const damage = (message: string): void => {
     isCorrupt = true;
     note(message);
