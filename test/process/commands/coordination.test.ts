@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster } from '../../support/process/cluster.ts';
 import { waitForExit } from '../../support/process/processes.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
-import { endAll, Running } from '../../support/process/running.ts';
+import { endAll, isAlive, Running } from '../../support/process/running.ts';
 import { until } from '../../support/process/waits.ts';
 
 // The commands for transactions, locks, elections, expiry and ranges, against one shared cluster.
@@ -156,11 +156,24 @@ test('lock renews the lock for as long as its command needs to stop', async () =
   expect((await holder.exit).code).toBe(5);
 });
 
-test('lock is held until the children of its command have ended, and fails if it interrupts them', async () => {
-  const holder = start('lock', 'children', '--', 'sh', '-c', 'sleep 600 &');
-  await holder.line(/^the command has exited/);
+test('a command that exits by itself releases the lock, and its background process continues', async () => {
+  const holder = start('lock', 'daemon', '--', 'sh', '-c', 'sleep 600 >/dev/null 2>&1 & echo "pid $!"');
+  const pid = Number((await holder.line(/^pid/)).slice(4));
+  expect((await holder.exit).code).toBe(0);
+  expect((await start('lock', 'daemon', '--try', '--', 'true').exit).code).toBe(0);
+  expect(isAlive(pid)).toBe(true);
+  process.kill(pid);
+});
+
+test('after a stop signal, the lock is held until the children of the command have ended', async () => {
+  const script = `sh -c 'trap "" TERM; echo "pid $$"; exec sleep 600' & wait`;
+  const holder = start('lock', 'children', '--', 'sh', '-c', script);
+  const pid = Number((await holder.line(/^pid/)).slice(4));
+  holder.signal('SIGTERM');
+  await holder.line(/^waiting for the command to stop/);
   expect((await start('lock', 'children', '--try', '--', 'true').exit).code).toBe(1);
-  expect((await holder.stop()).code).toBe(143);
+  process.kill(pid, 'SIGKILL');
+  expect((await holder.exit).code).toBe(143);
 });
 
 test.each([

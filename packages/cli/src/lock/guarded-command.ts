@@ -20,7 +20,8 @@ export interface Guard {
 }
 
 /**
- * Runs a command in its own process group. Returns its exit code when the whole group has ended.
+ * Runs a command in its own process group. Returns its exit code. A stop applies to the whole group, but a command
+ * that exits by itself may leave background processes.
  *
  * The terminal's signals reach only this process, which must therefore neither end nor be suspended without the command.
  */
@@ -42,7 +43,6 @@ export async function runGuarded(
   if (child.pid === undefined) throw (await once(child, 'error'))[0];
   watchdog.guard(child.pid, () => lease.remainingMs, graceMs);
   const group = new ProcessGroup(child.pid);
-  cleanup.defer(() => void group.signal('SIGKILL'));
 
   let sent: NodeJS.Signals | undefined;
   const send = (signal: NodeJS.Signals): void => {
@@ -65,10 +65,6 @@ export async function runGuarded(
   );
 
   const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals];
-  const sentToCommand = sent;
-  after(WAITING_NOTE_MS, () => note('the command has exited; waiting for the processes that it started'));
-  while (group.isRunning()) await sleep(GROUP_POLL_MS);
-  // The command's success does not cover the processes that were interrupted after its exit.
-  if (code === 0 && sent !== undefined && sent !== sentToCommand) return exitCodeAfter(sent);
+  while (sent !== undefined && group.isRunning()) await sleep(GROUP_POLL_MS);
   return code ?? exitCodeAfter(signal);
 }
