@@ -83,7 +83,7 @@ function isCoded(error: unknown): error is Coded {
 }
 
 const CONFLICT = 'FLOTILLA_CONFLICT';
-const OUTPUT = 'FLOTILLA_OUTPUT';
+export const OUTPUT = 'FLOTILLA_OUTPUT';
 
 /** Codes that mean the cluster could not serve the request. */
 const unavailableCodes: readonly string[] = [

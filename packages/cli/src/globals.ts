@@ -117,7 +117,7 @@ function readAccess(options: Readonly<Record<string, string | undefined>>, envir
     const text = given ?? variable(environment, name);
     return text === undefined
       ? undefined
-      : parseOption(given === undefined ? name : flag, () => secretPathOf(text));
+      : parseOption(given === undefined ? name : flag, () => secretPathOf(flag, text));
   };
   const mode = options.tlsPostQuantum ?? variable(environment, 'FLOTILLA_TLS_POST_QUANTUM');
   const modePlace = options.tlsPostQuantum === undefined ? 'FLOTILLA_TLS_POST_QUANTUM' : '--tls-post-quantum';

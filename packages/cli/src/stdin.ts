@@ -2,10 +2,10 @@ import { constants, createReadStream, openSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { withPath } from '@flotilla/base';
-import { wasSecretOnStandardInput } from '@flotilla/server/internal/secret-input';
 import { resolvePath } from '@flotilla/server/texts';
 import type { Io } from './command-spec.ts';
 import { CommandFailure } from './failure.ts';
+import { checkStandardInputUnused } from './secret-path.ts';
 
 /** Files named on the command line; `-` is standard input. */
 
@@ -29,8 +29,7 @@ async function openFile(file: string): Promise<AsyncIterable<Uint8Array>> {
 }
 
 export async function* openInput(file: string, io: Io): AsyncGenerator<Uint8Array> {
-  if (file === STANDARD_INPUT && wasSecretOnStandardInput())
-    throw new CommandFailure('standard input is already in use: pass the secret in a file');
+  if (file === STANDARD_INPUT) checkStandardInputUnused();
   try {
     yield* file === STANDARD_INPUT ? io.stdin : await openFile(resolvePath(file));
   } catch (error) {

@@ -41,11 +41,27 @@ test('a token that was refused is not printed', () => {
   expect(run('user add shop --role missing --new-token -')).toMatchObject({ status: 1, stdout: '' });
 });
 
-test.each(['put key --file -', 'load -'])('%s cannot share standard input with a secret', (command) => {
-  expect(run(`${command} --token-file -`, token)).toMatchObject({
+test('a token that could not be printed is an error', () => {
+  const closedPipe = 'mkfifo pipe; exec 3<>pipe 4>pipe 3<&-';
+  expect(run(`user add lost; ${closedPipe}; flotilla user grant lost --new-token - >&4`)).toMatchObject({
     status: 1,
-    stderr: expect.stringContaining('standard input is already in use'),
+    stderr: expect.stringContaining('could not be printed'),
   });
+});
+
+test.each([
+  'put key --file -',
+  'load -',
+  'txn -',
+  'shell',
+  'backup create shared --encryption-key -',
+  'backup create shared --encryption-key /dev/stdin',
+  'user revoke root --tokens-from -',
+])('%s cannot share standard input with a secret', (command) => {
+  const { status, stderr } = run(`${command} --token-file -`, token);
+  expect(status).toBe(1);
+  expect(stderr).toContain('standard input is already in use');
+  expect(stderr).not.toContain(token.slice(0, 16));
 });
 
 test('a printed encryption key encrypts and opens a backup', () => {

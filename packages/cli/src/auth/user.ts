@@ -4,7 +4,7 @@ import { parseBytes, resolvePath } from '@flotilla/server/texts';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { numberOf } from '../commands/arguments.ts';
 import { printChange } from '../commands/change.ts';
-import { CommandFailure, failureOf } from '../failure.ts';
+import { CommandFailure, ExitCode, failureOf, OUTPUT } from '../failure.ts';
 import { secretPathOf } from '../secret-path.ts';
 import { tableLines } from '../text/table.ts';
 import { type Action, actions, checkAction, repeated, repeatedList } from './arguments.ts';
@@ -75,7 +75,7 @@ async function change(
 ): Promise<ChangeResult> {
   if (action === 'remove') return auth.removeUser(name);
   const { role: roles = [], cert: certificates = [], tokenId: tokenIds = [], tokensFrom } = options;
-  const tokens = tokensFrom === undefined ? [] : readTokens(secretPathOf(tokensFrom));
+  const tokens = tokensFrom === undefined ? [] : readTokens(secretPathOf('--tokens-from', tokensFrom));
   if (action === 'revoke') return auth.revokeUser(name, { roles, certificates, tokens, tokenIds });
   return auth[`${action}User`](name, { roles, certificates, tokens: [...tokens, ...created] });
 }
@@ -93,6 +93,14 @@ async function printNewToken(
     throw error;
   });
   await print(result);
+  await output.flush();
+  if (output.closed)
+    throw new CommandFailure(
+      `${result.message}, but the new token could not be printed and is lost: create another with flotilla user grant --new-token`,
+      ExitCode.refused,
+      OUTPUT,
+      { retry: 'never', outcome: 'unknown' },
+    );
   if (!output.json) output.note(result.message);
 }
 

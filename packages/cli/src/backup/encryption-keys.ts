@@ -31,7 +31,7 @@ async function readText(path: string): Promise<string> {
 
 /** Reads a file with one key per line. `#` starts a comment. No error quotes the contents. */
 export async function readEncryptionKeys(argument: string): Promise<Uint8Array[]> {
-  const path = parseOption(FLAG, () => secretPathOf(argument));
+  const path = parseOption(FLAG, () => secretPathOf(FLAG, argument));
   const keys = (await readText(path)).split(/\r\n?|\n/).flatMap((line, at) => {
     const digits = line.replace(/#.*/, '').trim();
     if (digits === '') return [];

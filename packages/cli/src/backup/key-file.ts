@@ -5,6 +5,6 @@ import { secretPathOf } from '../secret-path.ts';
 /** Returns the contents of the file that `--sign-key` or `--verify-key` names, if the flag is present. */
 export function readKeyFile(flag: string, path: unknown): Uint8Array | undefined {
   if (path === undefined) return undefined;
-  const file = parseOption(flag, () => secretPathOf(String(path)));
+  const file = parseOption(flag, () => secretPathOf(flag, String(path)));
   return readSecretBytes(file);
 }

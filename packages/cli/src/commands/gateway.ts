@@ -107,7 +107,7 @@ function listenerTls(options: Options, access: Access, secrets: GatewaySecrets):
   const pathOf = (name: string): string => {
     const path = options[name];
     if (typeof path !== 'string') throw new CommandFailure('give both --listen-cert and --listen-key');
-    return parseOption(flagOf(name), () => secretPathOf(path));
+    return parseOption(flagOf(name), () => secretPathOf(flagOf(name), path));
   };
   const latest = secrets.listener(pathOf('listenCert'), pathOf('listenKey'));
   return () => ({ ...latest(), postQuantum: access.tlsPostQuantum });

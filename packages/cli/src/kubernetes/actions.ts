@@ -62,7 +62,9 @@ const init: Action = async (directory, options) => {
       '--backup-env and --encryption-key cannot both read standard input: name a file for one',
     );
   const { variables, warnings } = parseBackupEnvironment(
-    backupEnv === undefined ? '' : readTextFile(parseOption('--backup-env', () => secretPathOf(backupEnv))),
+    backupEnv === undefined
+      ? ''
+      : readTextFile(parseOption('--backup-env', () => secretPathOf('--backup-env', backupEnv))),
   );
   const encryptionKeys = encryptionKey === undefined ? undefined : await readEncryptionKeys(encryptionKey);
   const expires = await createDirectory(directory, async (partial) => {

@@ -15,10 +15,6 @@ export function readSecretBytes(path: string): Buffer {
   return standardInput;
 }
 
-export function wasSecretOnStandardInput(): boolean {
-  return standardInput !== undefined;
-}
-
 /** Uses the descriptor, because the path cannot be opened if the input is a socket, or a pipe of another user. */
 function readStandardInput(): Buffer {
   if (process.stdin.readableDidRead)
