@@ -197,6 +197,14 @@ test.each([
   expect(await holder.exit).toMatchObject(exit);
 });
 
+test.runIf(process.platform === 'linux')('lock warns if its watchdog ends', async () => {
+  const script =
+    'for pid in $(cat /proc/$PPID/task/$PPID/children); do [ $pid = $$ ] || kill -KILL $pid; done; exec sleep 600';
+  const holder = start('lock', 'unguarded', '--', 'sh', '-c', script);
+  await holder.line(/^the watchdog process has ended/);
+  expect((await holder.stop()).code).toBe(143);
+});
+
 test('lock reports a command that does not exist', async () => {
   const holder = start('lock', 'absent', '--', './absent');
   expect((await holder.exit).code).toBe(1);

@@ -29,7 +29,7 @@ export async function runGuarded(
   [file = '', ...args]: readonly string[],
   { env, stdin, lease, graceMs, note }: Guard,
 ): Promise<number> {
-  await using watchdog = await startWatchdog();
+  await using watchdog = await startWatchdog(note);
   using cleanup = new DisposableStack();
   const after = (ms: number, action: () => void): void => void cleanup.use(setTimeout(action, ms));
 
@@ -40,9 +40,10 @@ export async function runGuarded(
     env,
     cwd: resolvePath('.'),
   });
-  if (child.pid === undefined) throw (await once(child, 'error'))[0];
-  watchdog.guard(child.pid, () => lease.remainingMs, graceMs);
-  const group = new ProcessGroup(child.pid);
+  const { pid } = child;
+  if (pid === undefined) throw (await once(child, 'error'))[0];
+  lease.watchRemaining((remainingMs) => watchdog.guard(pid, remainingMs, graceMs));
+  const group = new ProcessGroup(pid);
 
   let sent: NodeJS.Signals | undefined;
   const send = (signal: NodeJS.Signals): void => {

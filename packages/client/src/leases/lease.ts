@@ -77,6 +77,7 @@ export class HeldLease implements Lease {
   #validUntilMs = 0;
   #timers: TimerId[] = [];
   #released: Promise<void> | undefined;
+  #onExtended: (() => void) | undefined;
 
   constructor(scope: Scope, terms: Terms, token: number, sentAtMs: number) {
     this.token = token;
@@ -95,9 +96,10 @@ export class HeldLease implements Lease {
     return this.#ended.signal;
   }
 
-  /** The time until the lease ends unless it is renewed. */
-  get remainingMs(): number {
-    return this.#validUntilMs - this.#now();
+  /** Reports the time until the lease ends, now and after each renewal. Replaces any earlier listener. */
+  watchRemaining(listener: (remainingMs: number) => void): void {
+    this.#onExtended = () => listener(this.#validUntilMs - this.#now());
+    this.#onExtended();
   }
 
   release(): Promise<void> {
@@ -135,6 +137,7 @@ export class HeldLease implements Lease {
   #extend(sentAtMs: number): void {
     const { ttl } = this.#terms;
     this.#validUntilMs = sentAtMs + LOST_AT * ttl;
+    this.#onExtended?.();
     this.#clearTimers();
     this.#at(this.#validUntilMs, () => this.#end('it was not renewed in time'));
     this.#at(sentAtMs + RENEW_AT * ttl, () => void this.#renew(false));
