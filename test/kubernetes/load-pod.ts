@@ -10,6 +10,8 @@ interface Counter {
   /** The results of all increments. */
   readonly results: Set<number>;
   highest: number;
+  /** Includes the increments that failed, which may have been applied. */
+  attempts: number;
 }
 
 const { CA_FILE, TOKEN_FILE } = process.env;
@@ -20,7 +22,7 @@ const db = await connect({
 });
 const counters = Array.from(
   { length: 24 },
-  (): Counter => ({ key: `app/load/${randomUUID()}`, results: new Set(), highest: 0 }),
+  (): Counter => ({ key: `app/load/${randomUUID()}`, results: new Set(), highest: 0, attempts: 0 }),
 );
 let isStopping = false;
 let calls = 0;
@@ -45,6 +47,7 @@ async function read(key: string): Promise<number> {
 
 async function incrementAndRead(counter: Counter): Promise<void> {
   const { key, results, highest } = counter;
+  counter.attempts++;
   const value = Number((await timed(db.increment(key))).value);
   if (value <= highest || results.has(value)) fail(`${key}: an increment after ${highest} returned ${value}`);
   results.add(value);
@@ -66,9 +69,9 @@ process.on('SIGTERM', () => {
 await Promise.all(counters.map(incrementAndRead));
 console.log('started');
 await Promise.all([1, 5, 7, 11].map(runCaller));
-for (const { key, results } of counters) {
+for (const { key, results, attempts } of counters) {
   const found = await read(key);
-  if (found !== results.size) fail(`${key} is ${found} after ${results.size} increments`);
+  if (found < results.size || found > attempts) fail(`${key} is ${found} after ${results.size} increments`);
 }
 console.log(`${calls} calls, ${db.retries} retries, slowest ${Math.round(slowestMs)} ms`);
 await db.close();
