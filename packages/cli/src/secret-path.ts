@@ -5,6 +5,10 @@ import { parseSecretPath } from '@flotilla/server/texts';
 /** The option whose secret is on standard input. */
 let inputFlag: string | undefined;
 
+export function namesStandardInput(file: string): boolean {
+  return ['-', STANDARD_INPUT_PATH, '/dev/fd/0', '/proc/self/fd/0'].includes(file);
+}
+
 /** Throws if standard input carries a secret, which another reader would misuse or quote in an error. */
 export function checkStandardInputUnused(): void {
   if (inputFlag !== undefined)
@@ -13,7 +17,7 @@ export function checkStandardInputUnused(): void {
 
 /** Returns the path of a token, key or certificate. `-` reserves standard input for this option. */
 export function secretPathOf(flag: string, file: string): string {
-  const path = file === '-' ? STANDARD_INPUT_PATH : parseSecretPath(file);
+  const path = namesStandardInput(file) ? STANDARD_INPUT_PATH : parseSecretPath(file);
   if (path !== STANDARD_INPUT_PATH) return path;
   // PEM blocks are labelled, so a certificate and its key can share one input.
   const owner = flag.replace(/^(--tls|--listen)-key$/, '$1-cert');

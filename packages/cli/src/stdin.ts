@@ -5,7 +5,7 @@ import { withPath } from '@flotilla/base';
 import { resolvePath } from '@flotilla/server/texts';
 import type { Io } from './command-spec.ts';
 import { CommandFailure } from './failure.ts';
-import { checkStandardInputUnused } from './secret-path.ts';
+import { checkStandardInputUnused, namesStandardInput } from './secret-path.ts';
 
 /** Files named on the command line; `-` is standard input. */
 
@@ -29,7 +29,7 @@ async function openFile(file: string): Promise<AsyncIterable<Uint8Array>> {
 }
 
 export async function* openInput(file: string, io: Io): AsyncGenerator<Uint8Array> {
-  if (file === STANDARD_INPUT) checkStandardInputUnused();
+  if (namesStandardInput(file)) checkStandardInputUnused();
   try {
     yield* file === STANDARD_INPUT ? io.stdin : await openFile(resolvePath(file));
   } catch (error) {

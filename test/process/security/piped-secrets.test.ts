@@ -51,7 +51,9 @@ test('a token that could not be printed is an error', () => {
 
 test.each([
   'put key --file -',
+  'put key --file /dev/stdin',
   'load -',
+  'load /dev/fd/0',
   'txn -',
   'shell',
   'backup create shared --encryption-key -',
