@@ -309,6 +309,16 @@ test('an unwritable destination fails at once, and leaves no journal', async () 
   });
 });
 
+test('a wrong destination fails at once, even while the cluster is unavailable', async () => {
+  const rig = new Rig({ stores: 1 });
+  rig.cluster.store('s1').crash();
+  await rig.run(async () => {
+    const to = { ...rig.store, directories: () => Promise.reject(new Error('no such bucket')) };
+    const ended = Promise.race([rig.follow({ to }).ended, rig.sleep(5_000)]);
+    await expect(ended).rejects.toMatchObject({ reason: 'storage' });
+  });
+});
+
 test('a cluster of format 3 cannot be followed', async () => {
   const rig = new Rig({ stores: 1, formatMax: 3 });
   await rig.run(() => expect(rig.follow().ended).rejects.toMatchObject({ code: 'FLOTILLA_UNSUPPORTED' }));

@@ -21,7 +21,7 @@ import { ChainChecker } from './chain-checker.ts';
 import { checkStart } from './check-start.ts';
 import type { FollowOptions } from './follow-options.ts';
 import { answerOf, finished, readJournals } from './journal-calls.ts';
-import { type ChainOptions, PointChain } from './point-chain.ts';
+import { backupsOf, type ChainOptions, PointChain } from './point-chain.ts';
 
 const EVERY_MS = 10_000;
 const FULL_EVERY_MS = 86_400_000;
@@ -127,6 +127,8 @@ export class Archiver {
   }
 
   async #loop(): Promise<never> {
+    // A wrong destination or key must not go unnoticed while the archiver waits for the cluster.
+    await backupsOf(this.#options.to);
     for (let retryMs = RETRY_MS_MIN; ; ) {
       let dueMs = this.#nowMs + this.#everyMs;
       try {
