@@ -80,6 +80,8 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
   readonly #owner: ConnectionOwner;
   readonly #socket: Socket;
   readonly #failpoints: Failpoints;
+  /** Each frame of replies after the first begins here, so a small one allocates nothing. */
+  readonly #ownBuffer = new Uint8Array(1024);
   readonly #replies: Writer = new Writer(FRAME_HEADER_BYTES, allocateReply);
   #state: 'greeting' | 'open' | 'relaying' | 'closed' = 'greeting';
   /** Set if the client asked for another store, which then receives all its frames. */
@@ -203,6 +205,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
     if (this.#state !== 'open' || this.#replies.length === FRAME_HEADER_BYTES) return;
     const buffer = this.#replies.bytes;
     const frame = sealFrame(this.#replies, FrameKind.reply, this.#owner.hasher, true);
+    this.#replies.bytes = this.#ownBuffer;
     beginFrame(this.#replies);
     if (this.#socket.trySendNow?.(frame) === true) this.#countSent(frame);
     else this.#send(isUnshared(buffer) ? frame : frame.slice());

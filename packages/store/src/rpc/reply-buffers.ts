@@ -15,7 +15,7 @@ const spare: Uint8Array[] = [];
 
 /** Returns at least `length` bytes. Without a spare buffer it returns no more, because thousands of replies may be waiting. */
 export function allocateReply(length: number): Uint8Array {
-  // An idle connection holds the header of its next frame, which must not retain a slab.
+  // A new connection holds the header of its first frame, which must not retain a slab.
   if (length <= FRAME_HEADER_BYTES || length > BUFFER_BYTES) return new Uint8Array(length);
   if (length <= SMALL_BYTES_MAX) return allocateShortLived(length);
   return spare.pop() ?? new Uint8Array(length);
