@@ -36,7 +36,7 @@ export async function kubernetesInstallation({ deployment }: Context, signal: Ab
   const monitor = deployment.separateAddress(PODS.length);
   const scaler = new Server({
     id: 'scaler',
-    env: { FLOTILLA_SCALER_MONITOR: monitor },
+    env: { FLOTILLA_READINESS_ADDRESS: monitor },
     binary,
     args: [
       'scale',

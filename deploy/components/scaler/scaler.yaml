@@ -48,7 +48,7 @@ spec:
             - name: FLOTILLA_ENDPOINTS
               value: flotilla:7401
             # Not an argument, which an older image would reject.
-            - name: FLOTILLA_SCALER_MONITOR
+            - name: FLOTILLA_READINESS_ADDRESS
               value: "[::]:7402"
           ports:
             - name: monitor

@@ -12,3 +12,11 @@ spec:
       containers:
         - name: archiver
           volumeMounts: [{ name: key, mountPath: /etc/flotilla-backup, readOnly: true }]
+          env:
+            - name: FLOTILLA_READINESS_ADDRESS
+              value: "[::]:7402"
+          # Ready once the destination has a backup of this cluster, so that an installation without one does not succeed.
+          readinessProbe:
+            httpGet: { path: /readyz, port: 7402 }
+            periodSeconds: 2
+            timeoutSeconds: 2

@@ -5,6 +5,7 @@ import { parseDuration } from '@flotilla/server/texts';
 import type { Context, Options } from '../command-spec.ts';
 import { flagOf } from '../commands/arguments.ts';
 import { parseOption } from '../globals.ts';
+import { serveReadiness } from '../kubernetes/readiness.ts';
 import { untilSignal } from '../signals/until-signal.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
 import { readKeyFile } from './key-file.ts';
@@ -44,7 +45,10 @@ export async function follow(context: Context, location: string, options: Option
   const to = await openDestination(output, location, options, stop.signal);
   const database = await context.database();
   let progress: LoggedProgress | undefined;
+  let hasBackup = false;
+  const stopServing = await serveReadiness(context.io.environment, () => hasBackup);
   const print = async (event: FollowEvent): Promise<void> => {
+    hasBackup ||= event.event === 'created' || event.event === 'resumed';
     progress?.clear();
     if (event.event === 'full-backup') progress = new LoggedProgress(output, 'copying');
     if (event.event === 'retrying') return output.note(output.json ? JSON.stringify(event) : textOf(event));
@@ -64,7 +68,10 @@ export async function follow(context: Context, location: string, options: Option
         onProgress: ({ records, totalRecords }) => progress?.update(records, totalRecords, records),
       }),
     stop,
-  ).finally(() => progress?.clear());
+  ).finally(() => {
+    progress?.clear();
+    stopServing();
+  });
   if (!output.json)
     output.note(
       'stopped. The cluster keeps its changes for the next run; flotilla backup unfollow discards them',

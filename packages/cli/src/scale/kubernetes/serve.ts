@@ -2,15 +2,15 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Db } from '@flotilla/client';
-import { parseAddress, parseSecretPath, resolvePath } from '@flotilla/server/texts';
+import { parseSecretPath, resolvePath } from '@flotilla/server/texts';
 import type { Context, Options } from '../../command-spec.ts';
 import { ownConnections } from '../../connections.ts';
 import { CommandFailure, messageOf } from '../../failure.ts';
-import { parseOption, variable } from '../../globals.ts';
+import { parseOption } from '../../globals.ts';
+import { serveReadiness } from '../../kubernetes/readiness.ts';
 import { untilSignal } from '../../signals/until-signal.ts';
 import { checkAdmin, secureNewCluster, type TokenFiles } from './access.ts';
 import { KubernetesObjects } from './objects.ts';
-import { MONITOR_VARIABLE, serveReadiness } from './readiness.ts';
 import { Scaler } from './scaler.ts';
 
 const POLL_MS = 2_000;
@@ -62,10 +62,7 @@ export async function serveScaler(context: Context, options: Options): Promise<v
     () => connect(context, tokenFiles),
     (text) => output.note(text),
   );
-  const monitor = variable(io.environment, MONITOR_VARIABLE);
-  const address =
-    monitor === undefined ? undefined : parseOption(MONITOR_VARIABLE, () => parseAddress(monitor));
-  const stopServing = address && (await serveReadiness(address, () => scaler.isReady));
+  const stopServing = await serveReadiness(io.environment, () => scaler.isReady);
   await untilSignal(async (signal) => {
     while (!signal.aborted) {
       await scaler.reconcile();
