@@ -309,6 +309,25 @@ test('an unwritable destination fails at once, and leaves no journal', async () 
   });
 });
 
+test('a restart on an idle cluster needs the permission to write, but not to delete', async () => {
+  const rig = new Rig({ stores: 1 });
+  const deny = () => Promise.reject(new Error('access denied'));
+  await rig.run(async () => {
+    rig.follow();
+    const backupId = await rig.next('created');
+    const names = [...rig.files.keys()];
+    const ended = Promise.race([rig.follow({ to: { ...rig.store, write: deny } }).ended, rig.sleep(5_000)]);
+    await expect(ended).rejects.toMatchObject({ reason: 'storage' });
+    expect(rig.events.map(({ event }) => event)).not.toContain('resumed');
+    rig.follow();
+    expect(await rig.next('resumed')).toBe(backupId);
+    expect([...rig.files.keys()]).toEqual(names);
+    rig.follow({ to: { ...rig.store, delete: deny } });
+    expect(await rig.next('resumed')).toBe(backupId);
+    expect(await rig.valuesAt(await rig.pointAfter({ a: '1' }))).toEqual({ a: '1' });
+  });
+});
+
 test('a wrong destination fails at once, even while the cluster is unavailable', async () => {
   const rig = new Rig({ stores: 1 });
   rig.cluster.store('s1').crash();

@@ -203,6 +203,7 @@ export class Archiver {
       typeof chain === 'string' || journalsContinue(chain.positions, opened.shards)
         ? chain
         : 'the journal does not continue the last restore point';
+    if (typeof current !== 'string') await current.checkWritable();
     this.#phase = { kind: 'following', current };
     if (typeof current === 'string') return;
     current.currentAt = Math.max(current.currentAt, before.archivedAt);

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import type { JournalPositions, JournalSurvey } from '../../core/index.ts';
 import { lacksAncestor } from '../ancestry.ts';
 import { BackupError, isNotFound } from '../backup-error.ts';
@@ -7,7 +7,7 @@ import { needsOldKey } from '../chain.ts';
 import { type Manifest, readManifest, signatureError } from '../manifest.ts';
 import { backupStartTime, isBackupId, isLongBefore, shardFileName } from '../names.ts';
 import type { Ancestry, ArchiveStore } from '../ports.ts';
-import { callStore } from '../store-io.ts';
+import { callStore, writeJson } from '../store-io.ts';
 import { type LinkedPoint, linkPoints, listFiles, newPointName, type PointName } from './catalog.ts';
 import { isSignedBy, type PointFile, readPointFile, writePointFile } from './point-file.ts';
 
@@ -153,6 +153,15 @@ export class PointChain {
     if (numbers.size < continued.size)
       return `a clone of this cluster also adds points to backup ${backupId}`;
     return undefined;
+  }
+
+  /** Throws unless the store accepts a file. An idle cluster has no point whose failure would show that. */
+  async checkWritable(): Promise<void> {
+    const { store } = this.#options;
+    const name = `${this.backupId}/write-check-${randomUUID()}`;
+    await writeJson(store, name, {});
+    // A file that remains is ignored, and is pruned with its backup.
+    await callStore(`delete ${name}`, () => store.delete(name)).catch(() => {});
   }
 
   get lastTime(): number {
