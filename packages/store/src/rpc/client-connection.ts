@@ -81,7 +81,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
   readonly #socket: Socket;
   readonly #failpoints: Failpoints;
   /** Each frame of replies after the first begins here, so a small one allocates nothing. */
-  readonly #ownBuffer = new Uint8Array(1024);
+  readonly #ownBuffer = new Uint8Array(512);
   readonly #replies: Writer = new Writer(FRAME_HEADER_BYTES, allocateReply);
   #state: 'greeting' | 'open' | 'relaying' | 'closed' = 'greeting';
   /** Set if the client asked for another store, which then receives all its frames. */
