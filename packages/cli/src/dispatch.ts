@@ -22,6 +22,9 @@ import { usageMessage } from './suggestions.ts';
 
 /** Command dispatch and error reporting. */
 
+/** The commands that run servers. */
+export const SERVERS: readonly (string | undefined)[] = ['store', 'dev', 'gateway'];
+
 /** What a command runs in. */
 export interface Surroundings extends Pick<Context, 'io' | 'output' | 'commands' | 'inShell'> {
   readonly connections: Connections;

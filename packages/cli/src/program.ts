@@ -2,7 +2,7 @@ import { isService } from '@flotilla/server/internal/signal-policy';
 import type { Commands, Io } from './command-spec.ts';
 import { dataCommands } from './commands/data.ts';
 import { ownConnections } from './connections.ts';
-import { dispatch, outputFor, reported } from './dispatch.ts';
+import { dispatch, outputFor, reported, SERVERS } from './dispatch.ts';
 
 const SERVICE_NOTES_WAIT_MS = 1_000;
 
@@ -22,8 +22,8 @@ export async function run(argv: readonly string[], io: Io): Promise<number> {
     }),
   );
   const flushed = output.notesFlushed();
-  // Whatever runs a service or `dev` may never read standard error, so the exit must not wait for that.
-  await (isService() || name === 'dev' ? atMost(SERVICE_NOTES_WAIT_MS, flushed) : flushed);
+  // A supervisor may never read standard error, so the exit must not wait for that.
+  await (isService() || SERVERS.includes(name) ? atMost(SERVICE_NOTES_WAIT_MS, flushed) : flushed);
   return exitCode;
 }
 

@@ -6,7 +6,7 @@ import { SAME_SIGNAL_MS } from '@flotilla/server/signals';
 import { ownInvocation } from '../child-command.ts';
 import type { Commands, Context, Io, Options } from '../command-spec.ts';
 import { commandTree } from '../command-tree.ts';
-import { dispatch, outputFor, reported } from '../dispatch.ts';
+import { dispatch, outputFor, reported, SERVERS } from '../dispatch.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
 import { globalArguments } from '../globals.ts';
 import type { Output } from '../output.ts';
@@ -20,8 +20,6 @@ import { argumentsOf } from './split-line.ts';
  * child process.
  */
 const SEPARATE = ['backup', 'restore', 'dump', 'check', 'inspect', 'recover', 'sim'];
-
-const NEED_OWN_TERMINAL = ['shell', 'store', 'dev', 'gateway'];
 
 export interface LineResult {
   readonly exitCode: number;
@@ -107,7 +105,7 @@ export class Session {
 
   async #execute(argv: readonly string[], output: Output): Promise<void> {
     const { name = '' } = parseWords((await commandTree(this.#commands, argv)).program, argv);
-    if (NEED_OWN_TERMINAL.includes(name))
+    if (name === 'shell' || SERVERS.includes(name))
       throw new CommandFailure(`${name} cannot run in the shell: start it in another terminal`);
     if (SEPARATE.includes(name)) return this.#runChild(argv, output);
     const connections = {
