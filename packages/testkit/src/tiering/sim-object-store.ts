@@ -21,6 +21,8 @@ const OUTAGE_MS_MAX = 4_000;
 /** How long an adapter takes to give up. */
 const TIMEOUT_MS_MAX = 300;
 const LATE_MS_MAX = 6_000;
+/** The bits differ, because no store can detect a corrupt upload if a corrupt read restores the original bytes. */
+const FLIPPED_BIT = { upload: 1, read: 2 } as const;
 const EVERY_STORE = '';
 const UNAVAILABLE = { ok: false, kind: 'unavailable', message: 'the object store did not answer' } as const;
 
@@ -89,7 +91,8 @@ export class SimObjectStore {
       if (object !== undefined) {
         // A late write must not damage an object that its retry has stored and verified.
         const mayCorrupt = isFirst && !this.uploads.has(object);
-        if (mayCorrupt && this.#strikes('objects-corrupt', `the upload of ${object}`)) this.#flipBit(bytes);
+        if (mayCorrupt && this.#strikes('objects-corrupt', `the upload of ${object}`))
+          this.#flipBit(bytes, FLIPPED_BIT.upload);
         this.uploads.set(object, bytes);
         this.present.add(object);
         this.#events.tell(() => `${store} uploaded object ${object}`);
@@ -104,7 +107,7 @@ export class SimObjectStore {
       this.#inner.read(name, offset, length, (result) => {
         if (result.ok && !this.#corrupted.has(pair) && this.#strikes('objects-corrupt', pair)) {
           this.#corrupted.add(pair);
-          this.#flipBit(result.value);
+          this.#flipBit(result.value, FLIPPED_BIT.read);
         }
         reply(result);
       }),
@@ -161,8 +164,8 @@ export class SimObjectStore {
   }
 
   /** Flips the lowest bit of a byte, so that text stays valid UTF-8. */
-  #flipBit(bytes: Uint8Array): void {
+  #flipBit(bytes: Uint8Array, mask: number): void {
     const at = this.#random.below(Math.max(1, bytes.length));
-    bytes[at] = (bytes[at] as number) ^ 1;
+    bytes[at] = (bytes[at] as number) ^ mask;
   }
 }
