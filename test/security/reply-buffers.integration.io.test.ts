@@ -63,6 +63,7 @@ async function start(
     await store.stopNow();
     rmSync(directory, { recursive: true });
   });
+  await expect.poll(() => store.node.readiness().reasons, { timeout: 60_000 }).toEqual([]);
   return store;
 }
 
