@@ -112,6 +112,21 @@ test('a long scan has one check per shard', () =>
     expect(parts.flatMap(({ checks }) => checks)).toHaveLength(64);
   }));
 
+test('a scan with a limit has one check per shard if its records are in one group', () =>
+  ClusterFixture.start({ count: 1, shardCount: 24, groups: [['s1'], ['s1'], ['s1']] }).drive(
+    async (cluster) => {
+      const db = await cluster.connect();
+      await db.putMany(Array.from({ length: 120 }, (_, at) => [`a/{tag}/${at}`, 'v'] as const));
+      const commands = vi.spyOn(TransactionApplier.prototype, 'apply');
+      await db.transaction(async (tx) => {
+        expect(await tx.scan({ prefix: 'a/', limit: 100 }).toArray()).toHaveLength(100);
+        tx.put('total', '100');
+      });
+      const parts = commands.mock.calls.flatMap(([, command]) => partsOf(command));
+      expect(parts.flatMap(({ checks }) => checks)).toHaveLength(24);
+    },
+  ));
+
 test('a transaction that has reserved its range also locks it', () =>
   withRecords(async (db) => {
     const commands = vi.spyOn(TransactionApplier.prototype, 'apply');

@@ -317,11 +317,8 @@ export class ScanCursor {
     const fraction = sizeOf(set) / this.#shardCount;
     const share = records * fraction;
     const limit = Math.ceil(share + 2 * Math.sqrt(share * (1 - fraction))) + 1;
-    // After a page with a stamp, the second read is one per shard.
-    return Math.min(
-      this.#pageRecordsMax(set),
-      this.#wantsStamp(set) ? Math.min(2 * limit, records + 1) : limit,
-    );
+    // A page with a stamp must suffice even if the set has all the records. A second read would add a check for each shard.
+    return Math.min(this.#pageRecordsMax(set), this.#wantsStamp(set) ? records + 1 : limit);
   }
 
   #pageRecordsMax(set: ShardSet): number {
