@@ -73,12 +73,23 @@ export class SystemItems {
     revision: number = shard.revision,
   ): void {
     const name = systemItemName(type, id);
-    assert(name.length <= limits.systemNameBytes, () => `a system item has a name of ${name.length} bytes`);
-    this.#replace(shard, name, encodeSystemItem(this.#hasher, name, revision, payload));
+    this.#replace(shard, name, this.#encode(name, revision, payload));
+  }
+
+  /** Like `put` for an item that is known to be absent. It saves the lookup. */
+  insert(shard: Shard, type: SystemItemType, id: Uint8Array, payload: Uint8Array): void {
+    const name = systemItemName(type, id);
+    const item = this.#item.select(shard, ItemKind.system, name);
+    this.#writer.replace(shard, item, this.#encode(name, shard.revision, payload));
   }
 
   delete(shard: Shard, type: SystemItemType, id: Uint8Array): void {
     this.#replace(shard, systemItemName(type, id), undefined);
+  }
+
+  #encode(name: Uint8Array, revision: number, payload: Uint8Array): Uint8Array {
+    assert(name.length <= limits.systemNameBytes, () => `a system item has a name of ${name.length} bytes`);
+    return encodeSystemItem(this.#hasher, name, revision, payload);
   }
 
   #replace(shard: Shard, name: Uint8Array, stored: Uint8Array | undefined): void {

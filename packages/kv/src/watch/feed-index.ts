@@ -25,7 +25,8 @@ export class FeedIndex {
   }
 
   add(feed: Feed): void {
-    this.#edit(feed, (feeds) => [...feeds, feed].sort(compareSiblings));
+    if (this.#firsts.get(feed) === undefined) this.#firsts.add(feed);
+    else this.#edit(feed, (feeds) => [...feeds, feed].sort(compareSiblings));
   }
 
   delete(feed: Feed): void {

@@ -3,10 +3,10 @@ import {
   equalBytes,
   must,
   putU32,
+  putU53,
   Reader,
   startsWithBytes,
   u32At,
-  Writer,
 } from '@flotilla/base';
 import { decodeFilter, encodeFilter, FilterKind, type WatchFilter } from '@flotilla/wire';
 import type { PooledFilter } from './filter-pool.ts';
@@ -35,6 +35,7 @@ export class Feed implements WatchFilter {
   sibling: Feed | undefined = undefined;
   /** The history has every matching change after this revision. */
   floor = 0;
+  /** 0 until the feed is stored. */
   renewedRevision = 0;
   renewedAt = 0;
   /** No matching event is newer than this. After a restart or a move, readers of an idle feed need not scan the history. */
@@ -84,12 +85,12 @@ export class Feed implements WatchFilter {
   }
 
   encode(): Uint8Array {
-    const out = new Writer(32);
-    out.u53(this.floor);
-    out.u53(this.renewedRevision);
-    out.u53(this.renewedAt);
-    if (this.eventsUntil !== UNKNOWN) out.u53(this.eventsUntil);
-    return out.finish();
+    const payload = new Uint8Array(this.eventsUntil === UNKNOWN ? 24 : 32);
+    putU53(payload, 0, this.floor);
+    putU53(payload, 8, this.renewedRevision);
+    putU53(payload, 16, this.renewedAt);
+    if (this.eventsUntil !== UNKNOWN) putU53(payload, 24, this.eventsUntil);
+    return payload;
   }
 
   decode(payload: Uint8Array): void {

@@ -1,12 +1,19 @@
 import { FilterKind, type WatchFilter } from '@flotilla/wire';
 
+/** Filters of one kind, in the order of their keys. */
+interface FilterList<T> {
+  readonly filters: T[];
+  /** The key of each filter. A group's shards share the bytes, so a search reads less memory than it would through `filters`. */
+  readonly keys: Uint8Array[];
+}
+
 /**
  * Finds the filters that match a key. It runs for every write to a shard with feeds, so it searches sorted arrays
  * and allocates nothing unless a filter matches.
  */
 export class FilterIndex<T extends WatchFilter> {
-  readonly #keys: T[] = [];
-  readonly #prefixes: T[] = [];
+  readonly #keys: FilterList<T> = { filters: [], keys: [] };
+  readonly #prefixes: FilterList<T> = { filters: [], keys: [] };
 
   get({ kind, key }: WatchFilter): T | undefined {
     return findEqual(this.#listOf(kind), key);
@@ -14,14 +21,18 @@ export class FilterIndex<T extends WatchFilter> {
 
   /** Adds a filter, which must not be in the index. */
   add(filter: T): void {
-    const list = this.#listOf(filter.kind);
-    list.splice(lastNotAfter(list, filter.key, filter.key.length) + 1, 0, filter);
+    const { filters, keys } = this.#listOf(filter.kind);
+    const at = lastNotAfter(keys, filter.key, filter.key.length) + 1;
+    filters.splice(at, 0, filter);
+    keys.splice(at, 0, filter.key);
   }
 
   /** Removes a filter, which must be in the index. */
   delete({ kind, key }: T): void {
-    const list = this.#listOf(kind);
-    list.splice(lastNotAfter(list, key, key.length), 1);
+    const { filters, keys } = this.#listOf(kind);
+    const at = lastNotAfter(keys, key, key.length);
+    filters.splice(at, 1);
+    keys.splice(at, 1);
   }
 
   /** Returns undefined if no filter matches. */
@@ -31,9 +42,9 @@ export class FilterIndex<T extends WatchFilter> {
     // The remaining matches are prefixes of the first `length` bytes of the key. They sort at or before those bytes,
     // so they are also prefixes of whichever filter is nearest.
     for (let length = key.length; length >= 0; ) {
-      const at = lastNotAfter(this.#prefixes, key, length);
+      const at = lastNotAfter(this.#prefixes.keys, key, length);
       if (at < 0) break;
-      const nearest = this.#prefixes[at] as T;
+      const nearest = this.#prefixes.filters[at] as T;
       length = sharedBytes(nearest.key, key, length);
       if (length < nearest.key.length) continue;
       found ??= [];
@@ -43,7 +54,7 @@ export class FilterIndex<T extends WatchFilter> {
     return found;
   }
 
-  #listOf(kind: FilterKind): T[] {
+  #listOf(kind: FilterKind): FilterList<T> {
     return kind === FilterKind.key ? this.#keys : this.#prefixes;
   }
 }
@@ -56,13 +67,13 @@ function sharedBytes(other: Uint8Array, key: Uint8Array, length: number): number
   return at;
 }
 
-/** Returns the index of the last filter that does not sort after the first `length` bytes of `key`, or -1. */
-function lastNotAfter(list: readonly WatchFilter[], key: Uint8Array, length: number): number {
+/** Returns the index of the last element that does not sort after the first `length` bytes of `key`, or -1. */
+function lastNotAfter(list: readonly Uint8Array[], key: Uint8Array, length: number): number {
   let low = 0;
   let high = list.length;
   while (low < high) {
     const middle = (low + high) >> 1;
-    const other = (list[middle] as WatchFilter).key;
+    const other = list[middle] as Uint8Array;
     const at = sharedBytes(other, key, length);
     const isAfter = at < other.length && (at === length || (other[at] as number) > (key[at] as number));
     if (isAfter) high = middle;
@@ -71,9 +82,8 @@ function lastNotAfter(list: readonly WatchFilter[], key: Uint8Array, length: num
   return low - 1;
 }
 
-function findEqual<T extends WatchFilter>(list: readonly T[], key: Uint8Array): T | undefined {
-  const at = lastNotAfter(list, key, key.length);
+function findEqual<T>({ filters, keys }: FilterList<T>, key: Uint8Array): T | undefined {
+  const at = lastNotAfter(keys, key, key.length);
   if (at < 0) return undefined;
-  const nearest = list[at] as T;
-  return sharedBytes(nearest.key, key, key.length) === key.length ? nearest : undefined;
+  return sharedBytes(keys[at] as Uint8Array, key, key.length) === key.length ? filters[at] : undefined;
 }

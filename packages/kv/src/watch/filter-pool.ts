@@ -1,5 +1,5 @@
-import { binaryText } from '@flotilla/base';
-import { encodeFilter, type WatchFilter } from '@flotilla/wire';
+import { binaryText, equalBytes } from '@flotilla/base';
+import { decodeFilter, encodeFilter, type WatchFilter } from '@flotilla/wire';
 import { PrefixBloom } from './prefix-bloom.ts';
 
 /** Identifies a filter in all shards. */
@@ -17,13 +17,25 @@ export class FilterPool {
   readonly #byName = new Map<string, PooledFilter>();
   /** Keeps released filters until it is full and is built again. */
   #bloom: PrefixBloom | undefined;
+  #lastDecoded:
+    | { readonly bytes: Uint8Array; readonly name: string; readonly filter: WatchFilter }
+    | undefined;
 
   get size(): number {
     return this.#byName.size;
   }
 
+  /** Like `decodeFilter`. The commands of a prefix repeat one filter for every shard, so it remembers the last. */
+  decode(bytes: Uint8Array): WatchFilter | undefined {
+    const last = this.#lastDecoded;
+    if (last !== undefined && equalBytes(last.bytes, bytes)) return last.filter;
+    const filter = decodeFilter(bytes);
+    this.#lastDecoded = filter && { bytes: new Uint8Array(bytes), name: feedName(filter), filter };
+    return filter;
+  }
+
   acquire(filter: WatchFilter): PooledFilter {
-    const name = feedName(filter);
+    const name = filter === this.#lastDecoded?.filter ? this.#lastDecoded.name : feedName(filter);
     let pooled = this.#byName.get(name);
     if (pooled === undefined) {
       pooled = { kind: filter.kind, key: filter.key, previous: filter.previous === true, name, feeds: 0 };

@@ -143,13 +143,14 @@ export class ShardFeeds {
 
   renew(feed: Feed, now: number): void {
     const user = this.#user(feed.owner);
+    const isNew = feed.renewedRevision === 0;
     user.delete(feed);
     feed.renewedAt = now;
     feed.renewedRevision = this.#shard.revision() + 1;
     if (feed.eventsUntil === UNKNOWN && this.#context.policy !== undefined)
       feed.eventsUntil = this.#shard.revision();
     user.add(feed);
-    this.save(feed);
+    this.save(feed, isNew);
   }
 
   /**
@@ -264,9 +265,10 @@ export class ShardFeeds {
     return cost;
   }
 
-  save(feed: Feed): void {
+  save(feed: Feed, isNew = false): void {
     this.#shard.advanceRevision();
-    this.#shard.put(SystemItemType.feed, feed.id, feed.encode());
+    if (isNew) this.#shard.insert(SystemItemType.feed, feed.id, feed.encode());
+    else this.#shard.put(SystemItemType.feed, feed.id, feed.encode());
     this.#context.unsaved.delete(feed);
   }
 

@@ -2,7 +2,6 @@ import type { Writer } from '@flotilla/base';
 import {
   type Command,
   decodeFeedStamp,
-  decodeFilter,
   type FeedStamp,
   limits,
   Op,
@@ -101,7 +100,7 @@ export class WatchTable {
   /** Applies `openFeed` or `renewFeed`. Either may be repeated, so they need no session. */
   apply(shard: Shard, { op, key, value }: Command, now: number, out: Writer | undefined): void {
     const hasPolicy = this.#context.policy !== undefined;
-    const filter = decodeFilter(value);
+    const filter = this.#context.filters.decode(value);
     const stamp = hasPolicy ? decodeFeedStamp(key) : NO_STAMP;
     if (filter === undefined || (filter.previous === true && !hasPolicy)) {
       if (out !== undefined) writeRefused(out, 'an invalid watch filter');
@@ -155,6 +154,7 @@ export class WatchTable {
       scan: (type, fromId, visit, idPrefix) => items.scan(shard, type, fromId, visit, idPrefix),
       last: (type, idPrefix, visit) => items.last(shard, type, idPrefix, visit),
       put: (type, id, payload, revision) => items.put(shard, type, id, payload, revision),
+      insert: (type, id, payload) => items.insert(shard, type, id, payload),
       delete: (type, id) => items.delete(shard, type, id),
     };
     return new ShardFeeds(watched, this.#context, this.#group.timeOf(shard));

@@ -15,10 +15,11 @@ import {
   type WatchFilter,
   watchLimits,
 } from '@flotilla/wire';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { upgradeEntry } from '../entries.ts';
 import { Move } from '../testing/move.ts';
 import { bytes, command, Rig } from '../testing/rig.ts';
+import { scrub } from '../testing/scrub.ts';
 import { feedName } from './filter-pool.ts';
 
 const prefix = (text: string): WatchFilter => ({ kind: FilterKind.prefix, key: bytes(text) });
@@ -323,4 +324,16 @@ test.each([1, 2, 3])('restarts change neither the stored state nor the events (s
     }
   }
   expect(rigs[1].dump()).toEqual(rigs[0].dump());
+});
+
+test('opening a new feed does not read the store, and renewing it keeps the digest right', () => {
+  const rig = upgraded();
+  runFeed(rig, Op.openFeed, prefix('a'));
+  const spies = [vi.spyOn(rig.store, 'get'), vi.spyOn(rig.store, 'scan')];
+  expect(runFeed(rig, Op.openFeed, prefix('b')).status).toBe(Status.ok);
+  for (const spy of spies) expect(spy).not.toHaveBeenCalled();
+  runFeed(rig, Op.openFeed, prefix('b'));
+  rig.restart();
+  runFeed(rig, Op.openFeed, prefix('b'));
+  scrub(rig);
 });

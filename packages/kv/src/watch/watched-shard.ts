@@ -9,5 +9,6 @@ export interface WatchedShard {
   scan(type: SystemItemType, fromId: Uint8Array, visit: Visit<boolean>, idPrefix?: Uint8Array): void;
   last(type: SystemItemType, idPrefix: Uint8Array, visit: Visit<void>): void;
   put(type: SystemItemType, id: Uint8Array, payload: Uint8Array, revision?: number): void;
+  insert(type: SystemItemType, id: Uint8Array, payload: Uint8Array): void;
   delete(type: SystemItemType, id: Uint8Array): void;
 }

@@ -22,8 +22,12 @@ export function stampFeedCommands(entry: Uint8Array, stampOf: (command: Command)
   for (let left = count; left > 0; left--) {
     const start = from.at;
     readCommand(from, command);
-    if (isFeedOp(command.op)) writeCommand(out, { ...command, key: encodeFeedStamp(stampOf(command)) });
-    else out.raw(entry.subarray(start, from.at));
+    if (isFeedOp(command.op)) {
+      command.key = encodeFeedStamp(stampOf(command));
+      writeCommand(out, command);
+    } else {
+      out.raw(entry.subarray(start, from.at));
+    }
   }
   return out.take();
 }
