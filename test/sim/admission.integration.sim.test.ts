@@ -160,6 +160,21 @@ describe('a rate limit', () => {
       expect(first?.refused).toBeGreaterThan(0);
     }));
 
+  test('lets a lock be released while a renewal is in flight', () =>
+    run(async (cluster, db) => {
+      await db.put('{x}large', LARGE);
+      await db.admin.auth.limitUser('a', { bytesPerSecond: 1_000 });
+      const limited = cluster.client('a', 'a').db;
+      await limited.put('{x}small', 'x');
+      const renewalMs = cluster.nowMs + 1_000;
+      const lock = await limited.tryLock('{x}', { ttl: 3_000 });
+      await limited.get('{x}large');
+      await cluster.sleep(renewalMs + 0.05 - cluster.nowMs);
+      await lock?.release();
+      expect(cluster.nowMs - renewalMs).toBeLessThan(100);
+      expect(await db.tryLock('{x}', { ttl: 3_000 })).toBeDefined();
+    }));
+
   test('lets a client that closes leave the queue of a lock', () =>
     run(async (cluster, db) => {
       await db.admin.auth.limitUser('a', { operationsPerSecond: 100 });

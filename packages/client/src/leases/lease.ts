@@ -72,6 +72,8 @@ export class HeldLease implements Lease {
   readonly #scope: Scope;
   readonly #terms: Terms;
   readonly #ended = new AbortController();
+  readonly #cancelRenewal = new AbortController();
+  #renewal: Promise<void> | undefined;
   readonly #stopListening: () => void;
   #version: number;
   #validUntilMs = 0;
@@ -103,11 +105,13 @@ export class HeldLease implements Lease {
   }
 
   release(): Promise<void> {
-    this.#end('it was released');
-    this.#released ??= tracked(this.#scope.core, this.#delete()).catch((error) => {
-      this.#released = undefined;
-      throw error;
-    });
+    this.#invalidate('it was released');
+    this.#released ??= tracked(this.#scope.core, this.#delete())
+      .catch((error) => {
+        this.#released = undefined;
+        throw error;
+      })
+      .finally(() => this.#cancelRenewal.abort());
     return this.#released;
   }
 
@@ -140,10 +144,22 @@ export class HeldLease implements Lease {
     this.#onExtended?.();
     this.#clearTimers();
     this.#at(this.#validUntilMs, () => this.#end('it was not renewed in time'));
-    this.#at(sentAtMs + RENEW_AT * ttl, () => void this.#renew(false));
+    this.#renewAt(sentAtMs + RENEW_AT * ttl, false);
+  }
+
+  #renewAt(atMs: number, mustRead: boolean): void {
+    this.#at(atMs, () => {
+      if (!this.signal.aborted) this.#renewal = this.#renew(mustRead);
+    });
   }
 
   #end(why: string): void {
+    this.#invalidate(why);
+    this.#cancelRenewal.abort();
+  }
+
+  /** Aborts the signal and starts no further renewal. One that is in flight continues. */
+  #invalidate(why: string): void {
     this.#clearTimers();
     this.#stopListening();
     this.#scope.core.work.holdings.delete(this);
@@ -155,7 +171,7 @@ export class HeldLease implements Lease {
   /** Renews the lease once. After a failed renewal the version is uncertain, so `mustRead` finds it first. */
   async #renew(mustRead: boolean): Promise<void> {
     const { key, value, ttl } = this.#terms;
-    const options = { signal: this.signal, timeout: ttl };
+    const options = { signal: this.#cancelRenewal.signal, timeout: ttl };
     try {
       if (mustRead && !(await this.#isOwn(options)))
         return this.#end('its record has expired or was removed');
@@ -168,7 +184,7 @@ export class HeldLease implements Lease {
       if (this.signal.aborted) return;
       const isConflict = error instanceof ConflictError;
       if (!isConflict && !(error instanceof FlotillaError)) return this.#end(String(error));
-      this.#at(this.#now() + (isConflict && !mustRead ? 0 : RETRY_MS), () => void this.#renew(true));
+      this.#renewAt(this.#now() + (isConflict && !mustRead ? 0 : RETRY_MS), true);
     }
   }
 
@@ -185,14 +201,18 @@ export class HeldLease implements Lease {
 
   async #delete(): Promise<void> {
     const op = hasLockQueues(this.#scope.core) ? Op.release : Op.delete;
+    let ifVersion: number;
     do {
+      ifVersion = this.#version;
       try {
-        await write(this.#scope, op, this.#terms.key, '', { ifVersion: this.#version });
+        await write(this.#scope, op, this.#terms.key, '', { ifVersion });
         return;
       } catch (error) {
         if (!(error instanceof ConflictError || error instanceof SessionExpiredError)) throw error;
       }
-    } while (await this.#isOwn({}));
+      // A renewal in flight reports the new version. A read would too, but a rate limit has no reserve for reads.
+      await this.#renewal;
+    } while (this.#version !== ifVersion || (await this.#isOwn({})));
   }
 }
 
