@@ -33,7 +33,7 @@ const rows: readonly Row[] = [
     'a release is conditional on the version of the record',
     ['a partitioned holder'],
     cluster,
-    lease("'', { ifVersion: this.#version })", "'', {})"),
+    lease("'', { ifVersion })", "'', {})"),
   ],
   [
     'lock-of-a-successor-adopted',
