@@ -73,7 +73,6 @@ export class HeldLease implements Lease {
   readonly #terms: Terms;
   readonly #ended = new AbortController();
   readonly #cancelRenewal = new AbortController();
-  #renewal: Promise<void> | undefined;
   readonly #stopListening: () => void;
   #version: number;
   #validUntilMs = 0;
@@ -144,13 +143,7 @@ export class HeldLease implements Lease {
     this.#onExtended?.();
     this.#clearTimers();
     this.#at(this.#validUntilMs, () => this.#end('it was not renewed in time'));
-    this.#renewAt(sentAtMs + RENEW_AT * ttl, false);
-  }
-
-  #renewAt(atMs: number, mustRead: boolean): void {
-    this.#at(atMs, () => {
-      if (!this.signal.aborted) this.#renewal = this.#renew(mustRead);
-    });
+    this.#at(sentAtMs + RENEW_AT * ttl, () => void this.#renew(false));
   }
 
   #end(why: string): void {
@@ -175,6 +168,7 @@ export class HeldLease implements Lease {
     try {
       if (mustRead && !(await this.#isOwn(options)))
         return this.#end('its record has expired or was removed');
+      if (this.signal.aborted) return;
       const sentAtMs = this.#now();
       this.#version = (
         await write(this.#scope, Op.put, key, value, { ...options, ttl, ifVersion: this.#version })
@@ -184,7 +178,7 @@ export class HeldLease implements Lease {
       if (this.signal.aborted) return;
       const isConflict = error instanceof ConflictError;
       if (!isConflict && !(error instanceof FlotillaError)) return this.#end(String(error));
-      this.#renewAt(this.#now() + (isConflict && !mustRead ? 0 : RETRY_MS), true);
+      this.#at(this.#now() + (isConflict && !mustRead ? 0 : RETRY_MS), () => void this.#renew(true));
     }
   }
 
@@ -210,8 +204,7 @@ export class HeldLease implements Lease {
       } catch (error) {
         if (!(error instanceof ConflictError || error instanceof SessionExpiredError)) throw error;
       }
-      // A renewal in flight reports the new version. A read would too, but a rate limit has no reserve for reads.
-      await this.#renewal;
+      // A renewal that was in flight has usually reported the new version. That saves a read, which a rate limit may refuse.
     } while (this.#version !== ifVersion || (await this.#isOwn({})));
   }
 }

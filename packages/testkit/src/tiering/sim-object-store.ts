@@ -163,7 +163,7 @@ export class SimObjectStore {
     return this.#random.unit() ** 2 * ms;
   }
 
-  /** Flips the lowest bit of a byte, so that text stays valid UTF-8. */
+  /** Flips a low bit of a byte, so that ASCII text stays ASCII. */
   #flipBit(bytes: Uint8Array, mask: number): void {
     const at = this.#random.below(Math.max(1, bytes.length));
     bytes[at] = (bytes[at] as number) ^ mask;
