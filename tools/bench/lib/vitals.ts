@@ -1,6 +1,6 @@
 // Reads the metrics, CPU time, memory and disk usage of a store process.
-import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { globSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Store } from '../../../test/support/process/server.ts';
 
@@ -39,6 +39,14 @@ export function allocatedBytes(directory: string): number {
     (sum, file) => sum + 512 * (statSync(file, { throwIfNoEntry: false })?.blocks ?? 0),
     0,
   );
+}
+
+/** Reads the tables of Flotilla and the databases of etcd. A merge may delete a table meanwhile, so failures are ignored. */
+export function readIntoPageCache(directory: string): void {
+  spawnSync('cat', globSync(['**/*.table', '**/snap/db'], { cwd: directory }), {
+    cwd: directory,
+    stdio: 'ignore',
+  });
 }
 
 export function evictFromPageCache(directory: string): void {

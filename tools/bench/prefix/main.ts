@@ -106,7 +106,7 @@ async function measure(
   for (let round = 0; round < settings.rounds; round++) {
     progress(`round ${round + 1} of ${settings.rounds}`);
     await using running = new AsyncDisposableStack();
-    const instances = await startCopies(subjects, running);
+    const instances = await startCopies(subjects, running, round);
     for (const row of results) {
       const job = {
         workload: row.workload,

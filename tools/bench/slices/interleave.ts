@@ -1,6 +1,6 @@
 import { pause } from '../../../test/support/process/waits.ts';
 import { progress } from '../lib/program.ts';
-import { diskReadBytes, memoryMiB, processorMs } from '../lib/vitals.ts';
+import { diskReadBytes, memoryMiB, processorMs, readIntoPageCache } from '../lib/vitals.ts';
 import type { Job, JobResult } from './generator.ts';
 import { sum } from './statistics.ts';
 import type { Instance } from './subject.ts';
@@ -98,6 +98,9 @@ export async function interleave(
     slices: [] as Slice[],
     endSlice: (): void => {},
   }));
+  // Some kernels reclaim unused pages although memory is free, beginning with those of the subject that started first.
+  for (const { cachedData } of orderOf(instances, round))
+    if (cachedData !== undefined) readIntoPageCache(cachedData);
   await Promise.all(instances.map(untilIdle));
   for (let pass = round * count; pass < (round + 1) * count; pass++) {
     for (const account of orderOf(accounts, pass)) {

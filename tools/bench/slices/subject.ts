@@ -1,5 +1,6 @@
 import { cpSync, rmSync } from 'node:fs';
 import { temporaryDirectory } from '../../../test/support/process/resources.ts';
+import { pause } from '../../../test/support/process/waits.ts';
 import type { LocalCluster } from '../compare/flotilla.ts';
 import { outputOf } from '../lib/external.ts';
 import { progress } from '../lib/program.ts';
@@ -22,6 +23,8 @@ export interface Instance {
   readonly generator: Pick<LoadGenerator, 'pid' | 'run'>;
   /** Only Flotilla has this. */
   readonly cluster?: LocalCluster;
+  /** The directory whose data is to stay in the page cache. */
+  readonly cachedData?: string;
 }
 
 /** Loaded data contains its members' addresses. With separate ranges, a copy never finds another cluster at those addresses. */
@@ -31,20 +34,27 @@ export const ports: Readonly<Record<'etcd' | 'loading' | 'measuring', { first: n
   measuring: { first: 21_200, count: 790 },
 };
 
-/** Starts each subject on a copy of its data, so that every round measures the same contents. */
+/** V8 shrinks the heap of a process that is idle for 8 s after its start. That must happen to all subjects, not just the first. */
+const IDLE_AFTER_START_MS = 10_000;
+
+/** Starts each subject on a copy of its data, so that every round measures the same contents. Each round starts another one first. */
 export async function startCopies(
   subjects: readonly Subject[],
   running: AsyncDisposableStack,
+  round: number,
 ): Promise<Instance[]> {
   const instances: Instance[] = [];
-  for (const subject of subjects) {
+  for (const turn of subjects.keys()) {
+    const at = (round + turn) % subjects.length;
+    const subject = subjects[at] as Subject;
     progress(`starting ${subject.name}`);
     const directory = running.adopt(temporaryDirectory(), (path) => rmSync(path, { recursive: true }));
     cpSync(subject.data, directory, { recursive: true });
     // Otherwise the kernel would write the copy during a measurement.
     await outputOf('sync', ['--file-system', directory]);
-    instances.push(await subject.start(directory, running));
+    instances[at] = { ...(await subject.start(directory, running)), cachedData: directory };
   }
+  await pause(IDLE_AFTER_START_MS);
   return instances;
 }
 
@@ -63,5 +73,6 @@ export async function startLimited(
     instances.push(await subject.start(subject.data, running, limit));
     await limit.enforce();
   }
+  await pause(IDLE_AFTER_START_MS);
   return instances;
 }

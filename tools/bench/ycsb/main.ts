@@ -127,7 +127,7 @@ await withCleanUp(async () => {
     printLine(`Results up to round ${round + 1} of ${settings.rounds}:\n`);
     await using running = new AsyncDisposableStack();
     const instances = await (limit === undefined
-      ? startCopies(subjects, running)
+      ? startCopies(subjects, running, round)
       : startLimited(subjects, running, limit));
     if (rows.length > 0) await measureRows(instances, round, report);
     for (const [at, { cluster }] of instances.entries())
