@@ -20,6 +20,7 @@ import {
   checkDeprecated,
   checkImports,
   checkPurity,
+  checkShardArithmetic,
   checkStyle,
   type SourceFile,
   sourceFile,
@@ -94,6 +95,10 @@ test('no package has an import cycle, even through a dynamic import', () => {
 
 test('pure packages use no system clock, unseeded randomness, timers, promises or globals', () => {
   expectNone(sources.flatMap(checkPurity));
+});
+
+test('only the shard map computes shard numbers', () => {
+  expectNone(sources.flatMap(checkShardArithmetic));
 });
 
 test('pure packages are compiled without the types of Node', () => {

@@ -9,7 +9,7 @@ import {
   nodePackages,
   testTools,
 } from './layers.ts';
-import { type ImportOf, parseSyntax, type Syntax } from './syntax.ts';
+import { type ImportOf, type Operation, parseSyntax, type Syntax } from './syntax.ts';
 import type { Violation } from './violation.ts';
 
 export interface SourceFile extends Syntax {
@@ -225,6 +225,31 @@ export function checkStyle(file: SourceFile): readonly Violation[] {
   const bans = configuration ? everywhere.slice(1) : everywhere;
   if (isTest(file.path)) return findBans(file, [...bans, ...inTests]);
   return findBans(file, file.path === BYTE_VIEW ? bans : [...bans, ...inProduct]);
+}
+
+const SHARD_MAP = 'packages/wire/src/data/shard-map.ts';
+
+function isShardArithmetic({ left, operator, right }: Operation): boolean {
+  const isShard = (operand: string): boolean => /^(?:[\w#]+\.)*shard(?:\.number)?$/.test(operand);
+  if (/^%=?$/.test(operator))
+    return isShard(left) || left.includes('hashTag(') || /shardCount|shards\.length|countAt\(/i.test(right);
+  if (/^(?:<<|>>>?|\*\*)=?$/.test(operator)) return /[dD]epth|doublings/.test(right);
+  // `shard + 1` iterates over the shards, and `gid * LIMIT + shard` is the key of a table.
+  return (
+    /^\+=?$/.test(operator) && ((isShard(left) && right !== '1') || (isShard(right) && !left.includes('*')))
+  );
+}
+
+/** Only the shard map computes shard numbers. Tests, fakes and checkers compute their expectations independently. */
+export function checkShardArithmetic({ path, operations }: SourceFile): readonly Violation[] {
+  const isProduct = /^packages\/(?!testkit\/)[^/]+\/src\/(?!testing\/).*\.ts$/.test(path) && !isTest(path);
+  if (!isProduct || path === SHARD_MAP) return [];
+  return operations.filter(isShardArithmetic).map(({ line }) => ({
+    file: path,
+    line,
+    rule: 'shard arithmetic outside the shard map',
+    advice: `Use a function of @flotilla/wire/internal/shard-map, or add one to ${SHARD_MAP}`,
+  }));
 }
 
 const deprecatedExport: Ban = {

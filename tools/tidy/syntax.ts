@@ -1,5 +1,12 @@
 // The facts about a source file that the rules need, collected in one pass over its syntax tree.
-import { type Node, parseSync, Visitor } from 'oxc-parser';
+import {
+  type AssignmentExpression,
+  type BinaryExpression,
+  type Node,
+  type PrivateInExpression,
+  parseSync,
+  Visitor,
+} from 'oxc-parser';
 
 export interface ImportOf {
   readonly specifier: string;
@@ -17,10 +24,19 @@ interface Usage {
   readonly line: number;
 }
 
+/** A binary operation or an assignment. The operands are source text. */
+export interface Operation {
+  readonly left: string;
+  readonly operator: string;
+  readonly right: string;
+  readonly line: number;
+}
+
 export interface Syntax {
   /** Includes re-exports, type imports and dynamic imports of a literal. */
   readonly imports: readonly ImportOf[];
   readonly usages: readonly Usage[];
+  readonly operations: readonly Operation[];
 }
 
 /** `a.b.c` for such a chain; empty for any other expression. */
@@ -43,6 +59,7 @@ export function parseSyntax(path: string, text: string): Syntax {
   const lineOf = (node: Node): number => lineStarts.findLastIndex((start) => start <= node.start) + 1;
   const imports: ImportOf[] = [];
   const usages: Usage[] = [];
+  const operations: Operation[] = [];
   const memberNames = new Set<Node>();
 
   const use = (what: string, node: Node): void => {
@@ -62,7 +79,14 @@ export function parseSyntax(path: string, text: string): Syntax {
   const onFunction = (node: Node & { readonly async: boolean }): void => {
     if (node.async) use('<async>', node);
   };
+  const textOf = ({ start, end }: Node): string => text.slice(start, end);
+  const onOperation = (node: AssignmentExpression | BinaryExpression | PrivateInExpression): void => {
+    const { left, operator, right } = node;
+    operations.push({ left: textOf(left), operator, right: textOf(right), line: lineOf(node) });
+  };
   new Visitor({
+    AssignmentExpression: onOperation,
+    BinaryExpression: onOperation,
     ImportDeclaration: onImport,
     ImportExpression: onImport,
     TSImportType: onImport,
@@ -96,5 +120,5 @@ export function parseSyntax(path: string, text: string): Syntax {
       if (!memberNames.has(node)) use(node.name, node);
     },
   }).visit(program);
-  return { imports, usages };
+  return { imports, usages, operations };
 }

@@ -1,4 +1,5 @@
 import { type ClusterConfig, features, limits } from '@flotilla/wire';
+import { inheritValues, initialShardCount, shardCountAt } from '@flotilla/wire/internal/shard-map';
 import { plural } from '../text.ts';
 import { type Decision, refused, unchanged } from './decision.ts';
 import * as field from './fields.ts';
@@ -34,7 +35,7 @@ export const doublingCommands: CommandSpecs<DoubleShardsCommand | GroupSplitComm
 function doubleShards(config: ClusterConfig, from: number): Decision {
   const { shards, depth = 0 } = config;
   const count = shards.length;
-  const formerCounts = Array.from({ length: depth }, (_, at) => count >> (at + 1));
+  const formerCounts = Array.from({ length: depth }, (_, at) => shardCountAt(initialShardCount(config), at));
   if (formerCounts.includes(from)) return unchanged(`the cluster already has ${count} shards`);
   if (from !== count)
     return refused('wrong-shard-count', `the cluster has ${plural(count, 'shard')}, not ${from}`);
@@ -78,7 +79,7 @@ function groupSplit(config: ClusterConfig, { id, gid }: GroupSplitCommand): Deci
     kind: 'changed',
     cause,
     message: cause,
-    shards: [...halves, ...halves],
+    shards: inheritValues(halves, 1),
     depth: (config.depth ?? 0) + 1,
     extensions: { doubling: undefined },
   };

@@ -26,10 +26,10 @@ import {
   readTransactionCommand,
   refuseCommand,
   sessionLimits,
-  shardOf,
   shardOfField,
   stampEntry,
 } from '@flotilla/wire';
+import { isInExtent, shardCountAt } from '@flotilla/wire/internal/shard-map';
 import { isPlaced, type ReservationGate } from '../transactions/admission.ts';
 import { rangeDeleteKeys } from './executor.ts';
 
@@ -131,9 +131,9 @@ function isInvalid(command: Command, format: number, placement: Placement | unde
 
 /** Whether the shard exists at the command's depth, and holds its key if it has one. */
 export function isInShard({ op, key, shard: field }: Command, { shardCount, hasher }: Placement): boolean {
-  const count = shardCount << depthOfField(field);
-  if (op === Op.deleteRange || !hasSession(op)) return shardOfField(field) < count;
-  return shardOf(key, count, hasher) === shardOfField(field);
+  const depth = depthOfField(field);
+  if (op === Op.deleteRange || !hasSession(op)) return shardOfField(field) < shardCountAt(shardCount, depth);
+  return isInExtent(shardCount, shardOfField(field), depth, key, hasher);
 }
 
 function admitsTransaction(

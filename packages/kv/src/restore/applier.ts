@@ -11,7 +11,6 @@ import {
   type RestoreState,
   RestoreStep,
   Status,
-  shardOf,
   supports,
   type WaitStatus,
   waitDelays,
@@ -19,6 +18,7 @@ import {
   writeRefused,
   writeWait,
 } from '@flotilla/wire';
+import { isInExtent } from '@flotilla/wire/internal/shard-map';
 import type { JournalTable } from '../backup/journal-table.ts';
 import { cursorAt } from '../items/cursor.ts';
 import type { ItemWriter } from '../items/item-writer.ts';
@@ -203,7 +203,7 @@ export class RestoreApplier {
 
   #checkPlacement(shard: Shard, key: Uint8Array): void {
     const { shardCount, hasher } = this.#options;
-    if (shardOf(key, shardCount << shard.depth, hasher) !== shard.number)
+    if (!isInExtent(shardCount, shard.number, shard.depth, key, hasher))
       throw new DecodeError(`a key does not belong to shard ${shard.number}`);
   }
 }

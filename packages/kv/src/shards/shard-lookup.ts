@@ -1,5 +1,6 @@
 import { unreachable, type Writer } from '@flotilla/base';
 import { Status, writeNotReady, writeRedirect, writeRefused, writeSplit } from '@flotilla/wire';
+import { ancestorAmong } from '@flotilla/wire/internal/shard-map';
 import { type Shard, ShardState } from './shard.ts';
 import type { ShardTable } from './shard-table.ts';
 
@@ -43,7 +44,8 @@ export class ShardLookup {
 
   /** Whether this replica still serves the keys as part of a shard of a lower depth. */
   #isBeforeSplit(number: number, depth: number): boolean {
-    const parent = depth === 0 ? undefined : this.#shards.get(number % this.#shards.countAt(depth - 1));
+    const parent =
+      depth === 0 ? undefined : this.#shards.get(ancestorAmong(number, this.#shards.countAt(depth - 1)));
     return parent?.state === ShardState.serving && parent.depth < depth;
   }
 

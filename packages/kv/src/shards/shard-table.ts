@@ -1,6 +1,7 @@
 import { assert, Writer } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
 import { limits, supports } from '@flotilla/wire';
+import { shardCountAt } from '@flotilla/wire/internal/shard-map';
 import { GROUP_SHARD, GroupKind, type KeySpace, kindPrefixEnd } from '../records/keys.ts';
 import { Shard } from './shard.ts';
 import { readShard, writeShard } from './shard-record.ts';
@@ -24,7 +25,7 @@ export class ShardTable {
 
   /** The cluster's shard count at a depth. */
   countAt(depth: number): number {
-    return this.#shardCount << depth;
+    return shardCountAt(this.#shardCount, depth);
   }
 
   /** The bound on shard numbers in a group of this format. It cannot know how often other groups' shards have split. */

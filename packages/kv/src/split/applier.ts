@@ -1,5 +1,6 @@
 import type { Hasher, StateStore } from '@flotilla/ports';
 import { limits, type SplitEntry } from '@flotilla/wire';
+import { upperHalf } from '@flotilla/wire/internal/shard-map';
 import type { JournalTable } from '../backup/journal-table.ts';
 import { ShardMismatchError } from '../integrity/shard-check.ts';
 import type { ItemWriter } from '../items/item-writer.ts';
@@ -40,7 +41,7 @@ export class SplitApplier {
     if (shard === undefined || !this.#matches(shard, entry)) return;
     sessions.flush();
     this.#options.journals.close(shard);
-    const split = shard.split ?? shard.openSplit(shard.number + shards.countAt(shard.depth), index);
+    const split = shard.split ?? shard.openSplit(upperHalf(shard.number, shards.countAt(shard.depth)), index);
     const { lower, upper, others } = split.advance(store, hasher, shard, entry.bytesMax);
     writer.insertUnobserved(split.lower, lower);
     writer.insertUnobserved(split.upper, upper);
@@ -57,7 +58,7 @@ export class SplitApplier {
     if (shard.state !== ShardState.serving || shard.openExport !== undefined) return false;
     if (shard.depth !== depth || id <= shard.fence) return false;
     const count = shards.countAt(shard.depth);
-    const upperState = shards.get(shard.number + count)?.state ?? ShardState.absent;
+    const upperState = shards.get(upperHalf(shard.number, count))?.state ?? ShardState.absent;
     return shard.number < count && 2 * count <= limits.shardCountMax && upperState === ShardState.absent;
   }
 

@@ -1,6 +1,7 @@
 import { EMPTY_BYTES } from '@flotilla/base';
 import type { Hasher, SortedRecords, StateView } from '@flotilla/ports';
-import { DigestSum, ItemKind, type LiveItemKind, shardOf } from '@flotilla/wire';
+import { DigestSum, ItemKind, type LiveItemKind } from '@flotilla/wire';
+import { isInUpperHalf } from '@flotilla/wire/internal/shard-map';
 import { compareToCursor, cursorEnd } from '../items/cursor.ts';
 import { scanItems } from '../items/item-scan.ts';
 import { RecordBatch } from '../items/record-batch.ts';
@@ -109,7 +110,7 @@ export class Split {
 
   #halfOf(hasher: Hasher, key: Uint8Array): ShardCopy {
     const { lower, upper } = this;
-    return shardOf(key, 2 * (upper.number - lower.number), hasher) === upper.number ? upper : lower;
+    return isInUpperHalf(lower.number, upper.number, key, hasher) ? upper : lower;
   }
 
   /** Whether `upperEvents` covers this item of a half. */

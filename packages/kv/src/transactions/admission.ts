@@ -5,10 +5,10 @@ import {
   commutingIncrements,
   Op,
   partsOf,
-  shardOf,
   shardOfField,
   type TransactionCommand,
 } from '@flotilla/wire';
+import { isInExtent } from '@flotilla/wire/internal/shard-map';
 import { ShardState } from '../shards/shard.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
 import { checkSpans, keySpan, rangeSpan, type Span, writeSpans } from './spans.ts';
@@ -22,7 +22,7 @@ export function commandSpan({ op, key, value }: Command): Span {
 /** Whether every key belongs to the shard of its part. `shardCount` is that of depth 0. */
 export function isPlaced(command: TransactionCommand, shardCount: number, hasher: Hasher): boolean {
   return partsOf(command).every(({ shard, depth = 0, checks, writes }) => {
-    const belongs = (key: Uint8Array): boolean => shardOf(key, shardCount << depth, hasher) === shard;
+    const belongs = (key: Uint8Array): boolean => isInExtent(shardCount, shard, depth, key, hasher);
     return (
       writes.every(({ key }) => belongs(key)) &&
       checks.every(({ kind, key }) => kind === CheckKind.range || belongs(key))

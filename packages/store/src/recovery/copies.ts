@@ -1,4 +1,5 @@
 import { ShardState, type ShardStatus } from '@flotilla/kv';
+import { descendantsAt } from '@flotilla/wire/internal/shard-map';
 import type { ShardCopy } from './report.ts';
 
 export function copyOf(status: ShardStatus): ShardCopy {
@@ -23,12 +24,12 @@ export function partsAt(copy: ShardCopy, initialCount: number, depth: number): S
   const { depth: own = 0 } = copy;
   const splitsBehind = depth - own;
   if (splitsBehind <= 0) return [copy];
-  const length = 2 ** splitsBehind;
-  return Array.from({ length }, (_, at) => ({
+  const shards = descendantsAt(initialCount, { shard: copy.shard, depth: own }, depth);
+  return shards.map((shard, at) => ({
     ...copy,
-    shard: copy.shard + at * initialCount * 2 ** own,
+    shard,
     epoch: copy.epoch + splitsBehind,
-    recordCount: Math.floor((copy.recordCount + at) / length),
+    recordCount: Math.floor((copy.recordCount + at) / shards.length),
     splitsBehind,
   }));
 }

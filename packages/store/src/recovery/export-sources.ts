@@ -1,5 +1,6 @@
 import { ShardState, type StoredCopy, storedCopies } from '@flotilla/kv';
 import { type ClusterConfig, initialShardCount, shardOf } from '@flotilla/wire';
+import { shardCountAt } from '@flotilla/wire/internal/shard-map';
 import { copyOf, newestCopies, partsAt } from './copies.ts';
 import type { ExportObserver, ExportReplay } from './export-replay.ts';
 import type { OfflineStore } from './offline-store.ts';
@@ -43,7 +44,7 @@ export function exportSources(
       return partsAt(own, initialCount, depth).map((copy) => ({ source, copy }));
     }),
   );
-  const shardCount = initialCount * 2 ** depth;
+  const shardCount = shardCountAt(initialCount, depth);
   const { size } = new Set([...parts.keys(), ...found.map(({ shard }) => shard)]);
   if (size < shardCount) observer.note(`the store holds ${size} of ${shardCount} shards`);
 

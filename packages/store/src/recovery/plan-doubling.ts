@@ -1,6 +1,7 @@
 import { formatList, UsageError } from '@flotilla/base';
 import { ShardState } from '@flotilla/kv';
 import { type ClusterConfig, initialShardCount, type ShardRecord } from '@flotilla/wire';
+import { halvesWith, inheritValues } from '@flotilla/wire/internal/shard-map';
 import { partsAt } from './copies.ts';
 import type { ShardPlan } from './plan-shards.ts';
 import type { ShardCopy } from './report.ts';
@@ -38,7 +39,7 @@ export function afterDoublings(
     former: {
       ...config,
       depth,
-      shards: Array.from({ length: 2 ** (depth - configDepth) }, () => halves).flat(),
+      shards: inheritValues(halves, depth - configDepth),
     },
     remains: groups.map(({ best, ...group }) => ({
       ...group,
@@ -55,8 +56,8 @@ export function pairHalves(
   const unsplit = shards.filter(({ splitsBehind }) => splitsBehind !== undefined);
   if (unsplit.length === 0) return shards;
   return shards.map((plan) => {
-    const half = shards.length / 2;
-    const pair = [shards[plan.shard % half], shards[(plan.shard % half) + half]] as [ShardPlan, ShardPlan];
+    const [lower, upper] = halvesWith(plan.shard, shards.length);
+    const pair = [shards[lower], shards[upper]] as [ShardPlan, ShardPlan];
     const [first = pair[0], second = first] = pair.filter(({ condition }) => condition !== 'lost');
     if (
       first.owner === second.owner &&

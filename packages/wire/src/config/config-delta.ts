@@ -7,6 +7,7 @@ import {
   utf8Encode,
   type Writer,
 } from '@flotilla/base';
+import { doublesTo } from '../data/shard-map.ts';
 import { limits } from '../limits.ts';
 import {
   type ClusterConfig,
@@ -163,7 +164,7 @@ const storeIdOf = (store: StoreRecord): StoreId => store.storeId;
 
 function canReach(config: ClusterConfig, shardCount: number, depth = 0): boolean {
   const doublings = depth - (config.depth ?? 0);
-  return config.number === 0 || (doublings >= 0 && shardCount === config.shards.length * 2 ** doublings);
+  return config.number === 0 || doublesTo(config.shards.length, shardCount, doublings);
 }
 
 /** The delta from one config to a later one of the same cluster; `from` may be the empty one, number 0. */

@@ -1,6 +1,7 @@
 import { hexDecode, utf8Decode, utf8Encode, Xxh64 } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
-import { hashTag, shardOf } from './placement.ts';
+import { hashTag } from './placement.ts';
+import { shardOf } from './shard-map.ts';
 
 function tag(key: string): string {
   return utf8Decode(hashTag(utf8Encode(key)));

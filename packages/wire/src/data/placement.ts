@@ -1,5 +1,3 @@
-import type { Hasher } from '@flotilla/ports';
-
 const OPEN = 0x7b;
 const CLOSE = 0x7d;
 
@@ -12,11 +10,6 @@ export function hashTag(key: Uint8Array): Uint8Array {
   if (open < 0) return key;
   const close = key.indexOf(CLOSE, open + 1);
   return close > open + 1 ? key.subarray(open + 1, close) : key;
-}
-
-/** `shard = low 32 bits of xxh64(hash tag or key) mod shardCount`. */
-export function shardOf(key: Uint8Array, shardCount: number, hasher: Hasher): number {
-  return hasher.hash(hashTag(key)) % shardCount;
 }
 
 /**
@@ -41,12 +34,4 @@ export function depthOfField(field: number): number {
 
 export function shardOfField(field: number): number {
   return field & ((1 << DEPTH_SHIFT) - 1);
-}
-
-/** The shard count at depth 0, which is the same in all configs of a cluster. */
-export function initialShardCount(config: {
-  readonly shards: readonly unknown[];
-  readonly depth?: number;
-}): number {
-  return config.shards.length >> (config.depth ?? 0);
 }

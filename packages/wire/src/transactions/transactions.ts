@@ -1,6 +1,7 @@
 import { DecodeError, EMPTY_BYTES, Reader, Writer } from '@flotilla/base';
 import { type Command, Op } from '../data/commands.ts';
 import { depthOfField, shardField, shardOfField } from '../data/placement.ts';
+import { shardCountAt } from '../data/shard-map.ts';
 import { SESSION_BYTES } from '../entries/entry.ts';
 import { limits, sessionLimits, transactionLimits } from '../limits.ts';
 import { entryFormats, features, supports } from '../versions.ts';
@@ -368,7 +369,7 @@ export function readTransactionCommand(
     checks += part.checks.length;
     writes += part.writes.length;
     results += resultCount(part.writes);
-    const count = shardCount << (part.depth ?? 0);
+    const count = shardCountAt(shardCount, part.depth ?? 0);
     if (part.shard >= count) return `shard ${part.shard} of a cluster that has ${count}`;
   }
   if (results > transactionLimits.results) return `a transaction with ${results} results`;

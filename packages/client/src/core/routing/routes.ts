@@ -3,19 +3,22 @@ import type { Hasher } from '@flotilla/ports';
 import {
   applyConfigDelta,
   type ClusterConfig,
-  hashTag,
+  initialShardCount,
   limits,
   readConfig,
   readConfigDelta,
-  shardOf,
 } from '@flotilla/wire';
+import {
+  coveringShards,
+  isInExtent,
+  locate,
+  type ShardId,
+  shardCountAt,
+  upperHalf,
+} from '@flotilla/wire/internal/shard-map';
 import type { Operation } from '../operations/operation.ts';
 
-/** A shard as of some number of doublings of the shard count. */
-export interface ShardId {
-  readonly shard: number;
-  readonly depth: number;
-}
+export type { ShardId };
 
 /**
  * The routing table: the latest config, overlaid with redirects and splits that stores report. A config may be older than a
@@ -32,6 +35,7 @@ export class Routes {
   /** The count and the depth of the config. While the count doubles, some shards are deeper. */
   shardCount = 0;
   depth = 0;
+  #initialCount = 0;
   #depths: Uint32Array = new Uint32Array(0);
 
   /** Whether the cached config has tiering. Tiering is never turned off, and implies that every store supports it. */
@@ -41,26 +45,19 @@ export class Routes {
 
   /** Sets the shard and the depth for a key. */
   locate(key: Uint8Array, hasher: Hasher, into: { shard: number; depth: number }): void {
-    const hash = hasher.hash(hashTag(key));
-    let { depth, shardCount } = this;
-    for (; (this.#depths[hash % shardCount] as number) > depth; depth++) shardCount *= 2;
-    into.shard = hash % shardCount;
-    into.depth = depth;
+    locate(this, this.#depths, key, hasher, into);
   }
 
   /** Every shard, or only that of `key`. */
   shards(hasher: Hasher, key?: Uint8Array): ShardId[] {
-    if (key === undefined)
-      return [...this.#depths].flatMap((depth, shard) =>
-        shard < this.#countAt(depth) ? [{ shard, depth }] : [],
-      );
+    if (key === undefined) return coveringShards(this.#initialCount, this.#depths);
     const id = { shard: 0, depth: 0 };
     this.locate(key, hasher, id);
     return [id];
   }
 
   holds({ shard, depth }: ShardId, key: Uint8Array, hasher: Hasher): boolean {
-    return shardOf(key, this.#countAt(depth), hasher) === shard;
+    return isInExtent(this.#initialCount, shard, depth, key, hasher);
   }
 
   depthOf(shard: number): number {
@@ -75,23 +72,19 @@ export class Routes {
   children({ shard, depth }: ShardId): [ShardId, ShardId] {
     return [
       { shard, depth: depth + 1 },
-      { shard: shard + this.#countAt(depth), depth: depth + 1 },
+      { shard: upperHalf(shard, shardCountAt(this.#initialCount, depth)), depth: depth + 1 },
     ];
   }
 
   /** Notes that a shard has split in this group. */
   split(parent: ShardId, gid: number, epoch: number): void {
-    if (this.#countAt(parent.depth + 1) > limits.shardCountMax)
-      throw new DecodeError('a shard has split beyond the limit');
-    this.#grow(this.#countAt(parent.depth + 1));
+    const count = shardCountAt(this.#initialCount, parent.depth + 1);
+    if (count > limits.shardCountMax) throw new DecodeError('a shard has split beyond the limit');
+    this.#grow(count);
     for (const { shard, depth } of this.children(parent)) {
       this.#depths[shard] = Math.max(this.#depths[shard] as number, depth);
       this.patch(shard, gid, epoch);
     }
-  }
-
-  #countAt(depth: number): number {
-    return this.shardCount * 2 ** (depth - this.depth);
   }
 
   #grow(count: number): void {
@@ -123,6 +116,7 @@ export class Routes {
     this.#grow(config.shards.length);
     this.shardCount = config.shards.length;
     this.depth = config.depth ?? 0;
+    this.#initialCount = initialShardCount(config);
     this.config = config;
     this.version++;
     for (let shard = 0; shard < config.shards.length; shard++) {

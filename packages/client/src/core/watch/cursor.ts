@@ -1,6 +1,7 @@
 import { hexEncode, utf8Encode } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { encodeFilter, limits, type WatchFilter, type WatchPosition } from '@flotilla/wire';
+import { isWithinDepthLimit } from '@flotilla/wire/internal/shard-map';
 
 /**
  * A cursor is text that needs no quoting in a shell or a URL. Numbers are in base 36.
@@ -52,7 +53,7 @@ export function decodeCursor(scope: CursorScope, cursor: string): WatchPosition[
   });
   const isValid = ({ shard, depth, revision }: WatchPosition): boolean =>
     shard < limits.shardCountMax &&
-    2 ** depth <= limits.shardCountMax &&
+    isWithinDepthLimit(depth) &&
     Number.isSafeInteger(revision) &&
     revision >= 0;
   return positions.every(isValid) ? positions : 'malformed';

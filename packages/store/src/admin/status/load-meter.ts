@@ -1,6 +1,7 @@
 import { assert } from '@flotilla/base';
 import type { Host, Replica } from '@flotilla/host';
 import type { DataGroup, ShardLoad } from '@flotilla/kv';
+import { ancestorAmong } from '@flotilla/wire/internal/shard-map';
 import { f64, struct, type ValueOf } from '@flotilla/wire/layout';
 import { ledGroups } from '../../node/data-replicas.ts';
 import { PeriodicTask } from '../../node/periodic-task.ts';
@@ -100,8 +101,10 @@ export class LoadMeter {
   operations(shardCount: number): number[] {
     const rates = new Array<number>(shardCount).fill(0);
     for (const { operationRates } of this.#samples.values()) {
-      for (const [shard, rate] of operationRates)
-        rates[shard % shardCount] = (rates[shard % shardCount] ?? 0) + rate;
+      for (const [shard, rate] of operationRates) {
+        const listed = ancestorAmong(shard, shardCount);
+        rates[listed] = (rates[listed] ?? 0) + rate;
+      }
     }
     return rates;
   }

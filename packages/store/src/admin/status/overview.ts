@@ -1,5 +1,6 @@
 import type { StoreId } from '@flotilla/base';
 import type { ClusterConfig, ClusterOverview, MoveProgress, StatusPage } from '@flotilla/wire';
+import { ancestorAmong } from '@flotilla/wire/internal/shard-map';
 import type { StoreReport } from './report.ts';
 
 interface OverviewInputs {
@@ -14,7 +15,7 @@ interface OverviewInputs {
  * is reported first.
  */
 function put(column: (number | null)[], shard: number, value: number): void {
-  const parent = shard % column.length;
+  const parent = ancestorAmong(shard, column.length);
   column[parent] = value + (shard === parent ? 0 : (column[parent] ?? 0));
 }
 
@@ -35,7 +36,7 @@ export function makeOverview({ config, reports, status, moves }: OverviewInputs)
   for (const [storeId, { usage }] of reports) {
     for (const size of usage?.shards ?? []) {
       // A former owner or a deposed leader has an old size.
-      if (leaders.get(owners[size.shard % owners.length] ?? 0) !== storeId) continue;
+      if (leaders.get(owners[ancestorAmong(size.shard, owners.length)] ?? 0) !== storeId) continue;
       put(keys, size.shard, size.keys);
       put(bytes, size.shard, size.bytes);
     }

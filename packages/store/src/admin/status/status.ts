@@ -16,6 +16,7 @@ import {
   type StoreRecord,
   type StoreStatus,
 } from '@flotilla/wire';
+import { upperHalf } from '@flotilla/wire/internal/shard-map';
 import type { ProvenStores } from '../../evidence/proven-stores.ts';
 import { groupsByStore } from '../findings/by-store.ts';
 import type { StartOptions } from '../findings/context.ts';
@@ -111,7 +112,9 @@ function doublingProgress(
   if (extensions?.doubling === undefined) return {};
   const pending = new Set(extensions.doubling.pending);
   const served = shardReports(reports);
-  const split = shards.filter(({ owner }, shard) => !pending.has(owner) || served.has(shard + shards.length));
+  const split = shards.filter(
+    ({ owner }, shard) => !pending.has(owner) || served.has(upperHalf(shard, shards.length)),
+  );
   return { splitShards: split.length };
 }
 
