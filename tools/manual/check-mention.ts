@@ -5,6 +5,7 @@ import { commandTable } from '../../packages/cli/src/command-table.ts';
 import { commandTree } from '../../packages/cli/src/command-tree.ts';
 import { ownConnections } from '../../packages/cli/src/connections.ts';
 import { dispatch, outputFor } from '../../packages/cli/src/dispatch.ts';
+import type { Flags } from '../../packages/cli/src/flags.ts';
 import { findOption, parseWords } from '../../packages/cli/src/words.ts';
 import { type Mention, VALUE } from './mentions.ts';
 
@@ -12,9 +13,20 @@ const specs: ReadonlyMap<string, CommandSpec> = new Map(
   commandTable.flatMap(({ commands }) => commands).map((spec) => [spec.usage.split(' ')[0] ?? '', spec]),
 );
 
+/** Leaves placeholders and variables unparsed. Every other value must pass the parser of its flag. */
+function allowingPlaceholders(flags: Flags = {}): Flags {
+  const entries = Object.entries(flags).map(([name, [syntax, help, settings]]) => {
+    const parse = (text: string, flag: string): unknown =>
+      PLACEHOLDER.test(text) || settings?.parse === undefined ? text : settings.parse(text, flag);
+    return [name, [syntax, help, { ...settings, parse }]] as const;
+  });
+  return Object.fromEntries(entries);
+}
+
 function inert(spec: CommandSpec): CommandSpec {
   return {
     ...spec,
+    flags: allowingPlaceholders(spec.flags),
     async run(_, [action]) {
       if (action !== undefined && spec.choices?.includes(action) === false)
         throw new Error(`unknown action "${action}": use ${spec.choices.join(', ')}`);

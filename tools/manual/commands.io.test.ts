@@ -86,6 +86,9 @@ const mistakes = [
   ['compact s1 s2', 'too many arguments'],
   ['upgrade finalize DIR', 'takes no directory'],
   ['status --timeout 5x', '--timeout'],
+  ['backup prune DEST --keep-for 7x', '--keep-for'],
+  ['policy --auto enabled', 'neither on nor off'],
+  ['dev --stores 99', 'from 1 to 32'],
 ] as const;
 
 test.each(places)('finds planted mistakes in %s', async (path, around, line) => {
@@ -93,6 +96,7 @@ test.each(places)('finds planted mistakes in %s', async (path, around, line) => 
     'drain STORE --undo',
     'backup prune DEST --keep 7 --json',
     'store --id s1',
+    'dev --stores N',
     'help move',
   ])
     expect(await problemsIn(path, around(valid))).toEqual([]);

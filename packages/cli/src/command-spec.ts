@@ -1,6 +1,7 @@
 import type { Db } from '@flotilla/client';
 import type { Command } from 'commander';
-import type { Globals } from './globals.ts';
+import type { Flags, Options, OptionsOf } from './flags.ts';
+import type { GlobalOptions, Globals } from './globals.ts';
 import type { Output, OutputOptions } from './output.ts';
 
 /** The interface between a command and the program that runs it. */
@@ -30,11 +31,11 @@ export interface ActionSpec {
   /** What follows the action, e.g. `<dest>`. */
   readonly argument?: string;
   readonly summary: string;
-  /** The options that it takes, by their names in {@link Options}. */
+  /** The options that it takes, by their names in {@link Flags}. */
   readonly options: readonly string[];
 }
 
-export interface CommandSpec {
+export interface CommandSpec<Args = readonly string[], Values = Options> {
   /** Name and arguments, e.g. `put <key> [value]`. */
   readonly usage: string;
   readonly summary: string;
@@ -46,15 +47,17 @@ export interface CommandSpec {
   readonly actions?: Readonly<Record<string, ActionSpec>>;
   /** The format of the input, as lines of the help. */
   readonly input?: readonly string[];
-  readonly options?: (command: Command) => void;
+  readonly flags?: Flags;
+  /** Unknown flags and `--help` become arguments, for another program. */
+  readonly passesFlagsOn?: boolean;
   /** Adds options that are slow to load. Called only for the selected command. */
   readonly prepare?: (command: Command) => Promise<void>;
   /**
    * Runs before `run`, and throws if the action is unknown, or if the arguments or options do not fit it. Performs no
    * I/O, because a test calls it for every command in the manual.
    */
-  readonly check?: (args: readonly string[], options: Options) => void;
-  readonly run: (context: Context, args: readonly string[], options: Options) => Promise<void>;
+  readonly check?: (args: Args, options: Values) => void;
+  readonly run: (context: Context, args: Args, options: Values) => Promise<void>;
 }
 
 /** Commands that the help lists together. */
@@ -70,4 +73,21 @@ export interface Commands {
   loadTable(): Promise<readonly Section[]>;
 }
 
-export type Options = Readonly<Record<string, unknown>>;
+/** The arguments in a usage line: `put <key> [value]` has `[string, string?]`. */
+type ArgumentsOf<Usage> = Usage extends `${string}<${infer Name}>${infer Rest}`
+  ? [string, ...(Name extends `${string}...` ? string[] : ArgumentsOf<Rest>)]
+  : Usage extends `${string}[${infer Name}]${infer Rest}`
+    ? Name extends `${string}...`
+      ? string[]
+      : [string?, ...ArgumentsOf<Rest>]
+    : [];
+
+/** Declares a command. `usage` gives the types of its arguments, and `flags` those of its options. */
+export function defineCommand<const Usage extends string, const F extends Flags = Record<never, never>>(
+  spec: { readonly usage: Usage; readonly flags?: F } & NoInfer<
+    Omit<CommandSpec<Readonly<ArgumentsOf<Usage>>, OptionsOf<F> & GlobalOptions>, 'usage' | 'flags'>
+  >,
+): CommandSpec {
+  // The dispatcher builds the arguments and the options from the same `usage` and `flags`.
+  return spec as unknown as CommandSpec;
+}

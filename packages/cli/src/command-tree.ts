@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import type { CommandSpec, Commands } from './command-spec.ts';
+import { addFlags } from './flags.ts';
 import { addGlobals } from './globals.ts';
 import { commandHelp, fullHelp, overview } from './text/help.ts';
 import { version } from './version.ts';
@@ -37,7 +38,8 @@ export async function commandTree(
   const specs = new Map<Command, CommandSpec>();
   const add = async (spec: CommandSpec): Promise<void> => {
     const command = program.command(spec.usage).summary(spec.summary).description(spec.summary);
-    spec.options?.(command);
+    addFlags(command, spec.flags);
+    if (spec.passesFlagsOn) command.allowUnknownOption().helpOption(false);
     if (argv.includes(command.name())) await spec.prepare?.(command);
     command.configureHelp({
       formatHelp: (_, help) => commandHelp(command, spec, actionWord(program, argv), help, invoked),

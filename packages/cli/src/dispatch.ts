@@ -14,6 +14,7 @@ import {
   outputFailure,
   QuietExit,
 } from './failure.ts';
+import { parseFlags } from './flags.ts';
 import { type Globals, readGlobals } from './globals.ts';
 import { invokedAs } from './invoked-as.ts';
 import { Output } from './output.ts';
@@ -95,8 +96,9 @@ async function withTlsAdvice(error: unknown, globals: Globals): Promise<unknown>
 
 async function runSpec(spec: CommandSpec, command: Command, surroundings: Surroundings): Promise<void> {
   const { connections, ...base } = surroundings;
-  const options = command.optsWithGlobals();
-  const globals = readGlobals(options, base.io.environment);
+  const texts = command.optsWithGlobals();
+  const globals = readGlobals(texts, base.io.environment);
+  const options = parseFlags(texts, spec.flags);
   const open: Db[] = [];
   const context: Context = {
     ...base,

@@ -1,6 +1,7 @@
 import { type PostQuantum, parseAddresses, parseDuration, parsePostQuantum } from '@flotilla/server/texts';
 import { Command } from 'commander';
 import { CommandFailure } from './failure.ts';
+import { addFlags, type Flags, type OptionsOf } from './flags.ts';
 import { secretPathOf } from './secret-path.ts';
 
 /** Options that every command takes, before or after its name. */
@@ -34,37 +35,41 @@ export interface Access {
   readonly tokenFile: string | undefined;
 }
 
+const globalFlags = {
+  endpoints: [
+    '--endpoints <addresses>',
+    `comma-separated store addresses (FLOTILLA_ENDPOINTS; default ${DEFAULT_ENDPOINTS})`,
+  ],
+  clusterId: ['--cluster-id <id>', 'connect only to stores of this cluster (FLOTILLA_CLUSTER_ID)'],
+  json: ['--json', 'print one JSON value per line'],
+  timeout: [
+    '--timeout <time>',
+    'timeout per operation, including retries (default 5s; 30s for load and dump)',
+  ],
+  read: [
+    '--read <level>',
+    'read consistency: linearizable (default), follower, stale, or stale=2s to set the maximum age',
+  ],
+  region: [
+    '--region <name>',
+    'region of this client or store, for nearest reads and placement policies (FLOTILLA_REGION)',
+  ],
+  tlsCa: ['--tls-ca <file>', 'enable TLS and trust only these CAs (FLOTILLA_TLS_CA)'],
+  tlsCert: ['--tls-cert <file>', 'TLS certificate of this client or store (FLOTILLA_TLS_CERT)'],
+  tlsKey: ['--tls-key <file>', 'private key for --tls-cert (FLOTILLA_TLS_KEY)'],
+  tlsPostQuantum: [
+    '--tls-post-quantum <mode>',
+    'prefer (default) or require a post-quantum key exchange (FLOTILLA_TLS_POST_QUANTUM)',
+  ],
+  tokenFile: [
+    '--token-file <file>',
+    'auth tokens, one per line; a client sends the first, a store accepts all (FLOTILLA_TOKEN_FILE)',
+  ],
+} as const satisfies Flags;
+export type GlobalOptions = Partial<OptionsOf<typeof globalFlags>>;
+
 export function addGlobals(program: Command): void {
-  program
-    .option(
-      '--endpoints <addresses>',
-      `comma-separated store addresses (FLOTILLA_ENDPOINTS; default ${DEFAULT_ENDPOINTS})`,
-    )
-    .option('--cluster-id <id>', 'connect only to stores of this cluster (FLOTILLA_CLUSTER_ID)')
-    .option('--json', 'print one JSON value per line')
-    .option(
-      '--timeout <time>',
-      'timeout per operation, including retries (default 5s; 30s for load and dump)',
-    )
-    .option(
-      '--read <level>',
-      'read consistency: linearizable (default), follower, stale, or stale=2s to set the maximum age',
-    )
-    .option(
-      '--region <name>',
-      'region of this client or store, for nearest reads and placement policies (FLOTILLA_REGION)',
-    )
-    .option('--tls-ca <file>', 'enable TLS and trust only these CAs (FLOTILLA_TLS_CA)')
-    .option('--tls-cert <file>', 'TLS certificate of this client or store (FLOTILLA_TLS_CERT)')
-    .option('--tls-key <file>', 'private key for --tls-cert (FLOTILLA_TLS_KEY)')
-    .option(
-      '--tls-post-quantum <mode>',
-      'prefer (default) or require a post-quantum key exchange (FLOTILLA_TLS_POST_QUANTUM)',
-    )
-    .option(
-      '--token-file <file>',
-      'auth tokens, one per line; a client sends the first, a store accepts all (FLOTILLA_TOKEN_FILE)',
-    );
+  addFlags(program, globalFlags);
 }
 
 /** Turns the global options that were given back into arguments. */
@@ -87,6 +92,10 @@ export function parseOption<T>(place: string, read: () => T): T {
   }
 }
 
+export function durationOf(text: string, flag: string): number {
+  return parseOption(flag, () => parseDuration(text));
+}
+
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Treats an empty variable as unset, which is how scripts and containers often clear one. */
@@ -94,25 +103,25 @@ export function variable(environment: Environment, name: string): string | undef
   return environment[name] || undefined;
 }
 
-export function readGlobals(options: Readonly<Record<string, unknown>>, environment: Environment): Globals {
-  const flag = options.endpoints as string | undefined;
+export function readGlobals(options: GlobalOptions, environment: Environment): Globals {
+  const flag = options.endpoints;
   const place = flag === undefined ? 'FLOTILLA_ENDPOINTS' : '--endpoints';
   const text = flag ?? variable(environment, 'FLOTILLA_ENDPOINTS') ?? DEFAULT_ENDPOINTS;
   const endpoints = parseOption(place, () => parseAddresses(text));
-  const timeout = options.timeout as string | undefined;
+  const { timeout } = options;
   return {
     endpoints: [...new Set(endpoints)],
-    clusterId: ((options.clusterId as string | undefined) ?? environment.FLOTILLA_CLUSTER_ID) || undefined,
+    clusterId: (options.clusterId ?? environment.FLOTILLA_CLUSTER_ID) || undefined,
     json: options.json === true,
     timeoutMs: parseOption('--timeout', () => readTimeout(timeout)),
     timeoutGiven: timeout !== undefined,
-    read: parseOption('--read', () => readLevel((options.read as string | undefined) ?? 'linearizable')),
-    region: ((options.region as string | undefined) ?? environment.FLOTILLA_REGION) || undefined,
-    access: readAccess(options as Readonly<Record<string, string | undefined>>, environment),
+    read: parseOption('--read', () => readLevel(options.read ?? 'linearizable')),
+    region: (options.region ?? environment.FLOTILLA_REGION) || undefined,
+    access: readAccess(options, environment),
   };
 }
 
-function readAccess(options: Readonly<Record<string, string | undefined>>, environment: Environment): Access {
+function readAccess(options: GlobalOptions, environment: Environment): Access {
   const path = (given: string | undefined, flag: string, name: string): string | undefined => {
     const text = given ?? variable(environment, name);
     return text === undefined

@@ -4,7 +4,7 @@ import type { Destination } from '../../../packages/cli/src/backup/destination.t
 import { removeBackup } from '../../../packages/cli/src/backup/prune.ts';
 import { readModel } from '../../../packages/cli/src/backup/timelines/read.ts';
 import { planPrune } from '../../../packages/cli/src/backup/timelines/retention.ts';
-import type { Options } from '../../../packages/cli/src/command-spec.ts';
+import type { Options } from '../../../packages/cli/src/flags.ts';
 import { Output } from '../../../packages/cli/src/output.ts';
 import { chooseSource } from '../../../packages/cli/src/restore/choose-source.ts';
 import { memoryStore } from './memory-backup-store.ts';

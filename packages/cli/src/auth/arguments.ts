@@ -1,6 +1,6 @@
 import { formatChoices } from '@flotilla/base';
-import type { Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
+import { isGiven, type Options } from '../flags.ts';
 
 /** Arguments that `user` and `role` share. */
 
@@ -23,7 +23,7 @@ export function repeatedList(list: string, earlier: readonly string[] = []): str
  */
 export function checkAction(
   noun: 'user' | 'role',
-  [given, name]: readonly string[],
+  [given, name]: readonly [string, string?],
   options: Options,
   grants: readonly string[],
   choices: readonly string[] = actions,
@@ -36,7 +36,7 @@ export function checkAction(
     throw new CommandFailure(
       action === 'list' ? `${command} takes no name` : `${command} needs the name of a ${noun}`,
     );
-  const hasGrants = grants.some((option) => options[option] !== undefined);
+  const hasGrants = grants.some((option) => isGiven(options, option));
   if (hasGrants && (action === 'list' || action === 'remove'))
     throw new CommandFailure(`${command} takes no grants: to take one away, use ${noun} revoke`);
   if (!hasGrants && (action === 'grant' || action === 'revoke'))

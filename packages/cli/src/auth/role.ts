@@ -1,19 +1,23 @@
 import { EMPTY_BYTES } from '@flotilla/base';
 import type { AuthAdmin, RoleGrants } from '@flotilla/client';
-import type { CommandSpec, Context, Options } from '../command-spec.ts';
+import { type Context, defineCommand } from '../command-spec.ts';
 import { printChange } from '../commands/change.ts';
 import { bytesOf } from '../commands/data-arguments.ts';
 import { CommandFailure } from '../failure.ts';
+import type { Flags, OptionsOf } from '../flags.ts';
 import { jsonField, printable } from '../text/bytes.ts';
 import { tableLines } from '../text/table.ts';
 import { type Action, actions, checkAction, repeated } from './arguments.ts';
 
 const accessOptions = ['prefix', 'allKeys', 'access', 'hex'];
 
-function grantsOf(options: Options): RoleGrants {
-  const { access = 'read-write', prefix = [] } = options as { access?: string; prefix?: string[] };
-  if (!['read', 'write', 'read-write'].includes(access))
-    throw new CommandFailure(`--access: "${access}" is not read, write or read-write`);
+function accessOf(text: string): 'read' | 'write' | 'read-write' {
+  if (text === 'read' || text === 'write' || text === 'read-write') return text;
+  throw new CommandFailure(`--access: "${text}" is not read, write or read-write`);
+}
+
+function grantsOf(options: RoleOptions): RoleGrants {
+  const { access = 'read-write', prefix = [] } = options;
   const prefixes = prefix.map((text) => bytesOf(text, 'the prefix', options));
   // An unset shell variable must not grant everything.
   if (prefixes.some(({ length }) => length === 0))
@@ -21,7 +25,7 @@ function grantsOf(options: Options): RoleGrants {
   const pattern = prefix.find((text) => text.endsWith('*'));
   if (pattern !== undefined)
     throw new CommandFailure(`a prefix is not a pattern: remove the * from "${pattern}", or use --hex`);
-  if (options.allKeys === true) prefixes.push(EMPTY_BYTES);
+  if (options.allKeys) prefixes.push(EMPTY_BYTES);
   if (options.access !== undefined && prefixes.length === 0)
     throw new CommandFailure('--access needs --prefix or --all-keys');
   return { read: access === 'write' ? [] : prefixes, write: access === 'read' ? [] : prefixes };
@@ -43,7 +47,19 @@ async function listRoles({ output }: Context, auth: AuthAdmin, isHex: boolean): 
   for (const line of tableLines(columns, rows)) await output.line(line);
 }
 
-export const roleCommand: CommandSpec = {
+const roleFlags = {
+  prefix: [
+    '--prefix <prefix>',
+    'the keys, locks and elections that start with this; repeatable',
+    { collect: repeated },
+  ],
+  allKeys: ['--all-keys', 'every key'],
+  access: ['--access <kind>', 'read, write or read-write (default)', { parse: accessOf }],
+  hex: ['--hex', 'prefixes are hexadecimal'],
+} as const satisfies Flags;
+type RoleOptions = OptionsOf<typeof roleFlags>;
+
+export const roleCommand = defineCommand({
   usage: 'role <action> [name]',
   summary: 'manage roles',
   examples: ['role add orders --prefix orders/', 'role grant orders --prefix catalog/ --access read'],
@@ -55,20 +71,14 @@ export const roleCommand: CommandSpec = {
     revoke: { argument: '<name>', summary: 'remove access to key prefixes', options: accessOptions },
     remove: { argument: '<name>', summary: 'delete a role', options: [] },
   },
-  options: (command) => {
-    command
-      .option('--prefix <prefix>', 'the keys, locks and elections that start with this; repeatable', repeated)
-      .option('--all-keys', 'every key')
-      .option('--access <kind>', 'read, write or read-write (default)')
-      .option('--hex', 'prefixes are hexadecimal');
-  },
+  flags: roleFlags,
   check: (args, options) => checkAction('role', args, options, ['prefix', 'allKeys']),
   async run(context, [text, name = ''], options) {
     const action = text as Action;
     const grants = grantsOf(options);
     const { auth } = (await context.database()).admin;
-    if (action === 'list') return listRoles(context, auth, options.hex === true);
+    if (action === 'list') return listRoles(context, auth, options.hex);
     const result = await (action === 'remove' ? auth.removeRole(name) : auth[`${action}Role`](name, grants));
     await printChange(context, result, false);
   },
-};
+});

@@ -1,22 +1,15 @@
 import { formatBytes } from '@flotilla/base';
 import type { AuthAdmin, ChangeResult, RateLimits } from '@flotilla/client';
 import { parseBytes, resolvePath } from '@flotilla/server/texts';
-import type { CommandSpec, Context, Options } from '../command-spec.ts';
+import { type Context, defineCommand } from '../command-spec.ts';
 import { numberOf } from '../commands/arguments.ts';
 import { printChange } from '../commands/change.ts';
 import { CommandFailure, ExitCode, failureOf, OUTPUT } from '../failure.ts';
+import { type Flags, isGiven, type OptionsOf } from '../flags.ts';
 import { secretPathOf } from '../secret-path.ts';
 import { tableLines } from '../text/table.ts';
 import { type Action, actions, checkAction, repeated, repeatedList } from './arguments.ts';
 import { generateToken, readTokens, withNewToken } from './token-files.ts';
-
-interface UserOptions {
-  readonly role?: readonly string[];
-  readonly cert?: readonly string[];
-  readonly newToken?: string;
-  readonly tokensFrom?: string;
-  readonly tokenId?: readonly string[];
-}
 
 const userActions = [...actions, 'limit'];
 const credentialOptions = ['role', 'cert', 'tokensFrom'];
@@ -30,20 +23,15 @@ function limitsText({ operationsPerSecond, bytesPerSecond }: RateLimits = {}): s
   return rates.filter(Boolean).join(', ') || '-';
 }
 
-function checkLimit(name: string | undefined, options: Options): void {
+function checkLimit(name: string | undefined, options: UserOptions): void {
   const { operations, bytes } = options;
   if (name === undefined) throw new CommandFailure('user limit needs the name of a user');
-  if ((operations ?? bytes) === undefined || grantOptions.some((option) => options[option] !== undefined))
+  if ((operations ?? bytes) === undefined || grantOptions.some((option) => isGiven(options, option)))
     throw new CommandFailure('user limit needs --operations, --bytes or both, and takes no grants');
 }
 
-async function limitUser(context: Context, name: string, options: Options): Promise<void> {
-  const { operations, bytes } = options as { operations?: string; bytes?: string };
-  const limits = {
-    operationsPerSecond:
-      operations === undefined ? undefined : numberOf(operations, 'a number of operations'),
-    bytesPerSecond: bytes === undefined ? undefined : parseBytes(bytes === '0' ? '0B' : bytes),
-  };
+async function limitUser(context: Context, name: string, options: UserOptions): Promise<void> {
+  const limits = { operationsPerSecond: options.operations, bytesPerSecond: options.bytes };
   const { auth } = (await context.database()).admin;
   await printChange(context, await auth.limitUser(name, limits), false);
 }
@@ -104,7 +92,38 @@ async function printNewToken(
   if (!output.json) output.note(result.message);
 }
 
-export const userCommand: CommandSpec = {
+const userFlags = {
+  role: [
+    '--role <name>',
+    'admin, monitor or a role of your own; repeatable or comma-separated',
+    { collect: repeatedList },
+  ],
+  cert: [
+    '--cert <name>',
+    'the NAME of a certificate for flotilla://CLUSTER/client/NAME; repeatable',
+    { collect: repeated },
+  ],
+  newToken: ['--new-token <file>', 'generate a token and save it in this new file; - prints it'],
+  tokensFrom: ['--tokens-from <file>', 'the existing tokens in this file; - is standard input'],
+  tokenId: [
+    '--token-id <id>',
+    'the token to revoke, as shown by user list; repeatable or comma-separated',
+    { collect: repeatedList },
+  ],
+  operations: [
+    '--operations <n>',
+    'operations per second on each store; 0 for no limit',
+    { parse: (text: string) => numberOf(text, 'a number of operations') },
+  ],
+  bytes: [
+    '--bytes <size>',
+    'bytes per second on each store, such as 10MiB; 0 for no limit',
+    { parse: (text: string) => parseBytes(text === '0' ? '0B' : text) },
+  ],
+} as const satisfies Flags;
+type UserOptions = OptionsOf<typeof userFlags>;
+
+export const userCommand = defineCommand({
   usage: 'user <action> [name]',
   summary: 'manage users',
   examples: ['user add root --role admin --new-token root.token', 'user list'],
@@ -125,28 +144,7 @@ export const userCommand: CommandSpec = {
     remove: { argument: '<name>', summary: 'delete a user', options: [] },
     limit: { argument: '<name>', summary: "limit a user's rates", options: ['operations', 'bytes'] },
   },
-  options: (command) => {
-    command
-      .option(
-        '--role <name>',
-        'admin, monitor or a role of your own; repeatable or comma-separated',
-        repeatedList,
-      )
-      .option(
-        '--cert <name>',
-        'the NAME of a certificate for flotilla://CLUSTER/client/NAME; repeatable',
-        repeated,
-      )
-      .option('--new-token <file>', 'generate a token and save it in this new file; - prints it')
-      .option('--tokens-from <file>', 'the existing tokens in this file; - is standard input')
-      .option(
-        '--token-id <id>',
-        'the token to revoke, as shown by user list; repeatable or comma-separated',
-        repeatedList,
-      )
-      .option('--operations <n>', 'operations per second on each store; 0 for no limit')
-      .option('--bytes <size>', 'bytes per second on each store, such as 10MiB; 0 for no limit');
-  },
+  flags: userFlags,
   check(args, options) {
     const [action, name] = args;
     if (action === 'limit') return checkLimit(name, options);
@@ -157,7 +155,7 @@ export const userCommand: CommandSpec = {
       throw new CommandFailure('--new-token is for user add and user grant: revoke a token with --token-id');
     if (action !== 'revoke' && options.tokenId !== undefined)
       throw new CommandFailure('--token-id is only for user revoke');
-    const file = (options as UserOptions).cert?.find((text) => /\/|\.(crt|pem)$/.test(text));
+    const file = options.cert?.find((text) => /\/|\.(crt|pem)$/.test(text));
     if (file !== undefined && action !== 'revoke')
       throw new CommandFailure(
         `--cert ${file}: give the NAME in flotilla://CLUSTER/client/NAME, not a file or URI`,
@@ -168,11 +166,11 @@ export const userCommand: CommandSpec = {
     if (action === 'limit') return limitUser(context, name, options);
     const { auth } = (await context.database()).admin;
     if (action === 'list') return listUsers(context, auth);
-    const { newToken } = options as UserOptions;
+    const { newToken } = options;
     const apply = (...created: string[]): Promise<ChangeResult> =>
       change(auth, action, name, options, created);
     if (newToken === '-') return printNewToken(context, apply);
     const result = await (newToken === undefined ? apply() : withNewToken(resolvePath(newToken), apply));
     await printChange(context, result, false);
   },
-};
+});

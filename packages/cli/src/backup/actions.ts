@@ -1,10 +1,11 @@
 import { formatBytes, formatDuration, plural } from '@flotilla/base';
-import type { Context, Options } from '../command-spec.ts';
+import type { Context } from '../command-spec.ts';
 import { history } from '../history/history.ts';
 import { openSource } from '../restore/open-source.ts';
 import { untilSignal } from '../signals/until-signal.ts';
 import { kindOf } from './catalog.ts';
 import { createBackup } from './create.ts';
+import type { BackupOptions } from './flags.ts';
 import { follow, unfollow } from './follow.ts';
 import { readKeyFile } from './key-file.ts';
 import { list } from './list.ts';
@@ -13,7 +14,7 @@ import { prune } from './prune.ts';
 
 /** The actions of `flotilla backup`. */
 
-type Action = (context: Context, location: string, options: Options) => Promise<void>;
+type Action = (context: Context, location: string, options: BackupOptions) => Promise<void>;
 
 /** Long enough to survive an election or a store restart. */
 const CREATE_TIMEOUT_MS = 30_000;
@@ -26,7 +27,7 @@ const create: Action = async (context, location, options) => {
   const store = await openDestination(output, location, options, signal);
   const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : CREATE_TIMEOUT_MS);
   const startedAt = performance.now();
-  const incremental = options.incremental === true;
+  const { incremental } = options;
   const backup = await untilSignal(
     () => createBackup({ database, store, output, signal, signKey }, incremental),
     stop,

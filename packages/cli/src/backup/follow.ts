@@ -1,23 +1,16 @@
 import { setFlagsFromString } from 'node:v8';
 import { formatBytes, plural } from '@flotilla/base';
 import type { FollowEvent } from '@flotilla/client';
-import { parseDuration } from '@flotilla/server/texts';
-import type { Context, Options } from '../command-spec.ts';
-import { flagOf } from '../commands/arguments.ts';
-import { parseOption } from '../globals.ts';
+import type { Context } from '../command-spec.ts';
 import { serveReadiness } from '../kubernetes/readiness.ts';
 import { untilSignal } from '../signals/until-signal.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
+import type { BackupOptions } from './flags.ts';
 import { readKeyFile } from './key-file.ts';
 import { openDestination } from './open-store.ts';
 import { timeText } from './timelines/model.ts';
 
 /** `backup follow` and `backup unfollow`. */
-
-export function durationOption(options: Options, name: string): number | undefined {
-  const text = options[name];
-  return text === undefined ? undefined : parseOption(flagOf(name), () => parseDuration(String(text)));
-}
 
 function textOf(event: FollowEvent): string {
   switch (event.event) {
@@ -34,12 +27,11 @@ function textOf(event: FollowEvent): string {
   }
 }
 
-export async function follow(context: Context, location: string, options: Options): Promise<void> {
+export async function follow(context: Context, location: string, options: BackupOptions): Promise<void> {
   const { output } = context;
   // Otherwise V8 runs a full collection after every 64 MiB of buffers (decision 42).
   setFlagsFromString('--external-memory-accounted-in-global-limit');
-  const every = durationOption(options, 'every');
-  const fullEvery = durationOption(options, 'fullEvery');
+  const { every, fullEvery } = options;
   const signKey = readKeyFile('--sign-key', options.signKey);
   const stop = new AbortController();
   const to = await openDestination(output, location, options, stop.signal);

@@ -3,8 +3,8 @@ import { parseOption } from '../globals.ts';
 import { secretPathOf } from '../secret-path.ts';
 
 /** Returns the contents of the file that `--sign-key` or `--verify-key` names, if the flag is present. */
-export function readKeyFile(flag: string, path: unknown): Uint8Array | undefined {
+export function readKeyFile(flag: string, path: string | undefined): Uint8Array | undefined {
   if (path === undefined) return undefined;
-  const file = parseOption(flag, () => secretPathOf(flag, String(path)));
+  const file = parseOption(flag, () => secretPathOf(flag, path));
   return readSecretBytes(file);
 }

@@ -1,9 +1,10 @@
 import { formatBytes, formatCount, formatDuration, plural } from '@flotilla/base';
 import { BackupError } from '@flotilla/client';
-import type { Context, Options } from '../command-spec.ts';
+import type { Context } from '../command-spec.ts';
 import type { Output } from '../output.ts';
 import { type Column, tableLines } from '../text/table.ts';
 import { kindOf, type Listed } from './catalog.ts';
+import type { BackupOptions } from './flags.ts';
 import { openDestination } from './open-store.ts';
 import { isPoint, lastOf, type Model, partsOf, type Timeline, timeText } from './timelines/model.ts';
 import { type Period, periodsOf } from './timelines/periods.ts';
@@ -90,7 +91,7 @@ function printWarnings(output: Output, { backups, timelines }: Model): void {
     );
 }
 
-export async function list({ output }: Context, location: string, options: Options): Promise<void> {
+export async function list({ output }: Context, location: string, options: BackupOptions): Promise<void> {
   const model = await readModel(await openDestination(output, location, options));
   const { timelines } = model;
   const names = new Map(

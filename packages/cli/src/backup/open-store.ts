@@ -1,7 +1,7 @@
 import { parseS3Location } from '@flotilla/server/objects';
-import type { Options } from '../command-spec.ts';
 import type { Output } from '../output.ts';
 import type { Destination, StoreOptions } from './destination.ts';
+import type { DestinationOptions } from './destination-flags.ts';
 import { DirectoryStore } from './directory-store.ts';
 
 /** Opens a directory or an `s3://` URL. Nothing is read or created yet. */
@@ -17,12 +17,12 @@ export async function openBackupStore(location: string, options: StoreOptions = 
 export async function openDestination(
   output: Output,
   location: string,
-  options: Options,
+  options: DestinationOptions,
   signal?: AbortSignal,
 ): Promise<Destination> {
-  const addressing = options.s3Addressing as string | undefined;
+  const addressing = options.s3Addressing;
   const plain = await openBackupStore(location, { output, signal, addressing });
   // Loaded lazily, because it imports the client.
   const { withKeyFile } = await import('./keyed-destination.ts');
-  return withKeyFile(plain, options.encryptionKey as string | undefined);
+  return withKeyFile(plain, options.encryptionKey);
 }

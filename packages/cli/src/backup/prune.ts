@@ -1,13 +1,12 @@
 import { plural } from '@flotilla/base';
 import { BackupError, isBackupId } from '@flotilla/client';
 import { ancestryName } from '@flotilla/client/internal/backups';
-import type { Context, Options } from '../command-spec.ts';
-import { numberOf } from '../commands/arguments.ts';
+import type { Context } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import type { Output } from '../output.ts';
 import { openInstant } from '../restore/open-instant.ts';
 import type { Destination } from './destination.ts';
-import { durationOption } from './follow.ts';
+import type { BackupOptions } from './flags.ts';
 import { openDestination } from './open-store.ts';
 import { lastOf, type Model } from './timelines/model.ts';
 import { readModel } from './timelines/read.ts';
@@ -16,19 +15,16 @@ import { warn } from './warn.ts';
 
 /** `backup prune`. */
 
-function plannerOf(options: Options): (model: Model) => PrunePlan {
-  const keepForMs = durationOption(options, 'keepFor');
-  if (options.removeTimeline !== undefined) {
+function plannerOf(options: BackupOptions): (model: Model) => PrunePlan {
+  const { keepFor: keepForMs, removeTimeline } = options;
+  if (removeTimeline !== undefined) {
     if (options.keep !== undefined || keepForMs !== undefined)
       throw new CommandFailure(
         '--remove-timeline keeps no backup of that timeline: omit --keep and --keep-for',
       );
-    return (model) => planRemoval(model, String(options.removeTimeline));
+    return (model) => planRemoval(model, removeTimeline);
   }
-  const keep =
-    options.keep === undefined
-      ? Number(keepForMs !== undefined)
-      : numberOf(String(options.keep), 'a number of backups');
+  const keep = options.keep ?? Number(keepForMs !== undefined);
   if (keep < 1)
     throw new CommandFailure(
       'backup prune needs --keep with a number of 1 or more, like --keep 7, or a period, like --keep-for 7d',
@@ -66,9 +62,9 @@ export async function removeBackup(store: Destination, id: string): Promise<void
   await store.deleteDirectory(id);
 }
 
-export async function prune({ output }: Context, location: string, options: Options): Promise<void> {
+export async function prune({ output }: Context, location: string, options: BackupOptions): Promise<void> {
   const planner = plannerOf(options);
-  const plan = options.plan === true;
+  const { plan } = options;
   const store = await openDestination(output, location, options);
   const model = await readModel(store);
   const { removed, successors } = planner(model);

@@ -7,18 +7,19 @@ import { type ClusterOutlook, outlookLines } from '../advise/outlook-text.ts';
 import { type Requirements, type Sizing, sizeCluster } from '../advise/sizing.ts';
 import { sizingLines } from '../advise/sizing-text.ts';
 import { readBenchFile } from '../bench/read-file.ts';
-import type { CommandSpec, Options } from '../command-spec.ts';
+import { defineCommand } from '../command-spec.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
+import type { Flags, OptionsOf } from '../flags.ts';
 import { parseOption } from '../globals.ts';
 import { scaleHints } from '../scale/advice.ts';
-import { integerOption } from './arguments.ts';
+import { integerIn } from './arguments.ts';
 
 /** The defaults of the options. Commander does not get them, because the flags that are present select the mode. */
-const defaults = { days: '90', writes: '0', reads: '0', survive: '1', storeData: '32GiB' };
-const SIZING_OPTIONS = ['data', 'writes', 'reads', 'survive', 'storeData', 'bench'];
+const defaults = { days: 90, writes: 0, reads: 0, survive: 1, storeData: '32GiB' };
+const SIZING_OPTIONS = ['data', 'writes', 'reads', 'survive', 'storeData', 'bench'] as const;
 const RATE_MAX = 1_000_000_000;
 
-function sizeOf(flag: string, text: string): number {
+function sizeOf(text: string, flag: string): number {
   const bytes = parseOption(flag, () => parseBytes(text));
   if (bytes === 0) throw new CommandFailure(`${flag}: use a size above zero`);
   return bytes;
@@ -32,21 +33,21 @@ function surviveOf(text: string): Requirements['survive'] {
   );
 }
 
-async function sizingOf(given: Options): Promise<Sizing> {
+async function sizingOf(given: AdviseOptions): Promise<Sizing> {
   if (given.days !== undefined)
     throw new CommandFailure('--days applies to a running cluster: omit it for sizing');
   if (given.data === undefined)
     throw new CommandFailure('sizing needs the amount of data: add, for example, --data 50GB');
   const options = { ...defaults, ...given };
   const requirements = {
-    dataBytes: sizeOf('--data', String(given.data)),
-    storeDataBytes: sizeOf('--store-data', options.storeData),
-    writes: integerOption(options, 'writes', 0, RATE_MAX),
-    reads: integerOption(options, 'reads', 0, RATE_MAX),
-    survive: surviveOf(options.survive),
+    dataBytes: given.data,
+    storeDataBytes: given.storeData ?? parseBytes(defaults.storeData),
+    writes: options.writes,
+    reads: options.reads,
+    survive: options.survive,
   };
   const measurements: Measurement[] = [];
-  for (const path of (given.bench ?? []) as readonly string[])
+  for (const path of given.bench ?? [])
     measurements.push(measurementOf(path, await readBenchFile(path, 'used for sizing')));
   return sizeCluster(requirements, measurements);
 }
@@ -73,34 +74,49 @@ async function clusterOutlook(database: Db, days: number): Promise<ClusterOutloo
   };
 }
 
-export const adviseCommand: CommandSpec = {
+const adviseFlags = {
+  days: [
+    '--days <n>',
+    `period for which the running cluster must have room (default: ${defaults.days})`,
+    { parse: integerIn(1, FORECAST_DAYS_MAX) },
+  ],
+  data: [
+    '--data <size>',
+    'size a new cluster for this amount of keys and values, like 200GB',
+    { parse: sizeOf },
+  ],
+  writes: ['--writes <n>', 'peak writes per second; needs --bench', { parse: integerIn(0, RATE_MAX) }],
+  reads: ['--reads <n>', 'peak reads per second; needs --bench', { parse: integerIn(0, RATE_MAX) }],
+  survive: [
+    '--survive <what>',
+    `failure to tolerate: 0 to 3 stores, zone or region (default: ${defaults.survive})`,
+    { parse: surviveOf },
+  ],
+  storeData: [
+    '--store-data <size>',
+    `most keys and values on one store (default: ${defaults.storeData})`,
+    { parse: sizeOf },
+  ],
+  bench: ['--bench <files...>', 'results of bench --out on the intended hardware'],
+} as const satisfies Flags;
+type AdviseOptions = OptionsOf<typeof adviseFlags>;
+
+export const adviseCommand = defineCommand({
   usage: 'advise',
   summary: 'forecast when stores will be full, or size a new cluster from requirements',
   examples: ['advise --days 30', 'advise --data 200GB --survive zone'],
-  options: (command) => {
-    command
-      .option('--days <n>', `period for which the running cluster must have room (default: ${defaults.days})`)
-      .option('--data <size>', 'size a new cluster for this amount of keys and values, like 200GB')
-      .option('--writes <n>', 'peak writes per second; needs --bench')
-      .option('--reads <n>', 'peak reads per second; needs --bench')
-      .option(
-        '--survive <what>',
-        `failure to tolerate: 0 to 3 stores, zone or region (default: ${defaults.survive})`,
-      )
-      .option('--store-data <size>', `most keys and values on one store (default: ${defaults.storeData})`)
-      .option('--bench <files...>', 'results of bench --out on the intended hardware');
-  },
+  flags: adviseFlags,
   async run(context, _args, options) {
     const { output } = context;
     if (SIZING_OPTIONS.some((name) => options[name] !== undefined)) {
       const sizing = await sizingOf(options);
       return output.json ? output.value(sizing) : output.line(sizingLines(sizing).join('\n'));
     }
-    const days = integerOption({ ...defaults, ...options }, 'days', 1, FORECAST_DAYS_MAX);
+    const days = options.days ?? defaults.days;
     const outlook = await clusterOutlook(await context.database(), days);
     await (output.json ? output.value(outlook) : output.line(outlookLines(outlook).join('\n')));
     if (!output.json)
       for (const hint of await scaleHints(await context.database())) await output.line(`\n${hint}`);
     if (outlook.missing.length > 0) throw new QuietExit(ExitCode.degraded);
   },
-};
+});

@@ -1,5 +1,4 @@
-import { NODE_PREFIX } from '@flotilla/base';
-import type { Options } from '../command-spec.ts';
+import { formatChoices, NODE_PREFIX } from '@flotilla/base';
 import { CommandFailure } from '../failure.ts';
 
 /** Parsers for arguments that several commands share. */
@@ -25,11 +24,25 @@ export function flagOf(name: string): string {
   return `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }
 
-export function integerOption(options: Options, name: string, least: number, most: number): number {
-  const text = String(options[name]);
+/** Converts the value of a flag, or throws. Performs no I/O, because a test calls it for the commands in the manual. */
+export type Parser<Value> = (text: string, flag: string) => Value;
+
+export function oneOf<Name extends string>(names: readonly Name[]): Parser<Name> {
+  return (text, flag) => {
+    const name = names.find((each) => each === text);
+    if (name !== undefined) return name;
+    throw new CommandFailure(`${flag}: "${text}" is unknown: use ${formatChoices(names)}`);
+  };
+}
+
+export function integerIn(least: number, most: number): Parser<number> {
+  return (text, flag) => integerOf(text, flag, least, most);
+}
+
+export function integerOf(text: string, flag: string, least: number, most: number): number {
   const number = Number(text);
   if (/^\d+$/.test(text) && number >= least && number <= most) return number;
-  throw new CommandFailure(`${flagOf(name)}: "${text}" is not a whole number from ${least} to ${most}`);
+  throw new CommandFailure(`${flag}: "${text}" is not a whole number from ${least} to ${most}`);
 }
 
 export function storeIdOf(text: string, place: string): string {
@@ -56,7 +69,7 @@ export function storeListOf(text: string, place: string): string[] {
   return ids;
 }
 
-export function switchOf(place: string, text: string): boolean {
+export function switchOf(text: string, place: string): boolean {
   if (text === 'on' || text === 'off') return text === 'on';
   throw new CommandFailure(`${place}: "${text}" is neither on nor off`);
 }

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { roleCommand } from '../auth/role.ts';
 import { userCommand } from '../auth/user.ts';
-import type { CommandSpec, Context, Options } from '../command-spec.ts';
+import type { CommandSpec, Context } from '../command-spec.ts';
+import { type Options, parseFlags } from '../flags.ts';
 
 test.each<[string, CommandSpec, string, Options]>([
   ['use --all-keys', roleCommand, 'add app', { prefix: [''] }],
@@ -17,8 +18,9 @@ test.each<[string, CommandSpec, string, Options]>([
   ['is not a size', userCommand, 'limit web', { bytes: '10' }],
   ['only for user limit', userCommand, 'add web', { operations: '5' }],
   ['unknown action', userCommand, 'delete web', {}],
-])('a mistake is reported before connecting: %s', async (message, command, line, options) => {
+])('a mistake is reported before connecting: %s', async (message, command, line, texts) => {
   const run = async (): Promise<void> => {
+    const options = parseFlags(texts, command.flags);
     command.check?.(line.split(' '), options);
     await command.run({} as Context, line.split(' '), options);
   };

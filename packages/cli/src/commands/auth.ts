@@ -1,6 +1,6 @@
 import { roleCommand } from '../auth/role.ts';
 import { userCommand } from '../auth/user.ts';
-import type { CommandSpec, Context } from '../command-spec.ts';
+import { type CommandSpec, type Context, defineCommand } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import { printChange } from './change.ts';
 
@@ -15,7 +15,7 @@ async function showStatus({ output, database }: Context): Promise<void> {
   await output.line(`roles: ${roles.join(', ') || '(none)'}`);
 }
 
-const authCommand: CommandSpec = {
+const authCommand = defineCommand({
   usage: 'auth <action>',
   summary: "enable or disable access control; status shows its state and this client's user",
   examples: ['auth status', 'auth enable --token-file root.token'],
@@ -27,6 +27,6 @@ const authCommand: CommandSpec = {
     const { auth } = (await context.database()).admin;
     await printChange(context, await auth[action](), false);
   },
-};
+});
 
 export const authCommands: readonly CommandSpec[] = [authCommand, userCommand, roleCommand];

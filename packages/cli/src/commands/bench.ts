@@ -1,9 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { formatChoices, formatCount, plural, usingFile } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
-import { durationText, parseDuration, resolvePath } from '@flotilla/server/texts';
-import type { Command } from 'commander';
-import { type Distribution, distributions } from '../bench/key-choice.ts';
+import { durationText, resolvePath } from '@flotilla/server/texts';
+import { distributions } from '../bench/key-choice.ts';
 import type { LoadPlan, Second } from '../bench/load.ts';
 import type { BenchTarget, OperationsPlan } from '../bench/operations.ts';
 import { readBenchFile } from '../bench/read-file.ts';
@@ -12,13 +11,14 @@ import { setupOf } from '../bench/setup.ts';
 import { transfer } from '../bench/transfer.ts';
 import { WatchedPuts } from '../bench/watched-puts.ts';
 import { needsPreload, type Workload, type WorkloadName, workloads } from '../bench/workloads.ts';
-import type { CommandSpec, Context, Options } from '../command-spec.ts';
+import { type Context, defineCommand } from '../command-spec.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
-import { parseOption } from '../globals.ts';
+import type { Flags, OptionsOf } from '../flags.ts';
+import { durationOf } from '../globals.ts';
 import type { Output } from '../output.ts';
 import { untilSignal } from '../signals/until-signal.ts';
 import { tableLines } from '../text/table.ts';
-import { integerOption } from './arguments.ts';
+import { integerIn, integerOf, oneOf, type Parser } from './arguments.ts';
 
 const CALLERS_MAX = 65_536;
 const RATE_MAX = 10_000_000;
@@ -26,51 +26,40 @@ const CONNECTIONS_MAX = 256;
 /** Warm-up plus duration must fit in a timer: a delay above 596 hours fires immediately. */
 const TIME_MS_MAX = 240 * 3_600_000;
 
-function secondsOf(options: Options, name: string, leastMs: number): number {
-  const text = String(options[name]);
-  const ms = parseOption(`--${name}`, () => parseDuration(text));
-  if (ms >= leastMs && ms <= TIME_MS_MAX) return ms / 1000;
-  const range = `${durationText(leastMs)} to ${durationText(TIME_MS_MAX)}`;
-  throw new CommandFailure(`--${name}: "${text}" is out of range: use ${range}`);
-}
+const workloadNames = Object.keys(workloads) as WorkloadName[];
 
-function workloadOf(options: Options): Workload {
-  const name = String(options.workload);
-  if (!Object.hasOwn(workloads, name)) {
-    throw new CommandFailure(
-      `--workload: "${name}" is unknown: use ${formatChoices(Object.keys(workloads))}`,
-    );
-  }
-  const workload = workloads[name as WorkloadName];
-  if (options.reads === undefined) return workload;
-  if (name !== 'mix') throw new CommandFailure('--reads requires --workload mix');
-  const read = integerOption(options, 'reads', 0, 100);
-  return { ...workload, shares: { read, write: 100 - read } };
-}
-
-function operationsOf(options: Options): OperationsPlan {
-  const workload = workloadOf(options);
-  const given = options.distribution ?? workload.distribution;
-  const distribution = distributions.find((each) => each === given);
-  if (distribution === undefined) {
-    throw new CommandFailure(
-      `--distribution: "${String(given)}" is unknown: use ${formatChoices(distributions)}`,
-    );
-  }
-  return {
-    workload,
-    distribution: distribution satisfies Distribution,
-    keys: integerOption(options, 'keys', workload === workloads.txn ? 2 : 1, 10_000_000),
-    valueBytes: integerOption(options, 'valueSize', 0, 1_048_576),
+function secondsFrom(leastMs: number): Parser<number> {
+  return (text, flag) => {
+    const ms = durationOf(text, flag);
+    if (ms >= leastMs && ms <= TIME_MS_MAX) return ms / 1000;
+    const range = `${durationText(leastMs)} to ${durationText(TIME_MS_MAX)}`;
+    throw new CommandFailure(`${flag}: "${text}" is out of range: use ${range}`);
   };
 }
 
-function loadOf(options: Options): LoadPlan {
+function workloadOf({ workload: name, reads: read }: BenchOptions): Workload {
+  const workload = workloads[name];
+  if (read === undefined) return workload;
+  if (name !== 'mix') throw new CommandFailure('--reads requires --workload mix');
+  return { ...workload, shares: { read, write: 100 - read } };
+}
+
+function operationsOf(options: BenchOptions): OperationsPlan {
+  const workload = workloadOf(options);
   return {
-    callers: integerOption(options, 'callers', 1, CALLERS_MAX),
-    rate: options.rate === undefined ? undefined : integerOption(options, 'rate', 1, RATE_MAX),
-    seconds: secondsOf(options, 'duration', 100),
-    warmupSeconds: secondsOf(options, 'warmup', 0),
+    workload,
+    distribution: options.distribution ?? workload.distribution,
+    keys: integerOf(options.keys, '--keys', workload === workloads.txn ? 2 : 1, 10_000_000),
+    valueBytes: options.valueSize,
+  };
+}
+
+function loadOf(options: BenchOptions): LoadPlan {
+  return {
+    callers: options.callers,
+    rate: options.rate,
+    seconds: options.duration,
+    warmupSeconds: options.warmup,
   };
 }
 
@@ -128,53 +117,80 @@ function stopped(how: string): CommandFailure {
   return new CommandFailure(`the benchmark was stopped ${how}`, ExitCode.refused, 'FLOTILLA_ABORTED');
 }
 
-export const benchCommand: CommandSpec = {
+const benchFlags = {
+  workload: [
+    '--workload <name>',
+    formatChoices(workloadNames),
+    { default: 'put', parse: oneOf(workloadNames) },
+  ],
+  callers: [
+    '--callers <n>',
+    'maximum concurrent operations',
+    { default: '128', parse: integerIn(1, CALLERS_MAX) },
+  ],
+  rate: [
+    '--rate <n>',
+    'operations per second; latency is measured from the scheduled start (default: no limit)',
+    { parse: integerIn(1, RATE_MAX) },
+  ],
+  duration: ['--duration <time>', 'duration of the measurement', { default: '10s', parse: secondsFrom(100) }],
+  warmup: [
+    '--warmup <time>',
+    'warm-up time before the measurement',
+    { default: '2s', parse: secondsFrom(0) },
+  ],
+  reads: [
+    '--reads <percent>',
+    'percentage of reads, with --workload mix (default: 50)',
+    { parse: integerIn(0, 100) },
+  ],
+  distribution: [
+    '--distribution <name>',
+    `key distribution: ${formatChoices(distributions)} (default: set by the workload)`,
+    { parse: oneOf(distributions) },
+  ],
+  keys: [
+    '--keys <n>',
+    'number of 16-byte keys, all starting with bench-; not deleted afterwards',
+    { default: '100000' },
+  ],
+  valueSize: [
+    '--value-size <bytes>',
+    'value size; an append adds at most 8 bytes',
+    { default: '128', parse: integerIn(0, 1_048_576) },
+  ],
+  connections: [
+    '--connections <n>',
+    'number of clients to spread the callers over',
+    { default: '1', parse: integerIn(1, CONNECTIONS_MAX) },
+  ],
+  out: ['--out <file>', 'also write the result and latency histogram to a file'],
+  compare: ['--compare <before,after>', 'compare two files written by --out instead of running'],
+} as const satisfies Flags;
+type BenchOptions = OptionsOf<typeof benchFlags>;
+
+export const benchCommand = defineCommand({
   usage: 'bench',
   summary: 'measure throughput and latency, at full speed or at a fixed rate',
   examples: ['bench --callers 128 --duration 10s', 'bench --workload ycsb-b --rate 5000 --json'],
-  options: (command: Command) => {
-    command
-      .option('--workload <name>', `${formatChoices(Object.keys(workloads))}`, 'put')
-      .option('--callers <n>', 'maximum concurrent operations', '128')
-      .option(
-        '--rate <n>',
-        'operations per second; latency is measured from the scheduled start (default: no limit)',
-      )
-      .option('--duration <time>', 'duration of the measurement', '10s')
-      .option('--warmup <time>', 'warm-up time before the measurement', '2s')
-      .option('--reads <percent>', 'percentage of reads, with --workload mix (default: 50)')
-      .option(
-        '--distribution <name>',
-        `key distribution: ${formatChoices(distributions)} (default: set by the workload)`,
-      )
-      .option(
-        '--keys <n>',
-        'number of 16-byte keys, all starting with bench-; not deleted afterwards',
-        '100000',
-      )
-      .option('--value-size <bytes>', 'value size; an append adds at most 8 bytes', '128')
-      .option('--connections <n>', 'number of clients to spread the callers over', '1')
-      .option('--out <file>', 'also write the result and latency histogram to a file')
-      .option('--compare <before,after>', 'compare two files written by --out instead of running');
-  },
+  flags: benchFlags,
   async run(context, _args, options) {
     const { output } = context;
     if (options.compare !== undefined) {
-      const [before, after, more] = String(options.compare).split(',');
+      const [before, after, more] = options.compare.split(',');
       if (before === undefined || after === undefined || more !== undefined) {
         throw new CommandFailure('--compare: specify two comma-separated files');
       }
       return compare(output, [before, after]);
     }
     const [operationsPlan, load] = [operationsOf(options), loadOf(options)];
-    const connections = integerOption(options, 'connections', 1, CONNECTIONS_MAX);
     const [{ Operations }, { runLoad }, { resultOf }] = await Promise.all([
       import('../bench/operations.ts'),
       import('../bench/load.ts'),
       import('../bench/result.ts'),
     ]);
     const databases = [];
-    for (let made = 0; made < connections; made++) databases.push(await context.database());
+    for (let made = 0; made < options.connections; made++) databases.push(await context.database());
     const targets = databases.map((database) => targetOf(database, context));
     const operations = new Operations(operationsPlan);
     if (needsPreload(operationsPlan.workload)) {
@@ -200,7 +216,7 @@ export const benchCommand: CommandSpec = {
         `${plural(loaded.unsent, 'scheduled operation')} found no free caller: the latencies include the wait until the end`,
       );
     }
-    const result = resultOf(String(options.workload), load.callers, loaded);
+    const result = resultOf(options.workload, load.callers, loaded);
     // Print first, so that the result is not lost if the file cannot be written.
     await (output.json ? output.value(result) : output.line(resultText(result)));
     await output.flush();
@@ -210,10 +226,10 @@ export const benchCommand: CommandSpec = {
       const status = config && (await databases[0]?.admin.status().catch(() => undefined));
       const setup = config && setupOf(config, status, operationsPlan, load);
       const file: BenchFile = { result, setup, latencies: loaded.latencies.encode() };
-      const path = resolvePath(String(options.out));
+      const path = resolvePath(options.out);
       usingFile(path, () => writeFileSync(path, `${JSON.stringify(file, undefined, 2)}\n`));
     }
     if (result.operations === 0 && result.errors > 0) throw new QuietExit(ExitCode.unavailable);
     if (wasStopped) throw stopped('by a signal: the result is partial');
   },
-};
+});

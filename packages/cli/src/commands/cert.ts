@@ -4,9 +4,10 @@ import { PROCESSES_MAX, processId, resolvePath } from '@flotilla/server/texts';
 import type { Issued } from '../cert/issue.ts';
 import { KeyDirectory } from '../cert/key-directory.ts';
 import type { Algorithm } from '../cert/x509.ts';
-import type { ActionSpec, CommandSpec, Options } from '../command-spec.ts';
+import { type ActionSpec, defineCommand } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
-import { integerOption } from './arguments.ts';
+import { type Flags, isGiven, type OptionsOf } from '../flags.ts';
+import { integerIn, oneOf } from './arguments.ts';
 
 const CA_DAYS = 3_650;
 const LEAF_DAYS = 365;
@@ -33,13 +34,13 @@ const actions = {
 } satisfies Record<string, ActionSpec>;
 type Action = keyof typeof actions;
 
-function actionOf(text: string, options: Options): Action {
+function actionOf(text: string, options: CertOptions): Action {
   if (!Object.hasOwn(actions, text))
     throw new CommandFailure(`unknown action "${text}": use cert ${formatChoices(Object.keys(actions))}`);
   const allowed = actions[text as Action].options;
   const stray = Object.values(actions)
     .flatMap((action) => action.options)
-    .find((name) => options[name] !== undefined && !allowed.includes(name));
+    .find((name) => isGiven(options, name) && !allowed.includes(name));
   if (stray !== undefined) throw new CommandFailure(`--${stray} is not an option of cert ${text}`);
   return text as Action;
 }
@@ -51,8 +52,8 @@ function nameOf(text: string): string {
   );
 }
 
-function namesOf(words: readonly string[], options: Options): string[] {
-  const length = integerOption({ processes: 1, ...options }, 'processes', 1, PROCESSES_MAX);
+function namesOf(words: readonly string[], options: CertOptions): string[] {
+  const length = options.processes ?? 1;
   const withProcesses = (name: string): string[] =>
     Array.from({ length }, (_, at) => processId(name, at + 1));
   return [
@@ -65,43 +66,28 @@ function namesOf(words: readonly string[], options: Options): string[] {
   ];
 }
 
-function hostsOf(text: string | undefined): string[] {
-  const hosts = text?.split(',').map((host) => host.trim()) ?? [];
+function hostsOf(text: string): string[] {
+  const hosts = text.split(',').map((host) => host.trim());
   const wrong = hosts.find((host) => isIP(host) === 0 && !/^(\*\.)?[\w-]+(\.[\w-]+)*$/.test(host));
   if (wrong === undefined) return hosts;
   throw new CommandFailure(`--hosts: "${wrong}" is not a host name or an IP address without a port`);
 }
 
-function algorithmOption(text = 'ecdsa'): Algorithm {
-  if (text === 'ecdsa' || text === 'ml-dsa') return text;
-  throw new CommandFailure(`--algorithm: "${text}" is unknown: use ecdsa or ml-dsa`);
-}
-
-async function perform(action: Action, names: readonly string[], options: Options): Promise<Issued[]> {
-  const given = options as Readonly<Record<string, string | undefined>>;
-  const directory = new KeyDirectory(resolvePath(String(given.dir)));
-  const days = integerOption(
-    { days: action === 'ca' ? CA_DAYS : LEAF_DAYS, ...options },
-    'days',
-    1,
-    DAYS_MAX,
-  );
-  const cluster = given.cluster === undefined ? undefined : nameOf(given.cluster);
+async function perform(action: Action, names: readonly string[], options: CertOptions): Promise<Issued[]> {
+  const directory = new KeyDirectory(resolvePath(options.dir));
+  const { cluster, algorithm = 'ecdsa', hosts = [], days = action === 'ca' ? CA_DAYS : LEAF_DAYS } = options;
   // The X.509 library is slow to load.
   const { createAuthority, createBackupKey, createEncryptionKey, createLeaves, renewLeaves } = await import(
     '../cert/issue.ts'
   );
-  if (action === 'ca')
-    return [
-      await createAuthority(directory, cluster ?? DEFAULT_CLUSTER, algorithmOption(given.algorithm), days),
-    ];
+  if (action === 'ca') return [await createAuthority(directory, cluster ?? DEFAULT_CLUSTER, algorithm, days)];
   if (action === 'backup-key') return [createBackupKey(directory)];
   if (action === 'encryption-key') return [createEncryptionKey(directory)];
   if (action === 'renew') return renewLeaves(directory, names, days);
   // A machine that gets more processes keeps the certificates that it has.
   const missing = names.filter((name) => !directory.has(name, 'crt'));
-  const wanted = given.processes !== undefined && missing.length > 0 ? missing : names;
-  return createLeaves(directory, wanted, { role: action, days, cluster, hosts: hostsOf(given.hosts) });
+  const wanted = options.processes !== undefined && missing.length > 0 ? missing : names;
+  return createLeaves(directory, wanted, { role: action, days, cluster, hosts });
 }
 
 /** The other stores of the named machines that have a certificate. */
@@ -111,8 +97,8 @@ function omittedProcesses(names: readonly string[], directory: KeyDirectory): st
     .filter((id) => !names.includes(id) && directory.has(id, 'crt'));
 }
 
-function* warningsOf(action: Action, names: readonly string[], options: Options): Generator<string> {
-  const directory = new KeyDirectory(resolvePath(String(options.dir)));
+function* warningsOf(action: Action, names: readonly string[], options: CertOptions): Generator<string> {
+  const directory = new KeyDirectory(resolvePath(options.dir));
   const omitted = action === 'renew' ? omittedProcesses(names, directory) : [];
   if (omitted.length > 0)
     yield `${formatList(omitted)} must be renewed too: set --processes to the number of stores per machine`;
@@ -125,32 +111,48 @@ function issuedText({ files, subject, expires }: Issued): string {
   return `wrote ${formatList(files)} for ${subject}${validity}`;
 }
 
-export const certCommand: CommandSpec = {
+const certFlags = {
+  dir: [
+    '--dir <directory>',
+    'directory of the CA and the new files; - prints an encryption key',
+    { default: 'certs' },
+  ],
+  cluster: [
+    '--cluster <name>',
+    `cluster name in the identities (default: the CA's, or "${DEFAULT_CLUSTER}" for a new CA)`,
+    { parse: nameOf },
+  ],
+  days: [
+    '--days <n>',
+    `validity (default: ${LEAF_DAYS}, or ${CA_DAYS} for a CA)`,
+    { parse: integerIn(1, DAYS_MAX) },
+  ],
+  hosts: [
+    '--hosts <names>',
+    'comma-separated host names and IP addresses, for browsers and scrapers',
+    { parse: hostsOf },
+  ],
+  processes: [
+    '--processes <n>',
+    'include NAME.2 to NAME.n, for store --processes; store skips existing certificates',
+    { parse: integerIn(1, PROCESSES_MAX) },
+  ],
+  algorithm: [
+    '--algorithm <name>',
+    'ecdsa (default) or ml-dsa, for the CA and all of its certificates',
+    { parse: oneOf<Algorithm>(['ecdsa', 'ml-dsa']) },
+  ],
+} as const satisfies Flags;
+type CertOptions = OptionsOf<typeof certFlags>;
+
+export const certCommand = defineCommand({
   usage: 'cert <action> [names...]',
   summary: 'create certificates and keys',
   examples: ['cert ca --cluster shop', 'cert store s1 s2 s3 --hosts localhost'],
   choices: Object.keys(actions),
   actions,
-  options: (command) => {
-    command
-      .option(
-        '--dir <directory>',
-        'directory of the CA and the new files; - prints an encryption key',
-        'certs',
-      )
-      .option(
-        '--cluster <name>',
-        `cluster name in the identities (default: the CA's, or "${DEFAULT_CLUSTER}" for a new CA)`,
-      )
-      .option('--days <n>', `validity (default: ${LEAF_DAYS}, or ${CA_DAYS} for a CA)`)
-      .option('--hosts <names>', 'comma-separated host names and IP addresses, for browsers and scrapers')
-      .option(
-        '--processes <n>',
-        'include NAME.2 to NAME.n, for store --processes; store skips existing certificates',
-      )
-      .option('--algorithm <name>', 'ecdsa (default) or ml-dsa, for the CA and all of its certificates');
-  },
-  check([text = '', ...words], options) {
+  flags: certFlags,
+  check([text, ...words], options) {
     const action = actionOf(text, options);
     if (options.dir === '-' && action !== 'encryption-key')
       throw new CommandFailure(
@@ -172,4 +174,4 @@ export const certCommand: CommandSpec = {
       await (output.json ? output.value(issued) : output.line(issuedText(issued)));
     for (const message of warningsOf(action, names, options)) output.warn(message);
   },
-};
+});

@@ -1,13 +1,12 @@
 import type { ChangeResult } from '@flotilla/client';
-import type { Command } from 'commander';
 import type { Context } from '../command-spec.ts';
+import type { Flags } from '../flags.ts';
 import { planLines } from '../text/moves.ts';
 
-/** Adds the dry-run flag to a command that moves shards. */
-
-export function planOption(command: Command): void {
-  command.option('--plan', 'dry run: show which shards would move');
-}
+/** The dry-run flag of a command that moves shards. */
+export const planFlag = {
+  plan: ['--plan', 'dry run: show which shards would move'],
+} as const satisfies Flags;
 
 /** Prints the result or the plan of a change. `details` are additional JSON fields. */
 export async function printChange(

@@ -1,5 +1,5 @@
 import { fileProblemOf, plural } from '@flotilla/base';
-import type { CommandSpec, Context } from '../command-spec.ts';
+import { type Context, defineCommand } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { inputName, openInput, STANDARD_INPUT } from '../stdin.ts';
 import { decodeInput } from '../transfer/decode.ts';
@@ -45,7 +45,7 @@ async function readHistory(file: string, { io }: Context, testkit: Testkit): Pro
   return reader.end();
 }
 
-export const checkCommand: CommandSpec = {
+export const checkCommand = defineCommand({
   usage: 'check <file>',
   summary:
     'check a recorded history for linearizability or strict serializability (- is standard input); exits 1 on a violation or invalid input',
@@ -76,4 +76,4 @@ export const checkCommand: CommandSpec = {
     if (transactions === undefined) await output.line(`${operations} operations: linearizable`);
     else await output.line(`${plural(operations, 'transaction')}: strictly serializable`);
   },
-};
+});

@@ -1,35 +1,35 @@
-import type { Command } from 'commander';
-import type { CommandSpec } from '../command-spec.ts';
+import { type CommandSpec, defineCommand } from '../command-spec.ts';
 import { configHistory } from '../config-history.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
+import type { Flags } from '../flags.ts';
 import { placeGroups, placementWarnings, withReadReplicas } from '../members/placement.ts';
 import { waitForMoves } from '../moves/wait.ts';
 import { bytesOfArgument, jsonField, printable } from '../text/bytes.ts';
 import { configJson, configLines, summaryLine } from '../text/config.ts';
 import { gidOf, groupsOf, numberOf, storeIdOf } from './arguments.ts';
-import { planOption, printChange } from './change.ts';
+import { planFlag, printChange } from './change.ts';
 
 /** Commands for groups and the cluster config. */
 
-function planAndWaitOptions(command: Command): void {
-  planOption(command);
-  command.addOption(command.createOption('--wait', 'wait until all shard moves finish').conflicts('plan'));
-}
+const planAndWaitFlags = {
+  ...planFlag,
+  wait: ['--wait', 'wait until all shard moves finish', { conflicts: 'plan' }],
+} as const satisfies Flags;
 
-const join: CommandSpec = {
+const join = defineCommand({
   usage: 'join <groups...>',
   summary: 'create data groups and move a share of the shards to them',
   examples: ['join 3 --plan', 'join 3=s1,s2,s3 4=s2,s3,s4 --wait'],
   input: ['Each group is a gid, like 3, or a gid with its stores, like 3=s1,s2,s3.'],
-  options: (command: Command) => {
-    command.option(
+  flags: {
+    stores: [
       '--stores <ids>',
       'comma-separated store IDs, one replica each (default: as many as the other groups have, chosen by placement policy, zone and node)',
-    );
-    planAndWaitOptions(command);
+    ],
+    ...planAndWaitFlags,
   },
   async run(context, args, options) {
-    const wanted = groupsOf(args, options.stores as string | undefined);
+    const wanted = groupsOf(args, options.stores);
     for (const [gid, stores] of Object.entries(wanted)) {
       if (stores === undefined) continue;
       const { length } = stores;
@@ -41,7 +41,7 @@ const join: CommandSpec = {
         );
       }
     }
-    const plan = options.plan === true;
+    const { plan } = options;
     const database = await context.database();
     const [status, current] = await Promise.all([database.admin.status(), database.admin.config()]);
     const { stores, extensions } = current;
@@ -50,46 +50,44 @@ const join: CommandSpec = {
     const result = await database.admin.join(groups, { plan });
     for (const warning of placementWarnings(groups, status)) context.output.note(warning);
     await printChange(context, result, plan, { groups });
-    if (options.wait === true) await waitForMoves(context.output, database, result);
+    if (options.wait) await waitForMoves(context.output, database, result);
   },
-};
+});
 
-const leave: CommandSpec = {
+const leave = defineCommand({
   usage: 'leave <gids...>',
   summary: 'remove data groups after moving their shards to other groups',
   examples: ['leave 2 --plan', 'leave 2 3 --json'],
-  options: (command: Command) => {
-    planAndWaitOptions(command);
-    command.option('--if-exists', 'skip groups that do not exist, so that the command can be repeated');
+  flags: {
+    ...planAndWaitFlags,
+    ifExists: ['--if-exists', 'skip groups that do not exist, so that the command can be repeated'],
   },
   async run(context, args, options) {
     const gids = args.map((text) => gidOf(text));
-    const plan = options.plan === true;
+    const { plan } = options;
     const database = await context.database();
-    const groups = options.ifExists === true ? (await database.admin.config()).groups : undefined;
+    const groups = options.ifExists ? (await database.admin.config()).groups : undefined;
     const leaving = gids.filter((gid) => groups?.some((group) => group.gid === gid) ?? true);
     const result = leaving.length > 0 ? await database.admin.leave(leaving, { plan }) : undefined;
     if (result !== undefined) await printChange(context, result, plan);
     else if (!context.output.json) context.output.note('none of these groups exists');
-    if (options.wait === true) await waitForMoves(context.output, database, result);
+    if (options.wait) await waitForMoves(context.output, database, result);
   },
-};
+});
 
-const config: CommandSpec = {
+const config = defineCommand({
   usage: 'config [number]',
   summary: 'show the current cluster config, an earlier one, or the history',
   examples: ['config', 'config --all --json'],
-  options: (command: Command) => {
-    command.option('--all', 'list every config: number, time, cause, author');
-  },
+  flags: { all: ['--all', 'list every config: number, time, cause, author'] },
   async run(context, args, options) {
     const { output } = context;
-    if (options.all === true && args[0] !== undefined) {
+    if (options.all && args[0] !== undefined) {
       throw new CommandFailure('a config number and --all are mutually exclusive');
     }
     const number = args[0] === undefined ? undefined : numberOf(args[0], 'a config number');
     const database = await context.database();
-    if (options.all === true) {
+    if (options.all) {
       for await (const summary of configHistory(database.admin)) {
         await (output.json ? output.value(summary) : output.line(summaryLine(summary)));
       }
@@ -99,19 +97,17 @@ const config: CommandSpec = {
     if (output.json) await output.value(configJson(found));
     else for (const line of configLines(found)) await output.line(line);
   },
-};
+});
 
-const where: CommandSpec = {
+const where = defineCommand({
   usage: 'where <key>',
   summary: 'show the shard, group, leader and replicas of a key',
   examples: ['where greeting', 'where greeting --json'],
-  options: (command: Command) => {
-    command.option('--hex', 'the key is hexadecimal');
-  },
+  flags: { hex: ['--hex', 'the key is hexadecimal'] },
   async run(context, args, options) {
     const { output } = context;
-    const text = args[0] as string;
-    const hex = options.hex === true;
+    const text = args[0];
+    const { hex } = options;
     const key = bytesOfArgument(text, 'the key', hex);
     const database = await context.database();
     const { shard, gid, epoch, leader, replicas, configNumber } = await database.admin.where(key);
@@ -130,20 +126,20 @@ const where: CommandSpec = {
     }
     if (leader === '') throw new QuietExit(ExitCode.unavailable);
   },
-};
+});
 
-const transferLeader: CommandSpec = {
+const transferLeader = defineCommand({
   usage: 'transfer-leader <gid> <store>',
   summary: 'transfer the leadership of a group (0: the controller) to another store',
   examples: ['transfer-leader 1 s2', 'transfer-leader 0 s3 --json'],
   async run(context, args) {
     const { output } = context;
-    const gid = gidOf(args[0] as string, 0);
-    const store = storeIdOf(args[1] as string, 'the store');
+    const gid = gidOf(args[0], 0);
+    const store = storeIdOf(args[1], 'the store');
     const database = await context.database();
     const { leader } = await database.admin.transferLeader(gid, store);
     await (output.json ? output.value({ gid, leader }) : output.line(`group ${gid} is led by ${leader}`));
   },
-};
+});
 
 export const clusterCommands: readonly CommandSpec[] = [join, leave, config, where, transferLeader];

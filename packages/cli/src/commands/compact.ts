@@ -1,9 +1,9 @@
 import { formatBytes } from '@flotilla/base';
-import type { CommandSpec } from '../command-spec.ts';
+import { defineCommand } from '../command-spec.ts';
 import { interrupted, untilSignal } from '../signals/until-signal.ts';
 import { Progress } from '../text/progress.ts';
 
-export const compactCommand: CommandSpec = {
+export const compactCommand = defineCommand({
   usage: 'compact <store>',
   summary: "merge a store's tables now to free the space of old records, while the store serves",
   examples: ['compact s1', 'compact s1 --json'],
@@ -13,7 +13,7 @@ export const compactCommand: CommandSpec = {
     const progress = new Progress(output, 'KiB');
     const result = await untilSignal(async (signal) => {
       try {
-        return await database.admin.compact(args[0] as string, {
+        return await database.admin.compact(args[0], {
           signal,
           onProgress: ({ done, total, copiedBytes }) =>
             progress.update(done, total, Math.round(copiedBytes / 1024)),
@@ -32,4 +32,4 @@ export const compactCommand: CommandSpec = {
         `compacted the state of ${store} from ${formatBytes(bytesBefore)} to ${formatBytes(bytesAfter)}`,
       );
   },
-};
+});

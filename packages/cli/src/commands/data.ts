@@ -1,19 +1,23 @@
 import type { WriteOptions } from '@flotilla/client';
 import { parseDuration } from '@flotilla/server/texts';
-import type { Command } from 'commander';
-import type { CommandSpec, Context, Options } from '../command-spec.ts';
+import { type CommandSpec, type Context, defineCommand } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
+import type { Flags, OptionsOf } from '../flags.ts';
 import { readAll } from '../stdin.ts';
 import { hexOf, jsonField, jsonRecord } from '../text/bytes.ts';
-import { bytesOf, hexOption, int64, keyOf, wholeNumberOf } from './data-arguments.ts';
+import { bytesOf, delFlags, type HexOption, hexFlag, int64, keyOf, wholeNumberOf } from './data-arguments.ts';
 import { expire, ttl } from './expiry.ts';
 import { count, deletePrefix, scan } from './ranges.ts';
 
 /** Key-value commands. */
 
-async function valueBytes(text: string | undefined, options: Options, context: Context): Promise<Uint8Array> {
+async function valueBytes(
+  text: string | undefined,
+  options: HexOption & OptionsOf<typeof fileFlag>,
+  context: Context,
+): Promise<Uint8Array> {
   const { file } = options;
-  if (typeof file === 'string') {
+  if (file !== undefined) {
     if (text !== undefined) throw new CommandFailure('a value and --file are mutually exclusive');
     return readAll(file, context.io);
   }
@@ -25,27 +29,30 @@ async function valueBytes(text: string | undefined, options: Options, context: C
   return bytesOf(text, 'the value', options);
 }
 
-function fileOption(command: Command): void {
-  command.option('--file <file>', 'read the raw value from a file; - is standard input');
-}
+const fileFlag = {
+  file: ['--file <file>', 'read the raw value from a file; - is standard input'],
+} as const satisfies Flags;
 
-function conditionOptions(command: Command): void {
-  command
-    .option('--if-absent', 'only if the key does not exist')
-    .option('--if-present', 'only if the key exists')
-    .option('--if-version <version>', 'only if the key has this version (0: it does not exist)')
-    .option('--ttl <time>', 'expire the key after this duration, such as 30s');
-}
+const conditionFlags = {
+  ifAbsent: ['--if-absent', 'only if the key does not exist'],
+  ifPresent: ['--if-present', 'only if the key exists'],
+  ifVersion: [
+    '--if-version <version>',
+    'only if the key has this version (0: it does not exist)',
+    { parse: wholeNumberOf },
+  ],
+  ttl: ['--ttl <time>', 'expire the key after this duration, such as 30s', { parse: parseDuration }],
+} as const satisfies Flags;
 
-function conditionsOf(options: Options): WriteOptions {
+function conditionsOf(
+  options: Partial<OptionsOf<typeof conditionFlags> & { keepTtl: boolean }>,
+): WriteOptions {
   return {
-    ...(options.ifAbsent === true ? { ifAbsent: true } : {}),
-    ...(options.ifPresent === true ? { ifPresent: true } : {}),
-    ...(typeof options.ifVersion === 'string'
-      ? { ifVersion: wholeNumberOf(options.ifVersion, '--if-version') }
-      : {}),
-    ...(typeof options.ttl === 'string' ? { ttl: parseDuration(options.ttl) } : {}),
-    ...(options.keepTtl === true ? { keepTtl: true } : {}),
+    ...(options.ifAbsent ? { ifAbsent: true } : {}),
+    ...(options.ifPresent ? { ifPresent: true } : {}),
+    ...(options.ifVersion !== undefined ? { ifVersion: options.ifVersion } : {}),
+    ...(options.ttl !== undefined ? { ttl: options.ttl } : {}),
+    ...(options.keepTtl ? { keepTtl: true } : {}),
   };
 }
 
@@ -53,49 +60,46 @@ function conditionsOf(options: Options): WriteOptions {
 async function printWriteResult(
   context: Context,
   key: Uint8Array,
-  options: Options,
+  options: HexOption,
   result: { readonly version: number },
 ): Promise<void> {
   const { output } = context;
   if (!output.json) return output.line(`ok, version ${result.version}`);
-  await output.value({ ...jsonField('key', key, options.hex === true), version: result.version });
+  await output.value({ ...jsonField('key', key, options.hex), version: result.version });
 }
 
-const put: CommandSpec = {
+const put = defineCommand({
   usage: 'put <key> [value]',
   summary: 'store a value under a key',
   examples: ['put greeting hello', 'put greeting "hello again" --if-present --ttl 10m'],
-  options: (command) => {
-    hexOption(command);
-    fileOption(command);
-    conditionOptions(command);
-    command.option('--keep-ttl', 'keep the expiry of the existing key');
+  flags: {
+    ...hexFlag,
+    ...fileFlag,
+    ...conditionFlags,
+    keepTtl: ['--keep-ttl', 'keep the expiry of the existing key'],
   },
   async run(context, args, options) {
-    const key = keyOf(args, options);
+    const key = keyOf(args[0], options);
     const conditions = conditionsOf(options);
     const value = await valueBytes(args[1], options, context);
     const database = await context.database();
     await printWriteResult(context, key, options, await database.put(key, value, conditions));
   },
-};
+});
 
-const get: CommandSpec = {
+const get = defineCommand({
   usage: 'get <key>',
   summary: 'print the value of a key; exits 1 if the key does not exist',
   examples: ['get greeting', 'get greeting --json --read follower'],
-  options: (command) => {
-    hexOption(command);
-    command.option('--raw', 'print exactly the bytes of the value, without a newline');
-  },
+  flags: { ...hexFlag, raw: ['--raw', 'print exactly the bytes of the value, without a newline'] },
   async run(context, args, options) {
     const { output, globals } = context;
-    const isRaw = options.raw === true;
+    const isRaw = options.raw;
     if (isRaw && output.json) throw new CommandFailure('--raw and --json are mutually exclusive');
-    const key = keyOf(args, options);
+    const key = keyOf(args[0], options);
     const database = await context.database();
     const record = await database.get(key, globals.read);
-    const hex = options.hex === true;
+    const { hex } = options;
     if (output.json) await output.value(record === undefined ? null : jsonRecord(record, hex));
     else if (record !== undefined) {
       await output.write(hex && !isRaw ? hexOf(record.value) : record.value);
@@ -105,100 +109,94 @@ const get: CommandSpec = {
     if (context.inShell && !output.json) output.note('(no such key)');
     throw new QuietExit(ExitCode.refused);
   },
-};
+});
 
-const del: CommandSpec = {
+const del = defineCommand({
   usage: 'del <key>',
   summary: 'delete a key if it exists, or all keys with a prefix',
   examples: ['del greeting', 'del --prefix session: --plan'],
-  options: (command) => {
-    hexOption(command);
-    command
-      .option('--if-present', 'fail if the key does not exist')
-      .option('--if-version <version>', 'only if the key has this version')
-      .option('--prefix', 'delete all keys that start with <key>; not atomic')
-      .option('--all', 'with --prefix: allow the empty prefix, which matches every key')
-      .option('--plan', 'with --prefix: only count the keys')
-      .option('--yes', 'with --prefix: do not ask for confirmation on a terminal');
-  },
+  flags: delFlags,
   async run(context, args, options) {
-    if (options.prefix === true) return deletePrefix(context, args, options);
-    if (options.plan === true || options.all === true) {
+    if (options.prefix) return deletePrefix(context, args[0], options);
+    if (options.plan || options.all) {
       throw new CommandFailure('--plan and --all need --prefix: nothing was deleted');
     }
-    const key = keyOf(args, options);
+    const key = keyOf(args[0], options);
     const conditions = conditionsOf(options);
     const database = await context.database();
     await printWriteResult(context, key, options, await database.delete(key, conditions));
   },
-};
+});
 
-const append: CommandSpec = {
+const append = defineCommand({
   usage: 'append <key> [value]',
   summary: 'append to a value, creating the key if needed',
   examples: ['append greeting "!"', 'append log --file entry.txt'],
-  options: (command) => {
-    hexOption(command);
-    fileOption(command);
-    conditionOptions(command);
-  },
+  flags: { ...hexFlag, ...fileFlag, ...conditionFlags },
   async run(context, args, options) {
-    const key = keyOf(args, options);
+    const key = keyOf(args[0], options);
     const conditions = conditionsOf(options);
     const value = await valueBytes(args[1], options, context);
     const database = await context.database();
     await printWriteResult(context, key, options, await database.append(key, value, conditions));
   },
-};
+});
 
-const incr: CommandSpec = {
+const incr = defineCommand({
   usage: 'incr <key> [n]',
   summary: 'increment an integer value by n (default 1) and print the result',
   examples: ['incr visits', 'incr stock -3 --min 0'],
-  options: (command) => {
-    hexOption(command);
-    command
-      .option('--min <n>', 'exit 1 and change nothing if the result would be lower')
-      .option('--max <n>', 'exit 1 and change nothing if the result would be higher')
-      .option('--initial-ttl <time>', 'if this creates the key, expire it after this duration');
+  flags: {
+    ...hexFlag,
+    min: ['--min <n>', 'exit 1 and change nothing if the result would be lower', { parse: int64 }],
+    max: ['--max <n>', 'exit 1 and change nothing if the result would be higher', { parse: int64 }],
+    initialTtl: [
+      '--initial-ttl <time>',
+      'if this creates the key, expire it after this duration',
+      { parse: parseDuration },
+    ],
   },
   async run(context, args, options) {
     const { output } = context;
-    const key = keyOf(args, options);
+    const key = keyOf(args[0], options);
     const amount = int64(args[1] ?? '1');
     const { min, max, initialTtl } = options;
     const limits = {
-      ...(typeof min === 'string' ? { min: int64(min) } : {}),
-      ...(typeof max === 'string' ? { max: int64(max) } : {}),
-      ...(typeof initialTtl === 'string' ? { initialTtl: parseDuration(initialTtl) } : {}),
+      ...(min !== undefined ? { min } : {}),
+      ...(max !== undefined ? { max } : {}),
+      ...(initialTtl !== undefined ? { initialTtl } : {}),
     };
     const database = await context.database();
     const { text: sum, version } = await database.increment(key, amount, limits);
     if (!output.json) return output.line(sum);
     // The sum is a string because most JSON parsers lose precision above 2^53.
-    await output.value({ ...jsonField('key', key, options.hex === true), value: sum, version });
+    await output.value({ ...jsonField('key', key, options.hex), value: sum, version });
   },
-};
+});
 
-const cas: CommandSpec = {
+const cas = defineCommand({
   usage: 'cas <key> <expected> <new>',
   summary: 'compare and swap a value; exits 1 on a mismatch',
   // The second example renews a lock. Acquiring one needs `put --if-absent --ttl`, as there is no value to
   // compare.
   examples: ['cas greeting hello goodbye', 'cas lock me me --ttl 30s'],
-  options: (command) => {
-    hexOption(command);
-    command.option('--ttl <time>', 'expire the key after this duration; if omitted, any TTL is cleared');
+  flags: {
+    ...hexFlag,
+    ttl: [
+      '--ttl <time>',
+      'expire the key after this duration; if omitted, any TTL is cleared',
+      { parse: parseDuration },
+    ],
   },
   async run(context, args, options) {
-    const key = keyOf(args, options);
-    const expected = bytesOf(args[1] ?? '', 'the expected value', options);
-    const value = bytesOf(args[2] ?? '', 'the new value', options);
+    const key = keyOf(args[0], options);
+    const expected = bytesOf(args[1], 'the expected value', options);
+    const value = bytesOf(args[2], 'the new value', options);
     const conditions = { ...conditionsOf(options), ifValue: expected };
     const database = await context.database();
     await printWriteResult(context, key, options, await database.put(key, value, conditions));
   },
-};
+});
 
 export const dataCommands: readonly CommandSpec[] = [
   put,

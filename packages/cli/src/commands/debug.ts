@@ -3,7 +3,7 @@ import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { formatBytes, usingFile } from '@flotilla/base';
 import { resolvePath } from '@flotilla/server/texts';
-import type { CommandSpec } from '../command-spec.ts';
+import { defineCommand } from '../command-spec.ts';
 import { configHistory } from '../config-history.ts';
 import { gatherBundle } from '../debug/bundle.ts';
 import { CommandFailure } from '../failure.ts';
@@ -18,16 +18,16 @@ function defaultFileName(atMs: number): string {
   return `flotilla-debug-${new Date(atMs).toISOString().replace(/[-:]|\.\d+/g, '')}.json.gz`;
 }
 
-export const debugCommand: CommandSpec = {
+export const debugCommand = defineCommand({
   usage: 'debug <what>',
   summary: 'bundle: collect diagnostics into one file, without keys, values or secrets',
   examples: ['debug bundle', 'debug bundle --out trouble.json.gz'],
   choices: ['bundle'],
-  options: (command) => {
-    command.option(
+  flags: {
+    out: [
       '--out <file>',
       'output file, or - for standard output (default: a timestamped file in the current directory)',
-    );
+    ],
   },
   async run({ output, globals, database }, [what], options) {
     if (what !== 'bundle') throw new CommandFailure(`unknown action "${what}": use debug bundle`);
@@ -58,7 +58,7 @@ export const debugCommand: CommandSpec = {
       for (const each of missing) output.note(`Missing: ${each}`);
       return output.write(packed);
     }
-    const file = (options.out as string | undefined) ?? defaultFileName(atMs);
+    const file = options.out ?? defaultFileName(atMs);
     const path = resolvePath(file);
     usingFile(path, () => writeFileSync(path, packed, { mode: 0o600 }));
     if (output.json) return output.value({ file, bytes: packed.length, missing });
@@ -70,4 +70,4 @@ export const debugCommand: CommandSpec = {
     for (const each of missing) await output.line(`Missing: ${each}`);
     await output.line("Logs are not included: attach each store's standard error output.");
   },
-};
+});

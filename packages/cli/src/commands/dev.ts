@@ -4,56 +4,54 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { plural } from '@flotilla/base';
 import { DEFAULT_HOST, isLoopback, resolveDataPath } from '@flotilla/server/texts';
-import type { Command } from 'commander';
-import type { CommandSpec, Options } from '../command-spec.ts';
+import { defineCommand } from '../command-spec.ts';
 import { connector } from '../connect.ts';
 import { DevCluster } from '../dev/cluster.ts';
 import { defaultHttpPort, serveHttpApi } from '../dev/http-api.ts';
 import { checkData, type DevOptions, omittedStores, planDev } from '../dev/plan.ts';
 import { checkPortsFree } from '../dev/ports.ts';
 import { withRecoveryToken } from '../dev/recovery-token.ts';
-import { restoreIntoDev, shapeFor } from '../dev/restore.ts';
+import { restoreIntoDev, type Shape, shapeFor } from '../dev/restore.ts';
 import { securePlan } from '../dev/secure.ts';
 import { CommandFailure } from '../failure.ts';
-import { addFlags, rejectFlags } from '../flags.ts';
+import { type Flags, isGiven, needing, type OptionsOf, rejectFlags } from '../flags.ts';
 import { openSource } from '../restore/open-source.ts';
 import { sourceFlags } from '../restore/source-flags.ts';
 import { SHARD_COUNT_MAX } from '../shards/limits.ts';
-import { integerOption } from './arguments.ts';
+import { integerIn } from './arguments.ts';
 
 /** Defaults for a new cluster. Not passed to commander, so that explicit flags can be detected. */
-const newCluster: Options = { groups: '2', shards: '64' };
+const newCluster: Shape = { groups: 2, shards: 64 };
 
 /** Relative to the working directory, which under `npm start` is the root of the checkout. */
 const DEFAULT_DIRECTORY = '.flotilla';
 
-function directoryOf({ dir }: Options): string {
+function directoryOf({ dir }: CommandOptions): string {
   return resolve(
     typeof dir === 'string' ? resolveDataPath(dir, join('s1', 'identity.json')) : DEFAULT_DIRECTORY,
   );
 }
 
-function hostOf(options: Options): string {
-  const host = String(options.host ?? DEFAULT_HOST);
+function hostOf(options: CommandOptions): string {
+  const host = options.host ?? DEFAULT_HOST;
   if (!isIPv4(host))
     throw new CommandFailure(`--host: "${host}" is not an IPv4 address: use 0.0.0.0 for all addresses`);
-  if (isLoopback(host) || options.secure === true || options.insecure === true) return host;
+  if (isLoopback(host) || options.secure || options.insecure) return host;
   throw new CommandFailure(
     `--host ${host} can be reached from other machines without TLS: add --secure, or --insecure if the network is trusted`,
   );
 }
 
-function devOptions(options: Options, directory: string): DevOptions {
-  const shards = integerOption(options, 'shards', 1, SHARD_COUNT_MAX);
-  const groups = integerOption(options, 'groups', 0, 64);
+function devOptions(options: CommandOptions & Shape, directory: string): DevOptions {
+  const { shards, groups } = options;
   if (groups > shards) {
     throw new CommandFailure(`--groups ${groups} is more than --shards ${shards}: each group needs a shard`);
   }
   return {
     directory,
-    stores: integerOption(options, 'stores', 1, 32),
+    stores: options.stores,
     host: hostOf(options),
-    port: integerOption(options, 'port', 1, 65_535),
+    port: options.port,
     groups,
     shards,
   };
@@ -67,42 +65,54 @@ function clusterText(options: DevOptions, continues: boolean): string {
     : `flotilla dev: new cluster of ${parts}, ${plural(groups, 'data group')} and ${plural(shards, 'shard')} in ${directory}`;
 }
 
-function ignoredFlags(options: Options): string[] {
-  const flags = Object.keys(newCluster).filter((name) => options[name] !== undefined);
+function ignoredFlags(options: CommandOptions): string[] {
+  const flags = Object.keys(newCluster).filter((name) => isGiven(options, name));
   return flags.map((name) => `warning: --${name} applies only to a new cluster and is ignored`);
 }
 
-export const devCommand: CommandSpec = {
+const devFlags = {
+  dir: ['--dir <directory>', `data directory (default: "${DEFAULT_DIRECTORY}")`],
+  stores: ['--stores <n>', 'number of stores: s1, s2, …', { default: '3', parse: integerIn(1, 32) }],
+  host: ['--host <address>', `IPv4 address to listen on; 0.0.0.0 in a container (default: ${DEFAULT_HOST})`],
+  port: [
+    '--port <port>',
+    'port of the first store; the others use consecutive ports',
+    { default: '7401', parse: integerIn(1, 65_535) },
+  ],
+  httpPort: [
+    '--http-port <port>',
+    'port of the HTTP API (default: 7400, or a free port if that is busy or --port is changed)',
+    { parse: integerIn(0, 65_535) },
+  ],
+  groups: [
+    '--groups <n>',
+    `number of data groups in a new cluster (default: ${newCluster.groups})`,
+    { parse: integerIn(0, 64) },
+  ],
+  shards: [
+    '--shards <n>',
+    `number of shards in a new cluster (default: ${newCluster.shards})`,
+    { parse: integerIn(1, SHARD_COUNT_MAX) },
+  ],
+  ephemeral: ['--ephemeral', 'use a temporary data directory and delete it on exit'],
+  secure: ['--secure', 'use TLS, with certificates that are created in the data directory'],
+  insecure: ['--insecure', 'allow a --host other than loopback without TLS'],
+  restart: ['--restart', 'restart stores that exit'],
+  restore: ['--restore <dest>', 'load a backup into the new cluster, which takes its shard count'],
+  ...needing('--restore', sourceFlags),
+} as const satisfies Flags;
+type CommandOptions = OptionsOf<typeof devFlags>;
+
+export const devCommand = defineCommand({
   usage: 'dev',
   summary: 'run a local cluster until Ctrl-C; data persists between runs',
   examples: ['dev', 'dev --stores 5 --groups 3 --port 7501 --ephemeral'],
-  options: (command: Command) => {
-    command
-      .option('--dir <directory>', `data directory (default: "${DEFAULT_DIRECTORY}")`)
-      .option('--stores <n>', 'number of stores: s1, s2, …', '3')
-      .option(
-        '--host <address>',
-        `IPv4 address to listen on; 0.0.0.0 in a container (default: ${DEFAULT_HOST})`,
-      )
-      .option('--port <port>', 'port of the first store; the others use consecutive ports', '7401')
-      .option(
-        '--http-port <port>',
-        'port of the HTTP API (default: 7400, or a free port if that is busy or --port is changed)',
-      )
-      .option('--groups <n>', `number of data groups in a new cluster (default: ${newCluster.groups})`)
-      .option('--shards <n>', `number of shards in a new cluster (default: ${newCluster.shards})`)
-      .option('--ephemeral', 'use a temporary data directory and delete it on exit')
-      .option('--secure', 'use TLS, with certificates that are created in the data directory')
-      .option('--insecure', 'allow a --host other than loopback without TLS')
-      .option('--restart', 'restart stores that exit')
-      .option('--restore <dest>', 'load a backup into the new cluster, which takes its shard count');
-    addFlags(command, sourceFlags, '--restore');
-  },
+  flags: devFlags,
   async run({ output, globals }, _args, options) {
     const directory = directoryOf(options);
-    const dest = options.restore as string | undefined;
+    const dest = options.restore;
     if (dest === undefined) rejectFlags(options, sourceFlags, 'needs --restore DEST');
-    const secure = options.secure === true;
+    const { secure } = options;
     if (options.tlsPostQuantum !== undefined && !secure)
       throw new CommandFailure('--tls-post-quantum needs --secure');
     const backup = dest === undefined ? undefined : await openSource(output, dest, options);
@@ -111,8 +121,8 @@ export const devCommand: CommandSpec = {
     const httpPort =
       options.httpPort === undefined
         ? defaultHttpPort(settings.port)
-        : { port: integerOption(options, 'httpPort', 0, 65_535), isRequired: true };
-    const ephemeral = options.ephemeral === true;
+        : { port: options.httpPort, isRequired: true };
+    const { ephemeral } = options;
     await checkPortsFree(planDev(settings).endpoints);
     const place = ephemeral ? mkdtempSync(join(tmpdir(), 'flotilla-dev-')) : directory;
     const layout = planDev({ ...settings, directory: place });
@@ -137,7 +147,7 @@ export const devCommand: CommandSpec = {
     const cluster = new DevCluster({
       plan,
       logDirectory: join(place, 'logs'),
-      restart: options.restart === true,
+      restart: options.restart,
       temporaryDirectory: ephemeral ? place : undefined,
       output,
       banner: [clusterText({ ...settings, directory: place }, continues), ...ignored, ...forgotten],
@@ -147,4 +157,4 @@ export const devCommand: CommandSpec = {
     });
     await cluster.run();
   },
-};
+});

@@ -1,6 +1,6 @@
 import { formatChoices, formatList } from '@flotilla/base';
 import { type EvidenceReport, type Proof, verifyProof } from '@flotilla/client';
-import type { CommandSpec, Context } from '../command-spec.ts';
+import { type Context, defineCommand } from '../command-spec.ts';
 import { CommandFailure, ExitCode } from '../failure.ts';
 import { inputName, readAll } from '../stdin.ts';
 import { timestampText } from '../text/config.ts';
@@ -75,7 +75,7 @@ async function verify({ output, io }: Context, file: string): Promise<void> {
 
 const actions = ['list', 'export', 'verify'];
 
-export const evidenceCommand: CommandSpec = {
+export const evidenceCommand = defineCommand({
   usage: 'evidence <action> [id-or-file]',
   summary: 'examine the evidence against stores that misbehave',
   examples: ['evidence list', 'evidence verify proof.txt'],
@@ -85,7 +85,7 @@ export const evidenceCommand: CommandSpec = {
     export: { argument: '<id>', summary: 'print a proof', options: [] },
     verify: { argument: '<file>', summary: 'check an exported proof offline', options: [] },
   },
-  check([action = '', argument]) {
+  check([action, argument]) {
     if (!actions.includes(action))
       throw new CommandFailure(`unknown action "${action}": use evidence ${formatChoices(actions)}`);
     if ((action === 'list') !== (argument === undefined))
@@ -95,4 +95,4 @@ export const evidenceCommand: CommandSpec = {
     if (action === 'list') await list(context);
     else await (action === 'export' ? exportProof : verify)(context, argument);
   },
-};
+});

@@ -1,26 +1,26 @@
 import { once } from 'node:events';
 import type { GatewayOptions } from '@flotilla/gateway';
-import { addressText, type HostPort, isLoopback, parseAddress, parseDuration } from '@flotilla/server/texts';
-import type { CommandSpec, Context, Options } from '../command-spec.ts';
+import { addressText, type HostPort, isLoopback, parseAddress } from '@flotilla/server/texts';
+import { type Context, defineCommand } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
+import type { Flags, OptionsOf } from '../flags.ts';
 import type { GatewaySecrets } from '../gateway/secrets.ts';
-import { type Access, parseOption } from '../globals.ts';
+import { type Access, durationOf, parseOption } from '../globals.ts';
 import { secretPathOf } from '../secret-path.ts';
 import { untilSignal } from '../signals/until-signal.ts';
-import { flagOf, integerOption } from './arguments.ts';
+import { flagOf, integerIn } from './arguments.ts';
 
 const REDIS_ADDRESS = '127.0.0.1:6379';
 
-function addressOf(flag: string, text: string): HostPort {
+function addressOf(text: string, flag: string): HostPort {
   // Without a port, the parser would choose that of a store.
   if (!/(^|:)\d+$/.test(text)) throw new CommandFailure(`${flag}: "${text}" has no port: use HOST:PORT`);
   return parseOption(flag, () => parseAddress(text));
 }
 
-function listenAddress(flag: string, text: string, options: Options): HostPort {
-  const address = addressOf(flag, text);
-  if (isLoopback(address.host) || options.listenCert !== undefined || options.insecure === true)
-    return address;
+function listenAddress(flag: string, text: string, options: CommandOptions): HostPort {
+  const address = addressOf(text, flag);
+  if (isLoopback(address.host) || options.listenCert !== undefined || options.insecure) return address;
   throw new CommandFailure(
     `${flag} ${text} is not a loopback address, so data and tokens would cross the network in clear text: ` +
       'set --listen-cert and --listen-key, or --insecure on a trusted network',
@@ -28,12 +28,9 @@ function listenAddress(flag: string, text: string, options: Options): HostPort {
 }
 
 /** With `--http`, Redis clients are served only if `--listen` is given too. */
-function addressesOf(options: Options): Record<'redis' | 'http' | 'monitoring', HostPort | undefined> {
-  const { http, listen = http === undefined ? REDIS_ADDRESS : undefined } = options as Record<
-    string,
-    string | undefined
-  >;
-  const redisOption = ['prefix', 'disableCommands', 'scriptTimeout'].find(
+function addressesOf(options: CommandOptions): Record<'redis' | 'http' | 'monitoring', HostPort | undefined> {
+  const { http, listen = http === undefined ? REDIS_ADDRESS : undefined } = options;
+  const redisOption = (['prefix', 'disableCommands', 'scriptTimeout'] as const).find(
     (name) => options[name] !== undefined,
   );
   if (listen === undefined && redisOption !== undefined)
@@ -45,7 +42,7 @@ function addressesOf(options: Options): Record<'redis' | 'http' | 'monitoring', 
   return {
     redis: listen === undefined ? undefined : listenAddress('--listen', listen, options),
     http: http === undefined ? undefined : listenAddress('--http', http, options),
-    monitoring: options.monitor === undefined ? undefined : addressOf('--monitor', String(options.monitor)),
+    monitoring: options.monitor,
   };
 }
 
@@ -89,10 +86,10 @@ function commaSeparated(text: string, earlier: string[] | undefined): string[] {
 }
 
 /** Parses `--script-timeout`. A script runs inside a transaction, which `--timeout` limits. */
-function scriptTimeout(options: Options, timeoutMs: number): number | undefined {
+function scriptTimeout(options: CommandOptions, timeoutMs: number): number | undefined {
   if (options.scriptTimeout === undefined) return undefined;
-  const text = String(options.scriptTimeout);
-  const ms = parseOption('--script-timeout', () => parseDuration(text));
+  const text = options.scriptTimeout;
+  const ms = durationOf(text, '--script-timeout');
   if (ms < 100 || ms > 3_600_000)
     throw new CommandFailure(`--script-timeout: "${text}" is out of range: use 100ms to 1h`);
   if (2 * ms > timeoutMs)
@@ -102,9 +99,13 @@ function scriptTimeout(options: Options, timeoutMs: number): number | undefined 
   return ms;
 }
 
-function listenerTls(options: Options, access: Access, secrets: GatewaySecrets): GatewayOptions['tls'] {
+function listenerTls(
+  options: CommandOptions,
+  access: Access,
+  secrets: GatewaySecrets,
+): GatewayOptions['tls'] {
   if (options.listenCert === undefined && options.listenKey === undefined) return undefined;
-  const pathOf = (name: string): string => {
+  const pathOf = (name: 'listenCert' | 'listenKey'): string => {
     const path = options[name];
     if (typeof path !== 'string') throw new CommandFailure('give both --listen-cert and --listen-key');
     return parseOption(flagOf(name), () => secretPathOf(flagOf(name), path));
@@ -136,42 +137,55 @@ function connector(
   };
 }
 
-export const gatewayCommand: CommandSpec = {
+const gatewayFlags = {
+  listen: [
+    '--listen <address>',
+    `host and port for Redis clients (default without --http: ${REDIS_ADDRESS})`,
+  ],
+  http: ['--http <address>', 'host and port for the HTTP API'],
+  monitor: [
+    '--monitor <address>',
+    'host and port for only /livez, /readyz and /metrics, without TLS',
+    { parse: addressOf },
+  ],
+  allowOrigin: [
+    '--allow-origin <origins>',
+    'let web pages of these comma-separated origins call the HTTP API',
+    { collect: commaSeparated },
+  ],
+  listenCert: ['--listen-cert <file>', 'serve TLS with this certificate'],
+  listenKey: ['--listen-key <file>', 'private key for --listen-cert'],
+  insecure: ['--insecure', 'allow an address other than loopback without TLS'],
+  shareCredentials: [
+    '--share-credentials',
+    'give clients without a token the rights of --token-file or --tls-cert',
+  ],
+  prefix: ['--prefix <prefix>', 'store Redis keys under this prefix, apart from those of native clients'],
+  disableCommands: [
+    '--disable-commands <names>',
+    'refuse these comma-separated commands, also in scripts',
+    { collect: commaSeparated },
+  ],
+  maxConnections: [
+    '--max-connections <n>',
+    'refuse connections beyond this number, for each protocol',
+    { default: '10000', parse: integerIn(1, 1_000_000) },
+  ],
+  scriptTimeout: [
+    '--script-timeout <duration>',
+    'stop a Lua script after this time (default 2s; at most half of --timeout)',
+  ],
+} as const satisfies Flags;
+type CommandOptions = OptionsOf<typeof gatewayFlags>;
+
+export const gatewayCommand = defineCommand({
   usage: 'gateway',
   summary: 'serve the cluster to Redis or HTTP clients until SIGTERM',
   examples: [
     'gateway --listen 127.0.0.1:6379 --prefix redis/ --disable-commands flushall,flushdb',
     'gateway --http 0.0.0.0:7400 --listen-cert gateway.crt --listen-key gateway.key --tls-ca ca.crt',
   ],
-  options: (command) => {
-    command
-      .option(
-        '--listen <address>',
-        `host and port for Redis clients (default without --http: ${REDIS_ADDRESS})`,
-      )
-      .option('--http <address>', 'host and port for the HTTP API')
-      .option('--monitor <address>', 'host and port for only /livez, /readyz and /metrics, without TLS')
-      .option(
-        '--allow-origin <origins>',
-        'let web pages of these comma-separated origins call the HTTP API',
-        commaSeparated,
-      )
-      .option('--listen-cert <file>', 'serve TLS with this certificate')
-      .option('--listen-key <file>', 'private key for --listen-cert')
-      .option('--insecure', 'allow an address other than loopback without TLS')
-      .option('--share-credentials', 'give clients without a token the rights of --token-file or --tls-cert')
-      .option('--prefix <prefix>', 'store Redis keys under this prefix, apart from those of native clients')
-      .option(
-        '--disable-commands <names>',
-        'refuse these comma-separated commands, also in scripts',
-        commaSeparated,
-      )
-      .option('--max-connections <n>', 'refuse connections beyond this number, for each protocol', '10000')
-      .option(
-        '--script-timeout <duration>',
-        'stop a Lua script after this time (default 2s; at most half of --timeout)',
-      );
-  },
+  flags: gatewayFlags,
   async run(context, _args, options) {
     const { globals, output } = context;
     const { redis, http, monitoring } = addressesOf(options);
@@ -179,7 +193,7 @@ export const gatewayCommand: CommandSpec = {
     const { GatewaySecrets } = await import('../gateway/secrets.ts');
     using secrets = new GatewaySecrets((line) => output.note(line));
     const tls = listenerTls(options, globals.access, secrets);
-    const shares = options.shareCredentials === true;
+    const shares = options.shareCredentials;
     const { Monitor, serveMonitor } = await import('@flotilla/gateway/monitoring');
     const monitor = new Monitor(() => secrets.expiresAtMs);
     const settings = {
@@ -188,14 +202,14 @@ export const gatewayCommand: CommandSpec = {
       connect: connector(context, shares, secrets),
       timeoutMs: globals.timeoutMs,
       scriptTimeoutMs,
-      prefix: options.prefix as string | undefined,
-      disabledCommands: options.disableCommands as string[] | undefined,
-      allowedOrigins: options.allowOrigin as string[] | undefined,
+      prefix: options.prefix,
+      disabledCommands: options.disableCommands,
+      allowedOrigins: options.allowOrigin,
       audit: (record: object) =>
         output.note(
           JSON.stringify({ level: 'info', time: new Date().toISOString(), event: 'audit', ...record }),
         ),
-      maxConnections: integerOption(options, 'maxConnections', 1, 1_000_000),
+      maxConnections: options.maxConnections,
       certificateExpiresAtMs: () => secrets.expiresAtMs,
       warn: (message: string) => output.note(message),
     };
@@ -241,4 +255,4 @@ export const gatewayCommand: CommandSpec = {
       await closeAll();
     }
   },
-};
+});

@@ -1,7 +1,6 @@
 import { parseDuration } from '@flotilla/server/texts';
-import type { Command } from 'commander';
 import { backupAdvice } from '../backup/advice.ts';
-import type { CommandSpec } from '../command-spec.ts';
+import { type CommandSpec, defineCommand } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { scaleAdvice } from '../scale/advice.ts';
 import { contentionAdvice } from '../shards/contended-keys.ts';
@@ -18,7 +17,7 @@ function exitAs({ health }: Pick<StatusInput, 'health'>): void {
   if (exitCodes[health] !== ExitCode.done) throw new QuietExit(exitCodes[health]);
 }
 
-const status: CommandSpec = {
+const status = defineCommand({
   usage: 'status',
   summary: 'show cluster health, stores and groups; exits 2 if degraded, 3 if unavailable',
   examples: ['status', 'status --json'],
@@ -31,9 +30,9 @@ const status: CommandSpec = {
     else for (const line of statusLines(found)) await output.line(line);
     exitAs(found);
   },
-};
+});
 
-const doctor: CommandSpec = {
+const doctor = defineCommand({
   usage: 'doctor',
   summary: 'diagnose problems and suggest fixes',
   examples: ['doctor', 'doctor --json'],
@@ -62,7 +61,7 @@ const doctor: CommandSpec = {
     else for (const line of doctorLines(found)) await output.line(line);
     exitAs(found);
   },
-};
+});
 
 const INTERVAL_MS_MIN = 100;
 /** A timer with a longer delay fires immediately. */
@@ -75,16 +74,14 @@ function intervalOf(text: string): number {
   throw new CommandFailure(`--interval: "${text}" is too short: use ${INTERVAL_MS_MIN}ms or more`);
 }
 
-const top: CommandSpec = {
+const top = defineCommand({
   usage: 'top',
   summary: 'monitor stores, users, groups and the busiest shards; with --json, one line per refresh',
   examples: ['top', 'top --interval 5s --json'],
-  options: (command: Command) => {
-    command.option('--interval <time>', 'refresh interval', '1s');
-  },
+  flags: { interval: ['--interval <time>', 'refresh interval', { default: '1s', parse: intervalOf }] },
   async run(context, _args, options) {
     const { output } = context;
-    const intervalMs = intervalOf(String(options.interval));
+    const intervalMs = options.interval;
     const database = await context.database();
     const { terminal, json } = output;
     if (terminal === undefined && !json) {
@@ -114,6 +111,6 @@ const top: CommandSpec = {
       ),
     );
   },
-};
+});
 
 export const healthCommands: readonly CommandSpec[] = [status, top, doctor];

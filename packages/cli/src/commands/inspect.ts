@@ -1,10 +1,10 @@
 import { shellWord } from '@flotilla/base';
 import type { EntryReport, StoppedLogs, StoppedState, StoppedStore } from '@flotilla/server/inspect';
 import { resolveDataPath } from '@flotilla/server/texts';
-import type { Command } from 'commander';
 import { ownInvocation, runInForeground } from '../child-command.ts';
-import type { CommandSpec, Context, Options } from '../command-spec.ts';
+import { type Context, defineCommand } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
+import type { Flags, OptionsOf } from '../flags.ts';
 import { warnOfOtherDirectories } from '../supervisor/other-directories.ts';
 import {
   discardedLines,
@@ -33,12 +33,12 @@ interface Selection {
   readonly withKeys: boolean;
 }
 
-function selectionOf(gid: string | undefined, options: Options): Selection {
+function selectionOf(gid: string | undefined, options: InspectOptions): Selection {
   return {
     gid: gid === undefined ? undefined : gidOf(gid, 0),
-    from: numberOf(String(options.from), 'a log index'),
-    limit: numberOf(String(options.limit), 'a number of entries'),
-    withKeys: options.keys === true,
+    from: options.from,
+    limit: options.limit,
+    withKeys: options.keys,
   };
 }
 
@@ -148,7 +148,23 @@ async function inspect<S extends StoppedStore>(
   }
 }
 
-export const inspectCommand: CommandSpec = {
+const inspectFlags = {
+  from: [
+    '--from <index>',
+    'first entry to list',
+    { default: '0', parse: (text: string) => numberOf(text, 'a log index') },
+  ],
+  limit: [
+    '--limit <count>',
+    'maximum entries to list',
+    { default: '100', parse: (text: string) => numberOf(text, 'a number of entries') },
+  ],
+  keys: ['--keys', 'show the keys in each entry'],
+  inPlace: [IN_PLACE, 'inspect in this process', { hidden: true }],
+} as const satisfies Flags;
+type InspectOptions = OptionsOf<typeof inspectFlags>;
+
+export const inspectCommand = defineCommand({
   usage: 'inspect <what> <dir> [gid]',
   summary: 'show the log or state of a stopped store, read-only; exits 2 on corruption',
   examples: ['inspect log ./s1', 'inspect log ./s1 1 --from 100 --json'],
@@ -166,22 +182,16 @@ export const inspectCommand: CommandSpec = {
       options: ['keys'],
     },
   },
-  options: (command: Command) => {
-    command
-      .option('--from <index>', 'first entry to list', '0')
-      .option('--limit <count>', 'maximum entries to list', '100')
-      .option('--keys', 'show the keys in each entry')
-      .addOption(command.createOption(IN_PLACE).hideHelp());
-  },
+  flags: inspectFlags,
   async run(context, args, options) {
-    const [what, directory = '', gid] = args;
+    const [what, directory, gid] = args;
     if (what === 'discarded')
       return printDiscarded(context, resolveDataPath(directory), selectionOf(gid, options));
     if (what !== 'log' && what !== 'state') {
       throw new CommandFailure(`cannot inspect "${what}": use inspect log, state or discarded`);
     }
     const choice = selectionOf(gid, options);
-    if (options.inPlace === true) {
+    if (options.inPlace) {
       const { openStoppedLogs, openStoppedState } = await import('@flotilla/server/inspect');
       if (what === 'log') {
         const logs = await openStoppedLogs(resolveDataPath(directory));
@@ -196,7 +206,9 @@ export const inspectCommand: CommandSpec = {
     const flags = ['--from', String(choice.from), '--limit', String(choice.limit), IN_PLACE];
     if (choice.withKeys) flags.push('--keys');
     if (context.output.json) flags.push('--json');
-    const { code, signal } = await runInForeground(ownInvocation(['inspect', ...args, ...flags]));
+    const { code, signal } = await runInForeground(
+      ownInvocation(['inspect', ...args.filter((word) => word !== undefined), ...flags]),
+    );
     if (crashes.includes(signal)) {
       throw new CommandFailure(
         `${directory}: corrupt ${what} pages stopped the inspection. The output so far is valid; ` +
@@ -207,4 +219,4 @@ export const inspectCommand: CommandSpec = {
     }
     if (code !== 0) throw new QuietExit(code as ExitCode);
   },
-};
+});

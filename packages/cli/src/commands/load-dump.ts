@@ -1,8 +1,7 @@
 import { formatBytes, formatCount, formatDuration, plural } from '@flotilla/base';
-import { Option } from 'commander';
-import type { CommandSpec, Options } from '../command-spec.ts';
+import { type CommandSpec, defineCommand } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
-import { addFlags, rejectFlags } from '../flags.ts';
+import { type Flags, needing, type OptionsOf, rejectFlags } from '../flags.ts';
 import type { Output } from '../output.ts';
 import { sourceFlags } from '../restore/source-flags.ts';
 import { untilSignal } from '../signals/until-signal.ts';
@@ -77,7 +76,7 @@ function warnOnce(output: Output, file: string, beforeReport: () => void): (mess
   };
 }
 
-function encodingOf(label: string | undefined): string {
+function encodingOf(label: string): string {
   try {
     return new TextDecoder(label).encoding;
   } catch {
@@ -85,13 +84,12 @@ function encodingOf(label: string | undefined): string {
   }
 }
 
-function inputOptions(fileName: string, options: Options, warn: InputOptions['warn']): InputOptions {
-  const given = options as Record<string, string | undefined>;
-  const { encoding, keyField, valueField, ignoreFields, keySeparator, prefix, timeZone } = given;
-  if (options.hex === true && prefix === undefined)
+function inputOptions(fileName: string, options: LoadOptions, warn: InputOptions['warn']): InputOptions {
+  const { encoding, keyField, valueField, ignoreFields, keySeparator, prefix, timeZone } = options;
+  if (options.hex && prefix === undefined)
     throw new CommandFailure('--hex needs --prefix: in a file, use the fields keyHex and valueHex');
-  const format = options.format as (typeof FORMATS)[number] | undefined;
-  const isWholeRecord = options.wholeRecord === true;
+  const { format } = options;
+  const isWholeRecord = options.wholeRecord;
   if (isWholeRecord && valueField !== undefined)
     throw new CommandFailure('--whole-record and --value-field both select the value: use one of them');
   if ((format === 'map' || format === 'consul') && (keyField ?? valueField) !== undefined)
@@ -103,14 +101,14 @@ function inputOptions(fileName: string, options: Options, warn: InputOptions['wa
   return {
     fileName,
     format: format === 'tsv' ? 'csv' : format,
-    quotes: options.quotes as InputOptions['quotes'],
-    escapes: options.escapes as InputOptions['escapes'],
+    quotes: options.quotes,
+    escapes: options.escapes,
     keySeparator,
-    prefix: prefix === undefined ? undefined : bytesOfArgument(prefix, 'the prefix', options.hex === true),
-    timeZone: timeZone === undefined ? undefined : timeZoneOf(timeZone),
+    prefix: prefix === undefined ? undefined : bytesOfArgument(prefix, 'the prefix', options.hex),
+    timeZone,
     isWholeRecord,
     mayLackValue: keyField !== undefined && valueField === undefined,
-    encoding: encodingOf(encoding),
+    encoding: encoding ?? 'utf-8',
     keyField: keyField ?? 'key',
     valueField: valueField ?? 'value',
     ignoredFields: ignoreFields?.split(',').map((name) => name.trim()) ?? [],
@@ -130,7 +128,51 @@ function summaryText(summary: LoadSummary, elapsedMs: number, plan: LoadPlan | u
   ].join('; ');
 }
 
-const load: CommandSpec = {
+const loadFlags = {
+  prefix: ['--prefix <prefix>', 'put this before every key'],
+  hex: ['--hex', 'the prefix is hexadecimal'],
+  ifAbsent: ['--if-absent', 'skip the records whose keys exist'],
+  plan: ['--plan', 'dry run; check the file, and count the keys that it would overwrite'],
+  continueOnError: [
+    '--continue-on-error',
+    'skip bad lines; the load still stops if the cluster is unavailable or full',
+  ],
+  format: ['--format <name>', 'override the detected format', { choices: FORMATS }],
+  quotes: [
+    '--quotes <style>',
+    'whether quotes enclose the cells of a table, or are data',
+    { choices: ['csv', 'literal'] },
+  ],
+  escapes: [
+    '--escapes <style>',
+    'whether cells have the escapes of COPY and mysql --batch',
+    { choices: ['backslash', 'literal'] },
+  ],
+  timeZone: [
+    '--time-zone <zone>',
+    'zone of an expiresAt without one, like UTC or Europe/Paris',
+    { parse: timeZoneOf },
+  ],
+  encoding: [
+    '--encoding <name>',
+    'encoding of text that is not UTF-8 or UTF-16, such as windows-1252',
+    { parse: encodingOf },
+  ],
+  keyField: ['--key-field <name>', 'field or column that holds the key (default: key)'],
+  keySeparator: ['--key-separator <text>', 'join the parts of a key that is a JSON array with this'],
+  valueField: ['--value-field <name>', 'field or column that holds the value (default: value)'],
+  wholeRecord: [
+    '--whole-record',
+    'store all fields as a JSON value (default with --key-field and no value column)',
+  ],
+  ignoreFields: [
+    '--ignore-fields <names>',
+    'comma-separated fields to ignore without a warning, such as ttl',
+  ],
+} as const satisfies Flags;
+type LoadOptions = OptionsOf<typeof loadFlags>;
+
+const load = defineCommand({
   usage: 'load <file>',
   summary: 'import JSON, CSV, TSV, etcd or Consul records; - is standard input',
   examples: ['load records.jsonl', 'load users.csv.gz --key-field id --prefix user:'],
@@ -142,43 +184,10 @@ const load: CommandSpec = {
     'Optional fields: ttl (ms, or with a unit), expiresAt (2030-01-31T12:00:00Z)',
     'and ifAbsent. keyHex and valueHex hold bytes. The file may be gzip-compressed.',
   ],
-  options: (command) => {
-    command
-      .option('--prefix <prefix>', 'put this before every key')
-      .option('--hex', 'the prefix is hexadecimal')
-      .option('--if-absent', 'skip the records whose keys exist')
-      .option('--plan', 'dry run; check the file, and count the keys that it would overwrite')
-      .option(
-        '--continue-on-error',
-        'skip bad lines; the load still stops if the cluster is unavailable or full',
-      )
-      .addOption(new Option('--format <name>', 'override the detected format').choices(FORMATS))
-      .addOption(
-        new Option('--quotes <style>', 'whether quotes enclose the cells of a table, or are data').choices([
-          'csv',
-          'literal',
-        ]),
-      )
-      .addOption(
-        new Option('--escapes <style>', 'whether cells have the escapes of COPY and mysql --batch').choices([
-          'backslash',
-          'literal',
-        ]),
-      )
-      .option('--time-zone <zone>', 'zone of an expiresAt without one, like UTC or Europe/Paris')
-      .option('--encoding <name>', 'encoding of text that is not UTF-8 or UTF-16, such as windows-1252')
-      .option('--key-field <name>', 'field or column that holds the key (default: key)')
-      .option('--key-separator <text>', 'join the parts of a key that is a JSON array with this')
-      .option('--value-field <name>', 'field or column that holds the value (default: value)')
-      .option(
-        '--whole-record',
-        'store all fields as a JSON value (default with --key-field and no value column)',
-      )
-      .option('--ignore-fields <names>', 'comma-separated fields to ignore without a warning, such as ttl');
-  },
+  flags: loadFlags,
   async run(context, args, options) {
     const { output, globals, io } = context;
-    const file = args[0] as string;
+    const file = args[0];
     const name = inputName(file);
     const input = inputOptions(
       file,
@@ -190,8 +199,8 @@ const load: CommandSpec = {
     const { readEntries } = await import('../transfer/formats.ts');
     const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : LOAD_TIMEOUT_MS);
     const progress = new Progress(output, 'records');
-    const continueOnError = options.continueOnError === true;
-    const plan = options.plan === true ? new LoadPlan(database) : undefined;
+    const { continueOnError } = options;
+    const plan = options.plan ? new LoadPlan(database) : undefined;
     const failures = new Failures(output, name, () => progress.clear());
     let bytesRead = 0;
     async function* chunks(): AsyncGenerator<Uint8Array> {
@@ -203,7 +212,7 @@ const load: CommandSpec = {
     const summary = await untilSignal((signal) =>
       loadEntries(readEntries(chunks(), input), plan ?? database, {
         continueOnError,
-        ifAbsent: options.ifAbsent === true,
+        ifAbsent: options.ifAbsent,
         signal,
         onFailure: (line, message, endsLoad) => failures.add(line, message, endsLoad),
         onProgress: (stored) => progress.update(bytesRead, total, stored),
@@ -238,35 +247,37 @@ const load: CommandSpec = {
     if (failed > 0 || resumeLine !== undefined)
       throw plan === undefined ? loadFailure(name, summary) : planFailure(name, summary);
   },
-};
+});
 
-const dump: CommandSpec = {
+const dump = defineCommand({
   usage: 'dump [prefix]',
   summary: 'export the records with a key prefix as JSON Lines, for load',
   examples: ['dump user: > users.jsonl', 'dump "" | gzip > everything.jsonl.gz'],
-  options: (command) => {
-    command
-      .option('--hex', 'the prefix is hexadecimal')
-      .option('--from-disk <dir>', 'read the data directory of a stopped store; the prefix is then optional')
-      .option(
-        '--include-stale',
-        'with --from-disk: add the values that unreadable data may have replaced or deleted',
-      )
-      .option('--from-backup <dest>', 'read a backup instead of the cluster; the prefix is then optional');
-    addFlags(command, sourceFlags, '--from-backup');
+  flags: {
+    hex: ['--hex', 'the prefix is hexadecimal'],
+    fromDisk: [
+      '--from-disk <dir>',
+      'read the data directory of a stopped store; the prefix is then optional',
+    ],
+    includeStale: [
+      '--include-stale',
+      'with --from-disk: add the values that unreadable data may have replaced or deleted',
+    ],
+    fromBackup: ['--from-backup <dest>', 'read a backup instead of the cluster; the prefix is then optional'],
+    ...needing('--from-backup', sourceFlags),
   },
   async run(context, args, options) {
     const { output, globals } = context;
-    const prefix = bytesOfArgument(args[0] ?? '', 'the prefix', options.hex === true);
+    const prefix = bytesOfArgument(args[0] ?? '', 'the prefix', options.hex);
     if (options.fromBackup === undefined) rejectFlags(options, sourceFlags, 'needs --from-backup DEST');
     else if (options.fromDisk !== undefined)
       throw new CommandFailure('--from-backup and --from-disk both select the source: use one of them');
-    if (typeof options.fromDisk === 'string') {
+    if (options.fromDisk !== undefined) {
       const { dumpFromDisk } = await import('../transfer/dump-from-disk.ts');
-      return dumpFromDisk(options.fromDisk, prefix, options.includeStale === true, output);
+      return dumpFromDisk(options.fromDisk, prefix, options.includeStale, output);
     }
-    if (options.includeStale === true) throw new CommandFailure('--include-stale needs --from-disk');
-    if (typeof options.fromBackup === 'string') {
+    if (options.includeStale) throw new CommandFailure('--include-stale needs --from-disk');
+    if (options.fromBackup !== undefined) {
       const { dumpFromBackup } = await import('../transfer/dump-from-backup.ts');
       return dumpFromBackup(options.fromBackup, prefix, options, output);
     }
@@ -275,6 +286,6 @@ const dump: CommandSpec = {
     const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : LOAD_TIMEOUT_MS);
     await dumpFromCluster(database, prefix, context);
   },
-};
+});
 
 export const transferCommands: readonly CommandSpec[] = [load, dump];

@@ -1,11 +1,10 @@
 import { once } from 'node:events';
 import type { Leader, Lease, LeaseOptions } from '@flotilla/client';
 import type { HeldLease } from '@flotilla/client/internal/leases';
-import { parseDuration } from '@flotilla/server/texts';
-import type { Command } from 'commander';
-import type { CommandSpec, Context, Options } from '../command-spec.ts';
+import { type CommandSpec, type Context, defineCommand } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
-import { parseOption } from '../globals.ts';
+import type { Flags, OptionsOf } from '../flags.ts';
+import { durationOf } from '../globals.ts';
 import { runGuarded } from '../lock/guarded-command.ts';
 import { interrupted, untilSignal } from '../signals/until-signal.ts';
 import { bytesOfArgument, jsonField, printable } from '../text/bytes.ts';
@@ -16,16 +15,17 @@ import { bytesOfArgument, jsonField, printable } from '../text/bytes.ts';
 const KILL_AFTER = 0.1;
 const WAITING_NOTE_MS = 1_000;
 
-function leaseOptions(command: Command): void {
-  command
-    .option('--ttl <time>', 'how long the lease outlives this process; at least 2s', '10s')
-    .option('--wait <time>', 'give up after this long (default: wait indefinitely)');
-}
+const leaseFlags = {
+  ttl: [
+    '--ttl <time>',
+    'how long the lease outlives this process; at least 2s',
+    { default: '10s', parse: durationOf },
+  ],
+  wait: ['--wait <time>', 'give up after this long (default: wait indefinitely)', { parse: durationOf }],
+} as const satisfies Flags;
 
-function termsOf({ ttl, wait }: Options, signal: AbortSignal): LeaseOptions {
-  const timeout =
-    typeof wait === 'string' ? { timeout: parseOption('--wait', () => parseDuration(wait)) } : {};
-  return { ttl: parseOption('--ttl', () => parseDuration(ttl as string)), signal, ...timeout };
+function termsOf({ ttl, wait }: OptionsOf<typeof leaseFlags>, signal: AbortSignal): LeaseOptions {
+  return { ttl, signal, ...(wait === undefined ? {} : { timeout: wait }) };
 }
 
 async function waitFor({ output }: Context, what: string, acquiring: Promise<Lease>): Promise<Lease> {
@@ -47,25 +47,22 @@ function lost(lease: Lease, effect: string, outcome: string): CommandFailure {
   });
 }
 
-const lock: CommandSpec = {
+const lock = defineCommand({
   usage: 'lock <name> <command...>',
   summary: 'run a command while holding a lock, with its fencing token in FLOTILLA_LOCK_TOKEN',
   examples: [
     'lock report -- ./report.sh --daily',
     'lock report --ttl 30s --wait 1m -- printenv FLOTILLA_LOCK_TOKEN',
   ],
-  options: (command) => {
-    leaseOptions(command);
-    command.option('--try', 'exit with 1 at once if the lock is held or has waiters');
-  },
-  async run(context, [text = '', ...command], options) {
+  flags: { ...leaseFlags, try: ['--try', 'exit with 1 at once if the lock is held or has waiters'] },
+  async run(context, [text, ...command], options) {
     const { output } = context;
     const name = bytesOfArgument(text, 'the name', false);
     const database = await context.database();
     await untilSignal(async (signal) => {
       const terms = termsOf(options, signal);
       const what = `the lock ${printable(name)}`;
-      await using lease = await (options.try === true
+      await using lease = await (options.try
         ? database.tryLock(name, terms)
         : waitFor(context, what, database.lock(name, terms)));
       if (lease === undefined)
@@ -86,7 +83,7 @@ const lock: CommandSpec = {
       if (code !== 0) throw new QuietExit(code as ExitCode);
     });
   },
-};
+});
 
 function printLeader({ output }: Context, leader: Leader): Promise<void> {
   if (output.json)
@@ -98,20 +95,20 @@ function printLeader({ output }: Context, leader: Leader): Promise<void> {
   );
 }
 
-const elect: CommandSpec = {
+const elect = defineCommand({
   usage: 'elect <name> [value]',
   summary: 'campaign with a value and lead until Ctrl-C; without a value, print the leader',
   examples: ['elect scheduler host-1', 'elect scheduler --watch'],
-  options: (command) => {
-    leaseOptions(command);
-    command.option('--watch', 'without a value: print each change of the leader until Ctrl-C');
+  flags: {
+    ...leaseFlags,
+    watch: ['--watch', 'without a value: print each change of the leader until Ctrl-C'],
   },
-  async run(context, [name = '', text], options) {
+  async run(context, [name, text], options) {
     const { output } = context;
-    if (text !== undefined && options.watch === true)
+    if (text !== undefined && options.watch)
       throw new CommandFailure('a value and --watch are mutually exclusive');
     const election = (await context.database()).election(bytesOfArgument(name, 'the name', false));
-    if (text === undefined && options.watch !== true) {
+    if (text === undefined && !options.watch) {
       const leader = await election.leader();
       await printLeader(context, leader);
       if (leader === undefined) throw new QuietExit(ExitCode.refused);
@@ -143,6 +140,6 @@ const elect: CommandSpec = {
       if (!signal.aborted) throw lost(lease, 'this process no longer leads', 'not-applied');
     });
   },
-};
+});
 
 export const lockCommands: readonly CommandSpec[] = [lock, elect];

@@ -1,8 +1,8 @@
 import { NODE_PREFIX, storesNamed } from '@flotilla/base';
 import type { Db, MembersResult } from '@flotilla/client';
-import type { Command } from 'commander';
-import type { CommandSpec, Context } from '../command-spec.ts';
+import { type CommandSpec, type Context, defineCommand } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
+import type { Flags } from '../flags.ts';
 import { placementAfter, placementWarnings, type Topology } from '../members/placement.ts';
 import { waitForReplicas } from '../members/wait.ts';
 import { gidOf, storeIdOf, storeListOf, storesOrNodesOf } from './arguments.ts';
@@ -12,9 +12,7 @@ import { actions, maintenance } from './repair.ts';
 
 /** Membership commands. They wait for completion, but the change continues if they are interrupted. */
 
-function planOption(command: Command): void {
-  command.option('--plan', 'dry run: show which replicas would move');
-}
+const planFlag = { plan: ['--plan', 'dry run: show which replicas would move'] } as const satisfies Flags;
 
 async function printResult(
   { output }: Context,
@@ -62,8 +60,16 @@ async function waitForLearners(context: Context, gid: number, learners: readonly
   await printStores(context, gid, await storesOf(database, gid));
 }
 
-async function setLearners(context: Context, gid: number, list: string, onlyPlan: boolean): Promise<void> {
-  const wanted = list === 'none' ? [] : storeListOf(list, '--learners');
+function learnerListOf(text: string, flag: string): string[] {
+  return text === 'none' ? [] : storeListOf(text, flag);
+}
+
+async function setLearners(
+  context: Context,
+  gid: number,
+  wanted: string[],
+  onlyPlan: boolean,
+): Promise<void> {
   const database = await context.database();
   const before = await learnersOf(database, gid);
   const result = await database.admin.setLearners(gid, wanted, { plan: onlyPlan });
@@ -77,22 +83,25 @@ async function setLearners(context: Context, gid: number, list: string, onlyPlan
   );
 }
 
-const replace: CommandSpec = {
+const replace = defineCommand({
   usage: 'replace <gid>',
   summary: 'replace a replica of a group (0: the controller) with one on another store',
   examples: ['replace 1 --from s1 --to s4', 'replace 1 --cancel'],
-  options: (command: Command) => {
-    command
-      .option('--from <store>', 'store to remove the replica from')
-      .option('--to <store>', 'store to add the replica to; use the same store to rebuild a corrupt replica')
-      .option('--cancel', 'cancel the replacement in progress, if still possible');
-    planOption(command);
+  flags: {
+    from: ['--from <store>', 'store to remove the replica from', { parse: storeIdOf }],
+    to: [
+      '--to <store>',
+      'store to add the replica to; use the same store to rebuild a corrupt replica',
+      { parse: storeIdOf },
+    ],
+    cancel: ['--cancel', 'cancel the replacement in progress, if still possible'],
+    ...planFlag,
   },
   async run(context, args, options) {
-    const gid = gidOf(args[0] as string, 0);
-    const { from, to } = options as { readonly from?: string; readonly to?: string };
-    const onlyPlan = options.plan === true;
-    if (options.cancel === true) {
+    const gid = gidOf(args[0], 0);
+    const { from, to } = options;
+    const onlyPlan = options.plan;
+    if (options.cancel) {
       if (from !== undefined || to !== undefined || onlyPlan) {
         throw new CommandFailure('--cancel cannot be combined with --from, --to or --plan');
       }
@@ -110,43 +119,49 @@ const replace: CommandSpec = {
     if (from === undefined || to === undefined) {
       throw new CommandFailure(`specify both stores: flotilla replace ${gid} --from STORE --to STORE`);
     }
-    const places = { from: storeIdOf(from, '--from'), to: storeIdOf(to, '--to') };
     const database = await context.database();
     const before = await database.admin.status();
-    const result = await database.admin.replace(gid, places, { plan: onlyPlan });
+    const result = await database.admin.replace(gid, { from, to }, { plan: onlyPlan });
     warnAboutPlacement(context, result, before);
     await printResult(context, result, onlyPlan);
     if (onlyPlan) return;
-    if ((await learnersOf(database, gid)).includes(places.to)) {
-      await waitForLearners(context, gid, [places.to]);
+    if ((await learnersOf(database, gid)).includes(to)) {
+      await waitForLearners(context, gid, [to]);
       return;
     }
     await waitForReplicas(context, database, { gid });
     const stores = await storesOf(database, gid);
-    if (!stores.includes(places.to)) {
+    if (!stores.includes(to)) {
       throw new CommandFailure(`the replacement was cancelled: group ${gid} runs on ${stores.join(', ')}`);
     }
     await printStores(context, gid, stores);
   },
-};
+});
 
-const replicas: CommandSpec = {
+const replicas = defineCommand({
   usage: 'replicas <gid>',
   summary: 'show or set the stores that hold the voters or the read replicas of a group (0: the controller)',
   examples: ['replicas 0 --stores s1,s2,s3', 'replicas 1 --learners s4,s5 --plan'],
-  options: (command: Command) => {
-    command
-      .option('--stores <ids>', 'all stores that are to hold a voter, separated by commas')
-      .option('--learners <ids>', 'all stores that are to hold a read replica, or none');
-    planOption(command);
+  flags: {
+    stores: [
+      '--stores <ids>',
+      'all stores that are to hold a voter, separated by commas',
+      { parse: storeListOf },
+    ],
+    learners: [
+      '--learners <ids>',
+      'all stores that are to hold a read replica, or none',
+      { parse: learnerListOf },
+    ],
+    ...planFlag,
   },
   async run(context, args, options) {
-    const gid = gidOf(args[0] as string, 0);
-    const onlyPlan = options.plan === true;
+    const gid = gidOf(args[0], 0);
+    const onlyPlan = options.plan;
     if (options.learners !== undefined) {
       if (options.stores !== undefined)
         throw new CommandFailure('--stores and --learners are mutually exclusive: set the voters first');
-      await setLearners(context, gid, String(options.learners), onlyPlan);
+      await setLearners(context, gid, options.learners, onlyPlan);
       return;
     }
     if (options.stores === undefined) {
@@ -157,7 +172,7 @@ const replicas: CommandSpec = {
       await printStores(context, gid, stores);
       return;
     }
-    const wanted = storeListOf(String(options.stores), '--stores');
+    const wanted = options.stores;
     const database = await context.database();
     const before = await database.admin.status();
     const result = await database.admin.setReplicas(gid, wanted, { plan: onlyPlan });
@@ -172,24 +187,20 @@ const replicas: CommandSpec = {
     }
     await printStores(context, gid, stores);
   },
-};
+});
 
-const drain: CommandSpec = {
+const drain = defineCommand({
   usage: 'drain <stores...>',
   summary: 'move all replicas off stores or nodes so that they can be decommissioned',
   examples: ['drain s4 --plan', 'drain node:m3 --undo'],
-  options: (command: Command) => {
-    command.option('--undo', 'stop draining; the store keeps its remaining replicas');
-    planOption(command);
-  },
+  flags: { undo: ['--undo', 'stop draining; the store keeps its remaining replicas'], ...planFlag },
   async run(context, args, options) {
     const { output } = context;
     const names = storesOrNodesOf(args, 'the store');
-    const onlyPlan = options.plan === true;
-    if (options.undo === true && onlyPlan)
-      throw new CommandFailure('--undo and --plan are mutually exclusive');
+    const onlyPlan = options.plan;
+    if (options.undo && onlyPlan) throw new CommandFailure('--undo and --plan are mutually exclusive');
     const database = await context.database();
-    if (options.undo === true) {
+    if (options.undo) {
       for (const name of names) await printResult(context, await database.admin.undrain(name), false);
       return;
     }
@@ -218,9 +229,9 @@ const drain: CommandSpec = {
       await (output.json ? output.value({ store, replicas: 0 }) : output.line(text));
     }
   },
-};
+});
 
-const forget: CommandSpec = {
+const forget = defineCommand({
   usage: 'forget <stores...>',
   summary: 'remove drained and stopped stores from the cluster',
   examples: ['forget s4', 'forget s4 --json'],
@@ -237,7 +248,7 @@ const forget: CommandSpec = {
     });
     for (const store of stores) await printChange(context, await database.admin.forget(store), false);
   },
-};
+});
 
 export const memberCommands: readonly CommandSpec[] = [
   replace,

@@ -1,74 +1,73 @@
 import type { ClusterPolicy } from '@flotilla/client';
 import { durationText, parseBytes, parseDuration, sizeText } from '@flotilla/server/texts';
-import type { Command } from 'commander';
-import type { CommandSpec, Options } from '../command-spec.ts';
+import { type CommandSpec, defineCommand } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
+import type { Flags, OptionsOf } from '../flags.ts';
 import { followMoves, printMoves } from '../moves/follow.ts';
 import { scaleHints } from '../scale/advice.ts';
-import { gidOf, moveOf, numberOf, switchOf } from './arguments.ts';
-import { planOption, printChange } from './change.ts';
-import { addWatchOptions, watchPolicyLines, watchSettingsOf } from './watch-policy.ts';
+import { gidOf, integerIn, moveOf, numberOf, switchOf } from './arguments.ts';
+import { planFlag, printChange } from './change.ts';
+import { watchFlags, watchPolicyLines, watchSettingsOf } from './watch-policy.ts';
 
 /** Commands for moving shards between groups. */
 
-const move: CommandSpec = {
+const move = defineCommand({
   usage: 'move <shard> <gid>',
   summary: 'move one shard to a group, where it stays until the next join or leave',
   examples: ['move 17 2', 'move 0 1 --plan'],
-  options: planOption,
+  flags: planFlag,
   async run(context, args, options) {
-    const shard = numberOf(args[0] as string, 'a shard');
-    const gid = gidOf(args[1] as string);
-    const plan = options.plan === true;
+    const shard = numberOf(args[0], 'a shard');
+    const gid = gidOf(args[1]);
+    const { plan } = options;
     const database = await context.database();
     await printChange(context, await database.admin.move(shard, gid, { plan }), plan);
   },
-};
+});
 
-const rebalance: CommandSpec = {
+const rebalance = defineCommand({
   usage: 'rebalance',
   summary: 'balance shard counts and load across groups',
   examples: ['rebalance --plan', 'rebalance'],
-  options: planOption,
+  flags: planFlag,
   async run(context, _args, options) {
-    const plan = options.plan === true;
+    const { plan } = options;
     const database = await context.database();
     await printChange(context, await database.admin.rebalance({ plan }), plan);
     await context.output.flush();
     if (!context.output.json) for (const hint of await scaleHints(database)) context.output.note(hint);
   },
-};
+});
 
-const moves: CommandSpec = {
+const moves = defineCommand({
   usage: 'moves',
   summary: 'list active shard moves; on a terminal, watch them until they finish',
   examples: ['moves', 'moves --all --json'],
-  options: (command: Command) => {
-    command
-      .option('--all', 'include recently finished moves')
-      .option('--watch', 'print each change until all moves finish');
+  flags: {
+    all: ['--all', 'include recently finished moves'],
+    watch: ['--watch', 'print each change until all moves finish'],
   },
   async run(context, _args, options) {
     const { output } = context;
-    const all = options.all === true;
+    const { all } = options;
     const database = await context.database();
-    if (output.terminal !== undefined || options.watch === true) await followMoves(output, database, all);
+    if (output.terminal !== undefined || options.watch) await followMoves(output, database, all);
     else await printMoves(output, await database.admin.moves({ all }));
   },
-};
+});
 
 function onMove(verb: 'pause' | 'resume' | 'cancel', summary: string): CommandSpec {
-  return {
+  return defineCommand({
     usage: `${verb} <move>`,
     summary,
     examples: [`${verb} 17`, `${verb} 17/4`],
     input: ['17 means all moves of config 17, and 17/4 its move of shard 4.'],
     async run(context, args) {
-      const name = moveOf(args[0] as string);
+      const name = moveOf(args[0]);
       const database = await context.database();
       await printChange(context, await database.admin[verb](name), false);
     },
-  };
+  });
 }
 
 const REPLACE_AFTER_MS_MIN = 1_000;
@@ -98,14 +97,6 @@ function rateOf(text: string): number {
 
 const MOVES_PER_STORE_MAX = 64;
 
-function movesPerStoreOf(text: string): number {
-  const count = Number(text);
-  if (/^\d+$/.test(text) && count >= 1 && count <= MOVES_PER_STORE_MAX) return count;
-  throw new CommandFailure(
-    `--moves-per-store: "${text}" is not a whole number from 1 to ${MOVES_PER_STORE_MAX}`,
-  );
-}
-
 function policyOf({
   auto,
   moveRate,
@@ -114,33 +105,55 @@ function policyOf({
   replaceAfter,
   evidence,
   ...others
-}: Options): Partial<ClusterPolicy> {
+}: PolicyOptions): Partial<ClusterPolicy> {
   return {
     ...watchSettingsOf(others),
-    ...(auto === undefined ? {} : { auto: switchOf('--auto', String(auto)) }),
-    ...(moveRate === undefined ? {} : { moveBytesPerSecond: rateOf(String(moveRate)) }),
-    ...(movesPerStore === undefined ? {} : { movesPerStore: movesPerStoreOf(String(movesPerStore)) }),
-    ...(autoCompact === undefined ? {} : { autoCompact: switchOf('--auto-compact', String(autoCompact)) }),
-    ...(evidence === undefined ? {} : { evidence: switchOf('--evidence', String(evidence)) }),
-    ...(replaceAfter === undefined ? {} : { replaceAfterMs: replaceAfterOf(String(replaceAfter)) }),
+    ...(auto === undefined ? {} : { auto }),
+    ...(moveRate === undefined ? {} : { moveBytesPerSecond: moveRate }),
+    ...(movesPerStore === undefined ? {} : { movesPerStore }),
+    ...(autoCompact === undefined ? {} : { autoCompact }),
+    ...(evidence === undefined ? {} : { evidence }),
+    ...(replaceAfter === undefined ? {} : { replaceAfterMs: replaceAfter }),
   };
 }
 
-const policy: CommandSpec = {
+const policyFlags = {
+  auto: ['--auto <switch>', 'automatic rebalancing: on or off', { parse: switchOf }],
+  moveRate: [
+    '--move-rate <rate>',
+    'maximum bytes per second copied to each store, or unlimited',
+    { parse: rateOf },
+  ],
+  movesPerStore: [
+    '--moves-per-store <n>',
+    'maximum concurrent moves to each store',
+    { parse: integerIn(1, MOVES_PER_STORE_MAX) },
+  ],
+  autoCompact: [
+    '--auto-compact <switch>',
+    'automatic compaction of idle stores: on or off',
+    { parse: switchOf },
+  ],
+  replaceAfter: [
+    '--replace-after <time>',
+    'rebuild the replicas of a store that is down for this long, or off',
+    { parse: replaceAfterOf },
+  ],
+  evidence: [
+    '--evidence <switch>',
+    'signed evidence against a store that misbehaves: on or off',
+    { parse: switchOf },
+  ],
+  ...watchFlags,
+} as const satisfies Flags;
+type PolicyOptions = OptionsOf<typeof policyFlags>;
+
+const policy = defineCommand({
   usage: 'policy',
   summary:
     'show or set the policy for rebalancing, shard moves, compaction, self-repair, evidence and watches',
   examples: ['policy', 'policy --auto on --move-rate 16MB --moves-per-store 2'],
-  options: (command: Command) => {
-    command
-      .option('--auto <switch>', 'automatic rebalancing: on or off')
-      .option('--move-rate <rate>', 'maximum bytes per second copied to each store, or unlimited')
-      .option('--moves-per-store <n>', 'maximum concurrent moves to each store')
-      .option('--auto-compact <switch>', 'automatic compaction of idle stores: on or off')
-      .option('--replace-after <time>', 'rebuild the replicas of a store that is down for this long, or off')
-      .option('--evidence <switch>', 'signed evidence against a store that misbehaves: on or off');
-    addWatchOptions(command);
-  },
+  flags: policyFlags,
   async run(context, _args, options) {
     const { output } = context;
     const change = policyOf(options);
@@ -164,7 +177,7 @@ const policy: CommandSpec = {
     await output.line(`evidence ${now.evidence === true ? 'on' : 'off'}`);
     for (const line of watchPolicyLines(config)) await output.line(line);
   },
-};
+});
 
 export const moveCommands: readonly CommandSpec[] = [
   move,

@@ -8,9 +8,9 @@ import {
   withPlacement,
 } from '@flotilla/base';
 import type { ClusterConfig, Db } from '@flotilla/client';
-import type { Command } from 'commander';
-import type { CommandSpec, Context } from '../command-spec.ts';
+import { type Context, defineCommand } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
+import type { Flags, OptionsOf } from '../flags.ts';
 import { planRelocations, type Relocation } from '../members/relocations.ts';
 import { waitForReplicas } from '../members/wait.ts';
 import { tableLines } from '../text/table.ts';
@@ -18,42 +18,35 @@ import { gidOf } from './arguments.ts';
 
 /** Shows and sets placement policies, and moves the replicas that violate a new one. */
 
-interface Flags {
-  readonly survive?: 'zone' | 'region';
-  readonly regions?: string;
-  readonly leaderRegion?: string;
-  readonly clear?: true;
-  readonly plan?: true;
-}
+const placementFlags = {
+  survive: [
+    '--survive <domain>',
+    'keep a quorum when any one such domain fails',
+    { choices: ['zone', 'region'] },
+  ],
+  regions: ['--regions <names>', 'the only regions that may hold voting replicas, separated by commas'],
+  leaderRegion: ['--leader-region <name>', 'the region that leads whenever it can'],
+  clear: ['--clear', 'remove the policy; with other flags, keep none of the current rules'],
+  plan: ['--plan', 'dry run: show which replicas would move, and why'],
+} as const satisfies Flags;
+type PlacementOptions = OptionsOf<typeof placementFlags>;
 
-export const placement: CommandSpec = {
+export const placement = defineCommand({
   usage: 'placement [gid]',
   summary: 'show or set the placement policy of a group (0: the controller), or the default for all groups',
   examples: ['placement --survive region --leader-region eu', 'placement 1 --regions eu,us,ap --plan'],
-  options: (command: Command) => {
-    const survive = command.createOption(
-      '--survive <domain>',
-      'keep a quorum when any one such domain fails',
-    );
-    command
-      .addOption(survive.choices(['zone', 'region']))
-      .option('--regions <names>', 'the only regions that may hold voting replicas, separated by commas')
-      .option('--leader-region <name>', 'the region that leads whenever it can')
-      .option('--clear', 'remove the policy; with other flags, keep none of the current rules')
-      .option('--plan', 'dry run: show which replicas would move, and why');
-  },
-  async run(context, args, options) {
+  flags: placementFlags,
+  async run(context, args, flags) {
     const scope = args[0] === undefined ? 'default' : gidOf(args[0], 0);
-    const flags = options as Flags;
-    const isChange = flags.clear === true || rulesOf(flags) !== undefined;
-    if (flags.plan === true && !isChange)
+    const isChange = flags.clear || rulesOf(flags) !== undefined;
+    if (flags.plan && !isChange)
       throw new CommandFailure('--plan needs --survive, --regions, --leader-region or --clear');
     const database = await context.database();
     await (isChange ? change(context, database, scope, flags) : show(context, database, scope));
   },
-};
+});
 
-function rulesOf({ survive, regions, leaderRegion }: Flags): PlacementPolicy | undefined {
+function rulesOf({ survive, regions, leaderRegion }: PlacementOptions): PlacementPolicy | undefined {
   const rules = { survive, regions: regions?.split(',').map((name) => name.trim()), leaderRegion };
   const given = Object.entries(rules).filter(([, value]) => value !== undefined);
   return given.length === 0 ? undefined : Object.fromEntries(given);
@@ -108,20 +101,25 @@ async function show({ output }: Context, database: Db, scope: PlacementScope): P
   for (const line of [head, '', ...table]) await output.line(line);
 }
 
-async function change(context: Context, database: Db, scope: PlacementScope, flags: Flags): Promise<void> {
+async function change(
+  context: Context,
+  database: Db,
+  scope: PlacementScope,
+  flags: PlacementOptions,
+): Promise<void> {
   const { output } = context;
   const [config, status] = await Promise.all([database.admin.config(), database.admin.status()]);
   const before = config.extensions?.placements;
-  const policy = flags.clear === true ? rulesOf(flags) : { ...placementOf(before, scope), ...rulesOf(flags) };
-  const result = await database.admin.setPlacement(scope, policy, { plan: flags.plan === true });
+  const policy = flags.clear ? rulesOf(flags) : { ...placementOf(before, scope), ...rulesOf(flags) };
+  const result = await database.admin.setPlacement(scope, policy, { plan: flags.plan });
   const policies = withPlacement(before, scope, policy);
   const gids = scope === 'default' ? gidsOf(config).filter((gid) => policies[gid] === undefined) : [scope];
   const relocations = planRelocations(config, status, policies, gids);
   const lines = [...result.message.split('\n'), ...relocations.map(relocationText)];
   if (output.json) await output.value({ ...result, relocations });
-  else for (const line of lines) await output.line(flags.plan === true ? `plan: ${line}` : line);
+  else for (const line of lines) await output.line(flags.plan ? `plan: ${line}` : line);
   await output.flush();
-  if (flags.plan === true) return;
+  if (flags.plan) return;
   // One group at a time, because the copies share the links between regions.
   for (const { gid, to } of relocations) {
     if (to === undefined) continue;

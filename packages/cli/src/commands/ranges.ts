@@ -1,10 +1,10 @@
 import { plural } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
-import type { CommandSpec, Context, Options } from '../command-spec.ts';
+import { type Context, defineCommand } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import { askerOf } from '../question.ts';
 import { jsonField, jsonRecord, printable } from '../text/bytes.ts';
-import { bytesOf, hexOption, wholeNumberOf } from './data-arguments.ts';
+import { bytesOf, type DeleteOptions, hexFlag, wholeNumberOf } from './data-arguments.ts';
 
 /** Commands on all keys with a prefix. */
 
@@ -18,33 +18,31 @@ function noteNoKeys({ output, inShell }: Context, prefix = ''): void {
   else if (inShell) output.note('(no keys)');
 }
 
-export const scan: CommandSpec = {
+export const scan = defineCommand({
   usage: 'scan <prefix>',
   summary: 'list the keys with a prefix and their values, in key order',
   examples: ['scan user: --limit 10', 'scan "" --json'],
-  options: (command) => {
-    hexOption(command);
-    command
-      .option('--limit <n>', 'maximum number of keys')
-      .option('--after <key>', 'resume after this key')
-      .option('--reverse', 'use descending key order')
-      .option('--keys', 'print keys only');
+  flags: {
+    ...hexFlag,
+    limit: ['--limit <n>', 'maximum number of keys', { parse: wholeNumberOf }],
+    after: ['--after <key>', 'resume after this key'],
+    reverse: ['--reverse', 'use descending key order'],
+    keys: ['--keys', 'print keys only'],
   },
   async run(context, args, options) {
     const { output, globals } = context;
-    const prefix = bytesOf(args[0] ?? '', 'the prefix', options);
-    const limit = typeof options.limit === 'string' ? wholeNumberOf(options.limit, '--limit') : undefined;
-    const hex = options.hex === true;
+    const prefix = bytesOf(args[0], 'the prefix', options);
+    const { limit, hex } = options;
     const database = await context.database();
     const wanted = {
       prefix,
       ...globals.read,
       ...(limit === undefined ? {} : { limit }),
-      ...(typeof options.after === 'string' ? { after: bytesOf(options.after, '--after', options) } : {}),
-      ...(options.reverse === true ? { reverse: true } : {}),
+      ...(options.after !== undefined ? { after: bytesOf(options.after, '--after', options) } : {}),
+      ...(options.reverse ? { reverse: true } : {}),
     };
     let isEmpty = true;
-    if (options.keys === true) {
+    if (options.keys) {
       for await (const { keyBytes: key } of database.keys(wanted)) {
         isEmpty = false;
         if (output.closed) break;
@@ -60,21 +58,21 @@ export const scan: CommandSpec = {
     }
     if (isEmpty) noteNoKeys(context, args[0]);
   },
-};
+});
 
-export const count: CommandSpec = {
+export const count = defineCommand({
   usage: 'count <prefix>',
   summary: 'count the keys with a prefix',
   examples: ['count user:', 'count "" --json'],
-  options: hexOption,
+  flags: hexFlag,
   async run(context, args, options) {
     const { output, globals } = context;
-    const prefix = bytesOf(args[0] ?? '', 'the prefix', options);
+    const prefix = bytesOf(args[0], 'the prefix', options);
     const keys = await (await context.database()).count({ prefix, ...globals.read });
     await (output.json ? output.value({ count: keys }) : output.line(String(keys)));
-    if (keys === 0 && args[0]?.includes('*')) noteNoKeys(context, args[0]);
+    if (keys === 0 && args[0].includes('*')) noteNoKeys(context, args[0]);
   },
-};
+});
 
 /** Asks before a range delete. On a terminal, throws unless the user agrees. */
 async function confirmDeletion(
@@ -94,25 +92,21 @@ async function confirmDeletion(
 }
 
 /** Runs `del --prefix`. */
-export async function deletePrefix(
-  context: Context,
-  args: readonly string[],
-  options: Options,
-): Promise<void> {
+export async function deletePrefix(context: Context, text: string, options: DeleteOptions): Promise<void> {
   const { output } = context;
-  if (options.ifPresent !== undefined || options.ifVersion !== undefined) {
+  if (options.ifPresent || options.ifVersion !== undefined) {
     throw new CommandFailure('--prefix takes no conditions: nothing was deleted');
   }
-  const prefix = bytesOf(args[0] ?? '', 'the prefix', options);
-  const plan = options.plan === true;
+  const prefix = bytesOf(text, 'the prefix', options);
+  const { plan } = options;
   // An unset shell variable yields an empty argument.
-  if (prefix.length === 0 && options.all !== true && !plan) {
+  if (prefix.length === 0 && !options.all && !plan) {
     throw new CommandFailure('the prefix is empty: add --all to delete every key');
   }
   const database = await context.database();
-  if (!plan && options.yes !== true) await confirmDeletion(context, database, prefix, options.hex === true);
+  if (!plan && !options.yes) await confirmDeletion(context, database, prefix, options.hex);
   const keys = plan ? await database.count({ prefix }) : (await database.deleteRange({ prefix })).deleted;
   if (output.json) await output.value(plan ? { plan, count: keys } : { deleted: keys });
   else await output.line(`${plan ? 'would delete' : 'deleted'} ${plural(keys, 'key')}`);
-  if (keys === 0 && args[0]?.includes('*')) noteNoKeys(context, args[0]);
+  if (keys === 0 && text.includes('*')) noteNoKeys(context, text);
 }

@@ -1,7 +1,7 @@
 import { formatList } from '@flotilla/base';
 import type { RecoveryPlan } from '@flotilla/server/recovery';
 import { resolveDataPath } from '@flotilla/server/texts';
-import type { CommandSpec, Context } from '../command-spec.ts';
+import { type Context, defineCommand } from '../command-spec.ts';
 import { connector } from '../connect.ts';
 import { CommandFailure, ExitCode, messageOf } from '../failure.ts';
 import { inputName, openInput } from '../stdin.ts';
@@ -64,30 +64,28 @@ function interrupted(error: unknown): CommandFailure {
   );
 }
 
-export const recoverCommand: CommandSpec = {
+export const recoverCommand = defineCommand({
   usage: 'recover <dirs...>',
   summary: 'rebuild a cluster that has lost a quorum from the data directories of its stopped survivors',
   examples: ['recover ./s1 --plan', 'recover ./s1 ./s4 --accept-data-loss'],
-  options: (command) => {
-    command
-      .option('--plan', 'show what would be rebuilt and what may be lost; changes nothing')
-      .option('--accept-data-loss', 'carry out the plan, and fence all other stores permanently')
-      .option('--report', 'print what the directories hold, for use with --reports on other machines')
-      .option('--reports <file>', 'the reports of all survivors, if some are elsewhere; - is standard input');
+  flags: {
+    plan: ['--plan', 'show what would be rebuilt and what may be lost; changes nothing'],
+    acceptDataLoss: ['--accept-data-loss', 'carry out the plan, and fence all other stores permanently'],
+    report: ['--report', 'print what the directories hold, for use with --reports on other machines'],
+    reports: ['--reports <file>', 'the reports of all survivors, if some are elsewhere; - is standard input'],
   },
   async run(context, args, options) {
     const { output } = context;
     if ([options.plan, options.acceptDataLoss, options.report].filter(Boolean).length !== 1) {
       throw new CommandFailure('use one of --plan, --accept-data-loss and --report; start with --plan');
     }
-    const file = options.reports as string | undefined;
-    if (options.report === true && file !== undefined)
-      throw new CommandFailure('--report does not take --reports');
+    const file = options.reports;
+    if (options.report && file !== undefined) throw new CommandFailure('--report does not take --reports');
     const recovery = await import('@flotilla/server/recovery');
     const paths = await recovery.withProcessDirectories(args.map((path) => resolveDataPath(path)));
     const progress = new Progress(output, 'replicas');
     const onProgress = (done: number, total: number): void => progress.update(done, total, done);
-    if (options.report === true) {
+    if (options.report) {
       for (const path of paths) {
         const report = await recovery.reportDirectory(path, onProgress).finally(() => progress.clear());
         await output.line(recovery.encodeReport(report));
@@ -103,7 +101,7 @@ export const recoverCommand: CommandSpec = {
       .finally(() => progress.clear());
     const { plan, untouched, begun } = prepared;
     await printPlan(plan, context);
-    if (options.plan === true || !plan.isNeeded) return;
+    if (options.plan || !plan.isNeeded) return;
     if (begun.length === 0 && untouched.length > 0) await refuseRunningStores(plan, context);
     await recovery.beginRecovery(prepared);
     await recovery.finishRecovery(prepared).catch((error: unknown) => Promise.reject(interrupted(error)));
@@ -113,4 +111,4 @@ export const recoverCommand: CommandSpec = {
         `recovered as cluster ${plan.clusterId}: start the survivors, and restart all clients`,
       );
   },
-};
+});

@@ -1,4 +1,4 @@
-import type { CommandSpec } from '../command-spec.ts';
+import { defineCommand } from '../command-spec.ts';
 import { configHistory } from '../config-history.ts';
 import { automaticAction } from '../members/automatic-actions.ts';
 import { timestampText } from '../text/config.ts';
@@ -6,14 +6,14 @@ import { switchOf } from './arguments.ts';
 
 /** Commands that control and explain what the cluster does by itself. */
 
-export const maintenance: CommandSpec = {
+export const maintenance = defineCommand({
   usage: 'maintenance [switch]',
   summary: 'show maintenance mode, or turn it on or off; it suspends self-repair and automatic compaction',
   examples: ['maintenance on', 'maintenance off'],
   choices: ['on', 'off'],
   async run(context, args) {
     const { output } = context;
-    const wanted = args[0] === undefined ? undefined : switchOf('maintenance', args[0]);
+    const wanted = args[0] === undefined ? undefined : switchOf(args[0], 'maintenance');
     const database = await context.database();
     if (wanted !== undefined) await database.admin.policy({ maintenance: wanted });
     const isOn = wanted ?? (await database.admin.config()).policy.maintenance === true;
@@ -25,9 +25,9 @@ export const maintenance: CommandSpec = {
           : 'maintenance mode is off',
       );
   },
-};
+});
 
-export const actions: CommandSpec = {
+export const actions = defineCommand({
   usage: 'actions',
   summary: 'list automatic repairs, rebuilds and rebalancing with their reasons, oldest first',
   examples: ['actions', 'actions --json'],
@@ -45,4 +45,4 @@ export const actions: CommandSpec = {
     }
     if (count === 0 && !output.json) await output.line('the cluster has taken no automatic action');
   },
-};
+});

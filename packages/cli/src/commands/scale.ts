@@ -1,26 +1,17 @@
 import { formatBytes, formatList } from '@flotilla/base';
 import type { Db, ScalePlan, ScaleTarget } from '@flotilla/client';
-import type { CommandSpec, Context, Options } from '../command-spec.ts';
-import { addFlags, type Flags, rejectFlags } from '../flags.ts';
+import { type Context, defineCommand } from '../command-spec.ts';
+import { rejectFlags } from '../flags.ts';
+import { type ScaleOptions, scaleFlags, scalerFlags } from '../scale/flags.ts';
 import { outcomeText, planLines, replicationLines, stepText } from '../scale/text.ts';
 import { interrupted, untilSignal } from '../signals/until-signal.ts';
 import { WaitProgress } from '../text/wait-progress.ts';
-import { integerOption, storesOrNodesOf } from './arguments.ts';
+import { storesOrNodesOf } from './arguments.ts';
 
-const GROUPS_MAX = 65_536;
-
-const scalerFlags: Flags = {
-  appTokenFile: [
-    '--app-token-file <file>',
-    'in a new cluster, enable access control and add the user app with this token',
-  ],
-};
-
-function targetOf(options: Options): ScaleTarget {
-  const lists = (options.without ?? []) as readonly string[];
+function targetOf(options: ScaleOptions): ScaleTarget {
   return {
-    without: storesOrNodesOf(lists, '--without'),
-    groups: options.groups === undefined ? undefined : integerOption(options, 'groups', 1, GROUPS_MAX),
+    without: storesOrNodesOf(options.without ?? [], '--without'),
+    groups: options.groups,
   };
 }
 
@@ -76,33 +67,20 @@ function resultLines(result: ScalePlan): string[] {
   ];
 }
 
-export const scaleCommand: CommandSpec = {
+export const scaleCommand = defineCommand({
   usage: 'scale',
   summary: 'spread data and leaders evenly over all stores, or empty some of them',
   examples: ['scale --plan', 'scale --without s4'],
-  options: (command) => {
-    command
-      .option('--without <ids...>', 'comma-separated stores or nodes to empty; node:NAME always means a node')
-      .option('--groups <n>', 'number of data groups (default: one per store, unless there are more)')
-      .option('--plan', 'dry run: show the steps and the bytes to copy')
-      .option('--statefulset <name>', "follow this StatefulSet's annotation flotilla/stores until stopped")
-      .option('--kubernetes-api <url>', 'API server for --statefulset', 'https://kubernetes.default.svc')
-      .option(
-        '--kubernetes-credentials <dir>',
-        'directory with the files token, ca.crt and namespace',
-        '/var/run/secrets/kubernetes.io/serviceaccount',
-      );
-    addFlags(command, scalerFlags, '--statefulset');
-  },
+  flags: scaleFlags,
   async run(context, _args, options) {
     if (options.statefulset !== undefined) {
       const { serveScaler } = await import('../scale/kubernetes/serve.ts');
-      return serveScaler(context, options);
+      return serveScaler(context, options.statefulset, options);
     }
     rejectFlags(options, scalerFlags, 'needs --statefulset');
     const { output } = context;
     const target = targetOf(options);
-    const isDryRun = options.plan === true;
+    const isDryRun = options.plan;
     const database = await context.database();
     const result = isDryRun
       ? await database.admin.scale({ ...target, plan: true })
@@ -110,4 +88,4 @@ export const scaleCommand: CommandSpec = {
     if (output.json) await output.value(result);
     else await output.line((isDryRun ? planLines : resultLines)(result).join('\n'));
   },
-};
+});

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { nodeInvocation, runInForeground } from '../child-command.ts';
-import type { CommandSpec } from '../command-spec.ts';
+import { defineCommand } from '../command-spec.ts';
 import { CommandFailure, QuietExit } from '../failure.ts';
 import { version } from '../version.ts';
 
@@ -18,17 +18,15 @@ function simulator(): string {
   throw new CommandFailure(`flotilla ${version} does not include the simulator: use a source checkout`);
 }
 
-export const simCommand: CommandSpec = {
+export const simCommand = defineCommand({
   usage: 'sim [args...]',
   summary: 'simulate a cluster with fault injection; a failure prints the command to replay it',
   examples: ['sim --seed 7', 'sim --seeds 100 --seconds 30'],
-  options: (command) => {
-    command.allowUnknownOption().passThroughOptions(false).helpOption(false);
-  },
+  passesFlagsOn: true,
   async run({ output }, args) {
     // Commander consumed --json as a global flag, so add it back.
     const flags = output.json ? ['--json'] : [];
     const { code } = await runInForeground(nodeInvocation(simulator(), [...args, ...flags]));
     if (code !== 0) throw new QuietExit(code as 1);
   },
-};
+});

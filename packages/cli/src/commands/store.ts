@@ -8,8 +8,9 @@ import { usingFile } from '@flotilla/base';
 import type { StoreConfig } from '@flotilla/server/config';
 import { processDirectories, resolvePath, VARIABLE } from '@flotilla/server/texts';
 import { Option } from 'commander';
-import type { CommandSpec, Options } from '../command-spec.ts';
+import { defineCommand } from '../command-spec.ts';
 import { CommandFailure, QuietExit } from '../failure.ts';
+import type { Options } from '../flags.ts';
 import { type Environment, variable } from '../globals.ts';
 import { Machine, supervisedFailure } from '../supervisor/machine.ts';
 import { decodeInput } from '../transfer/decode.ts';
@@ -60,7 +61,7 @@ async function hasAllSettings(path: string, config: StoreConfig, isSupervised: b
   return isSupervised ? (alone?.processes ?? 1) !== 1 : isDeepStrictEqual(alone, config);
 }
 
-export const storeCommand: CommandSpec = {
+export const storeCommand = defineCommand({
   usage: 'store',
   summary: 'run a store (one server process of a cluster) until SIGTERM',
   examples: [
@@ -74,12 +75,21 @@ export const storeCommand: CommandSpec = {
     '  data: /var/lib/flotilla',
     '  join: [10.0.0.1:7401, 10.0.0.2:7401]',
   ],
-  async prepare(command) {
-    const { environmentName, kebab, settingNames, settings } = await import('@flotilla/server/config');
-    command.option(
+  flags: {
+    config: [
       '--config <file>',
       'YAML settings file; variables override it, and flags override both (FLOTILLA_CONFIG)',
-    );
+    ],
+    exitWithParent: [
+      '--exit-with-parent',
+      'run one supervised store, and stop when standard input closes',
+      { hidden: true },
+    ],
+    logFd: ['--log-fd <n>', 'log to this inherited descriptor', { hidden: true, parse: Number }],
+    dev: ['--dev', 'the store belongs to flotilla dev', { hidden: true }],
+  },
+  async prepare(command) {
+    const { environmentName, kebab, settingNames, settings } = await import('@flotilla/server/config');
     for (const name of settingNames) {
       // The region, TLS and token flags already exist as global options, with the same environment variables.
       if (command.parent?.options.some(({ long }) => long === `--${kebab(name)}`)) continue;
@@ -90,19 +100,9 @@ export const storeCommand: CommandSpec = {
         fallback === undefined || fallback === '' || fallback === 'false' ? '' : `; default ${fallback}`;
       command.addOption(new Option(flag, `${help} (${environmentName(name)}${defaultText})`));
     }
-    command.addOption(
-      new Option(
-        '--exit-with-parent',
-        'run one supervised store, and stop when standard input closes',
-      ).hideHelp(),
-    );
-    command.addOption(
-      new Option('--log-fd <n>', 'log to this inherited descriptor').argParser(Number).hideHelp(),
-    );
-    command.addOption(new Option('--dev', 'the store belongs to flotilla dev').hideHelp());
   },
   async run({ io, output }, _args, options) {
-    const path = (options.config as string | undefined) ?? variable(io.environment, 'FLOTILLA_CONFIG');
+    const path = options.config ?? variable(io.environment, 'FLOTILLA_CONFIG');
     const config = await readConfig(options, io.environment, path);
     const warn = (message: string): void => output.warn(message);
     // Not an error: an existing store must still start.
@@ -112,7 +112,7 @@ export const storeCommand: CommandSpec = {
         `the ${name} "${config[name]}" is used as written, because variables are not expanded: set FLOTILLA_${name.toUpperCase()} instead`,
       );
     }
-    const isSupervised = options.exitWithParent === true;
+    const isSupervised = options.exitWithParent;
     const count = isSupervised ? 1 : await checkedCount(config, warn);
     if (count > 1) {
       const { launchesOf } = await import('../supervisor/launches.ts');
@@ -132,8 +132,8 @@ export const storeCommand: CommandSpec = {
       },
       pages: consolePages(),
       parent: isSupervised ? io.stdin : undefined,
-      logFd: options.logFd as number | undefined,
-      isDev: options.dev === true,
+      logFd: options.logFd,
+      isDev: options.dev,
       ...(hasFile && {
         readSettings: () => readConfig(options, io.environment, path),
         settingsFile: {
@@ -142,8 +142,8 @@ export const storeCommand: CommandSpec = {
         },
       }),
     }).catch((error: unknown) => {
-      throw isSupervised && options.dev !== true ? supervisedFailure(error) : error;
+      throw isSupervised && !options.dev ? supervisedFailure(error) : error;
     });
     if (exitCode !== 0) throw new QuietExit(exitCode as 1);
   },
-};
+});

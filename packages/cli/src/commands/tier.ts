@@ -1,6 +1,8 @@
 import { formatChoices } from '@flotilla/base';
-import type { ActionSpec, CommandSpec, Options } from '../command-spec.ts';
+import { type ActionSpec, defineCommand } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
+import { isGiven } from '../flags.ts';
+import { type TierOptions, tierFlags } from '../tier/flags.ts';
 import { flagOf } from './arguments.ts';
 
 const argumentTexts: Readonly<Record<string, string>> = {
@@ -23,33 +25,26 @@ type Action = keyof typeof actions;
  * Rejects an unknown action, and arguments that an action does not take. An ignored argument would mislead: `run logs/`
  * would offload under every rule.
  */
-function checkAction([text = '', given]: readonly string[], options: Options): void {
+function checkAction([text, given]: readonly [string, string?], options: TierOptions): void {
   if (!Object.hasOwn(actions, text))
     throw new CommandFailure(`unknown action "${text}": use tier ${formatChoices(Object.keys(actions))}`);
   const { argument, options: known }: ActionSpec = actions[text as Action];
   if ((argument === undefined) !== (given === undefined))
     throw new CommandFailure(`tier ${text} takes ${argumentTexts[argument ?? ''] ?? 'no argument'}`);
-  const other = ['after', 'wait', 'plan'].find(
-    (name) => options[name] !== undefined && !known.includes(name),
-  );
+  const other = ['after', 'wait', 'plan'].find((name) => isGiven(options, name) && !known.includes(name));
   if (other !== undefined) throw new CommandFailure(`${flagOf(other)} is not an option of tier ${text}`);
 }
 
-export const tierCommand: CommandSpec = {
+export const tierCommand = defineCommand({
   usage: 'tier <action> [argument]',
   summary: 'keep old values in an object store',
   examples: ['tier init s3://cold/flotilla', 'tier set logs/ --after 30d'],
   choices: Object.keys(actions),
   actions,
-  options: (command) => {
-    command
-      .option('--after <time>', 'offload values that have not been written for this long, like 30d')
-      .option('--wait', 'show progress until the pass has finished')
-      .option('--plan', 'dry run: check the change and describe it');
-  },
+  flags: tierFlags,
   check: checkAction,
   async run(context, [action, argument], options) {
     const { tierActions } = await import('../tier/actions.ts');
     await tierActions[action as Action](context, argument ?? '', options);
   },
-};
+});

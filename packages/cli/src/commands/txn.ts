@@ -1,5 +1,5 @@
 import { plural } from '@flotilla/base';
-import type { CommandSpec } from '../command-spec.ts';
+import { defineCommand } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import { parseOption } from '../globals.ts';
 import { inputName, openInput, STANDARD_INPUT } from '../stdin.ts';
@@ -13,7 +13,7 @@ const TEXT_LENGTH_MAX = 8 * 1024 * 1024;
 const SHAPE =
   '{"checks": [{"key": "a", "version": 0}], "writes": [{"type": "put", "key": "a", "value": "1"}]}';
 
-export const txnCommand: CommandSpec = {
+export const txnCommand = defineCommand({
   usage: 'txn [file]',
   summary:
     'apply JSON checks and writes atomically (default: standard input); exits 1 if a check or a bound fails',
@@ -53,4 +53,4 @@ export const txnCommand: CommandSpec = {
     await output.line(`committed ${plural(writes, 'write')} after ${plural(checks, 'check')}`);
     for (const value of result.increments) await output.line(value);
   },
-};
+});

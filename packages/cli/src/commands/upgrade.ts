@@ -1,5 +1,5 @@
 import { resolveDataPath } from '@flotilla/server/texts';
-import type { CommandSpec, Context } from '../command-spec.ts';
+import { type Context, defineCommand } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import { warnOfOtherDirectories } from '../supervisor/other-directories.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
@@ -38,7 +38,7 @@ async function rollBack({ output }: Context, directory: string): Promise<void> {
     );
 }
 
-export const upgradeCommand: CommandSpec = {
+export const upgradeCommand = defineCommand({
   usage: 'upgrade <action> [dir]',
   summary: 'manage a rolling upgrade',
   examples: ['upgrade status', 'upgrade finalize'],
@@ -64,4 +64,4 @@ export const upgradeCommand: CommandSpec = {
     if (action === 'rollback') await rollBack(context, directory);
     else await (action === 'status' ? showStatus : finalize)(context);
   },
-};
+});

@@ -1,7 +1,6 @@
 import { formatBytes, formatCount, plural } from '@flotilla/base';
 import type { VerifyReport } from '@flotilla/client';
-import type { Command } from 'commander';
-import type { CommandSpec } from '../command-spec.ts';
+import { defineCommand } from '../command-spec.ts';
 import { ExitCode, QuietExit } from '../failure.ts';
 import { Progress } from '../text/progress.ts';
 import { gidOf } from './arguments.ts';
@@ -32,19 +31,22 @@ function reportLines({ result, total, verified, bytes, problems }: VerifyReport)
   ];
 }
 
-export const verifyCommand: CommandSpec = {
+export const verifyCommand = defineCommand({
   usage: 'verify',
   summary: 'check replicas for corruption and divergence; exits 2 on a problem, 3 if incomplete',
   examples: ['verify', 'verify --group 1 --json'],
-  options: (command: Command) => {
-    command
-      .option('--group <gid>', 'check only this group; 0 is the controller group')
-      .option('--cold', 'instead fetch and check every value that is in the object store');
+  flags: {
+    group: [
+      '--group <gid>',
+      'check only this group; 0 is the controller group',
+      { parse: (text: string) => gidOf(text, 0) },
+    ],
+    cold: ['--cold', 'instead fetch and check every value that is in the object store'],
   },
   async run(context, _args, options) {
     const { output } = context;
-    const gid = options.group === undefined ? undefined : gidOf(String(options.group), 0);
-    if (options.cold === true) return (await import('../tier/verify-cold.ts')).verifyCold(context, gid);
+    const gid = options.group;
+    if (options.cold) return (await import('../tier/verify-cold.ts')).verifyCold(context, gid);
     const database = await context.database();
     const progress = new Progress(output, 'KiB');
     const report = await database.admin
@@ -58,4 +60,4 @@ export const verifyCommand: CommandSpec = {
     const { exitCode } = outcomes[report.result];
     if (exitCode !== ExitCode.done) throw new QuietExit(exitCode);
   },
-};
+});

@@ -1,9 +1,9 @@
 import type { WatchEvent } from '@flotilla/client';
-import type { CommandSpec } from '../command-spec.ts';
+import { defineCommand } from '../command-spec.ts';
 import type { Output } from '../output.ts';
 import { interrupted, untilSignal } from '../signals/until-signal.ts';
 import { jsonField, printable } from '../text/bytes.ts';
-import { bytesOf, hexOption, keyOf, wholeNumberOf } from './data-arguments.ts';
+import { bytesOf, hexFlag, keyOf, wholeNumberOf } from './data-arguments.ts';
 
 function printEvent(output: Output, event: WatchEvent, hex: boolean): Promise<void> {
   const { type, keyBytes, value, previous, previousLost, version } = event;
@@ -20,38 +20,35 @@ function printEvent(output: Output, event: WatchEvent, hex: boolean): Promise<vo
   return output.line([type, ...fields.map((bytes) => printable(bytes, hex))].join('\t'));
 }
 
-export const watchCommand: CommandSpec = {
+export const watchCommand = defineCommand({
   usage: 'watch <prefix>',
   summary: 'print the changes of the keys with a prefix until interrupted',
   examples: ['watch config/', 'watch config/mode --key --limit 1 --json'],
-  options: (command) => {
-    hexOption(command);
-    command
-      .option('--key', 'watch exactly this key')
-      .option('--previous', 'also print the value that each change replaced or deleted')
-      .option('--cursor <cursor>', 'resume after a cursor; --json prints one with each line')
-      .option('--limit <n>', 'exit after this many changes');
+  flags: {
+    ...hexFlag,
+    key: ['--key', 'watch exactly this key'],
+    previous: ['--previous', 'also print the value that each change replaced or deleted'],
+    cursor: ['--cursor <cursor>', 'resume after a cursor; --json prints one with each line'],
+    limit: ['--limit <n>', 'exit after this many changes', { parse: wholeNumberOf }],
   },
   async run(context, args, options) {
     const { output } = context;
-    const filter =
-      options.key === true
-        ? { key: keyOf(args, options) }
-        : { prefix: bytesOf(args[0] ?? '', 'the prefix', options) };
-    const cursor = typeof options.cursor === 'string' ? options.cursor : undefined;
-    let left =
-      typeof options.limit === 'string' ? wholeNumberOf(options.limit, '--limit') : Number.POSITIVE_INFINITY;
+    const filter = options.key
+      ? { key: keyOf(args[0], options) }
+      : { prefix: bytesOf(args[0], 'the prefix', options) };
+    const { cursor } = options;
+    let left = options.limit ?? Number.POSITIVE_INFINITY;
     const database = await context.database();
     await untilSignal(async (signal) => {
       try {
-        const watch = database.watch({ ...filter, cursor, previous: options.previous === true, signal });
+        const watch = database.watch({ ...filter, cursor, previous: options.previous, signal });
         const start = await watch.ready;
         if (output.json) await output.value({ type: 'ready', cursor: start });
         else output.note('watching for changes');
         await output.flush();
         if (left === 0) return;
         for await (const event of watch) {
-          await printEvent(output, event, options.hex === true);
+          await printEvent(output, event, options.hex);
           await output.flush();
           if (--left === 0 || output.closed) return;
         }
@@ -62,4 +59,4 @@ export const watchCommand: CommandSpec = {
         throw interrupted('fewer changes than --limit were printed');
     });
   },
-};
+});

@@ -1,17 +1,21 @@
 import type { Db, RestoreSource } from '@flotilla/client';
-import type { Options } from '../command-spec.ts';
 import { CommandFailure, ExitCode, failureOf } from '../failure.ts';
 import type { Output } from '../output.ts';
 import { RESTORE_TIMEOUT_MS, runRestore } from '../restore/run-restore.ts';
 
 /** `dev --restore`. */
 
+export interface Shape {
+  readonly groups: number;
+  readonly shards: number;
+}
+
 /** Returns the shape of a new cluster for the backup. */
-export function shapeFor({ shardCount }: RestoreSource, defaults: Options, given: Options): Options {
-  if (given.shards !== undefined && Number(given.shards) !== shardCount) {
+export function shapeFor({ shardCount }: RestoreSource, defaults: Shape, given: Partial<Shape>): Shape {
+  if (given.shards !== undefined && given.shards !== shardCount) {
     throw new CommandFailure(`--shards must be ${shardCount}, as in the backup: omit it`);
   }
-  return { groups: Math.min(Number(defaults.groups), shardCount), shards: shardCount };
+  return { groups: Math.min(defaults.groups, shardCount), shards: shardCount };
 }
 
 /** Restores a backup into a local cluster. The same command line also starts a cluster whose restore has finished. */

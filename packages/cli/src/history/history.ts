@@ -1,4 +1,5 @@
 import { BackupError } from '@flotilla/client';
+import type { BackupOptions } from '../backup/flags.ts';
 import { openDestination } from '../backup/open-store.ts';
 import {
   type Instant,
@@ -11,10 +12,8 @@ import {
 } from '../backup/timelines/model.ts';
 import { readModel } from '../backup/timelines/read.ts';
 import { select, timelinesNamed } from '../backup/timelines/select.ts';
-import type { Context, Options } from '../command-spec.ts';
+import type { Context } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
-import { parseOption } from '../globals.ts';
-import { parseAge } from '../restore/parse-time.ts';
 import { bytesOfArgument } from '../text/bytes.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
 import { printDeletion, printEntry, printHeader } from './history-report.ts';
@@ -44,16 +43,13 @@ function progressOf(progress: LoggedProgress, points: readonly Instant[]): (poin
 }
 
 /** `backup history`. It exits with 2 if a file could not be read. */
-export async function history({ output }: Context, location: string, options: Options): Promise<void> {
+export async function history({ output }: Context, location: string, options: BackupOptions): Promise<void> {
   if (options.prefix === undefined)
     throw new CommandFailure(
       'backup history needs --prefix, like --prefix orders/, or --prefix "" for all keys',
     );
-  const prefix = bytesOfArgument(String(options.prefix), '--prefix', options.hex === true);
-  const since =
-    options.since === undefined
-      ? 0
-      : Date.now() - parseOption('--since', () => parseAge(String(options.since)));
+  const prefix = bytesOfArgument(options.prefix, '--prefix', options.hex);
+  const since = options.since === undefined ? 0 : Date.now() - options.since;
   const store = await openDestination(output, location, options);
   const model = await readModel(store, { storageErrors: 'unreadable' });
   if (model.backups.every(({ state }) => state === 'incomplete'))
@@ -61,7 +57,7 @@ export async function history({ output }: Context, location: string, options: Op
       'not-found',
       `there is no complete backup in ${store.location}: check the location`,
     );
-  const sections = timelinesNamed(model.timelines, options.timeline as string | undefined)
+  const sections = timelinesNamed(model.timelines, options.timeline)
     .flatMap(partsOf)
     .map(({ name, chains }) => ({
       timeline: name,

@@ -4,17 +4,17 @@ import { dirname, join, resolve } from 'node:path';
 import { shell, withPath } from '@flotilla/base';
 import { readTextFile } from '@flotilla/server/texts';
 import { readEncryptionKeys } from '../backup/encryption-keys.ts';
-import type { Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import { parseOption } from '../globals.ts';
 import { secretPathOf } from '../secret-path.ts';
 import { version } from '../version.ts';
 import { parseBackupEnvironment } from './backup-environment.ts';
 import { exists } from './exists.ts';
+import type { KubernetesOptions } from './flags.ts';
 import { copyManifests, hasManifests, versionOfManifests } from './manifests.ts';
 import { overlayText } from './overlay.ts';
 import { createSecrets, issueCertificates, readScope } from './secrets.ts';
-import { daysOption, maxStoresOption, settingsOf } from './settings.ts';
+import { DAYS_DEFAULT, maxStoresOption, settingsOf } from './settings.ts';
 
 /** The actions of `flotilla kubernetes` (decision 176). None of them contacts a cluster. */
 
@@ -25,7 +25,7 @@ interface Report {
   readonly warnings?: readonly string[];
 }
 
-type Action = (directory: string, options: Options) => Promise<Report>;
+type Action = (directory: string, options: KubernetesOptions) => Promise<Report>;
 
 const unusedName = (path: string, kind: string): string =>
   `${resolve(path)}.${kind}-${randomBytes(4).toString('hex')}`;
@@ -56,7 +56,7 @@ const init: Action = async (directory, options) => {
     throw new CommandFailure(
       `${directory} already exists, and nothing was written. If it holds an installation, keep it, because its keys cannot be created again: edit its kustomization.yaml or secrets/backup.env, and continue with kubectl apply. For another cluster, name a new directory, namespace and backup destination`,
     );
-  const { backupEnv, encryptionKey } = options as Readonly<Record<string, string | undefined>>;
+  const { backupEnv, encryptionKey } = options;
   if (backupEnv === '-' && encryptionKey === '-')
     throw new CommandFailure(
       '--backup-env and --encryption-key cannot both read standard input: name a file for one',
@@ -97,7 +97,7 @@ const renew: Action = async (directory, options) => {
   const secrets = join(directory, 'secrets');
   const scope = readScope(secrets);
   const maxStores = maxStoresOption(options, scope.maxStores, scope.maxStores);
-  const expires = await issueCertificates(secrets, { ...scope, maxStores }, daysOption(options));
+  const expires = await issueCertificates(secrets, { ...scope, maxStores }, options.days ?? DAYS_DEFAULT);
   const lines = [
     `wrote ${certificatesText(maxStores, expires)}`,
     shell`Update your copy of the secrets, and run: kubectl apply -k ${secrets}`,

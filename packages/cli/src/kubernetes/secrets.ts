@@ -6,7 +6,8 @@ import { createAuthority, createEncryptionKey, createLeaves, renewLeaves } from 
 import { KeyDirectory } from '../cert/key-directory.ts';
 import { CommandFailure } from '../failure.ts';
 import { exists } from './exists.ts';
-import { CA_DAYS, type Settings } from './settings.ts';
+import { CA_DAYS } from './flags.ts';
+import type { Settings } from './settings.ts';
 
 /** The directory `secrets` of an installation: its keys, and a kustomization that turns them into Secrets. */
 

@@ -5,10 +5,10 @@ import type { Destination } from '../backup/destination.ts';
 import { endOf, type Instant, instantText, isPoint, timeText } from '../backup/timelines/model.ts';
 import { readModel } from '../backup/timelines/read.ts';
 import { checkInTimeline, LATEST, select } from '../backup/timelines/select.ts';
-import type { Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import type { Output } from '../output.ts';
 import { parseTime } from './parse-time.ts';
+import type { SourceSelection } from './source-flags.ts';
 
 export interface SourceOptions {
   /** The cluster that will receive the keys. Its own timelines are preferred. */
@@ -17,8 +17,6 @@ export interface SourceOptions {
   /** Fails if the ancestry of the chosen backup is unusable. Its records can be restored without it. */
   readonly needsAncestry?: boolean;
 }
-
-type Flags = Readonly<Partial<Record<'id' | 'at' | 'timeline', string>>>;
 
 interface Choice {
   readonly chosen: Pick<Instant, 'id' | 'backupId' | 'clusterId' | 'time'>;
@@ -31,16 +29,16 @@ interface Choice {
 export async function chooseSource(
   output: Output,
   store: Destination,
-  options: Options,
+  options: SourceSelection,
   source: SourceOptions = {},
 ): Promise<string> {
-  const { id, at, timeline } = options as Flags;
+  const { id, at, timeline } = options;
   if (at !== undefined && id?.includes('/point-'))
     throw new CommandFailure('--id names a restore point, which has its own time: omit --at');
   const choice =
     id !== undefined && at === undefined
       ? await named(store, id, timeline, source)
-      : await selected(store, options as Flags, source);
+      : await selected(store, options, source);
   report(output, choice);
   if (source.needsAncestry === true) {
     const { ancestry } = await describeBackup(store, choice.chosen.backupId, source.verifyKey);
@@ -80,7 +78,7 @@ async function named(
 
 async function selected(
   store: Destination,
-  { id, at, timeline }: Flags,
+  { id, at, timeline }: SourceSelection,
   { liveId, verifyKey }: SourceOptions,
 ): Promise<Choice> {
   const model = await readModel(store, { storageErrors: 'unreadable', verifyKey });

@@ -1,15 +1,15 @@
 import type { OpenBackupOptions, RestoreSource } from '@flotilla/client';
 import { readKeyFile } from '../backup/key-file.ts';
 import { openDestination } from '../backup/open-store.ts';
-import type { Options } from '../command-spec.ts';
 import type { Output } from '../output.ts';
 import type { SourceOptions } from './choose-source.ts';
+import type { SourceSelection } from './source-flags.ts';
 
 /** Verifies the backup or the restore point that `sourceFlags` select, and returns its contents. */
 export async function openSource(
   output: Output,
   dest: string,
-  options: Options,
+  options: SourceSelection,
   signal?: AbortSignal,
   { deferChecks, ...choice }: Pick<OpenBackupOptions, 'deferChecks'> & Omit<SourceOptions, 'verifyKey'> = {},
 ): Promise<RestoreSource> {

@@ -1,8 +1,8 @@
 import { type RestoreSource, readBackupPrefix, type SavedRecord } from '@flotilla/client';
-import type { Options } from '../command-spec.ts';
 import type { Output } from '../output.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
 import { openSource } from './open-source.ts';
+import type { SourceSelection } from './source-flags.ts';
 
 interface Selection {
   readonly prefix: Uint8Array;
@@ -16,7 +16,7 @@ interface Selection {
 export async function readSource(
   output: Output,
   dest: string,
-  options: Options,
+  options: SourceSelection,
   { prefix, take, signal, liveId }: Selection,
 ): Promise<RestoreSource> {
   const source = await openSource(output, dest, options, signal, { deferChecks: true, liveId });

@@ -1,11 +1,12 @@
 import { concatBytes, equalBytes, plural, startsWithBytes } from '@flotilla/base';
 import type { SavedRecord } from '@flotilla/client';
-import type { Context, Options } from '../command-spec.ts';
+import type { Context } from '../command-spec.ts';
 import { CommandFailure, ExitCode, failureOf } from '../failure.ts';
 import { historyAdvice } from '../history/advice.ts';
 import { untilSignal } from '../signals/until-signal.ts';
 import { bytesOfArgument, printable } from '../text/bytes.ts';
 import { KEY_BYTES_MAX } from '../transfer/record.ts';
+import type { PrefixOptions } from './flags.ts';
 import { PrefixReport } from './prefix-report.ts';
 import { readSource } from './read-source.ts';
 import { reconcile } from './reconcile.ts';
@@ -22,15 +23,12 @@ interface Request {
   readonly hex: boolean;
 }
 
-function requestOf(options: Options): Request {
-  const hex = options.hex === true;
-  const overwrite = options.overwrite === true;
-  const deleteExtra = options.deleteExtra === true;
-  const plan = options.plan === true;
-  const from = bytesOfArgument(String(options.prefix), '--prefix', hex);
-  const to = bytesOfArgument(String(options.toPrefix ?? options.prefix), '--to-prefix', hex);
+function requestOf(options: PrefixOptions): Request {
+  const { hex, overwrite, deleteExtra, plan } = options;
+  const from = bytesOfArgument(options.prefix, '--prefix', hex);
+  const to = bytesOfArgument(options.toPrefix ?? options.prefix, '--to-prefix', hex);
   // An unset shell variable yields an empty argument.
-  if ((from.length === 0 || to.length === 0) && options.all !== true && !plan)
+  if ((from.length === 0 || to.length === 0) && !options.all && !plan)
     throw new CommandFailure('a prefix is empty, and matches every key: add --all if that is intended');
   if (deleteExtra && from.length > to.length && startsWithBytes(from, to)) {
     throw new CommandFailure(
@@ -63,7 +61,7 @@ function unfinished(error: unknown, changed: number, again: string): CommandFail
 export async function restorePrefix(
   context: Context,
   dest: string,
-  options: Options,
+  options: PrefixOptions,
   timeoutMs: number,
 ): Promise<void> {
   const { output } = context;

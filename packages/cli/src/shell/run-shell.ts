@@ -1,14 +1,16 @@
 import { exitCodeAfter, forwardStopSignals } from '@flotilla/server/internal/signal-policy';
-import type { Context, Options } from '../command-spec.ts';
+import type { Context } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
+import type { GlobalOptions } from '../globals.ts';
 import { openInput, STANDARD_INPUT } from '../stdin.ts';
 import { readLines } from '../transfer/line-reader.ts';
 import { completeLine } from './complete-line.ts';
+import type { ShellOptions } from './flags.ts';
 import { History } from './history.ts';
 import { Prompt } from './prompt.ts';
 import { Session } from './session.ts';
 
-export async function runShell(context: Context, options: Options): Promise<void> {
+export async function runShell(context: Context, options: ShellOptions & GlobalOptions): Promise<void> {
   const { stdin, stderr } = context.io;
   const isInteractive = stdin.isTTY && stderr.isTTY;
   const stop = new AbortController();
@@ -26,13 +28,13 @@ export async function runShell(context: Context, options: Options): Promise<void
   try {
     let exitCode: number = ExitCode.done;
     if (isInteractive) {
-      const history = options.history === false ? undefined : new History(context);
+      const history = options.history ? new History(context) : undefined;
       prompt = new Prompt(context.io, history?.load() ?? [], (line) =>
         completeLine(line, context, session.connection),
       );
       context.output.note('Type help to list the commands, Tab to complete, and exit or Ctrl-D to leave.');
       await converse(session, prompt, history);
-    } else exitCode = await runScript(context, session, options.continueOnError === true, stop.signal);
+    } else exitCode = await runScript(context, session, options.continueOnError, stop.signal);
     if (stop.signal.aborted) exitCode = exitCodeAfter(stop.signal.reason);
     if (exitCode !== ExitCode.done) throw new QuietExit(exitCode as ExitCode);
   } finally {

@@ -4,11 +4,11 @@ import { Readable } from 'node:stream';
 import { exitCodeAfter } from '@flotilla/server/internal/signal-policy';
 import { SAME_SIGNAL_MS } from '@flotilla/server/signals';
 import { ownInvocation } from '../child-command.ts';
-import type { Commands, Context, Io, Options } from '../command-spec.ts';
+import type { Commands, Context, Io } from '../command-spec.ts';
 import { commandTree } from '../command-tree.ts';
 import { dispatch, outputFor, reported, SERVERS } from '../dispatch.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
-import { globalArguments } from '../globals.ts';
+import { type GlobalOptions, globalArguments } from '../globals.ts';
 import type { Output } from '../output.ts';
 import { isAwaitingSignal } from '../signals/until-signal.ts';
 import { parseWords } from '../words.ts';
@@ -46,7 +46,7 @@ export class Session {
   readonly #inherited: readonly string[];
   #running: RunningCommand | undefined;
 
-  constructor({ io, globals, commands }: Context, options: Options) {
+  constructor({ io, globals, commands }: Context, options: GlobalOptions) {
     this.connection = new SharedConnection(globals);
     this.#io = io;
     this.#commands = commands;

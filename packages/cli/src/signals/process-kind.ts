@@ -1,5 +1,5 @@
 import type { ProcessKind } from '@flotilla/server/internal/signal-policy';
-import type { Options } from '../command-spec.ts';
+import type { Options } from '../flags.ts';
 
 /** Selects the column of the signal policy that applies to a command. */
 export function processKindOf(name: string, [action]: readonly string[], options: Options): ProcessKind {

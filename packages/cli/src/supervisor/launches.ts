@@ -1,8 +1,8 @@
 import { existsSync, statSync } from 'node:fs';
 import { kebab, planProcesses, type StoreConfig, settingNames } from '@flotilla/server/config';
 import { processDirectories, resolvePath } from '@flotilla/server/texts';
-import type { Options } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
+import type { Options } from '../flags.ts';
 import type { StoreLaunch } from './store-process.ts';
 
 /** Finds the first store whose certificate or key is missing. */

@@ -1,17 +1,17 @@
 import { resolve } from 'node:path';
 import type { ChangeResult, Db } from '@flotilla/client';
 import { parseS3Location } from '@flotilla/server/objects';
-import { parseDuration, resolvePath } from '@flotilla/server/texts';
-import type { Context, Options } from '../command-spec.ts';
+import { resolvePath } from '@flotilla/server/texts';
+import type { Context } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
-import { parseOption } from '../globals.ts';
+import type { TierOptions } from './flags.ts';
 import { followPass } from './follow-pass.ts';
 import { problemsOf, statusLines, totalsOf, totalsText } from './status-text.ts';
 import { reportColdValues, VERIFY_TIMEOUT_MS } from './verify-cold.ts';
 
 /** The actions of `flotilla tier`. */
 
-type Action = (context: Context, argument: string, options: Options) => Promise<void>;
+type Action = (context: Context, argument: string, options: TierOptions) => Promise<void>;
 type Change = (admin: Db['admin'], options: { readonly plan: boolean }) => Promise<ChangeResult>;
 
 /** `init` waits for the destination, and `recall` for a scan that measures the values. */
@@ -25,17 +25,17 @@ function destinationOf(text: string): string {
 
 async function change(
   context: Context,
-  options: Options,
+  options: TierOptions,
   send: Change,
   { collects = false, timeoutMs }: { readonly collects?: boolean; readonly timeoutMs?: number } = {},
 ): Promise<void> {
   const { output, globals } = context;
-  const plan = options.plan === true;
+  const { plan } = options;
   const database = await context.database(globals.timeoutGiven ? undefined : timeoutMs);
   const { configNumber, changed, message } = await send(database.admin, { plan });
   if (!output.json) for (const line of message.split('\n')) await output.line(plan ? `plan: ${line}` : line);
   await output.flush();
-  const waits = options.wait === true && !plan;
+  const waits = options.wait && !plan;
   const status = waits ? await followPass(database, output, { run: configNumber, collects }) : undefined;
   if (output.json) await output.value({ configNumber, changed, message, ...(status && totalsOf(status)) });
   else if (status !== undefined) await output.line(`finished: ${totalsText(status)}`);
@@ -50,7 +50,7 @@ const init: Action = (context, text, options) => {
 const set: Action = (context, prefix, options) => {
   if (options.after === undefined)
     throw new CommandFailure('tier set needs the age at which values are offloaded, like --after 30d');
-  const afterMs = Math.ceil(parseOption('--after', () => parseDuration(String(options.after))));
+  const afterMs = Math.ceil(options.after);
   return change(context, options, (admin, planned) => admin.tierSet(prefix, afterMs, planned));
 };
 

@@ -1,14 +1,14 @@
-import type { Options } from '../command-spec.ts';
 import type { Output } from '../output.ts';
 import { readSource } from '../restore/read-source.ts';
 import { RecordSorter } from '../restore/record-sorter.ts';
+import type { SourceSelection } from '../restore/source-flags.ts';
 import { dumpFields } from './record.ts';
 
 /** Prints the records of a backup as `dump` would have at its instant. A corrupt backup prints nothing. */
 export async function dumpFromBackup(
   dest: string,
   prefix: Uint8Array,
-  options: Options,
+  options: SourceSelection,
   output: Output,
 ): Promise<void> {
   using sorter = new RecordSorter();

@@ -3,23 +3,23 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Db } from '@flotilla/client';
 import { parseSecretPath, resolvePath } from '@flotilla/server/texts';
-import type { Context, Options } from '../../command-spec.ts';
+import type { Context } from '../../command-spec.ts';
 import { ownConnections } from '../../connections.ts';
 import { CommandFailure, messageOf } from '../../failure.ts';
-import { parseOption } from '../../globals.ts';
+import { type GlobalOptions, parseOption } from '../../globals.ts';
 import { serveReadiness } from '../../kubernetes/readiness.ts';
 import { untilSignal } from '../../signals/until-signal.ts';
+import type { ScaleOptions } from '../flags.ts';
 import { checkAdmin, secureNewCluster, type TokenFiles } from './access.ts';
 import { KubernetesObjects } from './objects.ts';
 import { Scaler } from './scaler.ts';
 
 const POLL_MS = 2_000;
 
-async function objectsOf(options: Options): Promise<KubernetesObjects> {
-  const name = options.statefulset as string;
-  const api = options.kubernetesApi as string;
-  const credentials = resolvePath(options.kubernetesCredentials as string);
-  const other = ['without', 'groups', 'plan', 'json'].find((option) => options[option]);
+async function objectsOf(name: string, options: ScaleOptions & GlobalOptions): Promise<KubernetesObjects> {
+  const api = options.kubernetesApi;
+  const credentials = resolvePath(options.kubernetesCredentials);
+  const other = (['without', 'groups', 'plan', 'json'] as const).find((option) => options[option]);
   if (other !== undefined) throw new CommandFailure(`--statefulset cannot be used with --${other}: omit one`);
   if (!/^[a-z\d][a-z\d-]{0,62}$/.test(name))
     throw new CommandFailure(
@@ -33,12 +33,12 @@ async function objectsOf(options: Options): Promise<KubernetesObjects> {
   return new KubernetesObjects({ api, credentials, name, namespace: namespace.trim() });
 }
 
-function tokenFilesOf({ globals }: Context, { appTokenFile }: Options): TokenFiles | undefined {
+function tokenFilesOf({ globals }: Context, { appTokenFile }: ScaleOptions): TokenFiles | undefined {
   if (appTokenFile === undefined) return undefined;
   const jobs = globals.access.tokenFile;
   if (jobs === undefined)
     throw new CommandFailure('--app-token-file needs --token-file, whose token becomes that of an admin');
-  return { jobs, app: parseOption('--app-token-file', () => parseSecretPath(String(appTokenFile))) };
+  return { jobs, app: parseOption('--app-token-file', () => parseSecretPath(appTokenFile)) };
 }
 
 async function connect({ globals, output }: Context, tokenFiles: TokenFiles | undefined): Promise<Db> {
@@ -54,11 +54,15 @@ async function connect({ globals, output }: Context, tokenFiles: TokenFiles | un
 }
 
 /** Runs the scaler until a signal arrives. */
-export async function serveScaler(context: Context, options: Options): Promise<void> {
+export async function serveScaler(
+  context: Context,
+  name: string,
+  options: ScaleOptions & GlobalOptions,
+): Promise<void> {
   const { io, output } = context;
   const tokenFiles = tokenFilesOf(context, options);
   const scaler = new Scaler(
-    await objectsOf(options),
+    await objectsOf(name, options),
     () => connect(context, tokenFiles),
     (text) => output.note(text),
   );
