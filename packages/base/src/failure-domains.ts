@@ -1,7 +1,7 @@
 import { groupBy } from './group-by.ts';
 import type { StoreId } from './ids.ts';
 
-/** A failure domain is a node (one machine) or a zone. Stores in the same domain can fail together. */
+/** A failure domain is a node (one machine), a zone or a region. Stores in the same domain can fail together. */
 
 export interface StoreLocation {
   readonly storeId: StoreId;
@@ -9,31 +9,50 @@ export interface StoreLocation {
   readonly zone: string;
   /** Empty or absent if unknown. */
   readonly node?: string | undefined;
-  /** The region of the store. Only a placement policy takes it into account. */
+  /** Empty or absent if unknown. */
   readonly region?: string | undefined;
 }
 
 export interface FailureDomain {
-  readonly level: Level;
+  readonly level: 'node' | 'zone';
   /** `node worker-1` or `zone eu-west-1a`. */
   readonly name: string;
   readonly stores: readonly StoreId[];
 }
 
-/** Narrowest first. */
-const levels = ['node', 'zone'] as const;
-type Level = (typeof levels)[number];
+export type DomainLevel = 'node' | 'zone' | 'region';
+
+/** With fewer regions, one of them holds a quorum in every placement. */
+export const REGIONS_MIN = 3;
+
+/** Leaves out the regions whose stores all hold read replicas. */
+export function votingRegions(stores: readonly Partial<PlacementCandidate>[]): string[] {
+  return [
+    ...new Set(stores.flatMap(({ region, hasReadReplicas }) => (region && !hasReadReplicas ? region : []))),
+  ];
+}
 
 /** Returns the members in the same domain as `store`. An unknown domain has no members. */
-function sharing<T extends StoreLocation>(level: Level, store: StoreLocation, members: readonly T[]): T[] {
+function sharing<T extends StoreLocation>(
+  level: DomainLevel,
+  store: StoreLocation,
+  members: readonly T[],
+): T[] {
   return store[level] ? members.filter((member) => member[level] === store[level]) : [];
 }
 
 /**
- * Returns the narrowest domain whose loss would leave a group on these stores without a quorum. Groups of one
+ * Returns the node or else the zone whose loss would leave a group on these stores without a quorum. Groups of one
  * or two replicas are exempt, because no placement lets them tolerate a failure.
  */
 export function quorumDomain(members: readonly StoreLocation[]): FailureDomain | undefined {
+  return domainWithQuorum(['node', 'zone'], members);
+}
+
+export function domainWithQuorum<L extends DomainLevel>(
+  levels: readonly L[],
+  members: readonly StoreLocation[],
+): (Omit<FailureDomain, 'level'> & { readonly level: L }) | undefined {
   if (members.length < 3) return undefined;
   for (const level of levels) {
     for (const member of members) {
@@ -62,8 +81,8 @@ export function concentratesOnNode(
 
 /**
  * Chooses the store for a group's next replica: the one that shares a node with the fewest members, then a
- * zone, then the one with the fewest replicas, then the first. Returns undefined if all are members. A store with
- * read replicas is chosen only if each other would put a quorum of the `size` voters on one node.
+ * zone, then a region if there are three, then the one with the fewest replicas, then the first. Returns undefined if all are
+ * members. A store with read replicas is chosen only if each other would put a quorum of the `size` voters on one node.
  */
 export function chooseStore<T extends PlacementCandidate>(
   candidates: readonly T[],
@@ -71,7 +90,8 @@ export function chooseStore<T extends PlacementCandidate>(
   size: number = members.length + 1,
 ): T | undefined {
   const isUnsafe = (store: T): number => Number(concentratesOnNode(store, members, size));
-  const shared = (level: Level, store: T): number => sharing(level, store, members).length;
+  const shared = (level: DomainLevel, store: T): number => sharing(level, store, members).length;
+  const countsRegions = votingRegions([...candidates, ...members]).length >= REGIONS_MIN;
   return candidates
     .filter(({ storeId }) => !members.some((member) => member.storeId === storeId))
     .sort(
@@ -80,6 +100,7 @@ export function chooseStore<T extends PlacementCandidate>(
         Number(left.hasReadReplicas === true) - Number(right.hasReadReplicas === true) ||
         shared('node', left) - shared('node', right) ||
         shared('zone', left) - shared('zone', right) ||
+        (countsRegions ? shared('region', left) - shared('region', right) : 0) ||
         left.replicas - right.replicas,
     )[0];
 }

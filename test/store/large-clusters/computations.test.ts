@@ -54,12 +54,17 @@ test('empty stores do not make each preferred leader a search of all groups', ()
 });
 
 test('planning a balanced cluster does not sort the stores for each group', () => {
-  const stores = config.stores
-    .slice(0, 54)
-    .map((store) => ({ ...store, isUp: true, isWanted: true, replicas: 30 }));
+  const stores = config.stores.slice(0, 54).map((store) => ({
+    ...store,
+    isUp: true,
+    isWanted: true,
+    replicas: 30,
+    diskFreeBytes: 1e12,
+    diskTotalBytes: 1e12,
+  }));
   const groups = config.groups.map(({ gid, replicas }) => {
     const voters = stores.filter((store) => replicas.some(({ storeId }) => storeId === store.storeId));
-    return { gid, policy: {}, isNew: false, voters };
+    return { gid, policy: {}, regions: [], isNew: false, voters };
   });
   const plan = (): void => expect(planLayout(groups, stores)).toEqual([]);
   expect(readsPerItem(stores, 'replicas', plan)).toBeLessThan(groups.length);

@@ -128,6 +128,8 @@ test('stores that are down or full are refused', () => {
   cluster.run(1_000);
   expect(() => setReplicas(cluster, 1, 's1 s2 s4')).toThrow('store-down');
   expect(() => setReplicas(cluster, 1, 's1 s2 s5')).toThrow('store-full');
+  expect(() => sendAdmin(cluster, 'replace', { gid: 1, from: 's3', to: 's5' })).toThrow('store-full');
+  expect(() => sendAdmin(cluster, 'setLearners', { gid: 1, stores: ['s5'] })).toThrow('store-full');
   expect(() => setReplicas(cluster, 1, 's1 s3')).toThrow('quorum-endangered');
   expect(() => setReplicas(cluster, 1, 's1 s9')).toThrow('unknown-store');
   expect(() => setReplicas(cluster, 9, 's1')).toThrow('unknown-group');

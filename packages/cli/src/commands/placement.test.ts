@@ -19,7 +19,7 @@ const places = ['s1', 's2', 's3'].map((storeId, at) => ({ storeId, raftId: at + 
 const config = {
   controller: { gid: 0, replicas: [] },
   groups: [{ gid: 1, replicas: places, change: { remove: 2, add: { storeId: 's4' } } }],
-  stores: [{ storeId: 's8', draining: true }],
+  stores: stores.map(({ storeId, zone }) => ({ storeId, zone, draining: storeId === 's8' })),
 };
 
 function mockAdmin() {

@@ -2,7 +2,6 @@ import {
   formatList,
   formatPlacement,
   type PlacementCandidate,
-  type PlacementPolicies,
   type PlacementPolicy,
   placementOf,
   planPlacement,
@@ -10,6 +9,7 @@ import {
   quorumDomain,
   usualVoterCount,
 } from '@flotilla/base';
+import { type KnownStore, knownStores, receivers } from '@flotilla/base/internal/store-choice';
 import type { ClusterConfig, MembersResult } from '@flotilla/client';
 import { CommandFailure } from '../failure.ts';
 
@@ -23,15 +23,14 @@ export interface Topology {
   readonly stores: readonly (PlacementCandidate & { readonly up: boolean })[];
   readonly groups: readonly {
     readonly gid: number;
+    readonly bytes?: number | undefined;
     readonly replicas: readonly { readonly storeId: string }[];
   }[];
 }
 
-/** Marks the stores that hold read replicas. */
-export function withReadReplicas(topology: Topology, { groups }: ClusterConfig): Topology {
-  const holders = new Set(groups.flatMap(({ learners = [] }) => learners.map(({ storeId }) => storeId)));
-  const stores = topology.stores.map((store) => ({ ...store, hasReadReplicas: holders.has(store.storeId) }));
-  return { ...topology, stores };
+export function storesWithLoad(config: ClusterConfig, { stores, groups }: Topology): KnownStore[] {
+  const voters = groups.flatMap(({ replicas }) => replicas);
+  return knownStores(config, stores, voters);
 }
 
 function storesOf({ groups }: Topology, gid: number): string[] | undefined {
@@ -42,12 +41,10 @@ function storesOf({ groups }: Topology, gid: number): string[] | undefined {
 export function placeGroups(
   wanted: Readonly<Record<number, readonly string[] | undefined>>,
   topology: Topology,
-  draining: readonly string[],
-  policies?: PlacementPolicies,
+  config: ClusterConfig,
 ): Placement {
-  const candidates = topology.stores
-    .filter(({ storeId, up }) => up && !draining.includes(storeId))
-    .map((store) => ({ ...store }));
+  const policies = config.extensions?.placements;
+  const candidates = receivers(storesWithLoad(config, topology));
   const placement: Record<number, readonly string[]> = {};
   const voters = usualVoterCount(topology.groups.filter(({ gid }) => gid !== 0));
   for (const [key, named] of Object.entries(wanted)) {
@@ -75,7 +72,7 @@ function chooseStores(
       : `no such set meets its placement policy (${formatPlacement(policy)})`;
   throw new CommandFailure(
     `group ${gid} needs ${voters} stores that are up and not draining, but ${problem}: ` +
-      'start more, or name the stores with --stores',
+      'start more, free disk space on any that are full, or name the stores with --stores',
   );
 }
 

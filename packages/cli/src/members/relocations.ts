@@ -1,6 +1,13 @@
-import { type PlacementPolicies, placementOf, placementViolations, planPlacement } from '@flotilla/base';
+import {
+  IncomingData,
+  type PlacementPolicies,
+  placementOf,
+  placementViolations,
+  planPlacement,
+} from '@flotilla/base';
+import { isUsable, receivers } from '@flotilla/base/internal/store-choice';
 import type { ClusterConfig } from '@flotilla/client';
-import { type Topology, withReadReplicas } from './placement.ts';
+import { storesWithLoad, type Topology } from './placement.ts';
 
 /** A group that violates its placement policy. */
 export interface Relocation {
@@ -18,11 +25,8 @@ export function planRelocations(
   policies: PlacementPolicies | undefined,
   gids: readonly number[],
 ): Relocation[] {
-  const usable = withReadReplicas(topology, config)
-    .stores.map((store) => ({ ...store }))
-    .filter(
-      ({ storeId, up }) => up && config.stores.some((store) => store.storeId === storeId && !store.draining),
-    );
+  const usable = storesWithLoad(config, topology).filter(isUsable);
+  const incoming = new IncomingData();
   const groups = [config.controller, ...config.groups].filter(({ gid }) => gids.includes(gid));
   return groups.flatMap(({ gid, replicas }): Relocation[] => {
     const policy = placementOf(policies, gid);
@@ -38,12 +42,16 @@ export function planRelocations(
     const kept = usable
       .filter(({ storeId }) => intended.includes(storeId))
       .sort((left, right) => left.replicas - right.replicas);
-    const planned = planPlacement(policy, kept, usable, intended.length);
+    const bytes = topology.groups.find((group) => group.gid === gid)?.bytes ?? 0;
+    const planned = planPlacement(policy, kept, receivers(usable, bytes, incoming), intended.length);
     if (planned === undefined || placementViolations(policy, planned).length >= violations.length)
       return [{ gid, reason, from, to: undefined }];
     const to = planned.map(({ storeId }) => storeId).sort();
-    for (const store of usable)
-      store.replicas += Number(to.includes(store.storeId)) - Number(from.includes(store.storeId));
+    for (const store of usable) {
+      const added = Number(to.includes(store.storeId)) - Number(from.includes(store.storeId));
+      store.replicas += added;
+      if (added > 0) incoming.add(store, bytes);
+    }
     return [{ gid, reason, from, to }];
   });
 }

@@ -1,23 +1,26 @@
 import {
-  bestReplacements,
   chooseStore,
-  concentratesOnNode,
   formatList,
   IncomingData,
   must,
-  type PlacementCandidate,
-  type PlacementPolicy,
   placementOf,
   quorumDomain,
-  type StoreDisk,
   type StoreLocation,
   sharesNodes,
 } from '@flotilla/base';
+import {
+  chooseReceiver,
+  isUsable,
+  type KnownStore,
+  knownStores,
+  levelsOf,
+  votingRegions,
+} from '@flotilla/base/internal/store-choice';
 import type { ClusterConfig, GroupRecord, MembersResult, ReplicaPlace } from '@flotilla/wire';
 import type { RefusedError } from '../errors.ts';
 import { groupName, idsOf, refusal, type ScaleStatus, votersAhead } from './goal.ts';
 
-/** Chooses the stores that receive the voters of a drain. The controller knows neither nodes nor free space (decision 140). */
+/** Chooses the stores that receive the voters of a drain. The controller ignores nodes, regions, liveness and free space (decision 140). */
 
 export interface DrainTarget {
   readonly gid: number;
@@ -26,22 +29,16 @@ export interface DrainTarget {
   readonly replacements: MembersResult['replicas'];
 }
 
-interface DrainStore extends PlacementCandidate, StoreDisk {
-  readonly isLeaving: boolean;
-  readonly isUp: boolean;
-  /** Grows as the plan proceeds. */
-  replicas: number;
-}
-
 /** Returns no target if every choice of the controller is safe. Throws `RefusedError`. */
 export function drainTargets(
   config: ClusterConfig,
   status: ScaleStatus,
   drained: readonly string[],
 ): DrainTarget[] {
-  const stores = storesOf(config, status, drained);
-  const storeOf = (storeId: string): DrainStore => must(stores.get(storeId), 'the store of a voter');
-  const candidates = [...stores.values()].filter(({ isLeaving }) => !isLeaving);
+  const stores = new Map(knownStores(config, status.stores).map((store) => [store.storeId, store]));
+  const storeOf = (storeId: string): KnownStore => must(stores.get(storeId), 'the store of a voter');
+  const stays = ({ storeId, draining }: KnownStore): boolean => !draining && !drained.includes(storeId);
+  const candidates = [...stores.values()].filter(stays);
   const reports = new Map(status.groups.map((group) => [group.gid, group]));
   const bytesOf = ({ gid }: GroupRecord): number => reports.get(gid)?.bytes ?? 0;
   const groups = [config.controller, ...config.groups];
@@ -60,24 +57,34 @@ export function drainTargets(
     (group) => hasSharedNodes || 2 * unavailableOf(group).length < group.replicas.length,
   );
   const totalBytes = moving.reduce((sum, group) => sum + bytesOf(group), 0);
-  if (!hasSharedNodes && candidates.every((store) => fits(incoming, store, totalBytes))) return [];
+  // Regions and stores that are down call for a better choice too, but are no reason to refuse the drain.
+  const isOptional = !hasSharedNodes && candidates.every((store) => incoming.hasRoom(store, totalBytes));
+  const [areAllUp, regions] = [candidates.every(isUsable), votingRegions(candidates)];
   return moving.flatMap((group) => {
-    if (!takesTarget(config, group, (storeId) => storeOf(storeId).isLeaving)) return [];
     const policy = placementOf(config.extensions?.placements, group.gid);
+    const canImprove = !areAllUp || levelsOf(policy, regions).includes('region');
+    if (isOptional && (!canImprove || group.change !== undefined || group.leaving)) return [];
+    if (!takesTarget(config, group, (storeId) => !stays(storeOf(storeId)))) return [];
+    const hasRoom = (store: KnownStore): boolean => incoming.hasRoom(store, bytesOf(group));
     let voters = intendedVoters(config, group).map(storeOf);
-    for (const from of voters.filter(({ isLeaving }) => isLeaving)) {
-      const to = receiverOf(
-        { gid: group.gid, policy, voters, bytes: bytesOf(group) },
-        from,
-        candidates,
-        incoming,
-      );
+    for (const from of voters.filter((store) => !stays(store))) {
+      const staying = voters.filter(stays);
+      const to = chooseReceiver({ policy, voters }, from.storeId, candidates, hasRoom, staying);
+      if (isOptional && to?.isUp !== true) return [];
+      const refuse = (reason: string, why: string): RefusedError =>
+        refusal(reason, `${groupName(group.gid)} cannot leave store ${from.storeId}, because ${why}`);
+      if (candidates.length === staying.length)
+        throw refuse('too-few-stores', 'too few stores would remain: start another one first');
+      if (to === undefined)
+        throw refuse('placement-violated', 'its placement policy allows no other: see flotilla placement');
+      if (!hasRoom(to))
+        throw refuse('disk-space', `${incoming.noRoomText(to, bytesOf(group))}: add disk space or a store`);
       to.replicas++;
       incoming.add(to, bytesOf(group));
       voters = voters.with(voters.indexOf(from), to);
     }
     const unavailable = unavailableOf(group);
-    const inRemovalOrder = (ids: readonly string[]): DrainStore[] =>
+    const inRemovalOrder = (ids: readonly string[]): KnownStore[] =>
       ids
         .toSorted((left, right) => Number(unavailable.includes(right)) - Number(unavailable.includes(left)))
         .map(storeOf);
@@ -114,23 +121,6 @@ function movingGroups(config: ClusterConfig, drained: readonly string[]): GroupR
   );
 }
 
-function storesOf(
-  config: ClusterConfig,
-  status: ScaleStatus,
-  drained: readonly string[],
-): ReadonlyMap<string, DrainStore> {
-  const reports = new Map(status.stores.map((store) => [store.storeId, store]));
-  const remote = new Set(config.groups.flatMap(({ learners = [] }) => idsOf(learners)));
-  return new Map(
-    config.stores.map(({ storeId, zone, region, draining }) => {
-      const { up: isUp = false, node, diskFreeBytes = 0, diskTotalBytes = 0 } = reports.get(storeId) ?? {};
-      const isLeaving = draining || drained.includes(storeId);
-      const load = { hasReadReplicas: remote.has(storeId), replicas: 0, diskFreeBytes, diskTotalBytes };
-      return [storeId, { storeId, zone, region, node, isUp, isLeaving, ...load }];
-    }),
-  );
-}
-
 export function targetStores(
   { extensions }: ClusterConfig,
   { gid }: GroupRecord,
@@ -144,11 +134,6 @@ function intendedVoters(config: ClusterConfig, group: GroupRecord): readonly str
 
 function isLost({ stores }: ClusterConfig, place: ReplicaPlace): boolean {
   return stores.find(({ storeId }) => storeId === place.storeId)?.incarnation !== place.storeIncarnation;
-}
-
-/** The space of a store that did not answer is unknown. The controller's leader checks it before it accepts a target. */
-function fits(incoming: IncomingData, store: DrainStore, bytes: number): boolean {
-  return !store.isUp || incoming.hasRoom(store, bytes);
 }
 
 /** The controller accepts no first target during a change. Throws `RefusedError` if the drain must wait for that change. */
@@ -177,8 +162,8 @@ function changeOpen({ stores }: ClusterConfig, { gid, replicas }: GroupRecord): 
 }
 
 /** Whether a quorum would depend on one node only between these two sets of voters. */
-function hasUnsafeStep(current: readonly DrainStore[], wanted: readonly DrainStore[]): boolean {
-  const isUnsafe = (voters: readonly DrainStore[]): boolean => quorumDomain(voters)?.level === 'node';
+function hasUnsafeStep(current: readonly KnownStore[], wanted: readonly KnownStore[]): boolean {
+  const isUnsafe = (voters: readonly KnownStore[]): boolean => quorumDomain(voters)?.level === 'node';
   if (isUnsafe(current) || isUnsafe(wanted)) return false;
   const kept = current.filter((store) => wanted.includes(store));
   const removed = current.filter((store) => !kept.includes(store));
@@ -186,55 +171,11 @@ function hasUnsafeStep(current: readonly DrainStore[], wanted: readonly DrainSto
   return removed.some((_, done) => isUnsafe([...kept, ...added.slice(0, done), ...removed.slice(done)]));
 }
 
-interface MovingGroup {
-  readonly gid: number;
-  readonly policy: PlacementPolicy;
-  readonly voters: readonly DrainStore[];
-  readonly bytes: number;
-}
-
-/** A store that is full or down is no reason to put a quorum on one node, because replicas do not move back. */
-function receiverOf(
-  { gid, policy, voters, bytes }: MovingGroup,
-  from: DrainStore,
-  candidates: readonly DrainStore[],
-  incoming: IncomingData,
-): DrainStore {
-  const staying = voters.filter(({ isLeaving }) => !isLeaving);
-  const unused = candidates.filter((store) => !voters.includes(store));
-  const allowed = bestReplacements(policy, voters, from.storeId, unused);
-  const safe = preferring(allowed, (store) => !concentratesOnNode(store, staying, voters.length));
-  const usable = preferring(
-    preferring(safe, (store) => fits(incoming, store, bytes)),
-    ({ isUp }) => isUp,
-  );
-  const to = chooseStore(usable, staying, voters.length);
-  const what = `${groupName(gid)} cannot leave store ${from.storeId}`;
-  if (to === undefined) {
-    throw unused.length === 0
-      ? refusal('too-few-stores', `${what}, because too few stores would remain: start another one first`)
-      : refusal(
-          'placement-violated',
-          `${what}, because its placement policy allows no other: see flotilla placement`,
-        );
-  }
-  if (fits(incoming, to, bytes)) return to;
-  const why = incoming.noRoomText(to, bytes);
-  throw refusal('disk-space', `${what}, because ${why}: add disk space or a store`);
-}
-
-function preferring(
-  stores: readonly DrainStore[],
-  isBetter: (store: DrainStore) => boolean,
-): readonly DrainStore[] {
-  return stores.some(isBetter) ? stores.filter(isBetter) : stores;
-}
-
 /** Pairs the old and the new voters so that the steps between them share as few nodes as possible. */
 function inSafeOrder(
   gid: number,
-  current: readonly DrainStore[],
-  wanted: readonly DrainStore[],
+  current: readonly KnownStore[],
+  wanted: readonly KnownStore[],
 ): DrainTarget {
   const replacements: DrainTarget['replacements'][number][] = [];
   let voters = current;

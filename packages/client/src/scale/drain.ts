@@ -1,4 +1,5 @@
 import type { StoreLocation } from '@flotilla/base';
+import { knownStores } from '@flotilla/base/internal/store-choice';
 import { type ClusterConfig, clusterFormat, type MembersResult, supports } from '@flotilla/wire';
 import { adminCall } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
@@ -8,7 +9,7 @@ import { adminChangeRules, drainRules } from '../options/rules.ts';
 import type { CallOptions } from '../promise-operations.ts';
 import { type DrainTarget, drainTargets, targetStores, unplannedNotes } from './drain-targets.ts';
 import { groupName, idsOf, type ScaleStatus } from './goal.ts';
-import { ambiguityNotes, checkRemainingNodes, locationsOf, resolveNames } from './names.ts';
+import { ambiguityNotes, checkRemainingNodes, resolveNames } from './names.ts';
 
 /** The options of `drain`. The timeout applies to each of its requests. */
 export interface DrainOptions extends CallOptions {
@@ -65,7 +66,7 @@ export class Drains {
     checkOptions('admin.undrain', call, adminChangeRules);
     checkNames([name]);
     const [config, status] = await this.#observe(call);
-    const locations = locationsOf(config, status);
+    const locations = knownStores(config, status.stores);
     const stores = resolveNames([name], locations);
     const results: MembersResult[] = [];
     for (const store of stores)
@@ -88,7 +89,7 @@ export class Drains {
   async #prepare(names: readonly string[], call: CallOptions): Promise<Prepared> {
     checkNames(names);
     const [config, status] = await this.#observe(call);
-    const locations = locationsOf(config, status);
+    const locations = knownStores(config, status.stores);
     const stores = resolveNames(names, locations);
     checkRemainingNodes(names, config, locations);
     const targets = supports(clusterFormat(config), 'replicaTargets')

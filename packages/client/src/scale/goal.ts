@@ -8,6 +8,7 @@ import {
   plural,
   usualVoterCount,
 } from '@flotilla/base';
+import { knownStores, votingRegions } from '@flotilla/base/internal/store-choice';
 import {
   type ClusterConfig,
   type GroupRecord,
@@ -55,9 +56,11 @@ export function idsOf(stores: readonly { readonly storeId: string }[]): string[]
 export function goalOf(config: ClusterConfig, status: ScaleStatus, target: ScaleTarget): Goal {
   const stores = storesOf(config, status, target);
   const wanted = [...stores.values()].filter(({ isWanted }) => isWanted);
+  const regions = votingRegions(wanted);
   const layoutOf = (group: GroupRecord): LayoutGroup => ({
     gid: group.gid,
     policy: placementOf(config.extensions?.placements, group.gid),
+    regions,
     isNew: false,
     voters: votersAhead(group).map((storeId) => must(stores.get(storeId), 'the store of a voter')),
   });
@@ -113,16 +116,14 @@ export function storesOf(
   status: ScaleStatus,
   { without = [], stores: named }: ScaleTarget,
 ): ReadonlyMap<string, LayoutStore> {
-  const remote = new Set(groups.flatMap(({ learners = [] }) => idsOf(learners)));
-  for (const storeId of [...without, ...[controller, ...groups].flatMap(votersAhead)]) remote.delete(storeId);
-  for (const storeId of named ?? []) remote.delete(storeId);
-  const reports = new Map(status.stores.map((store) => [store.storeId, store]));
+  const used = new Set([...without, ...(named ?? []), ...[controller, ...groups].flatMap(votersAhead)]);
   const found = new Map<string, LayoutStore>();
-  for (const { storeId, zone, region, draining } of stores) {
-    if (remote.has(storeId)) continue;
-    const { up: isUp = false, node } = reports.get(storeId) ?? {};
+  for (const store of knownStores({ stores, groups }, status.stores)) {
+    const { storeId, draining, hasReadReplicas } = store;
+    if (hasReadReplicas && !used.has(storeId)) continue;
     const isWanted = !without.includes(storeId) && (named?.includes(storeId) ?? !draining);
-    found.set(storeId, { storeId, zone, region, node, isUp, isWanted, replicas: 0 });
+    // Each remaining store gets an equal share of the voters.
+    found.set(storeId, { ...store, isWanted, hasReadReplicas: false });
   }
   return found;
 }
@@ -159,7 +160,7 @@ function newGroups(config: ClusterConfig, count: number, wanted: readonly Layout
     if (chosen === undefined) throw policyRefusal(group, wanted);
     const voters = wanted.filter((store) => chosen.includes(store));
     for (const store of voters) store.replicas++;
-    return { ...group, isNew: true, voters };
+    return { ...group, regions: votingRegions(wanted), isNew: true, voters };
   });
 }
 

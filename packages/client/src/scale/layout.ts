@@ -1,25 +1,17 @@
-import {
-  bestReplacements,
-  chooseStore,
-  groupBy,
-  type PlacementPolicy,
-  placementObstacle,
-  placementViolations,
-  type StoreLocation,
-} from '@flotilla/base';
+import { groupBy, type PlacementPolicy, placementObstacle, placementViolations } from '@flotilla/base';
+import { chooseReceiver, type KnownStore, levelsOf } from '@flotilla/base/internal/store-choice';
 
 /** Plans the replacements that empty some stores and spread the voters evenly over the others. */
 
-export interface LayoutStore extends StoreLocation {
-  readonly isUp: boolean;
+/** Its `replicas` are the voters of data groups. */
+export interface LayoutStore extends KnownStore {
   readonly isWanted: boolean;
-  /** Its voters of data groups, as the plan proceeds. */
-  replicas: number;
 }
 
 export interface LayoutGroup {
   readonly gid: number;
   readonly policy: PlacementPolicy;
+  readonly regions: readonly string[];
   /** The group does not exist yet, so its voters change without a copy. */
   readonly isNew: boolean;
   voters: readonly LayoutStore[];
@@ -66,31 +58,22 @@ export function planLayout(groups: readonly LayoutGroup[], wanted: readonly Layo
   return replacements;
 }
 
-function unusedBy({ voters }: LayoutGroup, stores: readonly LayoutStore[]): LayoutStore[] {
-  return stores.filter((store) => !voters.includes(store));
-}
-
 function replaced({ group, from, to }: Replacement): readonly LayoutStore[] {
   return group.voters.map((store) => (store === from ? to : store));
 }
 
 /** A voter on a store that is down goes first, because the group needs the others. */
 function evacuation(group: LayoutGroup, byLoad: readonly LayoutStore[]): Replacement | undefined {
-  const { policy, voters } = group;
-  const unwanted = voters.filter(({ isWanted }) => !isWanted);
+  const unwanted = group.voters.filter(({ isWanted }) => !isWanted);
   for (const from of unwanted.sort((left, right) => Number(left.isUp) - Number(right.isUp))) {
-    const suitable = bestReplacements(policy, voters, from.storeId, unusedBy(group, byLoad));
-    const to = chooseStore(
-      suitable,
-      voters.filter((store) => store !== from),
-    );
+    const to = chooseReceiver(group, from.storeId, byLoad);
     if (to !== undefined) return { group, from, to };
   }
   return undefined;
 }
 
 function riskReduction(group: LayoutGroup, byLoad: readonly LayoutStore[]): Replacement | undefined {
-  let least = riskOf(group.policy, group.voters);
+  let least = riskOf(group, group.voters);
   let best: Replacement | undefined;
   for (const from of group.voters.toSorted((left, right) => right.replicas - left.replicas)) {
     for (const to of byLoad) {
@@ -110,7 +93,7 @@ function balancing(
 ): Replacement | undefined {
   if (group.gid === 0) return undefined;
   for (const from of group.voters.filter(({ replicas }) => replicas === level)) {
-    const risk = riskOf(group.policy, group.voters);
+    const risk = riskOf(group, group.voters);
     for (const to of byLoad) {
       if (to.replicas >= level - 1) break;
       if (!group.voters.includes(to) && riskAfter({ group, from, to }) <= risk) return { group, from, to };
@@ -123,18 +106,18 @@ function riskAfter(replacement: Replacement): number {
   const { policy, voters } = replacement.group;
   const after = replaced(replacement);
   return placementObstacle(policy, voters, after) === undefined
-    ? riskOf(policy, after)
+    ? riskOf(replacement.group, after)
     : Number.POSITIVE_INFINITY;
 }
 
 /** Exceeds the voters of any group, so that a risk compares its parts in order. */
 const RISK_BASE = 100;
 
-/** Counts the voters that violate the policy, then those beyond a minority on one node, then those in one zone. */
-function riskOf(policy: PlacementPolicy, voters: readonly LayoutStore[]): number {
+/** Counts the voters that violate the policy, then those beyond a minority in one domain, narrowest first. */
+function riskOf({ policy, regions }: LayoutGroup, voters: readonly LayoutStore[]): number {
   let risk = placementViolations(policy, voters).reduce((sum, { excess }) => sum + excess, 0);
   const minority = Math.max(1, Math.floor((voters.length - 1) / 2));
-  for (const level of ['node', 'zone'] as const) {
+  for (const level of levelsOf(policy, regions)) {
     risk *= RISK_BASE;
     for (const [domain, inside] of groupBy(voters, (store) => store[level] ?? '')) {
       if (domain !== '') risk += Math.max(0, inside.length - minority);

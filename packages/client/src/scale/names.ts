@@ -7,14 +7,9 @@ import {
   storesNamed,
 } from '@flotilla/base';
 import type { ClusterConfig } from '@flotilla/wire';
-import { groupName, idsOf, refusal, type ScaleStatus } from './goal.ts';
+import { groupName, idsOf, refusal } from './goal.ts';
 
 /** Resolves the names of the stores and nodes that `scale` and `drain` empty. */
-
-export function locationsOf({ stores }: ClusterConfig, status: ScaleStatus): StoreLocation[] {
-  const nodes = new Map(status.stores.map(({ storeId, node }) => [storeId, node]));
-  return stores.map(({ storeId, zone, region }) => ({ storeId, zone, region, node: nodes.get(storeId) }));
-}
 
 /** Throws `RefusedError` for an unknown name. */
 export function resolveNames(names: readonly string[], stores: readonly StoreLocation[]): string[] {

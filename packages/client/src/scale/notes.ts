@@ -1,4 +1,5 @@
-import { formatList, plural, quorumDomain } from '@flotilla/base';
+import { formatList, plural } from '@flotilla/base';
+import { domainWithQuorum, levelsOf } from '@flotilla/base/internal/store-choice';
 import type { ClusterConfig } from '@flotilla/wire';
 import { type Goal, shardsByHome } from './goal.ts';
 
@@ -10,7 +11,10 @@ export function notesOf(config: ClusterConfig, goal: Goal): string[] {
   const { shards } = config;
   const { wanted, groups, controller, surplus } = goal;
   const notes: string[] = [];
-  const domains = new Set([controller, ...groups].flatMap(({ voters }) => quorumDomain(voters)?.name ?? []));
+  const exposed = [controller, ...groups].map(({ policy, regions, voters }) =>
+    domainWithQuorum(levelsOf(policy, regions), voters),
+  );
+  const domains = new Set(exposed.flatMap((domain) => domain?.name ?? []));
   if (domains.size > 0)
     notes.push(`a quorum depends on ${formatList([...domains])}: add stores in other failure domains`);
   if (wanted.length >= 3 && [controller, ...groups].some(({ voters }) => voters.length < 3))

@@ -1,4 +1,5 @@
 import { formatList, groupBy, NODE_PREFIX } from '@flotilla/base';
+import { knownStores } from '@flotilla/base/internal/store-choice';
 import {
   type ClusterConfig,
   type GroupRecord,
@@ -10,7 +11,7 @@ import { checkSpace, costOf } from './cost.ts';
 import { type Goal, goalOf, groupName, idsOf, type ScaleStatus } from './goal.ts';
 import type { Replacement } from './layout.ts';
 import { fewerVotersNotes, planMissingVoters, type VoterStep } from './missing-voters.ts';
-import { locationsOf, resolveNames } from './names.ts';
+import { resolveNames } from './names.ts';
 import { notesOf } from './notes.ts';
 import type { ScalePlan, ScaleStep, ScaleTarget } from './steps.ts';
 
@@ -50,7 +51,7 @@ export function planScale(
     };
     return { plan: { ...unchanged, stores: target.stores ?? [], obstacle }, next: [], isWaiting: true };
   }
-  const without = resolveNames(target.without ?? [], locationsOf(config, status));
+  const without = resolveNames(target.without ?? [], knownStores(config, status.stores));
   const voters = planMissingVoters(config, status, { ...target, without });
   const goal = goalOf(voters.after, status, { ...target, without });
   const cost = costOf(config, status, goal, moves);

@@ -1,4 +1,5 @@
 import { FlotillaError } from '@flotilla/base';
+import { knownStores } from '@flotilla/base/internal/store-choice';
 import type { ClusterConfig, MovePlan, MoveProgress } from '@flotilla/wire';
 import { adminCall } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
@@ -9,7 +10,7 @@ import type { CallOptions } from '../promise-operations.ts';
 import { wholeNumber } from '../values.ts';
 import { refusal, type ScaleStatus } from './goal.ts';
 import { type ConfigHistory, configBeforeRecovery, type VoterStep } from './missing-voters.ts';
-import { ambiguityNotes, checkRemainingNodes, locationsOf, resolveNames } from './names.ts';
+import { ambiguityNotes, checkRemainingNodes, resolveNames } from './names.ts';
 import { type Planned, planScale, shardStep } from './plan.ts';
 import { type CopyStatus, StallDetector } from './stall.ts';
 import type { ScalePlan, ScaleStep, ScaleTarget } from './steps.ts';
@@ -57,7 +58,7 @@ export async function runScale(
   const { without, stores, groups, plan: isDryRun, estimate, onStep, onProgress, ...call } = options;
   const names = checkTarget({ without, stores, groups }).without ?? [];
   let state: ClusterState | undefined = await observe(call);
-  const locations = locationsOf(...state);
+  const locations = knownStores(state[0], state[1].stores);
   checkRemainingNodes(names, state[0], locations);
   // Names are resolved once, because the node of a store is briefly unknown when it restarts.
   const target = { without: resolveNames(names, locations), stores, groups };

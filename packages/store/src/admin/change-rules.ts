@@ -18,7 +18,13 @@ import { doublingEstimate, doublingProblem } from '../doubling/doubling-check.ts
 import { learnerRemovalProblem } from './learners-check.ts';
 import { shardLoads } from './moves/move-plan.ts';
 import { downTargetWarning, replaceProblem } from './replace-check.ts';
-import { cancelProblem, type StoreStates, setReplicasProblem, unavailableMembers } from './replicas-check.ts';
+import {
+  cancelProblem,
+  receiverProblem,
+  type StoreStates,
+  setReplicasProblem,
+  unavailableMembers,
+} from './replicas-check.ts';
 import { failure, success } from './replies.ts';
 
 /** The admin methods that become the controller command of the same name. A compaction has its own survey. */
@@ -144,8 +150,15 @@ const rules: ChangeRules = {
 
   setLearners: {
     surveys: true,
-    precheck: (params, context) =>
-      learnerRemovalProblem(context.config, { method: 'setLearners', params }, context),
+    precheck(params, context) {
+      const { config, reports } = context;
+      const group = groupOf(config, params.gid);
+      const held = group?.learners?.map(({ storeId }) => storeId) ?? [];
+      // A store that is down creates its read replica when it returns.
+      const added = params.stores.filter((storeId) => reports.has(storeId) && !held.includes(storeId));
+      const problem = learnerRemovalProblem(config, { method: 'setLearners', params }, context);
+      return problem ?? (group && receiverProblem(config, group, added, context));
+    },
   },
 
   drain: {

@@ -1,7 +1,7 @@
 import { formatList, type StoreId } from '@flotilla/base';
 import type { AdminReply, AdminRequest, ClusterConfig } from '@flotilla/wire';
 import { formatGroup } from './findings/context.ts';
-import { type StoreStates, unavailableMembers } from './replicas-check.ts';
+import { receiverProblem, type StoreStates, unavailableMembers } from './replicas-check.ts';
 import { failure } from './replies.ts';
 
 /** The requests that can delete a read replica. */
@@ -25,14 +25,7 @@ export function learnerRemovalProblem(
       const what = `${name} has no healthy replica on ${formatList(unavailable)}, so its read replica on ${removed.storeId} may hold the last copy`;
       return failure('quorum-endangered', `${what}: restore the quorum first; see flotilla doctor`);
     }
-    // The controller itself reports unknown stores.
-    const to = config.stores.find(
-      ({ storeId }) => request.method === 'replace' && storeId === request.params.to,
-    );
-    if (to !== undefined && !states.reports.has(to.storeId) && !states.isConnected(to.storeId)) {
-      const what = `store ${to.storeId} does not answer, so it cannot receive a replica of ${name}`;
-      return failure('store-down', `${what}: start it first`);
-    }
+    if (request.method === 'replace') return receiverProblem(config, group, [request.params.to], states);
   }
   return undefined;
 }

@@ -1,6 +1,7 @@
 import type { StoreId } from '@flotilla/base';
 import type { Replacement } from '@flotilla/controller';
 import type { AdminParams, AdminReply, ClusterConfig, GroupRecord } from '@flotilla/wire';
+import { receiverProblem, unavailableMembers } from './replicas-check.ts';
 import { failure } from './replies.ts';
 import type { StoreReport } from './status/report.ts';
 
@@ -19,17 +20,10 @@ export function replaceProblem(
   const isMember = group?.replicas.some((place) => place.storeId === from) === true;
   if (!isMember || !config.stores.some((store) => store.storeId === to)) return undefined;
   const name = gid === 0 ? 'the controller group' : `group ${gid}`;
-  if (!reports.has(to) && !isConnected(to)) {
-    return failure(
-      'store-down',
-      `store ${to} does not answer, so it cannot receive a replica of ${name}: start it first`,
-    );
-  }
-  // A connected store that did not report in time is busy, and probably healthy.
-  const isHealthy = (storeId: StoreId): boolean => {
-    const report = reports.get(storeId);
-    return report === undefined ? isConnected(storeId) : hasHealthyReplica(group, report);
-  };
+  const problem = receiverProblem(config, group, [to], { reports, isConnected });
+  if (problem !== undefined) return problem;
+  const unavailable = unavailableMembers(group, { reports, isConnected });
+  const isHealthy = (storeId: StoreId): boolean => !unavailable.includes(storeId);
   const others = group.replicas.map((place) => place.storeId).filter((id) => id !== from);
   const lost = others.filter((id) => !isHealthy(id));
   if (from === to) {
@@ -89,9 +83,4 @@ function isPendingCreation(
   const place = group.replicas.find(({ storeId }) => storeId === report.storeId);
   const store = stores.find(({ storeId }) => storeId === report.storeId);
   return !isThere && place?.storeIncarnation === store?.incarnation;
-}
-
-export function hasHealthyReplica({ gid, incarnation }: GroupRecord, { replicas }: StoreReport): boolean {
-  const replica = replicas.find((each) => each.gid === gid && each.incarnation === incarnation);
-  return replica?.broken === '';
 }

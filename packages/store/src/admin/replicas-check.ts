@@ -1,7 +1,6 @@
 import { formatList, IncomingData, type StoreId, sharesNodes } from '@flotilla/base';
 import type { AdminReply, ClusterConfig, GroupRecord } from '@flotilla/wire';
 import { formatGroup } from './findings/context.ts';
-import { hasHealthyReplica } from './replace-check.ts';
 import { failure } from './replies.ts';
 import type { ReplicaReport, StoreReport } from './status/report.ts';
 
@@ -21,6 +20,10 @@ export function unavailableMembers(group: GroupRecord, { reports, isConnected }:
     });
 }
 
+function hasHealthyReplica({ gid, incarnation }: GroupRecord, { replicas }: StoreReport): boolean {
+  return replicas.find((each) => each.gid === gid && each.incarnation === incarnation)?.broken === '';
+}
+
 export function leaderReport(group: GroupRecord, reports: StoreStates['reports']): ReplicaReport | undefined {
   return group.replicas
     .flatMap(({ storeId }) => reports.get(storeId)?.replicas ?? [])
@@ -35,15 +38,14 @@ export function groupBytes(group: GroupRecord, reports: StoreStates['reports']):
   return (leaderReport(group, reports)?.serving ?? []).reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-/** Returns the reason why the group cannot move to these stores now, or undefined. */
-export function setReplicasProblem(
+/** Returns the reason why one of these stores cannot receive a replica of the group now, or undefined. */
+export function receiverProblem(
   config: ClusterConfig,
   group: GroupRecord,
-  stores: readonly StoreId[],
+  added: readonly StoreId[],
   states: StoreStates,
 ): AdminReply | undefined {
   const name = formatGroup(group.gid);
-  const added = stores.filter((storeId) => !group.replicas.some((place) => place.storeId === storeId));
   const incoming = new IncomingData();
   const copyingTo = group.change?.cancelling === false ? group.change.add.storeId : undefined;
   // The controller itself reports unknown stores.
@@ -54,6 +56,8 @@ export function setReplicasProblem(
       return failure('store-down', `store ${storeId} does not answer, ${what}: start it first`);
     // A copy in progress has already used some of the space that it needs.
     if (report === undefined || storeId === copyingTo) continue;
+    // A replacement in place deletes the old replica first.
+    if (group.replicas.some((place) => place.storeId === storeId)) continue;
     // A read replica is promoted with its data.
     const bytes = group.learners?.some((place) => place.storeId === storeId)
       ? 0
@@ -68,6 +72,20 @@ export function setReplicasProblem(
       );
     }
   }
+  return undefined;
+}
+
+/** Returns the reason why the group cannot move to these stores now, or undefined. */
+export function setReplicasProblem(
+  config: ClusterConfig,
+  group: GroupRecord,
+  stores: readonly StoreId[],
+  states: StoreStates,
+): AdminReply | undefined {
+  const name = formatGroup(group.gid);
+  const added = stores.filter((storeId) => !group.replicas.some((place) => place.storeId === storeId));
+  const problem = receiverProblem(config, group, added, states);
+  if (problem !== undefined) return problem;
   const unavailable = unavailableMembers(group, states);
   if (2 * unavailable.length >= group.replicas.length) {
     const what = `${name} has no healthy replica on ${formatList(unavailable)}, and needs a quorum to change its members`;

@@ -12,7 +12,6 @@ import {
   type GroupHealth,
   holdsReplicas,
   isWidespreadOutage,
-  type LiveStore,
   type Obstacle,
   planRepairs,
 } from './repair-plan.ts';
@@ -118,10 +117,9 @@ export class RepairDriver {
     const { log, propose, nodeOf } = this.#options;
     const active = this.#observe();
     if (active === undefined) return;
-    const live = new Map<StoreId, LiveStore>();
-    for (const [storeId, { vitals }] of reports) {
+    const live = new Map([...reports].map(([storeId, { vitals }]) => [storeId, vitals]));
+    for (const storeId of live.keys()) {
       this.#downtime.answered(storeId);
-      live.set(storeId, { diskFreeBytes: vitals.diskFreeBytes, diskTotalBytes: vitals.diskTotalBytes });
     }
     const overdue = this.#overdue(active);
     const healthOf = (group: GroupRecord): GroupHealth => groupHealth(group, reports);

@@ -1,28 +1,15 @@
+import { IncomingData, type StoreDisk, type StoreId } from '@flotilla/base';
 import {
-  bestReplacements,
-  chooseStore,
-  concentratesOnNode,
-  IncomingData,
-  quorumDomain,
-  type StoreId,
-  type StoreLocation,
-} from '@flotilla/base';
-import {
-  avoidLearnerStores,
-  INCOMING_PER_STORE_MAX,
-  intendedStores,
-  policyOf,
-  type RepairCommand,
-} from '@flotilla/controller';
+  chooseReceiver,
+  exposure,
+  isUsable,
+  type KnownStore,
+  knownStores,
+} from '@flotilla/base/internal/store-choice';
+import { INCOMING_PER_STORE_MAX, intendedStores, policyOf, type RepairCommand } from '@flotilla/controller';
 import { type ClusterConfig, type GroupRecord, incomingReplica } from '@flotilla/wire';
 
 /** Decides which replicas self-repair replaces, and on which stores. */
-
-/** A store that answered the survey. */
-export interface LiveStore {
-  readonly diskFreeBytes: number;
-  readonly diskTotalBytes: number;
-}
 
 export interface GroupHealth {
   /** The group has a leader and a quorum of healthy replicas. */
@@ -35,7 +22,8 @@ export interface RepairFacts {
   readonly config: ClusterConfig;
   /** The stores that have been down for longer than the policy allows or have a proof against them, with their downtime in ms. */
   readonly overdue: ReadonlyMap<StoreId, number>;
-  readonly live: ReadonlyMap<StoreId, LiveStore>;
+  /** The stores that answered the survey. */
+  readonly live: ReadonlyMap<StoreId, Omit<StoreDisk, 'storeId'>>;
   readonly nodeOf: (storeId: StoreId) => string | undefined;
   readonly healthOf: (group: GroupRecord) => GroupHealth;
 }
@@ -49,8 +37,7 @@ export interface RepairPlan {
 }
 
 /** A store's load, including the replicas that are being copied to it. */
-interface Candidate extends StoreLocation, LiveStore {
-  replicas: number;
+interface Candidate extends KnownStore {
   incoming: number;
 }
 
@@ -113,28 +100,19 @@ function candidatesOf(
   { config, overdue, live, nodeOf, healthOf }: RepairFacts,
   data: IncomingData,
 ): readonly Candidate[] {
-  const candidates = new Map<StoreId, Candidate>();
-  for (const { storeId, zone, region, draining } of config.stores) {
-    const store = live.get(storeId);
-    if (store !== undefined && !draining && !overdue.has(storeId))
-      candidates.set(storeId, {
-        storeId,
-        zone,
-        region,
-        node: nodeOf(storeId),
-        ...store,
-        replicas: 0,
-        incoming: 0,
-      });
-  }
-  for (const group of [config.controller, ...config.groups]) {
-    for (const { storeId } of group.replicas) {
-      const candidate = candidates.get(storeId);
-      if (candidate !== undefined) candidate.replicas++;
-    }
+  const groups = [config.controller, ...config.groups];
+  const reports = config.stores.map(({ storeId }) => {
+    const up = live.has(storeId) && !overdue.has(storeId);
+    return { ...live.get(storeId), storeId, up, node: nodeOf(storeId) };
+  });
+  const voters = groups.flatMap(({ replicas }) => replicas);
+  const stores = knownStores(config, reports, voters);
+  const candidates = new Map(stores.map((store) => [store.storeId, { ...store, incoming: 0 }]));
+  for (const group of groups) {
     const receiver = candidates.get(incomingReplica(group.change)?.storeId ?? '');
     // The change of a group without a quorum would occupy the store forever.
-    if (receiver !== undefined && healthOf(group).hasQuorum) reserve(data, receiver, healthOf(group).bytes);
+    if (receiver !== undefined && isUsable(receiver) && healthOf(group).hasQuorum)
+      reserve(data, receiver, healthOf(group).bytes);
   }
   return [...candidates.values()];
 }
@@ -145,37 +123,27 @@ function reserve(data: IncomingData, candidate: Candidate, bytes: number): void 
   data.add(candidate, bytes);
 }
 
-/** Obeys the placement policy. Prefers an unused node, then an unused zone, then the fewest replicas, then the most free space. */
+/** Waits for a store that is running and has room. Among equal ones, it prefers the most free space. */
 function chooseTarget(
-  { config, nodeOf, healthOf }: RepairFacts,
+  { config, healthOf }: RepairFacts,
   group: GroupRecord,
   from: StoreId,
   candidates: readonly Candidate[],
   data: IncomingData,
 ): Candidate | Obstacle {
   const intended = intendedStores(config, group);
-  const members = config.stores
-    .filter(({ storeId }) => intended.includes(storeId))
-    .map(({ storeId, zone, region }) => ({ storeId, zone, region, node: nodeOf(storeId) }));
-  const staying = members.filter(({ storeId }) => storeId !== from);
-  const unused = candidates.filter(({ storeId }) => !intended.includes(storeId));
+  const voters = candidates.filter(({ storeId }) => intended.includes(storeId));
+  const staying = voters.filter(({ storeId }) => storeId !== from);
+  const unused = candidates.filter((store) => isUsable(store) && !voters.includes(store));
   if (unused.length === 0) return 'stores';
   const { bytes } = healthOf(group);
   const fitting = unused.filter((store) => data.hasRoom(store, bytes));
   if (fitting.length === 0) return 'space';
-  // Replicas do not move back, so a worse placement would outlast the outage.
-  const safe = fitting.filter((store) => exposure([...staying, store]) <= exposure(members));
+  // Replicas do not move back, so a worse placement would outlast the outage. Only a policy makes a repair wait for a region.
+  const levels = ['node', 'zone'] as const;
+  const safe = fitting.filter((store) => exposure(levels, [...staying, store]) <= exposure(levels, voters));
   const spareBytes = (store: Candidate): number => store.diskFreeBytes - data.bytesOf(store);
   safe.sort((left, right) => spareBytes(right) - spareBytes(left));
   if (safe.length === 0) return 'domains';
-  const suitable = bestReplacements(policyOf(config, group.gid), members, from, safe);
-  const spread = suitable.filter((store) => !concentratesOnNode(store, staying, members.length));
-  return chooseStore(avoidLearnerStores(config, spread.length > 0 ? spread : suitable), staying) ?? 'policy';
-}
-
-/** 2 if the loss of one node would cost the group its quorum, 1 if that of one zone would, and otherwise 0. */
-function exposure(members: readonly StoreLocation[]): number {
-  const domain = quorumDomain(members);
-  if (domain === undefined) return 0;
-  return domain.level === 'node' ? 2 : 1;
+  return chooseReceiver({ policy: policyOf(config, group.gid), voters }, from, safe) ?? 'policy';
 }

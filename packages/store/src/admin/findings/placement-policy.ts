@@ -1,8 +1,9 @@
 import { formatPlacement, placementViolations, planPlacement, shell } from '@flotilla/base';
+import { isUsable, type KnownStore, receivers } from '@flotilla/base/internal/store-choice';
 import { blockedDrain, policyOf } from '@flotilla/controller';
 import type { GroupRecord } from '@flotilla/wire';
 import { type FindingContext, formatGroup } from './context.ts';
-import { type LocatedStore, locatedStores, locatedVoters } from './located-stores.ts';
+import { locatedStores, locatedVoters } from './located-stores.ts';
 
 /** Finds groups that violate their placement policy, and drains that it blocks. */
 export function findInPlacementPolicies(context: FindingContext): void {
@@ -11,32 +12,27 @@ export function findInPlacementPolicies(context: FindingContext): void {
   const stores = locatedStores(context);
   const located = locatedVoters(context, stores);
   const records = new Map([config.controller, ...config.groups].map((group) => [group.gid, group]));
-  for (const { gid, leader } of groups) {
+  for (const { gid, leader, bytes = 0 } of groups) {
     const group = records.get(gid);
     if (group === undefined) continue;
     const voters = located.get(gid) ?? [];
-    misplacedVoters(context, group, voters, stores);
+    misplacedVoters(context, group, voters, stores, bytes);
     misplacedLeader(context, gid, leader, voters);
-    if (voters.some(({ isUsable }) => !isUsable)) waitingDrain(context, group);
+    if (!voters.every(isUsable)) waitingDrain(context, group);
   }
 }
 
 function misplacedVoters(
   { config, addProblem }: FindingContext,
   { gid, change }: GroupRecord,
-  voters: readonly LocatedStore[],
-  stores: readonly LocatedStore[],
+  voters: readonly KnownStore[],
+  stores: readonly KnownStore[],
+  bytes: number,
 ): void {
   const policy = policyOf(config, gid);
   const violations = placementViolations(policy, voters);
   if (violations.length === 0) return;
-  const usable = stores.filter(({ isUsable }) => isUsable);
-  const planned = planPlacement(
-    policy,
-    voters.filter(({ isUsable }) => isUsable),
-    usable,
-    voters.length,
-  );
+  const planned = planPlacement(policy, voters.filter(isUsable), receivers(stores, bytes), voters.length);
   let next = 'start a store where the policy needs one, or change the policy';
   let command = shell`flotilla placement ${gid}`;
   if (change !== undefined) next = 'wait for its membership change to finish';
@@ -58,12 +54,12 @@ function misplacedLeader(
   { config, addProblem }: FindingContext,
   gid: number,
   leader: string,
-  voters: readonly LocatedStore[],
+  voters: readonly KnownStore[],
 ): void {
   const { leaderRegion } = policyOf(config, gid);
   if (leaderRegion === undefined || leader === '') return;
   const inside = voters.filter(({ region }) => region === leaderRegion);
-  const target = inside.find(({ isUsable }) => isUsable);
+  const target = inside.find(isUsable);
   if (target === undefined || inside.some(({ storeId }) => storeId === leader)) return;
   addProblem({
     severity: 'advice',

@@ -1,19 +1,18 @@
+import { formatList, shell } from '@flotilla/base';
 import {
-  bestReplacements,
-  chooseStore,
-  type FailureDomain,
-  formatList,
-  type PlacementCandidate,
-  type PlacementPolicy,
-  quorumDomain,
-  type StoreLocation,
-} from '@flotilla/base';
+  chooseReceiver,
+  domainWithQuorum,
+  exposure,
+  levelsOf,
+  receivers,
+  votingRegions,
+} from '@flotilla/base/internal/store-choice';
 import { policyOf } from '@flotilla/controller';
 import { type FindingContext, formatGroups } from './context.ts';
 import { locatedStores, locatedVoters } from './located-stores.ts';
 import { findInPlacementPolicies } from './placement-policy.ts';
 
-/** Finds groups that would not survive the loss of one node or zone, and stores that cannot be checked. */
+/** Finds groups that would not survive the loss of one node, zone or region, and stores that cannot be checked. */
 export function findInPlacement(context: FindingContext): void {
   findInPlacementPolicies(context);
   concentratedQuorums(context);
@@ -24,16 +23,24 @@ export function findInPlacement(context: FindingContext): void {
 function concentratedQuorums(context: FindingContext): void {
   const { config, addProblem } = context;
   const stores = locatedStores(context);
-  const candidates = stores.filter(({ isUsable }) => isUsable);
+  const regions = votingRegions(stores.filter(({ draining }) => !draining));
+  const located = locatedVoters(context, stores);
   const found = new Map<string, { gids: number[]; stores: Set<string>; command: string }>();
-  for (const [gid, members] of locatedVoters(context, stores)) {
-    const domain = quorumDomain(members);
+  for (const { gid, bytes } of context.groups) {
+    const [policy, voters] = [policyOf(config, gid), located.get(gid) ?? []];
+    const levels = levelsOf(policy, regions);
+    const domain = domainWithQuorum(levels, voters);
     if (domain === undefined) continue;
     const finding = found.get(domain.name) ?? { gids: [], stores: new Set(), command: '' };
     found.set(domain.name, finding);
     finding.gids.push(gid);
     for (const storeId of domain.stores) finding.stores.add(storeId);
-    finding.command ||= replaceCommand(gid, policyOf(config, gid), domain, members, candidates);
+    if (finding.command !== '') continue;
+    const from = domain.stores.at(-1) ?? '';
+    const to = chooseReceiver({ policy, voters }, from, receivers(stores, bytes));
+    const staying = voters.filter(({ storeId }) => storeId !== from);
+    if (to !== undefined && exposure(levels, [...staying, to]) < exposure(levels, voters))
+      finding.command = shell`flotilla replace ${gid} --from ${from} --to ${to.storeId}`;
   }
   for (const [name, { gids, stores: inside, command }] of found) {
     addProblem({
@@ -47,24 +54,6 @@ function concentratedQuorums(context: FindingContext): void {
       command,
     });
   }
-}
-
-/** Returns a replacement after which the group survives the loss of such a domain; empty if there is none. */
-function replaceCommand(
-  gid: number,
-  policy: PlacementPolicy,
-  domain: FailureDomain,
-  members: readonly StoreLocation[],
-  candidates: readonly PlacementCandidate[],
-): string {
-  const from = domain.stores.at(-1) ?? '';
-  const staying = members.filter(({ storeId }) => storeId !== from);
-  const unused = candidates.filter((store) => !members.includes(store));
-  const to = chooseStore(bestReplacements(policy, members, from, unused), staying);
-  if (to === undefined) return '';
-  const after = quorumDomain([...staying, to]);
-  const isBetter = after === undefined || (after.level === 'zone' && domain.level === 'node');
-  return isBetter ? `flotilla replace ${gid} --from ${from} --to ${to.storeId}` : '';
 }
 
 function missingZones({ config, addProblem }: FindingContext): void {

@@ -6,6 +6,7 @@ import {
   type StoreId,
   shell,
 } from '@flotilla/base';
+import { isUsable, receivers } from '@flotilla/base/internal/store-choice';
 import { intendedStores, policyOf, repairDelayMs } from '@flotilla/controller';
 import {
   type ClusterConfig,
@@ -84,10 +85,11 @@ function underReplicatedController(context: FindingContext): void {
 
 /** Keeps the current members and adds running stores. Returns no command if there are too few. */
 function replicasCommand(context: FindingContext, { gid, replicas }: GroupRecord, count: number): string {
-  const { config } = context;
-  const candidates = locatedStores(context).filter(({ isUsable }) => isUsable);
+  const { config, groups } = context;
+  const bytes = groups.find((group) => group.gid === gid)?.bytes;
+  const candidates = locatedStores(context).filter(isUsable);
   const members = candidates.filter(({ storeId }) => replicas.some((place) => place.storeId === storeId));
-  const planned = planPlacement(policyOf(config, gid), members, candidates, count);
+  const planned = planPlacement(policyOf(config, gid), members, receivers(candidates, bytes), count);
   const stores = planned?.map(({ storeId }) => storeId).sort();
   return stores === undefined ? '' : shell`flotilla replicas ${gid} --stores ${stores.join(',')}`;
 }
