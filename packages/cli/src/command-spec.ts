@@ -48,6 +48,8 @@ export interface CommandSpec<Args = readonly string[], Values = Options> {
   /** The format of the input, as lines of the help. */
   readonly input?: readonly string[];
   readonly flags?: Flags;
+  /** Whether this form of the command accepts any value for a flag, such as an unset shell variable. */
+  readonly ignores?: (name: string, args: Args, texts: Options) => boolean;
   /** Unknown flags and `--help` become arguments, for another program. */
   readonly passesFlagsOn?: boolean;
   /** Adds options that are slow to load. Called only for the selected command. */

@@ -98,7 +98,6 @@ async function runSpec(spec: CommandSpec, command: Command, surroundings: Surrou
   const { connections, ...base } = surroundings;
   const texts = command.optsWithGlobals();
   const globals = readGlobals(texts, base.io.environment);
-  const options = parseFlags(texts, spec.flags);
   const open: Db[] = [];
   const context: Context = {
     ...base,
@@ -113,6 +112,7 @@ async function runSpec(spec: CommandSpec, command: Command, surroundings: Surrou
     // A variadic argument (`<gids...>`) arrives as an array.
     const given = command.processedArgs.flat().filter((argument) => argument !== undefined);
     const args = given.map(String);
+    const options = parseFlags(texts, spec.flags, (name) => spec.ignores?.(name, args, texts) ?? false);
     if (base.inShell !== true) setProcessKind(processKindOf(command.name(), args, options));
     spec.check?.(args, options);
     await spec.run(context, args, options);

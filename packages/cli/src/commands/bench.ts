@@ -174,6 +174,7 @@ export const benchCommand = defineCommand({
   summary: 'measure throughput and latency, at full speed or at a fixed rate',
   examples: ['bench --callers 128 --duration 10s', 'bench --workload ycsb-b --rate 5000 --json'],
   flags: benchFlags,
+  ignores: (name, _args, { compare }) => compare !== undefined && name !== 'compare',
   async run(context, _args, options) {
     const { output } = context;
     if (options.compare !== undefined) {

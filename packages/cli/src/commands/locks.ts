@@ -103,6 +103,7 @@ const elect = defineCommand({
     ...leaseFlags,
     watch: ['--watch', 'without a value: print each change of the leader until Ctrl-C'],
   },
+  ignores: (name, [, value]) => value === undefined && name in leaseFlags,
   async run(context, [name, text], options) {
     const { output } = context;
     if (text !== undefined && options.watch)

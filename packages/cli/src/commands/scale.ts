@@ -72,6 +72,8 @@ export const scaleCommand = defineCommand({
   summary: 'spread data and leaders evenly over all stores, or empty some of them',
   examples: ['scale --plan', 'scale --without s4'],
   flags: scaleFlags,
+  ignores: (name, _args, { statefulset, groups }) =>
+    statefulset !== undefined && name === 'groups' && groups === '',
   async run(context, _args, options) {
     if (options.statefulset !== undefined) {
       const { serveScaler } = await import('../scale/kubernetes/serve.ts');

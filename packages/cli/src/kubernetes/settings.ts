@@ -9,6 +9,7 @@ import { CERTIFICATES_MAX, type KubernetesOptions } from './flags.ts';
 
 export const DAYS_DEFAULT = 365;
 const CERTIFICATES_DEFAULT = 12;
+
 export interface Settings {
   readonly namespace: string;
   /** In the terms of kustomize. */
