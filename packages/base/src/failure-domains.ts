@@ -83,6 +83,8 @@ export function concentratesOnNode(
  * Chooses the store for a group's next replica: the one that shares a node with the fewest members, then a
  * zone, then a region if there are three, then the one with the fewest replicas, then the first. Returns undefined if all are
  * members. A store with read replicas is chosen only if each other would put a quorum of the `size` voters on one node.
+ *
+ * Apply reaches this through `planPlacement`, to test whether a policy can be met. A new ranking must not change that answer.
  */
 export function chooseStore<T extends PlacementCandidate>(
   candidates: readonly T[],

@@ -68,8 +68,9 @@ describe.each<[string, Traits, string]>([
   const { config, status, running } = cluster;
   const voters = ['s1', 's2', expected];
 
-  test(`drain chooses ${expected}`, () => {
-    expect(drainTargets(config, status, ['s3'])).toMatchObject([{ stores: voters }]);
+  test(`a drain that plans its moves chooses ${expected}`, () => {
+    const shared = clusterOf([{}, {}, { zone: 'z1', node: 'n1' }, s4, {}]);
+    expect(drainTargets(shared.config, shared.status, ['s3'])).toMatchObject([{ stores: voters }]);
   });
 
   test(`scale chooses ${expected}`, () => {
@@ -116,5 +117,10 @@ test.each([
 
 test('a drain whose only receiver is down is not refused', () => {
   const { config, status } = clusterOf([{}, {}, {}, { up: false }]);
+  expect(drainTargets(config, status, ['s3'])).toEqual([]);
+});
+
+test('a restart of the right spare does not make a drain put a quorum in one zone', () => {
+  const { config, status } = clusterOf([{}, {}, {}, { zone: 'z3', up: false }, { zone: 'z1' }]);
   expect(drainTargets(config, status, ['s3'])).toEqual([]);
 });

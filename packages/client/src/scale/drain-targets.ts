@@ -8,14 +8,7 @@ import {
   type StoreLocation,
   sharesNodes,
 } from '@flotilla/base';
-import {
-  chooseReceiver,
-  isUsable,
-  type KnownStore,
-  knownStores,
-  levelsOf,
-  votingRegions,
-} from '@flotilla/base/internal/store-choice';
+import { chooseReceiver, type KnownStore, knownStores } from '@flotilla/base/internal/store-choice';
 import type { ClusterConfig, GroupRecord, MembersResult, ReplicaPlace } from '@flotilla/wire';
 import type { RefusedError } from '../errors.ts';
 import { groupName, idsOf, refusal, type ScaleStatus, votersAhead } from './goal.ts';
@@ -29,7 +22,7 @@ export interface DrainTarget {
   readonly replacements: MembersResult['replicas'];
 }
 
-/** Returns no target if every choice of the controller is safe. Throws `RefusedError`. */
+/** Returns no target unless stores share a node or are short of space. Throws `RefusedError`. */
 export function drainTargets(
   config: ClusterConfig,
   status: ScaleStatus,
@@ -57,20 +50,15 @@ export function drainTargets(
     (group) => hasSharedNodes || 2 * unavailableOf(group).length < group.replicas.length,
   );
   const totalBytes = moving.reduce((sum, group) => sum + bytesOf(group), 0);
-  // Regions and stores that are down call for a better choice too, but are no reason to refuse the drain.
-  const isOptional = !hasSharedNodes && candidates.every((store) => incoming.hasRoom(store, totalBytes));
-  const [areAllUp, regions] = [candidates.every(isUsable), votingRegions(candidates)];
+  if (!hasSharedNodes && candidates.every((store) => incoming.hasRoom(store, totalBytes))) return [];
   return moving.flatMap((group) => {
     const policy = placementOf(config.extensions?.placements, group.gid);
-    const canImprove = !areAllUp || levelsOf(policy, regions).includes('region');
-    if (isOptional && (!canImprove || group.change !== undefined || group.leaving)) return [];
     if (!takesTarget(config, group, (storeId) => !stays(storeOf(storeId)))) return [];
     const hasRoom = (store: KnownStore): boolean => incoming.hasRoom(store, bytesOf(group));
     let voters = intendedVoters(config, group).map(storeOf);
     for (const from of voters.filter((store) => !stays(store))) {
       const staying = voters.filter(stays);
       const to = chooseReceiver({ policy, voters }, from.storeId, candidates, hasRoom, staying);
-      if (isOptional && to?.isUp !== true) return [];
       const refuse = (reason: string, why: string): RefusedError =>
         refusal(reason, `${groupName(group.gid)} cannot leave store ${from.storeId}, because ${why}`);
       if (candidates.length === staying.length)
