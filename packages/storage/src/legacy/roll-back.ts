@@ -31,7 +31,13 @@ import { writeLmdbState } from './state/write-state.ts';
 type ConversionProgress = (records: number, total: number) => void;
 
 /** The version that introduced each storage format. */
-const FIRST_VERSIONS: Readonly<Record<number, string>> = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0', 4: '0.4.0' };
+const FIRST_VERSIONS: Readonly<Record<number, string>> = {
+  1: '0.1.0',
+  2: '0.2.0',
+  3: '0.3.0',
+  4: '0.4.0',
+  5: '0.6.0',
+};
 
 /** The oldest version that opens the directory after {@link rollBackDirectory}. */
 export async function rollbackVersion(path: string): Promise<string> {
