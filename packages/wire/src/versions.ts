@@ -87,6 +87,8 @@ export const features = {
   sessionEviction: 4,
   /** A transaction can ask for the results of its increments, and a violated bound reports the current value. */
   incrementResults: 4,
+  /** New clusters rebalance automatically. */
+  defaultBalancing: 5,
 } as const;
 export type Feature = keyof typeof features;
 

@@ -30,7 +30,7 @@ test.each([0, 1])('group %i goes from 3 replicas to 1, 3, 5 and 3, and keeps its
   expect(cluster.store('s3').node.config.extensions).toBeUndefined();
   cluster.store('s3').crash();
   write(cluster, 'last');
-  expect(sendAdmin(cluster, 'policy', { auto: true })).toMatchObject({ result: { changed: true } });
+  expect(sendAdmin(cluster, 'policy', { auto: false })).toMatchObject({ result: { changed: true } });
 });
 
 test.each([1, 2, 3])(
@@ -53,7 +53,7 @@ test.each([1, 2, 3])(
       }
       expectMembers(cluster, stores, 0);
     }
-    expect(sendAdmin(cluster, 'policy', { auto: true })).toMatchObject({ result: { changed: true } });
+    expect(sendAdmin(cluster, 'policy', { auto: false })).toMatchObject({ result: { changed: true } });
   },
 );
 

@@ -99,6 +99,7 @@ test('the end of a spike moves no shard when its store leads several groups', ()
 
 test('load that was forecast is balanced at once, and its history outlasts a change of leader', () => {
   const cluster = twoGroups();
+  cluster.policy({ auto: false });
   threeHours(cluster, (seconds) => load(cluster, seconds));
   admin(cluster, 'policy', { auto: true });
   const before = configNumber(cluster);

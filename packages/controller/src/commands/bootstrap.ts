@@ -48,6 +48,7 @@ const NEW_CLUSTER_POLICY: ClusterPolicy = { ...defaultPolicy, autoCompact: true,
 const UNLIMITED_MOVES = { moveBytesPerSecond: 0, movesPerStore: 32 } as const;
 
 function newClusterPolicy(format: number): ClusterPolicy {
+  if (supports(format, 'defaultBalancing')) return { ...NEW_CLUSTER_POLICY, ...UNLIMITED_MOVES, auto: true };
   if (supports(format, 'unlimitedMoves')) return { ...NEW_CLUSTER_POLICY, ...UNLIMITED_MOVES };
   return supports(format, 'policyExtensions') ? NEW_CLUSTER_POLICY : defaultPolicy;
 }
