@@ -265,6 +265,18 @@ export class Admin {
     return this.#call('setPlacement', { ...this.#plannedChange(options), scope, policy }, options);
   }
 
+  /**
+   * Keeps the keys under a prefix, which must contain a hash tag, in some regions. `undefined` removes the rule. It needs a
+   * group whose own policy has exactly these regions. Resolves when the moves have started; see `moves`.
+   */
+  placePrefix(
+    prefix: string,
+    regions: readonly string[] | undefined,
+    options: PlanOptions = {},
+  ): Promise<ChangeResult> {
+    return this.#call('placePrefix', { ...this.#plannedChange(options), prefix, regions }, options);
+  }
+
   /** Sets the destination of cold values: `s3://BUCKET[/PATH]`, or a directory that all stores share. It can be changed once nothing refers to it. */
   tierInit(destination: string, options: PlanOptions = {}): Promise<ChangeResult> {
     return this.#call('tierInit', { ...this.#plannedChange(options), destination }, options);

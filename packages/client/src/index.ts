@@ -23,6 +23,7 @@ export type {
   MoveStatus,
   PlannedReplica,
   PlannedShard,
+  PrefixPlacement,
   ReplicaStatus,
   ReplicaTransitions,
   SlowCopy,

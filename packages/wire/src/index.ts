@@ -67,6 +67,7 @@ export {
   samePlacements,
 } from './config/placement-policies.ts';
 export { isInLeaderRegion, preferredLeaders } from './config/preferred-leaders.ts';
+export type { PrefixPlacement } from './config/prefix-placements.ts';
 export * from './config/region-name.ts';
 export {
   type ReplicaPlace,

@@ -11,10 +11,12 @@ import { replaceCommands } from '../membership/replace.ts';
 import { learnerCommands } from '../membership/set-learners.ts';
 import { replicaCommands } from '../membership/set-replicas.ts';
 import { storeCommands } from '../membership/stores.ts';
+import { prefixCommands } from '../placement/place-prefix.ts';
+import { prefixProblem } from '../placement/prefix-check.ts';
 import { placementCommands } from '../placement/set-placement.ts';
 import { bootstrapCommands } from './bootstrap.ts';
 import { compactCommands } from './compact.ts';
-import { type ControllerView, type Decision, refused } from './decision.ts';
+import { type ControllerView, changedConfig, type Decision, refused } from './decision.ts';
 import { doublingCommands } from './doubling.ts';
 import { evidenceCommands } from './evidence.ts';
 import * as field from './fields.ts';
@@ -53,6 +55,7 @@ export type ControllerCommand = CommandOf<
   | typeof claimCommands
   | typeof authCommands
   | typeof placementCommands
+  | typeof prefixCommands
   | typeof drainCommands
   | typeof forgetCommands
   | typeof repairCommands
@@ -81,6 +84,7 @@ const specs: CommandSpecs<ControllerCommand> = {
   ...claimCommands,
   ...authCommands,
   ...placementCommands,
+  ...prefixCommands,
   ...drainCommands,
   ...forgetCommands,
   ...repairCommands,
@@ -170,5 +174,11 @@ export function decide(view: ControllerView, command: ControllerCommand): Decisi
   if (view.config.number === 0 && command.kind !== 'found') {
     return refused('not-founded', 'the cluster is not bootstrapped yet: try again in a moment', 'backoff');
   }
-  return must(specOf(command.kind), 'a parsed command has a known kind').decide(view, command);
+  const decision = must(specOf(command.kind), 'a parsed command has a known kind').decide(view, command);
+  if (decision.kind !== 'changed') return decision;
+  const { config } = view;
+  const rules = decision.extensions?.prefixPlacements ?? config.extensions?.prefixPlacements ?? [];
+  if (rules.length === 0) return decision;
+  const problem = prefixProblem(config, changedConfig(config, decision, config));
+  return problem === undefined ? decision : refused('placement-violated', problem);
 }

@@ -4,7 +4,8 @@ import type { ClusterConfig } from '@flotilla/wire';
 import { homeOf, type PlannedMove, sendAll } from '../planner/intents.ts';
 import { balanceLoads } from '../planner/load-planner.ts';
 import { decodeLoads, loadOf } from '../planner/loads.ts';
-import { plan, planInput } from '../planner/planner.ts';
+import { liveGroups, type PlanInput, plan } from '../planner/planner.ts';
+import { planPools } from '../planner/pools.ts';
 import { describeShardChanges } from '../planner/replan.ts';
 import { plural } from '../text.ts';
 import { type Decision, refused, unchanged } from './decision.ts';
@@ -45,8 +46,23 @@ function rebalance(config: ClusterConfig, column: Uint8Array): Decision {
       `loads of ${loads.length} shards do not fit a cluster of ${config.shards.length}: ask again`,
     );
   }
-  const input = planInput(config);
-  if (input.groups.length === 0) return unchanged('there is no group that could hold shards');
+  if (liveGroups(config).length === 0) return unchanged('there is no group that could hold shards');
+  const moves = planPools(config, (input, numbers) =>
+    balance(
+      input,
+      numbers.flatMap((shard) => loads[shard] ?? []),
+    ),
+  );
+  const changes = moves.filter(
+    ({ shard, to }) => homeOf(must(config.shards[shard], 'a planned shard exists')) !== to,
+  );
+  if (changes.length === 0) return unchanged(balancedText(config, loads.length > 0));
+  const shards = sendAll(config.shards, changes, config.number + 1);
+  const lines = describeShardChanges(config, { ...config, shards });
+  return { kind: 'changed', cause: encodeCause({ kind: 'rebalance' }), message: lines.join('\n'), shards };
+}
+
+function balance(input: PlanInput, loads: readonly number[]): PlannedMove[] {
   const moves = new Map(plan(input).map((move) => [move.shard, move]));
   if (loads.length > 0) {
     const homes = input.shards.map((shard, number) => moves.get(number)?.to ?? shard.home);
@@ -55,13 +71,7 @@ function rebalance(config: ClusterConfig, column: Uint8Array): Decision {
       moves.set(shard, { shard, from: must(input.shards[shard], 'a rebalanced shard exists').owner, to });
     }
   }
-  const changes: PlannedMove[] = [...moves.values()].filter(
-    ({ shard, to }) => homeOf(must(config.shards[shard], 'a planned shard exists')) !== to,
-  );
-  if (changes.length === 0) return unchanged(balancedText(config, loads.length > 0));
-  const shards = sendAll(config.shards, changes, config.number + 1);
-  const lines = describeShardChanges(config, { ...config, shards });
-  return { kind: 'changed', cause: encodeCause({ kind: 'rebalance' }), message: lines.join('\n'), shards };
+  return [...moves.values()];
 }
 
 /** Builds the message for a rebalance without moves, noting pinned shards and missing loads. */

@@ -1,8 +1,10 @@
 import { must, Reader, Writer } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
 import { type ClusterConfig, limits, type MoveIntent, MovePhase, type ShardRecord } from '@flotilla/wire';
+import { poolsOf } from '@flotilla/wire/internal/pools';
 import { homeOf, sendTo } from '../planner/intents.ts';
-import { liveGroups, planInput, planUnassigned } from '../planner/planner.ts';
+import { liveGroups } from '../planner/planner.ts';
+import { planIntoPools } from '../planner/pools.ts';
 import { formatMove, plural } from '../text.ts';
 import { type Decision, refused, unchanged } from './decision.ts';
 import * as field from './fields.ts';
@@ -127,20 +129,23 @@ function applyOutcome(record: ShardRecord, end: MoveEnd): ShardRecord {
 /**
  * Starts the next move of each shard that has one. A shard left without a live home is assigned to the
  * smallest group now, because nothing else would replan it. This happens after a cancelled first assignment,
- * or when a manual move into a group that is now leaving is cancelled too late.
+ * or when a manual move into a group that is now leaving is cancelled too late. The home of a placed shard must
+ * also be in its pool.
  */
 function followUp(config: ClusterConfig, ended: ReadonlyMap<number, ShardRecord>): readonly ShardRecord[] {
   const number = config.number + 1;
-  const live = new Set(liveGroups(config));
+  const live = liveGroups(config);
+  const placed = poolsOf(config).filter(({ regions }) => regions !== undefined);
   const shards = [...config.shards];
-  const unassigned: number[] = [];
+  const unassigned = new Set<number>();
   for (const [shard, record] of ended) {
     const next = config.shards[shard]?.intent?.next ?? 0;
     const home = next === 0 ? homeOf(record) : next;
-    if (!live.has(home)) unassigned.push(shard);
-    shards[shard] = record.intent === undefined && live.has(home) ? sendTo(record, home, number) : record;
+    const mayStay = (placed.find((pool) => pool.shards.includes(shard))?.gids ?? live).includes(home);
+    if (!mayStay) unassigned.add(shard);
+    shards[shard] = record.intent === undefined && mayStay ? sendTo(record, home, number) : record;
   }
-  for (const { shard, to } of planUnassigned(planInput({ ...config, shards }), unassigned)) {
+  for (const { shard, to } of planIntoPools({ ...config, shards }, unassigned)) {
     const record = must(shards[shard], 'an unassigned shard exists');
     const { intent } = record;
     // An intent that is still open is past its commit point, so do not cancel it again.

@@ -52,7 +52,7 @@ function setPlacement(config: ClusterConfig, { scope, policy }: SetPlacementComm
   return { kind: 'changed', cause, message, extensions: { placements } };
 }
 
-function checkPolicy({ stores }: ClusterConfig, policy: PlacementPolicy): Refused | undefined {
+export function checkPolicy({ stores }: ClusterConfig, policy: PlacementPolicy): Refused | undefined {
   const { survive, regions, leaderRegion } = policy;
   const known = [...new Set(stores.flatMap(({ region }) => region ?? []))].sort();
   const unknown = [...(regions ?? []), leaderRegion].find(

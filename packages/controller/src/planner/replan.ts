@@ -1,7 +1,8 @@
 import { type ClusterConfig, type MoveIntent, MovePhase, type ShardRecord } from '@flotilla/wire';
 import { plural } from '../text.ts';
 import { movesBetween, sendAll, sendTo } from './intents.ts';
-import { plan, planInput } from './planner.ts';
+import { liveGroups, plan } from './planner.ts';
+import { planPools } from './pools.ts';
 
 /**
  * Replans the shard map after a join or leave: unpins all shards and gives each a home among the remaining
@@ -10,9 +11,8 @@ import { plan, planInput } from './planner.ts';
 export function replan(config: ClusterConfig): readonly ShardRecord[] {
   const number = config.number + 1;
   const shards = config.shards.map((record) => (record.pinned ? { ...record, pinned: false } : record));
-  const input = planInput({ ...config, shards });
-  if (input.groups.length === 0) return shards.map((record) => sendTo(record, 0, number));
-  return sendAll(shards, plan(input), number).map(returnToOwnerIfCancelling);
+  if (liveGroups(config).length === 0) return shards.map((record) => sendTo(record, 0, number));
+  return sendAll(shards, planPools({ ...config, shards }, plan), number).map(returnToOwnerIfCancelling);
 }
 
 /**

@@ -307,6 +307,7 @@ function recoveredConfig(
       evidenceEpoch: extensions?.evidenceEpoch,
       auth: extensions?.auth,
       placements: extensions?.placements,
+      prefixPlacements: extensions?.prefixPlacements,
     }),
     number: nextConfigNumber(former, reports),
     cause: 'recover from a lost quorum',

@@ -11,7 +11,7 @@ import {
 } from '../auth/messages.ts';
 import { backupLimits } from '../backup/backup-messages.ts';
 import { type ClusterPolicy, learnerLimits } from '../config/config.ts';
-import { type PlacementChange, placementChange } from '../config/placement-policies.ts';
+import { type PlacementChange, placementChange, readRegions } from '../config/placement-policies.ts';
 import {
   bytes,
   count,
@@ -96,6 +96,9 @@ export interface AdminParams {
   readonly setReplicas: Change & Planned & { readonly gid: number; readonly stores: readonly StoreId[] };
   readonly setLearners: Change & Planned & { readonly gid: number; readonly stores: readonly StoreId[] };
   readonly setPlacement: Change & Planned & PlacementChange;
+  /** Undefined `regions` remove the rule. */
+  readonly placePrefix: Change &
+    Planned & { readonly prefix: string; readonly regions: readonly string[] | undefined };
   readonly cancelReplace: Change & { readonly gid: number };
   readonly drain: Change & Planned & { readonly store: StoreId };
   readonly planDrain: { readonly stores: readonly StoreId[] };
@@ -152,6 +155,7 @@ export interface AdminResults {
   readonly setReplicas: ChangeResult;
   readonly setLearners: ChangeResult;
   readonly setPlacement: ChangeResult;
+  readonly placePrefix: ChangeResult;
   readonly cancelReplace: MembersResult;
   readonly drain: MembersResult;
   readonly planDrain: MembersResult;
@@ -265,6 +269,11 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
     result: changeResult,
   },
   setPlacement: { access: 'change', params: { ...planned, ...placementChange }, result: changeResult },
+  placePrefix: {
+    access: 'change',
+    params: { ...planned, prefix: text, regions: optionalOf(readRegions) },
+    result: changeResult,
+  },
   drain: { access: 'change', params: { ...planned, store: storeId }, result: membersResult },
   planDrain: {
     access: 'admin',

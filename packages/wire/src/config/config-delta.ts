@@ -41,6 +41,7 @@ import {
 } from './config-extensions.ts';
 import { readConfigHeader, writeConfigHeader } from './config-header.ts';
 import { samePlacements } from './placement-policies.ts';
+import { samePrefixPlacements } from './prefix-placements.ts';
 import { sameReplica, sameReplicas } from './replica-place.ts';
 
 /**
@@ -214,6 +215,9 @@ function changedExtensions(from: ConfigExtensions = {}, to: ConfigExtensions = {
       from.placements !== undefined && samePlacements(from.placements, to.placements)
         ? undefined
         : to.placements,
+    prefixPlacements: samePrefixPlacements(from.prefixPlacements, to.prefixPlacements)
+      ? undefined
+      : to.prefixPlacements,
   };
 }
 
@@ -256,6 +260,7 @@ export function applyConfigDelta(config: ClusterConfig, delta: ConfigDelta): Clu
       proofs: config.extensions?.proofs,
       auth: config.extensions?.auth,
       placements: config.extensions?.placements,
+      prefixPlacements: config.extensions?.prefixPlacements,
       ...delta.extensions,
     }),
   };

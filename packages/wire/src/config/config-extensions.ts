@@ -17,6 +17,7 @@ import { readClaim, type TierClaim, writeClaim } from '../tiering/claim.ts';
 import { readTiering, type TieringConfig, writeTiering } from '../tiering/tiering.ts';
 import { supports } from '../versions.ts';
 import { readPlacements, writePlacements } from './placement-policies.ts';
+import { type PrefixPlacement, readPrefixPlacements, writePrefixPlacements } from './prefix-placements.ts';
 import { REGION_LENGTH_MAX } from './region-name.ts';
 import { type ReplicaPlace, readReplicas, writeReplicas } from './replica-place.ts';
 
@@ -83,6 +84,8 @@ export interface ConfigExtensions {
   readonly auth?: string | undefined;
   /** A delta has them only if they changed, so the field stays, empty, when the last policy is removed. */
   readonly placements?: PlacementPolicies | undefined;
+  /** Ascending by prefix. Deltas treat them like `placements`. Since format 5. */
+  readonly prefixPlacements?: readonly PrefixPlacement[] | undefined;
 }
 
 /** Tags 1 to 127. */
@@ -93,6 +96,7 @@ const configFields: FieldTable<ConfigExtensions> = {
     read: (from) => from.text(authLimits.policyBytes),
   },
   placements: { tag: 13, write: writePlacements, read: readPlacements },
+  prefixPlacements: { tag: 64, write: writePrefixPlacements, read: readPrefixPlacements },
   tiering: { tag: 50, write: writeTiering, read: readTiering },
   tierClaim: { tag: 55, write: writeClaim, read: readClaim },
   evidenceEpoch: { tag: 32, write: (out, epoch) => out.u53(epoch), read: (from) => from.u53() },

@@ -52,7 +52,7 @@ function readPolicy(value: ControlValue): PlacementPolicy {
   };
 }
 
-function readRegions(value: ControlValue, where: string): string[] {
+export function readRegions(value: ControlValue, where: string): string[] {
   const regions = list(value, where, placementLimits.regions, readRegion);
   if (regions.length === 0) throw invalidField(where, 'a list of at least one region');
   return [...new Set(regions)].sort();

@@ -17,6 +17,12 @@ export function shardOf(key: Uint8Array, shardCount: number, hasher: Hasher): nu
   return hasher.hash(hashTag(key)) % shardCount;
 }
 
+/** The shards that can hold keys with a prefix: one if the prefix contains a hash tag, and otherwise all. */
+export function shardsOfPrefix(prefix: Uint8Array, shardCount: number, hasher: Hasher): number[] {
+  if (hashTag(prefix).length < prefix.length) return [shardOf(prefix, shardCount, hasher)];
+  return Array.from({ length: shardCount }, (_, shard) => shard);
+}
+
 /**
  * Sets `into` to the shard of a key when some shards may have split since a config. `depths` has the depth of each shard
  * number.

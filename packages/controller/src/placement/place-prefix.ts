@@ -1,0 +1,116 @@
+import { must, utf8Encode } from '@flotilla/base';
+import { type ClusterConfig, features, hashTag, type PrefixPlacement } from '@flotilla/wire';
+import { readRegions } from '@flotilla/wire/internal/placement-policies';
+import {
+  placedShards,
+  poolGroups,
+  poolsOf,
+  prefixPlacementsOf,
+  sameRegions,
+} from '@flotilla/wire/internal/pools';
+import { prefixPlacementLimits, samePrefixPlacements } from '@flotilla/wire/internal/prefix-placements';
+import { type Decision, type Refused, refused, unchanged } from '../commands/decision.ts';
+import { refuseWhileDoubling } from '../commands/doubling.ts';
+import * as field from '../commands/fields.ts';
+import type { CommandSpecs } from '../commands/spec.ts';
+import { homeOf, sendAll } from '../planner/intents.ts';
+import { planIntoPools } from '../planner/pools.ts';
+import { describeShardChanges } from '../planner/replan.ts';
+import { formatGroups, formatList } from '../text.ts';
+import { ruleText } from './prefix-check.ts';
+import { checkPolicy } from './set-placement.ts';
+
+/** Sets the placement rule of a prefix, or removes it if `regions` is undefined. */
+export interface PlacePrefixCommand {
+  readonly kind: 'placePrefix';
+  readonly prefix: string;
+  readonly regions: readonly string[] | undefined;
+}
+
+export const prefixCommands: CommandSpecs<PlacePrefixCommand> = {
+  placePrefix: {
+    since: features.prefixPlacement,
+    read: field.all({
+      prefix: field.text(prefixPlacementLimits.prefixBytes),
+      regions: field.optional(readRegions),
+    }),
+    decide: ({ config }, { prefix, regions }) =>
+      regions === undefined
+        ? removeRule(config, prefix)
+        : refuseWhileDoubling(config, setRule(config, { prefix, regions })),
+  },
+};
+
+function removeRule(config: ClusterConfig, prefix: string): Decision {
+  const before = prefixPlacementsOf(config);
+  const prefixPlacements = before.filter((rule) => rule.prefix !== prefix);
+  if (prefixPlacements.length === before.length)
+    return unchanged(`there is no placement rule for "${prefix}"`);
+  const cause = `remove the placement rule for "${prefix}"`;
+  const message = `${cause}\nits keys may move to any group at the next rebalance`;
+  return { kind: 'changed', cause, message, extensions: { prefixPlacements } };
+}
+
+/** Records a rule, and moves the shards that are outside their pools. */
+function setRule(config: ClusterConfig, rule: PrefixPlacement): Decision {
+  const { prefix, regions } = rule;
+  const others = prefixPlacementsOf(config).filter((each) => each.prefix !== prefix);
+  const bad = checkRule(config, rule, others) ?? checkPolicy(config, { regions });
+  if (bad !== undefined) return bad;
+  const gids = poolGroups(config, regions);
+  if (gids.length === 0) {
+    const needs = `a group whose own policy has --regions ${regions.join(',')}, and whose replicas are all there`;
+    return refused('no-group-left', `no group can hold prefix "${prefix}": it needs ${needs}`);
+  }
+  const prefixPlacements = [...others, rule].sort((left, right) => (left.prefix < right.prefix ? -1 : 1));
+  const ruled = { ...config, extensions: { ...config.extensions, prefixPlacements } };
+  const moves = planIntoPools(ruled, outsideTheirPools(ruled));
+  const cause = ruleText(rule);
+  if (moves.length === 0 && samePrefixPlacements(prefixPlacementsOf(config), prefixPlacements))
+    return unchanged(`${cause}, as before`);
+  const shards = sendAll(config.shards, moves, config.number + 1);
+  const lines = [
+    `${cause}, on ${formatGroups(gids)}`,
+    `warning: the other keys of shard ${formatList(placedShards(config, prefix))} are kept there too`,
+    ...describeShardChanges(config, { ...config, shards }),
+  ];
+  return { kind: 'changed', cause, message: lines.join('\n'), shards, extensions: { prefixPlacements } };
+}
+
+function outsideTheirPools(config: ClusterConfig): ReadonlySet<number> {
+  const homeAt = (shard: number): number => homeOf(must(config.shards[shard], 'a shard of a pool exists'));
+  return new Set(
+    poolsOf(config).flatMap(({ shards, gids }) => shards.filter((shard) => !gids.includes(homeAt(shard)))),
+  );
+}
+
+function checkRule(
+  config: ClusterConfig,
+  { prefix, regions }: PrefixPlacement,
+  others: readonly PrefixPlacement[],
+): Refused | undefined {
+  const bytes = utf8Encode(prefix);
+  if (hashTag(bytes).length === bytes.length) {
+    const what = `prefix "${prefix}" has no hash tag, so its keys are in all shards`;
+    return refused('bad-request', `${what}: use a prefix such as "{${regions[0]}}/"`);
+  }
+  if (others.length >= prefixPlacementLimits.rules)
+    return refused(
+      'limit-reached',
+      `a cluster can place ${prefixPlacementLimits.rules} prefixes: remove a rule first`,
+    );
+  const shards = placedShards(config, prefix);
+  for (const other of others) {
+    if (other.prefix.startsWith(prefix) || prefix.startsWith(other.prefix))
+      return refused(
+        'bad-request',
+        `prefix "${prefix}" overlaps the placed prefix "${other.prefix}": remove that rule first`,
+      );
+    const shared = placedShards(config, other.prefix).find((shard) => shards.includes(shard));
+    if (shared !== undefined && !sameRegions(other.regions, regions)) {
+      const what = `${ruleText(other)}, and shares shard ${shared} with "${prefix}"`;
+      return refused('placement-violated', `${what}: choose another hash tag`);
+    }
+  }
+  return undefined;
+}

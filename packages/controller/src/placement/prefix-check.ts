@@ -1,0 +1,82 @@
+import { must } from '@flotilla/base';
+import type { ClusterConfig, PrefixPlacement, TierRule } from '@flotilla/wire';
+import { placedShards, poolObstacle, prefixPlacementsOf } from '@flotilla/wire/internal/pools';
+import { homeOf } from '../planner/intents.ts';
+import { formatList } from '../text.ts';
+
+/** The check that every config change passes: it takes no placed prefix out of its regions (decision 189). */
+
+/** A group that holds or receives a placed shard, although it is not in the rule's pool. */
+export interface PrefixViolation extends PrefixPlacement {
+  readonly shard: number;
+  readonly gid: number;
+  /** What the group has that excludes it from the pool. */
+  readonly obstacle: string;
+  /** Whether the shard stays there after its open moves. */
+  readonly isHome: boolean;
+}
+
+/** Only a recovery causes a violation that lasts. Others end with the moves that a new rule starts. */
+export function prefixViolations(
+  config: ClusterConfig,
+  rules: readonly PrefixPlacement[] = prefixPlacementsOf(config),
+): PrefixViolation[] {
+  return rules.flatMap((rule) =>
+    placedShards(config, rule.prefix).flatMap((shard) => {
+      const record = must(config.shards[shard], 'a placed shard exists');
+      const home = homeOf(record);
+      const gids = [record.owner, record.intent?.target, home];
+      return config.groups.flatMap((group) => {
+        const { gid } = group;
+        const obstacle = gids.includes(gid) ? poolObstacle(config, group, rule.regions) : undefined;
+        return obstacle === undefined ? [] : { ...rule, shard, gid, obstacle, isHome: gid === home };
+      });
+    }),
+  );
+}
+
+/** Returns why a change is refused. Existing violations are tolerated, so that the changes which end them can pass. */
+export function prefixProblem(before: ClusterConfig, after: ClusterConfig): string | undefined {
+  const rules = prefixPlacementsOf(after);
+  const known = prefixViolations(before, rules);
+  const added = prefixViolations(after).find(
+    ({ prefix, gid, isHome }) =>
+      !known.some((old) => old.prefix === prefix && old.gid === gid && (old.isHome || !isHome)),
+  );
+  if (added !== undefined) {
+    const what = `its shard ${added.shard} would be in group ${added.gid} with ${added.obstacle}`;
+    return `${ruleText(added)}, but ${what}: stay within the rule, or remove it first; see flotilla placement`;
+  }
+  for (const rule of rules) {
+    if (!hasLiveHome(after, rule) && hasLiveHome(before, rule)) {
+      const advice = `first join another group whose own policy has --regions ${rule.regions.join(',')}, or remove the rule`;
+      return `${ruleText(rule)}, and no group would be left to hold it: ${advice}`;
+    }
+    const offloading = offloadingRule(after, rule.prefix);
+    if (offloading !== undefined) {
+      const what = `the tiering rule for "${offloading.prefix}" would offload its values`;
+      return `${ruleText(rule)}, but ${what}: tier other prefixes only, or exempt this one with flotilla tier recall`;
+    }
+  }
+  return undefined;
+}
+
+export function ruleText({ prefix, regions }: PrefixPlacement): string {
+  return `prefix "${prefix}" must stay in ${formatList(regions)}`;
+}
+
+function hasLiveHome(config: ClusterConfig, { prefix }: PrefixPlacement): boolean {
+  return placedShards(config, prefix).every((shard) => {
+    const home = homeOf(must(config.shards[shard], 'a placed shard exists'));
+    return config.groups.some(({ gid, leaving }) => gid === home && !leaving);
+  });
+}
+
+/** Of the tiering rules that cover the whole prefix, only the longest applies. Receipts are too small to be offloaded. */
+function offloadingRule({ extensions }: ClusterConfig, prefix: string): TierRule | undefined {
+  const rules = extensions?.tiering?.rules ?? [];
+  const covering = rules.findLast((rule) => prefix.startsWith(rule.prefix));
+  return rules.find(
+    (rule) => rule.afterMs !== undefined && (rule === covering || rule.prefix.startsWith(prefix)),
+  );
+}
