@@ -1,6 +1,6 @@
 import { formatBytes, formatList } from './format.ts';
 
-/** The rule for free space that `scale`, `replicas`, `drain` and self-repair share. */
+/** The rule for free space of every command that places data. */
 
 /** A store with no more free space than this refuses new replicas. */
 export const DISK_RESERVE_BYTES = 536_870_912;

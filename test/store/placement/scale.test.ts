@@ -39,8 +39,10 @@ test('scale names the full disks that stop its copies', async () => {
     const scaling = admin.scale({
       groups: 1,
       signal: stop.signal,
-      onProgress({ obstacle }) {
+      onStep() {
         for (const store of cluster.stores) store.freeBytes = 1e6;
+      },
+      onProgress({ obstacle }) {
         if (obstacle === undefined) cluster.run(10_000);
         else stop.abort(obstacle);
       },

@@ -1,8 +1,8 @@
 import {
   type ControllerCommand,
-  type ControllerResponse,
   encodeLoads,
   groupOf,
+  type Preview,
   type Replacement,
 } from '@flotilla/controller';
 import {
@@ -16,7 +16,8 @@ import {
 } from '@flotilla/wire';
 import { doublingEstimate, doublingProblem } from '../doubling/doubling-check.ts';
 import { learnerRemovalProblem } from './learners-check.ts';
-import { shardLoads } from './moves/move-plan.ts';
+import { makeMovePlan, shardLoads } from './moves/move-plan.ts';
+import { moveShortage } from './moves/move-room.ts';
 import { downTargetWarning, replaceProblem } from './replace-check.ts';
 import {
   cancelProblem,
@@ -50,11 +51,7 @@ export interface ChangeRule<M extends ChangeMethod = ChangeMethod> {
   /** Builds the controller command. By default the command consists of the request's params. */
   command?(params: AdminParams[M], context: ChangeContext): ControllerCommand;
   /** Checks what the config does not show, such as which stores are up. A reply ends the request. */
-  precheck?(
-    params: AdminParams[M],
-    context: ChangeContext,
-    preview: () => ControllerResponse,
-  ): AdminReply | undefined;
+  precheck?(params: AdminParams[M], context: ChangeContext, preview: () => Preview): AdminReply | undefined;
   /** Selects the pending replacements that the result lists. Without it, the result lists shard moves. */
   lists?(params: AdminParams[M], replacement: Replacement): boolean;
   /** Text to append to the message of a result with these replacements. */
@@ -71,14 +68,32 @@ type ChangeRules = { readonly [M in PlainMethod]?: ChangeRule<M> } & {
     Required<Pick<ChangeRule<M>, 'command'>>;
 };
 
+/** For the methods that move shards. */
+const checksSpace = {
+  surveys: true,
+  precheck({ plan }, { reports }, preview) {
+    const { answer, moves, after } = preview();
+    const shortage = moveShortage({ moves, after }, reports);
+    if (shortage === undefined) return undefined;
+    const problem = `the shards do not fit: ${shortage}. Add disk space, or move its replicas to another store first`;
+    if (!plan) return failure('store-full', problem);
+    // `scale` needs the sizes from a dry run, and may replace that store before the shards move.
+    const message = `${answer.message}\nwarning: this change would be refused, because ${problem}`;
+    return success({ ...answer, message, plan: makeMovePlan(moves, { config: after, reports }) });
+  },
+} satisfies ChangeRule<'join' | 'leave' | 'move' | 'rebalance'>;
+
 const rules: ChangeRules = {
-  rebalance: { surveys: true, command: (_, { config, reports }) => rebalanceCommand(config, reports) },
+  join: checksSpace,
+  leave: checksSpace,
+  move: checksSpace,
+  rebalance: { ...checksSpace, command: (_, { config, reports }) => rebalanceCommand(config, reports) },
 
   doubleShards: {
     surveys: true,
     command: ({ from }) => ({ kind: 'doubleShards', from }),
     precheck({ force, plan }, { config, reports }, preview) {
-      const answer = preview();
+      const { answer } = preview();
       // If it were proposed, it could succeed without the checks, behind an entry that ends the last move.
       if (!answer.ok) return answer;
       if (!answer.changed) return undefined;
@@ -175,7 +190,7 @@ const rules: ChangeRules = {
   forget: {
     // A running store would register again immediately and receive replicas.
     precheck({ store }, { isConnected }, preview) {
-      const answer = preview();
+      const { answer } = preview();
       if (!answer.ok || !answer.changed || !isConnected(store)) return undefined;
       const what = `store ${store} is still connected: stop it permanently first`;
       return failure('store-connected', `${what}, or it will rejoin immediately`);

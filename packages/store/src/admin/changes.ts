@@ -141,7 +141,7 @@ export class Changes {
       return replica.isServing ? notFinalized(format) : leaderNotReady();
     const early = context.isRetry
       ? undefined
-      : rule.precheck?.(params, context, () => machine.preview(command).answer);
+      : rule.precheck?.(params, context, () => machine.preview(command));
     if (early !== undefined) return early;
 
     const finish = (outcome: Outcome, preview?: Preview): void => {

@@ -1,0 +1,60 @@
+import { DISK_RESERVE_BYTES } from '@flotilla/base';
+import { testCluster } from '@flotilla/testkit';
+import { expect, test } from 'vitest';
+import { moveShortage } from '../../../packages/store/src/admin/moves/move-room.ts';
+import type { StoreReport } from '../../../packages/store/src/admin/status/report.ts';
+import { Model, SHARD_BYTES, SHARDS } from '../../support/store/placement-model.ts';
+
+function reportWithRoomFor(storeId: string, shards: number): Map<string, StoreReport> {
+  const serving = Array.from({ length: SHARDS }, (_, shard) => ({ shard, bytes: SHARD_BYTES }));
+  const vitals = { diskFreeBytes: DISK_RESERVE_BYTES + 2 * shards * SHARD_BYTES + 1 };
+  return new Map([[storeId, { vitals, replicas: [{ serving }] } as unknown as StoreReport]]);
+}
+
+test('a store needs room for all new shards, but only for the concurrent moves of those that it has', () => {
+  const model = new Model(4);
+  model.start({ kind: 'join', groups: { 1: ['s1', 's2', 's3'] } });
+  model.settle();
+  const { group, config } = model.controller;
+  const join = group.preview({ kind: 'join', groups: [{ gid: 2, stores: ['s2', 's3', 's4'] }] });
+  const shard = join.after.shards.findIndex(({ intent }) => intent === undefined);
+  const laterMove = group.preview({ kind: 'move', shard, gid: 2 }, join.after);
+  for (const [change, store, shards] of [
+    [join, 's4', SHARDS / 2],
+    [join, 's2', config.policy.movesPerStore],
+    [laterMove, 's4', SHARDS / 2 + 1],
+  ] as const) {
+    expect(moveShortage(change, reportWithRoomFor(store, shards))).toBeUndefined();
+    expect(moveShortage(change, reportWithRoomFor(store, shards - 1))).toContain(`store ${store} has`);
+  }
+  expect(moveShortage(join, reportWithRoomFor('s1', -1))).toBeUndefined();
+});
+
+test('join, leave, move and rebalance send no shard to a full store, but its group can leave', async () => {
+  using cluster = testCluster({ stores: 4, groups: 1, shards: 6 });
+  const db = cluster.client();
+  const { admin } = db;
+  await cluster.run(async () => {
+    await Promise.all(Array.from({ length: 60 }, (_, at) => db.put(`key/${at}`, 'value')));
+    cluster.kill('s4');
+    const { configNumber } = await admin.join({ 2: ['s4'] });
+    await admin.cancel({ moveId: configNumber });
+    cluster.restart('s4');
+    await cluster.advance(5_000);
+    cluster.freeSpace('s4', DISK_RESERVE_BYTES);
+    const { number } = await admin.config();
+    for (const change of [
+      () => admin.join({ 3: ['s4'] }),
+      () => admin.leave([1]),
+      () => admin.move(0, 2),
+      () => admin.rebalance(),
+    ])
+      await expect(change()).rejects.toMatchObject({ reason: 'store-full' });
+    expect(await admin.move(0, 2, { plan: true })).toMatchObject({
+      message: expect.stringContaining('would be refused'),
+      plan: { count: 1 },
+    });
+    expect((await admin.config()).number).toBe(number);
+    expect(await admin.leave([2])).toMatchObject({ changed: true });
+  });
+});
