@@ -18,13 +18,23 @@ export interface StoredFile {
   readonly modifiedAt: number;
 }
 
+/** The names from `from`, up to but excluding `to`. */
+export interface NameRange {
+  readonly from: string;
+  readonly to: string;
+}
+
+export function isInRange(name: string, range: NameRange | undefined): boolean {
+  return range === undefined || (range.from <= name && name < range.to);
+}
+
 /** A backup store that can also be listed and pruned. It has one level of directories. */
 export interface Destination extends BackupStore {
   /** The path or URL, for messages. */
   readonly location: string;
   directories(): Promise<string[]>;
   /** Includes the temporary files of unfinished writes. */
-  files(directory: string): Promise<StoredFile[]>;
+  files(directory: string, range?: NameRange): Promise<StoredFile[]>;
   /** Deletes a file durably. An absent file is not an error. */
   delete(name: string): Promise<void>;
   /** Deletes the directory and its files, in any order. */

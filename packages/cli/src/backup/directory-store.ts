@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import { readdir, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { syncDirectory, unlessAbsent, writeFileAtomically } from '@flotilla/server/objects';
-import type { Destination, StoredFile } from './destination.ts';
+import { type Destination, isInRange, type NameRange, type StoredFile } from './destination.ts';
 
 const READ_BYTES = 256 * 1024;
 
@@ -30,10 +30,11 @@ export class DirectoryStore implements Destination {
     return entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);
   }
 
-  async files(directory: string): Promise<StoredFile[]> {
+  async files(directory: string, range?: NameRange): Promise<StoredFile[]> {
     const files: StoredFile[] = [];
     for (const entry of (await unlessAbsent(readdir(join(this.location, directory)))) ?? []) {
       const name = `${directory}/${entry}`;
+      if (!isInRange(name, range)) continue;
       const found = await unlessAbsent(stat(join(this.location, name)));
       if (found !== undefined) files.push({ name, bytes: found.size, modifiedAt: found.mtimeMs });
     }

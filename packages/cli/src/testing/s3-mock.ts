@@ -58,7 +58,8 @@ export class S3Mock {
     const { pathname, searchParams: query } = new URL(url, 'http://127.0.0.1');
     if (!pathname.startsWith('/bucket/')) return refuse(response, 404, 'NoSuchBucket');
     const key = pathname.slice('/bucket/'.length);
-    if (key === '') return response.end(this.#listing(query.get('prefix') ?? ''));
+    if (key === '')
+      return response.end(this.#listing(query.get('prefix') ?? '', query.get('start-after') ?? ''));
     if (query.has('uploads')) {
       this.#parts = [];
       return response.end('<Result><UploadId>1</UploadId></Result>');
@@ -88,9 +89,9 @@ export class S3Mock {
     return response.end(bytes);
   }
 
-  #listing(prefix: string): string {
+  #listing(prefix: string, after: string): string {
     const entries = [...this.objects].flatMap(([key, { length }]) => {
-      if (!key.startsWith(prefix)) return [];
+      if (!key.startsWith(prefix) || key <= after) return [];
       const end = key.indexOf('/', prefix.length);
       return end < 0
         ? `<Contents><Key>${key}</Key><Size>${length}</Size><LastModified>2020-01-01T00:00:00Z</LastModified></Contents>`

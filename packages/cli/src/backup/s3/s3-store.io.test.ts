@@ -45,6 +45,19 @@ function takeMsPerRequest(ms: number): void {
   vi.spyOn(performance, 'now').mockImplementation(() => mock.requests.length * ms);
 }
 
+test('a listing of a range has its first name but not its last, in S3 and in a directory', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'flotilla-test-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  for (const store of [await openBackupStore(directory), await openBackupStore('s3://bucket/prefix')]) {
+    for (const name of ['09', '10', '11', '12', '13']) await store.write(`b/${name}`, dataOf(Buffer.of(1)));
+    expect(await store.files('b', { from: 'b/11', to: 'b/13' })).toMatchObject([
+      { name: 'b/11' },
+      { name: 'b/12' },
+    ]);
+  }
+  expect(mock.requests.at(-1)?.url).toContain('start-after=prefix%2Fb%2F1');
+});
+
 describe('a download', () => {
   const headers = (range = ''): Record<string, string> => ({
     'content-range': `${range.replace('=', ' ')}/${large.length}`,

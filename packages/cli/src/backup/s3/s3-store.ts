@@ -11,7 +11,13 @@ import { FlotillaError } from '@flotilla/base';
 import { AbortedError, BackupError } from '@flotilla/client';
 import { isAbsent, newS3Client, RangeMismatch, reasonOf } from '@flotilla/server/s3';
 import PQueue from 'p-queue';
-import type { Destination, StoredFile, StoreOptions } from '../destination.ts';
+import {
+  type Destination,
+  isInRange,
+  type NameRange,
+  type StoredFile,
+  type StoreOptions,
+} from '../destination.ts';
 import { Downloads } from './downloads.ts';
 import { Retries } from './retries.ts';
 
@@ -88,13 +94,15 @@ export class S3Store implements Destination {
     return found;
   }
 
-  async files(directory: string): Promise<StoredFile[]> {
+  async files(directory: string, range?: NameRange): Promise<StoredFile[]> {
     const found: StoredFile[] = [];
-    for await (const { Contents = [] } of this.#list(`${directory}/`)) {
+    // S3 excludes the name after which a listing starts.
+    for await (const { Contents = [] } of this.#list(`${directory}/`, range?.from.slice(0, -1))) {
       for (const { Key = '', Size = 0, LastModified = new Date() } of Contents)
         found.push({ name: Key.slice(this.#prefix.length), bytes: Size, modifiedAt: LastModified.getTime() });
+      if (range !== undefined && (found.at(-1)?.name ?? '') >= range.to) break;
     }
-    return found;
+    return found.filter(({ name }) => isInRange(name, range));
   }
 
   async delete(name: string): Promise<void> {
@@ -122,8 +130,13 @@ export class S3Store implements Destination {
     await this.delete(`${directory}/`);
   }
 
-  async *#list(directory: string): AsyncGenerator<ListObjectsV2CommandOutput> {
-    const request = { Bucket: this.#bucket, Prefix: this.#prefix + directory, Delimiter: '/' };
+  async *#list(directory: string, after?: string): AsyncGenerator<ListObjectsV2CommandOutput> {
+    const request = {
+      Bucket: this.#bucket,
+      Prefix: this.#prefix + directory,
+      Delimiter: '/',
+      ...(after !== undefined && { StartAfter: this.#prefix + after }),
+    };
     const tokens = new Set<string>();
     try {
       for await (const page of paginateListObjectsV2({ client: this.#client }, request)) {
