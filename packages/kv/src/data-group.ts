@@ -9,6 +9,7 @@ import {
   type ShardDigests,
   supports,
 } from '@flotilla/wire';
+import type { StandbyMarker } from '@flotilla/wire/internal/standby';
 import { BackupTable } from './backup/backup-table.ts';
 import { JournalTable } from './backup/journal-table.ts';
 import { BatchApplier } from './commands/batch.ts';
@@ -44,6 +45,8 @@ import { isKnown, type ShardLoad, type ShardStatus, statusOf } from './shards/sh
 import { ShardTable } from './shards/shard-table.ts';
 import { SplitApplier } from './split/applier.ts';
 import { loadSplitPoints } from './split/split-points.ts';
+import { StandbyApplier } from './standby/applier.ts';
+import { loadStandbyMarker } from './standby/marker.ts';
 import { SystemItems } from './system/system-items.ts';
 import { TierApplier } from './tiering/applier.ts';
 import { TierReader } from './tiering/tier-reader.ts';
@@ -145,6 +148,17 @@ export class DataGroup {
       () => group.time,
     );
 
+    const timeOf = (shard: Shard): number => group.timeOf(shard);
+    const standby = new StandbyApplier({
+      store,
+      hasher,
+      shardCount,
+      writer,
+      items,
+      transactions,
+      format,
+      timeOf,
+    });
     const wanted = new WantedValues(records);
     const counts = options.transactionCounts;
     const batches = new BatchApplier(
@@ -165,7 +179,7 @@ export class DataGroup {
         format,
       }),
       watches,
-      new RestoreApplier({ hasher, shardCount, writer, records, items, watches, journals, format }),
+      new RestoreApplier({ hasher, shardCount, writer, records, items, watches, journals, standby, format }),
       hasher,
       wanted,
     );
@@ -257,11 +271,12 @@ export class DataGroup {
     this.#recentWrites.forget();
     findNextDue(this.#store, shard, 0);
     if (!supports(this.#group.format, 'systemItems')) return;
+    loadMarker(this.#systemItems, shard);
+    if (supports(this.#group.format, 'standby')) loadStandbyMarker(this.#systemItems, shard);
     this.transactions.load(shard);
     this.#watches.load(shard);
     this.locks.load(shard);
     if (supports(this.#group.format, 'journals')) this.journals.load(shard);
-    loadMarker(this.#systemItems, shard);
     loadSplitPoints(this.#store, shard);
   }
 
@@ -356,6 +371,16 @@ export class DataGroup {
   /** Returns the ID of the backup that is being restored into a shard of this group. */
   restoring(number: number): string | undefined {
     return this.#shards.get(number)?.restoring;
+  }
+
+  /** Returns the standby marker of a serving shard. That of shard 0 describes the cluster. */
+  standby(number: number): StandbyMarker | undefined {
+    return this.#shards.get(number)?.standby;
+  }
+
+  /** Returns false while a restore or a demotion delays the split of a shard. */
+  maySplit(number: number): boolean {
+    return this.#shards.get(number)?.maySplit !== false;
   }
 
   /** Yields all known shards in ascending order. */

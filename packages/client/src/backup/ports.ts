@@ -15,8 +15,14 @@ export interface BackupStore {
 /** A backup store whose files can also be listed and deleted. It has one level of directories. */
 export interface ArchiveStore extends BackupStore {
   directories(): Promise<string[]>;
-  /** The names are those that `read` takes: `DIRECTORY/FILE`. An absent directory has no files. */
-  files(directory: string): Promise<{ readonly name: string; readonly bytes: number }[]>;
+  /**
+   * The names are those that `read` takes: `DIRECTORY/FILE`. An absent directory has no files. A store may omit the names that
+   * are before `range.from`, or not before `range.to`.
+   */
+  files(
+    directory: string,
+    range?: { readonly from: string; readonly to: string },
+  ): Promise<{ readonly name: string; readonly bytes: number }[]>;
   /** Deletes a file durably. An absent file is not an error. */
   delete(name: string): Promise<void>;
   deleteDirectory(directory: string): Promise<void>;

@@ -15,6 +15,7 @@ import { prefixCommands } from '../placement/place-prefix.ts';
 import { prefixProblem } from '../placement/prefix-check.ts';
 import { placementCommands } from '../placement/set-placement.ts';
 import { bootstrapCommands } from './bootstrap.ts';
+import { clusterRoleCommands } from './cluster-role.ts';
 import { compactCommands } from './compact.ts';
 import { type ControllerView, changedConfig, type Decision, refused } from './decision.ts';
 import { doublingCommands } from './doubling.ts';
@@ -50,6 +51,7 @@ export type ControllerCommand = CommandOf<
   | typeof policyCommands
   | typeof reportCommands
   | typeof backupCommands
+  | typeof clusterRoleCommands
   | typeof compactCommands
   | typeof tierCommands
   | typeof claimCommands
@@ -79,6 +81,7 @@ const specs: CommandSpecs<ControllerCommand> = {
   ...policyCommands,
   ...reportCommands,
   ...backupCommands,
+  ...clusterRoleCommands,
   ...compactCommands,
   ...tierCommands,
   ...claimCommands,

@@ -44,6 +44,17 @@ function doubleShards(config: ClusterConfig, from: number): Decision {
     return unchanged(
       `doubling ${open.id} to ${2 * count} shards is ${open.paused ? 'paused' : 'in progress'}`,
     );
+  const standby = config.extensions?.standby;
+  if (standby?.role === 'demoted')
+    return refused(
+      'wrong-shard-count',
+      'a demoted cluster keeps its shard count: double the shards of the new primary',
+    );
+  if (standby?.role === 'standby' && count >= standby.shardCount)
+    return refused(
+      'wrong-shard-count',
+      'a standby has the shard count of its primary: double the shards there',
+    );
   if (2 * count > limits.shardCountMax)
     return refused(
       'limit-reached',

@@ -133,7 +133,7 @@ export class BatchApplier {
       this.#executor.work += this.#restores.apply(shard, command.value, out);
       return;
     }
-    if (shard.restoring !== undefined) {
+    if (shard.isClosed) {
       if (out !== undefined) writeRestoring(out);
       return;
     }

@@ -207,7 +207,7 @@ export class GroupReader {
 
   #admitGroup(digest: Uint8Array): readonly Shard[] | undefined {
     const shards = this.#lookup.allServing();
-    if (shards.length === 0 || shards.some(({ restoring }) => restoring !== undefined)) return undefined;
+    if (shards.length === 0 || shards.some(({ isClosed }) => isClosed)) return undefined;
     const named = shards.map(({ number, depth, epoch }) => ({ shard: number, depth, epoch }));
     return equalBytes(groupDigest(encodeOtherShards(named), this.#hasher), digest) ? shards : undefined;
   }
@@ -225,7 +225,7 @@ export class GroupReader {
   #admitRead(field: number, epoch: number, out: Writer): Shard | undefined {
     // Also at format 1, in which every new group and replica of a doubled cluster starts.
     const shard = this.#lookup.find(shardOfField(field), depthOfField(field), epoch, out);
-    if (shard?.restoring === undefined) return shard;
+    if (shard?.isClosed !== true) return shard;
     writeRestoring(out);
     return undefined;
   }

@@ -46,7 +46,8 @@ export class TimeEntries {
       if (shard === undefined || !mayExpire(shard)) continue;
       const now = group.timeOf(shard);
       backups.expire(shard, now, index);
-      left -= removeExpired(store, records, sessions, shard, now, group.format, share.items, left);
+      if (!shard.isClosed)
+        left -= removeExpired(store, records, sessions, shard, now, group.format, share.items, left);
       watchItemsLeft -= watches.expire(shard, now, watchItemsLeft);
       waitersLeft -= locks.expire(shard, now, waitersLeft);
       chunksLeft -= journals.trim(shard, chunksLeft);
@@ -59,7 +60,7 @@ export class TimeEntries {
     for (const shard of this.#options.shards.known) {
       if (!mayExpire(shard)) continue;
       // Expiry uses the shard's own time if that is ahead of the group's.
-      const next = Math.min(shard.nextDue, upkeepDueAt(shard));
+      const next = Math.min(shard.isClosed ? Number.POSITIVE_INFINITY : shard.nextDue, upkeepDueAt(shard));
       const due = next <= shard.timeFloor ? 0 : next;
       if (due < dueAt) dueAt = due;
     }
@@ -91,7 +92,7 @@ export class TimeEntries {
   #countDue(shard: Shard, now: number, itemsMax: number): number {
     const { store, group } = this.#options;
     const upkeep = upkeepDueAt(shard) <= now ? 1 : 0;
-    if (shard.nextDue > now) return upkeep;
+    if (shard.isClosed || shard.nextDue > now) return upkeep;
     const items = countExpired(store, shard, now, group.format, itemsMax);
     // `nextDue` was stale: the record has since been deleted or lost its expiry.
     if (items === 0) findNextDue(store, shard, shard.nextDue);
@@ -101,7 +102,7 @@ export class TimeEntries {
 
 /**
  * Whether the items of a shard may expire. A restore needs the records that it has loaded, expired or not, to match
- * the backup's digest.
+ * the backup's digest. A demoted shard keeps its records too, but still needs its upkeep.
  */
 function mayExpire({ state, restoring }: Shard): boolean {
   return state === ShardState.serving && restoring === undefined;

@@ -10,15 +10,13 @@ import {
   RestorePhase,
   type RestoreState,
   RestoreStep,
-  Status,
   supports,
-  type WaitStatus,
-  waitDelays,
   writeOk,
   writeRefused,
   writeWait,
 } from '@flotilla/wire';
 import { isInExtent } from '@flotilla/wire/internal/shard-map';
+import { isStandbyStep, standbyRequest, standbyState } from '@flotilla/wire/internal/standby';
 import type { JournalTable } from '../backup/journal-table.ts';
 import { cursorAt } from '../items/cursor.ts';
 import type { ItemWriter } from '../items/item-writer.ts';
@@ -26,23 +24,16 @@ import { RecordBatch } from '../items/record-batch.ts';
 import { encodeRecord } from '../records/record-format.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
+import type { StandbyApplier } from '../standby/applier.ts';
 import type { SystemItems } from '../system/system-items.ts';
 import { evaluateIntent } from '../transactions/counters.ts';
 import { idOf, prepareIn } from '../transactions/transaction-table.ts';
 import type { WatchTable } from '../watch/watch-table.ts';
 import { type RestoreMarker, readMarker, writeMarker } from './marker.ts';
+import { AGAIN, COPY_OPEN, MARKED, OUT_OF_ORDER, type Wait } from './waits.ts';
 
 type Step<S> = Extract<RestoreCommand, { step: S }>;
 
-interface Wait {
-  readonly status: WaitStatus;
-  readonly retryAfterMs: number;
-}
-
-const AGAIN: Wait = { status: Status.notReady, retryAfterMs: waitDelays.deferred };
-const OUT_OF_ORDER: Wait = { status: Status.notReady, retryAfterMs: waitDelays.behind };
-const COPY_OPEN: Wait = { status: Status.throttled, retryAfterMs: 500 };
-const MARKED: Wait = { status: Status.throttled, retryAfterMs: 500 };
 /** The work of writing one item, apart from its bytes. */
 const ITEM_WORK = 1024;
 
@@ -57,6 +48,7 @@ export interface RestoreApplierOptions {
   readonly items: SystemItems;
   readonly watches: WatchTable;
   readonly journals: JournalTable;
+  readonly standby: StandbyApplier;
   /** The group's current format. */
   readonly format: () => number;
 }
@@ -77,16 +69,32 @@ export class RestoreApplier {
   apply(shard: Shard, body: Uint8Array, out: Writer | undefined): number {
     this.#work = body.length;
     try {
-      const wait = this.#step(shard, decodeRestoreCommand(body));
-      if (out === undefined) return this.#work;
-      if (wait !== undefined) writeWait(out, wait.status, wait.retryAfterMs);
-      else writeOk(out, shard.revision, encodeRestoreState(this.#stateOf(shard)));
+      if (isStandbyStep(body) && supports(this.#options.format(), 'standby'))
+        this.#applyStandby(shard, body, out);
+      else this.#applyRestore(shard, body, out);
     } catch (error) {
       // Each step validates its input before it changes anything.
       if (!(error instanceof DecodeError)) throw error;
       if (out !== undefined) writeRefused(out, error.message);
     }
     return this.#work;
+  }
+
+  #applyRestore(shard: Shard, body: Uint8Array, out: Writer | undefined): void {
+    const wait = this.#step(shard, decodeRestoreCommand(body));
+    if (out === undefined) return;
+    if (wait !== undefined) writeWait(out, wait.status, wait.retryAfterMs);
+    else writeOk(out, shard.revision, encodeRestoreState(this.#stateOf(shard)));
+  }
+
+  #applyStandby(shard: Shard, body: Uint8Array, out: Writer | undefined): void {
+    const { standby } = this.#options;
+    const request = standbyRequest.decode(body);
+    const wait = standby.apply(shard, request);
+    this.#work += standby.replayed * ITEM_WORK;
+    if (out === undefined) return;
+    if (wait !== undefined) writeWait(out, wait.status, wait.retryAfterMs);
+    else writeOk(out, shard.revision, standbyState.encode(standby.stateOf(shard, request)));
   }
 
   #stateOf(shard: Shard): RestoreState {
@@ -102,6 +110,7 @@ export class RestoreApplier {
   #step(shard: Shard, command: RestoreCommand): Wait | undefined {
     const { items } = this.#options;
     const marker = readMarker(items, shard);
+    checkRole(shard, command);
     if (marker !== undefined && shard.restoring !== command.backupId) return undefined;
     if (command.step === RestoreStep.begin) return this.#begin(shard, command, marker);
     if (marker === undefined) return undefined;
@@ -206,6 +215,14 @@ export class RestoreApplier {
     if (!isInExtent(shardCount, shard.number, shard.depth, key, hasher))
       throw new DecodeError(`a key does not belong to shard ${shard.number}`);
   }
+}
+
+/** A standby loads its first point like a restore, but only a promotion opens it. */
+function checkRole({ standby }: Shard, { step }: RestoreCommand): void {
+  if (standby === undefined || standby.role === 'primary' || step === RestoreStep.inspect) return;
+  if (standby.role === 'demoted') throw new DecodeError('the cluster is demoted: restore into a new cluster');
+  if (step === RestoreStep.cancel || step === RestoreStep.install || step === RestoreStep.finish)
+    throw new DecodeError('the cluster is a standby: open it with flotilla standby promote');
 }
 
 function cursorAfter(key: Uint8Array): Uint8Array {

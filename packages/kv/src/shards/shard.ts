@@ -1,5 +1,6 @@
 import { assert, compareBytes, must } from '@flotilla/base';
 import type { SplitPoint } from '@flotilla/wire';
+import type { StandbyMarker } from '@flotilla/wire/internal/standby';
 import type { Journal } from '../backup/journal.ts';
 import { Mark, type MarkFields } from '../backup/mark.ts';
 import type { ShardQueues } from '../locks/shard-queues.ts';
@@ -136,6 +137,8 @@ export class Shard extends ShardCopy {
   queues: ShardQueues | undefined = undefined;
   /** The ID of the backup that is being restored. While it is set, clients wait and nothing expires. */
   restoring: string | undefined = undefined;
+  /** Undefined unless the cluster is or was a standby, or was ever demoted. A standby is also `restoring`. */
+  standby: StandbyMarker | undefined = undefined;
   /** The splits that produced the shard, oldest first. */
   splitPoints: readonly SplitPoint[] = [];
 
@@ -168,9 +171,19 @@ export class Shard extends ShardCopy {
     return this.splitPoints.length;
   }
 
+  /** Whether clients wait. No record expires, and no transaction is settled. */
+  get isClosed(): boolean {
+    return this.restoring !== undefined || this.standby?.role === 'demoted';
+  }
+
+  /** Of the closed shards, only those of a loaded standby split. They repeat a doubling of the primary. */
+  get maySplit(): boolean {
+    return !this.isClosed || (this.restoring !== undefined && (this.standby?.replays ?? 0) > 0);
+  }
+
   /** Whether only intents can still delay the switch to the halves. Backups and restores work on whole shards. */
   get isAboutToSplit(): boolean {
-    return this.split?.isCopied === true && this.mark === undefined && this.restoring === undefined;
+    return this.split?.isCopied === true && this.mark === undefined && this.maySplit;
   }
 
   /** The generations in use, apart from that of an open split. */
@@ -269,6 +282,7 @@ export class Shard extends ShardCopy {
     this.hintEpoch = this.epoch + 1;
     this.transactions = undefined;
     this.restoring = undefined;
+    this.standby = undefined;
     this.splitPoints = [];
     this.frozenJournal = this.journal;
     this.journal = undefined;

@@ -23,6 +23,7 @@ export const SystemItemType = {
   sessionCutoff: 13,
   journal: 14,
   journalChunk: 15,
+  standby: 16,
 } as const;
 export type SystemItemType = (typeof SystemItemType)[keyof typeof SystemItemType];
 

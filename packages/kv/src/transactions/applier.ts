@@ -235,7 +235,7 @@ export class TransactionApplier {
     const { parts, participants, priority } = command;
     const replan = this.#replan(parts);
     if (replan !== undefined) return replan;
-    if (parts.some((part) => this.#shards.get(part.shard)?.restoring !== undefined)) return RESTORING;
+    if (parts.some((part) => this.#shards.get(part.shard)?.isClosed === true)) return RESTORING;
     const isDistributed = participants.length > 0;
     if (isDistributed && this.#table.of(home).decisions.size >= transactionLimits.decisionsPerShard)
       return FULL;

@@ -49,6 +49,15 @@ export function prepareIn(payload: Uint8Array, format?: number): Prepare {
   return decodeTransactionCommand(Op.prepare, payload.subarray(BODY_AT), format) as Prepare;
 }
 
+/** Decodes the payload of a decision. */
+export function decisionIn(payload: Uint8Array): Pick<Decision, 'attempt' | 'participants'> {
+  const from = new Reader(payload);
+  const attempt = readAttempt(from);
+  const participants: number[] = [];
+  while (from.remaining > 0) participants.push(from.u16());
+  return { attempt, participants };
+}
+
 /** What a leader has to finish. */
 export interface OpenTransactions {
   readonly intents: readonly Intent[];
@@ -77,18 +86,16 @@ export class TransactionTable {
     this.#active.clear();
   }
 
-  /** Indexes the items of a shard that starts to serve. */
+  /** Indexes the items of a shard that starts to serve or opens. Those of a standby still belong to its primary. */
   load(shard: Shard): void {
     shard.transactions = undefined;
+    if (shard.restoring !== undefined) return;
     this.#items.scan(shard, SystemItemType.intent, EMPTY_BYTES, (_, payload) => {
       this.#indexIntent(shard, prepareIn(payload), getU53(payload, 0), payload.length);
       return true;
     });
     this.#items.scan(shard, SystemItemType.decision, EMPTY_BYTES, (_, payload) => {
-      const from = new Reader(payload);
-      const attempt = readAttempt(from);
-      const participants: number[] = [];
-      while (from.remaining > 0) participants.push(from.u16());
+      const { attempt, participants } = decisionIn(payload);
       this.#indexDecision(shard, attempt, participants);
       return true;
     });
@@ -103,7 +110,7 @@ export class TransactionTable {
     const intents: Intent[] = [];
     const decisions: Decision[] = [];
     for (const shard of this.#active) {
-      const table = shard.state === ShardState.serving ? shard.transactions : undefined;
+      const table = shard.state === ShardState.serving && !shard.isClosed ? shard.transactions : undefined;
       if (table === undefined || table.intents.size + table.decisions.size === 0) {
         this.#active.delete(shard);
         continue;

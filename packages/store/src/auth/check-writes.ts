@@ -24,6 +24,7 @@ import {
   writeMalformed,
   writeStatus,
 } from '@flotilla/wire';
+import { StandbyStep } from '@flotilla/wire/internal/standby';
 import type { Access } from './access.ts';
 import type { Caller } from './check-requests.ts';
 import { Level, type Rights } from './rights.ts';
@@ -42,6 +43,7 @@ export interface CheckedWrites {
 
 const opNames = new Map(Object.entries(Op).map(([name, op]) => [op, name]));
 const auditedRestoreSteps = ['begin', 'cancel', 'finish'] as const;
+const auditedStandbySteps = ['claim', 'promote', 'open'] as const;
 const scratch: Command = emptyCommand();
 
 /** Checks each command of a batch. If nothing is left to propose, writes the reply and returns undefined. */
@@ -139,7 +141,9 @@ function deny({ access, protocol }: Caller, op: Op, need: Need): Uint8Array {
 
 /** Writes the audit record for a step of a restore. Every shard receives the same steps, so shard 0 stands for all. */
 function auditRestore(access: Access, { shard, value }: Command): void {
-  const step = auditedRestoreSteps.find((name) => RestoreStep[name] === value[0]);
+  const step =
+    auditedRestoreSteps.find((name) => RestoreStep[name] === value[0]) ??
+    auditedStandbySteps.find((name) => StandbyStep[name] === value[0]);
   if (shardOfField(shard) === 0 && step !== undefined) access.record('restore', 'allowed', { step });
 }
 

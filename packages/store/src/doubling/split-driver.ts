@@ -193,7 +193,7 @@ export class SplitDriver {
   }
 
   #obstacleOf(replica: DataReplica, shard: number, split: SplitStatus | undefined): Obstacle | undefined {
-    if (replica.machine.restoring(shard) !== undefined) return 'a restore';
+    if (!replica.machine.maySplit(shard)) return 'a restore';
     if (split?.isCopied === true) return split.hasBackupMark ? 'a backup' : 'unfinished transactions';
     return this.#context.host.hasFullDisk(replica) ? 'disk space' : undefined;
   }

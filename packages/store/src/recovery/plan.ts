@@ -300,6 +300,7 @@ function recoveredConfig(
   return {
     ...former,
     ...extendedBy({
+      standby: extensions?.standby,
       lastBackup: extensions?.lastBackup,
       tiering: extensions?.tiering,
       tierClaim: extensions?.tierClaim,

@@ -29,6 +29,7 @@ import {
   textUpTo,
 } from '../control-fields.ts';
 import { limits } from '../limits.ts';
+import { type ClusterRole, clusterRoleFields } from '../standby/cluster-role.ts';
 import { type CompactionParams, type CompactionStatus, readCompactionStatus } from './compaction.ts';
 import { type Contention, readContention } from './contention.ts';
 import { type EvidenceFindings, readEvidenceFindings } from './evidence.ts';
@@ -104,6 +105,7 @@ export interface AdminParams {
   readonly planDrain: { readonly stores: readonly StoreId[] };
   readonly undrain: Change & { readonly store: StoreId };
   readonly forget: Change & { readonly store: StoreId };
+  readonly recordRole: Change & ClusterRole;
   readonly recordBackup: Change & { readonly id: string; readonly timeMs: number };
   /** `all` includes recently finished moves. */
   readonly moves: { readonly all: boolean; readonly after: string };
@@ -161,6 +163,7 @@ export interface AdminResults {
   readonly planDrain: MembersResult;
   readonly undrain: MembersResult;
   readonly forget: ChangeResult;
+  readonly recordRole: ChangeResult;
   readonly recordBackup: ChangeResult;
   readonly moves: MovesPage;
   readonly transferLeader: { readonly leader: StoreId };
@@ -327,6 +330,7 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
     },
     result: changeResult,
   },
+  recordRole: { access: 'change', params: { ...change, ...clusterRoleFields }, result: changeResult },
   recordBackup: {
     access: 'change',
     params: { ...change, id: textUpTo(backupLimits.idLength), timeMs: count },

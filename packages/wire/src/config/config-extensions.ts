@@ -13,6 +13,7 @@ import { authLimits } from '../auth/policy.ts';
 import { backupLimits } from '../backup/backup-messages.ts';
 import { evidenceLimits, KEY_BYTES } from '../evidence/statements.ts';
 import { limits } from '../limits.ts';
+import { type ClusterRole, clusterRole } from '../standby/cluster-role.ts';
 import { readClaim, type TierClaim, writeClaim } from '../tiering/claim.ts';
 import { readTiering, type TieringConfig, writeTiering } from '../tiering/tiering.ts';
 import { supports } from '../versions.ts';
@@ -75,6 +76,8 @@ export interface ConfigExtensions {
   readonly proofs?: readonly ProofRecord[] | undefined;
   /** While evidence is on, the number of the config that turned it on. Since format 3. */
   readonly evidenceEpoch?: number | undefined;
+  /** Absent in a cluster that was never a standby or demoted. Since format 5. */
+  readonly standby?: ClusterRole | undefined;
   readonly compaction?: CompactionRecord | undefined;
   readonly doubling?: DoublingRecord | undefined;
   readonly tiering?: TieringConfig | undefined;
@@ -117,6 +120,7 @@ const configFields: FieldTable<ConfigExtensions> = {
         proof: hexEncode(from.bytes16(evidenceLimits.proofBytes)),
       })),
   },
+  standby: { tag: 66, write: clusterRole.write, read: clusterRole.read },
   lastBackup: {
     tag: 8,
     write(out, { id, timeMs }) {
