@@ -4,10 +4,11 @@ import { readdirSync, renameSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { printLine } from '../../tools/bench/lib/program.ts';
 import { verifyDataset } from '../compat/upgrade/dataset.ts';
-import { startArchiver } from '../support/process/archiver.ts';
+import { nextPoint, timesOf } from '../support/process/archiver.ts';
 import { writeRecords } from './application-activities.ts';
 import { busyMove } from './busy-move.ts';
 import { type Activity, type Context, RECORDS } from './context.ts';
+import { ARCHIVE } from './deployment.ts';
 import { enabledTls } from './enabled-tls.ts';
 import { foreignEndpoint } from './foreign-endpoint.ts';
 import { importFormats } from './import-formats.ts';
@@ -157,8 +158,8 @@ export async function backupAndDoubling(context: Context): Promise<void> {
     ['shards', 'double', '--from', `${length}`],
     ['backup', 'create', 'backups'],
   ];
-  // The full backup that the archiver takes after a doubling would exclude this one.
-  await deployment.archiver.stop();
+  const { archiver } = deployment;
+  const backups = timesOf(archiver, 'created');
   await duringWrites(context, async () => {
     const results = await Promise.allSettled(commands.map((args) => deployment.flotilla(...args)));
     const failures = results.flatMap((result) => (result.status === 'rejected' ? [`${result.reason}`] : []));
@@ -168,7 +169,9 @@ export async function backupAndDoubling(context: Context): Promise<void> {
       if (results[at]?.status === 'rejected') await deployment.flotilla(...args);
   });
   assert.equal((await db.admin.config()).shards.length, 2 * length);
-  await startArchiver(deployment.archiver);
+  const time = await nextPoint(archiver, () => db.put('soak/point', 'doubled'));
+  await deployment.flotilla('backup', 'verify', ...ARCHIVE, '--at', time);
+  assert.deepEqual(timesOf(archiver, 'created'), backups, 'the doubling has caused a full backup');
 }
 
 export const operatorActivities: Readonly<Record<string, Activity>> = {

@@ -15,8 +15,6 @@ export async function prefixHistory({ deployment, db, random, scale }: Context):
     ]),
   );
   const awaitPoint = (): Promise<string> => nextPoint(archiver, () => db.put('soak/point', prefix));
-  // After a doubling, there is no journal until the next full backup.
-  await awaitPoint();
   await db.putMany(records);
   await awaitPoint();
   await db.deleteRange({ prefix });

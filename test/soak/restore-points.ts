@@ -9,8 +9,8 @@ import { checkRecords, makeValue } from './values.ts';
 const PREFIX = 'soak/points/';
 const CALLERS = 100;
 const LENGTHS = [10, 300, 5_000] as const;
-/** The first, and that after the doubling, besides one for each new key. No other activity may end the journal. */
-const BACKUPS_MAX = 2;
+/** The first, besides one for each new key. No other activity may end the journal. */
+const BACKUPS_MAX = 1;
 
 /** Returns the number of rotations so far. */
 async function rotateKey(deployment: Deployment): Promise<number> {

@@ -93,6 +93,8 @@ export const features = {
   standby: 5,
   /** The command `placePrefix`, and its rules in the config. */
   prefixPlacement: 5,
+  /** An open journal stays with the lower half of a split, and the upper half starts an empty one. */
+  journalsThroughSplits: 5,
 } as const;
 export type Feature = keyof typeof features;
 

@@ -3,6 +3,8 @@ import { type Row, type Sabotage, type Script, sabotagesOf, type World } from '.
 
 const journal = changeOf('kv/backup/journal.ts');
 const journals = changeOf('client/core/backup/journals.ts');
+const journalTable = changeOf('kv/backup/journal-table.ts');
+const merge = changeOf('client/backup/points/merge-point.ts');
 const mark = changeOf('kv/backup/mark.ts');
 const pages = changeOf('kv/backup/page-reader.ts');
 const restore = changeOf('kv/restore/applier.ts');
@@ -121,6 +123,23 @@ const rows: readonly Row[] = [
     ['bank'],
     backup,
     journal('!isInBackups(item)', 'item.kind !== ItemKind.record'),
+  ],
+  [
+    'point-replays-journals-in-reverse',
+    'the journal of a new shard is applied after those of the shards that held its keys',
+    ['two doublings'],
+    { test: 'test/store/backup/points-and-doublings.test.ts' },
+    merge(
+      'lineageOf(shard, startShardCount, shardCount)',
+      'lineageOf(shard, startShardCount, shardCount).reverse()',
+    ),
+  ],
+  [
+    'point-misses-writes-to-a-new-shard',
+    'the switch of a split opens the journal of the upper half',
+    ['backup'],
+    { ...backup, seconds: 6, doublingsPercent: 100 },
+    journalTable('if (parent?.isOpen !== true) return;', 'if (parent?.isOpen !== false) return;'),
   ],
 ];
 

@@ -43,7 +43,10 @@ async function add(
     const shards = [{ ...markAt(second), from: 0, position: 0, checksum: 0 }];
     await writePointFile(
       store,
-      { id: name.id, previousSha256: '', authSha256: '', auth: undefined, shards },
+      {
+        header: { id: name.id, previousSha256: '', authSha256: '', auth: undefined, shards },
+        startShardCount: 1,
+      },
       Readable.from([]),
       undefined,
     );

@@ -133,7 +133,6 @@ test('points continue during a slow full backup, and after writes whose outcome 
 });
 
 test.each<[string, (rig: Rig, backupId: string) => Promise<unknown>]>([
-  ['a doubling', ({ db }) => db.admin.doubleShards({ from: 4 })],
   ['the removal of its backup', ({ store }, backupId) => store.deleteDirectory(backupId)],
   ['the removal of its manifest', ({ store }, backupId) => store.delete(`${backupId}/manifest.json`)],
   [

@@ -17,6 +17,11 @@ export const backupFlags = {
     'the interval between full backups (default: 24h)',
     { parse: durationOf },
   ],
+  heartbeat: [
+    '--heartbeat <duration>',
+    'store a point at this period even if nothing has changed',
+    { parse: durationOf },
+  ],
   prefix: ['--prefix <prefix>', 'the prefix of the keys that were written or deleted'],
   hex: ['--hex', 'the prefix is hexadecimal'],
   since: ['--since <duration>', 'read only the points of this last period, like 2h', { parse: ageOf }],

@@ -31,7 +31,7 @@ export async function follow(context: Context, location: string, options: Backup
   const { output } = context;
   // Otherwise V8 runs a full collection after every 64 MiB of buffers (decision 42).
   setFlagsFromString('--external-memory-accounted-in-global-limit');
-  const { every, fullEvery } = options;
+  const { every, fullEvery, heartbeat } = options;
   const signKey = readKeyFile('--sign-key', options.signKey);
   const stop = new AbortController();
   const to = await openDestination(output, location, options, stop.signal);
@@ -53,6 +53,7 @@ export async function follow(context: Context, location: string, options: Backup
         to,
         every,
         fullEvery,
+        heartbeat,
         signKey,
         signal,
         // A failure of the log must not end the archiving.

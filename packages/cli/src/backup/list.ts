@@ -6,14 +6,26 @@ import { type Column, tableLines } from '../text/table.ts';
 import { kindOf, type Listed } from './catalog.ts';
 import type { BackupOptions } from './flags.ts';
 import { openDestination } from './open-store.ts';
-import { isPoint, lastOf, type Model, partsOf, type Timeline, timeText } from './timelines/model.ts';
+import {
+  type Chain,
+  isPoint,
+  lastOf,
+  type Model,
+  partsOf,
+  type Timeline,
+  timeText,
+} from './timelines/model.ts';
 import { type Period, periodsOf } from './timelines/periods.ts';
 import { readModel } from './timelines/read.ts';
 import { warn } from './warn.ts';
 
 /** `backup list`. */
 
-type BackupRow = Listed & { readonly timeline: string | undefined };
+type BackupRow = Listed & {
+  readonly timeline: string | undefined;
+  /** Set only if a doubling has followed the backup. A restore of its last point needs this count. */
+  readonly lastPointShardCount: number | undefined;
+};
 
 interface PeriodRow extends Period {
   readonly period: 'recoverable' | 'gap';
@@ -47,8 +59,14 @@ function backupCells(backup: BackupRow): string[] {
   if (state === 'unreadable') return [id, state];
   const size = formatBytes(backup.fileBytes);
   if (state === 'incomplete') return [id, state, kindOf(backup), '', size];
-  const { records, shardCount, clusterId, timeline = '' } = backup;
-  return [id, state, kindOf(backup), formatCount(records), size, String(shardCount), clusterId, timeline];
+  const { records, shardCount, lastPointShardCount, clusterId, timeline = '' } = backup;
+  const shards = lastPointShardCount === undefined ? `${shardCount}` : `${shardCount}-${lastPointShardCount}`;
+  return [id, state, kindOf(backup), formatCount(records), size, shards, clusterId, timeline];
+}
+
+function lastPointShardCountOf({ backup, instants }: Chain): number | undefined {
+  const count = instants.findLast(({ position }) => position !== undefined)?.position?.revisions.length;
+  return count === backup.shardCount ? undefined : count;
 }
 
 function periodCells({ period, from, to, points, fileBytes, clusterId, timeline }: PeriodRow): string[] {
@@ -97,7 +115,14 @@ export async function list({ output }: Context, location: string, options: Backu
   const names = new Map(
     timelines.flatMap(partsOf).flatMap(({ name, chains }) => chains.map(({ backup }) => [backup.id, name])),
   );
-  const backups = model.backups.map((backup) => ({ ...backup, timeline: names.get(backup.id) }));
+  const counts = new Map(
+    timelines.flatMap(({ chains }) => chains.map((chain) => [chain.backup.id, lastPointShardCountOf(chain)])),
+  );
+  const backups = model.backups.map((backup) => ({
+    ...backup,
+    timeline: names.get(backup.id),
+    lastPointShardCount: counts.get(backup.id),
+  }));
   const hasPoints = timelines.some(({ chains }) => chains.some(({ instants }) => instants.length > 1));
   const periods = hasPoints ? timelines.flatMap(periodRows) : [];
   if (output.json) {

@@ -23,7 +23,7 @@ const actions = {
   ),
   verify: onDestination('check a backup', 'id', 'at', 'timeline', 'verifyKey'),
   prune: onDestination('remove old backups', 'keep', 'keepFor', 'removeTimeline', 'plan'),
-  follow: onDestination('write restore points until stopped', 'every', 'fullEvery', 'signKey'),
+  follow: onDestination('write restore points until stopped', 'every', 'fullEvery', 'heartbeat', 'signKey'),
   unfollow: { summary: 'stop keeping changes for follow', options: [] },
 } satisfies Record<string, ActionSpec>;
 type Action = keyof typeof actions;

@@ -1,5 +1,6 @@
 /** What the commands need to read a destination into timelines. */
 
+export { DigestSum } from '@flotilla/wire';
 export { correctedTime } from '../core/index.ts';
 export { describeBackup, lacksAncestor } from './ancestry.ts';
 export { isDenied } from './backup-error.ts';

@@ -324,7 +324,7 @@ export const openPointRules: OptionRules = {
 };
 
 export const followRules: OptionRules = {
-  names: ['to', 'every', 'fullEvery', 'signKey', 'onEvent', 'onProgress', 'signal'],
+  names: ['to', 'every', 'fullEvery', 'heartbeat', 'signKey', 'onEvent', 'onProgress', 'signal'],
   essential: ['to', 'every', 'fullEvery', 'signKey'],
   harmful: adviceByName({
     'an archiver has no dry run, and would be started': PREVIEWS,

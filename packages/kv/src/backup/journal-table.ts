@@ -9,6 +9,7 @@ import {
   type JournalState,
   JournalStep,
   journalLimits,
+  supports,
 } from '@flotilla/wire';
 import type { GroupRecord } from '../group/group-record.ts';
 import { ShardMismatchError } from '../integrity/shard-check.ts';
@@ -45,6 +46,8 @@ export interface JournalUsage {
 /** Applies journal entries, answers the archiver's reads, and maintains `Shard.journal`. `ItemWriter` appends the changes. */
 export class JournalTable {
   readonly #options: JournalTableOptions;
+  /** The numbers of the shards that may be splitting. */
+  readonly #splitting = new Set<number>();
 
   constructor(options: JournalTableOptions) {
     this.#options = options;
@@ -54,11 +57,43 @@ export class JournalTable {
   load(shard: Shard): void {
     const header = this.#options.items.get(shard, SystemItemType.journal, EMPTY_BYTES);
     shard.journal = header && this.#create(shard, header);
+    if (shard.split !== undefined) this.#splitting.add(shard.number);
   }
 
   /** Stores the last chunks. It must precede whatever reads the items or the digests of a shard. */
   flush(): void {
     for (const { journal } of this.#options.shards.known) journal?.flush();
+  }
+
+  /** Flushes the journals of splitting shards. That reads the store, so it cannot wait for the end of the storage transaction. */
+  endEntry(): void {
+    if (this.#splitting.size === 0) return;
+    for (const number of this.#splitting) {
+      const shard = this.#options.shards.get(number);
+      if (shard?.split === undefined) this.#splitting.delete(number);
+      else shard.journal?.flush();
+    }
+  }
+
+  /** Must precede each step of a split. */
+  beforeSplitStep(shard: Shard): void {
+    if (!supports(this.#options.group.format, 'journalsThroughSplits')) this.close(shard);
+    shard.journal?.flush();
+    this.#splitting.add(shard.number);
+  }
+
+  /**
+   * Starts an empty journal in the upper half of a split, at the revision of the switch. No journal opens during a split, so
+   * if that of the lower half is open, the upper half has received none of its items.
+   */
+  afterSwitch({ journal: parent }: Shard, upper: Shard): void {
+    if (parent?.isOpen !== true) return;
+    const journal = this.#create(upper, undefined);
+    journal.isOpen = true;
+    journal.archiver = parent.archiver;
+    journal.archivedAt = parent.archivedAt;
+    upper.journal = journal;
+    this.#options.items.put(upper, SystemItemType.journal, EMPTY_BYTES, journal.encodeHeader());
   }
 
   /** `stamp` is the time of the entry. No later time is recorded, because it would silence the alert until then. */
@@ -96,7 +131,7 @@ export class JournalTable {
     this.#save(shard, journal);
   }
 
-  /** Closes the shard's journal, if it is open. A split and a restore do so first, because it cannot record their changes. */
+  /** Closes the shard's journal, if it is open. A restore does so first, because the journal cannot record its changes. */
   close(shard: Shard): void {
     const { journal } = shard;
     if (journal?.isOpen !== true) return;

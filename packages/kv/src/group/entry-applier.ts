@@ -61,7 +61,7 @@ export class EntryApplier {
   }
 
   apply(index: number, entry: Uint8Array, out: Writer | undefined): void {
-    const { gid, group, sessions, watches, locks } = this.#options;
+    const { gid, group, sessions, watches, locks, journals } = this.#options;
     watches.beginEntry();
     locks.beginEntry();
     // Raft's own entries are empty.
@@ -119,6 +119,7 @@ export class EntryApplier {
     }
     watches.endEntry(kind === EntryBody.time);
     sessions.endEntry();
+    journals.endEntry();
   }
 
   #applyBatch(entry: Uint8Array, head: EntryHead, out: Writer | undefined): void {

@@ -49,7 +49,7 @@ import { ItemHandle } from './item-handle.ts';
  *   `SystemItems` has its own handle and buffers, so the record's remain valid.
  * - Session rows are written back, at the latest in the hook that ends a storage transaction, where the store must not be
  *   read. Steps 1 and 3 need only the handle, and step 2 skips rows. Step 4 does read, so `SessionTable` flushes the rows of a
- *   splitting shard at the end of each entry.
+ *   splitting shard at the end of each entry. `JournalTable` does the same for the last chunk of its journal.
  *
  * A list of observers for each shard would hide this order, and would add an indirect call to every write. Each observer's state
  * is also part of the shard record or of the items, so a list would have to be rebuilt after every load and transition.
@@ -131,7 +131,7 @@ export class ItemWriter {
     this.#replaceIn(shard, item, stored);
     if (item.kind === ItemKind.record) shard.ranges?.set(shard, item.name, stored);
     if (item.kind === ItemKind.record && shard.state === ShardState.serving) this.recentWrites.add(item.name);
-    if (split !== undefined) this.#mirror(split, item, stored);
+    if (split !== undefined) this.#mirror(shard, split, item, stored);
     shard.journal?.append(item, stored, shard.revision);
   }
 
@@ -143,7 +143,7 @@ export class ItemWriter {
     shard.dirty = true;
     this.#replaceIn(shard, item, stored);
     shard.ranges?.set(shard, item.name, stored);
-    if (shard.split?.hasPassed(item.kind, item.name) === true) this.#mirror(shard.split, item, stored);
+    if (shard.split?.hasPassed(item.kind, item.name) === true) this.#mirror(shard, shard.split, item, stored);
   }
 
   /** Like `replace` for each record, where the shard has none in their range. */
@@ -178,20 +178,22 @@ export class ItemWriter {
   }
 
   /** Adds a session row or system item of the parent at the cursor of its split to the halves. */
-  copyToHalves(split: Split, kind: LiveItemKind, name: Uint8Array, stored: Uint8Array): void {
-    for (const half of split.halvesOf(this.#hasher, kind, name, stored)) {
+  copyToHalves(parent: Shard, split: Split, kind: LiveItemKind, name: Uint8Array, stored: Uint8Array): void {
+    for (const half of split.halvesOf(this.#hasher, parent, kind, name, stored)) {
       this.#replaceInHalf(split, half, new ItemHandle().select(half, kind, name), stored);
     }
   }
 
-  #mirror(split: Split, { kind, name }: ItemHandle, stored: Uint8Array | undefined): void {
+  #mirror(parent: Shard, split: Split, { kind, name }: ItemHandle, stored: Uint8Array | undefined): void {
     if (!split.hasPassed(kind, name)) {
-      if (stored !== undefined) split.noteWriteAhead(name, stored);
+      if (stored !== undefined) split.noteWriteAhead(kind, name, stored);
       return;
     }
     // The half of an event depends on its payload, so a deletion looks in both.
     const halves =
-      stored === undefined ? [split.lower, split.upper] : split.halvesOf(this.#hasher, kind, name, stored);
+      stored === undefined
+        ? [split.lower, split.upper]
+        : split.halvesOf(this.#hasher, parent, kind, name, stored);
     for (const half of halves) {
       const item = new ItemHandle().select(half, kind, name);
       item.describe(this.#store.get(item.key));

@@ -36,16 +36,16 @@ export class SplitApplier {
   }
 
   apply(index: number, entry: SplitEntry): void {
-    const { store, hasher, writer, shards, sessions, transactions } = this.#options;
+    const { store, hasher, writer, shards, sessions, transactions, journals } = this.#options;
     const shard = shards.get(entry.shard);
     if (shard === undefined || !this.#matches(shard, entry)) return;
     sessions.flush();
-    this.#options.journals.close(shard);
+    journals.beforeSplitStep(shard);
     const split = shard.split ?? shard.openSplit(upperHalf(shard.number, shards.countAt(shard.depth)), index);
     const { lower, upper, others } = split.advance(store, hasher, shard, entry.bytesMax);
     writer.insertUnobserved(split.lower, lower);
     writer.insertUnobserved(split.upper, upper);
-    for (const { kind, name, stored } of others) writer.copyToHalves(split, kind, name, stored);
+    for (const { kind, name, stored } of others) writer.copyToHalves(shard, split, kind, name, stored);
     shard.dirty = true;
     if (!shard.isAboutToSplit) return;
     // An intent is resolved in one shard, so it cannot be divided.
@@ -63,7 +63,7 @@ export class SplitApplier {
   }
 
   #switch(shard: Shard, split: Split, id: number, index: number): void {
-    const { shards, items, purge, activated } = this.#options;
+    const { shards, items, journals, purge, activated } = this.#options;
     // Each replica has copied from its own disk. The others switch now, so this one must not continue without them.
     if (!split.addsUpTo(shard)) {
       throw new ShardMismatchError(`shard ${shard.number}: its halves do not match its digests`, {
@@ -78,5 +78,6 @@ export class SplitApplier {
       addSplitPoint(items, half);
       activated(half);
     }
+    journals.afterSwitch(shard, upper);
   }
 }

@@ -8,12 +8,14 @@ import {
   Flag,
   isAllowedOnFullDisk,
   isRefused,
+  JournalStep,
   limits,
   MoveAnswer,
   Op,
   ReadKind,
   type Result,
   readEntryHead,
+  readJournalChanges,
   type SplitEntry,
   Status,
   shardField,
@@ -21,9 +23,9 @@ import {
   transactionFields,
   transactionLimits,
 } from '@flotilla/wire';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { prepareBatch } from '../commands/prepare.ts';
-import { backupEntry, splitEntry, upgradeEntry } from '../entries.ts';
+import { backupEntry, journalEntry, splitEntry, upgradeEntry } from '../entries.ts';
 import { ShardMismatchError } from '../integrity/shard-check.ts';
 import { KeySpace, Kind, keyUnder } from '../records/keys.ts';
 import { storedShards } from '../shards/stored-shards.ts';
@@ -107,6 +109,81 @@ test.each([1, 2, 3, 4, 5, 6])(
     expect(restarted.dump()).toEqual(steady.dump());
   },
 );
+
+describe('a journal', () => {
+  const OPEN = journalEntry({ step: JournalStep.open, archiver: 9 });
+
+  function followed(format: number): Rig {
+    const rig = group();
+    rig.apply(upgradeEntry(format));
+    rig.apply(OPEN);
+    for (const key of KEYS) rig.put(key, 'x'.repeat(500));
+    return rig;
+  }
+
+  function replayed({ group: { journals } }: Rig): string[] {
+    const values = new Map<string, string>();
+    for (const { shard, position } of journals.states(0)) {
+      const piece = journals.read({ shard, from: 0, bytes: position, checksum: undefined });
+      if (piece.kind !== 'found') throw new Error(`the journal of shard ${shard} is ${piece.kind}`);
+      for (const { key, value } of readJournalChanges(piece.bytes).changes) {
+        if (value === undefined) values.delete(utf8Decode(key));
+        else values.set(utf8Decode(key), utf8Decode(value));
+      }
+    }
+    return Array.from(values, ([key, value]) => `${key}=${value}`).sort();
+  }
+
+  test.each([1, 2, 3])('has every change through a split, with or without restarts (seed %i)', (seed) => {
+    const random = new Prng(seed);
+    const [steady, restarted] = [followed(5), followed(5)];
+    // The mark delays the switch, so that writes also follow the copy of the journal.
+    for (const rig of [steady, restarted]) rig.apply(backupEntry({ step: BackupStep.mark, attempt: 1 }));
+    for (let round = 0; round < 90; round++) {
+      const key = bytes(KEYS[random.below(KEYS.length)] as string);
+      const write = random.chance(0.3)
+        ? { op: Op.delete }
+        : { value: bytes('y'.repeat(random.below(1_500))) };
+      for (const rig of [steady, restarted]) {
+        if (round === 60) rig.apply(backupEntry({ step: BackupStep.unmark, attempt: 1, shard: undefined }));
+        run(rig, { key, ...write });
+        if (round % 2 === 0) step(rig, { bytesMax: 2_000 });
+      }
+      const reads = vi.spyOn(restarted.store, 'get');
+      restarted.group.flush();
+      expect(reads).not.toHaveBeenCalled();
+      reads.mockRestore();
+      restarted.restart();
+      scrub(restarted);
+      expect(replayed(restarted)).toEqual(contents(steady));
+    }
+    const open = { isOpen: true, archiver: 9, floor: 0 };
+    expect(steady.group.journals.states(0)).toMatchObject([open, open]);
+    steady.group.durable(steady.index);
+    expect(restarted.dump()).toEqual(steady.dump());
+  });
+
+  test.each([
+    ['the group has format 4', 4, upgradeEntry(4)],
+    ['the split began before the upgrade', 4, upgradeEntry(5)],
+    ['it is dropped during the split', 5, journalEntry({ step: JournalStep.drop })],
+  ])('continues in neither half, and leaves no chunk, if %s', (_, format, entry) => {
+    for (let steps = 1; ; steps++) {
+      const rig = followed(format);
+      const { position } = must(rig.group.journals.states(0)[0], 'a shard');
+      for (let at = 0; at < steps; at++) step(rig, { bytesMax: 3_000 });
+      if (depthOf(rig) === 1) return expect(steps).toBeGreaterThan(5);
+      rig.apply(entry);
+      rig.apply(OPEN);
+      step(rig);
+      rig.time([0, 1].map((shard) => ({ shard, items: 100 })));
+      rig.restart();
+      scrub(rig);
+      expect(rig.group.journals.states(0).map(({ floor }) => floor > position)).toEqual([true, true]);
+      expect(rig.group.journals.usage()).toMatchObject({ isOpen: false, bytes: 0 });
+    }
+  });
+});
 
 describe('a split entry', () => {
   test('copies a bounded part, and reports the progress', () => {

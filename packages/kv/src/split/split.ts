@@ -1,7 +1,8 @@
 import { EMPTY_BYTES } from '@flotilla/base';
 import type { Hasher, SortedRecords, StateView } from '@flotilla/ports';
-import { DigestSum, ItemKind, type LiveItemKind } from '@flotilla/wire';
+import { DigestSum, ItemKind, journalLimits, type LiveItemKind } from '@flotilla/wire';
 import { isInUpperHalf } from '@flotilla/wire/internal/shard-map';
+import type { Journal } from '../backup/journal.ts';
 import { compareToCursor, cursorEnd } from '../items/cursor.ts';
 import { scanItems } from '../items/item-scan.ts';
 import { RecordBatch } from '../items/record-batch.ts';
@@ -79,7 +80,10 @@ export class Split {
   }
 
   /** Notes a write to an item that has yet to be copied. */
-  noteWriteAhead(name: Uint8Array, stored: Uint8Array): void {
+  noteWriteAhead(kind: LiveItemKind, name: Uint8Array, stored: Uint8Array): void {
+    // Every entry rewrites the last chunk of a journal, so a chunk counts only when it is full.
+    const isChunk = kind === ItemKind.system && name[0] === SystemItemType.journalChunk;
+    if (isChunk && payloadOf(stored).length < journalLimits.chunkBytes) return;
     this.progressBytes -= weightOf(name, stored);
   }
 
@@ -96,7 +100,13 @@ export class Split {
     return compareToCursor(kind, name, this.cursor) < 0;
   }
 
-  halvesOf(hasher: Hasher, kind: LiveItemKind, name: Uint8Array, stored: Uint8Array): readonly ShardCopy[] {
+  halvesOf(
+    hasher: Hasher,
+    parent: { readonly journal: Journal | undefined },
+    kind: LiveItemKind,
+    name: Uint8Array,
+    stored: Uint8Array,
+  ): readonly ShardCopy[] {
     const { lower, upper } = this;
     if (kind === ItemKind.record) return [this.#halfOf(hasher, name)];
     // A row does not say which key a result belongs to.
@@ -105,6 +115,9 @@ export class Split {
     if (name[0] === SystemItemType.waiter) return [this.#halfOf(hasher, waiterKey(name.subarray(1)))];
     // Participants and homes refer to each other by shard number.
     if (name[0] === SystemItemType.intent || name[0] === SystemItemType.decision) return [lower];
+    // Both halves inherit a closed journal, whose floor keeps readers from continuing.
+    const isJournal = name[0] === SystemItemType.journal || name[0] === SystemItemType.journalChunk;
+    if (isJournal && parent.journal?.isOpen === true) return [lower];
     return [lower, upper];
   }
 

@@ -1,4 +1,4 @@
-import { binaryText, utf8Decode } from '@flotilla/base';
+import { binaryText, groupBy, utf8Decode } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import {
   type BackupRecord,
@@ -8,20 +8,39 @@ import {
   readJournalChanges,
   type ShardMark,
 } from '@flotilla/wire';
+import { shardOf } from '@flotilla/wire/internal/shard-map';
 import { CheckFailure } from './failure.ts';
 
-/** What a backup and the points after it hold of one shard. */
-export class ArchivedShard {
-  readonly records: Map<string, BackupRecord>;
-  readonly items: Map<string, BackupSystemItem>;
+/** What a backup and the points after it hold. */
+export class ArchivedState {
+  /** By key, whatever their shard, because splits change it. */
+  readonly records: Map<string, BackupRecord> = new Map();
+  readonly items: Map<string, BackupSystemItem> = new Map();
 
-  constructor(records: Map<string, BackupRecord>, items: readonly BackupSystemItem[]) {
-    this.records = records;
-    this.items = new Map(items.map((item) => [item.type + binaryText(item.id), item]));
+  /** Adds a shard of the backup. */
+  load(shard: number, records: ReadonlyMap<string, BackupRecord>, items: readonly BackupSystemItem[]): void {
+    for (const [key, record] of records) this.records.set(key, record);
+    for (const item of items) this.items.set(itemName(shard, item.type, item.id), item);
   }
 
-  /** Applies the journal up to a point, and compares the records with the point's digest. */
-  advance(journal: Uint8Array, { shard, recordDigest, records }: ShardMark, hasher: Hasher): void {
+  /** Applies the journal of each shard up to a point, and compares the records with the point's digests. */
+  advance(journals: readonly Uint8Array[], marks: readonly ShardMark[], hasher: Hasher): void {
+    for (const [shard, journal] of journals.entries()) this.#replay(shard, journal);
+    const byShard = groupBy([...this.records.values()], ({ key }) => shardOf(key, marks.length, hasher));
+    for (const { shard, recordDigest, records } of marks) {
+      const own = byShard.get(shard) ?? [];
+      const digest = new RecordDigest(hasher);
+      for (const record of own) digest.add(record);
+      const { hi, lo } = digest.value();
+      if (hi !== recordDigest.hi || lo !== recordDigest.lo || own.length !== records)
+        throw new CheckFailure(
+          'backup',
+          `the archived records of shard ${shard} do not match its restore point`,
+        );
+    }
+  }
+
+  #replay(shard: number, journal: Uint8Array): void {
     const { changes, rest } = readJournalChanges(journal);
     if (rest.length > 0) throw new CheckFailure('backup', `a point of shard ${shard} lies within a change`);
     for (const change of changes) {
@@ -32,16 +51,12 @@ export class ArchivedShard {
         continue;
       }
       const type = change.type === JournalItemType.intent ? 'intent' : 'decision';
-      if (value === undefined) this.items.delete(type + binaryText(key));
-      else this.items.set(type + binaryText(key), { type, id: key, revision: version, payload: value });
+      if (value === undefined) this.items.delete(itemName(shard, type, key));
+      else this.items.set(itemName(shard, type, key), { type, id: key, revision: version, payload: value });
     }
-    const digest = new RecordDigest(hasher);
-    for (const record of this.records.values()) digest.add(record);
-    const { hi, lo } = digest.value();
-    if (hi !== recordDigest.hi || lo !== recordDigest.lo || this.records.size !== records)
-      throw new CheckFailure(
-        'backup',
-        `the archived records of shard ${shard} do not match its restore point`,
-      );
   }
+}
+
+function itemName(shard: number, type: BackupSystemItem['type'], id: Uint8Array): string {
+  return `${shard} ${type} ${binaryText(id)}`;
 }

@@ -14,6 +14,7 @@ const states: Readonly<Record<ShardState, ShardFacts['state']>> = {
 /** The state machine of a data group as the checks see it. */
 export function stateOf(machine: DataGroup): AppliedState {
   return {
+    format: () => machine.format,
     facts: (number) => factsOf(machine, number),
     journal: (number) =>
       machine.journals.states(0).find(({ shard, frozenBy }) => shard === number && frozenBy === 0),

@@ -2,6 +2,7 @@ import { must, Prng, utf8Encode, Xxh64 } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
 import {
   ancestorAmong,
+  canGrowTo,
   coveringShards,
   descendantsAt,
   doublesTo,
@@ -11,6 +12,7 @@ import {
   isInExtent,
   isInUpperHalf,
   isWithinDepthLimit,
+  lineageOf,
   locate,
   type ShardId,
   shardCountAt,
@@ -68,6 +70,28 @@ const numbersOf = (shards: readonly ModelShard[]): number[] => shards.map(({ sha
 
 describe.each([1, 2, 3, 7, 12])('a cluster that started with %i shards', (initialCount) => {
   const levels = model(initialCount, new Prng(initialCount));
+
+  test('the lineage of a shard lists the holders of its keys in order', () => {
+    const last = must(levels.at(-1), 'a level');
+    for (const [depth, { length }] of levels.entries()) {
+      for (const shard of last) {
+        for (const key of keysOf(shard)) {
+          const holders = levels
+            .slice(depth)
+            .flat()
+            .filter((each) => keysOf(each).includes(key));
+          expect(lineageOf(shard.shard, length, last.length)).toEqual([...new Set(numbersOf(holders))]);
+        }
+      }
+    }
+  });
+
+  test('grows only to the counts of its doublings', () => {
+    const counts = levels.map(({ length }) => length);
+    const all = Array.from({ length: Math.max(...counts) + 2 }, (_, count) => count);
+    expect(all.filter((count) => canGrowTo(initialCount, count))).toEqual(counts);
+    expect(all.filter((count) => canGrowTo(0, count))).toEqual([]);
+  });
 
   test('counts and extents match the model at every depth', () => {
     for (const [depth, shards] of levels.entries()) {

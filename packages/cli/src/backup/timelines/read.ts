@@ -3,6 +3,7 @@ import {
   ancestryName,
   callStore,
   correctedTime,
+  DigestSum,
   type LinkedPoint,
   linkPoints,
   readPointFile,
@@ -18,9 +19,12 @@ import type { Chain, Instant, Model, Position, Unplaced } from './model.ts';
 type PointFacts = Pick<Instant, 'time' | 'position' | 'error'>;
 
 function positionOf(shards: readonly ShardMark[]): Position {
+  // A split does not change the sum.
+  const sum = new DigestSum();
+  for (const { recordDigest } of shards) sum.add(recordDigest.hi, recordDigest.lo);
   return {
     revisions: shards.map(({ revision }) => revision),
-    digest: shards.map(({ recordDigest: { hi, lo } }) => `${hi}:${lo}`).join(),
+    digest: `${sum.hi}:${sum.lo}`,
   };
 }
 

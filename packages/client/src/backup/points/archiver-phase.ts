@@ -67,8 +67,8 @@ export function baseEnd(phase: Phase): BaseEnd | undefined {
 }
 
 interface Facts {
-  /** The last point of each chain has the cluster's state. */
-  readonly isUnchanged: boolean;
+  /** The last point of each chain has the cluster's state, and no heartbeat is due. */
+  readonly isCurrent: boolean;
   /** The pause after a failed full backup has not ended. */
   readonly isPausing: boolean;
   /** A full backup from this time or earlier is due to be replaced. */
@@ -80,14 +80,14 @@ type Step =
   | { readonly kind: 'full-backup'; readonly current: Current; readonly why: string };
 
 /** Decides what follows a survey of the cluster. */
-export function nextStep(phase: Phase, { isUnchanged, isPausing, dueTime }: Facts): Step {
+export function nextStep(phase: Phase, { isCurrent, isPausing, dueTime }: Facts): Step {
   if (phase.kind === 'following' && !isPausing) {
     const { current } = phase;
     if (typeof current === 'string') return { kind: 'full-backup', current, why: current };
     if (current.hasOldKey) return { kind: 'full-backup', current, why: 'the encryption key has changed' };
-    if (!isUnchanged && current.backupTime <= dueTime)
+    if (!isCurrent && current.backupTime <= dueTime)
       return { kind: 'full-backup', current, why: 'it is due' };
   }
   if (chainsOf(phase).length === 0) return { kind: 'wait' };
-  return { kind: isUnchanged ? 'note-unchanged' : 'point' };
+  return { kind: isCurrent ? 'note-unchanged' : 'point' };
 }

@@ -25,6 +25,7 @@ import { backupsOf, type ChainOptions, PointChain } from './point-chain.ts';
 
 const EVERY_MS = 10_000;
 const FULL_EVERY_MS = 86_400_000;
+const HEARTBEAT_MS_MAX = 86_400_000;
 const GAP_MS_MIN = 60_000;
 const GAP_INTERVALS = 3;
 /** Each attempt at a point delays writes, so the pause after a failed one doubles. */
@@ -63,6 +64,8 @@ export class Archiver {
   #hasStoreWorked = false;
   #basePause = { untilMs: 0, nextMs: BASE_PAUSE_MS_MIN };
   #auth = { configNumber: 0, policy: '' };
+  /** When this archiver began its last stored point. */
+  #lastPointMs = Number.NEGATIVE_INFINITY;
   #isEnded = false;
   #wake = (): void => {};
 
@@ -71,7 +74,7 @@ export class Archiver {
     clusterOf: (signal: AbortSignal | undefined) => BackupCluster,
     options: FollowOptions,
   ) {
-    const { to: store, signKey, every = EVERY_MS, fullEvery = FULL_EVERY_MS } = options;
+    const { to: store, signKey, heartbeat, every = EVERY_MS, fullEvery = FULL_EVERY_MS } = options;
     if (STORE_METHODS.some((name) => typeof store?.[name] !== 'function'))
       throw new InvalidArgumentError(
         `"to" must be an ArchiveStore, with the methods ${STORE_METHODS.join(', ')}`,
@@ -84,11 +87,23 @@ export class Archiver {
       throw new InvalidArgumentError(
         `the interval between full backups must be at least 1 s, not ${fullEvery} ms`,
       );
+    if (
+      heartbeat !== undefined &&
+      (!Number.isFinite(heartbeat) || heartbeat < every || heartbeat > HEARTBEAT_MS_MAX)
+    )
+      throw new InvalidArgumentError(
+        `the heartbeat period must be from the interval between restore points (${every} ms) to 24 hours, not ${heartbeat} ms`,
+      );
     const sign = signKey === undefined ? undefined : signerOf(signKey);
     this.#core = core;
     this.#clusterOf = clusterOf;
     this.#options = options;
-    this.#chainOptions = { store, sign, gapMs: Math.max(GAP_MS_MIN, GAP_INTERVALS * every) };
+    this.#chainOptions = {
+      store,
+      sign,
+      gapMs: Math.max(GAP_MS_MIN, GAP_INTERVALS * every),
+      heartbeatMs: heartbeat && Math.ceil(heartbeat),
+    };
     this.#everyMs = every;
     this.#fullEveryMs = fullEvery;
     this.#journals = new Journals(core);
@@ -168,12 +183,12 @@ export class Archiver {
     }
     if (!continues(survey))
       this.#abandon(
-        'the journal has ended: it outgrew its limit or was stopped, the shard count doubled, or writes were lost',
+        'the journal has ended: it outgrew its limit or was stopped, the shard count doubled before format 5, or writes were lost',
       );
     this.#checkChain();
     const auth = await this.#authAt(survey);
     const step = nextStep(this.#phase, {
-      isUnchanged: this.#chains.every((chain) => chain.matches(survey, auth)),
+      isCurrent: !this.#isHeartbeatDue && this.#chains.every((chain) => chain.matches(survey, auth)),
       isPausing: this.#nowMs < this.#basePause.untilMs,
       dueTime: survey.time - this.#fullEveryMs,
     });
@@ -248,6 +263,7 @@ export class Archiver {
 
   async #takePoint(): Promise<void> {
     const journals = this.#journals;
+    const startMs = this.#nowMs;
     const confirmed = await answerOf(journals.point());
     // A new leader's log time may be slightly earlier. The point gets the same time in both chains.
     const time = Math.max(confirmed.time, ...this.#chains.map(({ lastTime }) => lastTime + 1));
@@ -260,6 +276,7 @@ export class Archiver {
       if (chain === this.#current) this.#options.onEvent?.({ event: 'point', ...stored });
       await this.#acknowledge(point, chain === this.#chains.at(-1));
     }
+    this.#lastPointMs = startMs;
   }
 
   /** Asks the controller only after its config has changed, because a read would wake it. */
@@ -318,6 +335,12 @@ export class Archiver {
     const { untilMs, nextMs } = this.#basePause;
     const pauseMs = this.#nowMs > untilMs + BASE_PAUSE_MS_MAX ? BASE_PAUSE_MS_MIN : nextMs;
     this.#basePause = { untilMs: this.#nowMs + pauseMs, nextMs: Math.min(BASE_PAUSE_MS_MAX, 2 * pauseMs) };
+  }
+
+  /** A heartbeat takes place at the step that is nearest to the end of its period. */
+  get #isHeartbeatDue(): boolean {
+    const { heartbeatMs } = this.#chainOptions;
+    return heartbeatMs !== undefined && this.#nowMs + this.#everyMs / 2 >= this.#lastPointMs + heartbeatMs;
   }
 
   get #current(): PointChain | undefined {

@@ -17,6 +17,11 @@ export interface FollowOptions {
   readonly every?: number | undefined;
   /** The interval between full backups, in ms, at least 1,000. Default: 24 hours. */
   readonly fullEvery?: number | undefined;
+  /**
+   * Stores a point at this period even if nothing has changed, so that the files show that the archiver runs. In ms, from
+   * `every` to 86,400,000. Default: an idle cluster gets no points.
+   */
+  readonly heartbeat?: number | undefined;
   /** Signs the backups and the points: an ML-DSA private key in PEM form. */
   readonly signKey?: string | Uint8Array | undefined;
   /** Ends the call. The cluster keeps its changes for the next one. */

@@ -1,21 +1,18 @@
-import { compareBytes, DecodeError, must } from '@flotilla/base';
-import {
-  type BackupRecord,
-  type BackupSystemItem,
-  type JournalChange,
-  JournalItemType,
-} from '@flotilla/wire';
+import { DecodeError } from '@flotilla/base';
+import { canGrowTo } from '@flotilla/wire/internal/shard-map';
 import { InvalidArgumentError } from '../../errors.ts';
 import { checkOptions } from '../../options/check.ts';
 import { openPointRules } from '../../options/rules.ts';
 import { checkSignal } from '../../promise-operations.ts';
+import { sharedHasher } from '../../shared-hasher.ts';
 import { BackupError } from '../backup-error.ts';
 import { openBackup, verifySource } from '../open-backup.ts';
 import type { ArchiveStore, RestoreSource } from '../ports.ts';
 import { linkPoints, listFiles, parsePointId } from './catalog.ts';
+import { pointRecords, pointSystemItems } from './merge-point.ts';
 import { corruptPoint, isSignedBy, type PointFile, readPointFile } from './point-file.ts';
 import { readAhead } from './read-ahead.ts';
-import { byTypeAndKey, overlay, type SortedChanges, sortChanges } from './sort-changes.ts';
+import { type SortedChanges, sortChanges } from './sort-changes.ts';
 import { type Extent, Spool, type TemporaryFile } from './spool.ts';
 
 export const FILES_AT_ONCE = 8;
@@ -59,21 +56,22 @@ export async function openRestorePoint(
       'bad-signature',
       `restore point ${id} is not signed by this key: check the key, or use another time`,
     );
-  if (target.header.shards.length !== base.shardCount)
+  const { startShardCount } = target;
+  const shardCount = target.header.shards.length;
+  if (!canGrowTo(startShardCount, base.shardCount) || !canGrowTo(base.shardCount, shardCount))
     throw corruptPoint(id, 'its backup has another shard count');
   const spool = new Spool(options.temporaryFile());
   try {
     const { sorted, auth } = await sortJournals(store, chain, target, spool, options);
-    const changesOf = (shard: number): SortedChanges => must(sorted[shard], 'the point has no such shard');
+    const parts = { base, spool, journals: sorted, startShardCount, hasher: await sharedHasher() };
     const source: RestoreSource = {
       ...base,
       backupId: id,
       auth: auth === '' ? undefined : auth,
       shards: target.header.shards,
-      records: (shard, prefix) =>
-        mergeRecords(base.records(shard, prefix), spool.read(changesOf(shard).records)),
-      systemItems: (shard) =>
-        mergeSystemItems(base.systemItems(shard), spool.read(changesOf(shard).systemItems)),
+      shardCount,
+      records: (shard, prefix) => pointRecords(parts, shard, prefix),
+      systemItems: (shard) => pointSystemItems(parts, shard),
     };
     await verifySource(
       source,
@@ -134,7 +132,8 @@ async function joinJournals(
 ): Promise<{ readonly journals: readonly Extent[]; readonly auth: string }> {
   const first = await readPointFile(store, chain[0] as string, () => checkSignal(signal));
   const journals = target.header.shards.map(({ shard, position }) => {
-    const from = Math.min(position, first.header.shards[shard]?.from ?? position);
+    // The journal of a shard that a later split has created starts at 0.
+    const from = Math.min(position, first.header.shards[shard]?.from ?? 0);
     return { ...spool.reserve(position - from), from };
   });
   const read = (id: string): Promise<PointFile> =>
@@ -159,39 +158,4 @@ async function joinJournals(
   }
   if (previousSha256 !== target.sha256) throw corruptPoint(target.header.id, 'it changed while it was read');
   return { journals, auth };
-}
-
-/** A journal may start before its backup. The last change of a key is its state at the point in either case. */
-async function* mergeRecords(
-  base: AsyncIterable<readonly BackupRecord[]>,
-  changes: AsyncGenerator<readonly BackupRecord[]>,
-): AsyncGenerator<readonly BackupRecord[]> {
-  for await (const batch of overlay(base, changes, (left, right) => compareBytes(left.key, right.key))) {
-    const records = batch.filter(({ value }) => value !== undefined);
-    if (records.length > 0) yield records;
-  }
-}
-
-async function* mergeSystemItems(
-  base: AsyncIterable<BackupSystemItem>,
-  changes: AsyncGenerator<readonly JournalChange[]>,
-): AsyncGenerator<BackupSystemItem> {
-  async function* asChanges(): AsyncGenerator<readonly JournalChange[]> {
-    for await (const { type, id, revision, payload } of base)
-      yield [
-        {
-          type: JournalItemType[type],
-          key: id,
-          version: revision,
-          createVersion: 0,
-          expiresAt: 0,
-          value: payload,
-        },
-      ];
-  }
-  for await (const batch of overlay(asChanges(), changes, byTypeAndKey)) {
-    for (const { type, key: id, version: revision, value: payload } of batch)
-      if (payload !== undefined)
-        yield { type: type === JournalItemType.intent ? 'intent' : 'decision', id, revision, payload };
-  }
 }

@@ -9,6 +9,7 @@ import { backupStartTime, isBackupId, isLongBefore, shardFileName } from '../nam
 import type { Ancestry, ArchiveStore } from '../ports.ts';
 import { callStore, writeJson } from '../store-io.ts';
 import { type LinkedPoint, linkPoints, listFiles, newPointName, type PointName } from './catalog.ts';
+import { heartbeatOf, writeHeartbeat } from './heartbeat.ts';
 import { isSignedBy, type PointFile, readPointFile, writePointFile } from './point-file.ts';
 
 export interface ChainOptions {
@@ -16,6 +17,7 @@ export interface ChainOptions {
   readonly sign: ((text: string) => string) | undefined;
   /** A longer time without an observation of the cluster is a gap. */
   readonly gapMs: number;
+  readonly heartbeatMs: number | undefined;
 }
 
 function sha256Of(text: string): string {
@@ -56,6 +58,7 @@ interface LastPoint {
   readonly name: LinkedPoint;
   /** Undefined if it is corrupt. */
   readonly file: PointFile | undefined;
+  readonly heartbeatMs: number | undefined;
   /** Its backup, and the cluster's later ones, which have no points. */
   readonly backups: readonly BackupInfo[];
 }
@@ -64,11 +67,12 @@ interface LastPoint {
 export async function lastPointOf(store: ArchiveStore, clusterId: string): Promise<LastPoint | undefined> {
   const backups = (await backupsOf(store)).filter((backup) => backup.clusterId === clusterId);
   for (const [at, backup] of backups.entries()) {
-    const name = linkPoints(await listFiles(store, backup.id)).at(-1);
+    const files = await listFiles(store, backup.id);
+    const name = linkPoints(files).at(-1);
     if (name === undefined) continue;
     const manifest = await readManifest(store, backup.id);
     const file = await readPointFile(store, name.id).catch(unlessUnusable);
-    return { manifest, name, file, backups: backups.slice(0, at + 1) };
+    return { manifest, name, file, heartbeatMs: heartbeatOf(files), backups: backups.slice(0, at + 1) };
   }
   return undefined;
 }
@@ -84,6 +88,9 @@ export class PointChain {
   /** The backup has an earlier encryption key. The chain continues only until a new backup is complete. */
   hasOldKey = false;
   readonly #options: ChainOptions;
+  #startShardCount: number;
+  /** The period that the files of the chain state. */
+  #heartbeatMs: number | undefined;
   #last: { readonly name: PointName; readonly sha256: string; readonly authSha256: string } | undefined;
 
   /** `positions` must not be later than the instant of the backup. */
@@ -92,6 +99,7 @@ export class PointChain {
     this.backupId = backupId;
     this.backupTime = backupTime;
     this.positions = positions;
+    this.#startShardCount = positions.length;
     this.currentAt = backupTime;
   }
 
@@ -121,6 +129,8 @@ export class PointChain {
       return 'the journal does not continue the last restore point';
     const chain = new PointChain(options, manifest.id, infoOf(manifest).time, file.header.shards);
     chain.#last = { name, sha256: file.sha256, authSha256: file.header.authSha256 };
+    chain.#startShardCount = file.startShardCount;
+    chain.#heartbeatMs = last.heartbeatMs;
     chain.currentAt = name.time;
     chain.hasOldKey = await needsOldKey(options.store, manifest.id);
     return chain;
@@ -172,10 +182,14 @@ export class PointChain {
     return this.#last === undefined;
   }
 
-  /** Whether the last point has this state. A new chain needs a point in any case, from which an archiver can resume. */
+  /**
+   * Whether the last point has this state and this archiver's heartbeat period. A new chain needs a point in any case, from
+   * which an archiver can resume.
+   */
   matches({ shards }: JournalSurvey, auth: string): boolean {
     return (
       this.#last?.authSha256 === sha256Of(auth) &&
+      this.#heartbeatMs === this.#options.heartbeatMs &&
       shards.every(({ shard, position }) => position === this.positions[shard]?.position)
     );
   }
@@ -186,9 +200,11 @@ export class PointChain {
     auth: string,
     journals: AsyncIterable<Uint8Array>,
   ): Promise<{ readonly id: string; readonly time: number; readonly fileBytes: number }> {
-    const { store, sign, gapMs } = this.#options;
+    const { store, sign, gapMs, heartbeatMs } = this.#options;
     const last = this.#last;
     const { time } = point;
+    if (heartbeatMs !== this.#heartbeatMs) await writeHeartbeat(store, this.backupId, time, heartbeatMs);
+    this.#heartbeatMs = heartbeatMs;
     const name = newPointName(this.backupId, last?.name, time, time - this.currentAt > gapMs);
     const authSha256 = sha256Of(auth);
     const header = {
@@ -198,7 +214,8 @@ export class PointChain {
       auth: authSha256 === last?.authSha256 ? undefined : auth,
       shards: point.shards.map((state) => ({ ...state, from: this.positions[state.shard]?.position ?? 0 })),
     };
-    const { sha256, bytes } = await writePointFile(store, header, journals, sign);
+    const startShardCount = this.#startShardCount;
+    const { sha256, bytes } = await writePointFile(store, { header, startShardCount }, journals, sign);
     this.#last = { name, sha256, authSha256 };
     this.positions = point.shards;
     this.currentAt = time;

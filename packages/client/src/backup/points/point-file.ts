@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
-import { concatBytes, DecodeError, utf8Decode, utf8Encode } from '@flotilla/base';
+import { DecodeError, Reader, utf8Decode, utf8Encode, Writer } from '@flotilla/base';
 import { type PointHeader, pointHeader } from '@flotilla/wire';
+import { canGrowTo } from '@flotilla/wire/internal/shard-map';
 import { BackupError, corruptFile } from '../backup-error.ts';
 import { decodeBlock, encodeBlock, splitBlocks } from '../page-file.ts';
 import type { BackupStore } from '../ports.ts';
@@ -11,17 +12,23 @@ import { parsePointId } from './catalog.ts';
 /**
  * The file of a restore point consists of blocks like those of a page file:
  *
- *   first block:   format u8 · `pointHeader`
+ *   first block:   format u8 · [start shard count u16, in format 2] · `pointHeader`
  *   other blocks:  the journals since the previous point, in the order of the shards
  *   last block:    the SHA-256 of the earlier compressed blocks, in hexadecimal · [its signature, in base64]
  */
 
-const POINT_FORMAT = 1;
+/** A point has the second format only if shards have split since the start of its chain. */
+const PointFormat = { plain: 1, afterSplit: 2 } as const;
 const LENGTH_BYTES = 4;
 const SHA256_DIGITS = 64;
 
-export interface PointFile {
+interface FirstBlock {
   readonly header: PointHeader;
+  /** The shard count at the start of the chain's journals, which may precede its backup. */
+  readonly startShardCount: number;
+}
+
+export interface PointFile extends FirstBlock {
   readonly sha256: string;
   /** Empty if the point is not signed. */
   readonly signature: string;
@@ -42,14 +49,14 @@ export function isSignedBy({ sha256, signature }: PointFile, key: string | Uint8
 /** Returns the checksum and the size of the file. */
 export async function writePointFile(
   store: BackupStore,
-  header: PointHeader,
+  { header, startShardCount }: FirstBlock,
   journals: AsyncIterable<Uint8Array>,
   sign: ((text: string) => string) | undefined,
 ): Promise<{ readonly sha256: string; readonly bytes: number }> {
   const file = { sha256: '', bytes: 0 };
   const hash = createHash('sha256');
   async function* contents(): AsyncGenerator<Uint8Array> {
-    yield concatBytes(Uint8Array.of(POINT_FORMAT), pointHeader.encode(header));
+    yield encodeFirstBlock(header, startShardCount);
     yield* journals;
     const sha256 = hash.copy().digest('hex');
     yield utf8Encode(sha256 + (sign?.(signedText(sha256)) ?? ''));
@@ -80,7 +87,7 @@ export async function readPointFile(store: BackupStore, id: string, take?: TakeJ
     return decodeBlock(block.value);
   };
   try {
-    const header = headerOf(id, await next());
+    const { header, startShardCount } = decodeFirstBlock(id, await next());
     let rest: Uint8Array = new Uint8Array();
     for (const { shard, from, position } of header.shards) {
       for (let at = from; at < position; ) {
@@ -95,7 +102,7 @@ export async function readPointFile(store: BackupStore, id: string, take?: TakeJ
     const trailer = utf8Decode(await next());
     if (!trailer.startsWith(sha256)) throw new DecodeError('its checksum does not match');
     if ((await blocks.next()).done !== true) throw new DecodeError('it continues after its checksum');
-    return { header, sha256, signature: trailer.slice(SHA256_DIGITS) };
+    return { header, startShardCount, sha256, signature: trailer.slice(SHA256_DIGITS) };
   } catch (error) {
     throw error instanceof DecodeError ? corruptPoint(id, error.message) : error;
   } finally {
@@ -103,17 +110,31 @@ export async function readPointFile(store: BackupStore, id: string, take?: TakeJ
   }
 }
 
-function headerOf(id: string, block: Uint8Array): PointHeader {
-  const [format = 0] = block;
-  if (format > POINT_FORMAT) {
+function encodeFirstBlock(header: PointHeader, startShardCount: number): Uint8Array {
+  const out = new Writer();
+  const hasSplit = startShardCount !== header.shards.length;
+  out.u8(hasSplit ? PointFormat.afterSplit : PointFormat.plain);
+  if (hasSplit) out.u16(startShardCount);
+  pointHeader.write(out, header);
+  return out.take();
+}
+
+function decodeFirstBlock(id: string, block: Uint8Array): FirstBlock {
+  const from = new Reader(block);
+  const format = from.u8();
+  if (format > PointFormat.afterSplit) {
     throw new BackupError(
       'newer-format',
-      `restore point ${id} has format ${format}, and this version reads format ${POINT_FORMAT}: upgrade Flotilla`,
+      `restore point ${id} has format ${format}, and this version reads formats up to ${PointFormat.afterSplit}: upgrade Flotilla`,
     );
   }
-  const header = pointHeader.decode(block.subarray(1));
+  const countBeforeSplits = format === PointFormat.afterSplit ? from.u16() : undefined;
+  const header = pointHeader.decode(from.raw(from.remaining));
   if (header.id !== id) throw new DecodeError('it was written under another name');
-  return header;
+  const startShardCount = countBeforeSplits ?? header.shards.length;
+  if (!canGrowTo(startShardCount, header.shards.length))
+    throw new DecodeError('its shard counts are invalid');
+  return { header, startShardCount };
 }
 
 export function corruptPoint(id: string, problem: string): BackupError {

@@ -103,9 +103,9 @@ export class CutRounds {
 
   *#round(): Task<RoundResult> {
     const config = this.#core.routes.config as ClusterConfig;
-    if (config.extensions?.doubling !== undefined) return DOUBLING;
+    // The survey also reopens lost connections, over which the end of a doubling is announced.
     const { shards, problem } = yield* this.#survey(config);
-    if (this.#hasSplit(shards)) return DOUBLING;
+    if (config.extensions?.doubling !== undefined || this.#hasSplit(shards)) return DOUBLING;
     if (this.#missing(shards).length > 0) return problem ?? this.#notServed(shards);
     const obstacle = this.#checkForeignMarks(shards);
     if (obstacle !== undefined) return obstacle;

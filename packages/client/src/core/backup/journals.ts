@@ -29,7 +29,7 @@ const HOLD_MS_MIN = 50;
 const HOLD_DECAY = 0.95;
 /** The largest random part of an archiver's number, which separates archivers that start together. */
 const NUMBER_SPREAD = 2 ** 24;
-const DOUBLING = 'the shard count is doubling';
+const DOUBLING = 'the shard count is doubling; see `flotilla status`';
 
 /** What all groups reported in one step. */
 export interface JournalSurvey {
@@ -93,15 +93,17 @@ export class Journals {
       const advice = 'upgrade all stores, then run `flotilla upgrade finalize`';
       return { failure: failure('unsupported', `restore points need format 4: ${advice}`) };
     }
-    if (config.extensions?.doubling !== undefined) return unavailable(DOUBLING);
     const gids = config.shards
       .flatMap(({ owner, intent }) => [owner, intent?.target ?? 0])
       .filter((gid) => gid !== 0);
-    return yield* this.#report(gids, {
+    const surveyed = yield* this.#report(gids, {
       step: JournalStep.survey,
       archiver: this.#archiver,
       archivedAt,
     });
+    // Checked last, because the calls reopen lost connections, over which the end of a doubling is announced.
+    const isDoubling = core.routes.config?.extensions?.doubling !== undefined;
+    return isDoubling && surveyed.failure === undefined ? unavailable(DOUBLING) : surveyed;
   }
 
   /** Replaces any other archiver, and starts the journals that are closed. Every change after the result is recorded. */

@@ -14,6 +14,7 @@ import {
   readTierEntry,
   readTimeBody,
   type ShardDigests,
+  supports,
   TierStep,
 } from '@flotilla/wire';
 import { stepName } from '../../world/fault-text.ts';
@@ -25,6 +26,8 @@ import { checkStep } from './step-rules.ts';
 
 /** The state machine of a replica right after it applied an entry. */
 export interface AppliedState {
+  /** The format of the group. */
+  format?(): number;
   /** Undefined unless the group serves the shard. */
   journal?(shard: number): Pick<JournalState, 'isOpen' | 'floor'> | undefined;
   facts(shard: number): ShardFacts;
@@ -77,6 +80,8 @@ export class MoveChecker {
   readonly #sessions = new SessionModel();
   /** The doubling that the newest config orders, and the shard count and depth before it. */
   doubling: { readonly id: number; readonly count: number; readonly depth: number } | undefined;
+  /** Whether a split has closed a journal, as it does before format 5. */
+  hasSplitClosedJournal = false;
   /** Called for each step that changed the shard's state. */
   onStep: (step: MoveEntry, before: ShardFacts, after: ShardFacts) => void = () => {};
   /** Called for each client batch whose commands were all executed. */
@@ -232,8 +237,11 @@ export class MoveChecker {
   #split(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
     const { id, shard } = readSplitEntry(new Reader(entry, head.bodyAt));
     let before = group.shards.get(shard) ?? INITIAL_FACTS;
-    // The first step closes the journal.
+    // Before format 5, the first step closes the journal.
     if (state.journal?.(shard)?.isOpen === false && this.#journaled.delete(shard)) {
+      if (supports(state.format?.() ?? 1, 'journalsThroughSplits'))
+        this.#fail('split', shard, `entry ${group.index} of group ${group.name} closed the journal`);
+      this.hasSplitClosedJournal = true;
       before = { ...before, revision: before.revision + 1 };
       group.shards.set(shard, before);
     }
@@ -259,6 +267,7 @@ export class MoveChecker {
       group.shards.set(half, expected);
     }
     this.#ownership.set(upper, { holder: group, frozen: undefined });
+    if (this.#journaled.has(shard)) this.#journaled.add(upper);
     this.#sessions.split(shard, upper);
   }
 

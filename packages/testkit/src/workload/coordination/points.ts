@@ -11,7 +11,7 @@ import {
 import { type ClusterConfig, clusterFormat, supports } from '@flotilla/wire';
 import { checkInstant, restoredValues } from '../../checkers/backup-cut.ts';
 import { CheckFailure } from '../../checkers/failure.ts';
-import { ArchivedShard } from '../../checkers/restore-point.ts';
+import { ArchivedState } from '../../checkers/restore-point.ts';
 import type { RecordChange } from '../../world/record-changes.ts';
 import type { SimWorld } from '../../world/sim-world.ts';
 import type { Activity } from './activity.ts';
@@ -32,12 +32,13 @@ const POINT_REFUSALS: readonly unknown[] = [...REFUSALS, 'journal-lost', 'archiv
 
 /** The destination, which survives the crashes of the client. */
 interface Archive {
-  readonly shards: readonly ArchivedShard[];
+  readonly state: ArchivedState;
   positions: JournalPositions;
 }
 
 /** An archiver without files. Each of its points must be one instant of the cluster. It needs a single caller. */
 export class Points implements Activity {
+  readonly #world: SimWorld;
   readonly #history: RecordChange[] = [];
   readonly #skipsBackup: (random: Prng) => boolean;
   #archive: Archive | undefined;
@@ -46,6 +47,7 @@ export class Points implements Activity {
   #wasStopped = false;
 
   constructor(world: SimWorld, skipsBackup: (random: Prng) => boolean) {
+    this.#world = world;
     this.#skipsBackup = skipsBackup;
     world.recordListeners.push((change) => this.#history.push(change));
   }
@@ -99,8 +101,12 @@ export class Points implements Activity {
       const opened = yield* run.journals.open();
       if (opened.failure !== undefined) return opened.failure;
       if (!journalsContinue(this.#archive.positions, opened.value.shards)) {
-        if (!this.#wasStopped && this.#archive.shards.length === opened.value.shards.length)
-          throw new CheckFailure('backup', 'a journal was lost without a stop or a doubling');
+        const hasDoubled = this.#archive.positions.length < opened.value.shards.length;
+        if (!this.#wasStopped && !(hasDoubled && this.#world.moves.hasSplitClosedJournal))
+          throw new CheckFailure(
+            'backup',
+            'a journal was lost without a stop, or a doubling before format 5',
+          );
         this.#archive = undefined;
         return yield* this.#follow(caller, isFinal);
       }
@@ -115,13 +121,13 @@ export class Points implements Activity {
       opening.start();
     });
     let { failure } = cut;
-    const shards: ArchivedShard[] = [];
+    const state = new ArchivedState();
     for (const mark of cut.shards) {
       const copy: Copy = { shards: cut.shards, records: new Map(), items: [] };
       failure ??= yield* copyShard(caller, cut, mark, undefined, copy);
-      shards.push(new ArchivedShard(copy.records, copy.items));
+      state.load(mark.shard, copy.records, copy.items);
     }
-    if (failure === undefined && shards.length === positions.length) this.#archive = { shards, positions };
+    if (failure === undefined) this.#archive = { state, positions };
     yield* resultOf<unknown>((done) => cut.close(undefined, done));
     return failure;
   }
@@ -140,19 +146,15 @@ export class Points implements Activity {
       if (read.failure !== undefined) return read.failure;
       for (const [at, { shard }] of ranges.entries()) changes[shard]?.raw(read.value[at] as Uint8Array);
     }
-    for (const mark of shards)
-      archive.shards[mark.shard]?.advance(
-        (changes[mark.shard] as Writer).take(),
-        mark,
-        caller.core.ports.hasher,
-      );
-    archive.positions = shards;
-    const records = new Map(
-      archive.shards.flatMap((each) =>
-        [...each.records].map(([key, record]) => [key, textOf(record)] as const),
-      ),
+    const { state } = archive;
+    state.advance(
+      changes.map((each) => each.take()),
+      shards,
+      caller.core.ports.hasher,
     );
-    const items = archive.shards.flatMap((each) => [...each.items.values()]);
+    archive.positions = shards;
+    const records = new Map([...state.records].map(([key, record]) => [key, textOf(record)]));
+    const items = [...state.items.values()];
     checkInstant(records, this.#history, { invokedAt, openedAt });
     checkBranches(`the restore point by ${caller.name}`, restoredValues(records, items));
     caller.context.counts.points++;
