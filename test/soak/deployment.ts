@@ -52,7 +52,7 @@ export const ARCHIVE: readonly string[] = ['archive', '--encryption-key', ARCHIV
 export const STORES = ['s1', 's2', 's3', 's4'] as const;
 export type ServerName = (typeof STORES)[number] | 'gateway';
 export const SERVERS: readonly ServerName[] = [...STORES, 'gateway'];
-const SEPARATE_STORES_MAX = 4;
+const SEPARATE_STORES_MAX = 6;
 /** After the ports of the servers and of a separate cluster. */
 const HTTP_PORT_OFFSET = SERVERS.length + SEPARATE_STORES_MAX;
 export const EXAMPLES = ['bank', 'config-service', 'singleton-worker'] as const;

@@ -16,18 +16,20 @@ import { slowFollower, stallableEnvironment } from './slow-follower.ts';
 const SEEDS = ['flotilla-0', 'flotilla-1', 'flotilla-2'];
 const PODS = [...SEEDS, 'flotilla-3'];
 
+const SPARES = ['dead-spare', 'running-spare'];
+
 function storesOfPods(deployment: Deployment, directory: string): Store[] {
   const seeds = SEEDS.map((_, at) => deployment.separateAddress(at)).join();
   const args = ['--join', seeds, '--bootstrap', SEEDS.join(), '--shards', '8'];
   const binary = deployment.binary();
-  return PODS.map((id, at) => {
+  return [...PODS, ...SPARES].map((id, at) => {
     const data = join(directory, id);
     return new Store({
       id,
       address: deployment.separateAddress(at),
       data,
       binary,
-      args,
+      args: [...args, '--node', `node-${at}`],
       env: stallableEnvironment(data),
     });
   });
@@ -61,6 +63,21 @@ async function installAndShrink(api: MockApi, db: Db, last: Store, signal: Abort
   assert.deepEqual((await db.admin.config()).stores.map(({ storeId }) => storeId).sort(), SEEDS);
 }
 
+/** Moves the replicas of the last seed to the running spare, and back. */
+async function drainBesideDeadSpare(
+  deployment: Deployment,
+  endpoints: string,
+  spares: readonly Store[],
+): Promise<void> {
+  const flotilla = (line: string) => deployment.flotilla(...line.split(' '), '--endpoints', endpoints);
+  await Promise.all(spares.map((store) => store.start()));
+  await spares[0]?.stop('SIGKILL');
+  assert.doesNotMatch(await flotilla('drain node-2 --plan'), /dead-spare/);
+  for (const line of ['drain node-2', 'drain node-2 --undo', 'drain running-spare']) await flotilla(line);
+  await spares[1]?.stop();
+  await flotilla(`forget ${SPARES}`);
+}
+
 /**
  * Uses a separate cluster. The scaler accepts only stores that are named like pods. The slow follower needs
  * over 500 MiB of writes, which the archiver of the main cluster would keep.
@@ -85,11 +102,12 @@ export async function scalerAndSlowFollower({ deployment }: Context, signal: Abo
   const logs = () =>
     stores.flatMap(({ id, processes }) => processes.map(({ running }) => ({ name: id, lines: running.err })));
   try {
-    await Promise.all(stores.map((store) => store.start()));
+    await Promise.all(stores.slice(0, PODS.length).map((store) => store.start()));
     await using db = await deployment.clientModule.connect({ endpoints });
     scaler.spawn();
-    await installAndShrink(api, db, must(stores.at(-1), 'the last pod'), signal);
+    await installAndShrink(api, db, must(stores[PODS.length - 1], 'the last pod'), signal);
     await scaler.stop();
+    await drainBesideDeadSpare(deployment, endpoints, stores.slice(PODS.length));
     await descriptorLimit(db, seeds);
     await slowFollower(db, seeds, signal);
     await deployment.flotilla('verify', '--endpoints', endpoints);

@@ -25,11 +25,13 @@ export type DomainLevel = 'node' | 'zone' | 'region';
 /** With fewer regions, one of them holds a quorum in every placement. */
 export const REGIONS_MIN = 3;
 
-/** Leaves out the regions whose stores all hold read replicas. */
+/** Such a store serves a remote site. `replicas` must count its voters. */
+export function holdsOnlyReadReplicas({ hasReadReplicas, replicas }: Partial<PlacementCandidate>): boolean {
+  return hasReadReplicas === true && !replicas;
+}
+
 export function votingRegions(stores: readonly Partial<PlacementCandidate>[]): string[] {
-  return [
-    ...new Set(stores.flatMap(({ region, hasReadReplicas }) => (region && !hasReadReplicas ? region : []))),
-  ];
+  return [...new Set(stores.flatMap((store) => (!holdsOnlyReadReplicas(store) && store.region) || []))];
 }
 
 /** Returns the members in the same domain as `store`. An unknown domain has no members. */
@@ -70,41 +72,68 @@ export interface PlacementCandidate extends StoreLocation {
   readonly hasReadReplicas?: boolean;
 }
 
+/** Counts the voters beyond a minority of `size` in each domain of one level. The group survives any of them at 0. */
+export function exposure(
+  level: DomainLevel,
+  voters: readonly StoreLocation[],
+  size: number = voters.length,
+): number {
+  const minority = Math.max(1, Math.floor((size - 1) / 2));
+  return voters.filter((voter, at) => sharing(level, voter, voters.slice(0, at)).length >= minority).length;
+}
+
 /** Whether a group of `size` voters would lose its quorum with the node of `store`, if that store joined these members. */
 export function concentratesOnNode(
   store: StoreLocation,
   members: readonly StoreLocation[],
   size: number,
 ): boolean {
-  return size >= 3 && 2 * (sharing('node', store, members).length + 1) >= size;
+  return size >= 3 && exposure('node', [...sharing('node', store, members), store], size) > 0;
 }
 
+/** Lower is better, and false is better than true. */
+type Drawback<T> = (store: T) => number | boolean;
+
 /**
- * Chooses the store for a group's next replica: the one that shares a node with the fewest members, then a
- * zone, then a region if there are three, then the one with the fewest replicas, then the first. Returns undefined if all are
- * members. A store with read replicas is chosen only if each other would put a quorum of the `size` voters on one node.
+ * Returns the candidates that are equally good for a group's next voter, apart from their load (decision 185).
  *
- * Apply reaches this through `planPlacement`, to test whether a policy can be met. A new ranking must not change that answer.
+ * Apply depends on this ranking since format 5. In older formats, it only tests whether `planPlacement` finds any placement.
  */
+export function bestStores<T extends PlacementCandidate>(
+  candidates: readonly T[],
+  members: readonly StoreLocation[],
+  size: number,
+  known: { readonly [Name in 'isUnfit' | 'weakensGroup' | 'isDown']?: Drawback<T> | undefined } = {},
+): T[] {
+  const countsRegions = votingRegions([...candidates, ...members]).length >= REGIONS_MIN;
+  const drawbacks: (Drawback<T> | undefined)[] = [
+    (store) => concentratesOnNode(store, members, size),
+    known.isUnfit,
+    (store) => store.hasReadReplicas === true,
+    known.weakensGroup,
+    known.isDown,
+    (store) => sharing('node', store, members).length,
+    (store) => sharing('zone', store, members).length,
+    (store) => countsRegions && sharing('region', store, members).length,
+  ];
+  let best = candidates.filter(({ storeId }) => !members.some((member) => member.storeId === storeId));
+  for (const drawback of drawbacks) if (drawback !== undefined) best = withLeast(best, drawback);
+  return best;
+}
+
+export function withLeast<T>(stores: readonly T[], drawback: Drawback<T>): T[] {
+  const values = stores.map((store) => Number(drawback(store)));
+  const least = Math.min(...values);
+  return stores.filter((_, at) => values[at] === least);
+}
+
+/** Chooses the first of the best stores that has the fewest replicas. Returns undefined if all candidates are members. */
 export function chooseStore<T extends PlacementCandidate>(
   candidates: readonly T[],
   members: readonly StoreLocation[],
   size: number = members.length + 1,
 ): T | undefined {
-  const isUnsafe = (store: T): number => Number(concentratesOnNode(store, members, size));
-  const shared = (level: DomainLevel, store: T): number => sharing(level, store, members).length;
-  const countsRegions = votingRegions([...candidates, ...members]).length >= REGIONS_MIN;
-  return candidates
-    .filter(({ storeId }) => !members.some((member) => member.storeId === storeId))
-    .sort(
-      (left, right) =>
-        isUnsafe(left) - isUnsafe(right) ||
-        Number(left.hasReadReplicas === true) - Number(right.hasReadReplicas === true) ||
-        shared('node', left) - shared('node', right) ||
-        shared('zone', left) - shared('zone', right) ||
-        (countsRegions ? shared('region', left) - shared('region', right) : 0) ||
-        left.replicas - right.replicas,
-    )[0];
+  return withLeast(bestStores(candidates, members, size), ({ replicas }) => replicas)[0];
 }
 
 /** The number of voters for a new group: the most common one among the existing groups, or three. A tie goes to the larger. */

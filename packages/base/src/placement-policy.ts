@@ -1,4 +1,4 @@
-import { chooseStore, type PlacementCandidate, type StoreLocation } from './failure-domains.ts';
+import { chooseStore, type PlacementCandidate, type StoreLocation, withLeast } from './failure-domains.ts';
 import { groupBy } from './group-by.ts';
 
 /**
@@ -90,11 +90,8 @@ export function bestReplacements<T extends StoreLocation>(
   let best = candidates.filter(
     (store) => placementObstacle(policy, voters, [...staying, store]) === undefined,
   );
-  for (const rule of [survivalViolation, leaderViolation]) {
-    const excesses = best.map((store) => rule(policy, [...staying, store])?.excess ?? 0);
-    const least = Math.min(...excesses);
-    best = best.filter((_, at) => excesses[at] === least);
-  }
+  for (const rule of [survivalViolation, leaderViolation])
+    best = withLeast(best, (store) => rule(policy, [...staying, store])?.excess ?? 0);
   return best;
 }
 

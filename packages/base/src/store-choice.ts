@@ -1,18 +1,17 @@
 import { DISK_RESERVE_BYTES, IncomingData, type StoreDisk } from './disk-room.ts';
 import {
-  chooseStore,
-  concentratesOnNode,
+  bestStores,
   type DomainLevel,
-  domainWithQuorum,
   type PlacementCandidate,
+  quorumDomain,
   REGIONS_MIN,
   type StoreLocation,
 } from './failure-domains.ts';
 import { bestReplacements, type PlacementPolicy } from './placement-policy.ts';
 
-/** The rule by which every planner and `doctor` choose the store of a voter (decision 182). Apply must not use it. */
+/** The rule by which the controller, every planner and `doctor` choose the store of a voter (decision 185). */
 
-export { domainWithQuorum, votingRegions } from './failure-domains.ts';
+export { domainWithQuorum, exposure, holdsOnlyReadReplicas, votingRegions } from './failure-domains.ts';
 
 export interface KnownStore extends PlacementCandidate, StoreDisk {
   readonly isUp: boolean;
@@ -38,12 +37,12 @@ export function knownStores(
   const remote = new Set(groups.flatMap(({ learners = [] }) => learners.map(({ storeId }) => storeId)));
   const counts = new Map<string, number>();
   for (const { storeId } of voters) counts.set(storeId, (counts.get(storeId) ?? 0) + 1);
-  return stores.map(({ storeId, zone, region, draining }) => {
+  return stores.map(({ storeId, zone, region, node: registered, draining }) => {
     const { up: isUp = false, node, diskFreeBytes = Infinity, diskTotalBytes = 0 } = byId.get(storeId) ?? {};
     // A store that did not answer is not known to be full.
     const disk = { diskFreeBytes: isUp ? diskFreeBytes : Infinity, diskTotalBytes };
     const load = { replicas: counts.get(storeId) ?? 0, hasReadReplicas: remote.has(storeId) };
-    return { storeId, zone, region, node, isUp, draining, ...disk, ...load };
+    return { storeId, zone, region, node: node ?? registered, isUp, draining, ...disk, ...load };
   });
 }
 
@@ -68,27 +67,27 @@ export function levelsOf(policy: PlacementPolicy, regions: readonly string[]): D
     : ['node', 'zone'];
 }
 
-/** 0 if no single domain holds a quorum of these voters. Otherwise, the narrower that domain, the higher the result. */
-export function exposure(levels: readonly DomainLevel[], voters: readonly StoreLocation[]): number {
-  const domain = domainWithQuorum(levels, voters);
-  return domain === undefined ? 0 : levels.length - levels.indexOf(domain.level);
+/** Whether a change of voters makes the quorum depend on a node or a zone, and on a narrower domain than before. */
+export function weakens(before: readonly StoreLocation[], after: readonly StoreLocation[]): boolean {
+  const level = quorumDomain(after)?.level;
+  return level !== undefined && ![level, 'node'].includes(quorumDomain(before)?.level ?? '');
 }
 
 /**
- * Chooses the store that replaces the voter on `from`, or undefined if the policy allows none. It chooses a store that is full
- * or down rather than put a quorum on one node, because replicas do not move back. The caller then waits or refuses.
+ * Returns the best stores to replace the voter on `from`, the least loaded first. They can be full or down, because a weaker
+ * placement would outlast that. The caller then waits or refuses. Apply depends on the result, so a change needs a new format.
  */
-export function chooseReceiver<T extends KnownStore>(
+export function bestReceivers<T extends KnownStore>(
   { policy, voters }: { readonly policy: PlacementPolicy; readonly voters: readonly KnownStore[] },
   from: string,
   candidates: readonly T[],
-  hasRoom: (store: T) => boolean = ({ diskFreeBytes }) => diskFreeBytes > DISK_RESERVE_BYTES,
+  isFit: (store: T) => boolean = ({ diskFreeBytes }) => diskFreeBytes > DISK_RESERVE_BYTES,
   staying: readonly KnownStore[] = voters.filter(({ storeId }) => storeId !== from),
-): T | undefined {
+): T[] {
   const unused = candidates.filter((store) => !voters.includes(store));
-  const isSafe = (store: T): boolean => !concentratesOnNode(store, staying, voters.length);
-  let best = bestReplacements(policy, voters, from, unused);
-  for (const isBetter of [isSafe, hasRoom, ({ isUp }: T): boolean => isUp])
-    if (best.some(isBetter)) best = best.filter(isBetter);
-  return chooseStore(best, staying, voters.length);
+  return bestStores(bestReplacements(policy, voters, from, unused), staying, voters.length, {
+    isUnfit: (store) => !isFit(store),
+    weakensGroup: (store) => weakens(voters, [...staying, store]),
+    isDown: ({ isUp }) => !isUp,
+  }).sort((left, right) => left.replicas - right.replicas);
 }

@@ -95,6 +95,8 @@ export const features = {
   prefixPlacement: 5,
   /** An open journal stays with the lower half of a split, and the upper half starts an empty one. */
   journalsThroughSplits: 5,
+  /** The nodes of stores, the stores that drains avoid, and the controller's use of the planners' rule for choosing stores. */
+  storeChoice: 5,
 } as const;
 export type Feature = keyof typeof features;
 

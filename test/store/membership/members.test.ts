@@ -293,15 +293,28 @@ describe('a store', () => {
     sendAdmin(cluster, 'undrain', { store: store.id });
   });
 
-  test('that drains warns about a target that is down; draining that target excludes it', () => {
+  test('that drains avoids a store that is down', () => {
     const cluster = serving(5);
     cluster.store('s4').crash();
+    cluster.run(1_000);
+    expect(cluster.admin('planDrain', { stores: ['s1'] }).replicas).toMatchObject([
+      { to: 's5' },
+      { to: 's5' },
+    ]);
+    sendAdmin(cluster, 'drain', { plan: false, store: 's1' });
+    for (const gid of [0, 1]) expectMembers(cluster, 's2 s3 s5', gid);
+  });
+
+  test('that drains warns about a target that is down; draining that target excludes it', () => {
+    const cluster = serving(5);
+    for (const spare of ['s4', 's5']) cluster.store(spare).crash();
     cluster.run(1_000);
     const warning = /\nstore s4 does not answer, .* flotilla drain s4$/;
     for (const plan of [true, false]) {
       const answer = sendAdmin(cluster, 'drain', { plan, store: 's1' });
       expect(answer).toMatchObject({ result: { message: expect.stringMatching(warning) } });
     }
+    cluster.store('s5').start();
     const last = sendAdmin(cluster, 'drain', { plan: false, store: 's4' });
     expect(last).toMatchObject({ result: { message: expect.not.stringContaining('does not answer') } });
     expectMembers(cluster, 's2 s3 s5', 0);

@@ -1,7 +1,7 @@
 import { DISK_RESERVE_BYTES, Prng, planPlacement, quorumDomain, type StoreLocation } from '@flotilla/base';
 import { type Db, InvalidArgumentError } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
-import { entryFormats } from '@flotilla/wire';
+import { type ClusterConfig, entryFormats } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { drainTargets, unplannedNotes } from '../../../packages/client/src/scale/drain-targets.ts';
 import { idsOf } from '../../../packages/client/src/scale/goal.ts';
@@ -13,6 +13,11 @@ const FIRST_SEED = Number(process.env.FLOTILLA_SEED ?? 1);
 
 function machines(nodes: number, perNode: number): Model {
   return new Model(nodes * perNode, (at) => ({ node: `n${1 + (at % nodes)}` }));
+}
+
+function registerNodes({ controller, stores }: Model): void {
+  for (const { storeId, node } of stores)
+    controller.ok({ kind: 'registerStore', ...storeRecord(storeId), node, format: entryFormats.max });
 }
 
 function drain(model: Model, drained: readonly string[]): void {
@@ -43,33 +48,40 @@ function concentrated({ controller, stores }: Model): string[] {
     .map(({ gid, replicas }) => `${gid}: ${idsOf(replicas)}`);
 }
 
-test('on random machines, no step of a drain or of scale puts a quorum on one node', () => {
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + 45; seed++) {
-    const random = new Prng(seed);
-    const nodes = 4 + random.below(2);
-    const model = machines(nodes, 3);
-    const size = random.chance(0.3) ? 5 : 3;
-    for (let gid = 1 + random.below(6); gid > 0; gid--) {
-      const candidates = shuffled(random, model.stores).map((store) => ({ ...store, replicas: 0 }));
-      model.start({ kind: 'join', groups: { [gid]: idsOf(planPlacement({}, [], candidates, size) ?? []) } });
+test.each(['client', 'controller'])(
+  'if the %s knows the nodes, no step of a drain or of scale puts a quorum on one',
+  (who) => {
+    for (let seed = FIRST_SEED; seed < FIRST_SEED + 45; seed++) {
+      const random = new Prng(seed);
+      const nodes = 4 + random.below(2);
+      const model = machines(nodes, 3);
+      if (who === 'controller') registerNodes(model);
+      const size = random.chance(0.3) ? 5 : 3;
+      for (let gid = 1 + random.below(6); gid > 0; gid--) {
+        const candidates = shuffled(random, model.stores).map((store) => ({ ...store, replicas: 0 }));
+        model.start({
+          kind: 'join',
+          groups: { [gid]: idsOf(planPlacement({}, [], candidates, size) ?? []) },
+        });
+      }
+      model.settle();
+      // One whole node leaves, and at most one store of each other node.
+      const node = resolveNames([`n${1 + random.below(nodes)}`], model.stores);
+      const single = idsOf(model.stores.slice(0, nodes)).filter(
+        (id) => !node.includes(id) && random.chance(0.5),
+      );
+      const without = [...node, ...single];
+      if (random.chance(0.5)) for (const store of node) model.down.add(store);
+      if (seed % 3 === 0) model.scale({ without }, random);
+      else for (const stores of seed % 3 === 1 ? [without] : [node, single]) drainWhenAccepted(model, stores);
+      for (let step = 0; step < 2 * size; step++) model.settle();
+      const left = model.controller
+        .groups()
+        .flatMap(({ replicas }) => idsOf(replicas).filter((id) => without.includes(id)));
+      expect([concentrated(model), left], `seed ${seed}`).toEqual([[], []]);
     }
-    model.settle();
-    // One whole node leaves, and at most one store of each other node.
-    const node = resolveNames([`n${1 + random.below(nodes)}`], model.stores);
-    const single = idsOf(model.stores.slice(0, nodes)).filter(
-      (id) => !node.includes(id) && random.chance(0.5),
-    );
-    const without = [...node, ...single];
-    if (random.chance(0.5)) for (const store of node) model.down.add(store);
-    if (seed % 3 === 0) model.scale({ without }, random);
-    else for (const stores of seed % 3 === 1 ? [without] : [node, single]) drainWhenAccepted(model, stores);
-    for (let step = 0; step < 2 * size; step++) model.settle();
-    const left = model.controller
-      .groups()
-      .flatMap(({ replicas }) => idsOf(replicas).filter((id) => without.includes(id)));
-    expect([concentrated(model), left], `seed ${seed}`).toEqual([[], []]);
-  }
-});
+  },
+);
 
 test('scale spreads voters and leaders over all stores of three machines, also after one is replaced', () => {
   const model = machines(4, 3);
@@ -86,6 +98,29 @@ test('scale spreads voters and leaders over all stores of three machines, also a
     expect([groups.length, ...held.map((ids) => spread(stores, ids))]).toEqual([9, 0, 0]);
   }
   expect(concentrated(model)).toEqual([]);
+});
+
+test('a target is reached without a quorum on one node, whatever the order of its stores', () => {
+  const model = machines(3, 2);
+  registerNodes(model);
+  model.controller.ok({ kind: 'setReplicas', gid: 0, stores: ['s6', 's4', 's5'], unavailable: [] });
+  for (let step = 0; step < 3; step++) model.settle();
+  expect(idsOf(model.controller.config.controller.replicas)).toEqual(['s4', 's5', 's6']);
+  expect(concentrated(model)).toEqual([]);
+});
+
+test('the later rounds of a drain avoid the same stores, also after a restart and a retry', () => {
+  const model = new Model(5);
+  const { controller } = model;
+  for (const gid of [1, 2, 3, 4]) model.start({ kind: 'join', groups: { [gid]: ['s1', 's2', 's3'] } });
+  const answer = controller.ok({ kind: 'drain', store: 's3', unavailable: ['s4'] }, 'request');
+  expect(controller.ok({ kind: 'drain', store: 's3', unavailable: [] }, 'request')).toEqual(answer);
+  controller.group.load();
+  for (let round = 0; round < 3; round++) model.settle();
+  expect(controller.groups().map(({ replicas }) => idsOf(replicas).join())).toEqual(
+    Array(5).fill('s1,s2,s5'),
+  );
+  expect(controller.config.extensions).toBeUndefined();
 });
 
 test('a drain avoids a full store, and does not share a node for lack of space', () => {
@@ -163,7 +198,9 @@ test('a name that is a store and a node means the store', () => {
 
 /** Waits for the open changes, and returns the nodes of each group's voters. */
 async function settledNodes(cluster: TestCluster, { admin }: Db): Promise<Set<string>> {
-  while ((await admin.config()).extensions?.replicaTargets !== undefined) await cluster.advance(100);
+  const isChanging = ({ controller, groups }: ClusterConfig) =>
+    [controller, ...groups].some(({ change }) => change);
+  while (isChanging(await admin.config())) await cluster.advance(100);
   const { groups, stores } = await admin.status();
   const nodeOf = (id: string) => stores.find(({ storeId }) => storeId === id)?.node;
   return new Set(groups.map(({ replicas }) => idsOf(replicas).map(nodeOf).sort().join()));

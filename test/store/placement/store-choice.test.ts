@@ -1,12 +1,19 @@
-import { EMPTY_CONFIG } from '@flotilla/controller';
-import { type ClusterConfig, newGroupRecord, type StatusProblem } from '@flotilla/wire';
+import { EMPTY_CONFIG, replacementsAhead } from '@flotilla/controller';
+import { type ClusterConfig, features, newGroupRecord, type StatusProblem } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
-import { placeGroups } from '../../../packages/cli/src/members/placement.ts';
+import { planExpansion } from '../../../packages/cli/src/advise/expansion.ts';
+import type { StoreOutlook } from '../../../packages/cli/src/advise/outlook.ts';
+import {
+  placeGroups,
+  placementWarnings,
+  storesWithLoad,
+} from '../../../packages/cli/src/members/placement.ts';
 import { planRelocations } from '../../../packages/cli/src/members/relocations.ts';
 import { drainTargets } from '../../../packages/client/src/scale/drain-targets.ts';
 import { goalOf, idsOf, type ScaleStatus } from '../../../packages/client/src/scale/goal.ts';
-import { storeRecord } from '../../../packages/controller/src/testing/harness.ts';
+import { ControllerHarness, storeRecord } from '../../../packages/controller/src/testing/harness.ts';
 import { findInPlacement } from '../../../packages/store/src/admin/findings/placement.ts';
+import { drainCommand } from '../../../packages/store/src/admin/plan-drain.ts';
 import type { StoreReport } from '../../../packages/store/src/admin/status/report.ts';
 import { planRepairs } from '../../../packages/store/src/repair/repair-plan.ts';
 
@@ -41,14 +48,35 @@ function clusterOf(traits: readonly Traits[]) {
   const controller = newGroupRecord(0, 1, places.slice(0, 3));
   const learners = places.filter((_, at) => traits[at]?.hasReadReplica);
   const groups = [{ ...newGroupRecord(1, 1, places.slice(0, 1)), learners }];
-  const config: ClusterConfig = { ...EMPTY_CONFIG, stores, controller, groups };
+  const config: ClusterConfig = {
+    ...EMPTY_CONFIG,
+    number: 1,
+    format: features.storeChoice,
+    stores,
+    controller,
+    groups,
+  };
   const status = { stores, groups: [controller] } as unknown as ScaleStatus;
-  return { config, status, running: stores.filter(({ up }) => up) };
+  const running = stores.filter(({ up }) => up);
+  const reports = new Map(
+    running.map((vitals) => [vitals.storeId, { vitals, replicas: [] } as unknown as StoreReport]),
+  );
+  return { config, status, running, reports };
 }
 
-function doctor({ config, status, running }: ReturnType<typeof clusterOf>): StatusProblem[] {
+type Cluster = ReturnType<typeof clusterOf>;
+
+/** Returns the store that the controller chooses for the voter on s3. */
+function drain({ config, reports }: Cluster, together?: string[]): string | undefined {
+  const { after } = new ControllerHarness().group.preview(
+    drainCommand(config, reports, 's3', together),
+    config,
+  );
+  return replacementsAhead(after)[0]?.to;
+}
+
+function doctor({ config, status, reports }: Cluster): StatusProblem[] {
   const problems: StatusProblem[] = [];
-  const reports = new Map(running.map((vitals) => [vitals.storeId, { vitals } as unknown as StoreReport]));
   findInPlacement({ config, groups: status.groups, reports, addProblem: (each) => void problems.push(each) });
   return problems;
 }
@@ -68,9 +96,29 @@ describe.each<[string, Traits, string]>([
   const { config, status, running } = cluster;
   const voters = ['s1', 's2', expected];
 
+  test(`drain chooses ${expected}`, () => {
+    expect(drain(cluster)).toBe(expected);
+  });
+
+  test(`advise chooses ${expected}`, () => {
+    const busy = {
+      storeId: 's3',
+      diskBytes: { daysUntilFull: null },
+      utilization: { peak: 1, limit: 0.6, daysUntilFull: 3 },
+    } as StoreOutlook;
+    const groups = [{ gid: 1, replicas: ['s3', 's6', 's7'].map((storeId) => ({ storeId })) }];
+    const stores = storesWithLoad(config, { ...status, groups });
+    expect(planExpansion([busy], { stores, groups, shardCount: 8 }).join?.command).toBe(
+      `flotilla join 2=${voters}`,
+    );
+  });
+
   test(`a drain that plans its moves chooses ${expected}`, () => {
     const shared = clusterOf([{}, {}, { zone: 'z1', node: 'n1' }, s4, {}]);
-    expect(drainTargets(shared.config, shared.status, ['s3'])).toMatchObject([{ stores: voters }]);
+    const stores = shared.config.stores.map(({ node: _, ...store }) => store);
+    expect(drainTargets({ ...shared.config, stores }, shared.status, ['s3'])).toMatchObject([
+      { stores: voters },
+    ]);
   });
 
   test(`scale chooses ${expected}`, () => {
@@ -113,14 +161,46 @@ test.each([
   const config = { ...cluster.config, extensions: { placements: { default: policy } } };
   expect(goalOf(config, cluster.status, {}).replacements).toHaveLength(moves);
   expect(doctor({ ...cluster, config })).toHaveLength(moves);
+  expect(placementWarnings({ 0: ['s1', 's2', 's3'] }, cluster.status, config)).toHaveLength(moves);
 });
 
-test('a drain whose only receiver is down is not refused', () => {
-  const { config, status } = clusterOf([{}, {}, {}, { up: false }]);
-  expect(drainTargets(config, status, ['s3'])).toEqual([]);
+test('a region counts if its store has voters besides read replicas', () => {
+  const cluster = clusterOf([{}, { region: 'r1' }, { hasReadReplica: true }, {}]);
+  expect(goalOf(cluster.config, cluster.status, {}).replacements).toMatchObject([{ group: { gid: 0 } }]);
+  expect(doctor(cluster)).toMatchObject([{ command: 'flotilla replace 0 --from s2 --to s4' }]);
 });
 
-test('a restart of the right spare does not make a drain put a quorum in one zone', () => {
-  const { config, status } = clusterOf([{}, {}, {}, { zone: 'z3', up: false }, { zone: 'z1' }]);
-  expect(drainTargets(config, status, ['s3'])).toEqual([]);
+test.each<[Traits[], string]>([
+  [[{}, {}], 'flotilla scale'],
+  [[{}, { zone: 'z4' }], ''],
+  [[{}, { hasReadReplica: true }], ''],
+])('with all voters in one zone and the spares %j, doctor advises "%s"', (spares, command) => {
+  expect(doctor(clusterOf([{}, { zone: 'z1' }, { zone: 'z1' }, ...spares]))).toMatchObject([{ command }]);
+});
+
+test.each<[string, Traits]>([
+  ['is draining', { draining: true }],
+  ['would put a quorum on one node', { node: 'n1' }],
+  ['would put a quorum in one zone', { zone: 'z1' }],
+  ['holds read replicas', { hasReadReplica: true }],
+])('a drain waits for a stopped spare if the running one %s', (_, s4) => {
+  const cluster = clusterOf([{}, {}, {}, s4, { up: false }]);
+  expect(drainTargets(cluster.config, cluster.status, ['s3'])).toEqual([]);
+  expect(drain(cluster)).toBe('s5');
+});
+
+test('a drain avoids the stores that are drained next', () => {
+  expect(drain(clusterOf([{}, {}, {}, {}, {}]), ['s3', 's4'])).toBe('s5');
+});
+
+test('in format 4, the controller ignores liveness and regions', () => {
+  const cluster = clusterOf([{}, {}, {}, { up: false, region: 'r1' }, {}]);
+  expect(drain({ ...cluster, config: { ...cluster.config, format: 4 } })).toBe('s4');
+});
+
+test('a voter on a store with only read replicas causes a warning', () => {
+  const { config, status } = clusterOf([{}, {}, {}, { hasReadReplica: true }]);
+  expect(placementWarnings({ 0: ['s1', 's2', 's4'] }, status, config)).toEqual([
+    expect.stringContaining('store s4 holds only read replicas'),
+  ]);
 });

@@ -2,19 +2,20 @@ import { expect, test } from 'vitest';
 import { planExpansion } from './expansion.ts';
 import type { StoreOutlook } from './outlook.ts';
 
+const running = { isUp: true, draining: false, diskFreeBytes: 1e12, diskTotalBytes: 1e12 };
+
 test('the join uses only the spare stores that the placement policy allows', () => {
   const stores = ['a1', 'b1', 'c1', 'a2', 'a3', 'b2'].map((storeId) => ({
     storeId,
     region: storeId[0],
     zone: '',
     replicas: 0,
-    up: true,
+    ...running,
   }));
   const cluster = {
     stores,
     groups: [{ gid: 1, replicas: stores.slice(0, 3) }],
     shardCount: 16,
-    draining: [],
   };
   const busy = {
     storeId: 'a1',
@@ -31,10 +32,10 @@ test('stores with a read replica or an incoming voter hold data: a join relieves
     storeId,
     zone: '',
     replicas: 1,
-    up: true,
+    ...running,
   }));
   const group = { gid: 1, replicas: stores.slice(0, 3), learners: stores.slice(3, 4), incoming: stores[4] };
-  const cluster = { stores, groups: [group], shardCount: 16, draining: [] };
+  const cluster = { stores, groups: [group], shardCount: 16 };
   for (const storeId of ['s1', 'edge']) {
     const filling = {
       storeId,

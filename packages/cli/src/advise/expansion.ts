@@ -1,5 +1,5 @@
 import { chooseVoters, type PlacementCandidate, type PlacementPolicies, placementOf } from '@flotilla/base';
-import type { Topology } from '../members/placement.ts';
+import { type KnownStore, receivers } from '@flotilla/base/internal/store-choice';
 import type { StoreOutlook } from './outlook.ts';
 
 /**
@@ -49,10 +49,10 @@ interface GroupShape {
   readonly incoming?: Member | undefined;
 }
 
-export interface ClusterShape extends Topology {
+export interface ClusterShape {
+  readonly stores: readonly KnownStore[];
   readonly groups: readonly GroupShape[];
   readonly shardCount: number;
-  readonly draining: readonly string[];
   readonly placements?: PlacementPolicies | undefined;
 }
 
@@ -63,8 +63,8 @@ export function planExpansion(outlooks: readonly StoreOutlook[], cluster: Cluste
     .flatMap((outlook) => shortagesOf(outlook, groups, members.has(outlook.storeId)))
     .sort((left, right) => left.daysUntilFull - right.daysUntilFull);
   const needed = Math.max(groups, ...shortages.map(({ groupsNeeded }) => groupsNeeded ?? 0));
-  const excluded = new Set([...members, ...cluster.draining, ...shortages.map(({ storeId }) => storeId)]);
-  const spareStores = cluster.stores.filter(({ storeId, up }) => up && !excluded.has(storeId));
+  const excluded = new Set([...members, ...shortages.map(({ storeId }) => storeId)]);
+  const spareStores = receivers(cluster.stores).filter(({ storeId }) => !excluded.has(storeId));
   return { groups, shortages, join: needed === groups ? null : planJoin(needed, cluster, spareStores) };
 }
 

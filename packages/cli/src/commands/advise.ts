@@ -11,6 +11,7 @@ import { defineCommand } from '../command-spec.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
 import type { Flags, OptionsOf } from '../flags.ts';
 import { parseOption } from '../globals.ts';
+import { storesWithLoad } from '../members/placement.ts';
 import { scaleHints } from '../scale/advice.ts';
 import { integerIn } from './arguments.ts';
 
@@ -65,12 +66,16 @@ async function clusterOutlook(database: Db, days: number): Promise<ClusterOutloo
     }
   }
   if (stores.length === 0) throw new CommandFailure(`no store returned its history: ${missing[0]?.why}`);
-  const draining = config.stores.filter((store) => store.draining).map(({ storeId }) => storeId);
+  const cluster = {
+    ...status,
+    stores: storesWithLoad(config, status),
+    placements: config.extensions?.placements,
+  };
   return {
     days,
     stores,
     missing,
-    ...planExpansion(stores, { ...status, draining, placements: config.extensions?.placements }),
+    ...planExpansion(stores, cluster),
   };
 }
 

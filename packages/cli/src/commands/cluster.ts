@@ -46,7 +46,7 @@ const join = defineCommand({
     const [status, current] = await Promise.all([database.admin.status(), database.admin.config()]);
     const groups = placeGroups(wanted, status, current);
     const result = await database.admin.join(groups, { plan });
-    for (const warning of placementWarnings(groups, status)) context.output.note(warning);
+    for (const warning of placementWarnings(groups, status, current)) context.output.note(warning);
     await printChange(context, result, plan, { groups });
     if (options.wait) await waitForMoves(context.output, database, result);
   },

@@ -1,5 +1,5 @@
 import { NODE_PREFIX, storesNamed } from '@flotilla/base';
-import type { Db, MembersResult } from '@flotilla/client';
+import type { ClusterConfig, Db, MembersResult } from '@flotilla/client';
 import { type CommandSpec, type Context, defineCommand } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import type { Flags } from '../flags.ts';
@@ -24,9 +24,15 @@ async function printResult(
   await output.flush();
 }
 
-/** Warns if the replacements leave the quorum of a group in one failure domain. */
-function warnAboutPlacement({ output }: Context, { replicas }: MembersResult, before: Topology): void {
-  for (const warning of placementWarnings(placementAfter(replicas, before), before)) output.note(warning);
+type Observed = readonly [Topology, ClusterConfig];
+
+function observe({ admin }: Db): Promise<Observed> {
+  return Promise.all([admin.status(), admin.config()]);
+}
+
+function warnAboutPlacement({ output }: Context, { replicas }: MembersResult, before: Observed): void {
+  for (const warning of placementWarnings(placementAfter(replicas, before[0]), ...before))
+    output.note(warning);
 }
 
 async function storesOf(database: Db, gid: number): Promise<readonly string[]> {
@@ -120,7 +126,7 @@ const replace = defineCommand({
       throw new CommandFailure(`specify both stores: flotilla replace ${gid} --from STORE --to STORE`);
     }
     const database = await context.database();
-    const before = await database.admin.status();
+    const before = await observe(database);
     const result = await database.admin.replace(gid, { from, to }, { plan: onlyPlan });
     warnAboutPlacement(context, result, before);
     await printResult(context, result, onlyPlan);
@@ -174,9 +180,9 @@ const replicas = defineCommand({
     }
     const wanted = options.stores;
     const database = await context.database();
-    const before = await database.admin.status();
+    const before = await observe(database);
     const result = await database.admin.setReplicas(gid, wanted, { plan: onlyPlan });
-    for (const warning of placementWarnings({ [gid]: wanted }, before)) context.output.note(warning);
+    for (const warning of placementWarnings({ [gid]: wanted }, ...before)) context.output.note(warning);
     await printResult(context, result, onlyPlan);
     if (onlyPlan) return;
     await waitForReplicas(context, database, { gid });
@@ -204,7 +210,7 @@ const drain = defineCommand({
       for (const name of names) await printResult(context, await database.admin.undrain(name), false);
       return;
     }
-    const before = await database.admin.status();
+    const before = await observe(database);
     if (onlyPlan && names.length > 1) {
       const result = await database.admin.planDrain(names);
       warnAboutPlacement(context, result, before);

@@ -90,7 +90,8 @@ test.each([
 });
 
 test('drain marks all stores before it waits for the first', async () => {
-  admin.config.mockImplementation(async () => {
+  // The first config serves the warnings about placement.
+  admin.config.mockResolvedValueOnce(config).mockImplementation(async () => {
     expect(admin.drain.mock.calls.map(([storeId]) => storeId)).toEqual(['s5', 's6']);
     return config;
   });

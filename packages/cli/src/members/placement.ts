@@ -6,10 +6,17 @@ import {
   placementOf,
   planPlacement,
   plural,
-  quorumDomain,
   usualVoterCount,
 } from '@flotilla/base';
-import { type KnownStore, knownStores, receivers } from '@flotilla/base/internal/store-choice';
+import {
+  domainWithQuorum,
+  holdsOnlyReadReplicas,
+  type KnownStore,
+  knownStores,
+  levelsOf,
+  receivers,
+  votingRegions,
+} from '@flotilla/base/internal/store-choice';
 import type { ClusterConfig, MembersResult } from '@flotilla/client';
 import { CommandFailure } from '../failure.ts';
 
@@ -86,10 +93,21 @@ export function placementAfter(replacements: MembersResult['replicas'], topology
   return placement;
 }
 
-export function placementWarnings(placement: Placement, { stores }: Topology): string[] {
+export function placementWarnings(placement: Placement, before: Topology, config: ClusterConfig): string[] {
+  const stores = storesWithLoad(config, before);
+  const regions = votingRegions(stores.filter(({ draining }) => !draining));
   return Object.entries(placement).flatMap(([gid, members]) => {
-    const domain = quorumDomain(stores.filter(({ storeId }) => members.includes(storeId)));
-    if (domain === undefined) return [];
-    return `warning: group ${gid}: losing ${domain.name} (${formatList(domain.stores)}) would leave it without a quorum.`;
+    const voters = stores.filter(({ storeId }) => members.includes(storeId));
+    const risks = voters
+      .filter(holdsOnlyReadReplicas)
+      .map(
+        ({ storeId }) =>
+          `store ${storeId} holds only read replicas, and writes may wait for it once it votes`,
+      );
+    const policy = placementOf(config.extensions?.placements, Number(gid));
+    const domain = domainWithQuorum(levelsOf(policy, regions), voters);
+    if (domain !== undefined)
+      risks.push(`losing ${domain.name} (${formatList(domain.stores)}) would leave it without a quorum`);
+    return risks.map((risk) => `warning: group ${gid}: ${risk}.`);
   });
 }

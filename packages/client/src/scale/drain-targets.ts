@@ -8,12 +8,12 @@ import {
   type StoreLocation,
   sharesNodes,
 } from '@flotilla/base';
-import { chooseReceiver, type KnownStore, knownStores } from '@flotilla/base/internal/store-choice';
+import { bestReceivers, type KnownStore, knownStores } from '@flotilla/base/internal/store-choice';
 import type { ClusterConfig, GroupRecord, MembersResult, ReplicaPlace } from '@flotilla/wire';
 import type { RefusedError } from '../errors.ts';
 import { groupName, idsOf, refusal, type ScaleStatus, votersAhead } from './goal.ts';
 
-/** Chooses the stores that receive the voters of a drain. The controller ignores nodes, regions, liveness and free space (decision 140). */
+/** Chooses the stores that receive the voters of a drain where the controller cannot. It knows no sizes, and no nodes before format 5 (decision 140). */
 
 export interface DrainTarget {
   readonly gid: number;
@@ -22,7 +22,7 @@ export interface DrainTarget {
   readonly replacements: MembersResult['replicas'];
 }
 
-/** Returns no target unless stores share a node or are short of space. Throws `RefusedError`. */
+/** Returns no target unless stores are short of space, or share nodes that the config lacks. Throws `RefusedError`. */
 export function drainTargets(
   config: ClusterConfig,
   status: ScaleStatus,
@@ -44,7 +44,7 @@ export function drainTargets(
   }
   const unavailableOf = ({ gid }: GroupRecord): string[] =>
     idsOf(reports.get(gid)?.replicas.filter(({ role }) => role === 'unknown') ?? []);
-  const hasSharedNodes = sharesNodes([...stores.values()]);
+  const hasSharedNodes = sharesUnregisteredNodes(config, [...stores.values()]);
   // The cluster refuses the target of a group without a quorum. Only shared nodes justify refusing the drain for that.
   const moving = movingGroups(config, drained).filter(
     (group) => hasSharedNodes || 2 * unavailableOf(group).length < group.replicas.length,
@@ -55,10 +55,12 @@ export function drainTargets(
     const policy = placementOf(config.extensions?.placements, group.gid);
     if (!takesTarget(config, group, (storeId) => !stays(storeOf(storeId)))) return [];
     const hasRoom = (store: KnownStore): boolean => incoming.hasRoom(store, bytesOf(group));
+    // The cluster refuses a target on a store that is down.
+    const isFit = (store: KnownStore): boolean => store.isUp && hasRoom(store);
     let voters = intendedVoters(config, group).map(storeOf);
     for (const from of voters.filter((store) => !stays(store))) {
       const staying = voters.filter(stays);
-      const to = chooseReceiver({ policy, voters }, from.storeId, candidates, hasRoom, staying);
+      const [to] = bestReceivers({ policy, voters }, from.storeId, candidates, isFit, staying);
       const refuse = (reason: string, why: string): RefusedError =>
         refusal(reason, `${groupName(group.gid)} cannot leave store ${from.storeId}, because ${why}`);
       if (candidates.length === staying.length)
@@ -95,10 +97,15 @@ export function unplannedNotes(
   const names = movingGroups(config, drained)
     .filter(({ replicas }) => idsOf(replicas).some((storeId) => drained.includes(storeId)))
     .flatMap(({ gid }) => (targets.some((target) => target.gid === gid) ? [] : groupName(gid)));
-  if (names.length === 0 || !sharesNodes(stores)) return [];
+  if (names.length === 0 || !sharesUnregisteredNodes(config, stores)) return [];
   return [
     `the new stores of ${formatList(names)} are chosen without regard to nodes: run flotilla scale after the drain to separate the voters`,
   ];
+}
+
+function sharesUnregisteredNodes(config: ClusterConfig, stores: readonly StoreLocation[]): boolean {
+  const registered = new Map(config.stores.map(({ storeId, node }) => [storeId, node]));
+  return sharesNodes(stores) && stores.some(({ storeId, node }) => node && node !== registered.get(storeId));
 }
 
 function movingGroups(config: ClusterConfig, drained: readonly string[]): GroupRecord[] {

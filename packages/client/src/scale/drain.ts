@@ -1,4 +1,4 @@
-import type { StoreLocation } from '@flotilla/base';
+import { type StoreLocation, sharesNodes } from '@flotilla/base';
 import { knownStores } from '@flotilla/base/internal/store-choice';
 import { type ClusterConfig, clusterFormat, type MembersResult, supports } from '@flotilla/wire';
 import { adminCall } from '../calls/admin-call.ts';
@@ -15,7 +15,7 @@ import { ambiguityNotes, checkRemainingNodes, resolveNames } from './names.ts';
 export interface DrainOptions extends CallOptions {
   /** Dry run: returns the replacements and changes nothing. */
   readonly plan?: boolean;
-  /** The stores or nodes that the caller drains next. If the client chooses the new stores, it moves their voters too. */
+  /** The stores or nodes that the caller drains next, and that this drain therefore avoids. Their voters may move too. */
   readonly together?: readonly string[] | undefined;
 }
 
@@ -44,9 +44,17 @@ export class Drains {
     const { locations, stores, targets, notes } = await this.#prepare([name].concat(together), call);
     const own = resolveNames([name], locations);
     const drain = (store: string, isDryRun: boolean): Promise<MembersResult> =>
-      adminCall(this.#core, 'drain', { requestId: this.#core.requestId(), plan: isDryRun, store }, call);
+      adminCall(
+        this.#core,
+        'drain',
+        { requestId: this.#core.requestId(), plan: isDryRun, store, together: stores },
+        call,
+      );
     if (plan === true && own.length > 1)
       return described(await adminCall(this.#core, 'planDrain', { stores }, call), targets, notes, true);
+    // A refusal must come before the first store of a node is marked.
+    if (stores.length > 1 && targets.length === 0 && sharesNodes(locations))
+      await adminCall(this.#core, 'planDrain', { stores }, call);
     if (plan !== true && targets.length > 0) {
       for (const store of stores) await drain(store, true);
       await this.#setTargets(targets, false, call);

@@ -1,5 +1,5 @@
-import { groupBy, type PlacementPolicy, placementObstacle, placementViolations } from '@flotilla/base';
-import { chooseReceiver, type KnownStore, levelsOf } from '@flotilla/base/internal/store-choice';
+import { type PlacementPolicy, placementObstacle, placementViolations } from '@flotilla/base';
+import { bestReceivers, exposure, type KnownStore, levelsOf } from '@flotilla/base/internal/store-choice';
 
 /** Plans the replacements that empty some stores and spread the voters evenly over the others. */
 
@@ -66,7 +66,7 @@ function replaced({ group, from, to }: Replacement): readonly LayoutStore[] {
 function evacuation(group: LayoutGroup, byLoad: readonly LayoutStore[]): Replacement | undefined {
   const unwanted = group.voters.filter(({ isWanted }) => !isWanted);
   for (const from of unwanted.sort((left, right) => Number(left.isUp) - Number(right.isUp))) {
-    const to = chooseReceiver(group, from.storeId, byLoad);
+    const [to] = bestReceivers(group, from.storeId, byLoad);
     if (to !== undefined) return { group, from, to };
   }
   return undefined;
@@ -115,13 +115,9 @@ const RISK_BASE = 100;
 
 /** Counts the voters that violate the policy, then those beyond a minority in one domain, narrowest first. */
 function riskOf({ policy, regions }: LayoutGroup, voters: readonly LayoutStore[]): number {
-  let risk = placementViolations(policy, voters).reduce((sum, { excess }) => sum + excess, 0);
-  const minority = Math.max(1, Math.floor((voters.length - 1) / 2));
-  for (const level of levelsOf(policy, regions)) {
-    risk *= RISK_BASE;
-    for (const [domain, inside] of groupBy(voters, (store) => store[level] ?? '')) {
-      if (domain !== '') risk += Math.max(0, inside.length - minority);
-    }
-  }
-  return risk;
+  const violations = placementViolations(policy, voters).reduce((sum, { excess }) => sum + excess, 0);
+  return levelsOf(policy, regions).reduce(
+    (risk, level) => risk * RISK_BASE + exposure(level, voters),
+    violations,
+  );
 }

@@ -10,7 +10,7 @@ import {
   type StoreInfo,
   type StoreRecord,
 } from '@flotilla/wire';
-import { maintainLearners, scheduleReplacements } from '../membership/replacements.ts';
+import { hasDrainingVoters, maintainLearners, scheduleReplacements } from '../membership/replacements.ts';
 import { openTargets } from '../membership/targets.ts';
 import { type RefusalCode, truncate } from './response.ts';
 
@@ -90,6 +90,7 @@ export function changedConfig(
     ...(depth === undefined ? {} : { depth }),
   };
   const extensions = { ...config.extensions, ...change.extensions };
+  if (extensions.avoidedStores && !hasDrainingVoters(next)) extensions.avoidedStores = undefined;
   const replicaTargets = openTargets({ ...next, extensions });
   const extended = { ...next, ...extendedBy({ ...extensions, replicaTargets }) };
   const { groups, controller } = scheduleReplacements(maintainLearners(extended));

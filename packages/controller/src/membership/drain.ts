@@ -1,5 +1,12 @@
 import type { StoreId } from '@flotilla/base';
-import type { ClusterConfig, GroupRecord, StoreRecord } from '@flotilla/wire';
+import {
+  type ClusterConfig,
+  features,
+  type GroupRecord,
+  limits,
+  type StoreRecord,
+  supports,
+} from '@flotilla/wire';
 import { type Decision, refused, unchanged } from '../commands/decision.ts';
 import * as field from '../commands/fields.ts';
 import type { CommandSpecs } from '../commands/spec.ts';
@@ -13,12 +20,22 @@ import { hasQuorum, isLost, type Replacement, replacementsAhead, storesOf } from
 export interface DrainCommand {
   readonly kind: 'drain' | 'undrain';
   readonly store: StoreId;
+  /** The stores that the leader found unable to receive the replicas of a drain. Since format 5. */
+  readonly unavailable?: readonly StoreId[] | undefined;
 }
+
+const readUnavailable = field.all({
+  unavailable: field.optional(field.list(limits.storesMax, field.storeId)),
+});
 
 export const drainCommands: CommandSpecs<DrainCommand> = {
   drain: {
-    read: field.all({ store: field.storeId }),
-    decide: ({ config }, { store }) => drain(config, store),
+    entryFormat: ({ unavailable }) => unavailable && features.storeChoice,
+    read: (from, format) => ({
+      store: field.storeId(from.store, 'store'),
+      ...(supports(format, 'storeChoice') && readUnavailable(from)),
+    }),
+    decide: ({ config }, command) => drain(config, command),
   },
   undrain: {
     read: field.all({ store: field.storeId }),
@@ -30,7 +47,7 @@ export const drainCommands: CommandSpecs<DrainCommand> = {
  * Marks a store as draining. It keeps serving its replicas until they are replaced, which `replacements.ts`
  * schedules a few at a time.
  */
-function drain(config: ClusterConfig, storeId: StoreId): Decision {
+function drain(config: ClusterConfig, { store: storeId, unavailable = [] }: DrainCommand): Decision {
   const store = config.stores.find((each) => each.storeId === storeId);
   if (store === undefined) return unknownStore(config, storeId);
   if (store.draining) {
@@ -43,7 +60,11 @@ function drain(config: ClusterConfig, storeId: StoreId): Decision {
   const leaving = stores.filter((each) => each.draining).map((each) => each.storeId);
   const stuck = groupsOn(config, leaving).filter((group) => storesNeeded(group, stay) > stay.length);
   if (stuck.length > 0) return tooFewStores(config, storeId, stuck, stay);
-  const after = { ...config, number: config.number + 1, stores };
+  const extensions = {
+    ...config.extensions,
+    avoidedStores: unavailable.length > 0 ? unavailable : undefined,
+  };
+  const after = { ...config, number: config.number + 1, stores, extensions };
   const blocked = groupsOn(config, leaving).filter((group) => blockedDrain(after, group) !== undefined);
   if (blocked.length > 0) {
     return refused(
@@ -62,6 +83,7 @@ function drain(config: ClusterConfig, storeId: StoreId): Decision {
       ...notes,
     ].join('\n'),
     stores,
+    extensions,
   };
 }
 

@@ -167,6 +167,11 @@ export function replacementsAhead(config: ClusterConfig): readonly Replacement[]
   return ahead;
 }
 
+export function hasDrainingVoters(config: ClusterConfig): boolean {
+  const stores = storesOf(config);
+  return [config.controller, ...config.groups].flatMap(votersOf).some((id) => stores.get(id)?.draining);
+}
+
 export function storesOf(config: ClusterConfig): ReadonlyMap<StoreId, StoreRecord> {
   return new Map(config.stores.map((store) => [store.storeId, store]));
 }
@@ -201,8 +206,8 @@ function nextToReplace(
 
 /**
  * Chooses the store for the new replica: the same store if only its disk was lost, otherwise the store with
- * the fewest replicas that has none of this group and suits its placement policy, preferring a zone that the
- * group does not use. Returns undefined if there is no candidate or the group must wait for capacity.
+ * the fewest replicas among `suitableStores`, preferring a zone that the group does not
+ * use. Returns undefined if there is no candidate or the group must wait for capacity.
  *
  * If the best store is at its concurrency limit, the next one is used, unless it already has its share.
  * Without the fallback, a down store with the fewest replicas would block all groups. Without the share

@@ -9,6 +9,7 @@ import {
   supports,
   withPublicKey,
 } from '@flotilla/wire';
+import { NODE_BYTES_MAX } from '@flotilla/wire/internal/node-name';
 import { type ControllerView, type Decision, refused, unchanged } from '../commands/decision.ts';
 import * as field from '../commands/fields.ts';
 import type { CommandSpecs } from '../commands/spec.ts';
@@ -26,7 +27,14 @@ export const storeCommands: CommandSpecs<RegisterStoreCommand> = {
       const region = supports(format, 'regions')
         ? field.optional(readRegion)(from.region, 'store.region')
         : undefined;
-      return { ...inRegion(field.store(from, 'store'), region), ...field.format(format) };
+      const node = supports(format, 'storeChoice')
+        ? field.optional(field.text(NODE_BYTES_MAX))(from.node, 'store.node')
+        : undefined;
+      return {
+        ...inRegion(field.store(from, 'store'), region),
+        ...(node && { node }),
+        ...field.format(format),
+      };
     },
     decide: registerStore,
   },
@@ -85,6 +93,9 @@ function updateAddress(stores: readonly StoreRecord[], known: StoreRecord, store
   if (store.addressVersion === known.addressVersion) {
     if (store.address === known.address && store.zone === known.zone) {
       if (store.region === undefined || store.region === known.region) {
+        // A running store adds its node after a bootstrap or an upgrade.
+        const text = `store ${store.storeId} on node ${store.node}`;
+        if (store.node && known.node === undefined) return changed(text, text, replaced(stores, store));
         return unchanged(`store ${store.storeId} is registered at ${store.address}`);
       }
       // Neither the first config nor one of format 1 has regions, so a running store adds its own later.
@@ -131,7 +142,8 @@ function newIncarnation(view: ControllerView, known: StoreRecord, store: StoreIn
 function replaced(stores: readonly StoreRecord[], store: StoreInfo): readonly StoreRecord[] {
   return stores.map((each) => {
     if (each.storeId !== store.storeId) return each;
-    return withPublicKey({ ...each, ...store }, each.incarnation === store.incarnation ? each.publicKey : '');
+    const { node: _, ...kept } = each;
+    return withPublicKey({ ...kept, ...store }, each.incarnation === store.incarnation ? each.publicKey : '');
   });
 }
 

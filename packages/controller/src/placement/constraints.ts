@@ -6,10 +6,18 @@ import {
   placementOf,
   type StoreId,
 } from '@flotilla/base';
-import type { ClusterConfig, GroupRecord, ReplicaTarget, StoreRecord } from '@flotilla/wire';
+import { bestReceivers, knownStores } from '@flotilla/base/internal/store-choice';
+import {
+  type ClusterConfig,
+  clusterFormat,
+  type GroupRecord,
+  type ReplicaTarget,
+  type StoreRecord,
+  supports,
+} from '@flotilla/wire';
 import { stepsToTarget } from '../membership/targets.ts';
 
-/** Applies placement policies to membership changes. Without a policy, nothing here affects a decision. */
+/** Applies placement policies and, since format 5, the planners' rule for choosing stores to membership changes. */
 
 export function policyOf({ extensions }: ClusterConfig, gid: number): PlacementPolicy {
   return placementOf(extensions?.placements, gid);
@@ -39,7 +47,7 @@ export function placementProblem(
   );
 }
 
-/** Narrows the candidates for replacing the voter on `from` to those that suit the group's policy best. */
+/** Narrows the candidates for replacing the voter on `from` to the best ones, whatever their load. */
 export function suitableStores(
   config: ClusterConfig,
   gid: number,
@@ -47,8 +55,19 @@ export function suitableStores(
   from: StoreId,
   candidates: readonly StoreRecord[],
 ): StoreRecord[] {
-  if (config.extensions?.placements === undefined) return [...candidates];
-  return bestReplacements(policyOf(config, gid), recordsOf(config, voters), from, candidates);
+  const policy = policyOf(config, gid);
+  const current = recordsOf(config, voters);
+  if (!supports(clusterFormat(config), 'storeChoice'))
+    return config.extensions?.placements
+      ? bestReplacements(policy, current, from, candidates)
+      : [...candidates];
+  const avoided = new Set(config.extensions?.avoidedStores);
+  const reports = candidates.map(({ storeId }) => ({ storeId, up: !avoided.has(storeId) }));
+  const places = [config.controller, ...config.groups].flatMap(({ replicas }) => replicas);
+  const known = knownStores({ groups: config.groups, stores: [...current, ...candidates] }, reports, places);
+  const best = bestReceivers({ policy, voters: known.slice(0, current.length) }, from, known);
+  const chosen = new Set(best.map(({ storeId }) => storeId));
+  return candidates.filter(({ storeId }) => chosen.has(storeId));
 }
 
 /** Returns a draining store whose replica has other stores to go to, but none that the group's policy allows. */
@@ -64,7 +83,7 @@ export function blockedDrain(config: ClusterConfig, group: GroupRecord): StoreId
   return undefined;
 }
 
-/** Orders the new stores of a target so that each replacement on the way obeys the policy, where one can. */
+/** Orders the new stores of a target so that each replacement on the way goes to the most suitable of them. */
 export function inSafeOrder(config: ClusterConfig, group: GroupRecord, target: ReplicaTarget): ReplicaTarget {
   const stores = [...target.stores];
   let voters = votersOf(group);

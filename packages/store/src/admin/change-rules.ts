@@ -18,6 +18,7 @@ import { doublingEstimate, doublingProblem } from '../doubling/doubling-check.ts
 import { learnerRemovalProblem } from './learners-check.ts';
 import { makeMovePlan, shardLoads } from './moves/move-plan.ts';
 import { moveShortage } from './moves/move-room.ts';
+import { drainCommand } from './plan-drain.ts';
 import { downTargetWarning, replaceProblem } from './replace-check.ts';
 import {
   cancelProblem,
@@ -81,12 +82,13 @@ const checksSpace = {
     const message = `${answer.message}\nwarning: this change would be refused, because ${problem}`;
     return success({ ...answer, message, plan: makeMovePlan(moves, { config: after, reports }) });
   },
-} satisfies ChangeRule<'join' | 'leave' | 'move' | 'rebalance'>;
+} satisfies ChangeRule<'join' | 'leave' | 'move' | 'placePrefix' | 'rebalance'>;
 
 const rules: ChangeRules = {
   join: checksSpace,
   leave: checksSpace,
   move: checksSpace,
+  placePrefix: checksSpace,
   rebalance: { ...checksSpace, command: (_, { config, reports }) => rebalanceCommand(config, reports) },
 
   doubleShards: {
@@ -178,6 +180,7 @@ const rules: ChangeRules = {
 
   drain: {
     surveys: true,
+    command: ({ store, together }, { config, reports }) => drainCommand(config, reports, store, together),
     precheck: (params, context) =>
       learnerRemovalProblem(context.config, { method: 'drain', params }, context),
     lists: ({ store }, { from }) => from === store,

@@ -1,4 +1,6 @@
-import { type ClusterConfig, clusterFormat, inRegion, type StoreInfo } from '@flotilla/wire';
+import { utf8Encode } from '@flotilla/base';
+import { type ClusterConfig, clusterFormat, inRegion, type StoreInfo, supports } from '@flotilla/wire';
+import { NODE_BYTES_MAX } from '@flotilla/wire/internal/node-name';
 import type { InternalCommand } from '../admin/changes.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
 import type { StoreFormat } from '../upgrade/store-format.ts';
@@ -33,15 +35,26 @@ export class Registrar {
     const format = clusterFormat(this.#config());
     // The registration promises that no older binary can open this data directory.
     if (this.#format.stored < format) return;
-    const { region: _, ...self } = this.#self;
+    const { region: _, node: __, ...self } = this.#self;
+    const node = this.#node();
     this.#task.runIfDue((done) =>
-      this.#command({ kind: 'registerStore', ...inRegion(self, this.#region()), format }, done),
+      this.#command(
+        { kind: 'registerStore', ...inRegion(self, this.#region()), ...(node && { node }), format },
+        done,
+      ),
     );
   }
 
   /** Returns the region to register. Format 1 cannot record a region. */
   #region(): string | undefined {
     return clusterFormat(this.#config()) > 1 ? this.#self.region : undefined;
+  }
+
+  /** Returns the node to register, if the config can record it. */
+  #node(): string | undefined {
+    const { node } = this.#self;
+    if (!node || !supports(clusterFormat(this.#config()), 'storeChoice')) return undefined;
+    return utf8Encode(node).length <= NODE_BYTES_MAX ? node : undefined;
   }
 
   /**
@@ -53,7 +66,8 @@ export class Registrar {
     const known = this.#config().stores.find((store) => store.storeId === storeId);
     if (known?.incarnation !== incarnation) return false;
     const region = this.#region() ?? known.region;
-    if (region !== known.region && known.addressVersion <= addressVersion) return false;
+    const hasMoved = region !== known.region || this.#node() !== known.node;
+    if (hasMoved && known.addressVersion <= addressVersion) return false;
     return known.addressVersion >= addressVersion || (known.address === address && known.zone === zone);
   }
 }

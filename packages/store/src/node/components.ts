@@ -201,8 +201,8 @@ export class StoreComponents {
       }),
     );
     serveAuth({ ...context, authorizer: this.authorizer, changes });
-    const { storeId, incarnation, address, addressVersion, zone, region } = options;
-    const self = { storeId, incarnation, address, addressVersion, zone, region };
+    const { storeId, incarnation, address, addressVersion, zone, region, node } = options;
+    const self = { storeId, incarnation, address, addressVersion, zone, region, node };
     register(new Registrar({ ...context, self, format }));
 
     // Placement of shards, leaders and replicas
@@ -225,7 +225,7 @@ export class StoreComponents {
     );
     register(new LearnerDriver(context));
     serveLeaderTransfers(context);
-    serveDrainPlans(context);
+    serveDrainPlans(context, reports);
     const nodes = register(new KnownNodes(context, reports));
 
     // Maintenance

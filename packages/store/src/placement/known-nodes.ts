@@ -10,7 +10,7 @@ const SURVEY_MS = 500;
 type AskStores = (done: () => void, only: readonly StoreId[]) => void;
 
 /**
- * Remembers the node of each store, so that it is known while the store is down (decision 140). The config has no nodes.
+ * Remembers the nodes that the config lacks, as before format 5, so that they are known while a store is down (decision 140).
  * The controller's voters ask each store after its start, and every report passes on the nodes of unreachable stores.
  */
 export class KnownNodes {
@@ -26,7 +26,8 @@ export class KnownNodes {
   }
 
   nodeOf(storeId: StoreId): string | undefined {
-    return this.#known.get(storeId)?.node || undefined;
+    const record = this.#context.config().stores.find((store) => store.storeId === storeId);
+    return record?.node ?? (this.#known.get(storeId)?.node || undefined);
   }
 
   /** Forgets the stores that were removed or have restarted, perhaps on another node. */
@@ -68,7 +69,8 @@ export class KnownNodes {
   }
 
   #records(): ReadonlyMap<StoreId, StoreRecord> {
-    return new Map(this.#context.config().stores.map((store) => [store.storeId, store]));
+    const unregistered = this.#context.config().stores.filter(({ node }) => node === undefined);
+    return new Map(unregistered.map((store) => [store.storeId, store]));
   }
 }
 

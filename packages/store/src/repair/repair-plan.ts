@@ -1,10 +1,10 @@
 import { IncomingData, type StoreDisk, type StoreId } from '@flotilla/base';
 import {
-  chooseReceiver,
-  exposure,
+  bestReceivers,
   isUsable,
   type KnownStore,
   knownStores,
+  weakens,
 } from '@flotilla/base/internal/store-choice';
 import { INCOMING_PER_STORE_MAX, intendedStores, policyOf, type RepairCommand } from '@flotilla/controller';
 import { type ClusterConfig, type GroupRecord, incomingReplica } from '@flotilla/wire';
@@ -140,10 +140,9 @@ function chooseTarget(
   const fitting = unused.filter((store) => data.hasRoom(store, bytes));
   if (fitting.length === 0) return 'space';
   // Replicas do not move back, so a worse placement would outlast the outage. Only a policy makes a repair wait for a region.
-  const levels = ['node', 'zone'] as const;
-  const safe = fitting.filter((store) => exposure(levels, [...staying, store]) <= exposure(levels, voters));
+  const safe = fitting.filter((store) => !weakens(voters, [...staying, store]));
   const spareBytes = (store: Candidate): number => store.diskFreeBytes - data.bytesOf(store);
   safe.sort((left, right) => spareBytes(right) - spareBytes(left));
   if (safe.length === 0) return 'domains';
-  return chooseReceiver({ policy: policyOf(config, group.gid), voters }, from, safe) ?? 'policy';
+  return bestReceivers({ policy: policyOf(config, group.gid), voters }, from, safe)[0] ?? 'policy';
 }

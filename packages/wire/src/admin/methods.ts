@@ -101,7 +101,9 @@ export interface AdminParams {
   readonly placePrefix: Change &
     Planned & { readonly prefix: string; readonly regions: readonly string[] | undefined };
   readonly cancelReplace: Change & { readonly gid: number };
-  readonly drain: Change & Planned & { readonly store: StoreId };
+  /** `together` are the stores that the caller drains next. */
+  readonly drain: Change &
+    Planned & { readonly store: StoreId; readonly together?: readonly StoreId[] | undefined };
   readonly planDrain: { readonly stores: readonly StoreId[] };
   readonly undrain: Change & { readonly store: StoreId };
   readonly forget: Change & { readonly store: StoreId };
@@ -277,7 +279,11 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
     params: { ...planned, prefix: text, regions: optionalOf(readRegions) },
     result: changeResult,
   },
-  drain: { access: 'change', params: { ...planned, store: storeId }, result: membersResult },
+  drain: {
+    access: 'change',
+    params: { ...planned, store: storeId, together: optionalOf(listOf(limits.storesMax, storeId)) },
+    result: membersResult,
+  },
   planDrain: {
     access: 'admin',
     params: { stores: listOf(limits.storesMax, storeId) },

@@ -15,7 +15,6 @@ import {
   clusterFormat,
   GROUP_BYTES_MIN,
   type GroupRecord,
-  inRegion,
   type MemberChange,
   readGroup,
   readIntent,
@@ -25,7 +24,6 @@ import {
   STORE_BYTES_MIN,
   type StoreRecord,
   withLearners,
-  withPublicKey,
   writeGroup,
   writeIntent,
   writePolicy,
@@ -129,6 +127,7 @@ function sameStore(left: StoreRecord, right: StoreRecord): boolean {
     left.addressVersion === right.addressVersion &&
     left.zone === right.zone &&
     left.region === right.region &&
+    left.node === right.node &&
     left.publicKey === right.publicKey &&
     left.draining === right.draining
   );
@@ -336,13 +335,7 @@ export function writeConfigDelta(out: Writer, delta: ConfigDelta): void {
 export function readConfigDelta(bytes: Uint8Array): ConfigDelta {
   const from = new Reader(bytes);
   const header = readConfigHeader(from, 'config delta');
-  const {
-    extended,
-    policy: policyExtensions,
-    storeRegions,
-    storeKeys,
-    groupLearners,
-  } = readExtensions(from, header.format);
+  const { extended, policy: policyExtensions, ofStore, groupLearners } = readExtensions(from, header.format);
   const base = from.u53();
   const number = from.u53();
   if (number <= base) throw new DecodeError(`a delta from config ${base} back to ${number}`);
@@ -364,9 +357,10 @@ export function readConfigDelta(bytes: Uint8Array): ConfigDelta {
     ),
     groupsGone: readList(from, limits.groupsMax, 4, (from) => from.u32()),
     controller: from.bool() ? readGroup(from) : undefined,
-    stores: readList(from, limits.storesMax, STORE_BYTES_MIN, readStore).map((store, at) =>
-      withPublicKey(inRegion(store, storeRegions[at]), storeKeys[at]),
-    ),
+    stores: readList(from, limits.storesMax, STORE_BYTES_MIN, readStore).map((store, at) => ({
+      ...store,
+      ...ofStore(at),
+    })),
     storesGone: readList(from, limits.storesMax, 2, (from) => utf8Decode(from.bytes16(64))),
     policy: from.bool() ? { ...readPolicy(from), ...policyExtensions } : undefined,
     ...header,

@@ -17,6 +17,7 @@ import { type ClusterRole, clusterRole } from '../standby/cluster-role.ts';
 import { readClaim, type TierClaim, writeClaim } from '../tiering/claim.ts';
 import { readTiering, type TieringConfig, writeTiering } from '../tiering/tiering.ts';
 import { supports } from '../versions.ts';
+import { NODE_BYTES_MAX } from './node-name.ts';
 import { readPlacements, writePlacements } from './placement-policies.ts';
 import { type PrefixPlacement, readPrefixPlacements, writePrefixPlacements } from './prefix-placements.ts';
 import { REGION_LENGTH_MAX } from './region-name.ts';
@@ -70,6 +71,8 @@ interface ProofRecord {
 export interface ConfigExtensions {
   /** Ascending gid. */
   readonly replicaTargets?: readonly ReplicaTarget[] | undefined;
+  /** The stores that could not receive replicas at the last `drain`, while a draining store has voters. Since format 5. */
+  readonly avoidedStores?: readonly StoreId[] | undefined;
   /** The backup that completed last. `timeMs` is the log time of its instant. */
   readonly lastBackup?: { readonly id: string; readonly timeMs: number } | undefined;
   /** Oldest first. A delta has them only if they changed. Since format 3. */
@@ -100,6 +103,7 @@ const configFields: FieldTable<ConfigExtensions> = {
   },
   placements: { tag: 13, write: writePlacements, read: readPlacements },
   prefixPlacements: { tag: 64, write: writePrefixPlacements, read: readPrefixPlacements },
+  avoidedStores: textPerStore(61, 64),
   tiering: { tag: 50, write: writeTiering, read: readTiering },
   tierClaim: { tag: 55, write: writeClaim, read: readClaim },
   evidenceEpoch: { tag: 32, write: (out, epoch) => out.u53(epoch), read: (from) => from.u53() },
@@ -135,8 +139,8 @@ const configFields: FieldTable<ConfigExtensions> = {
       out.u32(targets.length);
       for (const { gid, stores, removeFirst } of targets) {
         out.u32(gid);
-        writeStoreIds(out, stores);
-        writeStoreIds(out, removeFirst);
+        writeTexts(out, stores);
+        writeTexts(out, removeFirst);
       }
     },
     read: (from) =>
@@ -175,18 +179,28 @@ function writeHex(out: Writer, text: string): void {
   out.bytes16(must(hexDecode(text), 'keys and proofs are hexadecimal'));
 }
 
-function writeStoreIds(out: Writer, storeIds: readonly StoreId[]): void {
-  out.u32(storeIds.length);
-  for (const storeId of storeIds) out.text(storeId);
+function writeTexts(out: Writer, texts: readonly string[]): void {
+  out.u32(texts.length);
+  for (const text of texts) out.text(text);
 }
 
 function readStoreIds(from: Reader): StoreId[] {
   return Array.from({ length: from.count(limits.replicasPerGroup, 1) }, () => from.text(64));
 }
 
+/** A list with at most one text for each store. */
+function textPerStore(tag: number, bytesMax: number): Field<readonly string[]> {
+  return {
+    tag,
+    write: writeTexts,
+    read: (from) => Array.from({ length: from.count(limits.storesMax, 1) }, () => from.text(bytesMax)),
+  };
+}
+
 /** Fields of the store records in the same config or delta, which keep their format 1 layout. */
 const storeFields: FieldTable<{
   readonly regions?: readonly string[];
+  readonly nodes?: readonly string[];
   readonly publicKeys?: readonly string[];
 }> = {
   publicKeys: {
@@ -198,15 +212,8 @@ const storeFields: FieldTable<{
     read: (from) =>
       Array.from({ length: from.count(limits.storesMax, 1) }, () => hexEncode(from.bytes16(KEY_BYTES))),
   },
-  regions: {
-    tag: 12,
-    write(out, regions) {
-      out.u32(regions.length);
-      for (const region of regions) out.text(region);
-    },
-    read: (from) =>
-      Array.from({ length: from.count(limits.storesMax, 1) }, () => from.text(REGION_LENGTH_MAX)),
-  },
+  regions: textPerStore(12, REGION_LENGTH_MAX),
+  nodes: textPerStore(60, NODE_BYTES_MAX),
 };
 
 type Learners = readonly ReplicaPlace[];
@@ -304,10 +311,16 @@ export function extendedBy(extensions: ConfigExtensions | undefined): Extended {
   return set.length === 0 ? {} : { extensions: Object.fromEntries(set) };
 }
 
+interface StoreExtensions {
+  readonly region?: string | undefined;
+  readonly node?: string | undefined;
+  readonly publicKey?: string;
+}
+
 interface SectionSource extends Extended {
   readonly policy: PolicyExtensions | undefined;
   readonly groups: readonly { readonly learners?: Learners }[];
-  readonly stores: readonly { readonly region?: string | undefined; readonly publicKey?: string }[];
+  readonly stores: readonly StoreExtensions[];
 }
 
 /** Writes the section of optional fields. Format 1 has no section. */
@@ -324,6 +337,8 @@ export function writeExtensions(
   if (regions.some((region) => region !== '')) writeFields(section, storeFields, { regions });
   const publicKeys = stores.map(({ publicKey = '' }) => publicKey);
   if (publicKeys.some((key) => key !== '')) writeFields(section, storeFields, { publicKeys });
+  const nodes = stores.map(({ node = '' }) => node);
+  if (nodes.some((node) => node !== '')) writeFields(section, storeFields, { nodes });
   const learners = groups.map((group) => group.learners ?? []);
   if (learners.some(({ length }) => length > 0)) writeFields(section, groupFields, { learners });
   out.bytes32(section.take());
@@ -335,19 +350,22 @@ export function readExtensions(
 ): {
   readonly extended: Extended;
   readonly policy: PolicyExtensions;
-  readonly storeRegions: readonly string[];
-  readonly storeKeys: readonly string[];
+  /** Omits empty fields, so that a record equals its decoded copy. */
+  readonly ofStore: (at: number) => StoreExtensions;
   readonly groupLearners: readonly Learners[];
 } {
   if (!supports(format, 'configExtensions'))
-    return { extended: {}, policy: {}, storeRegions: [], storeKeys: [], groupLearners: [] };
+    return { extended: {}, policy: {}, ofStore: () => ({}), groupLearners: [] };
   const section = from.bytes32(SECTION_BYTES_MAX);
-  const { regions = [], publicKeys = [] } = readFields(section, storeFields);
+  const { regions = [], publicKeys = [], nodes = [] } = readFields(section, storeFields);
   return {
     extended: extendedBy(readFields(section, configFields)),
     policy: readFields(section, policyFields),
-    storeRegions: regions,
-    storeKeys: publicKeys,
+    ofStore: (at) => ({
+      ...(regions[at] && { region: regions[at] }),
+      ...(publicKeys[at] && { publicKey: publicKeys[at] }),
+      ...(nodes[at] && { node: nodes[at] }),
+    }),
     groupLearners: readFields(section, groupFields).learners ?? [],
   };
 }

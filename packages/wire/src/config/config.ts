@@ -147,6 +147,8 @@ export interface StoreInfo {
   readonly zone: string;
   /** Absent if the store has none. Since format 2. */
   readonly region?: string | undefined;
+  /** The machine on which the store last started. Absent if it names none. Since format 5. */
+  readonly node?: string | undefined;
 }
 
 /** Omits an empty region, so that a record equals its decoded copy. */
@@ -318,13 +320,7 @@ export function writeConfig(out: Writer, config: ClusterConfig): void {
 export function readConfig(bytes: Uint8Array): ClusterConfig {
   const from = new Reader(bytes);
   const header = readConfigHeader(from, 'config');
-  const {
-    extended,
-    policy: policyExtensions,
-    storeRegions,
-    storeKeys,
-    groupLearners,
-  } = readExtensions(from, header.format);
+  const { extended, policy: policyExtensions, ofStore, groupLearners } = readExtensions(from, header.format);
   const number = from.u53();
   const cause = from.text(1024);
   const author = from.text(1024);
@@ -356,7 +352,7 @@ export function readConfig(bytes: Uint8Array): ClusterConfig {
   const stores: StoreRecord[] = [];
   const storeCount = from.count(limits.storesMax, STORE_BYTES_MIN);
   for (let at = 0; at < storeCount; at++) {
-    stores.push(withPublicKey(inRegion(readStore(from), storeRegions[at]), storeKeys[at]));
+    stores.push({ ...readStore(from), ...ofStore(at) });
   }
   const policy = { ...readPolicy(from), ...policyExtensions };
   from.expectEnd();

@@ -1,8 +1,8 @@
-import { formatList, shell } from '@flotilla/base';
+import { formatList, planPlacement, shell } from '@flotilla/base';
 import {
-  chooseReceiver,
+  bestReceivers,
   domainWithQuorum,
-  exposure,
+  holdsOnlyReadReplicas,
   levelsOf,
   receivers,
   votingRegions,
@@ -37,10 +37,18 @@ function concentratedQuorums(context: FindingContext): void {
     for (const storeId of domain.stores) finding.stores.add(storeId);
     if (finding.command !== '') continue;
     const from = domain.stores.at(-1) ?? '';
-    const to = chooseReceiver({ policy, voters }, from, receivers(stores, bytes));
-    const staying = voters.filter(({ storeId }) => storeId !== from);
-    if (to !== undefined && exposure(levels, [...staying, to]) < exposure(levels, voters))
+    const fitting = receivers(stores, bytes).filter((store) => !holdsOnlyReadReplicas(store));
+    const [to] = bestReceivers({ policy, voters }, from, fitting);
+    if (to === undefined) continue;
+    const required = levels.slice(0, levels.indexOf(domain.level) + 1);
+    if (!domainWithQuorum(required, [...voters.filter(({ storeId }) => storeId !== from), to])) {
       finding.command = shell`flotilla replace ${gid} --from ${from} --to ${to.storeId}`;
+      continue;
+    }
+    // Like `scale`, this treats all stores with voters alike.
+    const usable = [...voters, ...fitting].map((store) => ({ ...store, hasReadReplicas: false }));
+    if (!domainWithQuorum(required, planPlacement(policy, [], usable, voters.length) ?? voters))
+      finding.command = 'flotilla scale';
   }
   for (const [name, { gids, stores: inside, command }] of found) {
     addProblem({
