@@ -88,6 +88,36 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     await expectToFit('three');
   });
 
+  test('tells a read replica from a lagging one, and names the region of a store that is down', async () => {
+    const view = small.nextView();
+    const stores = view.status.stores.map((store, at) => ({
+      ...store,
+      region: at === 0 ? 'eu' : 'us',
+      up: at > 0,
+    }));
+    const groups = view.status.groups.map((group) => ({
+      ...group,
+      commitIndex: 50_000,
+      operations: 12_345,
+      replicas: [{ raftId: 1, storeId: 's1', role: 'unknown', match: 1 } as const],
+      learners: [{ raftId: 3, storeId: 's3', role: 'learner', match: group.gid === 1 ? 1 : 50_000 } as const],
+    }));
+    const problem = {
+      severity: 'warning',
+      what: 'region eu is down',
+      evidence: '',
+      next: '',
+      command: '',
+    } as const;
+    await show({ ...view, status: { ...view.status, stores, groups, problems: [problem] } });
+    expect(await texts('#groups td .mark.reader')).toHaveLength(2);
+    expect(await texts('#groups td .mark.behind')).toHaveLength(1);
+    await page.locator('#stores td a', { hasText: 's1' }).click();
+    await page.locator('#store-finding', { hasText: 'Region eu is down.' }).waitFor();
+    await expectToFit('store-down');
+    await page.goBack();
+  });
+
   test('says what can fail, as disks fill', async () => {
     const store = small.cluster.store('s3');
     for (const [freeBytes, text] of [

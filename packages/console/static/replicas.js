@@ -12,6 +12,7 @@ export function replicasOf({ replicas, incoming, learners = [], commitIndex }) {
     const { storeId, role, match, snapshot } = replica;
     const isBehind = snapshot !== undefined || (match > 0 && match < commitIndex - LAG_ENTRIES_MAX);
     const kind = replica === incoming ? 'new' : learners.includes(replica) ? 'read' : 'voter';
+    if (kind === 'read' && role === 'learner') return { storeId, kind, mark: isBehind ? 'behind' : 'reader' };
     // A new replica calls itself a follower until it has received the group's configuration.
     const following = kind !== 'voter' ? 'learner' : isBehind ? 'behind' : role;
     return { storeId, kind, mark: role === 'follower' ? following : role };

@@ -90,7 +90,7 @@ export function showOmissions({ status, counters = [] }, { columns }) {
   setText(
     byId('partial'),
     partial
-      ? `Until ${timeText(partial.atMs)}, the charts omit stores that have no history, such as those started later.`
+      ? `Until ${timeText(partial.atMs)}, the charts omit stores that are down or have no history for that time.`
       : '',
   );
 }

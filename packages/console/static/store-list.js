@@ -22,7 +22,7 @@ const columns = [
   },
   { name: 'Address', class: 'text wide quiet clipped', value: ({ store }) => store.address },
   {
-    name: 'Zone',
+    name: 'Location',
     class: 'text medium quiet clipped',
     value: ({ store }) => [store.region, store.zone].filter(Boolean).join(' / '),
   },

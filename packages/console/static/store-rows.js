@@ -36,7 +36,8 @@ export function storeRows(view, traffic) {
   const rows = status.stores.map((store) => {
     const { storeId: id, up, address, region = '', zone, node = '' } = store;
     const own = replicas.get(id) ?? [];
-    const finding = findings.get(id) ?? '';
+    const outage = status.problems.find(({ what }) => what === `region ${region} is down`);
+    const finding = findings.get(id) ?? outage?.what ?? '';
     const state = stateOf(store, own, finding !== '', changes?.draining.includes(id) === true);
     const operations =
       accepted.get(id) ??

@@ -4,6 +4,7 @@ import { Charts } from './charts.js';
 import { byId, factsOf, make, renderIfChanged, setText } from './dom.js';
 import { historyOf } from './history.js';
 import { groupAttributes } from './palette.js';
+import { replicasOf } from './replicas.js';
 import { LatestRequest } from './request.js';
 import { countText, latencyText, NO_VALUE, rateText, sentence, sizeText } from './text.js';
 
@@ -85,7 +86,8 @@ function propertiesOf({ store, state, bytes }) {
  * @param {GroupStatus} group
  * @param {string} storeId
  */
-function replicaOf({ gid, replicas, learners = [], incoming, commitIndex, shards, operations }, storeId) {
+function replicaOf(group, storeId) {
+  const { gid, replicas, learners = [], incoming, commitIndex, shards, operations } = group;
   const replica = [...replicas, ...learners, incoming].find((each) => each?.storeId === storeId);
   if (replica === undefined) return [];
   const { role, match, snapshot } = replica;
@@ -95,22 +97,19 @@ function replicaOf({ gid, replicas, learners = [], incoming, commitIndex, shards
       ? entries
       : `snapshot, ${sizeText(snapshot.bytes)} of ${sizeText(snapshot.totalBytes)}`;
   const load = gid === 0 ? ['', ''] : [countText(shards), rateText(operations)];
-  return [{ gid, role, figures: [role === 'leader' ? '0' : lag, ...load] }];
+  const shown = replicasOf(group).find((each) => each.storeId === storeId);
+  const name = role === 'unknown' ? 'not reporting' : shown?.kind === 'read' ? 'read replica' : role;
+  return [{ gid, name, mark: shown?.mark, figures: [role === 'leader' ? '0' : lag, ...load] }];
 }
 
 /** @param {ReturnType<typeof replicaOf>[number]} replica */
-function replicaRow({ gid, role, figures }) {
+function replicaRow({ gid, name, mark, figures }) {
   const swatch = make('i', { class: 'swatch', ...groupAttributes(gid) });
   return make(
     'tr',
     {},
     make('td', {}, make('span', { class: 'group' }, swatch, gid === 0 ? 'controller' : `${gid}`)),
-    make(
-      'td',
-      { class: 'text' },
-      make('i', { class: `mark ${role}` }),
-      ` ${role === 'unknown' ? 'not reporting' : role}`,
-    ),
+    make('td', { class: 'text' }, make('i', { class: `mark ${mark}` }), ` ${name}`),
     ...figures.map((text) => make('td', { class: 'number' }, text)),
   );
 }
