@@ -16,7 +16,7 @@ const percent = (share: number): string => `${(100 * share).toFixed(1)}%`;
 const series: Readonly<Record<SeriesName, { title: string; format: (value: number) => string }>> = {
   diskBytes: { title: 'disk', format: formatBytes },
   stateBytes: { title: 'data', format: formatBytes },
-  utilization: { title: 'CPU', format: percent },
+  utilization: { title: 'event loop', format: percent },
   work: { title: 'load', format: (work) => `${formatCount(work)}/s` },
 };
 
@@ -62,7 +62,7 @@ function table(titles: readonly string[], rows: readonly (readonly string[])[]):
 
 function usageTable(stores: readonly StoreOutlook[]): string[] {
   return table(
-    ['STORE', 'HISTORY', 'DATA', 'DISK LEFT', 'USE PER DAY', 'DISK FULL', 'LOAD', 'CPU', 'CPU FULL'],
+    ['STORE', 'HISTORY', 'DATA', 'DISK LEFT', 'USE PER DAY', 'DISK FULL', 'LOAD', 'LOOP BUSY', 'LOOP FULL'],
     stores.map(({ storeId, historyHours, stateBytes, diskBytes, work, utilization }) => [
       storeId,
       historyHours < 48 ? `${historyHours} h` : plural(Math.floor(historyHours / 24), 'day'),
@@ -113,6 +113,8 @@ function joinLines({ command, newStores, needsMoreShards }: Join): string[] {
       ? ['Each group needs a shard: run flotilla shards double until there are enough.']
       : []),
     newStores.length === 0 ? 'Run:' : start,
+    '  flotilla scale',
+    'It creates one group per store. To add only the groups needed above, on stores of their own, run instead:',
     `  ${command}`,
   ];
 }

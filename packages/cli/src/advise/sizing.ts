@@ -2,7 +2,10 @@ import { formatBytes, formatCount, plural } from '@flotilla/base';
 import { CommandFailure } from '../failure.ts';
 import { defaultSetup, type Measurement } from './measurement.ts';
 
-/** Sizes a cluster in which every group has stores of its own. Each figure comes with its arithmetic. */
+/**
+ * Sizes a cluster. It counts the stores as if every group had stores of its own, as in the benchmark. It then advises
+ * the groups that `scale` creates on them, which hold the same data per store. Each figure comes with its arithmetic.
+ */
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;
@@ -68,15 +71,16 @@ export function sizeCluster(wanted: Requirements, measurements: readonly Measure
   if (wanted.writes > 0) demands.push([wanted.writes, show(writeCapacity(byReads[0], replicas))]);
   if (wanted.reads > 0) demands.push([wanted.reads, show(readCapacity(byReads.at(-1)))]);
   const forLoad = demands.length === 0 ? 1 : show(groupsForLoad(demands));
-  const groups = Math.max(forLoad, show(groupsForData(wanted)));
-  const stores = show(storeCount(groups, replicas));
+  const dedicatedGroups = Math.max(forLoad, show(groupsForData(wanted)));
+  const stores = show(storeCount(dedicatedGroups, replicas));
+  const groups = show(groupCount(stores));
   const shards = show(shardCount(groups, wanted));
-  const groupBytes = wanted.dataBytes / groups;
+  const storeBytes = wanted.dataBytes / dedicatedGroups;
   const recordBytes = BENCH_KEY_BYTES + (byReads[0] ?? defaultSetup).valueBytes;
-  const stateBytes = show(stateSize(groupBytes, recordBytes));
+  const stateBytes = show(stateSize(storeBytes, recordBytes));
   const diskBytes = show(diskSize(stateBytes));
-  const memoryBytes = show(memorySize(Math.ceil(groupBytes / recordBytes)));
-  const warnings = measurements.flatMap((each) => [...each.warnings, ...sizeWarnings(each, groupBytes)]);
+  const memoryBytes = show(memorySize(Math.ceil(storeBytes / recordBytes)));
+  const warnings = measurements.flatMap((each) => [...each.warnings, ...sizeWarnings(each, storeBytes)]);
   if (wanted.reads > 0 && byReads.at(-1)?.readPercent !== 100)
     warnings.push('reads are probably cheaper than assumed: add a result of bench --workload get');
   return { stores, groups, replicas, shards, memoryBytes, diskBytes, steps, warnings };
@@ -155,12 +159,17 @@ function groupsForData({ dataBytes, storeDataBytes }: Requirements): Step {
 
 function storeCount(groups: number, replicas: number): Step {
   const value = groups * replicas;
-  const arithmetic = `${plural(groups, 'group')} x ${plural(replicas, 'replica')}`;
+  const arithmetic = `${plural(groups, 'dedicated group')} x ${plural(replicas, 'replica')}`;
   if (value <= STORES_MAX) return { name: 'stores', value, unit: 'count', arithmetic };
   throw new CommandFailure(
     `${arithmetic} exceed the limit of ${plural(STORES_MAX, 'store')}: use faster machines, ` +
       'a larger --store-data or several clusters',
   );
+}
+
+function groupCount(stores: number): Step {
+  const arithmetic = 'one per store, as flotilla scale creates; these groups share the stores';
+  return { name: 'groups', value: stores, unit: 'count', arithmetic };
 }
 
 function shardCount(groups: number, { dataBytes }: Requirements): Step {
@@ -171,10 +180,10 @@ function shardCount(groups: number, { dataBytes }: Requirements): Step {
   return { name: 'shards', value, unit: 'count', arithmetic };
 }
 
-function stateSize(groupBytes: number, recordBytes: number): Step {
-  const value = Math.ceil(groupBytes * (1 + RECORD_OVERHEAD_BYTES / recordBytes));
+function stateSize(storeBytes: number, recordBytes: number): Step {
+  const value = Math.ceil(storeBytes * (1 + RECORD_OVERHEAD_BYTES / recordBytes));
   const overhead = `(1 + ${RECORD_OVERHEAD_BYTES} B overhead / ${formatBytes(recordBytes)} per record)`;
-  const arithmetic = `${formatBytes(groupBytes)} per group x ${overhead}`;
+  const arithmetic = `${formatBytes(storeBytes)} per store x ${overhead}`;
   return { name: 'state file', value, unit: 'bytes', arithmetic };
 }
 
@@ -193,10 +202,10 @@ function memorySize(records: number): Step {
 
 function sizeWarnings(
   { path, keys, valueBytes, replicas, stores }: Measurement,
-  groupBytes: number,
+  storeBytes: number,
 ): string[] {
   const measured = (keys * (BENCH_KEY_BYTES + valueBytes) * replicas) / stores;
-  if (groupBytes <= 4 * measured) return [];
-  const sizes = `${formatBytes(measured)} per store, not ${formatBytes(groupBytes)}`;
+  if (storeBytes <= 4 * measured) return [];
+  const sizes = `${formatBytes(measured)} per store, not ${formatBytes(storeBytes)}`;
   return [`${path} was measured with ${sizes}; larger stores are slower, so measure with more --keys`];
 }

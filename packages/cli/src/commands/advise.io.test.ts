@@ -67,7 +67,7 @@ describe('a running cluster, with synthetic histories', () => {
     const [shortage] = (await json('--days=20')).shortages;
     expect(shortage).toMatchObject({ resource: 'utilization', groupsNeeded: 3 });
     expect(Math.abs(shortage.daysUntilFull - 10.5)).toBeLessThan(1);
-    expect((await advise()).out).toMatch(/s1 +CPU +7 +0\.0% +1\.0% +trend and season/);
+    expect((await advise()).out).toMatch(/s1 +event loop +7 +0\.0% +1\.0% +trend and season/);
   });
 
   test('a new cluster gets its present use, and a provisional forecast after three hours', async () => {
@@ -116,7 +116,7 @@ describe('sizing', () => {
     const runs = [bench('get', 100_000, { readPercent: 100 }), bench('put', 40_000, { stores: 6 })];
     const { out } = await advise('--data=52GiB', '--writes=30000', '--reads=60000', ...runs);
     expect(out).toContain(
-      '12 stores, 4 groups of 3 replicas, 64 shards. Each store needs 2.0 GiB of memory and 30 GiB of disk.',
+      '12 stores, 12 groups of 3 replicas, 128 shards. Each store needs 2.0 GiB of memory and 30 GiB of disk.',
     );
     expect(out).toContain('4  = 30,000 / 12,000 + 60,000 / 60,000');
     expect(out).toContain('larger stores are slower');
@@ -134,8 +134,8 @@ describe('sizing', () => {
   test('data alone needs no benchmark', async () => {
     expect(await json('--data=1TiB', '--survive=2')).toMatchObject({
       stores: 160,
-      groups: 32,
-      shards: 1_024,
+      groups: 160,
+      shards: 2_048,
       memoryBytes: 4 * GIB,
       diskBytes: 69 * GIB,
     });
