@@ -22,10 +22,10 @@ async function storesOf(db: Db): Promise<string | undefined> {
 test('idle leaders move to their region, and return after its outage', () =>
   inRegions(async (db, cluster) => {
     const leaders = () => [0, 1].map((gid) => cluster.leaderOf(gid));
-    await db.admin.transferLeader(1, 's1');
+    for (const gid of [0, 1]) await db.admin.transferLeader(gid, 's1');
     await db.admin.setPlacement('default', { leaderRegion: 'ap' });
-    expect(await finding(db, 'group 1 is led from outside')).toMatchObject({
-      command: 'flotilla transfer-leader 1 s3',
+    expect(await finding(db, 'group 1 and the controller group are led from outside')).toMatchObject({
+      command: 'flotilla transfer-leader 0 s3',
     });
     await cluster.advance(12_000);
     expect(leaders()).toEqual(['s3', 's3']);

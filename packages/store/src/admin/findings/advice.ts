@@ -1,4 +1,4 @@
-import { formatBytes, formatList, formatRoundedDuration, shell } from '@flotilla/base';
+import { formatBytes, formatList, formatRoundedDuration, type StoreId, shell } from '@flotilla/base';
 import { groupsByStore } from './by-store.ts';
 import { type FindingContext, formatGroup, formatGroups } from './context.ts';
 
@@ -13,7 +13,7 @@ const SYNC_MS = 50;
 const LAG_ENTRIES = 10_000;
 const LOW_SPACE_BYTES = 2 * 2 ** 30;
 
-export function findAdvice(context: FindingContext): void {
+export function findAdvice(context: FindingContext, inDownRegions: ReadonlySet<StoreId>): void {
   versions(context);
   clocks(context);
   roundTrips(context);
@@ -21,7 +21,7 @@ export function findAdvice(context: FindingContext): void {
   slowDisks(context);
   slowStates(context);
   lowDiskSpace(context);
-  draining(context);
+  draining(context, inDownRegions);
 }
 
 function versions({ reports, addProblem }: FindingContext): void {
@@ -75,7 +75,10 @@ function roundTrips({ config, reports, addProblem }: FindingContext): void {
 }
 
 /** Reports draining stores. A draining store receives no new replicas, which is easy to forget. */
-function draining({ config, groups, reports, addProblem }: FindingContext): void {
+function draining(
+  { config, groups, reports, addProblem }: FindingContext,
+  inDownRegions: ReadonlySet<StoreId>,
+): void {
   const used = groupsByStore(groups);
   for (const { storeId } of config.stores.filter((store) => store.draining)) {
     const held = used.get(storeId);
@@ -87,7 +90,7 @@ function draining({ config, groups, reports, addProblem }: FindingContext): void
         next: 'watch its progress, or cancel the drain with --undo',
         command: shell`flotilla drain ${storeId}`,
       });
-    } else {
+    } else if (!inDownRegions.has(storeId)) {
       const isUp = reports.has(storeId);
       addProblem({
         severity: 'advice',

@@ -1,16 +1,18 @@
-import type { StoreId } from '@flotilla/base';
+import { groupBy, type StoreId, shell } from '@flotilla/base';
+import { groupsByStore } from './by-store.ts';
 import { type FindingContext, formatGroup, formatGroups, startCommand } from './context.ts';
 
-/** Finds read replicas that are unreachable or behind. Neither affects writes. */
-export function findInLearners(context: FindingContext): void {
+/** Finds read replicas that are unreachable, behind or missing. None of this affects writes. */
+export function findInLearners(context: FindingContext, inDownRegions: ReadonlySet<StoreId>): void {
   const gidsOn = new Map<StoreId, number[]>();
   for (const { gid, learners = [] } of context.groups) {
     for (const { storeId } of learners) gidsOn.set(storeId, [...(gidsOn.get(storeId) ?? []), gid]);
   }
   for (const [storeId, gids] of gidsOn) {
     if (context.reports.has(storeId)) lagging(context, storeId, gids);
-    else unreachable(context, storeId, gids);
+    else if (!inDownRegions.has(storeId)) unreachable(context, storeId, gids);
   }
+  if (gidsOn.size > 0) incompleteSites(context, new Set(gidsOn.keys()));
 }
 
 function unreachable(context: FindingContext, storeId: StoreId, gids: readonly number[]): void {
@@ -40,4 +42,36 @@ function lagging({ reports, addProblem }: FindingContext, storeId: StoreId, gids
     next: 'reads go to other replicas meanwhile; if this persists, check its disk and the bandwidth to its site',
     command: 'flotilla status',
   });
+}
+
+/**
+ * Reports the sites that have read replicas, but no copy of some groups. A site is a region, or a store without one.
+ * A group that its own policy confines to other regions is presumably absent by choice.
+ */
+function incompleteSites(
+  { config, groups, reports, addProblem }: FindingContext,
+  readers: ReadonlySet<StoreId>,
+): void {
+  const held = groupsByStore(groups);
+  const sites = groupBy(config.stores, ({ storeId, region }) =>
+    region ? `region ${region}` : `store ${storeId}`,
+  );
+  for (const [site, stores] of sites) {
+    const reader = stores.find(({ storeId }) => readers.has(storeId) && reports.has(storeId));
+    if (reader === undefined) continue;
+    const present = new Set(stores.flatMap(({ storeId }) => held.get(storeId) ?? []));
+    const isAllowed = (gid: number): boolean =>
+      config.extensions?.placements?.[gid]?.regions?.includes(reader.region ?? '') ?? true;
+    const missing = groups.filter((group) => group.shards > 0 && !present.has(group) && isAllowed(group.gid));
+    const [first] = missing;
+    if (first === undefined) continue;
+    const learners = [...(first.learners ?? []), reader].map(({ storeId }) => storeId);
+    addProblem({
+      severity: 'advice',
+      what: `${site} has no read replica of ${formatGroups(missing.map(({ gid }) => gid))}`,
+      evidence: 'it has read replicas of other groups, so only some keys can be read there',
+      next: 'add a read replica of each missing group',
+      command: shell`flotilla replicas ${first.gid} --learners ${learners.join(',')}`,
+    });
+  }
 }

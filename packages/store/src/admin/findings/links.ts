@@ -2,7 +2,7 @@ import { type StoreId, shell } from '@flotilla/base';
 import type { LinkReport } from '../status/vitals.ts';
 import type { FindingContext } from './context.ts';
 import { adviceForLink } from './link-advice.ts';
-import { SILENT_MS } from './stores.ts';
+import { SILENT_MS } from './silence.ts';
 
 /** A connection as reported by one of its ends. */
 interface LinkEnd {

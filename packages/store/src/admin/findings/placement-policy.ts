@@ -3,6 +3,7 @@ import { isUsable, type KnownStore, receivers } from '@flotilla/base/internal/st
 import { blockedDrain, policyOf } from '@flotilla/controller';
 import type { GroupRecord } from '@flotilla/wire';
 import { type FindingContext, formatGroup } from './context.ts';
+import { findInLeaderRegions } from './leader-regions.ts';
 import { locatedStores, locatedVoters } from './located-stores.ts';
 
 /** Finds groups that violate their placement policy, and drains that it blocks. */
@@ -12,14 +13,14 @@ export function findInPlacementPolicies(context: FindingContext): void {
   const stores = locatedStores(context);
   const located = locatedVoters(context, stores);
   const records = new Map([config.controller, ...config.groups].map((group) => [group.gid, group]));
-  for (const { gid, leader, bytes = 0 } of groups) {
+  for (const { gid, bytes = 0 } of groups) {
     const group = records.get(gid);
     if (group === undefined) continue;
     const voters = located.get(gid) ?? [];
     misplacedVoters(context, group, voters, stores, bytes);
-    misplacedLeader(context, gid, leader, voters);
     if (!voters.every(isUsable)) waitingDrain(context, group);
   }
+  findInLeaderRegions(context, stores, located);
 }
 
 function misplacedVoters(
@@ -31,10 +32,10 @@ function misplacedVoters(
 ): void {
   const policy = policyOf(config, gid);
   const violations = placementViolations(policy, voters);
-  if (violations.length === 0) return;
+  if (violations.every(({ rule }) => rule === 'leaderRegion')) return;
   const planned = planPlacement(policy, voters.filter(isUsable), receivers(stores, bytes), voters.length);
-  let next = 'start a store where the policy needs one, or change the policy';
-  let command = shell`flotilla placement ${gid}`;
+  let next = 'start a store where the policy needs one, or change the policy with flotilla placement';
+  let command = '';
   if (change !== undefined) next = 'wait for its membership change to finish';
   else if (planned !== undefined && placementViolations(policy, planned).length < violations.length) {
     const list = planned.map(({ storeId }) => storeId).sort();
@@ -42,31 +43,11 @@ function misplacedVoters(
     command = shell`flotilla replicas ${gid} --stores ${list.join(',')}`;
   }
   addProblem({
-    severity: violations.every(({ rule }) => rule === 'leaderRegion') ? 'advice' : 'warning',
+    severity: 'warning',
     what: `${formatGroup(gid)} violates its placement policy`,
     evidence: `${violations.map(({ reason }) => reason).join('; ')}. Policy: ${formatPlacement(policy)}`,
     next,
     command,
-  });
-}
-
-function misplacedLeader(
-  { config, addProblem }: FindingContext,
-  gid: number,
-  leader: string,
-  voters: readonly KnownStore[],
-): void {
-  const { leaderRegion } = policyOf(config, gid);
-  if (leaderRegion === undefined || leader === '') return;
-  const inside = voters.filter(({ region }) => region === leaderRegion);
-  const target = inside.find(isUsable);
-  if (target === undefined || inside.some(({ storeId }) => storeId === leader)) return;
-  addProblem({
-    severity: 'advice',
-    what: `${formatGroup(gid)} is led from outside its leader region, ${leaderRegion}`,
-    evidence: `its leader is ${leader}`,
-    next: `wait until ${target.storeId} has caught up and takes over, or transfer the leadership now`,
-    command: shell`flotilla transfer-leader ${gid} ${target.storeId}`,
   });
 }
 

@@ -15,6 +15,7 @@ import { findInLinks } from './links.ts';
 import { findInMoves } from './moves.ts';
 import { findInPlacement } from './placement.ts';
 import { findInProofs } from './proofs.ts';
+import { findInRegions } from './regions.ts';
 import { findInReplication } from './replication.ts';
 import { findInSessions } from './sessions.ts';
 import { findInShards } from './shards.ts';
@@ -39,16 +40,17 @@ export function findProblems(
     addProblem: (problem: StatusProblem) => void problems.push(clipped(problem)),
   };
   findInProofs(context, proven);
+  const inDownRegions = findInRegions(context);
   findInGroups(context);
-  findInStores(context);
-  findInLearners(context);
+  findInStores(context, inDownRegions);
+  findInLearners(context, inDownRegions);
   findInLinks(context);
   findInMoves(context);
   findInShards(context);
   findInSessions(context);
   findInPlacement(context);
-  findInReplication(context);
-  findAdvice(context);
+  findInReplication(context, inDownRegions);
+  findAdvice(context, inDownRegions);
   return problems.sort(
     (left, right) => severities.indexOf(left.severity) - severities.indexOf(right.severity),
   );

@@ -26,7 +26,7 @@ import { locatedStores } from './located-stores.ts';
 import { toleratedFailures } from './quorum.ts';
 
 /** Finds problems with the number of replicas, and explains what self-repair does about stores that are down. */
-export function findInReplication(context: FindingContext): void {
+export function findInReplication(context: FindingContext, inDownRegions: ReadonlySet<StoreId>): void {
   tooFewReplicas(context);
   underReplicatedController(context);
   waitingRemovals(context);
@@ -34,7 +34,10 @@ export function findInReplication(context: FindingContext): void {
   const down = downStores(context);
   if (down.length === 0) return;
   pendingRepair(context, down);
-  emptyStores(context, down);
+  emptyStores(
+    context,
+    down.filter((storeId) => !inDownRegions.has(storeId)),
+  );
 }
 
 /** An operator may have chosen so few replicas, so this is only advice unless the cluster was recovered. */
@@ -142,6 +145,13 @@ function downStores(context: FindingContext): StoreId[] {
     .map(({ storeId }) => storeId);
 }
 
+/** Whether the controller's leader reports that self-repair is suspended, or cannot rebuild some replicas. */
+function isRepairBlocked({ reports }: FindingContext): boolean {
+  return [...reports.values()].some(({ vitals }) =>
+    vitals.conditions.some(({ what }) => what.startsWith('self-repair ')),
+  );
+}
+
 /**
  * Reports a self-repair that is about to start. Replicas do not move back, so the operator should learn of a repair
  * before it starts.
@@ -149,7 +159,7 @@ function downStores(context: FindingContext): StoreId[] {
 function pendingRepair(context: FindingContext, down: readonly StoreId[]): void {
   const { config, reports, addProblem } = context;
   const delayMs = repairDelayMs(config.policy);
-  if (delayMs === undefined) return;
+  if (delayMs === undefined || isRepairBlocked(context)) return;
   const running = config.stores.filter(({ storeId, draining }) => !draining && reports.has(storeId));
   const withSpare = new Set(
     [config.controller, ...config.groups].flatMap((group) => {

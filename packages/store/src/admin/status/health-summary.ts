@@ -2,6 +2,7 @@ import { formatList, plural, type StoreId } from '@flotilla/base';
 import type { ClusterConfig, ClusterHealth, GroupStatus, StatusProblem, StoreStatus } from '@flotilla/wire';
 import { formatGroups } from '../findings/context.ts';
 import { noProgress } from '../findings/groups.ts';
+import { regionDown } from '../findings/regions.ts';
 import { RESTORE_IN_PROGRESS } from '../findings/restore.ts';
 
 interface SummaryInputs {
@@ -42,9 +43,9 @@ export function summarizeHealth({
     facts.push(`${formatGroups(leaderless)} ${leaderless.length === 1 ? 'has' : 'have'} no leader`);
   }
   // A store without replicas does not affect health.
-  const down = stores.filter(({ up, replicas }) => !up && replicas > 0).map(({ storeId }) => storeId);
-  if (down.length > 0)
-    facts.push(`${down.length === 1 ? 'store' : 'stores'} ${formatList(down)} ${are(down.length)} down`);
+  const silent = stores.filter(({ up, replicas }) => !up && replicas > 0);
+  const down = silent.map(({ storeId }) => storeId);
+  facts.push(...describeOutages(silent, problems));
   if (isRestoring) {
     return { health: 'unavailable', headline: `Unavailable: ${[RESTORE_IN_PROGRESS, ...facts].join('; ')}.` };
   }
@@ -64,6 +65,20 @@ export function summarizeHealth({
     health: isUnavailable ? 'unavailable' : 'degraded',
     headline: `${isUnavailable ? 'Unavailable' : 'Degraded'}: ${[...facts, served].join('; ')}${caveat}.`,
   };
+}
+
+/** Names the regions that are down, and then the stores that are down elsewhere. */
+function describeOutages(silent: readonly StoreStatus[], problems: readonly StatusProblem[]): string[] {
+  const found = new Set(problems.map(({ what }) => what));
+  const regions = new Set(
+    silent.flatMap(({ region }) => (region && found.has(regionDown(region)) ? region : [])),
+  );
+  const others = silent.filter(({ region = '' }) => !regions.has(region)).map(({ storeId }) => storeId);
+  const fact = (noun: string, names: readonly string[]): string[] =>
+    names.length === 0
+      ? []
+      : [`${noun}${names.length === 1 ? '' : 's'} ${formatList(names)} ${are(names.length)} down`];
+  return [...fact('region', [...regions]), ...fact('store', others)];
 }
 
 function describeServedShards(
