@@ -118,6 +118,14 @@ export class Admin {
   }
 
   /**
+   * For the commands of a standby.
+   * @internal
+   */
+  get core(): ClientCore {
+    return this.#core;
+  }
+
+  /**
    * Spreads data and leaders evenly over the stores, and resolves with the steps that it took. It waits while a store that it
    * needs is down. After an abort, the started steps finish, and another call continues. Rejects with a `RefusedError` if the
    * stores are too few, too small or in the wrong failure domains.

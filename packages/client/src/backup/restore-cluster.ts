@@ -26,9 +26,16 @@ import { BackupError } from './backup-error.ts';
 import { addDecisions, committedWrites } from './intents.ts';
 import { parsePointId } from './points/catalog.ts';
 import type { RestoreSource } from './ports.ts';
-import { restoreShard } from './restore-shard.ts';
+import { restoreShard, type ShardCopy } from './restore-shard.ts';
 import { RestoreSteps, type ShardState } from './restore-steps.ts';
-import { checkCluster, type Floors, isFinished, RestoreTarget, SMALL_STEPS_MAX } from './restore-target.ts';
+import {
+  checkCluster,
+  type Floors,
+  isFinished,
+  RestoreTarget,
+  refusal,
+  SMALL_STEPS_MAX,
+} from './restore-target.ts';
 
 const SHARDS_AT_ONCE = 8;
 /** Room for the changes that a shard of the lost cluster made after the backup, if the clock cannot provide it. */
@@ -89,6 +96,8 @@ export async function restoreCluster(
     ...(signal === undefined ? {} : { signal }),
   };
   const config = readConfig((await adminCall(core, 'config', { number: undefined }, call)).config);
+  if (config.extensions?.standby?.role === 'standby')
+    throw refusal('standby', 'this cluster is a standby: promote it, or restore into a new cluster');
   checkCluster(core.clusterId, config, source);
   checkSignal(signal);
   const steps = new RestoreSteps(core, id, config.depth ?? 0, timeoutMs);
@@ -121,7 +130,7 @@ export async function restoreCluster(
     const copy = { steps, source, committed, time: floors.timeFloor, onLoaded };
     try {
       await target.close(floors);
-      await steps.each(alternateGroups(states, config), SHARDS_AT_ONCE, (state) => restoreShard(copy, state));
+      await loadShards(copy, states, config);
       // Shard 0 opens last, because status reports the restore for as long as it is closed.
       for (const part of [states.slice(1), states.slice(0, 1)]) {
         await steps.each(part, SMALL_STEPS_MAX, ({ shard }) =>
@@ -142,7 +151,11 @@ export async function restoreCluster(
  * the clock stays ahead of the revisions of every earlier restore. The margin puts revisions ahead of the clock, and
  * two restores of one backup would then issue the same tokens.
  */
-function floorsOf({ shards }: RestoreSource, given: number | undefined, wallMs: number): Floors {
+export function floorsOf(
+  { shards }: Pick<RestoreSource, 'shards'>,
+  given: number | undefined,
+  wallMs: number,
+): Floors {
   const highest = Math.max(...shards.map(({ revision }) => revision));
   const timeFloor = Math.max(...shards.map(({ time }) => time));
   const nowUs = Math.floor(wallMs) * 1000;
@@ -157,7 +170,7 @@ function floorsOf({ shards }: RestoreSource, given: number | undefined, wallMs: 
   return { revisionFloor, timeFloor };
 }
 
-async function restoreAuth(core: ClientCore, policy: string, options: CallOptions): Promise<void> {
+export async function restoreAuth(core: ClientCore, policy: string, options: CallOptions): Promise<void> {
   try {
     await adminCall(
       core,
@@ -183,6 +196,17 @@ async function refusePendingIncrements(source: RestoreSource, committed: Readonl
       );
     }
   }
+}
+
+/** Completes all shards, which stay closed. */
+export function loadShards(
+  copy: ShardCopy,
+  states: readonly ShardState[],
+  config: ClusterConfig,
+): Promise<void> {
+  return copy.steps.each(alternateGroups(states, config), SHARDS_AT_ONCE, (state) =>
+    restoreShard(copy, state),
+  );
 }
 
 /** Orders the shards so that concurrent copies go to different groups. */

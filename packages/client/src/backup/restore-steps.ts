@@ -68,12 +68,25 @@ export class RestoreSteps {
 
   /** Sends one step to a shard, and returns the shard's state. `bytes` is the approximate size of the request. */
   async send(shard: number, request: RestoreRequest, bytes = 0): Promise<ShardState> {
+    const result = await this.submit(
+      shard,
+      encodeRestoreCommand({ ...request, backupId: this.#backupId }, bytes),
+    );
+    if (result === undefined) return { ...SPLIT, shard };
+    return { ...decodeRestoreState(result.value), shard, revision: result.version };
+  }
+
+  /** Sends an encoded step. Returns undefined if the shard has split. */
+  async submit(
+    shard: number,
+    body: Uint8Array,
+  ): Promise<{ readonly version: number; readonly value: Uint8Array } | undefined> {
     this.throwIfStopped();
     const step = new Step();
     step.op = Op.restore;
     step.shard = shard;
     step.depth = this.#depth;
-    step.value = encodeRestoreCommand({ ...request, backupId: this.#backupId }, bytes);
+    step.value = body;
     step.deadlineMs = this.#core.deadlineMs(this.#timeoutMs);
     this.#open.add(step);
     await new Promise<void>((resolve) => {
@@ -82,9 +95,8 @@ export class RestoreSteps {
     });
     this.#open.delete(step);
     const { result } = step;
-    if (result?.status === Status.ok)
-      return { ...decodeRestoreState(result.value), shard, revision: result.version };
-    if (result?.status === Status.split) return { ...SPLIT, shard };
+    if (result?.status === Status.ok) return result;
+    if (result?.status === Status.split) return undefined;
     this.throwIfStopped();
     throw errorOf(step.failure ?? unexpectedStatus('restore', result?.status ?? 0));
   }

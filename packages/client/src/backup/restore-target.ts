@@ -14,7 +14,7 @@ export interface Floors {
   readonly timeFloor: number;
 }
 
-function refusal(reason: string, message: string): RefusedError {
+export function refusal(reason: string, message: string): RefusedError {
   return new RefusedError(message, { details: { reason } });
 }
 

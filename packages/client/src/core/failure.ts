@@ -58,6 +58,8 @@ export function failure(
 export interface RetryReason {
   readonly kind: 'route' | 'unreachable' | 'leaderless' | 'overload' | 'not-ready' | 'lost' | 'session';
   readonly text: string;
+  /** Becomes `details.reason` of the error. */
+  readonly reason?: string;
 }
 
 type RetryReasonName =
@@ -80,6 +82,20 @@ type RetryReasonName =
   | 'noSession'
   | 'badSession'
   | 'sessions';
+
+/** Replace `retryReasons.restoring` if the config names one of these roles. */
+export const roleReasons: Readonly<Record<'standby' | 'demoted', RetryReason>> = {
+  standby: {
+    kind: 'not-ready',
+    reason: 'standby',
+    text: 'the cluster is a standby, which serves no reads or writes: use the endpoints of the primary',
+  },
+  demoted: {
+    kind: 'not-ready',
+    reason: 'demoted',
+    text: 'the cluster is demoted, and serves no reads or writes: use the endpoints of the new primary',
+  },
+};
 
 export const retryReasons: { readonly [name in RetryReasonName]: RetryReason } = {
   noConfig: { kind: 'route', text: 'no store has sent a cluster config yet' },

@@ -53,6 +53,11 @@ export function parsePointId(id: string): PointName | undefined {
   };
 }
 
+/** The start of the IDs of the points with this number. */
+export function pointPrefix(backupId: string, number: number): string {
+  return `${backupId}/point-${String(number).padStart(8, '0')}`;
+}
+
 export function newPointName(
   backupId: string,
   previous: PointName | undefined,
@@ -62,7 +67,7 @@ export function newPointName(
   const number = (previous?.number ?? 0) + 1;
   const tag = randomBytes(4).toString('hex');
   const previousTag = previous?.tag ?? NO_TAG;
-  const id = `${backupId}/point-${String(number).padStart(8, '0')}-${time}-${tag}-${previousTag}${followsGap ? '-gap' : ''}`;
+  const id = `${pointPrefix(backupId, number)}-${time}-${tag}-${previousTag}${followsGap ? '-gap' : ''}`;
   return { id, backupId, number, time, tag, previousTag, followsGap };
 }
 

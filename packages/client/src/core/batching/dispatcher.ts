@@ -167,7 +167,9 @@ export class Dispatcher implements DispatchContext {
 
   fail(operation: Operation, code: FailureCode, message: string, cause?: unknown): void {
     this.#finalCommands?.offer(operation);
-    operation.failure = failure(code, message, outcomeOf(operation), { shard: operation.shard }, cause);
+    const reason = code === 'deadline' ? operation.retryReason?.reason : undefined;
+    const details = { shard: operation.shard, ...(reason === undefined ? {} : { reason }) };
+    operation.failure = failure(code, message, outcomeOf(operation), details, cause);
     this.settle(operation);
   }
 

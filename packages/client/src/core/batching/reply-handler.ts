@@ -7,7 +7,7 @@ import {
   TransactionFailure,
   waitReasonOf,
 } from '@flotilla/wire';
-import { type RetryReason, retryReasons } from '../failure.ts';
+import { type RetryReason, retryReasons, roleReasons } from '../failure.ts';
 import { BY_KEY, type Operation, Phase, WriteOperation } from '../operations/operation.ts';
 import { tuning } from '../options.ts';
 import {
@@ -226,9 +226,12 @@ export class ReplyHandler implements BatchOwner {
         operation.retryReason = retryReasons.crowded;
         dispatcher.route(operation);
         return;
-      case 'restoring':
-        dispatcher.pause(operation, retryAfterMs + this.#jitter(operation), retryReasons.restoring);
+      case 'restoring': {
+        const role = dispatcher.routes.config?.extensions?.standby?.role ?? 'primary';
+        const why = role === 'primary' ? retryReasons.restoring : roleReasons[role];
+        dispatcher.pause(operation, retryAfterMs + this.#jitter(operation), why);
         return;
+      }
       case 'locked':
         this.#locked(operation, retryAfterMs);
         return;

@@ -1,0 +1,91 @@
+import { type JournalChange, JournalItemType, RestorePhase, RestoreStep } from '@flotilla/wire';
+import { parsePointId } from '../backup/points/catalog.ts';
+import { openRestorePoint } from '../backup/points/open-point.ts';
+import { readPointFile } from '../backup/points/point-file.ts';
+import type { RestoreSource } from '../backup/ports.ts';
+import { loadShards } from '../backup/restore-cluster.ts';
+import { checkCluster, RestoreTarget, refusal } from '../backup/restore-target.ts';
+import { checkSecured, completePoint, replayShards } from './apply-point.ts';
+import type { StandbyCluster } from './cluster.ts';
+import { nameOf } from './point-feed.ts';
+import type { FollowStandbyOptions } from './types.ts';
+
+/** Makes an empty cluster a standby. It loads a point like a restore, but keeps the unfinished transactions as they are. */
+
+/** Returns the ID of the point that the cluster has begun to load, if any. */
+export async function pointBeingLoaded({ steps, marker }: StandbyCluster): Promise<string | undefined> {
+  const { phase, backupId, isWritten } = await steps.send(0, { step: RestoreStep.inspect });
+  if (phase === RestorePhase.finished || isWritten || marker?.role === 'demoted')
+    throw refusal(
+      'not-empty',
+      'the cluster is not empty, and a standby never overwrites data: check the endpoints, and follow with a new cluster that no client writes to',
+    );
+  if (phase === RestorePhase.none) return undefined;
+  if (parsePointId(backupId) === undefined) throw otherRestore(backupId);
+  return backupId;
+}
+
+/** `claim` claims all shards, once they are closed. */
+export async function loadFirstPoint(
+  cluster: StandbyCluster,
+  id: string,
+  options: FollowStandbyOptions,
+  claim: (sourceClusterId: string) => Promise<void>,
+): Promise<void> {
+  const { from, temporaryFile, verifyKey, signal, onProgress, onEvent } = options;
+  const source = await openRestorePoint(from, id, { temporaryFile, verifyKey, signal, onProgress });
+  const { header, sha256 } = await readPointFile(from, id);
+  const state = { id, time: nameOf(id).time, sha256, header, auth: source.auth ?? '' };
+  checkCluster(cluster.core.clusterId, cluster.config, source);
+  await checkSecured(cluster, state.auth, options);
+  cluster.startSteps(id);
+  const { steps, config } = cluster;
+  const target = new RestoreTarget(steps, source);
+  await target.inspect(false);
+  // A follower claims the shards before it loads anything.
+  if (
+    cluster.marker?.role !== 'following' &&
+    target.states.some(({ phase, records }) => phase > RestorePhase.loading || records > 0)
+  )
+    throw otherRestore(id);
+  await target.close({
+    revisionFloor: Math.max(...source.shards.map(({ revision }) => revision)),
+    timeFloor: 0,
+  });
+  await claim(source.clusterId);
+  onEvent?.({ event: 'loading', id, time: state.time });
+  const total = source.shards.reduce((sum, { records }) => sum + records, 0);
+  let done = 0;
+  const onLoaded = (records: number): void => {
+    done += records;
+    onProgress?.('loading', done, total);
+  };
+  await loadShards({ steps, source, committed: new Set(), time: 0, onLoaded }, target.states, config);
+  await replayShards(cluster, state, 0, (shard) => transactionsOf(source, shard));
+  await completePoint(cluster, state, { ...state, replays: 1 }, '');
+  onEvent?.({ event: 'point', id, time: state.time, changes: total });
+}
+
+async function* transactionsOf(
+  source: RestoreSource,
+  shard: number,
+): AsyncGenerator<readonly JournalChange[]> {
+  for await (const { type, id, revision, payload } of source.systemItems(shard))
+    yield [
+      {
+        type: JournalItemType[type],
+        key: id,
+        version: revision,
+        createVersion: 0,
+        expiresAt: 0,
+        value: payload,
+      },
+    ];
+}
+
+function otherRestore(id: string): Error {
+  return refusal(
+    'other-restore',
+    `this cluster holds an unfinished restore of backup ${id}: finish it, or follow with a new cluster`,
+  );
+}

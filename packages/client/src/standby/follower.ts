@@ -1,0 +1,156 @@
+import { FlotillaError, must } from '@flotilla/base';
+import type { StandbyProblem } from '@flotilla/wire/internal/standby';
+import { RefusedError } from '../errors.ts';
+import { applyPoint, checkSecured } from './apply-point.ts';
+import { type Report, replaced, type StandbyCluster } from './cluster.ts';
+import { loadFirstPoint, pointBeingLoaded } from './first-point.ts';
+import { nameOf, PointFeed, type TakePoint } from './point-feed.ts';
+import { isTransient, problemOf } from './problems.ts';
+import type { FollowStandbyOptions } from './types.ts';
+
+/** The destination is listed four times per interval between points, within these limits. */
+const POLL_MS_MIN = 50;
+const POLL_MS_MAX = 1_000;
+const RETRY_MS_MIN = 100;
+const RETRY_MS_MAX = 5_000;
+const HEARTBEAT_POLL_MS = 5_000;
+/** A promotion that has sent no step for this long, and has not committed, counts as abandoned. */
+const ABANDONED_MS = 30_000;
+
+/** Keeps a standby at the newest point of a destination (decision 191). */
+export class Follower {
+  readonly #cluster: StandbyCluster;
+  readonly #options: FollowStandbyOptions;
+  #feed: PointFeed | undefined;
+  #problem: StandbyProblem | undefined;
+  #heartbeatMs = 0;
+  #retryMs = RETRY_MS_MIN;
+  #hasClaimed = false;
+  /** The last sign of life of a promotion, and when this follower saw it. */
+  #promotion: { readonly contactAt: number; readonly seenMs: number } | undefined;
+
+  constructor(cluster: StandbyCluster, options: FollowStandbyOptions) {
+    this.#cluster = cluster;
+    this.#options = options;
+  }
+
+  async run(): Promise<'aborted' | 'promoted'> {
+    const cluster = this.#cluster;
+    cluster.reportRegularly(() => this.#report);
+    try {
+      for (; ; await cluster.sleep(this.#retryMs)) {
+        const end = await this.#attempt().catch((error: unknown) => this.#onFailure(error));
+        if (end === 'promoted') return end;
+        if (end === 'replaced') throw replaced();
+        this.#retryMs = Math.min(end === 'waiting' ? POLL_MS_MAX : RETRY_MS_MAX, 2 * this.#retryMs);
+      }
+    } catch (error) {
+      if (this.#options.signal?.aborted === true) return 'aborted';
+      throw error;
+    }
+  }
+
+  async #attempt(): Promise<'promoted' | 'replaced' | 'waiting'> {
+    const cluster = this.#cluster;
+    await cluster.inspect();
+    const { marker, point } = cluster;
+    if (marker?.promotion !== undefined && marker.role !== 'demoted') return 'promoted';
+    if (marker?.role === 'promoting') {
+      [this.#hasClaimed, cluster.claim] = [false, 0];
+      if (!this.#isAbandoned(marker.contactAt)) return 'waiting';
+    }
+    if (this.#hasClaimed && marker?.claim !== cluster.claim) return 'replaced';
+    if (point === undefined) {
+      const id = (await pointBeingLoaded(cluster)) ?? (await this.#options.firstPoint());
+      if (id === undefined) return 'waiting';
+      // Reports need a claim, and opening the point can take long or fail.
+      if (marker?.role === 'following') await this.#claim();
+      if (cluster.marker?.point === undefined)
+        await loadFirstPoint(cluster, id, this.#options, (source) => this.#claim(source));
+    } else if (!this.#hasClaimed) {
+      await this.#claim();
+      this.#options.onEvent?.({ event: 'resumed', id: point.id, time: point.time });
+    }
+    return this.#follow();
+  }
+
+  async #claim(sourceClusterId?: string): Promise<void> {
+    const cluster = this.#cluster;
+    if (this.#hasClaimed) return;
+    cluster.chooseClaim();
+    if (!(await cluster.claimFirst('following', sourceClusterId))) throw replaced();
+    await cluster.claimOthers('following');
+    if (cluster.config.extensions?.standby?.role !== 'standby') await cluster.recordRole('standby');
+    this.#hasClaimed = true;
+  }
+
+  async #follow(): Promise<never> {
+    const cluster = this.#cluster;
+    const options = this.#options;
+    // The previous follower may have advanced until the claim.
+    await cluster.inspect();
+    const { claim, sourceClusterId, begun } = must(cluster.marker, 'a claimed cluster');
+    if (claim !== cluster.claim) throw replaced();
+    this.#feed ??= new PointFeed(options, sourceClusterId);
+    const feed = this.#feed;
+    let [pollMs, heartbeatDueMs] = [POLL_MS_MAX / 4, 0];
+    const take: TakePoint = async (state, file) => {
+      const { auth, time } = cluster.loadedPoint;
+      if (state.auth !== auth) await checkSecured(cluster, state.auth, options);
+      await applyPoint(cluster, state, file, options);
+      pollMs = Math.max(POLL_MS_MIN, Math.min(POLL_MS_MAX, (state.time - time) / 4));
+    };
+    if (begun !== undefined) await feed.resume(cluster.loadedPoint, begun, take);
+    for (;;) {
+      const hasAdvanced = await feed.next(cluster.loadedPoint, take);
+      const { heartbeatMs, problem: former } = this.#report;
+      if (this.#nowMs >= heartbeatDueMs) {
+        this.#heartbeatMs = await feed.destination.heartbeatMs(nameOf(cluster.loadedPoint.id).backupId);
+        heartbeatDueMs = this.#nowMs + HEARTBEAT_POLL_MS;
+      }
+      [this.#problem, this.#retryMs] = [undefined, RETRY_MS_MIN];
+      if (former !== undefined || heartbeatMs !== this.#heartbeatMs) await cluster.report(this.#report);
+      if (!hasAdvanced) await cluster.sleep(pollMs);
+      cluster.steps.throwIfStopped();
+    }
+  }
+
+  /** Rethrows an error that a retry cannot end. Until the cluster is a standby, that includes a wrong destination or key. */
+  async #onFailure(error: unknown): Promise<undefined> {
+    const { signal, onEvent } = this.#options;
+    if (!(error instanceof FlotillaError) || signal?.aborted === true) throw error;
+    const problem = problemOf(error);
+    if (problem !== undefined && this.#cluster.marker?.role === 'following') {
+      const isNew = problem.message !== this.#problem?.message;
+      this.#problem = problem;
+      await this.#cluster.report(this.#report);
+      if (isNew) onEvent?.({ event: 'stopped', ...problem });
+      if (problem.reason === 'digest-mismatch') throw error;
+      return;
+    }
+    const reason = error instanceof RefusedError ? error.reason : '';
+    // The next attempt finds out whether a follower or a promotion has taken over.
+    if (reason === 'replaced') return;
+    const isPaused =
+      reason === 'doubling-open' && this.#cluster.config.extensions?.standby?.role === 'standby';
+    if (!isPaused && !isTransient(error)) throw error;
+    onEvent?.({ event: 'retrying', message: error.message.split('; ')[0] ?? '' });
+  }
+
+  #isAbandoned(contactAt: number): boolean {
+    if (this.#promotion?.contactAt !== contactAt) this.#promotion = { contactAt, seenMs: this.#nowMs };
+    return this.#nowMs - this.#promotion.seenMs >= ABANDONED_MS;
+  }
+
+  get #report(): Report {
+    return {
+      newestTime: this.#feed?.newestPointTime ?? 0,
+      heartbeatMs: this.#heartbeatMs,
+      problem: this.#problem,
+    };
+  }
+
+  get #nowMs(): number {
+    return this.#cluster.core.ports.clock.monoMs();
+  }
+}

@@ -1,0 +1,107 @@
+import { must } from '@flotilla/base';
+import { StandbyStep } from '@flotilla/wire/internal/standby';
+import { floorsOf, restoreAuth } from '../backup/restore-cluster.ts';
+import { refusal, SMALL_STEPS_MAX } from '../backup/restore-target.ts';
+import { applyPoint } from './apply-point.ts';
+import { lostState, replaced, type StandbyCluster } from './cluster.ts';
+import { DemotionRecord } from './demotion-record.ts';
+import { walkToLastPoint } from './promotion-plan.ts';
+import type { PromoteOptions, PromotionPlan, PromotionResult } from './types.ts';
+
+/** Opens a standby at its last point (decision 191). */
+export async function promote(cluster: StandbyCluster, options: PromoteOptions): Promise<PromotionResult> {
+  await cluster.inspect();
+  let plan = await walkToLastPoint(cluster, options);
+  if (plan.state === 'standby') plan = await commit(cluster, plan, options);
+  // No claim can follow the commit point, so every run finishes under the same one.
+  cluster.claim = must(cluster.marker, 'a standby').claim;
+  const changed = plan.state !== 'promoted';
+  if (changed) await open(cluster, options);
+  // The promotion may have used its claim to allow a doubling.
+  cluster.claim++;
+  if (cluster.config.extensions?.standby?.role === 'standby') await cluster.recordRole('primary');
+  return { ...plan, changed };
+}
+
+async function commit(
+  cluster: StandbyCluster,
+  plan: PromotionPlan,
+  options: PromoteOptions,
+): Promise<PromotionPlan> {
+  checkLoss(plan, options);
+  do {
+    await cluster.inspect();
+    if (cluster.marker?.promotion !== undefined) throw replaced();
+    cluster.chooseClaim();
+  } while (!(await cluster.claimFirst('promoting')));
+  const { newestTime, heartbeatMs, problem } = must(cluster.marker, 'a standby');
+  cluster.reportRegularly(() => ({ newestTime, heartbeatMs, problem }));
+  // The follower may have advanced until the claim.
+  await cluster.inspect();
+  if (cluster.marker?.claim !== cluster.claim) throw replaced();
+  await cluster.claimOthers('promoting');
+  const reached = await walkToLastPoint(cluster, options, {
+    until: plan.point.time,
+    take: (state, file) => applyPoint(cluster, state, file, options),
+  });
+  const { point } = reached;
+  const isLossless = plan.isLossless && reached.isLossless;
+  const result = { ...(point.id === plan.point.id ? plan : reached), isLossless };
+  checkLoss(result, options);
+  await checkShards(cluster);
+  const floors = floorsOf(
+    cluster.loadedPoint.header,
+    options.revisionFloor,
+    cluster.core.ports.clock.wallMs(),
+  );
+  const { role } = await cluster.send(0, {
+    step: StandbyStep.promote,
+    ifPoint: point.id,
+    promotion: { ...floors, isLossless },
+  });
+  if (role === 'promoting') throw lostState(0);
+  return result;
+}
+
+function checkLoss({ isLossless, point }: PromotionPlan, { acceptLoss }: PromoteOptions): void {
+  if (isLossless || acceptLoss === true) return;
+  throw refusal(
+    'loss-not-accepted',
+    `a promotion would lose all writes after ${new Date(point.time).toISOString()}: demote the primary first, or stop it and add --accept-loss`,
+  );
+}
+
+/** Every shard must be able to open, because the commit point cannot be reversed. */
+async function checkShards(cluster: StandbyCluster): Promise<void> {
+  const { shards } = cluster.loadedPoint.header;
+  for (const [shard, { marker, recordDigest }] of (await cluster.claimOthers('promoting')).entries()) {
+    const wanted = shards[shard]?.recordDigest;
+    const isAtPoint = marker?.offset === 0 && marker.replays === cluster.marker?.point?.replays;
+    if (!isAtPoint || wanted?.hi !== recordDigest.hi || wanted.lo !== recordDigest.lo) throw lostState(shard);
+  }
+}
+
+async function open(
+  cluster: StandbyCluster,
+  { from, skipAuth, revisionFloor }: PromoteOptions,
+): Promise<void> {
+  const { core, shards, loadedPoint } = cluster;
+  const marker = must(cluster.marker, 'a standby');
+  const point = must(marker.point, 'a complete point');
+  const promotion = must(marker.promotion, 'a committed promotion');
+  if (revisionFloor !== undefined && revisionFloor > promotion.revisionFloor)
+    throw refusal(
+      'floor-fixed',
+      `an earlier run has fixed the revision floor at ${promotion.revisionFloor}: finish the promotion without --revision-floor`,
+    );
+  if (promotion.isLossless) await new DemotionRecord(from, marker.sourceClusterId).notePromotion();
+  // An import only adds, so an earlier one would have kept users whom the primary revoked later.
+  if (loadedPoint.auth !== '' && skipAuth !== true) await restoreAuth(core, loadedPoint.auth, cluster.call);
+  // Shard 0 opens last, because status reports the promotion for as long as it is closed.
+  for (const part of [shards.slice(1), shards.slice(0, 1)]) {
+    await cluster.steps.each(part, SMALL_STEPS_MAX, async (shard) => {
+      const { role } = await cluster.send(shard, { step: StandbyStep.open, point, ...promotion });
+      if (role !== 'primary') throw lostState(shard);
+    });
+  }
+}

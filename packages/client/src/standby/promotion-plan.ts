@@ -1,0 +1,115 @@
+import type { StandbyProblem } from '@flotilla/wire/internal/standby';
+import { parsePointId } from '../backup/points/catalog.ts';
+import { readPointFile } from '../backup/points/point-file.ts';
+import { floorsOf } from '../backup/restore-cluster.ts';
+import { refusal } from '../backup/restore-target.ts';
+import { InvalidArgumentError } from '../errors.ts';
+import type { PointState, StandbyCluster } from './cluster.ts';
+import { DemotionRecord } from './demotion-record.ts';
+import { PointFeed, type TakePoint } from './point-feed.ts';
+import { haveSameData, mayPrecede, type Positions } from './positions.ts';
+import { problemOf } from './problems.ts';
+import type { PromoteOptions, PromotionPlan } from './types.ts';
+
+/** What a promotion does with the points that its plan has only read. */
+interface Execution {
+  readonly take: TakePoint;
+  /** A primary that is still running adds points for ever. */
+  readonly until: number;
+}
+
+/** Goes through the points that an inspected standby can reach. Without `execution`, it changes nothing. */
+export async function walkToLastPoint(
+  cluster: StandbyCluster,
+  options: PromoteOptions,
+  execution?: Execution,
+): Promise<PromotionPlan> {
+  const { marker } = cluster;
+  if (marker === undefined || marker.sourceClusterId === '' || marker.role === 'demoted')
+    throw refusal(
+      'not-standby',
+      `this cluster is ${marker?.role === 'demoted' ? 'a demoted primary' : 'not a standby'}: check the endpoints`,
+    );
+  const { role, sourceClusterId, point, begun, promotion } = marker;
+  if (point === undefined)
+    throw refusal(
+      'not-loaded',
+      'this standby has not loaded its first point: let `flotilla standby follow` finish it',
+    );
+  const plan = {
+    sourceClusterId,
+    point: { id: point.id, time: point.time },
+    pendingPoints: 0,
+    unreachable: undefined,
+    problem: undefined,
+  };
+  if (promotion !== undefined)
+    return {
+      ...plan,
+      state: role === 'opening' ? 'committed' : 'promoted',
+      isLossless: promotion.isLossless,
+    };
+  if (marker.problem?.reason === 'digest-mismatch') throw refusal('digest-mismatch', marker.problem.message);
+
+  let last = cluster.loadedPoint;
+  const wanted = await wantedPositions(last, options);
+  const feed = new PointFeed(options, sourceClusterId);
+  let skipsChanges = false;
+  const take: TakePoint = async (state, file) => {
+    skipsChanges = wanted !== undefined && state.id !== begun?.id && !mayPrecede(state.header.shards, wanted);
+    if (skipsChanges) return;
+    await execution?.take(state, file);
+    last = state;
+    plan.pendingPoints++;
+  };
+  let problem: StandbyProblem | undefined;
+  try {
+    if (begun !== undefined) await feed.resume(last, begun, take);
+    const until = execution?.until ?? Number.POSITIVE_INFINITY;
+    for (let hasMore = true; hasMore && !skipsChanges && last.time < until; )
+      hasMore = await feed.next(last, take);
+  } catch (error) {
+    problem = problemOf(error);
+    if (problem === undefined || problem.reason === 'digest-mismatch' || problem.reason === 'refused')
+      throw error;
+    const unfinished = cluster.marker?.begun;
+    if (unfinished !== undefined && unfinished.time > last.time)
+      throw refusal(
+        'begun-point-unreadable',
+        `the standby has applied a part of restore point ${unfinished.id}, and needs the rest: ${problem.message}`,
+      );
+  }
+
+  const { id, time, header } = last;
+  const isWanted = wanted === undefined || haveSameData(wanted, header.shards);
+  if (!isWanted || time < Math.max(options.notBefore ?? 0, execution?.until ?? 0)) {
+    const why =
+      problem?.message ??
+      'a standby cannot go back or change its history; run the command with --plan and without --id';
+    throw refusal(
+      'point-unreachable',
+      `the standby would open at restore point ${id}, not at ${options.id ?? 'the planned one'}: ${why}`,
+    );
+  }
+  // An invalid floor must be refused before anything changes.
+  floorsOf(header, options.revisionFloor, cluster.core.ports.clock.wallMs());
+  const isLossless =
+    problem === undefined &&
+    !skipsChanges &&
+    (await new DemotionRecord(options.from, sourceClusterId).isCoveredBy(time, header.shards));
+  const unreachable = !isLossless && (feed.newest?.time ?? 0) > time ? feed.newest : undefined;
+  return { ...plan, state: 'standby', point: { id, time }, isLossless, unreachable, problem };
+}
+
+/** Later points with the same data also match `id`. They may have revoked a user. */
+async function wantedPositions(
+  current: PointState,
+  { from, id }: PromoteOptions,
+): Promise<Positions | undefined> {
+  if (id === undefined) return undefined;
+  if (parsePointId(id) === undefined)
+    throw new InvalidArgumentError(
+      `${JSON.stringify(id)} is not the ID of a restore point: use the one that the demotion or the plan printed`,
+    );
+  return (id === current.id ? current : await readPointFile(from, id)).header.shards;
+}

@@ -1,0 +1,87 @@
+import type { StandbyProblem } from '@flotilla/wire/internal/standby';
+import type { OpenPointOptions } from '../backup/points/open-point.ts';
+import type { ArchiveStore } from '../backup/ports.ts';
+import type { CallOptions } from '../promise-operations.ts';
+
+/** A restore point or a backup. */
+export interface PointRef {
+  readonly id: string;
+  /** In ms since 1970, by the primary's clock. */
+  readonly time: number;
+}
+
+/** After `stopped` and `retrying`, a follower keeps trying. */
+export type StandbyEvent =
+  | ({ readonly event: 'loading' | 'resumed' } & PointRef)
+  | ({ readonly event: 'point'; readonly changes: number } & PointRef)
+  | { readonly event: 'doubling'; readonly shardCount: number }
+  | ({ readonly event: 'stopped' } & StandbyProblem)
+  | { readonly event: 'retrying'; readonly message: string };
+
+/** `timeout` applies to each step. */
+export interface StandbyOptions extends CallOptions, Pick<OpenPointOptions, 'temporaryFile' | 'verifyKey'> {
+  readonly from: ArchiveStore;
+  /** Follows a secured primary without access control, and promotes without its users and roles. */
+  readonly skipAuth?: boolean | undefined;
+  readonly onEvent?: ((event: StandbyEvent) => void) | undefined;
+}
+
+export interface FollowStandbyOptions extends StandbyOptions {
+  /** Returns the ID of the restore point that an empty cluster loads, or undefined to be asked again later. */
+  readonly firstPoint: () => Promise<string | undefined>;
+  /** Reports the load of the first point. The phases count points, shards, records and records. */
+  readonly onProgress?:
+    | ((phase: 'reading' | 'sorting' | 'verifying' | 'loading', done: number, total: number) => void)
+    | undefined;
+}
+
+export interface PromoteOptions extends StandbyOptions {
+  /** The promoted data must be that of this point. Default: the last point that can be reached. */
+  readonly id?: string | undefined;
+  /** The time of the point in an earlier plan. An older point is refused. */
+  readonly notBefore?: number | undefined;
+  readonly acceptLoss?: boolean | undefined;
+  readonly revisionFloor?: number | undefined;
+}
+
+export interface PromotionPlan {
+  /** `committed`: an earlier promotion has fixed the point, and can only be finished. */
+  readonly state: 'standby' | 'committed' | 'promoted';
+  readonly sourceClusterId: string;
+  /** The point at which the cluster opens. */
+  readonly point: PointRef;
+  /** How many points must be applied first. */
+  readonly pendingPoints: number;
+  /** Whether the primary was demoted with exactly this data. */
+  readonly isLossless: boolean;
+  /** The newest point or backup in the destination, if it is later than `point`. */
+  readonly unreachable: PointRef | undefined;
+  /** Why no later point can be applied. */
+  readonly problem: StandbyProblem | undefined;
+}
+
+export interface PromotionResult extends PromotionPlan {
+  /** False if the cluster had already been promoted. */
+  readonly changed: boolean;
+}
+
+export interface DemoteOptions extends CallOptions {
+  /** The destination of the cluster's archiver. */
+  readonly to: ArchiveStore;
+  /** How long to wait for the archiver's last point, in ms. Default: 2 minutes. */
+  readonly wait?: number | undefined;
+  readonly onProgress?: ((phase: 'closing' | 'waiting') => void) | undefined;
+}
+
+export interface DemotionResult {
+  /** It has all writes of the cluster. */
+  readonly point: PointRef;
+  /** False if the cluster had already been demoted. */
+  readonly changed: boolean;
+}
+
+export interface UndoDemotionOptions extends CallOptions {
+  readonly to: ArchiveStore;
+  /** Reopens the cluster even if the destination is unreachable, or records a promotion. */
+  readonly force?: boolean | undefined;
+}
