@@ -89,6 +89,8 @@ export const features = {
   incrementResults: 4,
   /** New clusters rebalance automatically. */
   defaultBalancing: 5,
+  /** A rebalance sends each hot shard to the lightest group, instead of the first one that is light enough. */
+  lightestReceivers: 5,
   /** The steps and items of a standby or a demoted cluster, and its role in the config. */
   standby: 5,
   /** The command `placePrefix`, and its rules in the config. */

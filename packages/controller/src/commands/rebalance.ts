@@ -1,6 +1,6 @@
 import { encodeCause, must } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
-import type { ClusterConfig } from '@flotilla/wire';
+import { type ClusterConfig, clusterFormat } from '@flotilla/wire';
 import { homeOf, type PlannedMove, sendAll } from '../planner/intents.ts';
 import { balanceLoads } from '../planner/load-planner.ts';
 import { decodeLoads, loadOf } from '../planner/loads.ts';
@@ -51,6 +51,7 @@ function rebalance(config: ClusterConfig, column: Uint8Array): Decision {
     balance(
       input,
       numbers.flatMap((shard) => loads[shard] ?? []),
+      clusterFormat(config),
     ),
   );
   const changes = moves.filter(
@@ -62,12 +63,12 @@ function rebalance(config: ClusterConfig, column: Uint8Array): Decision {
   return { kind: 'changed', cause: encodeCause({ kind: 'rebalance' }), message: lines.join('\n'), shards };
 }
 
-function balance(input: PlanInput, loads: readonly number[]): PlannedMove[] {
+function balance(input: PlanInput, loads: readonly number[], format: number): PlannedMove[] {
   const moves = new Map(plan(input).map((move) => [move.shard, move]));
   if (loads.length > 0) {
     const homes = input.shards.map((shard, number) => moves.get(number)?.to ?? shard.home);
     const mayMove = input.shards.map((shard) => !shard.isPinned && !shard.isMoving);
-    for (const [shard, to] of balanceLoads({ homes, loads, mayMove, groups: input.groups })) {
+    for (const [shard, to] of balanceLoads({ homes, loads, mayMove, groups: input.groups, format })) {
       moves.set(shard, { shard, from: must(input.shards[shard], 'a rebalanced shard exists').owner, to });
     }
   }

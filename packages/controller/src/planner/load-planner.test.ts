@@ -11,11 +11,11 @@ interface Placed {
 }
 
 /** Balances the load, checks the general invariants and returns the result. */
-function balance(shards: readonly Placed[], groups: readonly number[]) {
+function balance(shards: readonly Placed[], groups: readonly number[], format = 5) {
   const homes = shards.map((shard) => shard.gid);
   const loads = shards.map((shard) => shard.load);
   const mayMove = shards.map((shard) => shard.mayMove ?? true);
-  const moved = balanceLoads({ homes, loads, mayMove, groups });
+  const moved = balanceLoads({ homes, loads, mayMove, groups, format });
   expect(moved.size).toBeLessThanOrEqual(loadLimits.movesMax);
   const after = homes.map((home, shard) => moved.get(shard) ?? home);
   for (const [shard, gid] of moved) {
@@ -65,6 +65,13 @@ test('four hot shards of one group are spread over four groups by swapping them 
   );
   expect(moved.size).toBe(6);
   expect(new Set(after.slice(0, 4))).toEqual(new Set([1, 2, 3, 4]));
+});
+
+test('hot shards are spread evenly since format 5, and as released before', () => {
+  const idle = new Array<number>(6).fill(0);
+  const shards = placed({ 1: new Array<number>(6).fill(100), 2: idle, 3: idle });
+  expect(balance(shards, [1, 2, 3], 4).bears).toEqual([200, 300, 100]);
+  expect(balance(shards, [1, 2, 3], 5).bears).toEqual([200, 200, 200]);
 });
 
 test('a group with an extra shard moves it without a swap', () => {
@@ -198,8 +205,8 @@ test('the result does not depend on the order of groups', () => {
     const groups = [1, 2, 3, 4];
     const homes = Array.from({ length: 40 }, (_, at) => groups[at % 4] as number);
     const input = { homes, loads: homes.map(() => random.below(1000)), mayMove: homes.map(() => true) };
-    const one = balanceLoads({ ...input, groups });
-    expect([...balanceLoads({ ...input, groups: [...groups].reverse() })]).toEqual([...one]);
+    const one = balanceLoads({ ...input, groups, format: 5 });
+    expect([...balanceLoads({ ...input, groups: [...groups].reverse(), format: 5 })]).toEqual([...one]);
   }
 });
 

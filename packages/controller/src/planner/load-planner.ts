@@ -1,5 +1,5 @@
 import { assert, must } from '@flotilla/base';
-import { limits } from '@flotilla/wire';
+import { limits, supports } from '@flotilla/wire';
 import { LOAD_MAX } from './loads.ts';
 
 /**
@@ -32,6 +32,7 @@ export interface LoadInput {
   readonly mayMove: readonly boolean[];
   /** Groups that may hold shards. */
   readonly groups: readonly number[];
+  readonly format: number;
 }
 
 /** Apply depends on these limits, as on the whole planner, so changing them requires a new entry format. */
@@ -75,7 +76,7 @@ export function balanceLoads(input: LoadInput): ReadonlyMap<number, number> {
     if (heaviest.load * active.length * 20 <= total * bound) break;
     if ((heaviest.load - heaviest.count) * (active.length - 1) <= total - heaviest.load) break;
     const excess = heaviest.load - Math.floor(total / active.length);
-    const step = bestStep(active, heaviest, excess, loadLimits.movesMax - moved.size);
+    const step = bestStep(active, heaviest, excess, loadLimits.movesMax - moved.size, input.format);
     if (step === undefined) {
       if (++excluded > loadLimits.excludedMax) break;
       active = active.filter((group) => group !== heaviest);
@@ -129,8 +130,8 @@ interface Step {
   readonly give: WeightedShard;
   /** Undefined for a move without a swap. */
   readonly take: WeightedShard | undefined;
-  /** Reduction in the higher load of the two groups. */
-  readonly relief: number;
+  /** Half the reduction in the sum of the squared loads. Before format 5, the reduction in the higher of the two loads. */
+  readonly score: number;
 }
 
 function cost(step: Step): number {
@@ -138,24 +139,27 @@ function cost(step: Step): number {
 }
 
 /**
- * Returns the step with the greatest relief. Ties go to fewer moves, then to the first by receiver and load.
+ * Returns the step with the highest score. Ties go to fewer moves, then to the first by receiver and load.
  */
 function bestStep(
   active: readonly GroupLoad[],
   donor: GroupLoad,
   excess: number,
   movesLeft: number,
+  format: number,
 ): Step | undefined {
   let best: Step | undefined;
+  const prefersLightest = supports(format, 'lightestReceivers');
   const hottest = Math.max(donor.fixedLoadMax, donor.movable.at(-1)?.load ?? 0);
   const offer = (receiver: GroupLoad, give: WeightedShard, take: WeightedShard | undefined): void => {
     const shift = give.load - (take?.load ?? 0);
     const relief = Math.min(shift, donor.load - receiver.load - shift);
     if (relief <= 0 || relief * MIN_GAIN_DIVISOR < excess) return;
     if (relief * 2 < give.load && relief * NOISY_GAIN_DIVISOR < Math.min(excess, hottest)) return;
-    const step = { receiver, give, take, relief };
+    const score = prefersLightest ? shift * (donor.load - receiver.load - shift) : relief;
+    const step = { receiver, give, take, score };
     const isBetter =
-      best === undefined || relief > best.relief || (relief === best.relief && cost(step) < cost(best));
+      best === undefined || score > best.score || (score === best.score && cost(step) < cost(best));
     if (isBetter) best = step;
   };
   for (const receiver of active) {
