@@ -1,4 +1,5 @@
 import { createRequire } from 'node:module';
+import { availableParallelism } from 'node:os';
 import { withPath } from '@flotilla/base';
 import type { Hasher, LogSink, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { type DataDirectory, openFilesLimit, stateSizesOf } from '@flotilla/storage';
@@ -296,6 +297,7 @@ async function compose(
       },
       onFatal: fatal,
       processUsage,
+      cores: availableParallelism(),
       busyMs: () => performance.eventLoopUtilization().active,
       conditionSources: [
         () => log.conditions(),

@@ -83,8 +83,12 @@ export interface StoreOptions {
   readonly conditionSources?: readonly ConditionSource[];
   /** Measures the process, for the console. */
   readonly processUsage?: () => ProcessUsage;
-  /** Total time that the event loop has been busy, for admission and the load history. */
+  /** Total time that the event loop has been busy, for admission, balancing and the load history. */
   readonly busyMs?: () => number;
+  /** The cores that the process may use. Default: 1. */
+  readonly cores?: number;
+  /** The small operations per second from which the store asks for balancing. Tests lower it. */
+  readonly busyWork?: number;
   /** Notifies observers, such as the simulator, of each applied entry. */
   readonly onApplied?: HostOptions['onApplied'];
 }

@@ -5,6 +5,7 @@ import { forwardedReply, forwardedRequest } from '../../../packages/store/src/ad
 import { movesReport } from '../../../packages/store/src/admin/moves/moves-report.ts';
 import { decodeReport, encodeReport } from '../../../packages/store/src/admin/status/report.ts';
 import { usageReport } from '../../../packages/store/src/admin/status/usage.ts';
+import { loadReport } from '../../../packages/store/src/balancing/load-report.ts';
 import { announcementMessage } from '../../../packages/store/src/bootstrap/bootstrapper.ts';
 import { compactionReport } from '../../../packages/store/src/compaction/compaction-report.ts';
 import { trafficHistory } from '../../../packages/store/src/history/traffic-recorder.ts';
@@ -47,6 +48,7 @@ export const codecs: Readonly<Record<string, Codec>> = {
   formatReport,
   forwardedReply,
   forwardedRequest,
+  loadReport,
   movesReport,
   objectNumbers,
   tierReport,

@@ -69,7 +69,7 @@ function write(count: number): void {
 
 /** Groups 1 and 2 on three stores each, with eight shards each. */
 function twoGroups(): void {
-  cluster = new ClusterFixture({ count: 6, shardCount: SHARDS }).bootstrap();
+  cluster = new ClusterFixture({ count: 6, shardCount: SHARDS, busyWork: 1 }).bootstrap();
   client = cluster.client();
   cluster.until(() => cluster.stores.every((store) => store.node.readiness().ready));
   change('join', { groups: [{ gid: 1, stores: ONE }] });
@@ -308,6 +308,7 @@ describe('a group that leaves', () => {
 describe('load', () => {
   test('moves shards from a busy group to an idle one, on request and automatically', () => {
     twoGroups();
+    cluster.policy({ auto: false });
     // Two shards of group 1 are hot.
     const hot = (): number[] => {
       const { shards } = config();

@@ -13,8 +13,7 @@ function fiveGroups(): ClusterFixture {
 }
 
 const ids = ['s1', 's2', 's3'];
-/** Ten minutes as leader, and then half a minute for each group. */
-const BALANCE_MS = 780_000;
+const BALANCE_MS = 60_000;
 
 /** Groups that the store leads. */
 function ledBy(cluster: ClusterFixture, id: string): number[] {
@@ -26,7 +25,7 @@ function counts(cluster: ClusterFixture): number[] {
   return ids.map((id) => ledBy(cluster, id).length).sort();
 }
 
-test('leaders that start on one store are eventually balanced across all stores', () => {
+test('leaders that start on one store are spread within a minute', () => {
   const cluster = fiveGroups();
   expect(Math.max(...counts(cluster))).toBeGreaterThan(2);
   cluster.run(BALANCE_MS);
@@ -45,3 +44,29 @@ test('a manually chosen leader stays for at least ten minutes', () => {
   cluster.run(590_000);
   expect(cluster.leader(gid).id).toBe(one);
 });
+
+test.each([2_000, 25_000])(
+  'leaders are even within a minute of a rolling restart with pauses of %i ms',
+  (pauseMs) => {
+    const cluster = fiveGroups();
+    cluster.run(BALANCE_MS);
+    for (const store of cluster.stores) {
+      cluster.run(pauseMs);
+      let isDrained = false;
+      store.node.drain(5_000, () => {
+        isDrained = true;
+      });
+      cluster.until(() => isDrained);
+      store.crash();
+      cluster.fill(Array.from({ length: 50 }, (_, at) => [`key ${at}`, store.id]));
+      store.start();
+      cluster.until(() => store.node.readiness().ready);
+    }
+    expect(ledBy(cluster, 's3')).toEqual([]);
+    cluster.run(BALANCE_MS);
+    expect(counts(cluster)).toEqual([1, 2, 2]);
+    const elections = cluster.lines('leader-elected').length;
+    cluster.run(BALANCE_MS);
+    expect(cluster.lines('leader-elected')).toHaveLength(elections);
+  },
+);

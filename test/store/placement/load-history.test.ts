@@ -1,4 +1,4 @@
-import { HOUR_MS, must, utf8Encode, Xxh64 } from '@flotilla/base';
+import { HOUR_MS, utf8Encode, Xxh64 } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
 import { decodeLoadHistory, parseAdminResult, shardOf } from '@flotilla/wire';
 import { expect, test } from 'vitest';
@@ -15,7 +15,7 @@ function admin(cluster: ClusterFixture, method: string, params: object): Control
 }
 
 function twoGroups(): ClusterFixture {
-  const cluster = new ClusterFixture({ shardCount: SHARDS }).serving();
+  const cluster = new ClusterFixture({ shardCount: SHARDS, busyWork: 1 }).serving();
   admin(cluster, 'join', { groups: [{ gid: 2, stores: ['s2', 's3'] }] });
   cluster.run(5_000);
   return cluster;
@@ -64,37 +64,6 @@ test('a spike moves no shard, but the same load does once it has lasted', () => 
   expect(configNumber(cluster)).toBe(before);
   load(cluster, 120);
   expect(configNumber(cluster)).toBeGreaterThan(before);
-});
-
-test('the end of a spike moves no shard when its store leads several groups', () => {
-  const gids = [1, 2, 3, 4, 5, 6];
-  const shardCount = 2 * gids.length;
-  const cluster = new ClusterFixture({ shardCount }).serving();
-  admin(cluster, 'join', { groups: gids.slice(1).map((gid) => ({ gid, stores: ['s1'] })) });
-  cluster.run(10_000);
-  const leader = cluster.store('s1');
-  const keyOf = (shard: number): string =>
-    must(
-      NAMES.find((key) => shardOf(utf8Encode(key), shardCount, new Xxh64()) === shard),
-      'a key',
-    );
-  const read = (seconds: number, rate: number, firstGroupRate = rate): void => {
-    const reader = cluster.client(leader);
-    for (let second = 0; second < seconds; second++) {
-      for (const [shard, { owner: gid, epoch }] of leader.node.config.shards.entries()) {
-        for (let left = gid === 1 ? firstGroupRate : rate; left > 0; left--)
-          reader.get(keyOf(shard), shardCount, { gid, epoch });
-      }
-      cluster.run(1_000);
-    }
-  };
-  threeHours(cluster, (seconds) => read(seconds, 5), ['s3', 's1']);
-  admin(cluster, 'policy', { auto: true });
-  const before = configNumber(cluster);
-  read(40, 4, 40);
-  expect(cluster.leader(0).events).toContainEqual(expect.stringMatching(/^rebalance-deferred/));
-  read(300, 4);
-  expect(configNumber(cluster)).toBe(before);
 });
 
 test('load that was forecast is balanced at once, and its history outlasts a change of leader', () => {

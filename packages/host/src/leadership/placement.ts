@@ -1,20 +1,15 @@
 import { EMPTY_BYTES, type RaftId, type StoreId } from '@flotilla/base';
 import { type Failpoints, Lane, type LogSink, type PeerIdentity, type PeerLinks } from '@flotilla/ports';
-import { type ClusterConfig, FrameKind, isInLeaderRegion, preferredLeaders } from '@flotilla/wire';
+import { type ClusterConfig, FrameKind, isInLeaderRegion } from '@flotilla/wire';
 import type { DiskMonitor } from '../disk/monitor.ts';
 import type { Applier } from '../loop/applier.ts';
 import type { ReplicaRegistry } from '../replica/registry.ts';
 import type { Replica } from '../replica/replica.ts';
+import { LeaderSpread } from './spread.ts';
 import type { LeadershipTransfer } from './transfer.ts';
 
 /** Partitioned stores may see different clock medians, so two can each distrust only their own clock and alternate. */
 const CLOCK_RETRY_MS = 5_000;
-const BALANCE_INTERVAL_MS = 30_000;
-/**
- * Balancing skips newer leaderships. A store must not immediately regain those that it lost to a slow disk, a
- * restart loop or an operator.
- */
-const TENURE_MS = 600_000;
 const REGION_INTERVAL_MS = 1_000;
 /** Limits how often a store in the leader region that keeps failing can interrupt a group. */
 const REGION_TENURE_MS = 10_000;
@@ -82,12 +77,11 @@ export class LeaderPlacement {
   #config: ClusterConfig | undefined;
   #nextRegionCheckAt = Number.NEGATIVE_INFINITY;
   #clockRetryAt = Number.NEGATIVE_INFINITY;
-  #nextBalanceAt = Number.NEGATIVE_INFINITY;
-  /** Rotates, so that a group whose transfer fails does not block the others. */
-  #balanceCursor = 0;
+  readonly #spread: LeaderSpread;
 
   constructor(deps: Dependencies) {
     this.#deps = deps;
+    this.#spread = new LeaderSpread(deps, (replica, store) => this.transferTo(replica, store));
   }
 
   /** Notes that the peer has announced a planned stop. Two stopping stores must not pass a leadership back and forth. */
@@ -97,6 +91,21 @@ export class LeaderPlacement {
 
   dropped(storeId: StoreId): void {
     this.#stopping.delete(storeId);
+    this.#spread.dropped(storeId);
+  }
+
+  /** Exempts a leadership that an operator has chosen from balancing, for a limited time. */
+  pin(leader: Replica): void {
+    this.#spread.pin(leader);
+  }
+
+  isPinned(leader: Replica): boolean {
+    return this.#spread.isPinned(leader);
+  }
+
+  /** Like `transferTo`, but also returns false if the leadership is pinned or the store has only just connected. */
+  balanceTo(leader: Replica, store: StoreId): boolean {
+    return this.#spread.balanceTo(leader, store);
   }
 
   /** Sets the stores that should not lead and, by gid, the replica that is leaving each group. */
@@ -139,7 +148,7 @@ export class LeaderPlacement {
     this.#config = facts.config;
     this.#shedIfUnfit(facts);
     this.#returnToLeaderRegions(facts);
-    this.#balance(facts);
+    this.#spread.reconcile(facts.storeId, facts.config);
   }
 
   beforeRemoval(leader: Replica): void {
@@ -192,27 +201,6 @@ export class LeaderPlacement {
       if (target?.isPreferred !== true || !isReady(replica, target)) continue;
       log.log('info', 'leader-outside-region', { gid, to: target.store });
       transfers.attempt(replica, target.id);
-    }
-  }
-
-  /** Moves excess leaderships to their preferred stores, one at a time because each transfer pauses writes. */
-  #balance({ storeId, config }: PlacementFacts): void {
-    const { registry, failpoints } = this.#deps;
-    const now = this.#deps.now();
-    const isEarly = failpoints.take('leaders-spread-early');
-    if (now < this.#nextBalanceAt && !isEarly) return;
-    this.#nextBalanceAt = now + BALANCE_INTERVAL_MS;
-    const led = [...registry.all()].filter((replica) => replica.isServing);
-    if (led.length < 2 || isOneMachine(config)) return;
-    const leaders = preferredLeaders(config);
-    const share = [...leaders.values()].filter((leader) => leader === storeId).length;
-    if (led.length <= share) return;
-    const first = this.#balanceCursor++ % led.length;
-    for (const replica of [...led.slice(first), ...led.slice(0, first)]) {
-      const leader = leaders.get(replica.group.gid);
-      if (leader === undefined || leader === storeId) continue;
-      if (now - replica.seen.changedAt < TENURE_MS && !isEarly) continue;
-      if (this.transferTo(replica, leader)) return;
     }
   }
 
@@ -277,12 +265,4 @@ function isBetter(left: Candidate, right: Candidate): boolean {
   if (left.isAvoided !== right.isAvoided) return right.isAvoided;
   if (left.isPreferred !== right.isPreferred) return left.isPreferred;
   return left.match > right.match;
-}
-
-/**
- * Whether all stores have the same host. On one machine, leaders on the same store share commits and frames, so
- * balancing only adds cost (decision 7).
- */
-function isOneMachine({ stores }: ClusterConfig): boolean {
-  return new Set(stores.map(({ address }) => address.slice(0, address.lastIndexOf(':')))).size < 2;
 }

@@ -40,6 +40,8 @@ export interface ChangeContext extends StoreStates {
   readonly configBeforeSurvey: ClusterConfig;
   /** The controller has stored its response to this request. */
   readonly isRetry: boolean;
+  /** Whether automatic balancing has started all open moves. */
+  readonly isBalancing: () => boolean;
   readonly nodeOf: (storeId: string) => string | undefined;
 }
 
@@ -94,8 +96,11 @@ const rules: ChangeRules = {
   doubleShards: {
     surveys: true,
     command: ({ from }) => ({ kind: 'doubleShards', from }),
-    precheck({ force, plan }, { config, reports }, preview) {
+    precheck({ force, plan }, { config, reports, isBalancing }, preview) {
       const { answer } = preview();
+      // The caller could not foresee these moves, so its client waits for them.
+      if (!answer.ok && answer.code === 'moves-open' && isBalancing())
+        return failure(answer.code, answer.message, 'backoff');
       // If it were proposed, it could succeed without the checks, behind an entry that ends the last move.
       if (!answer.ok) return answer;
       if (!answer.changed) return undefined;
@@ -213,7 +218,7 @@ export function commandOf(request: ChangeRequest, context: ChangeContext): Contr
   );
 }
 
-export function rebalanceCommand(config: ClusterConfig, reports: StoreStates['reports']): ControllerCommand {
+function rebalanceCommand(config: ClusterConfig, reports: StoreStates['reports']): ControllerCommand {
   return { kind: 'rebalance', loads: encodeLoads(shardLoads(config, reports)) };
 }
 

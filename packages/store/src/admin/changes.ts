@@ -10,6 +10,7 @@ import {
   movesBetween,
   type PlannedMove,
   type Preview,
+  type RebalanceCommand,
   type RepairCommand,
   type Replacement,
   replacementsAhead,
@@ -25,14 +26,7 @@ import {
   PLAN_MOVES_MAX,
 } from '@flotilla/wire';
 import { type ProposalOutcome, propose } from '../calls/propose.ts';
-import { sourcesWithSpike } from '../history/spikes.ts';
-import {
-  type ChangeContext,
-  type ChangeRequest,
-  commandOf,
-  rebalanceCommand,
-  ruleOf,
-} from './change-rules.ts';
+import { type ChangeContext, type ChangeRequest, commandOf, ruleOf } from './change-rules.ts';
 import { makeMovePlan } from './moves/move-plan.ts';
 import type { Relay } from './relay.ts';
 import { failure, type Respond, success } from './replies.ts';
@@ -60,6 +54,9 @@ export type InternalCommand = Extract<ControllerCommand, { kind: (typeof interna
 export function isInternalCommand(command: ControllerCommand): command is InternalCommand {
   return internalKinds.some((kind) => kind === command.kind);
 }
+
+/** Ends the author of a command that the controller's leader has decided. */
+const BY_POLICY = ', by policy';
 
 type Outcome = Omit<ChangeResult, 'plan'>;
 type Reports = ReadonlyMap<StoreId, StoreReport>;
@@ -132,6 +129,7 @@ export class Changes {
       configBeforeSurvey,
       isRetry: machine.hasAnswered(params.requestId),
       nodeOf: this.#options.nodeOf,
+      isBalancing: () => hasOnlyAutomaticMoves(machine),
       reports: reports ?? new Map(),
       isConnected: (storeId) => this.#options.host.peer(storeId) !== undefined,
     };
@@ -165,10 +163,10 @@ export class Changes {
   }
 
   /** Proposes a command only on the leader that decided it, because its observations mean nothing to another. */
-  decided(command: RepairCommand | EvidenceCommand): void {
+  decided(command: RepairCommand | EvidenceCommand | RebalanceCommand): void {
     const replica = this.#leader();
     if (replica !== undefined)
-      this.#propose(replica, command, '', `store ${this.#options.storeId}, by policy`, () => {});
+      this.#propose(replica, command, '', `store ${this.#options.storeId}${BY_POLICY}`, () => {});
   }
 
   /** Needs no request ID, because a retry finds the compaction in progress or harmlessly repeats it. */
@@ -187,24 +185,6 @@ export class Changes {
     }
     const entry = encodeControllerEntry(this.#options.codec, command, '', author);
     this.#options.relay.toLeader(0, { internal: 'command', entry }, hops, reply);
-  }
-
-  /** Balances by load, if this store leads the controller group and anything would move. */
-  balance(done: () => void): void {
-    this.#options.reports((reports) => {
-      const replica = this.#leader();
-      if (replica === undefined || !replica.isServing) {
-        done();
-        return;
-      }
-      const command = rebalanceCommand(machineOf(replica).config, reports);
-      const { moves } = machineOf(replica).preview(command);
-      const stores = sourcesWithSpike(moves, reports.values());
-      if (stores.length > 0)
-        this.#options.log.log('info', 'rebalance-deferred', { stores, why: 'load is above the forecast' });
-      if (moves.length === 0 || stores.length > 0) done();
-      else this.#propose(replica, command, '', `store ${this.#options.storeId}, by policy`, done);
-    });
   }
 
   #leader(): Replica | undefined {
@@ -297,6 +277,12 @@ export function notFinalized(format: number): AdminReply {
 
 function machineOf(replica: Replica): ControllerGroup {
   return replica.machine as ControllerGroup;
+}
+
+/** A move's ID is the number of the config that ordered it. */
+function hasOnlyAutomaticMoves(machine: ControllerGroup): boolean {
+  const ids = new Set(machine.config.shards.flatMap(({ intent }) => intent?.moveId ?? []));
+  return [...ids].every((id) => machine.summaryAt(id)?.author.endsWith(BY_POLICY) === true);
 }
 
 /** Returns the moves that this config started. */

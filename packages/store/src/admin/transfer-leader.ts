@@ -12,6 +12,11 @@ export function serveLeaderTransfers(context: FeatureContext): void {
     ({ gid }) => gid,
     ({ params, reply }, replica) => transferLeader(context, replica, params.store, reply),
   );
+  context.admin.serveInternal('pinLeader', ({ request: { gid }, reply }) => {
+    const replica = typeof gid === 'number' ? context.host.replica(gid) : undefined;
+    if (replica?.isLeader === true) context.host.placement.pin(replica);
+    reply(success({}));
+  });
 }
 
 /** Transfers leadership of a locally led group to another store and replies with the outcome. */
@@ -25,6 +30,7 @@ function transferLeader(context: FeatureContext, replica: Replica, store: StoreI
     return;
   }
   if (target === replica.raftId) {
+    context.host.placement.pin(replica);
     reply(success({ leader: store }));
     return;
   }
@@ -43,6 +49,8 @@ function transferLeader(context: FeatureContext, replica: Replica, store: StoreI
   const poll = (): void => {
     const leader = replica.leaderStore();
     if (leader === store) {
+      // An older store refuses the request, but keeps every new leadership for as long.
+      context.admin.relay.toStore(store, { internal: 'pinLeader', gid }, 0, () => {});
       reply(success({ leader }));
     } else if (waitedMs >= TRANSFER_MS) {
       const now = leader === undefined ? 'has no leader' : `is led by ${leader}`;

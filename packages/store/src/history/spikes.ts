@@ -1,17 +1,10 @@
-import type { StoreId } from '@flotilla/base';
-import type { PlannedMove } from '@flotilla/controller';
-import type { StoreReport } from '../admin/status/report.ts';
-
 /** The same excess at which the planner starts to balance. */
 const SPIKE_FACTOR = 1.25;
 /** The planner rounds loads to whole operations per second, and a moving average never decays to zero. */
 const WORK_RESOLUTION = 1;
 /** Load that stays above the forecast for this long is a lasting change. */
 const SPIKE_MS_MAX = 15 * 60_000;
-/**
- * A spike ends once the load has been back at the forecast for this long. The moving average of one group needs longer
- * to return to normal than the sum over all groups of its store.
- */
+/** A spike ends once the load has been back at the forecast for this long, so a short dip does not restart it. */
 const DECAY_MS = 2 * 60_000;
 
 export interface SpikeDetectorOptions {
@@ -42,13 +35,4 @@ export class SpikeDetector {
       this.#sinceMs ??= this.#lastAboveMs;
     } else if (now() - this.#lastAboveMs >= DECAY_MS) this.#sinceMs = undefined;
   }
-}
-
-/** Returns the stores that have a spike and lead the source of one of the moves. */
-export function sourcesWithSpike(moves: readonly PlannedMove[], reports: Iterable<StoreReport>): StoreId[] {
-  const sources = new Set(moves.map(({ from }) => from));
-  return [...reports]
-    .filter(({ hasSpike }) => hasSpike === true)
-    .filter(({ replicas }) => replicas.some(({ gid, role }) => role === 'leader' && sources.has(gid)))
-    .map(({ storeId }) => storeId);
 }

@@ -28,6 +28,7 @@ import { ImageLimiter } from '../backup/image-limiter.ts';
 import { JournalLimiter } from '../backup/journal-limiter.ts';
 import { JournalService } from '../backup/journal-service.ts';
 import { WriteHolds } from '../backup/write-holds.ts';
+import { Balancing } from '../balancing/balancing.ts';
 import { Bootstrapper } from '../bootstrap/bootstrapper.ts';
 import { FirstConfig } from '../bootstrap/first-config.ts';
 import { Registrar } from '../bootstrap/registrar.ts';
@@ -57,7 +58,6 @@ import { LockWaitService } from '../locks/lock-wait-service.ts';
 import { LogClock } from '../log-clock.ts';
 import { Moves } from '../moves/moves.ts';
 import { moveTuning } from '../moves/tuning.ts';
-import { AutoRebalance, mayBalance } from '../placement/auto-rebalance.ts';
 import { KnownNodes } from '../placement/known-nodes.ts';
 import { LeaderPlacementDriver } from '../placement/leader-placement-driver.ts';
 import { LearnerDriver } from '../placement/learner-driver.ts';
@@ -360,10 +360,11 @@ export class StoreComponents {
       }),
     );
     register(
-      new AutoRebalance({
-        now,
-        isDue: () => host.replica(0)?.isServing === true && mayBalance(config()),
-        balance: (done) => changes.balance(done),
+      new Balancing(context, {
+        loads: this.loads,
+        busyMs,
+        surveyStores: reports,
+        propose: (command) => changes.decided(command),
       }),
     );
     this.history = new HistoryAdmin(context, loadRecorder, traffic);

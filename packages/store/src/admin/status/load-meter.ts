@@ -6,7 +6,9 @@ import { f64, struct, type ValueOf } from '@flotilla/wire/layout';
 import { ledGroups } from '../../node/data-replicas.ts';
 import { PeriodicTask } from '../../node/periodic-task.ts';
 
-const PERIOD_MS = 5_000;
+export const SAMPLE_MS = 5_000;
+/** A burst as long as one sample can raise two samples, but not three. */
+export const RECENT_SAMPLES = 3;
 /** Time constant of the exponential moving average. */
 const DECAY_MS = 30_000;
 
@@ -40,6 +42,7 @@ interface Sample {
   readonly applyMs: number;
   readonly loads: ReadonlyMap<number, ShardLoad>;
   readonly workRates: ReadonlyMap<number, number>;
+  readonly recentWork: ReadonlyMap<number, readonly number[]>;
   readonly operationRates: ReadonlyMap<number, number>;
   readonly workRate: number;
   /** Both are undefined until the second sample. */
@@ -59,7 +62,7 @@ export class LoadMeter {
 
   constructor(host: Host, now: () => number) {
     this.#host = host;
-    this.#task = new PeriodicTask(now, PERIOD_MS, PERIOD_MS);
+    this.#task = new PeriodicTask(now, SAMPLE_MS, SAMPLE_MS);
   }
 
   tick(): void {
@@ -95,6 +98,12 @@ export class LoadMeter {
       operations: sample.operationRates.get(shard) ?? 0,
       cpuMs: work === 0 ? 0 : (sample.applyRate * work) / sample.workRate,
     };
+  }
+
+  /** The shard's work in each of the recent samples, oldest first. Undefined until it has all of them. */
+  recentWork(replica: Replica, shard: number): readonly number[] | undefined {
+    const recent = this.#samples.get(replica)?.recentWork.get(shard);
+    return recent?.length === RECENT_SAMPLES ? recent : undefined;
   }
 
   /** Reads and writes per second by shard. Until a doubling ends, a new shard counts towards the one that it split from. */
@@ -136,6 +145,7 @@ function sampleOf(
   const perSecond = (rise: number): number => (Math.max(0, rise) * 1_000) / elapsedMs;
   const loads = new Map<number, ShardLoad>();
   const workRates = new Map<number, number>();
+  const recentWork = new Map<number, readonly number[]>();
   const operationRates = new Map<number, number>();
   let workRate = 0;
   let operations = 0;
@@ -149,11 +159,22 @@ function sampleOf(
     const averageWork = averaged(former?.workRates.get(load.shard), work);
     operationRates.set(load.shard, latest);
     workRates.set(load.shard, averageWork);
+    recentWork.set(load.shard, [...(former?.recentWork.get(load.shard) ?? []), work].slice(-RECENT_SAMPLES));
     workRate += averageWork;
     operations += latest;
   }
   const { applyMs } = replica;
   const applyRate = former && averaged(former.applyRate, perSecond(applyMs - former.applyMs));
   const operationRate = former && averaged(former.operationRate, operations);
-  return { machine, applyMs, loads, workRates, operationRates, workRate, applyRate, operationRate };
+  return {
+    machine,
+    applyMs,
+    loads,
+    workRates,
+    recentWork,
+    operationRates,
+    workRate,
+    applyRate,
+    operationRate,
+  };
 }

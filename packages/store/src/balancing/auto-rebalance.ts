@@ -1,0 +1,174 @@
+import type { StoreId } from '@flotilla/base';
+import type { ControllerGroup, RebalanceCommand } from '@flotilla/controller';
+import type { LogSink } from '@flotilla/ports';
+import { type ClusterConfig, MovePhase } from '@flotilla/wire';
+import { isOneMachine } from '@flotilla/wire/internal/one-machine';
+import { moveShortage } from '../admin/moves/move-room.ts';
+import { SAMPLE_MS } from '../admin/status/load-meter.ts';
+import type { StoreReport } from '../admin/status/report.ts';
+import { ClusterLoad } from './cluster-load.ts';
+import type { LoadReport } from './load-report.ts';
+import { type LeaderTransfer, planMoves, planTransfers, type ShardRelief } from './relief.ts';
+
+/** The least time between two runs, unless a store is saturated. */
+const PERIOD_MS = 30_000;
+/** A run would repeat the moves that an operator has cancelled. */
+const AFTER_CANCEL_MS = 600_000;
+/** Transfers or exchanges of leaders in one run. */
+const LEADER_STEPS_MAX = 8;
+
+type Reports<Report> = ReadonlyMap<StoreId, Report>;
+
+export interface AutoRebalanceOptions {
+  readonly now: () => number;
+  readonly log: LogSink;
+  readonly config: () => ClusterConfig;
+  /** The cores of this machine. */
+  readonly cores: number;
+  /** Undefined unless this store leads the controller group. */
+  readonly controller: () => ControllerGroup | undefined;
+  readonly surveyLoads: (done: (reports: Reports<LoadReport>) => void) => void;
+  readonly surveyStores: (done: (reports: Reports<StoreReport>) => void) => void;
+  readonly transfer: (transfer: LeaderTransfer, done: (hasStarted: boolean) => void) => void;
+  readonly propose: (command: RebalanceCommand) => void;
+}
+
+interface Run {
+  readonly load: ClusterLoad;
+  readonly reports: Reports<StoreReport>;
+  /** The stores to relieve, and those that have taken over their groups. */
+  readonly sources: Set<StoreId>;
+  leaderSteps: number;
+}
+
+/**
+ * Relieves busy stores, first by transferring leaders and then by moving shards (decision 186). It runs on the
+ * controller's leader, and only at the request of a store.
+ */
+export class AutoRebalance {
+  readonly #options: AutoRebalanceOptions;
+  #startedAtMs = Number.NEGATIVE_INFINITY;
+  #dueAtMs = Number.POSITIVE_INFINITY;
+  #suspendedUntilMs = Number.NEGATIVE_INFINITY;
+  #isRunning = false;
+
+  constructor(options: AutoRebalanceOptions) {
+    this.#options = options;
+  }
+
+  request(isSaturated: boolean): void {
+    this.#dueAtMs = Math.min(this.#dueAtMs, this.#startedAtMs + (isSaturated ? SAMPLE_MS : PERIOD_MS));
+  }
+
+  reconcile(): void {
+    const { config, now } = this.#options;
+    if (config().shards.some(({ intent }) => intent?.phase === MovePhase.cancelling))
+      this.#suspendedUntilMs = now() + AFTER_CANCEL_MS;
+  }
+
+  tick(): void {
+    const { now, controller, surveyLoads } = this.#options;
+    if (this.#isRunning || now() < Math.max(this.#dueAtMs, this.#suspendedUntilMs)) return;
+    this.#dueAtMs = Number.POSITIVE_INFINITY;
+    const config = controller()?.config;
+    if (config === undefined || !mayBalance(config)) return;
+    this.#startedAtMs = now();
+    this.#isRunning = true;
+    surveyLoads((loads) =>
+      this.#relieve(config, loads, () => {
+        this.#isRunning = false;
+      }),
+    );
+  }
+
+  #relieve(config: ClusterConfig, loads: Reports<LoadReport>, done: () => void): void {
+    const load = new ClusterLoad(config, loads);
+    const busy = [...loads].flatMap(([storeId, { pressure }]) => (pressure === 'none' ? [] : storeId));
+    if (!this.#canRelieve(load, busy)) {
+      done();
+      return;
+    }
+    this.#options.surveyStores((reports) => {
+      const waiting = busy.filter(
+        (id) => loads.get(id)?.pressure !== 'saturated' && reports.get(id)?.hasSpike === true,
+      );
+      if (waiting.length > 0) this.#logDeferral(waiting, 'load is above the forecast');
+      const sources = new Set(busy.filter((storeId) => !waiting.includes(storeId)));
+      const run: Run = { load, reports, sources, leaderSteps: 0 };
+      this.#transferLeaders(run, [], () => {
+        this.#moveShards(run);
+        done();
+      });
+    });
+  }
+
+  #canRelieve(load: ClusterLoad, sources: readonly StoreId[]): boolean {
+    if (!load.isComplete) return false;
+    return this.#planTransfers(load, sources).length > 0 || this.#planMoves(load, sources) !== undefined;
+  }
+
+  /** Starts one transfer after another, until none helps or one is refused. */
+  #transferLeaders(run: Run, pending: readonly LeaderTransfer[], done: () => void): void {
+    const needsPlan = pending.length === 0 && run.leaderSteps++ < LEADER_STEPS_MAX;
+    const [next, ...rest] = needsPlan ? this.#planTransfers(run.load, [...run.sources]) : pending;
+    if (next === undefined) {
+      done();
+      return;
+    }
+    this.#options.transfer(next, (hasStarted) => {
+      if (!hasStarted) return done();
+      this.#options.log.log('info', 'leader-rebalanced', { ...next });
+      run.load.recordTransfer(next.gid, next.to);
+      run.sources.add(next.to);
+      this.#transferLeaders(run, rest, done);
+    });
+  }
+
+  #moveShards({ load, reports, sources }: Run): void {
+    const relief = this.#planMoves(load, [...sources]);
+    if (relief === undefined) return;
+    const obstacle = obstacleOf(relief, reports);
+    if (obstacle !== undefined) this.#logDeferral([...sources], obstacle);
+    else for (const command of relief.commands) this.#options.propose(command);
+  }
+
+  #planTransfers(load: ClusterLoad, sources: readonly StoreId[]): readonly LeaderTransfer[] {
+    // Stores that compete for cores are faster with all leaders on one of them (decision 7).
+    const sharesCores = isOneMachine(load.config) && this.#options.cores <= load.config.stores.length;
+    return sharesCores || this.#controllerAt(load.config) === undefined ? [] : planTransfers(load, sources);
+  }
+
+  #planMoves(load: ClusterLoad, sources: readonly StoreId[]): ShardRelief | undefined {
+    const controller = this.#controllerAt(load.config);
+    return controller === undefined || sources.length === 0
+      ? undefined
+      : planMoves(load, sources, controller);
+  }
+
+  /** Returns undefined if the config or the controller's leader has changed during the run. */
+  #controllerAt({ number }: ClusterConfig): ControllerGroup | undefined {
+    const controller = this.#options.controller();
+    return controller?.config.number === number ? controller : undefined;
+  }
+
+  #logDeferral(stores: readonly StoreId[], why: string): void {
+    this.#options.log.log('info', 'rebalance-deferred', { stores, why });
+  }
+}
+
+/** Whether the policy allows automatic balancing, and no other change of the data groups is in progress. */
+export function mayBalance({ policy, shards, groups, extensions }: ClusterConfig): boolean {
+  if (!policy.auto || policy.maintenance === true || extensions?.doubling !== undefined) return false;
+  return (
+    shards.every(({ intent }) => intent === undefined) && groups.every(({ change }) => change === undefined)
+  );
+}
+
+function obstacleOf(relief: ShardRelief, reports: Reports<StoreReport>): string | undefined {
+  if ([...reports.values()].some(({ hasBackup }) => hasBackup)) return 'a backup is in progress';
+  const targets = new Set(relief.moves.map(({ to }) => to));
+  const silent = relief.after.groups
+    .flatMap(({ gid, replicas }) => (targets.has(gid) ? replicas : []))
+    .find(({ storeId }) => !reports.has(storeId));
+  return silent === undefined ? moveShortage(relief, reports) : `store ${silent.storeId} does not answer`;
+}

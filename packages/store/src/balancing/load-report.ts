@@ -1,0 +1,122 @@
+import type { Host } from '@flotilla/host';
+import { limits } from '@flotilla/wire';
+import {
+  bool,
+  enumeration,
+  extensibleMessage,
+  f64,
+  list,
+  struct,
+  u16,
+  u32,
+  type ValueOf,
+} from '@flotilla/wire/layout';
+import { type LoadMeter, RECENT_SAMPLES, SAMPLE_MS } from '../admin/status/load-meter.ts';
+import { type DataReplica, ledGroups } from '../node/data-replicas.ts';
+import { PeriodicTask } from '../node/periodic-task.ts';
+
+/** Small operations per second. Less is no burden for a store, however uneven. */
+const BUSY_WORK = 500;
+const SATURATED_UTILIZATION = 0.7;
+/** Background work can occupy the event loop too, so saturation also needs this share of the work of a busy store. */
+const SATURATED_WORK_SHARE = 0.1;
+/** A load that has just grown by this factor is not yet part of the sustained work. */
+const RISE_MAX = 1.5;
+
+const pressures = ['none', 'busy', 'saturated'] as const;
+type Pressure = (typeof pressures)[number];
+
+const groupLoad = struct({
+  gid: u32,
+  /** An operator has recently chosen its leader. */
+  isPinned: bool,
+  /** The group's highest work in the recent samples. */
+  peakWork: f64,
+  /** The sustained work of each open, measured shard: the lowest in the recent samples. */
+  shards: list(struct({ shard: u16, work: f64 }), limits.shardCountMax),
+});
+export type GroupLoad = ValueOf<typeof groupLoad>;
+
+/** The load of the data groups that a store leads. */
+export const loadReport = extensibleMessage(
+  struct({ pressure: enumeration(pressures, 'none'), groups: list(groupLoad, limits.groupsMax) }),
+);
+export type LoadReport = ValueOf<typeof loadReport>;
+
+export interface LoadReporterOptions {
+  readonly host: Host;
+  readonly loads: LoadMeter;
+  readonly now: () => number;
+  /** Total time that the event loop has been busy. */
+  readonly busyMs: () => number;
+  readonly busyWork?: number | undefined;
+  /** Called after each sample while the store is busy or saturated. */
+  readonly onPressure: (isSaturated: boolean) => void;
+}
+
+/** Decides whether this store's load is high and lasting enough to be balanced. */
+export class LoadReporter {
+  readonly #options: LoadReporterOptions;
+  readonly #task: PeriodicTask;
+  #busyMs: number;
+  #saturatedSamples = 0;
+
+  constructor(options: LoadReporterOptions) {
+    this.#options = options;
+    this.#task = new PeriodicTask(options.now, SAMPLE_MS, SAMPLE_MS);
+    this.#busyMs = options.busyMs();
+  }
+
+  tick(): void {
+    const { elapsedMs } = this.#task;
+    if (!this.#task.takeIfDue()) return;
+    const busyMs = this.#options.busyMs();
+    const isSaturated = busyMs - this.#busyMs >= SATURATED_UTILIZATION * elapsedMs;
+    this.#saturatedSamples = isSaturated ? this.#saturatedSamples + 1 : 0;
+    this.#busyMs = busyMs;
+    if (this.#options.loads.work === 0) return;
+    const { pressure } = this.report();
+    if (pressure !== 'none') this.#options.onPressure(pressure === 'saturated');
+  }
+
+  report(): LoadReport {
+    const { host } = this.#options;
+    const groups: GroupLoad[] = [];
+    const totals: number[][] = [];
+    for (const replica of ledGroups(host.replicas())) {
+      const shards = this.#measuredShards(replica);
+      const total = sumBySample(shards.map(({ recent }) => recent));
+      totals.push(total);
+      groups.push({
+        gid: replica.group.gid,
+        isPinned: host.placement.isPinned(replica),
+        peakWork: Math.max(...total),
+        shards: shards.map(({ shard, recent }) => ({ shard, work: Math.min(...recent) })),
+      });
+    }
+    return { pressure: this.#pressureOf(sumBySample(totals)), groups };
+  }
+
+  /** Omits closed shards, which stops all balancing. */
+  #measuredShards(replica: DataReplica): { shard: number; recent: readonly number[] }[] {
+    return [...replica.machine.loads()].flatMap(({ shard }) => {
+      const recent = this.#options.loads.recentWork(replica, shard);
+      return recent === undefined || replica.machine.restoring(shard) !== undefined ? [] : { shard, recent };
+    });
+  }
+
+  #pressureOf(recent: readonly number[]): Pressure {
+    const { busyWork = BUSY_WORK } = this.#options;
+    const sustained = Math.min(...recent);
+    if (Math.min(...recent.slice(1)) > RISE_MAX * sustained) return 'none';
+    if (this.#saturatedSamples >= RECENT_SAMPLES && sustained >= SATURATED_WORK_SHARE * busyWork)
+      return 'saturated';
+    return sustained >= busyWork ? 'busy' : 'none';
+  }
+}
+
+function sumBySample(series: readonly (readonly number[])[]): number[] {
+  return Array.from({ length: RECENT_SAMPLES }, (_, at) =>
+    series.reduce((sum, recent) => sum + (recent[at] ?? 0), 0),
+  );
+}
