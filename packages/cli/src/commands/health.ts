@@ -5,6 +5,7 @@ import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { scaleAdvice } from '../scale/advice.ts';
 import { contentionAdvice } from '../shards/contended-keys.ts';
 import { hotShardAdvice } from '../shards/hot-shard.ts';
+import { balancingAdvice } from '../shards/hot-store.ts';
 import { untilSignal } from '../signals/until-signal.ts';
 import { doctorLines } from '../text/doctor.ts';
 import { exitCodes, type StatusInput, statusLines } from '../text/status.ts';
@@ -52,6 +53,7 @@ const doctor = defineCommand({
         ...cluster.problems,
         ...own,
         ...advice,
+        ...(await balancingAdvice(database.admin, cluster)),
         ...contentionAdvice(contended),
         ...(await scaleAdvice(database, cluster)),
         ...(await backupAdvice(database, cluster)),

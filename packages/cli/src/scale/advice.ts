@@ -44,6 +44,6 @@ export async function scaleHints(database: Db): Promise<string[]> {
 }
 
 /** A command that has done its work does not fail for lack of advice. */
-function withoutAdvice(error: unknown): undefined {
+export function withoutAdvice(error: unknown): undefined {
   if (!(error instanceof FlotillaError)) throw error;
 }

@@ -5,9 +5,9 @@ import type { ProblemInput, StatusInput } from '../text/status.ts';
 import { SHARD_COUNT_MAX } from './limits.ts';
 
 /** Operations per second. Less is no burden for a leader, however uneven. */
-const HOT_OPERATIONS = 1_000;
-/** How far a shard may exceed a group's even share. */
-const TOLERANCE = 1.25;
+export const HOT_OPERATIONS = 1_000;
+/** How far a shard or a store may exceed an even share. */
+export const TOLERANCE = 1.25;
 const SAMPLE_SIZE_MIN = 50;
 
 type Remedy = Pick<ProblemInput, 'next' | 'command'>;
