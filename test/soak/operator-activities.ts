@@ -11,6 +11,7 @@ import { type Activity, type Context, RECORDS } from './context.ts';
 import { ARCHIVE } from './deployment.ts';
 import { enabledTls } from './enabled-tls.ts';
 import { foreignEndpoint } from './foreign-endpoint.ts';
+import { hotSpot } from './hot-spot.ts';
 import { importFormats } from './import-formats.ts';
 import { kubernetesInstallation } from './kubernetes-installation.ts';
 import { lastingFindings } from './lasting-findings.ts';
@@ -192,6 +193,7 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   'join and leave': joinAndLeave,
   scale: scaling,
   'moves under load': busyMove,
+  'hot spot': hotSpot,
   'endpoint of another cluster': foreignEndpoint,
   restart,
   'lasting findings': lastingFindings,

@@ -3,6 +3,11 @@ type Program = readonly [name: string, file: string, measures: string];
 /** Every benchmark program. The files are relative to this directory. */
 export const programs: readonly Program[] = [
   ['backup', 'backup.ts', 'Backup and restore, and client latency during a backup'],
+  [
+    'balancing',
+    'balancing.ts',
+    'The removal of a hot spot, and the return of leaders after a rolling restart',
+  ],
   ['bulk-data', 'bulk-data.ts', 'CPU time per record of a restore, a move, a split and a snapshot'],
   ['command-start', 'command-start.ts', 'CPU time of one `flotilla get`'],
   ['compare', 'compare/main.ts', 'One client, against etcd, releases and fio'],

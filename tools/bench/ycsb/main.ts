@@ -28,7 +28,7 @@ const options = readOptions(
   {
     subjects: {
       fallback: 'this,etcd',
-      help: 'any of this, etcd, floor, self, slowed, a release such as 0.5.0, and the path of an installed checkout',
+      help: 'any of this, etcd, floor, self, slowed, auto-on, auto-off, a release such as 0.5.0, and the path of an installed checkout',
     },
     reference: { fallback: '', help: 'installed checkout; short for --subjects this,PATH' },
     rows: { fallback: ROW_IDS.join(), help: 'rows to measure' },

@@ -80,7 +80,25 @@ function checkoutLoader(name: string): Loader {
   return (settings) => flotillaSubject(checkoutOf(name, settings.data), flotillaSetup(settings), settings);
 }
 
+/** Sets the policy at each start, because loaded data keeps that of the version which created it. */
+function balancingLoader(auto: boolean): Loader {
+  return async (settings) => {
+    const subject = await checkoutLoader('this')(settings);
+    return {
+      ...subject,
+      name: `Balancing ${auto ? 'on' : 'off'}`,
+      async start(...args) {
+        const instance = await subject.start(...args);
+        await instance.cluster?.db.admin.policy({ auto });
+        return instance;
+      },
+    };
+  };
+}
+
 const namedLoaders = new Map<string, Loader>([
+  ['auto-on', balancingLoader(true)],
+  ['auto-off', balancingLoader(false)],
   ['etcd', etcdSubject],
   ['floor', floorSubject],
   ['self', async (settings) => ({ ...(await checkoutLoader('this')(settings)), name: 'Second cluster' })],
