@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { entryFormats, supports } from '@flotilla/wire';
+import { entryFormats, features, supports } from '@flotilla/wire';
 import { type Checkout, workingTree } from '../../support/process/checkout.ts';
 import { Cluster } from '../../support/process/cluster.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
@@ -14,6 +14,7 @@ import { CheckedLocks } from './checked-locks.ts';
 import { CheckedTransfers } from './checked-transfers.ts';
 import { ColdValues } from './cold-values.ts';
 import { openDataset, verifyDataset } from './dataset.ts';
+import { archiveThroughDoublings } from './doubled-archive.ts';
 import { upgradeLibraryFormat } from './library-formats.ts';
 import {
   bootstrap,
@@ -205,7 +206,11 @@ async function timeout(): Promise<never> {
 try {
   const releases = (values.from ?? recordedReleases()).map((name) => installRelease(name));
   const runs = releases.flatMap((release) =>
-    [rollingUpgrade, oldClientOnNewCluster].map((scenario) => ({ release, scenario })),
+    [
+      rollingUpgrade,
+      oldClientOnNewCluster,
+      ...(describeRelease(release.name).format === features.journals ? [archiveThroughDoublings] : []),
+    ].map((scenario) => ({ release, scenario })),
   );
   for (const { release, scenario } of runs) {
     const cluster = await Cluster.allocate({ stores: STORES.length, shards: SHARDS });
