@@ -16,6 +16,7 @@ import {
   limits,
   type MembersResult,
   type MoveProgress,
+  type PlacedPrefixes,
   type ReplicaTransitions,
   readConfig,
   type StatusPage,
@@ -275,7 +276,7 @@ export class Admin {
 
   /**
    * Keeps the keys under a prefix, which must contain a hash tag, in some regions. `undefined` removes the rule. It needs a
-   * group whose own policy has exactly these regions. Resolves when the moves have started; see `moves`.
+   * group whose own policy has exactly these regions. Resolves when the moves have started; see `placedPrefixes`.
    */
   placePrefix(
     prefix: string,
@@ -283,6 +284,11 @@ export class Admin {
     options: PlanOptions = {},
   ): Promise<ChangeResult> {
     return this.#call('placePrefix', { ...this.#plannedChange(options), prefix, regions }, options);
+  }
+
+  /** Lists the rules of `placePrefix`, and asks the stores whether a copy is left outside a rule's regions. */
+  placedPrefixes(options: CallOptions = {}): Promise<PlacedPrefixes> {
+    return this.#call('placedPrefixes', {}, options);
   }
 
   /** Sets the destination of cold values: `s3://BUCKET[/PATH]`, or a directory that all stores share. It can be changed once nothing refers to it. */

@@ -21,6 +21,8 @@ export type {
   MoveProgress,
   MoveState,
   MoveStatus,
+  PlacedPrefix,
+  PlacedPrefixes,
   PlannedReplica,
   PlannedShard,
   PrefixPlacement,

@@ -193,10 +193,12 @@ export class FinalChecks {
     );
   }
 
-  /** Removes all placement policies, which may forbid the repairs that later checks expect. */
+  /** Removes all placement rules and policies, which may forbid the repairs that later checks expect. */
   endPlacements(): void {
     this.#begin();
     for (;;) {
+      for (const { prefix } of this.#config.extensions?.prefixPlacements ?? [])
+        this.#request('placePrefix', { plan: false, prefix, regions: undefined });
       const [name] = Object.keys(this.#config.extensions?.placements ?? {});
       if (name === undefined) return;
       const scope = name === 'default' ? name : Number(name);

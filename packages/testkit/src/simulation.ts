@@ -15,6 +15,7 @@ import { FinalChecks } from './final-checks.ts';
 import { QuorumHealer } from './quorum-liveness.ts';
 import { PlacementChecker, type RegionCounts } from './regions/placement-checker.ts';
 import { placer } from './regions/placer.ts';
+import { prefixPlacer } from './regions/prefix-placer.ts';
 import type { DiskSabotage, WorkerSabotage } from './sabotage.ts';
 import { BOOTSTRAP_FAULTS_MS, drawSchedule, type Schedule } from './schedule.ts';
 import { BOOTSTRAP_TIMEOUT_MS, CLOCK_RATE_SPREAD, SimCluster, WALL_SPREAD_MS } from './sim-cluster.ts';
@@ -457,6 +458,7 @@ class Simulation {
   #startPlacement(): void {
     this.#placements = new PlacementChecker(this.#cluster.world);
     this.#startOperator('placer', PLACEMENT_INTERVAL_MS, placer);
+    this.#startOperator('prefixes', 2 * PLACEMENT_INTERVAL_MS, prefixPlacer);
   }
 
   #startOperator(name: string, meanPauseMs: number, decide: Decision): Operator {

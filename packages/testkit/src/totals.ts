@@ -62,6 +62,7 @@ export class Totals {
     if (result.tiering !== undefined) this.#add('tiered', 1);
     for (const [name, count] of Object.entries(result.tiering ?? {}))
       this.#tiering[name as keyof TierCounts] += count;
+    this.#add('prefixChecks', result.regions?.prefixChecks ?? 0);
     this.#add('constrained', result.regions?.constrained ?? 0);
     for (const [kind, count] of Object.entries(result.faultCounts ?? {})) add(this.#faults, kind, count);
     for (const [point, count] of Object.entries(result.rare ?? {})) add(this.#failpoints, point, count);
@@ -83,7 +84,7 @@ export class Totals {
       `read replicas: ${of('withLearners')} seeds, ${of('learnerChanges')} additions and removals, ${of('incrementalSnapshots')} incremental snapshots`,
       `doublings: ${of('doublings')} in ${of('doubled')} seeds`,
       `evidence: ${of('withEvidence')} seeds, at least ${of('signedBatches')} signed batches verified`,
-      `regions: ${of('regional')} seeds, ${of('constrained')} changes checked against a placement policy`,
+      `regions: ${of('regional')} seeds, ${of('constrained')} changes checked against a placement policy, ${of('prefixChecks')} against a placed prefix`,
       `tiering: ${of('tiered')} seeds, ${formatTiering(this.#tiering)} before the faults ended`,
       `faults: ${of('faults')}, and ${of('strikes')} right after a step of a move; ${of('echoes')} writes were delivered twice`,
       `${this.#twice} seeds were run twice to compare the event hashes`,

@@ -17,6 +17,7 @@ export {
   REQUEST_ID_LENGTH_MAX,
 } from './admin/methods.ts';
 export * from './admin/parse.ts';
+export type { PlacedPrefix, PlacedPrefixes } from './admin/placed-prefixes.ts';
 export {
   type ChangeResult,
   CONFIG_SUMMARIES_MAX,

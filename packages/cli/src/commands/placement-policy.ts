@@ -12,13 +12,16 @@ import { type Context, defineCommand } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import type { Flags, OptionsOf } from '../flags.ts';
 import { planRelocations, type Relocation } from '../members/relocations.ts';
-import { waitForReplicas } from '../members/wait.ts';
+import { relocate } from '../members/wait.ts';
 import { tableLines } from '../text/table.ts';
 import { gidOf } from './arguments.ts';
+import { printChange } from './change.ts';
+import { placePrefix, prefixLines, showPrefix } from './placement-prefix.ts';
 
 /** Shows and sets placement policies, and moves the replicas that violate a new one. */
 
 const placementFlags = {
+  prefix: ['--prefix <prefix>', 'place the keys under this prefix, which must contain a hash tag'],
   survive: [
     '--survive <domain>',
     'keep a quorum when any one such domain fails',
@@ -27,24 +30,47 @@ const placementFlags = {
   regions: ['--regions <names>', 'the only regions that may hold voting replicas, separated by commas'],
   leaderRegion: ['--leader-region <name>', 'the region that leads whenever it can'],
   clear: ['--clear', 'remove the policy; with other flags, keep none of the current rules'],
-  plan: ['--plan', 'dry run: show which replicas would move, and why'],
+  plan: ['--plan', 'dry run: show which replicas or shards would move, and why'],
 } as const satisfies Flags;
 type PlacementOptions = OptionsOf<typeof placementFlags>;
 
 export const placement = defineCommand({
   usage: 'placement [gid]',
-  summary: 'show or set the placement policy of a group (0: the controller), or the default for all groups',
-  examples: ['placement --survive region --leader-region eu', 'placement 1 --regions eu,us,ap --plan'],
+  summary: 'show or set the placement of all groups, of one group (0: the controller) or of a prefix',
+  examples: [
+    'placement --survive region --leader-region eu',
+    "placement --prefix '{eu}/' --regions eu --plan",
+  ],
   flags: placementFlags,
   async run(context, args, flags) {
     const scope = args[0] === undefined ? 'default' : gidOf(args[0], 0);
     const isChange = flags.clear || rulesOf(flags) !== undefined;
     if (flags.plan && !isChange)
       throw new CommandFailure('--plan needs --survive, --regions, --leader-region or --clear');
+    if (flags.prefix !== undefined) return runForPrefix(context, flags.prefix, scope, flags);
     const database = await context.database();
     await (isChange ? change(context, database, scope, flags) : show(context, database, scope));
   },
 });
+
+async function runForPrefix(
+  context: Context,
+  prefix: string,
+  scope: PlacementScope,
+  flags: PlacementOptions,
+): Promise<void> {
+  const { survive, leaderRegion, clear, plan } = flags;
+  if (scope !== 'default' || (survive ?? leaderRegion) !== undefined)
+    throw new CommandFailure(
+      '--prefix cannot be combined with a group ID, --survive or --leader-region: set the policy of its group separately',
+    );
+  const regions = rulesOf(flags)?.regions;
+  const database = await context.database();
+  if (regions !== undefined) await placePrefix(context, database, { prefix, regions }, plan);
+  else if (clear)
+    await printChange(context, await database.admin.placePrefix(prefix, undefined, { plan }), plan);
+  else await showPrefix(context, database, prefix);
+}
 
 function rulesOf({ survive, regions, leaderRegion }: PlacementOptions): PlacementPolicy | undefined {
   const rules = { survive, regions: regions?.split(',').map((name) => name.trim()), leaderRegion };
@@ -73,8 +99,13 @@ async function show({ output }: Context, database: Db, scope: PlacementScope): P
     leader: status.groups.find((group) => group.gid === gid)?.leader ?? '',
     violation: relocations.find((relocation) => relocation.gid === gid)?.reason,
   }));
+  // Stores of earlier versions lack the method.
+  const placed = config.extensions?.prefixPlacements?.length
+    ? (await database.admin.placedPrefixes()).prefixes
+    : [];
+  const prefixes = placed.filter((each) => scope === 'default' || each.groups.includes(scope));
   if (output.json) {
-    await output.value({ default: policies.default, groups });
+    await output.value({ default: policies.default, groups, prefixes });
     return;
   }
   const located = (storeId: string): string => {
@@ -98,7 +129,8 @@ async function show({ output }: Context, database: Db, scope: PlacementScope): P
     ]),
   );
   const head = `default placement: ${formatPlacement(placementOf(policies, 'default'))}`;
-  for (const line of [head, '', ...table]) await output.line(line);
+  const rules = prefixes.length === 0 ? [] : ['', ...prefixLines(prefixes)];
+  for (const line of [head, '', ...table, ...rules]) await output.line(line);
 }
 
 async function change(
@@ -120,17 +152,13 @@ async function change(
   else for (const line of lines) await output.line(flags.plan ? `plan: ${line}` : line);
   await output.flush();
   if (flags.plan) return;
-  // One group at a time, because the copies share the links between regions.
-  for (const { gid, to } of relocations) {
-    if (to === undefined) continue;
-    await database.admin.setReplicas(gid, to);
-    await waitForReplicas(context, database, { gid });
-  }
+  await relocate(context, database, relocations);
   const left = planRelocations(await database.admin.config(), status, policies, gids).map(({ gid }) => gid);
   if (left.length > 0) {
     const groups = `${left.length === 1 ? 'group' : 'groups'} ${formatList(left)}`;
     throw new CommandFailure(`the policy is set, but not met by ${groups}: see flotilla doctor`);
   }
+  if (relocations.length > 0 && !output.json) await output.line('the policy is met');
 }
 
 function relocationText({ gid, reason, from, to }: Relocation): string {

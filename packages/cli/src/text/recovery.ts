@@ -77,6 +77,7 @@ export function planLines(plan: RecoveryPlan): string[] {
           `read-only until flotilla tier take-over: the cold values in ${plan.config.extensions.tiering.destination}`,
           'an older replica may refer to deleted objects: take-over lists the lost values, as does flotilla verify --cold',
         ]),
+    ...(plan.placementViolations ?? []).map((text) => `placement violated after the start: ${text}`),
     ...(excluded.length > 0 ? [`to be fenced: ${formatList(excluded)}`] : []),
   ];
 }
@@ -96,6 +97,7 @@ export function planJson(plan: RecoveryPlan): Readonly<Record<string, unknown>> 
     shards: plan.shards,
     endedMoves: plan.endedMoves,
     revisionFloor: plan.revisionFloor,
+    placementViolations: plan.placementViolations,
     coldDestination: plan.config.extensions?.tiering?.destination,
   };
 }

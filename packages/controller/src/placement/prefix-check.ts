@@ -65,6 +65,10 @@ export function ruleText({ prefix, regions }: PrefixPlacement): string {
   return `prefix "${prefix}" must stay in ${formatList(regions)}`;
 }
 
+export function violationText({ shard, gid, obstacle, isHome }: PrefixViolation): string {
+  return `shard ${shard} ${isHome ? 'is in' : 'has not yet left'} group ${gid}, which has ${obstacle}`;
+}
+
 function hasLiveHome(config: ClusterConfig, { prefix }: PrefixPlacement): boolean {
   return placedShards(config, prefix).every((shard) => {
     const home = homeOf(must(config.shards[shard], 'a placed shard exists'));

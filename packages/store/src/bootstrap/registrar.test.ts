@@ -14,6 +14,7 @@ function registrations(known: Partial<StoreInfo> | undefined): number {
     self,
     config: () => ({ stores }) as unknown as ClusterConfig,
     now: () => 0,
+    onFatal: (reason) => expect.unreachable(reason),
     command: (command) => commands.push(command),
   });
   registrar.tick();

@@ -2,7 +2,9 @@ import { utf8Encode } from '@flotilla/base';
 import { type ClusterConfig, clusterFormat, inRegion, type StoreInfo, supports } from '@flotilla/wire';
 import { NODE_BYTES_MAX } from '@flotilla/wire/internal/node-name';
 import type { InternalCommand } from '../admin/changes.ts';
+import type { Respond } from '../admin/replies.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
+import type { StoreOptions } from '../ports.ts';
 import type { StoreFormat } from '../upgrade/store-format.ts';
 
 const REPEAT_MS = 500;
@@ -13,20 +15,23 @@ export class Registrar {
   readonly #config: () => ClusterConfig;
   readonly #task: PeriodicTask;
   readonly #format: Pick<StoreFormat, 'stored'>;
-  readonly #command: (command: InternalCommand, done: () => void) => void;
+  readonly #command: (command: InternalCommand, done: Respond) => void;
+  readonly #onFatal: StoreOptions['onFatal'];
 
   constructor(options: {
     readonly self: StoreInfo;
     readonly config: () => ClusterConfig;
     readonly now: () => number;
     readonly format: Pick<StoreFormat, 'stored'>;
-    readonly command: (command: InternalCommand, done: () => void) => void;
+    readonly command: (command: InternalCommand, done: Respond) => void;
+    readonly onFatal: StoreOptions['onFatal'];
   }) {
     this.#self = options.self;
     this.#config = options.config;
     this.#task = new PeriodicTask(options.now, REPEAT_MS);
     this.#format = options.format;
     this.#command = options.command;
+    this.#onFatal = options.onFatal;
   }
 
   tick(): void {
@@ -40,9 +45,19 @@ export class Registrar {
     this.#task.runIfDue((done) =>
       this.#command(
         { kind: 'registerStore', ...inRegion(self, this.#region()), ...(node && { node }), format },
-        done,
+        (reply) => {
+          if (!reply.ok && reply.code === 'placement-violated') this.#stop(reply.message);
+          done();
+        },
       ),
     );
+  }
+
+  /** The config keeps the former region, so a store that continued would receive data that must stay there. */
+  #stop(refusal: string): void {
+    const { storeId, region } = this.#self;
+    const advice = 'start it in its former region, or drain it first';
+    this.#onFatal(`store ${storeId} cannot move to region ${region}: ${advice} (${refusal})`, 70);
   }
 
   /** Returns the region to register. Format 1 cannot record a region. */

@@ -62,6 +62,7 @@ import { KnownNodes } from '../placement/known-nodes.ts';
 import { LeaderPlacementDriver } from '../placement/leader-placement-driver.ts';
 import { LearnerDriver } from '../placement/learner-driver.ts';
 import { MemberDriver } from '../placement/member-driver.ts';
+import { servePlacedPrefixes } from '../placement/placed-prefixes.ts';
 import { ReplicaReconciler } from '../placement/replica-reconciler.ts';
 import { ClientRelay } from '../relay/client-relay.ts';
 import { RepairDriver } from '../repair/repair-driver.ts';
@@ -203,7 +204,7 @@ export class StoreComponents {
     serveAuth({ ...context, authorizer: this.authorizer, changes });
     const { storeId, incarnation, address, addressVersion, zone, region, node } = options;
     const self = { storeId, incarnation, address, addressVersion, zone, region, node };
-    register(new Registrar({ ...context, self, format }));
+    register(new Registrar({ ...context, self, format, onFatal: options.onFatal }));
 
     // Placement of shards, leaders and replicas
     const replicas = register(
@@ -224,6 +225,7 @@ export class StoreComponents {
       new MemberDriver({ ...context, mayRestartRebuild: (gid) => this.integrity.mayRestartRebuild(gid) }),
     );
     register(new LearnerDriver(context));
+    servePlacedPrefixes(context);
     serveLeaderTransfers(context);
     serveDrainPlans(context, reports);
     const nodes = register(new KnownNodes(context, reports));

@@ -9,6 +9,7 @@ import {
   utf8Encode,
   Xxh64,
 } from '@flotilla/base';
+import { prefixViolations, ruleText, violationText } from '@flotilla/controller/internal/prefix-check';
 import type { ForcedReplica } from '@flotilla/host';
 import { ShardState } from '@flotilla/kv';
 import {
@@ -75,6 +76,8 @@ export interface RecoveryPlan {
   /** The revision from which the shards of rebuilt groups continue. */
   readonly revisionFloor: number;
   readonly config: ClusterConfig;
+  /** Describes each placed prefix that the recovery leaves outside its regions. */
+  readonly placementViolations?: readonly string[];
 }
 
 export function planRecovery(given: readonly SurvivorReport[]): RecoveryPlan {
@@ -98,6 +101,7 @@ export function planRecovery(given: readonly SurvivorReport[]): RecoveryPlan {
   );
   const isSurvivor = ({ storeId, incarnation }: StoreRecord): boolean =>
     reports.some((report) => report.storeId === storeId && report.incarnation === incarnation);
+  const config = reopenDoubling(recoveredConfig(former, records, shards, reports), shards);
   return {
     isNeeded: remains.some(({ hasQuorum }) => !hasQuorum),
     formerClusterId,
@@ -108,7 +112,10 @@ export function planRecovery(given: readonly SurvivorReport[]): RecoveryPlan {
     shards,
     endedMoves: newest.shards.filter(({ intent }) => intent !== undefined).length,
     revisionFloor: revisionFloor(reports, formerClusterId),
-    config: reopenDoubling(recoveredConfig(former, records, shards, reports), shards),
+    config,
+    placementViolations: prefixViolations(config).map(
+      (each) => `${ruleText(each)}, but ${violationText(each)}`,
+    ),
   };
 }
 

@@ -3,21 +3,25 @@ import { groupOf, intendedStores } from '@flotilla/controller';
 import type { ClusterConfig, GroupRecord } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
 import type { SimWorld } from '../world/sim-world.ts';
+import { checkPlacedPrefixes } from './prefix-checker.ts';
 
 export interface RegionCounts {
   /** Joins and membership changes that a placement policy constrained. */
   constrained: number;
+  /** Checks of a config against the rule of a prefix. */
+  prefixChecks?: number;
 }
 
 /** Checks that no config orders a group out of compliance with its policy. It shares no rule with the controller. */
 export class PlacementChecker {
-  readonly counts: RegionCounts = { constrained: 0 };
+  readonly counts: Required<RegionCounts> = { constrained: 0, prefixChecks: 0 };
 
-  constructor({ configs }: SimWorld) {
+  constructor({ configs, hasher }: SimWorld) {
     const { onConfig } = configs;
     configs.onConfig = (config, before) => {
       onConfig(config, before);
       if (before === undefined) return;
+      this.counts.prefixChecks += checkPlacedPrefixes(config, before, hasher);
       for (const group of [config.controller, ...config.groups]) this.#check(config, before, group);
     };
   }

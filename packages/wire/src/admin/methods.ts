@@ -34,6 +34,7 @@ import { type CompactionParams, type CompactionStatus, readCompactionStatus } fr
 import { type Contention, readContention } from './contention.ts';
 import { type EvidenceFindings, readEvidenceFindings } from './evidence.ts';
 import { type KeySample, readKeySample } from './key-sample.ts';
+import { type PlacedPrefixes, readPlacedPrefixes } from './placed-prefixes.ts';
 import {
   type ChangeResult,
   CONFIG_SUMMARIES_MAX,
@@ -100,6 +101,7 @@ export interface AdminParams {
   /** Undefined `regions` remove the rule. */
   readonly placePrefix: Change &
     Planned & { readonly prefix: string; readonly regions: readonly string[] | undefined };
+  readonly placedPrefixes: Record<never, never>;
   readonly cancelReplace: Change & { readonly gid: number };
   /** `together` are the stores that the caller drains next. */
   readonly drain: Change &
@@ -160,6 +162,7 @@ export interface AdminResults {
   readonly setLearners: ChangeResult;
   readonly setPlacement: ChangeResult;
   readonly placePrefix: ChangeResult;
+  readonly placedPrefixes: PlacedPrefixes;
   readonly cancelReplace: MembersResult;
   readonly drain: MembersResult;
   readonly planDrain: MembersResult;
@@ -279,6 +282,7 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
     params: { ...planned, prefix: text, regions: optionalOf(readRegions) },
     result: changeResult,
   },
+  placedPrefixes: { access: 'monitor', params: {}, result: readPlacedPrefixes },
   drain: {
     access: 'change',
     params: { ...planned, store: storeId, together: optionalOf(listOf(limits.storesMax, storeId)) },

@@ -11,10 +11,12 @@ import { policyOf } from '@flotilla/controller';
 import { type FindingContext, formatGroups } from './context.ts';
 import { locatedStores, locatedVoters } from './located-stores.ts';
 import { findInPlacementPolicies } from './placement-policy.ts';
+import { findInPlacedPrefixes } from './prefixes.ts';
 
 /** Finds groups that would not survive the loss of one node, zone or region, and stores that cannot be checked. */
 export function findInPlacement(context: FindingContext): void {
   findInPlacementPolicies(context);
+  findInPlacedPrefixes(context);
   concentratedQuorums(context);
   missingZones(context);
 }

@@ -1,0 +1,27 @@
+import { clusterFormat, namedReplicas, supports } from '@flotilla/wire';
+import type { Decision, OperatorRequest } from '../workload/operator.ts';
+
+const PREFIXES = ['{a}/', '{b}/', '{c}/'];
+
+/** Confines a group to the regions that it is in, and places a prefix there. Sometimes removes a rule instead. */
+export const prefixPlacer: Decision = ({ random, config }) => {
+  const prefix = PREFIXES[random.below(PREFIXES.length)] as string;
+  const group = config.groups[random.below(Math.max(1, config.groups.length))];
+  if (group === undefined || !supports(clusterFormat(config), 'prefixPlacement')) return undefined;
+  const place = (regions: readonly string[] | undefined): OperatorRequest => ({
+    method: 'placePrefix',
+    params: { plan: false, prefix, regions },
+    words: `placement of ${prefix}: ${regions?.join(', ') ?? 'removed'}`,
+  });
+  if (random.chance(0.25)) return place(undefined);
+  const regions = namedReplicas(group).flatMap(
+    (replica) => config.stores.find(({ storeId }) => storeId === replica.storeId)?.region ?? [],
+  );
+  if (regions.length === 0) return undefined;
+  return {
+    method: 'setPlacement',
+    params: { plan: false, scope: group.gid, policy: { regions } },
+    words: `placement ${group.gid}: only in ${regions.join(', ')}`,
+    soonThen: () => place(regions),
+  };
+};
