@@ -18,6 +18,7 @@ test('runs across regions pass under regional faults and placement policies', ()
   });
   const kinds = results.flatMap(({ faultCounts }) => Object.keys(faultCounts));
   expect(kinds.filter((kind) => kind.startsWith('region-')).length).toBeGreaterThan(1);
+  expect(results.some(({ regions }) => (regions?.prefixChecks ?? 0) > 0)).toBe(true);
   expect(results.some(({ moves }) => moves.done > 0)).toBe(true);
 });
 

@@ -1,8 +1,9 @@
 import { groupBy, IncomingData } from '@flotilla/base';
 import type { ClusterConfig, MovePlan } from '@flotilla/wire';
 import { RefusedError } from '../errors.ts';
-import { type Goal, goalOf, refusal, type ScaleStatus, shardsByHome } from './goal.ts';
+import { type Goal, goalOf, refusal, type ScaleStatus } from './goal.ts';
 import type { LayoutStore } from './layout.ts';
+import { evenShares } from './shares.ts';
 import type { ScaleTarget } from './steps.ts';
 
 /** Computes what scaling copies, from the sizes of the groups and of the shards that the controller would move. */
@@ -59,11 +60,10 @@ function estimatedFlows(config: ClusterConfig, sizes: ReadonlyMap<number, number
   const { groups, surplus, needsRebalance } = goal;
   if (!needsRebalance && surplus.length === 0 && !groups.some(({ isNew }) => isNew))
     return { incoming: [], outgoing: [] };
-  const homes = shardsByHome(config);
-  const share = config.shards.length / groups.length;
-  const excesses = [...groups, ...surplus].map(({ gid }, at) => {
+  const { homes, gids, share } = evenShares(config, groups);
+  const excesses = [...groups, ...surplus].map(({ gid }) => {
     const held = homes.get(gid)?.length ?? 0;
-    const shards = at < groups.length ? held - share : held;
+    const shards = gids.includes(gid) ? held - share : held;
     return { gid, shards, bytes: ((sizes.get(gid) ?? 0) * shards) / Math.max(1, held) };
   });
   const outgoing = excesses.filter(({ shards }) => shards > 0);

@@ -1,7 +1,6 @@
 import {
   formatList,
   formatPlacement,
-  groupBy,
   must,
   placementOf,
   planPlacement,
@@ -9,16 +8,10 @@ import {
   usualVoterCount,
 } from '@flotilla/base';
 import { knownStores, votingRegions } from '@flotilla/base/internal/store-choice';
-import {
-  type ClusterConfig,
-  type GroupRecord,
-  limits,
-  namedReplicas,
-  type ShardRecord,
-  type StatusPage,
-} from '@flotilla/wire';
+import { type ClusterConfig, type GroupRecord, limits, namedReplicas, type StatusPage } from '@flotilla/wire';
 import { RefusedError } from '../errors.ts';
 import { type LayoutGroup, type LayoutStore, planLayout, type Replacement } from './layout.ts';
+import { canRebalance, reservedGroups } from './shares.ts';
 import type { ScaleTarget } from './steps.ts';
 
 /** Chooses the stores, groups and voters that a cluster has after scaling (decision 120). */
@@ -68,12 +61,14 @@ export function goalOf(config: ClusterConfig, status: ScaleStatus, target: Scale
   const hasOwnPolicy = ({ gid }: LayoutGroup): number =>
     Number(config.extensions?.placements?.[gid] !== undefined);
   const unwanted = ({ voters }: LayoutGroup): number => voters.filter(({ isWanted }) => !isWanted).length;
+  const reserved = reservedGroups(config);
   // The last groups leave, so no data moves to a group with fewer voters.
   const staying = config.groups
     .filter(({ leaving }) => !leaving)
     .map(layoutOf)
     .sort(
       (left, right) =>
+        Number(reserved.has(right.gid)) - Number(reserved.has(left.gid)) ||
         right.voters.length - left.voters.length ||
         hasOwnPolicy(right) - hasOwnPolicy(left) ||
         unwanted(left) - unwanted(right),
@@ -84,7 +79,16 @@ export function goalOf(config: ClusterConfig, status: ScaleStatus, target: Scale
     const needs = `${groupName(large.gid)} needs ${plural(large.voters.length, 'store')}`;
     throw refusal('too-few-stores', `${needs}, but ${wanted.length} would remain: keep or start more stores`);
   }
-  const count = groupCount(config, staying.length, wanted.length, target);
+  // Without another group, all unplaced shards would move into the regions of the placed ones.
+  const least = Math.min(staying.length, reserved.size + 1);
+  if (target.groups !== undefined && target.groups < least) {
+    const what = `placed prefixes reserve ${plural(reserved.size, 'group')}`;
+    throw refusal(
+      'placement-violated',
+      `${what}: keep at least ${plural(least, 'group')}, or see flotilla placement`,
+    );
+  }
+  const count = Math.max(least, groupCount(config, staying.length, wanted.length, target));
   const surplus = staying.splice(count);
   for (const { voters } of staying) for (const store of voters) store.replicas++;
   const groups = [...newGroups(config, count - staying.length, wanted), ...staying];
@@ -92,22 +96,8 @@ export function goalOf(config: ClusterConfig, status: ScaleStatus, target: Scale
   const stuck = [controller, ...groups].find((group) => unwanted(group) > 0);
   if (stuck !== undefined) throw policyRefusal(stuck, wanted);
   const departing = [...stores.values()].filter(({ isWanted }) => !isWanted);
-  const needsRebalance =
-    surplus.length === 0 && groups.length === staying.length && canRebalance(config, groups);
+  const needsRebalance = surplus.length === 0 && groups.length === staying.length && canRebalance(config);
   return { wanted, departing, groups, controller, surplus, replacements, needsRebalance };
-}
-
-/** Groups the shards by their owner after the open moves. */
-export function shardsByHome({ shards }: ClusterConfig): ReadonlyMap<number, readonly ShardRecord[]> {
-  return groupBy(shards, ({ owner, intent }) => intent?.target ?? owner);
-}
-
-/** A rebalance does not move the shards that an operator has placed. */
-function canRebalance(config: ClusterConfig, groups: readonly LayoutGroup[]): boolean {
-  const homes = shardsByHome(config);
-  const held = groups.map(({ gid }) => homes.get(gid) ?? []);
-  const least = Math.min(...held.map(({ length }) => length));
-  return held.some((shards) => shards.length > least + 1 && shards.some(({ pinned }) => !pinned));
 }
 
 /** Leaves out the stores that hold only read replicas, unless the target names them. */

@@ -1,7 +1,8 @@
 import { formatList, plural } from '@flotilla/base';
 import { domainWithQuorum, levelsOf } from '@flotilla/base/internal/store-choice';
 import type { ClusterConfig } from '@flotilla/wire';
-import { type Goal, shardsByHome } from './goal.ts';
+import type { Goal } from './goal.ts';
+import { evenShares } from './shares.ts';
 
 /** With fewer shards, one more or less changes the size of a group by over 10%. */
 const SHARDS_PER_GROUP_MIN = 10;
@@ -29,11 +30,10 @@ export function notesOf(config: ClusterConfig, goal: Goal): string[] {
     const sizes = `${plural(shards.length, 'shard')} for ${plural(groups.length, 'group')}`;
     notes.push(`there are only ${sizes}: flotilla shards double allows a finer balance`);
   }
-  const homes = shardsByHome(config);
-  const share = Math.ceil(shards.length / groups.length);
-  const shardCounts = groups.map(({ gid }) => homes.get(gid)?.length ?? 0);
+  const { homes, gids, share } = evenShares(config, groups);
+  const shardCounts = gids.map((gid) => homes.get(gid)?.length ?? 0);
   const isUneven = goal.needsRebalance
-    ? [...homes.values()].some((held) => held.filter(({ pinned }) => pinned).length > share)
+    ? [...homes.values()].some((held) => held.filter(({ pinned }) => pinned).length > Math.ceil(share))
     : Math.max(...shardCounts) - Math.min(...shardCounts) > 1;
   if (isUneven && surplus.length === 0 && !groups.some(({ isNew }) => isNew))
     notes.push(

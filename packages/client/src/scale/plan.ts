@@ -13,6 +13,7 @@ import type { Replacement } from './layout.ts';
 import { fewerVotersNotes, planMissingVoters, type VoterStep } from './missing-voters.ts';
 import { resolveNames } from './names.ts';
 import { notesOf } from './notes.ts';
+import { reservedGroups } from './shares.ts';
 import type { ScalePlan, ScaleStep, ScaleTarget } from './steps.ts';
 
 /** The most groups that the controller accepts in one join or leave. */
@@ -167,15 +168,13 @@ function reversals(config: ClusterConfig, status: ScaleStatus, { wanted, departi
 }
 
 /** Gives new groups the read replicas that all others have. A group is new if this run joined it, or its join is still moving shards. */
-function learnerSteps(
-  { groups, shards }: ClusterConfig,
-  { departing }: Goal,
-  taken: readonly ScaleStep[],
-): ScaleStep[] {
+function learnerSteps(config: ClusterConfig, { departing }: Goal, taken: readonly ScaleStep[]): ScaleStep[] {
+  const { groups, shards } = config;
+  const reserved = reservedGroups(config);
   const openMoves = new Set(shards.map(({ intent }) => intent?.moveId));
   const isNew = ({ gid, incarnation }: GroupRecord): boolean =>
     openMoves.has(incarnation) || taken.some((step) => step.kind === 'join' && gid in step.groups);
-  const staying = groups.filter(({ leaving }) => !leaving);
+  const staying = groups.filter(({ gid, leaving }) => !leaving && !reserved.has(gid));
   const older = staying.filter((group) => !isNew(group)).map(({ learners = [] }) => idsOf(learners));
   const common = older[0]?.filter(
     (store) => !idsOf(departing).includes(store) && older.every((ids) => ids.includes(store)),

@@ -58,9 +58,11 @@ function obstacleOf(
   const outside = config.stores
     .filter(({ region = '' }) => !rule.regions.includes(region))
     .map(({ storeId }) => storeId);
+  const holders = outside.filter((storeId) => reports.get(storeId)?.absent.includes(rule.prefix) === false);
+  if (holders.length > 0) return `a former copy is not yet deleted on ${formatList(holders)}`;
   const silent = outside.find((storeId) => !reports.has(storeId));
-  if (silent !== undefined)
-    return `store ${silent} is down, and cannot confirm that it has no copy: start it, or drain and forget it`;
-  const holders = outside.filter((storeId) => !reports.get(storeId)?.absent.includes(rule.prefix));
-  return holders.length === 0 ? undefined : `a former copy is not yet deleted on ${formatList(holders)}`;
+  return (
+    silent &&
+    `store ${silent} is down, and cannot confirm that it has no copy: start it, or drain and forget it`
+  );
 }

@@ -1,0 +1,70 @@
+import type { Db } from '@flotilla/client';
+import { type TestCluster, testCluster } from '@flotilla/testkit';
+import { expect, test } from 'vitest';
+
+const machines = { us: ['s1', 's2', 's3', 's7'], eu: ['s4', 's5', 's6'] };
+
+/** Group 1 is in us and has all shards. Group 2 is confined to eu. */
+async function withPool(program: (db: Db, cluster: TestCluster) => Promise<void>): Promise<void> {
+  using cluster = testCluster({ stores: 7, groups: 1, shards: 4, regions: { machines, roundTripsMs: [] } });
+  await cluster.advance(1_000);
+  await cluster.run(
+    async () => {
+      const db = cluster.client();
+      await db.put('{eu}/key', 'value');
+      await db.admin.setPlacement(2, { regions: ['eu'] });
+      await db.admin.join({ 2: machines.eu });
+      for (let shard = 0; shard < 4; shard++) await db.admin.move(shard, 1);
+      await cluster.advance(3_000);
+      await program(db, cluster);
+    },
+    { withinMs: 120_000 },
+  );
+}
+
+async function obstacle({ admin }: Db): Promise<string | undefined> {
+  const { prefixes } = await admin.placedPrefixes();
+  expect(prefixes).toHaveLength(1);
+  return prefixes[0]?.obstacle;
+}
+
+test('a prefix is placed only once every former replica has dropped its copy', () =>
+  withPool(async (db, cluster) => {
+    cluster.kill('s4');
+    cluster.kill('s5');
+    await db.admin.placePrefix('{eu}/', ['eu']);
+    expect(await obstacle(db)).toContain('has not yet left group 1');
+    expect((await db.admin.status()).problems.map(({ what }) => what)).toContain(
+      'prefix "{eu}/" is still moving to eu',
+    );
+    cluster.kill('s3');
+    cluster.restart('s4');
+    await cluster.advance(10_000);
+    expect(await obstacle(db)).toContain('store s3 is down');
+    // Without a quorum, s3 cannot learn that its group has deleted the shard.
+    cluster.kill('s1');
+    cluster.kill('s2');
+    cluster.restart('s3');
+    await cluster.advance(3_000);
+    expect(await obstacle(db)).toBe('a former copy is not yet deleted on s3');
+    cluster.restart('s1');
+    cluster.restart('s2');
+    await cluster.advance(5_000);
+    expect(await obstacle(db)).toBeUndefined();
+    expect((await db.get('{eu}/key'))?.text()).toBe('value');
+  }));
+
+test('scaling keeps the pool, and gives the read replicas of the other groups only to new ones', () =>
+  withPool(async (db) => {
+    const { admin } = db;
+    await admin.placePrefix('{eu}/', ['eu']);
+    await admin.setLearners(1, ['s7']);
+    await admin.scale({ groups: 3 });
+    expect((await admin.config()).groups.map(({ learners = [] }) => learners.length)).toEqual([1, 0, 1]);
+    await expect(admin.scale({ groups: 1 })).rejects.toThrow('at least 2 groups');
+    await expect(admin.scale({ without: ['s4'] })).rejects.toThrow('placement policy of group 2');
+    await admin.scale({ groups: 2 });
+    expect(await admin.scale({ groups: 2, plan: true })).toMatchObject({ copies: 0 });
+    expect((await admin.config()).shards.filter(({ owner }) => owner === 2)).toHaveLength(1);
+    expect(await obstacle(db)).toBeUndefined();
+  }));
