@@ -28,6 +28,7 @@ import { lockActivities } from './lock-activities.ts';
 import { summarizeLogs } from './logs.ts';
 import { Observers } from './observers.ts';
 import { audit, backupAndDoubling, load, operatorActivities } from './operator-activities.ts';
+import { placedPrefix } from './placed-prefix.ts';
 import { requestIds } from './request-ids.ts';
 import { ResourceSamples } from './resources.ts';
 import { scanningTransactions } from './scanning-transactions.ts';
@@ -110,6 +111,7 @@ function allActivities(): [string, Activity][] {
     'Keyv and Level': keyvAndLevel,
     'cached scans': cachedScans,
     'scanning transactions': scanningTransactions,
+    'a placed prefix': placedPrefix,
     'request IDs': requestIds,
     'a cluster of the Raft library': libraryCluster,
     'upgrade and recovery of the Raft library': libraryRecovery,

@@ -29,6 +29,16 @@ const rows: readonly Row[] = [
     regional,
     replacements('(config, suitable)', '(config, free)'),
   ],
+  [
+    'placed-prefix-not-checked',
+    'no config change takes a placed prefix out of its regions',
+    ['placement'],
+    regional,
+    changeOf('controller/placement/prefix-check.ts')(
+      '(old.isHome || !isHome)),',
+      '(old.isHome || !isHome)) && gid < 0,',
+    ),
+  ],
 ];
 
 export const placements: readonly Sabotage[] = sabotagesOf(rows);

@@ -41,7 +41,7 @@ test('three distant regions obey a policy, move a shard and lose nothing with th
     'plan: group 0 moves from s1, s2, s3 to s1, s3, s4: losing region eu (s1, s2) would leave no quorum',
   );
   expect(await run('placement')).toContain('default placement: no constraints');
-  await run(policy);
+  expect(await run(policy)).toMatch(/\nthe policy is met$/);
   expect(await cluster.run(['join', '1=s1,s2,s3'])).toMatchObject({
     code: 1,
     err: expect.stringContaining('losing region eu'),

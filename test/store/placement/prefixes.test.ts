@@ -1,6 +1,9 @@
 import type { Db } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
+import { planLines } from '../../../packages/cli/src/text/recovery.ts';
+import { ClusterFixture } from '../../support/store/cluster.ts';
+import { recover } from '../../support/store/recovery.ts';
 
 const machines = { us: ['s1', 's2', 's3', 's7'], eu: ['s4', 's5', 's6'] };
 
@@ -68,3 +71,43 @@ test('scaling keeps the pool, and gives the read replicas of the other groups on
     expect((await admin.config()).shards.filter(({ owner }) => owner === 2)).toHaveLength(1);
     expect(await obstacle(db)).toBeUndefined();
   }));
+
+test('a rule needs a finalized upgrade', () => {
+  const cluster = new ClusterFixture();
+  for (const store of cluster.stores) store.formatMax = 4;
+  cluster.serving();
+  const params = { requestId: 'r', plan: false, prefix: '{eu}/', regions: ['eu'] };
+  expect(() => cluster.admin('placePrefix', params)).toThrow('needs cluster format 5');
+});
+
+test('a recovery outside the region reports the violation, and placing the prefix again ends it', () => {
+  const cluster = new ClusterFixture({ count: 5, shardCount: 2 });
+  for (const store of cluster.stores) store.region = machines.eu.includes(store.id) ? 'eu' : 'us';
+  cluster.serving();
+  cluster.until(() => cluster.config.stores.filter(({ region }) => region).length === 5);
+  const placeOn = (gid: number, store: string): void => {
+    cluster.admin('setPlacement', {
+      requestId: `policy ${gid}`,
+      plan: false,
+      scope: gid,
+      policy: { regions: ['eu'] },
+    });
+    cluster.join([gid, store]);
+    cluster.admin('placePrefix', { requestId: `rule ${gid}`, plan: false, prefix: '{eu}/', regions: ['eu'] });
+    cluster.settled();
+  };
+  const finding = () =>
+    cluster.admin('status', { after: '' }).problems.find(({ what }) => what.includes('{eu}/'));
+  placeOn(2, 's4');
+
+  expect(planLines(recover(cluster, 's1', 's2', 's3', 's5')).join('\n')).toContain(
+    'prefix "{eu}/" must stay in eu, but shard 1 is in group 2, which has a replica on s3 (us)',
+  );
+  cluster.until(() => cluster.config.cause.startsWith('recover'));
+  expect(finding()).toMatchObject({
+    severity: 'warning',
+    command: "flotilla placement --prefix '{eu}/' --regions eu",
+  });
+  placeOn(3, 's5');
+  expect(finding()).toBeUndefined();
+});

@@ -40,9 +40,14 @@ function reportOf({ host, config, hasher }: FeatureContext): Report {
     .filter(isDataReplica)
     .flatMap(({ machine }) => [...machine.shards()])
     .filter(({ state }) => state !== ShardState.absent);
-  // A replica that lags behind a doubling has the keys under another shard number.
+  // A copy from before a doubling has the keys under another shard number. Only a serving shard reports its depth.
+  const allDepths = Array.from({ length: (config().depth ?? 0) + 1 }, (_, depth) => depth);
   const isHeld = (prefix: Uint8Array): boolean =>
-    copies.some(({ shard, depth = 0 }) => isInExtent(initialCount, shard, depth, prefix, hasher));
+    copies.some(({ shard, state, depth = 0 }) =>
+      (state === ShardState.serving ? [depth] : allDepths).some((each) =>
+        isInExtent(initialCount, shard, each, prefix, hasher),
+      ),
+    );
   return {
     absent: prefixPlacementsOf(config()).flatMap(({ prefix }) => (isHeld(utf8Encode(prefix)) ? [] : prefix)),
   };
