@@ -29,6 +29,7 @@ export type {
   ReplicaStatus,
   ReplicaTransitions,
   SlowCopy,
+  StandbyStatus,
   StatusProblem,
   StoreStatus,
   StoreUpgradeStatus,

@@ -1,4 +1,4 @@
-/** @import { ClusterView, FaultTolerance, StatusProblem } from '@flotilla/wire' */
+/** @import { ClusterView, FaultTolerance, StandbyStatus, StatusProblem } from '@flotilla/wire' */
 /** @import { History } from './history.js' */
 import { byId, make, progressBar, renderIfChanged, setText } from './dom.js';
 import { groupAttributes } from './palette.js';
@@ -40,9 +40,18 @@ export function showState({ status, storeId, moves, lastBackup, tiering, atMs })
     byId('restore-point'),
     pointMs ? `Last restore point: ${durationText(Math.max(0, atMs - pointMs))} ago` : '',
   );
-  setText(byId('backup'), backupText(lastBackup, atMs));
+  setText(
+    byId('backup'),
+    status.standby?.sourceClusterId ? standbyText(status.standby) : backupText(lastBackup, atMs),
+  );
   byId('tiering').hidden = tiering === undefined;
   if (tiering !== undefined) setText(byId('tiering'), tieringText(tiering));
+}
+
+/** @param {StandbyStatus} standby */
+function standbyText({ sourceClusterId = '', lagMs }) {
+  const lag = lagMs === undefined ? 'not loaded yet' : `lag ${durationText(lagMs)}`;
+  return `Standby of cluster ${sourceClusterId.slice(0, 8)}: ${lag}`;
 }
 
 /** @param {FaultTolerance} tolerance */

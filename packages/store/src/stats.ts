@@ -5,6 +5,7 @@ import type { ClusterConfig } from '@flotilla/wire';
 import { underReplicatedGroups } from '@flotilla/wire/internal/redundancy';
 import type { MoveStallDetector } from './admin/moves/stall-detector.ts';
 import type { GroupRate, LoadMeter } from './admin/status/load-meter.ts';
+import type { StandbyStats } from './admin/status/standby.ts';
 import type { JournalStats } from './backup/journal-service.ts';
 import type { CompactionStats } from './compaction/compaction-driver.ts';
 import type { EvidenceStats } from './evidence/evidence.ts';
@@ -44,6 +45,7 @@ export interface StoreStats {
   readonly watches?: WatchStats;
   readonly backups?: BackupStats;
   readonly journals?: JournalStats;
+  readonly standby?: StandbyStats;
   readonly integrity: Readonly<IntegrityStats>;
   readonly compaction?: CompactionStats;
   readonly tiering?: TierStats;

@@ -1,5 +1,5 @@
 import { formatBytes, plural } from '@flotilla/base';
-import { problemLines, type StatusInput } from './status.ts';
+import { problemLines, type StatusInput, standbyLines } from './status.ts';
 import { latencyText } from './top.ts';
 
 /** Renders each finding with its details and fix, followed by the measurements. */
@@ -11,7 +11,7 @@ export function doctorLines(status: StatusInput): string[] {
     lines.push(problem.severity === 'advice' ? `Advice: ${what}` : what, ...rest, '');
   }
   if (problems.length === 0) lines.push('No problems found.', '');
-  lines.push('Measured:', ...measured(status).map((fact) => `  ${fact}`));
+  lines.push('Measured:', ...[...standbyLines(status), ...measured(status)].map((fact) => `  ${fact}`));
   return lines;
 }
 

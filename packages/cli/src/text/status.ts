@@ -1,5 +1,5 @@
 import { formatBytes, formatChoices, formatRoundedDuration, groupBy, plural } from '@flotilla/base';
-import type { FaultTolerance, UserLoad } from '@flotilla/client';
+import type { FaultTolerance, StandbyStatus, UserLoad } from '@flotilla/client';
 import { ExitCode } from '../failure.ts';
 import { type SlowCopyInput, slowCopyLines } from './slow-copies.ts';
 import { tableLines } from './table.ts';
@@ -29,6 +29,7 @@ export interface StatusInput {
   readonly splitShards?: number | undefined;
   readonly tolerance?: FaultTolerance | undefined;
   readonly lastRestorePointMs?: number | undefined;
+  readonly standby?: StandbyStatus | undefined;
   readonly problems: readonly ProblemInput[];
   readonly users?: readonly UserLoad[] | undefined;
   readonly stores: readonly {
@@ -90,10 +91,18 @@ export function statusLines(status: StatusInput, nowMs: number = Date.now()): st
     const age = formatRoundedDuration(Math.max(0, nowMs - lastRestorePointMs));
     lines.push(`last restore point: ${new Date(lastRestorePointMs).toISOString()} (${age} ago)`);
   }
+  lines.push(...standbyLines(status));
   if (splitShards !== undefined) lines.push(doublingText(shardCount, splitShards));
   if (moves.length > 0) lines.push(`moving ${plural(moves.length, 'shard')}: see flotilla moves`);
   lines.push(...slowCopyLines(status.stores), '', ...storeTable(status), '', ...groupTable(status));
   return lines;
+}
+
+export function standbyLines({ standby }: StatusInput): string[] {
+  if (standby?.point === undefined) return [];
+  const { sourceClusterId, point, lagMs = 0 } = standby;
+  const time = new Date(point.time).toISOString();
+  return [`standby: has cluster ${sourceClusterId} as of ${time}, a lag of ${formatRoundedDuration(lagMs)}`];
 }
 
 function toleranceText({ stores, nodes, zones, regions }: FaultTolerance): string {

@@ -32,6 +32,11 @@ function ofTiering(read: (tiering: NonNullable<StoreStats['tiering']>) => Readin
   return ({ stats }) => (stats.tiering === undefined ? [] : read(stats.tiering));
 }
 
+/** Reads a metric from which backups are found to be overdue. A standby or a demoted cluster needs none. */
+function ofPrimary(read: Read): Read {
+  return (readings) => (readings.stats.standby?.isClosed === true ? [] : read(readings));
+}
+
 function inSeconds(ms: number | undefined): number | undefined {
   return ms === undefined ? undefined : ms / 1_000;
 }
@@ -304,12 +309,12 @@ export const metricAreas: readonly MetricArea[] = [
     [
       'backup_last_success_timestamp_seconds',
       'Unix time of the data in the last completed backup; absent before the first.',
-      ({ stats }) => inSeconds(stats.backups?.lastSuccessMs) ?? [],
+      ofPrimary(({ stats }) => inSeconds(stats.backups?.lastSuccessMs) ?? []),
     ],
     [
       'backup_never_completed',
-      '1 until the first backup of this cluster completes, also after a restore.',
-      ({ stats }) => Number(stats.backups?.lastSuccessMs === undefined),
+      '1 until the first backup of this cluster completes, also after a restore; absent on a standby.',
+      ofPrimary(({ stats }) => Number(stats.backups?.lastSuccessMs === undefined)),
     ],
     [
       'backup_marks',
@@ -324,12 +329,25 @@ export const metricAreas: readonly MetricArea[] = [
     [
       'backup_last_point_timestamp_seconds',
       'Latest Unix time that restore points cover; absent unless followed.',
-      ({ stats }) => inSeconds(stats.journals?.lastPointMs) ?? [],
+      ofPrimary(({ stats }) => inSeconds(stats.journals?.lastPointMs) ?? []),
     ],
     [
       'backup_journal_bytes',
       'Size of the changes that this store keeps for restore points.',
       ({ stats }) => stats.journals?.bytes ?? 0,
+    ],
+  ]),
+  area('Standby', [
+    [
+      'standby_state',
+      '1 for the state of a standby or a demoted cluster. Only the leader of shard 0 has this area.',
+      ({ stats: { standby } }) => (standby?.status === undefined ? [] : [[standby.status.state, 1]]),
+      'state',
+    ],
+    [
+      'standby_lag_seconds',
+      'Age of the last restore point that the standby has applied.',
+      ({ stats }) => inSeconds(stats.standby?.status?.lagMs) ?? [],
     ],
   ]),
   area('Tiered storage', [

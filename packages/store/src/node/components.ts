@@ -15,6 +15,7 @@ import { CopyLimits, snapshotLimit } from '../admin/status/copy-limits.ts';
 import { backlogConditions, diskConditions } from '../admin/status/disk-conditions.ts';
 import { LoadMeter } from '../admin/status/load-meter.ts';
 import { makeReport } from '../admin/status/report.ts';
+import { standbyStats } from '../admin/status/standby.ts';
 import { StatusAdmin } from '../admin/status/status-admin.ts';
 import { collectCounters, collectUsage } from '../admin/status/usage.ts';
 import { VitalsCollector } from '../admin/status/vitals-collector.ts';
@@ -369,11 +370,13 @@ export class StoreComponents {
         propose: (command) => changes.decided(command),
       }),
     );
+    register({ storeStats: () => ({ standby: standbyStats(context) }) });
     this.history = new HistoryAdmin(context, loadRecorder, traffic);
     this.status = new StatusAdmin(context, {
       report: () => ({
         users: admission.accounts.loads,
         ...nodes.report(),
+        standby: standbyStats(context).status,
         lastPointMs: journals.storeStats().journals.lastPointMs,
         ...makeReport({
           storeId,

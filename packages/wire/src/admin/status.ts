@@ -16,6 +16,7 @@ import {
   textUpTo,
 } from '../control-fields.ts';
 import { limits } from '../limits.ts';
+import { readStandbyStatus, type StandbyStatus } from './standby-status.ts';
 import { readUserLoads, type UserLoad } from './user-load.ts';
 
 /** Cluster status: a summary, problems, stores, groups and moves. */
@@ -180,6 +181,8 @@ export type StatusPage = {
   readonly tolerance?: FaultTolerance | undefined;
   /** The latest time to which restore points can restore the cluster. Absent if it is not followed, and before version 0.5.0. */
   readonly lastRestorePointMs?: number | undefined;
+  /** Present if the cluster is a standby or is demoted. */
+  readonly standby?: StandbyStatus | undefined;
   readonly problems: readonly StatusProblem[];
   readonly stores: readonly StoreStatus[];
   readonly groups: readonly GroupStatus[];
@@ -297,6 +300,7 @@ export const readStatusPage: (value: ControlValue) => StatusPage = resultOf<Stat
     }),
   ),
   lastRestorePointMs: optionalOf(finiteNumber),
+  standby: optionalOf(readStandbyStatus),
   problems: listOf(limits.groupsMax, problem),
   stores: listOf(limits.storesMax, storeStatus),
   groups: listOf(limits.groupsMax, groupStatus),

@@ -19,6 +19,7 @@ import { findInRegions } from './regions.ts';
 import { findInReplication } from './replication.ts';
 import { findInSessions } from './sessions.ts';
 import { findInShards } from './shards.ts';
+import { findInStandby } from './standby.ts';
 import { findInStores } from './stores.ts';
 
 const TEXT_MAX = 500;
@@ -45,6 +46,7 @@ export function findProblems(
   findInStores(context, inDownRegions);
   findInLearners(context, inDownRegions);
   findInLinks(context);
+  findInStandby(context);
   findInMoves(context);
   findInShards(context);
   findInSessions(context);

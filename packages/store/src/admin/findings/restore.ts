@@ -12,7 +12,8 @@ export function restoreConditions(host: Host, { shards }: ClusterConfig): readon
   const replica = host.replica(shards[0]?.owner ?? 0);
   if (!isDataReplica(replica) || !replica.isLeader) return [];
   const backupId = replica.machine.restoring(0);
-  if (backupId === undefined) return [];
+  // A standby has its own findings.
+  if (backupId === undefined || (replica.machine.standby(0)?.role ?? 'primary') !== 'primary') return [];
   return [
     {
       severity: 'critical',

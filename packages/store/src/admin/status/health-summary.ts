@@ -1,5 +1,12 @@
-import { formatList, plural, type StoreId } from '@flotilla/base';
-import type { ClusterConfig, ClusterHealth, GroupStatus, StatusProblem, StoreStatus } from '@flotilla/wire';
+import { formatList, formatRoundedDuration, plural, type StoreId } from '@flotilla/base';
+import type {
+  ClusterConfig,
+  ClusterHealth,
+  GroupStatus,
+  StandbyStatus,
+  StatusProblem,
+  StoreStatus,
+} from '@flotilla/wire';
 import { formatGroups } from '../findings/context.ts';
 import { noProgress } from '../findings/groups.ts';
 import { regionDown } from '../findings/regions.ts';
@@ -11,6 +18,7 @@ interface SummaryInputs {
   readonly stores: readonly StoreStatus[];
   readonly problems: readonly StatusProblem[];
   readonly observer: StoreId | undefined;
+  readonly standby: StandbyStatus | undefined;
 }
 
 export interface HealthSummary {
@@ -26,14 +34,20 @@ export function summarizeHealth({
   stores,
   problems: found,
   observer,
+  standby,
 }: SummaryInputs): HealthSummary {
   const problems = found.filter(({ severity }) => severity !== 'advice');
-  const served = describeServedShards(config, groups, problems);
+  const served =
+    standby === undefined ? describeServedShards(config, groups, problems) : 'no clients are served';
   const isRestoring = problems.some(({ what }) => what === RESTORE_IN_PROGRESS);
   if (problems.length === 0) {
     const up = plural(stores.filter((store) => store.up).length, 'store');
     const data = plural(config.groups.length, 'data group');
-    return { health: 'healthy', headline: `Healthy: ${up} up, ${data} with a leader, ${served}.` };
+    const role =
+      standby === undefined
+        ? ''
+        : `standby of cluster ${standby.sourceClusterId} with a lag of ${formatRoundedDuration(standby.lagMs ?? 0)}; `;
+    return { health: 'healthy', headline: `Healthy: ${role}${up} up, ${data} with a leader, ${served}.` };
   }
   const facts: string[] = [];
   const leaderless = groups

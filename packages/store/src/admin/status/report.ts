@@ -3,6 +3,7 @@ import type { Host, Replica } from '@flotilla/host';
 import { localBytesOf, ShardState } from '@flotilla/kv';
 import type { ReplicaRole } from '@flotilla/wire';
 import { limits, readSlowCopies, readUserLoads, type UserLoad } from '@flotilla/wire';
+import { readStandbyStatus, type StandbyStatus } from '@flotilla/wire/internal/standby-status';
 import {
   enumeration,
   list,
@@ -97,6 +98,8 @@ export interface StoreReport extends ValueOf<typeof baseReport> {
   readonly hasBackup?: true;
   /** The last restore point that its replicas know. Also encoded separately. */
   readonly lastPointMs?: number | undefined;
+  /** From the leader of shard 0. Also encoded separately. */
+  readonly standby?: StandbyStatus | undefined;
   /** The addresses of some of its protocol 1 clients. Also encoded separately. */
   readonly oldClients?: readonly string[];
   /** The snapshots that its leaders are sending. Also encoded separately. */
@@ -208,6 +211,7 @@ export function reportReply(report: StoreReport): ControlObject {
     ...(report.users === undefined ? {} : { users: report.users }),
     hasBackup: report.hasBackup,
     lastPointMs: report.lastPointMs,
+    ...(report.standby && { standby: report.standby }),
     oldClients: report.oldClients,
     snapshots: report.snapshots,
     ...(report.absentNodes && { absentNodes: knownNodes.encode(report.absentNodes) }),
@@ -240,6 +244,7 @@ export function decodeReport(bytes: Uint8Array, fields: ControlObject = {}): Sto
     ...(hasSpike === true ? { hasSpike } : {}),
     ...(hasBackup === true ? { hasBackup } : {}),
     ...(typeof fields.lastPointMs === 'number' ? { lastPointMs: fields.lastPointMs } : {}),
+    ...(fields.standby !== undefined && { standby: readStandbyStatus(fields.standby) }),
     ...(snapshots === undefined ? {} : { snapshots: readSnapshotReports(snapshots) }),
     ...(Array.isArray(oldClients)
       ? { oldClients: oldClients.filter((each) => typeof each === 'string') }

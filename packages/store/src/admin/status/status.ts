@@ -24,6 +24,7 @@ import { findProblems } from '../findings/problems.ts';
 import { shardReports } from '../moves/move-plan.ts';
 import { summarizeHealth } from './health-summary.ts';
 import type { ReplicaReport, StoreReport } from './report.ts';
+import { reportedStandby } from './standby.ts';
 import { faultTolerance } from './tolerance.ts';
 
 /** Groups and stores per page. Keeps the worst-case page below the control codec's element limit. */
@@ -71,9 +72,10 @@ export function wholeStatus({
     ),
   );
   const problems = findProblems(config, groups, reports, { ...start, clusterId, isDev }, proven?.(config));
+  const standby = reportedStandby(config, groups, reports);
   const writable = stores.filter(({ storeId, up }) => up && reports.get(storeId)?.vitals.diskRoom !== 'none');
   return {
-    ...summarizeHealth({ config, groups, stores, problems, observer }),
+    ...summarizeHealth({ config, groups, stores, problems, observer, standby }),
     clusterId,
     configNumber: config.number,
     shardCount: config.shards.length,
@@ -81,6 +83,7 @@ export function wholeStatus({
     ...doublingProgress(config, reports),
     tolerance: faultTolerance(groups, writable),
     ...lastRestorePoint(reports),
+    ...(standby && { standby }),
     problems: problems.slice(0, PROBLEMS_SHOWN_MAX),
     stores,
     groups: groups.map(shown),

@@ -1,0 +1,88 @@
+import { formatRoundedDuration } from '@flotilla/base';
+import type { StandbyStatus, StatusProblem } from '@flotilla/wire';
+import { FOLLOWER_SILENT_MS_MAX, reportedStandby } from '../status/standby.ts';
+import type { FindingContext } from './context.ts';
+
+type Finding = Pick<StatusProblem, 'what' | 'evidence' | 'next'> & Partial<StatusProblem>;
+
+function stopped({ problem }: StandbyStatus): Finding {
+  const evidence = problem?.message ?? '';
+  if (problem?.reason === 'digest-mismatch')
+    return {
+      severity: 'critical',
+      what: "the standby's data differs from the primary's, so it cannot be promoted",
+      evidence,
+      next: 'verify the destination, and build a new standby from empty stores',
+      command: 'flotilla backup verify DEST --at latest',
+    };
+  return {
+    what: `the standby cannot apply the next restore point (${problem?.reason})`,
+    evidence,
+    next: 'remove the cause, and the follower continues. If a point is lost, build a new standby from empty stores',
+  };
+}
+
+function noPoints({ heartbeatMs }: StandbyStatus): Finding {
+  const what = 'the standby receives no new restore points';
+  if (heartbeatMs === undefined)
+    return {
+      what,
+      evidence:
+        'the follower runs, but without a heartbeat it cannot tell an idle primary from a stopped archiver',
+      next: "restart the primary's archiver with --heartbeat",
+      command: 'flotilla backup follow DEST --heartbeat 10s',
+    };
+  return {
+    what,
+    evidence: `the follower runs, and even an idle primary would have a point every ${formatRoundedDuration(heartbeatMs)}`,
+    next: 'check the primary and its archiver. If the primary is lost, see what a promotion would lose',
+    command: 'flotilla standby promote DEST --plan',
+  };
+}
+
+const findings: Record<Exclude<StandbyStatus['state'], 'following'>, (status: StandbyStatus) => Finding> = {
+  stopped,
+  'no-points': noPoints,
+  loading: () => ({
+    what: 'the standby is loading its first restore point',
+    evidence: 'it cannot be promoted until that is complete',
+    next: 'wait; the follower prints its progress',
+  }),
+  lagging: () => ({
+    what: 'the standby is behind the destination',
+    evidence: 'the follower runs, and has later restore points to apply',
+    next: 'wait. If the lag grows, check the disks of the standby, and the processor and network of the follower',
+  }),
+  'no-follower': ({ problem }) => ({
+    what: "the standby's follower is not running",
+    evidence: `it has not reported for over ${formatRoundedDuration(FOLLOWER_SILENT_MS_MAX)}${problem === undefined ? '' : `. Its last problem was: ${problem.message}`}`,
+    next: 'read its last output, and start it again',
+    command: 'flotilla standby follow DEST',
+  }),
+  promoting: () => ({
+    severity: 'critical',
+    what: 'the promotion of this standby has not finished',
+    evidence: 'the cluster no longer follows its primary',
+    next: 'wait for the command; if it has stopped, run it again',
+    command: 'flotilla standby promote DEST',
+  }),
+  demoted: () => ({
+    severity: 'critical',
+    what: 'this cluster is demoted',
+    evidence: 'it was closed so that its standby can be promoted without loss',
+    next: 'promote the standby, and use that cluster. Undo the demotion only if no standby has been promoted',
+    command: 'flotilla help standby',
+  }),
+  unknown: () => ({
+    what: 'the state of this standby or demoted cluster is unknown',
+    evidence: 'shard 0 has no leader, or a standby command has not finished',
+    next: 'resolve any other problem first, and then repeat the last standby command',
+  }),
+};
+
+/** Reports a demoted cluster, and a standby that does not follow. */
+export function findInStandby({ config, groups, reports, addProblem }: FindingContext): void {
+  const status = reportedStandby(config, groups, reports);
+  if (status === undefined || status.state === 'following') return;
+  addProblem({ severity: 'warning', command: '', ...findings[status.state](status) });
+}

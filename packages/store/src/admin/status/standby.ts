@@ -1,0 +1,78 @@
+import type { StoreId } from '@flotilla/base';
+import type { ClusterConfig, StandbyStatus } from '@flotilla/wire';
+import type { StandbyMarker } from '@flotilla/wire/internal/standby';
+import type { StoreContext } from '../../node/context.ts';
+import { isDataReplica } from '../../node/data-replicas.ts';
+
+/** The state of a standby. Shard 0 closes first and opens last, so its leader reports for the cluster (decision 193). */
+
+/** A follower reports every 5 s. This allows for an election and for a restart of the follower. */
+export const FOLLOWER_SILENT_MS_MAX = 30_000;
+const LAG_LIMIT_MS_MIN = 60_000;
+const LAG_LIMIT_HEARTBEATS = 3;
+
+export type Progress = Pick<
+  StandbyMarker,
+  'role' | 'sourceClusterId' | 'point' | 'contactAt' | 'newestTime' | 'heartbeatMs' | 'problem'
+>;
+
+export interface StandbyStats {
+  /** Whether the config says that the cluster is a standby or is demoted. */
+  readonly isClosed: boolean;
+  /** Present on the leader of shard 0. */
+  readonly status: StandbyStatus | undefined;
+}
+
+function stateOf(progress: Progress, nowMs: number): StandbyStatus['state'] {
+  const { role, point, contactAt, newestTime, heartbeatMs, problem } = progress;
+  // The follower exits after a mismatch, and a new one would not help.
+  if (problem?.reason === 'digest-mismatch') return 'stopped';
+  if (role !== 'following') return 'promoting';
+  if (nowMs - contactAt > FOLLOWER_SILENT_MS_MAX) return 'no-follower';
+  if (problem !== undefined) return 'stopped';
+  if (point === undefined) return 'loading';
+  if (nowMs - point.time <= Math.max(LAG_LIMIT_MS_MIN, LAG_LIMIT_HEARTBEATS * heartbeatMs))
+    return 'following';
+  return newestTime > point.time ? 'lagging' : 'no-points';
+}
+
+export function standbyStatusOf(progress: Progress, nowMs: number): StandbyStatus | undefined {
+  const { role, sourceClusterId, point, heartbeatMs, problem } = progress;
+  if (role === 'primary') return undefined;
+  if (role === 'demoted') return { state: 'demoted' };
+  return {
+    state: stateOf(progress, nowMs),
+    sourceClusterId,
+    point: point && { id: point.id, time: point.time },
+    lagMs: point && Math.max(0, Math.round(nowMs - point.time)),
+    heartbeatMs: heartbeatMs || undefined,
+    problem: problem && { reason: problem.reason, message: problem.message },
+  };
+}
+
+function isClosed({ extensions }: ClusterConfig): boolean {
+  return (extensions?.standby?.role ?? 'primary') !== 'primary';
+}
+
+export function standbyStats({ host, config, ports }: StoreContext): StandbyStats {
+  const replica = host.replica(config().shards[0]?.owner ?? 0);
+  if (!isDataReplica(replica) || !replica.isLeader)
+    return { isClosed: isClosed(config()), status: undefined };
+  const marker = replica.machine.standby(0);
+  const status = marker && standbyStatusOf(marker, ports.clock.wallMs());
+  return { isClosed: isClosed(config()), status: status ?? unreported(config()) };
+}
+
+function unreported(config: ClusterConfig): StandbyStatus | undefined {
+  return isClosed(config) ? { state: 'unknown' } : undefined;
+}
+
+/** Takes the report of the current leader, because a deposed one may also have sent one. */
+export function reportedStandby(
+  config: ClusterConfig,
+  groups: readonly { readonly gid: number; readonly leader: StoreId }[],
+  reports: ReadonlyMap<StoreId, { readonly standby?: StandbyStatus | undefined }>,
+): StandbyStatus | undefined {
+  const leader = groups.find(({ gid }) => gid === config.shards[0]?.owner)?.leader ?? '';
+  return reports.get(leader)?.standby ?? unreported(config);
+}

@@ -1,0 +1,50 @@
+import type { ControlValue } from '@flotilla/ports';
+import { enumOf, finiteNumber, optionalOf, record, text } from '../control-fields.ts';
+
+/** The state of a standby, or of a demoted cluster. Neither serves clients. */
+export type StandbyStatus = {
+  /** Only `following` is healthy. The runbook "A standby does not follow" explains the others. */
+  readonly state:
+    | 'following'
+    | 'loading'
+    | 'lagging'
+    | 'no-points'
+    | 'no-follower'
+    | 'stopped'
+    | 'promoting'
+    | 'demoted'
+    | 'unknown';
+  /** The ID of the primary. */
+  readonly sourceClusterId?: string | undefined;
+  /** The last restore point that was applied completely. Its time is by the primary's clock. */
+  readonly point?: { readonly id: string; readonly time: number } | undefined;
+  /** The age of that point. */
+  readonly lagMs?: number | undefined;
+  /** The interval at which the archiver stores points of an idle primary. Absent if it stores none. */
+  readonly heartbeatMs?: number | undefined;
+  /** Why the follower cannot continue. */
+  readonly problem?: { readonly reason: string; readonly message: string } | undefined;
+};
+
+const standbyStatus = record<StandbyStatus>({
+  state: enumOf([
+    'following',
+    'loading',
+    'lagging',
+    'no-points',
+    'no-follower',
+    'stopped',
+    'promoting',
+    'demoted',
+    'unknown',
+  ]),
+  sourceClusterId: optionalOf(text),
+  point: optionalOf(record({ id: text, time: finiteNumber })),
+  lagMs: optionalOf(finiteNumber),
+  heartbeatMs: optionalOf(finiteNumber),
+  problem: optionalOf(record({ reason: text, message: text })),
+});
+
+export function readStandbyStatus(value: ControlValue, name = 'standby'): StandbyStatus {
+  return standbyStatus(value, name);
+}
