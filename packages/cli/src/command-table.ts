@@ -26,6 +26,7 @@ import { scaleCommand } from './commands/scale.ts';
 import { shardsCommand } from './commands/shards.ts';
 import { shellCommand } from './commands/shell.ts';
 import { simCommand } from './commands/sim.ts';
+import { standbyCommand } from './commands/standby.ts';
 import { storeCommand } from './commands/store.ts';
 import { tierCommand } from './commands/tier.ts';
 import { txnCommand } from './commands/txn.ts';
@@ -38,7 +39,10 @@ export const commandTable: readonly Section[] = [
   { heading: 'Run servers', commands: [devCommand, storeCommand, gatewayCommand, kubernetesCommand] },
   { heading: 'Read and write keys', commands: [...dataCommands, txnCommand] },
   { heading: 'Watch and coordinate', commands: [watchCommand, ...lockCommands] },
-  { heading: 'Import, export and back up', commands: [...transferCommands, backupCommand, restoreCommand] },
+  {
+    heading: 'Import, export and back up',
+    commands: [...transferCommands, backupCommand, restoreCommand, standbyCommand],
+  },
   {
     heading: 'Monitor a cluster',
     commands: [...healthCommands, adviseCommand, verifyCommand, evidenceCommand, debugCommand],

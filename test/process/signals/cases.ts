@@ -20,6 +20,7 @@ export const endlessCommands: readonly EndlessCommand[] = [
   { line: store, kind: 'service', ready: /store s is ready/, stopped: 0 },
   { line: `${store} --processes=2`, kind: 'service', ready: /store s\.2 is ready/, stopped: 0 },
   { line: 'backup follow backups --every=1s', kind: 'service', ready: /^created full/, stopped: 0 },
+  { line: 'standby follow unfinished', kind: 'service', ready: /^waiting for the first backup/, stopped: 0 },
   {
     line: 'scale --statefulset=s --kubernetes-api=https://127.0.0.1:PORT --kubernetes-credentials=.',
     kind: 'service',
@@ -60,6 +61,8 @@ export const waitingCommands: readonly string[] = [
   'scale',
   'scan key',
   'shards double',
+  'standby demote backups',
+  'standby promote backups',
   'tier run --wait',
   'upgrade finalize',
   'verify',

@@ -55,6 +55,8 @@ async function start(
     execFileSync('mkfifo', ['pipe', 'data/identity.json'], { cwd });
   }
   if (line.startsWith('backup follow')) await cluster.run(['backup', 'unfollow']);
+  if (line.startsWith('standby follow'))
+    mkdirSync(join(cwd, 'unfinished', '20260115T020000.123Z-9f86d081'), { recursive: true });
   const command = commandLine([line.replace('PORT', String(port))]);
   const running = new Running(
     ['-c', `ulimit -c 0; exec ${isProcessOne ? `unshare ${NAMESPACE.join(' ')}` : ''} ${command}`],

@@ -1,3 +1,4 @@
+import { stat } from 'node:fs/promises';
 import { BackupError, type BackupStore, encryptedBackupStore, readBackupInfo } from '@flotilla/client';
 import { isDenied } from '@flotilla/client/internal/backups';
 import { backupIds } from './catalog.ts';
@@ -30,13 +31,39 @@ async function checkKey(destination: Destination): Promise<void> {
   }
 }
 
+/** Returns undefined for a pipe, which can be read only once, and for a file that is being replaced. */
+function rereadKeys(keyFile: string): Promise<Uint8Array[] | undefined> {
+  return stat(keyFile)
+    .then((found) => (found.isFile() ? readEncryptionKeys(keyFile) : undefined))
+    .catch(() => undefined);
+}
+
+/** Reads the key file again when a file has an unknown key, so that a reader outlasts a rotation. Writes keep their key. */
+async function encrypted(plain: BackupStore, keyFile: string): Promise<BackupStore> {
+  let reader = encryptedBackupStore(plain, await readEncryptionKeys(keyFile));
+  return {
+    ...reader,
+    async *read(name) {
+      try {
+        yield* reader.read(name);
+      } catch (error) {
+        // This error precedes the first byte.
+        const isWrongKey = error instanceof BackupError && error.reason === 'wrong-key';
+        const keys = isWrongKey ? await rereadKeys(keyFile) : undefined;
+        if (keys === undefined) throw error;
+        reader = encryptedBackupStore(plain, keys);
+        yield* reader.read(name);
+      }
+    },
+  };
+}
+
 /**
  * Encrypts a destination if there is a key file. In either case the first write checks the existing backups, so that a
  * wrong key cannot add a backup that nobody can read, nor a forgotten flag one that anybody can.
  */
 export async function withKeyFile(plain: Destination, keyFile: string | undefined): Promise<Destination> {
-  const store: BackupStore =
-    keyFile === undefined ? plain : encryptedBackupStore(plain, await readEncryptionKeys(keyFile));
+  const store: BackupStore = keyFile === undefined ? plain : await encrypted(plain, keyFile);
   let isChecked = false;
   const destination: Destination = {
     location: plain.location,

@@ -2,8 +2,7 @@ import { destinationFlags } from '../backup/destination-flags.ts';
 import { type BackupOptions, backupFlags } from '../backup/flags.ts';
 import { type ActionSpec, defineCommand } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
-import { isGiven } from '../flags.ts';
-import { flagOf } from './arguments.ts';
+import { rejectOtherOptions } from './action-options.ts';
 
 const destinationOptions = Object.keys(destinationFlags);
 
@@ -37,12 +36,7 @@ function actionOf(text: string, options: BackupOptions): Action {
     throw new CommandFailure(
       `unknown action "${text}": use backup create, list, verify or prune, or backup follow, unfollow or history`,
     );
-  const own = [...actions[text as Action].options, ...destinationOptions];
-  for (const [action, { options: names }] of Object.entries<ActionSpec>(actions)) {
-    const given = names.find((name) => isGiven(options, name) && !own.includes(name));
-    if (given !== undefined)
-      throw new CommandFailure(`${flagOf(given)} is an option of backup ${action}, not of backup ${text}`);
-  }
+  rejectOtherOptions('backup', actions, text, options, destinationOptions);
   return text as Action;
 }
 

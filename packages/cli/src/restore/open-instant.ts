@@ -8,9 +8,8 @@ import {
 import type { Destination } from '../backup/destination.ts';
 import type { Output } from '../output.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
+import { PointProgress } from './point-progress.ts';
 import { temporaryFile } from './temporary-file.ts';
-
-const nouns = { reading: 'points', sorting: 'shards', verifying: 'records' } as const;
 
 /** Verifies a restore point, and shows the progress of each phase. */
 function openPoint(
@@ -19,16 +18,12 @@ function openPoint(
   id: string,
   options: Pick<OpenPointOptions, 'verifyKey' | 'signal'>,
 ): Promise<RestoreSource> {
-  let shown: { readonly phase: string; readonly progress: LoggedProgress } | undefined;
+  const progress = new PointProgress(output);
   return openRestorePoint(store, id, {
     ...options,
     temporaryFile,
-    onProgress: (phase, done, total) => {
-      if (shown?.phase !== phase)
-        shown = { phase, progress: new LoggedProgress(output, phase, nouns[phase]) };
-      shown.progress.update(done, total, done);
-    },
-  }).finally(() => shown?.progress.clear());
+    onProgress: (phase, done, total) => progress.update(phase, done, total),
+  }).finally(() => progress.clear());
 }
 
 /** Verifies a backup or a restore point, and shows the progress. */

@@ -7,7 +7,7 @@ export function processKindOf(name: string, [action]: readonly string[], options
   const isService =
     name === 'store' ||
     name === 'gateway' ||
-    (name === 'backup' && action === 'follow') ||
+    ((name === 'backup' || name === 'standby') && action === 'follow') ||
     (name === 'scale' && options.statefulset !== undefined);
   return isService ? 'service' : 'command';
 }

@@ -1,0 +1,52 @@
+import { destinationFlags } from '../backup/destination-flags.ts';
+import { type ActionSpec, defineCommand } from '../command-spec.ts';
+import { CommandFailure } from '../failure.ts';
+import { untilSignal } from '../signals/until-signal.ts';
+import { type StandbyCommandOptions, standbyFlags } from '../standby/flags.ts';
+import { rejectOtherOptions } from './action-options.ts';
+
+function actionSpec(summary: string, ...options: (keyof StandbyCommandOptions)[]): ActionSpec {
+  return { argument: '<dest>', summary, options: [...options, ...Object.keys(destinationFlags)] };
+}
+
+const actions = {
+  follow: actionSpec(
+    "apply another cluster's restore points until stopped",
+    'timeline',
+    'verifyKey',
+    'skipAuth',
+  ),
+  promote: actionSpec(
+    'open a standby to clients',
+    'plan',
+    'acceptLoss',
+    'id',
+    'revisionFloor',
+    'verifyKey',
+    'skipAuth',
+  ),
+  demote: actionSpec('close a primary to clients, and wait for its last restore point', 'undo', 'force'),
+} satisfies Record<string, ActionSpec>;
+
+export const standbyCommand = defineCommand({
+  usage: 'standby <action> <dest>',
+  summary: 'keep a copy of a cluster at a second site, and switch to it',
+  examples: ['standby follow s3://backups/flotilla', 'standby promote s3://backups/flotilla --plan'],
+  choices: Object.keys(actions),
+  actions,
+  flags: standbyFlags,
+  check([action], options) {
+    if (!Object.hasOwn(actions, action))
+      throw new CommandFailure(`unknown action "${action}": use standby follow, promote or demote`);
+    rejectOtherOptions('standby', actions, action, options);
+    if (options.force && !options.undo) throw new CommandFailure('--force needs --undo');
+  },
+  async run(context, [action, location], options) {
+    // Loaded lazily, because it imports the client.
+    const { standbyActions } = await import('../standby/actions.ts');
+    const { openSession } = await import('../standby/session.ts');
+    const stop = new AbortController();
+    const session = await openSession(context, location, options, stop.signal);
+    await untilSignal(() => standbyActions[action as keyof typeof actions](session, options), stop);
+  },
+});

@@ -1,0 +1,31 @@
+import { demoteCluster, undoDemotion } from '@flotilla/client/internal/standby';
+import { timeText } from '../backup/timelines/model.ts';
+import type { StandbyCommandOptions } from './flags.ts';
+import type { Session } from './session.ts';
+
+const phases = {
+  closing: 'closing the shards to clients',
+  waiting: 'waiting for the archiver to store the last restore point',
+} as const;
+
+export async function demote(
+  { output, admin, call }: Session,
+  { undo, force }: StandbyCommandOptions,
+): Promise<void> {
+  const request = { to: call.from, signal: call.signal, timeout: call.timeout };
+  if (undo) {
+    const { changed } = await undoDemotion(admin, { ...request, force });
+    if (output.json) return output.value({ event: 'reopened', changed });
+    return output.line(
+      changed ? 'the cluster serves clients again' : 'the cluster is not demoted; nothing changed',
+    );
+  }
+  const result = await demoteCluster(admin, {
+    ...request,
+    onProgress: (event) => output.note(output.json ? JSON.stringify({ event }) : phases[event]),
+  });
+  if (output.json) return output.value({ event: 'demoted', ...result });
+  const { id, time } = result.point;
+  await output.line(`demoted: restore point ${id} (${timeText(time)}) has all writes of this cluster`);
+  await output.line('The standby can now be promoted without loss.');
+}

@@ -1,0 +1,21 @@
+import { destinationFlags } from '../backup/destination-flags.ts';
+import type { Flags, OptionsOf } from '../flags.ts';
+import { clusterFlags } from '../restore/flags.ts';
+import { sourceFlags } from '../restore/source-flags.ts';
+
+export const standbyFlags = {
+  timeline: sourceFlags.timeline,
+  plan: ['--plan', 'dry run; show the restore point, and what would be lost'],
+  acceptLoss: ['--accept-loss', 'promote although the primary may have later writes'],
+  id: ['--id <id>', 'promote at this restore point (default: the last that can be applied)'],
+  revisionFloor: clusterFlags.revisionFloor,
+  verifyKey: sourceFlags.verifyKey,
+  skipAuth: ['--skip-auth', "omit the primary's users and roles, and do not require access control"],
+  undo: ['--undo', 'open a demoted cluster again; safe only if no standby has been promoted'],
+  force: [
+    '--force',
+    'with --undo: open the cluster even if the destination is unreachable or records a promotion',
+  ],
+  ...destinationFlags,
+} as const satisfies Flags;
+export type StandbyCommandOptions = OptionsOf<typeof standbyFlags>;

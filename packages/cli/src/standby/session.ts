@@ -1,0 +1,39 @@
+import type { Db } from '@flotilla/client';
+import type { StandbyOptions } from '@flotilla/client/internal/standby';
+import type { Destination } from '../backup/destination.ts';
+import { readKeyFile } from '../backup/key-file.ts';
+import { openDestination } from '../backup/open-store.ts';
+import type { Context } from '../command-spec.ts';
+import { RESTORE_TIMEOUT_MS } from '../restore/run-restore.ts';
+import { temporaryFile } from '../restore/temporary-file.ts';
+import type { StandbyCommandOptions } from './flags.ts';
+
+/** What every action of `flotilla standby` works with. */
+export interface Session extends Pick<Context, 'output' | 'io'>, Pick<Db, 'admin' | 'clusterId'> {
+  readonly call: StandbyOptions & {
+    readonly from: Destination;
+    readonly verifyKey: Uint8Array | undefined;
+    readonly signal: AbortSignal;
+    readonly timeout: number;
+  };
+}
+
+export async function openSession(
+  context: Context,
+  location: string,
+  options: StandbyCommandOptions,
+  signal: AbortSignal,
+): Promise<Session> {
+  const { output, io, globals } = context;
+  const verifyKey = readKeyFile('--verify-key', options.verifyKey);
+  const from = await openDestination(output, location, options, signal);
+  const { admin, clusterId } = await context.database();
+  const timeout = globals.timeoutGiven ? globals.timeoutMs : RESTORE_TIMEOUT_MS;
+  return {
+    output,
+    io,
+    admin,
+    clusterId,
+    call: { from, verifyKey, skipAuth: options.skipAuth, temporaryFile, timeout, signal },
+  };
+}

@@ -1,0 +1,45 @@
+import { formatRoundedDuration, plural } from '@flotilla/base';
+import type { PromotionPlan, StandbyEvent } from '@flotilla/client/internal/standby';
+import { timeText } from '../backup/timelines/model.ts';
+
+export function eventText(event: StandbyEvent): string {
+  switch (event.event) {
+    case 'loading':
+      return `loading restore point ${timeText(event.time)}`;
+    case 'resumed':
+      return `continuing from restore point ${timeText(event.time)}`;
+    case 'point':
+      return `applied restore point ${timeText(event.time)}: ${plural(event.changes, 'change')}`;
+    case 'doubling':
+      return `doubling to ${plural(event.shardCount, 'shard')}, as the primary did`;
+    case 'stopped':
+      return `warning: cannot follow (${event.reason}), and will retry: ${event.message}`;
+    case 'retrying':
+      return `warning: will retry: ${event.message}`;
+  }
+}
+
+/** Says at which point a promotion opens the cluster, and what it loses. */
+export function planLines(plan: PromotionPlan, nowMs: number): string[] {
+  const { sourceClusterId, point, pendingPoints, isLossless, unreachable, problem, state } = plan;
+  const time = timeText(point.time);
+  const lines = [
+    `primary: cluster ${sourceClusterId}`,
+    `restore point: ${point.id}`,
+    `data as of: ${time} (${formatRoundedDuration(Math.max(0, nowMs - point.time))} ago)`,
+  ];
+  if (state === 'promoted') return [...lines, 'the cluster has already been promoted; nothing changed'];
+  if (pendingPoints > 0) lines.push(`still to apply: ${plural(pendingPoints, 'restore point')}`);
+  lines.push(
+    isLossless
+      ? 'loss: none, because the primary was demoted with exactly this data'
+      : `loss: every write that the primary accepted after ${time}`,
+  );
+  if (problem !== undefined) lines.push(`warning: later points cannot be applied: ${problem.message}`);
+  if (unreachable !== undefined)
+    lines.push(
+      `warning: the destination has later data, as of ${timeText(unreachable.time)}. To keep it, restore ${unreachable.id} into an empty cluster instead`,
+    );
+  if (state === 'committed') lines.push('an unfinished promotion has fixed this restore point');
+  return lines;
+}
