@@ -200,6 +200,25 @@ tests:
               summary: The last restore point of the cluster is 10m 0s old
               runbook: docs/runbooks/restore-point-too-old.md
 
+  - name: a standby that does not follow is an alert, although its state and its leader change
+    interval: 1m
+    input_series:
+      - { series: 'flotilla_standby_state{namespace="a", instance="s1", state="stopped"}', values: 1x2 stale }
+      - {
+          series: 'flotilla_standby_state{namespace="a", instance="s2", state="no-follower"}',
+          values: _x3 1x9,
+        }
+      - { series: 'flotilla_standby_state{namespace="b", instance="s1", state="following"}', values: 1x12 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: FlotillaStandbyNotFollowing, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: FlotillaStandbyNotFollowing
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: a }
+            exp_annotations:
+              summary: The cluster is a standby that does not follow its primary, or is demoted
+              runbook: docs/runbooks/standby-not-following.md
+
   - name: an outage of the object store is an alert, and rare failures or a short outage are none
     interval: 1m
     input_series:

@@ -241,3 +241,36 @@ describe.skipIf(!hasKubectl)('the rendered installation', () => {
     expect(JSON.stringify(secrets['flotilla-tls']).length).toBeLessThan(250 * 1024);
   });
 });
+
+test.skipIf(!hasKubectl)(
+  'the component standby follows the destination, and nothing writes to it',
+  async () => {
+    const directory = await init();
+    const overlay = join(directory, 'kustomization.yaml');
+    writeFileSync(overlay, read(overlay).replace('components:\n', '$&  - deploy/components/standby\n'));
+    const resources = render(directory);
+    expect(checkManifests(resources)).toEqual([]);
+    const key = '--encryption-key=/etc/flotilla-backup/key';
+    const shared = {
+      image: `registry.example:5000/flotilla:${version}`,
+      volumeMounts: expect.arrayContaining(
+        ['tls', 'key', 'tmp'].map((name) => expect.objectContaining({ name })),
+      ),
+    };
+    const containers = podsOf(resources).flatMap((pod) => pod.containers);
+    expect(containers.filter(({ args }) => args?.includes('$(BACKUP_DEST)'))).toMatchObject([
+      { ...shared, args: ['standby', 'follow', '$(BACKUP_DEST)', key], readinessProbe: {} },
+      {
+        ...shared,
+        args: ['standby', 'promote', '$(BACKUP_DEST)', '$(PROMOTE_FLAG)', key],
+        env: expect.arrayContaining([{ name: 'PROMOTE_FLAG', value: '--plan' }]),
+      },
+    ]);
+    const named = (name: string) => resources.find(({ metadata }) => metadata.name === name);
+    const labels = { 'app.kubernetes.io/component': 'standby' };
+    expect(named('flotilla-standby')).toMatchObject({
+      spec: { selector: { matchLabels: labels }, template: { metadata: { labels } } },
+    });
+    expect(named('flotilla-promote')).toMatchObject({ spec: { suspend: true } });
+  },
+);

@@ -218,6 +218,15 @@ spec:
             summary: "The last restore point of the cluster is {{ $value | humanizeDuration }} old"
             runbook: docs/runbooks/restore-point-too-old.md
 
+        - alert: FlotillaStandbyNotFollowing
+          # Without the store and the state, so that a change of either does not restart the wait.
+          expr: max by (namespace, job) (flotilla_standby_state{state!="following"}) > 0
+          for: 5m
+          labels: { severity: warning }
+          annotations:
+            summary: "The cluster is a standby that does not follow its primary, or is demoted"
+            runbook: docs/runbooks/standby-not-following.md
+
         - alert: FlotillaObjectStoreFails
           # `for` exceeds the window, so a short outage never fires.
           expr: increase(flotilla_tier_failed_requests_total[3m]) > 0.1 * increase(flotilla_tier_requests_total[3m])

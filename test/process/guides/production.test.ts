@@ -279,6 +279,7 @@ test.skipIf(!has('systemd-analyze'))('systemd accepts the units without a warnin
   };
   expect(verify(unit)).toMatchObject({ status: 0, stderr: '' });
   expect(verify(archiverUnit)).toMatchObject({ status: 0, stderr: '' });
+  expect(verify(read('deploy/systemd/flotilla-standby.service'))).toMatchObject({ status: 0, stderr: '' });
   expect(verify(unit.replace('Restart=', 'Restar='))).toMatchObject({
     stderr: expect.stringContaining('Restar'),
   });
