@@ -99,6 +99,7 @@ test.each<[string, (model: BalancingModel, holds: boolean) => unknown]>([
   ['the policy is off', (model, holds) => model.setPolicy(!holds)],
   ['maintenance mode is on', (model, holds) => model.setPolicy(true, holds)],
   ['a shard is closed', (model, holds) => Object.assign(model, { closedShard: holds ? 23 : undefined })],
+  ['the cluster is demoted', (model, isDemoted) => Object.assign(model, { isDemoted })],
   ['a backup runs', (model, hasBackup) => Object.assign(model, { hasBackup })],
   ['the shards do not fit', (model, holds) => Object.assign(model, { diskFreeBytes: holds ? 6e8 : 1e11 })],
   [

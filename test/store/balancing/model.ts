@@ -39,6 +39,7 @@ export class BalancingModel {
   offered: number[] = [];
   closedShard: number | undefined;
   silentStore: StoreId | undefined;
+  isDemoted = false;
   hasBackup = false;
   diskFreeBytes = DISK_BYTES;
   #second = 0;
@@ -196,6 +197,7 @@ export class BalancingModel {
             bytes: 0,
           }))
           .filter(({ owner }) => owner === gid),
+      standby: () => (this.isDemoted ? { role: 'demoted' } : undefined),
       restoring: (shard: number) => (shard === this.closedShard ? 'backup' : undefined),
     });
   }

@@ -99,9 +99,11 @@ export class LoadReporter {
 
   /** Omits closed shards, which stops all balancing. */
   #measuredShards(replica: DataReplica): { shard: number; recent: readonly number[] }[] {
-    return [...replica.machine.loads()].flatMap(({ shard }) => {
+    const { machine } = replica;
+    return [...machine.loads()].flatMap(({ shard }) => {
       const recent = this.#options.loads.recentWork(replica, shard);
-      return recent === undefined || replica.machine.restoring(shard) !== undefined ? [] : { shard, recent };
+      const isClosed = machine.restoring(shard) !== undefined || machine.standby(shard)?.role === 'demoted';
+      return recent === undefined || isClosed ? [] : { shard, recent };
     });
   }
 
