@@ -1,5 +1,6 @@
 import { Reader, Writer } from '@flotilla/base';
 import * as wire from '@flotilla/wire';
+import { standbyMarker, standbyRequest } from '@flotilla/wire/internal/standby';
 import { conditionList } from '../../../packages/store/src/admin/conditions.ts';
 import { forwardedReply, forwardedRequest } from '../../../packages/store/src/admin/forwarding.ts';
 import { movesReport } from '../../../packages/store/src/admin/moves/moves-report.ts';
@@ -68,6 +69,8 @@ export const codecs: Readonly<Record<string, Codec>> = {
   backupRequest: part(wire.writeBackupRequest, wire.readBackupRequest),
   journalRequest: wire.journalRequest,
   pointHeader: wire.pointHeader,
+  standbyRequest,
+  standbyMarker,
   markedShards: part(wire.writeMarkedShards, wire.readMarkedShards),
   shardPositions: part(wire.writeShardPositions, wire.readShardPositions),
   restoreState: { encode: wire.encodeRestoreState, decode: wire.decodeRestoreState },

@@ -17,6 +17,7 @@ import { rangeCache } from './range-cache.ts';
 import { repairs } from './repair.ts';
 import type { Sabotage } from './sabotage.ts';
 import { sessions } from './sessions.ts';
+import { standby } from './standby.ts';
 import { stateEngine } from './state-engine.ts';
 import { tiering } from './tiering.ts';
 import { transactions } from './transactions.ts';
@@ -46,6 +47,7 @@ export const sabotages: readonly Sabotage[] = [
   ...rangeCache,
   ...watches,
   ...backups,
+  ...standby,
   ...tiering,
   ...locks,
   ...upgrades,

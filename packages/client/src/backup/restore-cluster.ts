@@ -138,7 +138,8 @@ export async function restoreCluster(
         );
       }
     } catch (error) {
-      throw withResumeAdvice(error, id);
+      const how = parsePointId(id) === undefined ? '' : `, with --id ${id} in place of --at`;
+      throw withResumeAdvice(error, `the restore of backup ${id}`, how);
     }
     return result;
   } finally {
@@ -222,21 +223,18 @@ function alternateGroups(states: readonly ShardState[], { shards }: ClusterConfi
 }
 
 /**
- * Rewrites an error to say how to resume the restore. The error of a step would describe a single write, and that of
+ * Rewrites an error to say how to resume a task. The error of a step would describe a single write, and that of
  * the source would claim that nothing has changed.
  */
-function withResumeAdvice(error: unknown, id: string): unknown {
+export function withResumeAdvice(error: unknown, task: string, how = ''): unknown {
   if (!(error instanceof FlotillaError)) return error;
   const kinds = [AbortedError, DeadlineError, OverloadedError, UnavailableError];
   const kind = error instanceof BackupError ? UnavailableError : kinds.find((each) => error instanceof each);
   if (kind === undefined) return error;
   const [why] = error.message.split('; ');
-  return new kind(
-    `the restore of backup ${id} is unfinished: ${why}; run it again to resume${parsePointId(id) === undefined ? '' : `, with --id ${id} in place of --at`}`,
-    {
-      outcome: 'unknown',
-      details: error.details,
-      cause: error.cause,
-    },
-  );
+  return new kind(`${task} is unfinished: ${why}; run it again to resume${how}`, {
+    outcome: 'unknown',
+    details: error.details,
+    cause: error.cause,
+  });
 }

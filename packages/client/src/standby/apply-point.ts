@@ -158,5 +158,5 @@ async function double({ core, shards, call }: StandbyCluster, plan: boolean): Pr
 }
 
 function overtaken(id: string): Error {
-  return new UnavailableError(`a delayed step has preceded restore point ${id}: run the command again`);
+  return new UnavailableError(`a delayed step has preceded restore point ${id}; run the command again`);
 }

@@ -220,7 +220,7 @@ export class StandbyCluster {
   async #send(shard: number, request: StandbyRequest): Promise<StandbyState> {
     const result = await this.steps.submit(shard, standbyRequest.encode(request));
     if (result === undefined)
-      throw new UnavailableError('the shard count is doubling: run the command again');
+      throw new UnavailableError('the shard count is doubling; run the command again');
     const state = standbyState.decode(result.value);
     if (shard === 0) this.marker = state.marker;
     return state;

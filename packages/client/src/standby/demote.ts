@@ -119,7 +119,7 @@ async function awaitLastPoint(
     }
     if (core.ports.clock.monoMs() < deadlineMs) continue;
     throw new DeadlineError(
-      'the cluster is demoted, but no restore point has its last writes yet: check the archiver and run the command again, or reopen the cluster with --undo',
+      'the cluster is demoted, but no restore point has its last writes yet, so check the archiver',
       { outcome: 'unknown', details: { reason: 'no-last-point' } },
     );
   }

@@ -1,4 +1,5 @@
 import type { Admin } from '../admin.ts';
+import { withResumeAdvice } from '../backup/restore-cluster.ts';
 import { StandbyCluster } from './cluster.ts';
 import { demote, undo } from './demote.ts';
 import { Follower } from './follower.ts';
@@ -36,12 +37,18 @@ export function planPromotion({ core }: Admin, options: PromoteOptions): Promise
 
 /** Applies the remaining points, and opens the cluster to clients. */
 export function promoteStandby({ core }: Admin, options: PromoteOptions): Promise<PromotionResult> {
-  return StandbyCluster.use(core, options, (cluster) => promote(cluster, options));
+  return StandbyCluster.use(core, options, (cluster) =>
+    promote(cluster, options).catch(unfinished(cluster, 'the promotion')),
+  );
 }
 
 /** Closes a primary to clients, and returns the point that has all its writes. */
 export function demoteCluster({ core }: Admin, options: DemoteOptions): Promise<DemotionResult> {
-  return StandbyCluster.use(core, options, (cluster) => demote(cluster, options));
+  return StandbyCluster.use(core, options, (cluster) =>
+    demote(cluster, options).catch(
+      unfinished(cluster, 'the demotion', ', or reopen the cluster with --undo'),
+    ),
+  );
 }
 
 /** Reopens a demoted cluster. It is safe only if no standby has been promoted. */
@@ -49,5 +56,14 @@ export function undoDemotion(
   { core }: Admin,
   options: UndoDemotionOptions,
 ): Promise<{ readonly changed: boolean }> {
-  return StandbyCluster.use(core, options, async (cluster) => ({ changed: await undo(cluster, options) }));
+  return StandbyCluster.use(core, options, async (cluster) => ({
+    changed: await undo(cluster, options).catch(unfinished(cluster, 'the undo of the demotion')),
+  }));
+}
+
+/** A command changes nothing before it has chosen a claim. */
+function unfinished(cluster: StandbyCluster, task: string, how?: string): (error: unknown) => never {
+  return (error) => {
+    throw cluster.claim === 0 ? error : withResumeAdvice(error, task, how);
+  };
 }
