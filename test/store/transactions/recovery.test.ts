@@ -10,10 +10,12 @@ import {
   type TransactionCommand,
   type TransactionWrite,
 } from '@flotilla/wire';
+import { type StandbyRole, StandbyStep, standbyRequest } from '@flotilla/wire/internal/standby';
 import { expect, test, vi } from 'vitest';
+import { RestoreSteps } from '../../../packages/client/src/backup/restore-steps.ts';
 import { Step } from '../../../packages/client/src/core/transactions/step.ts';
 import { ClusterFixture } from '../../support/store/cluster.ts';
-import { offline, stopAll } from '../../support/store/recovery.ts';
+import { dump, offline, stopAll } from '../../support/store/recovery.ts';
 
 // Stores finish the transactions of a client that stopped after a chosen step.
 
@@ -48,6 +50,18 @@ class Transfer {
   commit(): void {
     const [parts, participants] = [[this.#part(this.home)], [this.participant]];
     this.#send(this.home, { op: Op.commit, attempt: this.#attempt, priority: 1, participants, parts });
+  }
+
+  claimParticipant(role: StandbyRole, claim: number): void {
+    const body = standbyRequest.encode({
+      step: StandbyStep.claim,
+      claim,
+      ifClaim: claim - 1,
+      role,
+      sourceClusterId: '',
+    });
+    void new RestoreSteps(this.cluster.core, 'any', 0, undefined).submit(this.participant, body);
+    this.cluster.run(100);
   }
 
   /** Waits for the locks. */
@@ -174,4 +188,27 @@ test('doctor reports an intent older than 15 s, names the deciding group, and st
   for (const store of stopped) store.start();
   expect(transfer.values()).toEqual(['old', 'old']);
   expect(findings()).toEqual([]);
+});
+
+/** Returns a transfer that has committed after its participant was demoted. */
+function demotedTransfer(): Transfer {
+  const transfer = new Transfer();
+  transfer.prepare(4_000);
+  transfer.claimParticipant('demoted', 1);
+  transfer.commit();
+  transfer.cluster.run(5_000);
+  return transfer;
+}
+
+test('a committed intent of a demoted shard is installed when the shard reopens', () => {
+  const transfer = demotedTransfer();
+  expect(transfer.openItems).toBe(1);
+  transfer.claimParticipant('primary', 2);
+  expect(transfer.values()).toEqual(['new', 'new']);
+});
+
+test('an offline export installs a committed intent of a demoted shard', () => {
+  const { cluster } = demotedTransfer();
+  stopAll(cluster);
+  expect(Object.values(dump(cluster.store('s2')).records)).toEqual(['new', 'new']);
 });

@@ -10,6 +10,7 @@ import {
 import { recordRange, recoveryEntry, type StoredRecord, storedRecords } from '@flotilla/kv';
 import type { SalvagedState, UnreadableRange } from '@flotilla/ports';
 import { type ClusterConfig, encodeTransactionCommand, Op } from '@flotilla/wire';
+import { reopeningEntries } from './export-demoted.ts';
 import { type ExportObserver, ExportReplay } from './export-replay.ts';
 import { type ExportSource, exportSources } from './export-sources.ts';
 import { formerReplicas } from './former-replicas.ts';
@@ -120,6 +121,13 @@ function replayGroups(
 
 /** Installs the prepared writes of the transactions that this store knows to have committed. */
 function resolveIntents(groups: readonly ExportReplay[], observer: ExportObserver): void {
+  for (const group of groups) {
+    try {
+      for (const entry of reopeningEntries(group.machine)) group.apply(AFTER_LOG, entry);
+    } catch (error) {
+      observer.damage(`a demoted shard may lack part of a committed transaction: ${corruptionOf(error)}`);
+    }
+  }
   const decisions = groups.flatMap(({ machine }) => machine.transactions.open().decisions);
   for (const group of groups) {
     const { intents } = group.machine.transactions.open();
