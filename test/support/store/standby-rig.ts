@@ -27,7 +27,7 @@ import { isDataReplica } from '../../../packages/store/src/node/data-replicas.ts
 import { runInSteps } from './archiver-rig.ts';
 import { memoryStore } from './memory-backup-store.ts';
 
-export const EVERY_MS = 300;
+const EVERY_MS = 300;
 const STEP_MS = 10;
 const PATIENCE_MS = 90_000;
 
