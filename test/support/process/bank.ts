@@ -33,7 +33,7 @@ export class Bank {
   readonly openingTotal: number;
   /** Error counts by code and outcome. */
   readonly refusals = new Map<string, number>();
-  readonly #db: Db;
+  #db: Db;
   readonly #pauseMs: number;
   readonly #accounts: readonly string[];
   /** By receipt key. A transfer in progress is `unknown`. */
@@ -62,8 +62,9 @@ export class Bank {
     return [...this.#acknowledged];
   }
 
-  /** Starts closed-loop callers, which run until `stop`. */
-  start(callers: number): void {
+  /** Starts closed-loop callers, which run until `stop`. `db` replaces the client, after a switch to a standby. */
+  start(callers: number, db: Db = this.#db): void {
+    this.#db = db;
     this.#isStopping = false;
     for (let caller = 0; caller < callers; caller++) this.#loops.push(this.#loop());
   }
