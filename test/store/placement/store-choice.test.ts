@@ -12,8 +12,8 @@ import { planRelocations } from '../../../packages/cli/src/members/relocations.t
 import { drainTargets } from '../../../packages/client/src/scale/drain-targets.ts';
 import { goalOf, idsOf, type ScaleStatus } from '../../../packages/client/src/scale/goal.ts';
 import { ControllerHarness, storeRecord } from '../../../packages/controller/src/testing/harness.ts';
+import { drainCommand } from '../../../packages/store/src/admin/drain-command.ts';
 import { findInPlacement } from '../../../packages/store/src/admin/findings/placement.ts';
-import { drainCommand } from '../../../packages/store/src/admin/plan-drain.ts';
 import type { StoreReport } from '../../../packages/store/src/admin/status/report.ts';
 import { planRepairs } from '../../../packages/store/src/repair/repair-plan.ts';
 

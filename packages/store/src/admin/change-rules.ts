@@ -15,10 +15,10 @@ import {
   policyExtensionNames,
 } from '@flotilla/wire';
 import { doublingEstimate, doublingProblem } from '../doubling/doubling-check.ts';
+import { drainCommand } from './drain-command.ts';
 import { learnerRemovalProblem } from './learners-check.ts';
 import { makeMovePlan, shardLoads } from './moves/move-plan.ts';
 import { moveShortage } from './moves/move-room.ts';
-import { drainCommand } from './plan-drain.ts';
 import { downTargetWarning, replaceProblem } from './replace-check.ts';
 import {
   cancelProblem,

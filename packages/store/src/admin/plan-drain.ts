@@ -1,9 +1,9 @@
-import { IncomingData, type StoreId } from '@flotilla/base';
-import { type ControllerGroup, type DrainCommand, replacementsAhead } from '@flotilla/controller';
-import { type AdminReply, type ClusterConfig, clusterFormat, PLAN_MOVES_MAX, supports } from '@flotilla/wire';
+import { type ControllerGroup, replacementsAhead } from '@flotilla/controller';
+import { type AdminReply, PLAN_MOVES_MAX } from '@flotilla/wire';
 import type { FeatureContext } from '../node/context.ts';
+import { drainCommand } from './drain-command.ts';
 import { formatGroup } from './findings/context.ts';
-import { groupBytes, type StoreStates } from './replicas-check.ts';
+import type { StoreStates } from './replicas-check.ts';
 import { success } from './replies.ts';
 
 type Reports = StoreStates['reports'];
@@ -18,24 +18,6 @@ export function serveDrainPlans(
     ({ params, reply }, { machine }) =>
       survey((reports) => reply(planDrain(machine as ControllerGroup, reports, params.stores))),
   );
-}
-
-/** Adds what apply cannot see: the stores that are down, lack room for one of the groups, or are drained next. */
-export function drainCommand(
-  config: ClusterConfig,
-  reports: Reports,
-  store: StoreId,
-  together: readonly StoreId[] = [],
-): DrainCommand {
-  if (!supports(clusterFormat(config), 'storeChoice')) return { kind: 'drain', store };
-  const held = config.groups.filter(({ replicas }) => replicas.some(({ storeId }) => storeId === store));
-  const bytes = Math.max(0, ...held.map((group) => groupBytes(group, reports)));
-  const unavailable = config.stores.flatMap(({ storeId, draining }) => {
-    const vitals = reports.get(storeId)?.vitals;
-    const isNext = !draining && storeId !== store && together.includes(storeId);
-    return vitals && new IncomingData().hasRoom({ ...vitals, storeId }, bytes) && !isNext ? [] : storeId;
-  });
-  return { kind: 'drain', store, unavailable };
 }
 
 /** Previews each drain on the result of the one before. Separate previews would move replicas between these stores. */
