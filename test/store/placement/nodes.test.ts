@@ -123,6 +123,16 @@ test('the later rounds of a drain avoid the same stores, also after a restart an
   expect(controller.config.extensions).toBeUndefined();
 });
 
+test('a repeated drain updates the stores to avoid', () => {
+  const model = new Model(5);
+  const { controller } = model;
+  for (const gid of [1, 2]) model.start({ kind: 'join', groups: { [gid]: ['s1', 's2', 's3'] } });
+  const drainAvoiding = (id: string) =>
+    controller.ok({ kind: 'drain', store: 's3', unavailable: [id] }).changed;
+  expect(['s4', 's4', 's5'].map(drainAvoiding)).toEqual([true, false, true]);
+  expect(controller.groups().map(({ change }) => change?.add.storeId)).toEqual(['s5', 's5', 's4']);
+});
+
 test('a drain avoids a full store, and does not share a node for lack of space', () => {
   const model = machines(3, 3);
   const targets = () => drainTargets(model.controller.config, model.status(), ['s3']);

@@ -50,9 +50,13 @@ export const drainCommands: CommandSpecs<DrainCommand> = {
 function drain(config: ClusterConfig, { store: storeId, unavailable = [] }: DrainCommand): Decision {
   const store = config.stores.find((each) => each.storeId === storeId);
   if (store === undefined) return unknownStore(config, storeId);
+  const avoidedStores = unavailable.length > 0 ? unavailable : undefined;
   if (store.draining) {
     const left = leavingText(config, storeId, [], 'it holds nothing any more');
-    return unchanged(`store ${storeId} is draining already${left}`);
+    const message = `store ${storeId} is draining already${left}`;
+    const isCurrent = avoidedStores?.join() === config.extensions?.avoidedStores?.join();
+    if (isCurrent || groupsOn(config, [storeId]).length === 0) return unchanged(message);
+    return { kind: 'changed', cause: `drain store ${storeId} again`, message, extensions: { avoidedStores } };
   }
   const stores = withDraining(config, store, true);
   const stay = stores.filter((each) => !each.draining);
@@ -60,10 +64,7 @@ function drain(config: ClusterConfig, { store: storeId, unavailable = [] }: Drai
   const leaving = stores.filter((each) => each.draining).map((each) => each.storeId);
   const stuck = groupsOn(config, leaving).filter((group) => storesNeeded(group, stay) > stay.length);
   if (stuck.length > 0) return tooFewStores(config, storeId, stuck, stay);
-  const extensions = {
-    ...config.extensions,
-    avoidedStores: unavailable.length > 0 ? unavailable : undefined,
-  };
+  const extensions = { ...config.extensions, avoidedStores };
   const after = { ...config, number: config.number + 1, stores, extensions };
   const blocked = groupsOn(config, leaving).filter((group) => blockedDrain(after, group) !== undefined);
   if (blocked.length > 0) {
