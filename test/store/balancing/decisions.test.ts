@@ -49,6 +49,14 @@ describe('a saturating hot spot is gone within 30 s', () => {
     expect(model.counts.transfers).toBe(0);
   });
 
+  test('if the least busy store is unfit to lead', () => {
+    const model = new BalancingModel({ groups: 2 });
+    model.leaders.set(2, 's1');
+    model.unfitStore = 's2';
+    model.run(30, hot(model.shardsOf(1, 2)));
+    expect([...model.leaders.values()]).toEqual(['s1', 's3']);
+  });
+
   test('if one store of a machine with spare cores leads all groups', () => {
     const model = new BalancingModel({ sharedCores: 4 });
     model.leaders.set(2, 's1').set(3, 's1');
@@ -132,5 +140,6 @@ test('cancelled moves are not repeated for ten minutes', () => {
   for (let second = 0; second < 30 && model.counts.moves === 0; second++) model.run(1, demand);
   model.controller.ok({ kind: 'cancel', moveId: model.config.number, shard: undefined });
   expect(model.run(590, demand).imbalance).toBe(3);
+  expect(model.deferrals).toContain('a move was cancelled recently');
   expect(model.run(30, demand).imbalance).toBeLessThan(1.25);
 });

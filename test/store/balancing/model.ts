@@ -40,6 +40,7 @@ export class BalancingModel {
   closedShard: number | undefined;
   silentStore: StoreId | undefined;
   isDemoted = false;
+  unfitStore: StoreId | undefined;
   hasBackup = false;
   diskFreeBytes = DISK_BYTES;
   #second = 0;
@@ -86,6 +87,7 @@ export class BalancingModel {
       surveyLoads: (done) => done(this.#survey(({ reporter }) => reporter.report())),
       surveyStores: (done) => done(this.#survey(({ spikes }) => this.#storeReport(spikes.hasSpike))),
       transfer: ({ gid, to }, done) => {
+        if (to === this.unfitStore) return done(false);
         this.counts.transfers++;
         this.leaders.set(gid, to);
         done(true);

@@ -62,13 +62,14 @@ export class AutoRebalance {
 
   reconcile(): void {
     const { config, now } = this.#options;
-    if (config().shards.some(({ intent }) => intent?.phase === MovePhase.cancelling))
+    // A move that was redirected has a next group.
+    if (config().shards.some(({ intent }) => intent?.phase === MovePhase.cancelling && intent.next === 0))
       this.#suspendedUntilMs = now() + AFTER_CANCEL_MS;
   }
 
   tick(): void {
     const { now, controller, surveyLoads } = this.#options;
-    if (this.#isRunning || now() < Math.max(this.#dueAtMs, this.#suspendedUntilMs)) return;
+    if (this.#isRunning || now() < this.#dueAtMs) return;
     this.#dueAtMs = Number.POSITIVE_INFINITY;
     const config = controller()?.config;
     if (config === undefined || !mayBalance(config)) return;
@@ -84,6 +85,8 @@ export class AutoRebalance {
   #relieve(config: ClusterConfig, loads: Reports<LoadReport>, done: () => void): void {
     const load = new ClusterLoad(config, loads);
     const busy = [...loads].flatMap(([storeId, { pressure }]) => (pressure === 'none' ? [] : storeId));
+    if (!load.isComplete && busy.length > 0)
+      this.#logDeferral(busy, 'a shard is closed, has no leader or is not measured yet');
     if (!this.#canRelieve(load, busy)) {
       done();
       return;
@@ -107,7 +110,7 @@ export class AutoRebalance {
     return this.#planTransfers(load, sources).length > 0 || this.#planMoves(load, sources) !== undefined;
   }
 
-  /** Starts one transfer after another, until none helps or one is refused. */
+  /** Starts one transfer after another, until none helps. */
   #transferLeaders(run: Run, pending: readonly LeaderTransfer[], done: () => void): void {
     const needsPlan = pending.length === 0 && run.leaderSteps++ < LEADER_STEPS_MAX;
     const [next, ...rest] = needsPlan ? this.#planTransfers(run.load, [...run.sources]) : pending;
@@ -116,7 +119,11 @@ export class AutoRebalance {
       return;
     }
     this.#options.transfer(next, (hasStarted) => {
-      if (!hasStarted) return done();
+      if (!hasStarted) {
+        run.load.unfitStores.add(next.to);
+        this.#transferLeaders(run, [], done);
+        return;
+      }
       this.#options.log.log('info', 'leader-rebalanced', { ...next });
       run.load.recordTransfer(next.gid, next.to);
       run.sources.add(next.to);
@@ -127,7 +134,8 @@ export class AutoRebalance {
   #moveShards({ load, reports, sources }: Run): void {
     const relief = this.#planMoves(load, [...sources]);
     if (relief === undefined) return;
-    const obstacle = obstacleOf(relief, reports);
+    const isSuspended = this.#options.now() < this.#suspendedUntilMs;
+    const obstacle = isSuspended ? 'a move was cancelled recently' : obstacleOf(relief, reports);
     if (obstacle !== undefined) this.#logDeferral([...sources], obstacle);
     else for (const command of relief.commands) this.#options.propose(command);
   }

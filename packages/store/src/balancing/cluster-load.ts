@@ -15,6 +15,8 @@ export class ClusterLoad {
   readonly config: ClusterConfig;
   /** Indexed by shard; undefined for a shard that its owner has not reported. */
   readonly shardWork: readonly (number | undefined)[];
+  /** The stores to which a transfer was refused, for example because of a slow disk. */
+  readonly unfitStores: Set<StoreId> = new Set();
   readonly #led = new Map<StoreId, readonly LedGroup[]>();
   readonly #leaders = new Map<number, StoreId>();
 

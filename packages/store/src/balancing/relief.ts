@@ -36,7 +36,9 @@ export function planTransfers(load: ClusterLoad, sources: readonly StoreId[]): r
     config.groups.map(({ gid, replicas }) => [gid, replicas.map(({ storeId }) => storeId)]),
   );
   const candidatesOf = (gid: number): StoreId[] =>
-    (voters.get(gid) ?? []).filter((storeId) => isInLeaderRegion(config, gid, storeId));
+    (voters.get(gid) ?? []).filter(
+      (storeId) => !load.unfitStores.has(storeId) && isInLeaderRegion(config, gid, storeId),
+    );
   for (const from of sources.toSorted((left, right) => load.workOf(right) - load.workOf(left))) {
     const transfers = surplusTransfer(load, from, candidatesOf) ?? bestExchange(load, from, candidatesOf);
     if (transfers !== undefined) return transfers;
