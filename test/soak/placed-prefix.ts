@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { Cluster } from '../support/process/cluster.ts';
 import { until } from '../support/process/waits.ts';
 import type { Context } from './context.ts';
@@ -19,6 +20,7 @@ export async function placedPrefix({ deployment }: Context): Promise<void> {
   });
   const run = (line: string): Promise<string> =>
     deployment.flotilla(...line.split(' '), '--endpoints', cluster.endpoints.join());
+  const dest = join(cluster.directory, 'backups');
   try {
     await using db = await deployment.clientModule.connect({ endpoints: cluster.endpoints });
     await until(
@@ -40,7 +42,11 @@ export async function placedPrefix({ deployment }: Context): Promise<void> {
     const [placed] = (await db.admin.placedPrefixes()).prefixes;
     assert.deepEqual([placed?.groups, placed?.obstacle], [[2], undefined]);
     await assert.rejects(db.admin.setLearners(2, ['s4']), /must stay in eu/);
+    await run(`backup create ${dest}`);
     await run(`placement --prefix ${PREFIX} --clear`);
+    await db.delete(`${PREFIX}steps`);
+    await assert.rejects(run(`restore ${dest} --prefix ${PREFIX}`), /--skip-placement/);
+    await run(`restore ${dest} --prefix ${PREFIX} --skip-placement`);
     await run('leave 2 --wait');
     assert.equal((await db.get(`${PREFIX}steps`))?.text(), String(steps.length));
   } finally {

@@ -519,6 +519,7 @@ export class Admin {
       movingShards,
       shardCount,
       authPolicy,
+      prefixPlacements: async () => (await this.config(undefined, call)).extensions?.prefixPlacements ?? [],
     };
   }
 

@@ -1,5 +1,6 @@
 // Upgrades a cluster from each release to the working tree under load: `npm run test:long -- upgrade`.
 // `--from VERSION` selects a release, and can be repeated. `--keys N` generates a dataset of that size.
+// `--scenario NAME` runs only one of `scenarios`.
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -35,9 +36,14 @@ import {
   placeLeaders,
   rollBack,
 } from './operations.ts';
+import { REGIONS, usePlacedPrefixes } from './placed-prefixes.ts';
 
 const { values } = parseArgs({
-  options: { keys: { type: 'string' }, from: { type: 'string', multiple: true } },
+  options: {
+    keys: { type: 'string' },
+    from: { type: 'string', multiple: true },
+    scenario: { type: 'string' },
+  },
 });
 const keys = values.keys === undefined ? undefined : Number(values.keys);
 assert(keys === undefined || (Number.isSafeInteger(keys) && keys > 0), '--keys takes a positive integer');
@@ -198,6 +204,19 @@ async function oldClientOnNewCluster(cluster: Cluster, release: Checkout): Promi
   progress(`${await load.verify(oldClient)} requests, none failed, linearizable`);
 }
 
+async function oldClientWithPlacement(cluster: Cluster, release: Checkout): Promise<void> {
+  progress(`use the client and CLI of ${release.name} on a cluster with placement rules`);
+  progress(`${await usePlacedPrefixes(cluster, release, seed)} requests, none failed, linearizable`);
+}
+
+const scenarios = [
+  rollingUpgrade,
+  oldClientOnNewCluster,
+  oldClientWithPlacement,
+  archiveThroughDoublings,
+].filter(({ name }) => name === (values.scenario ?? name));
+assert(scenarios.length > 0, `there is no scenario ${values.scenario}`);
+
 async function timeout(): Promise<never> {
   await sleep(SCENARIO_TIMEOUT_MS);
   throw new Error(`the scenario did not finish within ${SCENARIO_TIMEOUT_MS} ms`);
@@ -206,14 +225,17 @@ async function timeout(): Promise<never> {
 try {
   const releases = (values.from ?? recordedReleases()).map((name) => installRelease(name));
   const runs = releases.flatMap((release) =>
-    [
-      rollingUpgrade,
-      oldClientOnNewCluster,
-      ...(describeRelease(release.name).format === features.journals ? [archiveThroughDoublings] : []),
-    ].map((scenario) => ({ release, scenario })),
+    scenarios
+      .filter(
+        (each) =>
+          each !== archiveThroughDoublings || describeRelease(release.name).format === features.journals,
+      )
+      .map((scenario) => ({ release, scenario })),
   );
   for (const { release, scenario } of runs) {
-    const cluster = await Cluster.allocate({ stores: STORES.length, shards: SHARDS });
+    // Stores of 0.1.0 have no regions.
+    const regions = scenario === oldClientWithPlacement ? REGIONS : {};
+    const cluster = await Cluster.allocate({ stores: STORES.length, shards: SHARDS, regions });
     try {
       await Promise.race([scenario(cluster, release), timeout()]);
       assert.deepEqual(loggedErrors(cluster), []);
@@ -227,7 +249,7 @@ try {
       await endAll();
     }
   }
-  if (values.from?.includes('0.5.0') ?? true) {
+  if (values.scenario === undefined && (values.from?.includes('0.5.0') ?? true)) {
     progress('raise the format of a library cluster of 0.5.0');
     await Promise.race([upgradeLibraryFormat(), timeout()]);
   }

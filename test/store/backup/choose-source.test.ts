@@ -46,6 +46,7 @@ async function add(
       {
         header: { id: name.id, previousSha256: '', authSha256: '', auth: undefined, shards },
         startShardCount: 1,
+        prefixPlacements: [],
       },
       Readable.from([]),
       undefined,

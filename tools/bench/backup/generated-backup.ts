@@ -78,6 +78,7 @@ export async function generateBackup(to: BackupStore, count: number, valueBytes:
     movingShards: async () => new Set<number>(),
     shardCount: async () => SHARDS,
     authPolicy: async () => undefined,
+    prefixPlacements: async () => [],
   };
   await createBackup(cluster, { to });
 }

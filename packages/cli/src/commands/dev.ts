@@ -11,10 +11,11 @@ import { defaultHttpPort, serveHttpApi } from '../dev/http-api.ts';
 import { checkData, type DevOptions, omittedStores, planDev } from '../dev/plan.ts';
 import { checkPortsFree } from '../dev/ports.ts';
 import { withRecoveryToken } from '../dev/recovery-token.ts';
-import { restoreIntoDev, type Shape, shapeFor } from '../dev/restore.ts';
+import { refusePlacedKeys, restoreIntoDev, type Shape, shapeFor } from '../dev/restore.ts';
 import { securePlan } from '../dev/secure.ts';
 import { CommandFailure } from '../failure.ts';
 import { type Flags, isGiven, needing, type OptionsOf, rejectFlags } from '../flags.ts';
+import { placementFlags } from '../restore/flags.ts';
 import { openSource } from '../restore/open-source.ts';
 import { sourceFlags } from '../restore/source-flags.ts';
 import { SHARD_COUNT_MAX } from '../shards/limits.ts';
@@ -70,6 +71,8 @@ function ignoredFlags(options: CommandOptions): string[] {
   return flags.map((name) => `warning: --${name} applies only to a new cluster and is ignored`);
 }
 
+const backupFlags = { ...sourceFlags, ...placementFlags } as const satisfies Flags;
+
 const devFlags = {
   dir: ['--dir <directory>', `data directory (default: "${DEFAULT_DIRECTORY}")`],
   stores: ['--stores <n>', 'number of stores: s1, s2, …', { default: '3', parse: integerIn(1, 32) }],
@@ -99,7 +102,7 @@ const devFlags = {
   insecure: ['--insecure', 'allow a --host other than loopback without TLS'],
   restart: ['--restart', 'restart stores that exit'],
   restore: ['--restore <dest>', 'load a backup into the new cluster, which takes its shard count'],
-  ...needing('--restore', sourceFlags),
+  ...needing('--restore', backupFlags),
 } as const satisfies Flags;
 type CommandOptions = OptionsOf<typeof devFlags>;
 
@@ -111,11 +114,12 @@ export const devCommand = defineCommand({
   async run({ output, globals }, _args, options) {
     const directory = directoryOf(options);
     const dest = options.restore;
-    if (dest === undefined) rejectFlags(options, sourceFlags, 'needs --restore DEST');
+    if (dest === undefined) rejectFlags(options, backupFlags, 'needs --restore DEST');
     const { secure } = options;
     if (options.tlsPostQuantum !== undefined && !secure)
       throw new CommandFailure('--tls-post-quantum needs --secure');
     const backup = dest === undefined ? undefined : await openSource(output, dest, options);
+    if (backup !== undefined && !options.skipPlacement) refusePlacedKeys(backup);
     const shape = backup === undefined ? newCluster : shapeFor(backup, newCluster, options);
     const settings = devOptions({ ...shape, ...options }, directory);
     const httpPort =

@@ -31,6 +31,7 @@ export const restoreCommand = defineCommand({
         from,
         revisionFloor: options.revisionFloor,
         skipAuth: options.skipAuth,
+        skipPlacement: options.skipPlacement,
         timeout,
         signal,
       });

@@ -15,6 +15,7 @@ const actions = {
     'timeline',
     'verifyKey',
     'skipAuth',
+    'skipPlacement',
   ),
   promote: actionSpec(
     'open a standby to clients',
@@ -24,6 +25,7 @@ const actions = {
     'revisionFloor',
     'verifyKey',
     'skipAuth',
+    'skipPlacement',
   ),
   demote: actionSpec('close a primary to clients, and wait for its last restore point', 'undo', 'force'),
 } satisfies Record<string, ActionSpec>;

@@ -1,3 +1,4 @@
+import { formatList } from '@flotilla/base';
 import type { Db, RestoreSource } from '@flotilla/client';
 import { CommandFailure, ExitCode, failureOf } from '../failure.ts';
 import type { Output } from '../output.ts';
@@ -18,6 +19,17 @@ export function shapeFor({ shardCount }: RestoreSource, defaults: Shape, given: 
   return { groups: Math.min(defaults.groups, shardCount), shards: shardCount };
 }
 
+/** A local cluster has no regions, so this is known before it starts. */
+export function refusePlacedKeys({ prefixPlacements = [] }: RestoreSource): void {
+  if (prefixPlacements.length === 0) return;
+  const prefixes = formatList(prefixPlacements.map(({ prefix }) => JSON.stringify(prefix)));
+  throw new CommandFailure(
+    `the backup has placement rules for ${prefixes}, and a local cluster has no regions: add --skip-placement if this machine may hold these keys`,
+    ExitCode.refused,
+    'FLOTILLA_REFUSED',
+  );
+}
+
 /** Restores a backup into a local cluster. The same command line also starts a cluster whose restore has finished. */
 export async function restoreIntoDev(
   database: Db,
@@ -28,7 +40,13 @@ export async function restoreIntoDev(
   if (from.auth !== undefined)
     output.note("warning: a local cluster is restored without the backup's users and roles");
   try {
-    await runRestore(database, output, { from, signal, skipAuth: true, timeout: RESTORE_TIMEOUT_MS });
+    await runRestore(database, output, {
+      from,
+      signal,
+      skipAuth: true,
+      skipPlacement: true,
+      timeout: RESTORE_TIMEOUT_MS,
+    });
   } catch (error) {
     const { code, message } = failureOf(error).report;
     if (code !== 'FLOTILLA_REFUSED') throw error;

@@ -2,6 +2,10 @@ import { CommandFailure } from '../failure.ts';
 import { type Flags, needing, type OptionsOf } from '../flags.ts';
 import { sourceFlags } from './source-flags.ts';
 
+export const placementFlags = {
+  skipPlacement: ['--skip-placement', "ignore the backup's placement rules; keys may reach any region"],
+} as const satisfies Flags;
+
 export const clusterFlags = {
   skipAuth: ['--skip-auth', "omit the backup's users and roles, and do not enable access control"],
   revisionFloor: [
@@ -28,6 +32,7 @@ function floorOf(text: string): number {
 export const restoreFlags = {
   ...sourceFlags,
   ...clusterFlags,
+  ...placementFlags,
   prefix: ['--prefix <prefix>', 'create the missing keys with this prefix in a cluster that is in use'],
   ...needing('--prefix', prefixFlags),
 } as const satisfies Flags;

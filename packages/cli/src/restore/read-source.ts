@@ -10,6 +10,8 @@ interface Selection {
   readonly signal?: AbortSignal;
   /** The ID of the cluster that will receive the records. */
   readonly liveId?: string;
+  /** Can reject the backup before its records are read. */
+  readonly check?: (source: RestoreSource) => Promise<void>;
 }
 
 /** Reads a prefix of the backup that `sourceFlags` select, in one pass. The records are verified once the promise resolves. */
@@ -17,9 +19,10 @@ export async function readSource(
   output: Output,
   dest: string,
   options: SourceSelection,
-  { prefix, take, signal, liveId }: Selection,
+  { prefix, take, signal, liveId, check }: Selection,
 ): Promise<RestoreSource> {
   const source = await openSource(output, dest, options, signal, { deferChecks: true, liveId });
+  await check?.(source);
   const progress = new LoggedProgress(output, 'reading');
   await readBackupPrefix(source, prefix, take, {
     signal,

@@ -1,5 +1,6 @@
 import { concatBytes, equalBytes, plural, startsWithBytes } from '@flotilla/base';
 import type { SavedRecord } from '@flotilla/client';
+import { checkPrefixPlacement } from '@flotilla/client/internal/backups';
 import type { Context } from '../command-spec.ts';
 import { CommandFailure, ExitCode, failureOf } from '../failure.ts';
 import { historyAdvice } from '../history/advice.ts';
@@ -80,6 +81,10 @@ export async function restorePrefix(
       take,
       signal,
       liveId: database.clusterId,
+      check: async ({ prefixPlacements = [] }) => {
+        if (options.skipPlacement || prefixPlacements.length === 0) return;
+        checkPrefixPlacement(await database.admin.config(undefined, { signal }), prefixPlacements, from, to);
+      },
     });
     if (sorter.count === 0) {
       throw new CommandFailure(

@@ -1,6 +1,6 @@
 import { destinationFlags } from '../backup/destination-flags.ts';
 import type { Flags, OptionsOf } from '../flags.ts';
-import { clusterFlags } from '../restore/flags.ts';
+import { clusterFlags, placementFlags } from '../restore/flags.ts';
 import { sourceFlags } from '../restore/source-flags.ts';
 
 export const standbyFlags = {
@@ -11,6 +11,7 @@ export const standbyFlags = {
   revisionFloor: clusterFlags.revisionFloor,
   verifyKey: sourceFlags.verifyKey,
   skipAuth: ['--skip-auth', "omit the primary's users and roles, and do not require access control"],
+  ...placementFlags,
   undo: ['--undo', 'open a demoted cluster again; safe only if no standby has been promoted'],
   force: [
     '--force',

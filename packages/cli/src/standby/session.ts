@@ -34,6 +34,14 @@ export async function openSession(
     io,
     admin,
     clusterId,
-    call: { from, verifyKey, skipAuth: options.skipAuth, temporaryFile, timeout, signal },
+    call: {
+      from,
+      verifyKey,
+      skipAuth: options.skipAuth,
+      skipPlacement: options.skipPlacement,
+      temporaryFile,
+      timeout,
+      signal,
+    },
   };
 }

@@ -68,6 +68,7 @@ class FakeCluster implements BackupCluster {
   }
 
   authPolicy = async () => undefined;
+  prefixPlacements = async () => [];
 
   async shardCount(): Promise<number> {
     return SHARDS;
@@ -335,7 +336,7 @@ describe('verification', () => {
 
   test('asks for an upgrade if the format is newer', async () => {
     const { to, id } = await chain();
-    to.files.set(`${id}/manifest.json`, utf8Encode('{"format":2}'));
+    to.files.set(`${id}/manifest.json`, utf8Encode('{"format":3}'));
     await expect(openBackup(to, id)).rejects.toMatchObject(failure('newer-format', 'upgrade'));
   });
 });

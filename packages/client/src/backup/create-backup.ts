@@ -1,5 +1,5 @@
 import type { Hasher } from '@flotilla/ports';
-import { type BackupPage, RecordDigest, type ShardMark } from '@flotilla/wire';
+import { type BackupPage, type PrefixPlacement, RecordDigest, type ShardMark } from '@flotilla/wire';
 import { clusterTimeOf } from '../core/index.ts';
 import { InvalidArgumentError, UnavailableError } from '../errors.ts';
 import { checkSignal } from '../promise-operations.ts';
@@ -45,6 +45,7 @@ export interface BackupCluster {
   shardCount(): Promise<number>;
   /** The encoded users and roles, if there are any. */
   authPolicy(): Promise<string | undefined>;
+  prefixPlacements(): Promise<readonly PrefixPlacement[]>;
 }
 
 function unusableBase(id: string, problem: string, options?: ErrorOptions): BackupError {
@@ -163,6 +164,7 @@ export async function createBackup(cluster: BackupCluster, options: BackupOption
     if (base !== undefined) checkBase(base, cut, ancestry);
     // Read after the cut, so that it includes every revocation that preceded the data.
     const auth = await cluster.authPolicy();
+    const prefixPlacements = await cluster.prefixPlacements();
     const copy: Copy = { id, store, cut, base, hasher: cluster.hasher };
     const order = cut.shards.toSorted((a, b) => Number(moving.has(b.shard)) - Number(moving.has(a.shard)));
     const shards: ShardEntry[] = [];
@@ -175,6 +177,7 @@ export async function createBackup(cluster: BackupCluster, options: BackupOption
       time,
       ...(base === undefined ? {} : { base: { id: base.id, sha256: base.sha256 } }),
       ...(auth === undefined ? {} : { auth }),
+      ...(prefixPlacements.length === 0 ? {} : { prefixPlacements }),
       shards,
     };
     if (base !== undefined) {

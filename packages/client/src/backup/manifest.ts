@@ -1,6 +1,13 @@
 import { createHash } from 'node:crypto';
 import { DecodeError, isCount } from '@flotilla/base';
-import { limits, readEncodedPolicy, type ShardMark } from '@flotilla/wire';
+import {
+  isRegionName,
+  limits,
+  type PrefixPlacement,
+  readEncodedPolicy,
+  type ShardMark,
+} from '@flotilla/wire';
+import { prefixPlacementLimits } from '@flotilla/wire/internal/prefix-placements';
 import { BackupError, corruptFile, isNotFound } from './backup-error.ts';
 import { checkBackupId, isBackupId, manifestName } from './names.ts';
 import type { BackupStore } from './ports.ts';
@@ -9,7 +16,8 @@ import { readJson, writeJson } from './store-io.ts';
 
 /** The file that describes a backup. It is written last, so a backup is complete exactly if it exists. */
 
-const BACKUP_FORMAT = 1;
+/** A manifest has the second format only if the cluster has placement rules. */
+const BackupFormat = { plain: 1, withPlacement: 2 } as const;
 
 export interface FileSummary {
   readonly bytes: number;
@@ -32,6 +40,8 @@ export interface ManifestContents {
   readonly base?: { readonly id: string; readonly sha256: string };
   /** The encoded users and roles; absent if the cluster never had any. */
   readonly auth?: string;
+  /** Absent if the cluster has none. */
+  readonly prefixPlacements?: readonly PrefixPlacement[];
   /** Indexed by shard number. */
   readonly shards: readonly ShardEntry[];
 }
@@ -41,6 +51,10 @@ export interface Manifest extends ManifestContents {
   readonly sha256: string;
   /** The signature of the checksum, if the backup is signed. */
   readonly signature?: string | undefined;
+}
+
+function formatOf({ prefixPlacements }: ManifestContents): number {
+  return prefixPlacements === undefined ? BackupFormat.plain : BackupFormat.withPlacement;
 }
 
 export function checksumOf(contents: ManifestContents): string {
@@ -53,7 +67,7 @@ export async function writeManifest(
   sign?: (text: string) => string,
 ): Promise<void> {
   const sha256 = checksumOf(backup);
-  const file = { format: BACKUP_FORMAT, sha256, signature: sign?.(sha256), backup };
+  const file = { format: formatOf(backup), sha256, signature: sign?.(sha256), backup };
   await writeJson(store, manifestName(backup.id), file);
 }
 
@@ -65,13 +79,14 @@ export async function readManifest(store: BackupStore, id: string): Promise<Mani
     const message = `backup ${id} does not exist or is incomplete: see flotilla backup list`;
     throw new BackupError('not-found', message, { cause });
   });
-  if (isObject(file) && isNumber(file.format) && file.format > BACKUP_FORMAT) {
+  if (isObject(file) && isNumber(file.format) && file.format > BackupFormat.withPlacement) {
     throw new BackupError(
       'newer-format',
-      `backup ${id} has format ${file.format}, and this version reads format ${BACKUP_FORMAT}: upgrade Flotilla`,
+      `backup ${id} has format ${file.format}, and this version reads formats up to ${BackupFormat.withPlacement}: upgrade Flotilla`,
     );
   }
-  if (!isManifestFile(file)) throw corruptFile(name, 'it is not a valid manifest');
+  if (!isManifestFile(file) || file.format !== formatOf(file.backup))
+    throw corruptFile(name, 'it is not a valid manifest');
   const { sha256, signature, backup } = file;
   if (checksumOf(backup) !== sha256) throw corruptFile(name, 'its checksum does not match');
   if (backup.id !== id) throw corruptFile(name, `it belongs to backup ${backup.id}`);
@@ -146,20 +161,30 @@ function isAuthPolicy(value: unknown): boolean {
   }
 }
 
+const isPlacementRule = fields({
+  prefix: (value) => typeof value === 'string' && value.length <= prefixPlacementLimits.prefixBytes,
+  regions: (value) => Array.isArray(value) && value.length > 0 && value.every(isRegionName),
+});
+
+function isRuleList(value: unknown): boolean {
+  return Array.isArray(value) && value.length <= prefixPlacementLimits.rules && value.every(isPlacementRule);
+}
+
 const isContents = fields({
   id: isBackupId,
   clusterId: matching(/^[\x21-\x7e]{1,64}$/),
   time: isTime,
   base: optional(fields({ id: isBackupId, sha256: isSha256 })),
   auth: optional(isAuthPolicy),
+  prefixPlacements: optional(isRuleList),
   shards: isShardList,
 });
 
 function isManifestFile(
   file: unknown,
-): file is { sha256: string; signature?: string; backup: ManifestContents } {
+): file is { format: number; sha256: string; signature?: string; backup: ManifestContents } {
   return fields({
-    format: (value) => value === BACKUP_FORMAT,
+    format: isNumber,
     sha256: isSha256,
     signature: optional(matching(/^[A-Za-z0-9+/]+={0,2}$/)),
     backup: isContents,

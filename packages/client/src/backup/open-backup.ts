@@ -63,6 +63,7 @@ export async function verifyChain(
   const source: RestoreSource = {
     backupId: id,
     auth: manifest.auth,
+    prefixPlacements: manifest.prefixPlacements ?? [],
     clusterId: manifest.clusterId,
     shardCount: manifest.shards.length,
     shards: manifest.shards.map(({ mark }) => mark),

@@ -1,4 +1,4 @@
-import type { BackupPage, BackupRecord, BackupSystemItem, ShardMark } from '@flotilla/wire';
+import type { BackupPage, BackupRecord, BackupSystemItem, PrefixPlacement, ShardMark } from '@flotilla/wire';
 
 export type { ShardMark };
 
@@ -71,6 +71,8 @@ export interface RestoreSource {
   readonly backupId: string;
   /** The encoded users and roles, if the cluster had any. */
   readonly auth?: string | undefined;
+  /** The placement rules that the cluster had. */
+  readonly prefixPlacements?: readonly PrefixPlacement[] | undefined;
   /** Absent if the backup is not signed, and `unchecked` if it was opened without a key. */
   readonly signature?: 'verified' | 'unchecked';
   readonly clusterId: string;

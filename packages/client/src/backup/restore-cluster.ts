@@ -24,6 +24,7 @@ import {
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../promise-operations.ts';
 import { BackupError } from './backup-error.ts';
 import { addDecisions, committedWrites } from './intents.ts';
+import { checkPlacement } from './placement-rules.ts';
 import { parsePointId } from './points/catalog.ts';
 import type { RestoreSource } from './ports.ts';
 import { restoreShard, type ShardCopy } from './restore-shard.ts';
@@ -60,6 +61,8 @@ export interface RestoreClusterOptions extends CallOptions {
   readonly revisionFloor?: number | undefined;
   /** Restores only the data, without the backup's users and roles and without enabling access control. */
   readonly skipAuth?: boolean | undefined;
+  /** Restores even if the cluster lacks the backup's placement rules. Their keys may then be stored in any region. */
+  readonly skipPlacement?: boolean | undefined;
   readonly onProgress?: ((progress: RestoreProgress) => void) | undefined;
 }
 
@@ -115,6 +118,7 @@ export async function restoreCluster(
       bytes: shards.reduce((sum, { bytes }) => sum + bytes, 0),
     };
     if (!changed) return result;
+    if (options.skipPlacement !== true) checkPlacement(config, source.prefixPlacements);
     const committed = new Set<string>();
     await steps.each(shards, SHARDS_AT_ONCE, ({ shard }) => addDecisions(source, shard, committed));
     if (!supports(clusterFormat(config), 'sharedCounters')) await refusePendingIncrements(source, committed);

@@ -246,7 +246,7 @@ export const backupRules: OptionRules = {
 };
 
 export const restoreRules: OptionRules = {
-  names: ['from', 'id', 'revisionFloor', 'skipAuth', 'onProgress', ...call],
+  names: ['from', 'id', 'revisionFloor', 'skipAuth', 'skipPlacement', 'onProgress', ...call],
   essential: ['from', 'id', 'revisionFloor', 'skipAuth'],
   harmful: adviceByName({
     'use from: await openBackup(store, id, { verifyKey })': 'verifyKey',

@@ -10,6 +10,7 @@ import { type StandbyPoint, StandbyStep } from '@flotilla/wire/internal/standby'
 import { adminCall } from '../calls/admin-call.ts';
 import { RefusedError, UnavailableError } from '../errors.ts';
 import { lostState, type PointState, type StandbyCluster } from './cluster.ts';
+import { checkPlaced } from './placement.ts';
 import { haveSameData } from './positions.ts';
 import { StandbyStop } from './problems.ts';
 import type { SpooledPoint } from './spooled-point.ts';
@@ -31,8 +32,10 @@ export async function applyPoint(
   cluster: StandbyCluster,
   state: PointState,
   file: SpooledPoint,
-  { onEvent }: StandbyOptions,
+  options: StandbyOptions,
 ): Promise<void> {
+  await checkPlaced(cluster, file.file, options);
+  const { onEvent } = options;
   const { id, time, sha256, header } = state;
   const last = must(cluster.marker?.point, 'a complete point');
   const hasChanges = !haveSameData(cluster.loadedPoint.header.shards, header.shards);

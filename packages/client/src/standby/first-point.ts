@@ -7,6 +7,7 @@ import { loadShards } from '../backup/restore-cluster.ts';
 import { checkCluster, RestoreTarget, refusal } from '../backup/restore-target.ts';
 import { checkSecured, completePoint, replayShards } from './apply-point.ts';
 import type { StandbyCluster } from './cluster.ts';
+import { checkPlaced } from './placement.ts';
 import { nameOf } from './point-feed.ts';
 import type { FollowStandbyOptions } from './types.ts';
 
@@ -38,6 +39,7 @@ export async function loadFirstPoint(
   const state = { id, time: nameOf(id).time, sha256, header, auth: source.auth ?? '' };
   checkCluster(cluster.core.clusterId, cluster.config, source);
   await checkSecured(cluster, state.auth, options);
+  await checkPlaced(cluster, source, options);
   cluster.startSteps(id);
   const { steps, config } = cluster;
   const target = new RestoreTarget(steps, source);

@@ -23,6 +23,8 @@ export interface StandbyOptions extends CallOptions, Pick<OpenPointOptions, 'tem
   readonly from: ArchiveStore;
   /** Follows a secured primary without access control, and promotes without its users and roles. */
   readonly skipAuth?: boolean | undefined;
+  /** Applies points even if the standby lacks their placement rules. */
+  readonly skipPlacement?: boolean | undefined;
   readonly onEvent?: ((event: StandbyEvent) => void) | undefined;
 }
 

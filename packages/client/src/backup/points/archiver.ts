@@ -21,7 +21,7 @@ import { ChainChecker } from './chain-checker.ts';
 import { checkStart } from './check-start.ts';
 import type { FollowOptions } from './follow-options.ts';
 import { answerOf, finished, readJournals } from './journal-calls.ts';
-import { backupsOf, type ChainOptions, PointChain } from './point-chain.ts';
+import { backupsOf, type ChainOptions, PointChain, type PointPolicies } from './point-chain.ts';
 
 const EVERY_MS = 10_000;
 const FULL_EVERY_MS = 86_400_000;
@@ -63,7 +63,11 @@ export class Archiver {
   /** Until the store has worked once, its failure is taken for a wrong setting and ends the archiver. */
   #hasStoreWorked = false;
   #basePause = { untilMs: 0, nextMs: BASE_PAUSE_MS_MIN };
-  #auth = { configNumber: 0, policy: '' };
+  #policies: PointPolicies & { readonly configNumber: number } = {
+    configNumber: 0,
+    auth: '',
+    prefixPlacements: [],
+  };
   /** When this archiver began its last stored point. */
   #lastPointMs = Number.NEGATIVE_INFINITY;
   #isEnded = false;
@@ -186,9 +190,9 @@ export class Archiver {
         'the journal has ended: it outgrew its limit or was stopped, the shard count doubled before format 5, or writes were lost',
       );
     this.#checkChain();
-    const auth = await this.#authAt(survey);
+    const policies = await this.#policiesAt(survey);
     const step = nextStep(this.#phase, {
-      isCurrent: !this.#isHeartbeatDue && this.#chains.every((chain) => chain.matches(survey, auth)),
+      isCurrent: !this.#isHeartbeatDue && this.#chains.every((chain) => chain.matches(survey, policies)),
       isPausing: this.#nowMs < this.#basePause.untilMs,
       dueTime: survey.time - this.#fullEveryMs,
     });
@@ -268,11 +272,15 @@ export class Archiver {
     // A new leader's log time may be slightly earlier. The point gets the same time in both chains.
     const time = Math.max(confirmed.time, ...this.#chains.map(({ lastTime }) => lastTime + 1));
     const point = { ...confirmed, time };
-    const auth = await this.#authAt(point);
+    const policies = await this.#policiesAt(point);
     for (const chain of this.#chains) {
       // The next step starts a new backup.
       if (!journalsContinue(chain.positions, point.shards)) return;
-      const stored = await chain.append(point, auth, readJournals(journals, chain.positions, point.shards));
+      const stored = await chain.append(
+        point,
+        policies,
+        readJournals(journals, chain.positions, point.shards),
+      );
       if (chain === this.#current) this.#options.onEvent?.({ event: 'point', ...stored });
       await this.#acknowledge(point, chain === this.#chains.at(-1));
     }
@@ -280,10 +288,16 @@ export class Archiver {
   }
 
   /** Asks the controller only after its config has changed, because a read would wake it. */
-  async #authAt({ configNumber }: JournalSurvey): Promise<string> {
-    if (configNumber > this.#auth.configNumber)
-      this.#auth = { configNumber, policy: (await this.#clusterOf(this.#options.signal).authPolicy()) ?? '' };
-    return this.#auth.policy;
+  async #policiesAt({ configNumber }: JournalSurvey): Promise<PointPolicies> {
+    if (configNumber > this.#policies.configNumber) {
+      const cluster = this.#clusterOf(this.#options.signal);
+      const [auth = '', prefixPlacements] = await Promise.all([
+        cluster.authPolicy(),
+        cluster.prefixPlacements(),
+      ]);
+      this.#policies = { configNumber, auth, prefixPlacements };
+    }
+    return this.#policies;
   }
 
   async #startBase(current: PointChain | string, why: string): Promise<void> {

@@ -68,6 +68,7 @@ export async function openRestorePoint(
       ...base,
       backupId: id,
       auth: auth === '' ? undefined : auth,
+      prefixPlacements: target.prefixPlacements,
       shards: target.header.shards,
       shardCount,
       records: (shard, prefix) => pointRecords(parts, shard, prefix),

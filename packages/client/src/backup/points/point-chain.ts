@@ -1,4 +1,6 @@
 import { createHash, randomUUID } from 'node:crypto';
+import type { PrefixPlacement } from '@flotilla/wire';
+import { samePrefixPlacements } from '@flotilla/wire/internal/prefix-placements';
 import type { JournalPositions, JournalSurvey } from '../../core/index.ts';
 import { lacksAncestor } from '../ancestry.ts';
 import { BackupError, isNotFound } from '../backup-error.ts';
@@ -18,6 +20,13 @@ export interface ChainOptions {
   /** A longer time without an observation of the cluster is a gap. */
   readonly gapMs: number;
   readonly heartbeatMs: number | undefined;
+}
+
+/** What a point records of the cluster's config. */
+export interface PointPolicies {
+  /** The encoded users and roles; empty if there are none. */
+  readonly auth: string;
+  readonly prefixPlacements: readonly PrefixPlacement[];
 }
 
 function sha256Of(text: string): string {
@@ -91,6 +100,8 @@ export class PointChain {
   #startShardCount: number;
   /** The period that the files of the chain state. */
   #heartbeatMs: number | undefined;
+  /** The rules of the last point. */
+  #prefixPlacements: readonly PrefixPlacement[] = [];
   #last: { readonly name: PointName; readonly sha256: string; readonly authSha256: string } | undefined;
 
   /** `positions` must not be later than the instant of the backup. */
@@ -129,6 +140,7 @@ export class PointChain {
       return 'the journal does not continue the last restore point';
     const chain = new PointChain(options, manifest.id, infoOf(manifest).time, file.header.shards);
     chain.#last = { name, sha256: file.sha256, authSha256: file.header.authSha256 };
+    chain.#prefixPlacements = file.prefixPlacements;
     chain.#startShardCount = file.startShardCount;
     chain.#heartbeatMs = last.heartbeatMs;
     chain.currentAt = name.time;
@@ -186,9 +198,10 @@ export class PointChain {
    * Whether the last point has this state and this archiver's heartbeat period. A new chain needs a point in any case, from
    * which an archiver can resume.
    */
-  matches({ shards }: JournalSurvey, auth: string): boolean {
+  matches({ shards }: JournalSurvey, { auth, prefixPlacements }: PointPolicies): boolean {
     return (
       this.#last?.authSha256 === sha256Of(auth) &&
+      samePrefixPlacements(this.#prefixPlacements, prefixPlacements) &&
       this.#heartbeatMs === this.#options.heartbeatMs &&
       shards.every(({ shard, position }) => position === this.positions[shard]?.position)
     );
@@ -197,7 +210,7 @@ export class PointChain {
   /** Stores a point, which must be later than {@link lastTime}. `journals` are the changes since {@link positions}. */
   async append(
     point: JournalSurvey,
-    auth: string,
+    { auth, prefixPlacements }: PointPolicies,
     journals: AsyncIterable<Uint8Array>,
   ): Promise<{ readonly id: string; readonly time: number; readonly fileBytes: number }> {
     const { store, sign, gapMs, heartbeatMs } = this.#options;
@@ -214,9 +227,10 @@ export class PointChain {
       auth: authSha256 === last?.authSha256 ? undefined : auth,
       shards: point.shards.map((state) => ({ ...state, from: this.positions[state.shard]?.position ?? 0 })),
     };
-    const startShardCount = this.#startShardCount;
-    const { sha256, bytes } = await writePointFile(store, { header, startShardCount }, journals, sign);
+    const first = { header, startShardCount: this.#startShardCount, prefixPlacements };
+    const { sha256, bytes } = await writePointFile(store, first, journals, sign);
     this.#last = { name, sha256, authSha256 };
+    this.#prefixPlacements = prefixPlacements;
     this.positions = point.shards;
     this.currentAt = time;
     return { id: name.id, time, fileBytes: bytes };

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { DecodeError, Reader, utf8Decode, utf8Encode, Writer } from '@flotilla/base';
-import { type PointHeader, pointHeader } from '@flotilla/wire';
+import { type PointHeader, type PrefixPlacement, pointHeader } from '@flotilla/wire';
+import { readPrefixPlacements, writePrefixPlacements } from '@flotilla/wire/internal/prefix-placements';
 import { canGrowTo } from '@flotilla/wire/internal/shard-map';
 import { BackupError, corruptFile } from '../backup-error.ts';
 import { decodeBlock, encodeBlock, splitBlocks } from '../page-file.ts';
@@ -12,13 +13,13 @@ import { parsePointId } from './catalog.ts';
 /**
  * The file of a restore point consists of blocks like those of a page file:
  *
- *   first block:   format u8 · [start shard count u16, in format 2] · `pointHeader`
+ *   first block:   format u8 · [start shard count u16, from format 2] · [placement rules, in format 3] · `pointHeader`
  *   other blocks:  the journals since the previous point, in the order of the shards
  *   last block:    the SHA-256 of the earlier compressed blocks, in hexadecimal · [its signature, in base64]
  */
 
-/** A point has the second format only if shards have split since the start of its chain. */
-const PointFormat = { plain: 1, afterSplit: 2 } as const;
+/** A point has the lowest format that can describe it, so that earlier versions read as many points as possible. */
+const PointFormat = { plain: 1, afterSplit: 2, withPlacement: 3 } as const;
 const LENGTH_BYTES = 4;
 const SHA256_DIGITS = 64;
 
@@ -26,6 +27,8 @@ interface FirstBlock {
   readonly header: PointHeader;
   /** The shard count at the start of the chain's journals, which may precede its backup. */
   readonly startShardCount: number;
+  /** All rules that the cluster had at the point. */
+  readonly prefixPlacements: readonly PrefixPlacement[];
 }
 
 export interface PointFile extends FirstBlock {
@@ -49,14 +52,15 @@ export function isSignedBy({ sha256, signature }: PointFile, key: string | Uint8
 /** Returns the checksum and the size of the file. */
 export async function writePointFile(
   store: BackupStore,
-  { header, startShardCount }: FirstBlock,
+  first: FirstBlock,
   journals: AsyncIterable<Uint8Array>,
   sign: ((text: string) => string) | undefined,
 ): Promise<{ readonly sha256: string; readonly bytes: number }> {
+  const { header } = first;
   const file = { sha256: '', bytes: 0 };
   const hash = createHash('sha256');
   async function* contents(): AsyncGenerator<Uint8Array> {
-    yield encodeFirstBlock(header, startShardCount);
+    yield encodeFirstBlock(first);
     yield* journals;
     const sha256 = hash.copy().digest('hex');
     yield utf8Encode(sha256 + (sign?.(signedText(sha256)) ?? ''));
@@ -87,9 +91,9 @@ export async function readPointFile(store: BackupStore, id: string, take?: TakeJ
     return decodeBlock(block.value);
   };
   try {
-    const { header, startShardCount } = decodeFirstBlock(id, await next());
+    const first = decodeFirstBlock(id, await next());
     let rest: Uint8Array = new Uint8Array();
-    for (const { shard, from, position } of header.shards) {
+    for (const { shard, from, position } of first.header.shards) {
       for (let at = from; at < position; ) {
         if (rest.length === 0) rest = await next();
         const part = rest.subarray(0, position - at);
@@ -102,7 +106,7 @@ export async function readPointFile(store: BackupStore, id: string, take?: TakeJ
     const trailer = utf8Decode(await next());
     if (!trailer.startsWith(sha256)) throw new DecodeError('its checksum does not match');
     if ((await blocks.next()).done !== true) throw new DecodeError('it continues after its checksum');
-    return { header, startShardCount, sha256, signature: trailer.slice(SHA256_DIGITS) };
+    return { ...first, sha256, signature: trailer.slice(SHA256_DIGITS) };
   } catch (error) {
     throw error instanceof DecodeError ? corruptPoint(id, error.message) : error;
   } finally {
@@ -110,31 +114,38 @@ export async function readPointFile(store: BackupStore, id: string, take?: TakeJ
   }
 }
 
-function encodeFirstBlock(header: PointHeader, startShardCount: number): Uint8Array {
+function formatOf({ header, startShardCount, prefixPlacements }: FirstBlock): number {
+  if (prefixPlacements.length > 0) return PointFormat.withPlacement;
+  return startShardCount === header.shards.length ? PointFormat.plain : PointFormat.afterSplit;
+}
+
+function encodeFirstBlock(first: FirstBlock): Uint8Array {
   const out = new Writer();
-  const hasSplit = startShardCount !== header.shards.length;
-  out.u8(hasSplit ? PointFormat.afterSplit : PointFormat.plain);
-  if (hasSplit) out.u16(startShardCount);
-  pointHeader.write(out, header);
+  const format = formatOf(first);
+  out.u8(format);
+  if (format >= PointFormat.afterSplit) out.u16(first.startShardCount);
+  if (format >= PointFormat.withPlacement) writePrefixPlacements(out, first.prefixPlacements);
+  pointHeader.write(out, first.header);
   return out.take();
 }
 
 function decodeFirstBlock(id: string, block: Uint8Array): FirstBlock {
   const from = new Reader(block);
   const format = from.u8();
-  if (format > PointFormat.afterSplit) {
+  if (format > PointFormat.withPlacement) {
     throw new BackupError(
       'newer-format',
-      `restore point ${id} has format ${format}, and this version reads formats up to ${PointFormat.afterSplit}: upgrade Flotilla`,
+      `restore point ${id} has format ${format}, and this version reads formats up to ${PointFormat.withPlacement}: upgrade Flotilla`,
     );
   }
-  const countBeforeSplits = format === PointFormat.afterSplit ? from.u16() : undefined;
+  const countBeforeSplits = format >= PointFormat.afterSplit ? from.u16() : undefined;
+  const prefixPlacements = format >= PointFormat.withPlacement ? readPrefixPlacements(from) : [];
   const header = pointHeader.decode(from.raw(from.remaining));
   if (header.id !== id) throw new DecodeError('it was written under another name');
   const startShardCount = countBeforeSplits ?? header.shards.length;
   if (!canGrowTo(startShardCount, header.shards.length))
     throw new DecodeError('its shard counts are invalid');
-  return { header, startShardCount };
+  return { header, startShardCount, prefixPlacements };
 }
 
 export function corruptPoint(id: string, problem: string): BackupError {

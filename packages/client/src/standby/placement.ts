@@ -1,0 +1,23 @@
+import { readConfig } from '@flotilla/wire';
+import { checkPlacement } from '../backup/placement-rules.ts';
+import type { RestoreSource } from '../backup/ports.ts';
+import { adminCall } from '../calls/admin-call.ts';
+import { RefusedError } from '../errors.ts';
+import type { StandbyCluster } from './cluster.ts';
+import { StandbyStop } from './problems.ts';
+import type { StandbyOptions } from './types.ts';
+
+/** Stops a standby before a point whose placement rules it lacks. The rules of either cluster can change at any time. */
+export async function checkPlaced(
+  { core, call }: StandbyCluster,
+  { prefixPlacements = [] }: Pick<RestoreSource, 'prefixPlacements'>,
+  { skipPlacement }: StandbyOptions,
+): Promise<void> {
+  if (skipPlacement === true || prefixPlacements.length === 0) return;
+  const config = readConfig((await adminCall(core, 'config', { number: undefined }, call)).config);
+  try {
+    checkPlacement(config, prefixPlacements);
+  } catch (error) {
+    throw error instanceof RefusedError ? new StandbyStop('refused', error.message) : error;
+  }
+}
