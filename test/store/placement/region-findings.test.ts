@@ -73,6 +73,22 @@ test('the loss, repair and return of the leader region each get one advice', () 
     expect(await findings(db)).toEqual([[absent, 'flotilla placement --leader-region eu']]);
   }));
 
+test('a repair is announced although that of another store is blocked', () =>
+  inRegions(async (db, cluster) => {
+    await db.admin.setReplicas(2, ['s2', 's4', 's6']);
+    await cluster.advance(5_000);
+    await db.admin.setPlacement(2, { survive: 'region', regions: ['eu', 'sa', 'us'] });
+    await db.admin.policy({ replaceAfterMs: 10_000 });
+    cluster.kill('s6');
+    await cluster.advance(15_000);
+    cluster.kill(cluster.leaderOf(0) === 's1' ? 's3' : 's1');
+    await cluster.advance(4_000);
+    expect((await findings(db)).flat().filter((text) => text.startsWith('self-repair'))).toEqual([
+      'self-repair cannot rebuild the missing replicas of group 2',
+      expect.stringMatching(/may move the replicas of s[13] to/),
+    ]);
+  }));
+
 test('a site with read replicas of only some groups is reported', () =>
   inRegions(async (db, cluster) => {
     await db.admin.setLearners(1, ['s6']);

@@ -12,7 +12,7 @@ export function findInLearners(context: FindingContext, inDownRegions: ReadonlyS
     if (context.reports.has(storeId)) lagging(context, storeId, gids);
     else if (!inDownRegions.has(storeId)) unreachable(context, storeId, gids);
   }
-  if (gidsOn.size > 0) incompleteSites(context, new Set(gidsOn.keys()));
+  if (gidsOn.size > 0) incompleteSites(context);
 }
 
 function unreachable(context: FindingContext, storeId: StoreId, gids: readonly number[]): void {
@@ -46,22 +46,25 @@ function lagging({ reports, addProblem }: FindingContext, storeId: StoreId, gids
 
 /**
  * Reports the sites that have read replicas, but no copy of some groups. A site is a region, or a store without one.
- * A group that its own policy confines to other regions is presumably absent by choice.
+ * A group that its own policy confines to some regions is presumably present or absent by choice.
  */
-function incompleteSites(
-  { config, groups, reports, addProblem }: FindingContext,
-  readers: ReadonlySet<StoreId>,
-): void {
+function incompleteSites({ config, groups, reports, addProblem }: FindingContext): void {
+  const regionsOf = (gid: number): readonly string[] | undefined =>
+    config.extensions?.placements?.[gid]?.regions;
+  const readers = groupsByStore(groups, ({ gid, learners = [] }) =>
+    regionsOf(gid) === undefined ? learners : [],
+  );
   const held = groupsByStore(groups);
   const sites = groupBy(config.stores, ({ storeId, region }) =>
     region ? `region ${region}` : `store ${storeId}`,
   );
   for (const [site, stores] of sites) {
-    const reader = stores.find(({ storeId }) => readers.has(storeId) && reports.has(storeId));
+    const reader = stores.find(
+      ({ storeId, draining }) => !draining && readers.has(storeId) && reports.has(storeId),
+    );
     if (reader === undefined) continue;
     const present = new Set(stores.flatMap(({ storeId }) => held.get(storeId) ?? []));
-    const isAllowed = (gid: number): boolean =>
-      config.extensions?.placements?.[gid]?.regions?.includes(reader.region ?? '') ?? true;
+    const isAllowed = (gid: number): boolean => regionsOf(gid)?.includes(reader.region ?? '') ?? true;
     const missing = groups.filter((group) => group.shards > 0 && !present.has(group) && isAllowed(group.gid));
     const [first] = missing;
     if (first === undefined) continue;

@@ -23,7 +23,10 @@ export function findInRegions(context: FindingContext): ReadonlySet<StoreId> {
   const held = groupsByStore(context.groups);
   for (const [region, stores] of groupBy(context.config.stores, (store) => store.region)) {
     if (!region || !stores.every(isDown)) continue;
-    const ids = stores.map(({ storeId }) => storeId);
+    // The advised command restarts the first store, which should therefore hold replicas.
+    const ids = stores
+      .map(({ storeId }) => storeId)
+      .sort((a, b) => Number(held.has(b)) - Number(held.has(a)));
     const groups = [...new Set(ids.flatMap((id) => held.get(id) ?? []))].sort((a, b) => a.gid - b.gid);
     const seen = ids.flatMap((id) => silent.get(id) ?? []);
     if (groups.length === 0) emptyRegion(context, region, ids);

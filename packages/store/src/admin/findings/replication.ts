@@ -1,6 +1,8 @@
 import {
+  bestReplacements,
   formatList,
   formatRoundedDuration,
+  groupBy,
   planPlacement,
   plural,
   type StoreId,
@@ -20,6 +22,7 @@ import {
   REDUNDANT_VOTERS,
   underReplicatedGroups,
 } from '@flotilla/wire/internal/redundancy';
+import { isWidespreadOutage } from '../../repair/repair-plan.ts';
 import { groupsByStore, linksToSilentStores } from './by-store.ts';
 import { type FindingContext, formatGroup, formatGroups } from './context.ts';
 import { locatedStores } from './located-stores.ts';
@@ -145,11 +148,22 @@ function downStores(context: FindingContext): StoreId[] {
     .map(({ storeId }) => storeId);
 }
 
-/** Whether the controller's leader reports that self-repair is suspended, or cannot rebuild some replicas. */
-function isRepairBlocked({ reports }: FindingContext): boolean {
-  return [...reports.values()].some(({ vitals }) =>
-    vitals.conditions.some(({ what }) => what.startsWith('self-repair ')),
-  );
+/** Returns the stores among `down` that have a replica for which the placement policy allows a running store. */
+function replaceableStores({ config, reports }: FindingContext, down: readonly StoreId[]): StoreId[] {
+  const running = config.stores.filter(({ storeId, draining }) => !draining && reports.has(storeId));
+  // A policy treats the stores of one zone alike, and testing all would stall a large cluster.
+  const zones = [...groupBy(running, ({ region, zone }) => `${region}/${zone}`).values()];
+  const records = new Map(config.stores.map((store) => [store.storeId, store]));
+  const blocked = new Set(down);
+  for (const group of [config.controller, ...config.groups]) {
+    const voters = intendedStores(config, group).flatMap((storeId) => records.get(storeId) ?? []);
+    for (const { storeId } of voters.filter((voter) => blocked.has(voter.storeId))) {
+      const spares = zones.flatMap((stores) => stores.find((store) => !voters.includes(store)) ?? []);
+      if (bestReplacements(policyOf(config, group.gid), voters, storeId, spares).length > 0)
+        blocked.delete(storeId);
+    }
+  }
+  return down.filter((storeId) => !blocked.has(storeId));
 }
 
 /**
@@ -157,17 +171,10 @@ function isRepairBlocked({ reports }: FindingContext): boolean {
  * before it starts.
  */
 function pendingRepair(context: FindingContext, down: readonly StoreId[]): void {
-  const { config, reports, addProblem } = context;
+  const { config, addProblem } = context;
   const delayMs = repairDelayMs(config.policy);
-  if (delayMs === undefined || isRepairBlocked(context)) return;
-  const running = config.stores.filter(({ storeId, draining }) => !draining && reports.has(storeId));
-  const withSpare = new Set(
-    [config.controller, ...config.groups].flatMap((group) => {
-      const intended = intendedStores(config, group);
-      return running.some(({ storeId }) => !intended.includes(storeId)) ? intended : [];
-    }),
-  );
-  const replaceable = down.filter((storeId) => withSpare.has(storeId));
+  if (delayMs === undefined || isWidespreadOutage(config, down)) return;
+  const replaceable = replaceableStores(context, down);
   if (replaceable.length === 0) return;
   addProblem({
     severity: 'advice',
