@@ -8,7 +8,7 @@ import { type BackupRecord, backupLimits, RecordDigest, shardOf } from '../../..
 /** Writes a backup without a cluster, which would take longer to fill than the measurements take. */
 
 export const PREFIXES = 100;
-const SHARDS = 64;
+export const SHARDS = 64;
 /** As in the pages of a store. */
 const PAGE_RECORDS_MAX = 2_048;
 const RECORD_OVERHEAD = 23;
