@@ -55,6 +55,7 @@ export const SERVERS: readonly ServerName[] = [...STORES, 'gateway'];
 const SEPARATE_STORES_MAX = 6;
 /** After the ports of the servers and of a separate cluster. */
 const HTTP_PORT_OFFSET = SERVERS.length + SEPARATE_STORES_MAX;
+const STANDBY_PORT_OFFSET = HTTP_PORT_OFFSET + 1;
 export const EXAMPLES = ['bank', 'config-service', 'singleton-worker'] as const;
 
 export interface DeploymentSettings {
@@ -94,7 +95,7 @@ export class Deployment {
   /** `onFailure` is called when a server exits without being asked to. */
   static async install(settings: DeploymentSettings, onFailure: (error: Error) => void): Promise<Deployment> {
     const tarballs = await testedTarballs();
-    const port = await freePorts(HTTP_PORT_OFFSET + 1, PORTS);
+    const port = await freePorts(STANDBY_PORT_OFFSET + 1, PORTS);
     const application = new Application({
       XDG_CACHE_HOME: cacheWithPinnedNode(),
       FLOTILLA_ENDPOINTS: STORES.map((_, at) => `${HOST}:${port + at}`).join(','),
@@ -133,7 +134,7 @@ export class Deployment {
     const archiver = new Server({
       id: 'archiver',
       binary: application.binary(),
-      args: ['backup', 'follow', ...ARCHIVE, '--every', '5s', '--json'],
+      args: ['backup', 'follow', ...ARCHIVE, '--every', '5s', '--heartbeat', '10s', '--json'],
       onFailure,
     });
     return new Deployment(application, library, cluster, gateway, archiver, settings);
@@ -141,6 +142,10 @@ export class Deployment {
 
   get httpUrl(): string {
     return `http://${HOST}:${this.#cluster.port + HTTP_PORT_OFFSET}`;
+  }
+
+  get standbyPort(): number {
+    return this.#cluster.port + STANDBY_PORT_OFFSET;
   }
 
   portOf(name: ServerName): number {

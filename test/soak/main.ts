@@ -33,6 +33,7 @@ import { requestIds } from './request-ids.ts';
 import { ResourceSamples } from './resources.ts';
 import { scanningTransactions } from './scanning-transactions.ts';
 import { shellActivities } from './shell-activities.ts';
+import { Standby } from './standby.ts';
 import { Levels } from './steady/levels.ts';
 import { requestsToGateway, requestsToStore, storeFiller } from './steady/requests.ts';
 import { MEASUREMENTS_MIN } from './steady/rise.ts';
@@ -126,15 +127,16 @@ function run(context: Context, name: string, activity: Activity): Promise<void> 
   return step(name, (signal) => activity(context, signal));
 }
 
-async function checkCluster(context: Context, observers: Observers): Promise<void> {
+async function checkCluster(context: Context, observers: Observers, standby: Standby): Promise<void> {
   await step('observers', (signal) => observers.check(signal));
   if (!options.steady) await run(context, 'evidence', checkEvidence);
   await step('doctor', (signal) => context.deployment.untilHealthy(signal));
   await run(context, 'audit', audit);
+  await step('standby', (signal) => standby.check(signal));
 }
 
 /** Each round runs every activity once, in a random order, and ends with a check of all data. */
-async function runRounds(context: Context, observers: Observers): Promise<void> {
+async function runRounds(context: Context, observers: Observers, standby: Standby): Promise<void> {
   // Apart from the activities' own choices, whose number depends on timing.
   const schedule = new Prng(random.below(2 ** 31));
   for (let round = 0; round === 0 || elapsedMs() < durationMs; round++) {
@@ -148,12 +150,12 @@ async function runRounds(context: Context, observers: Observers): Promise<void> 
       await Promise.race([sleep(Math.max(0, Math.min(pauseMs, durationMs - elapsedMs()))), failure.promise]);
     }
     if (round === 0) await run(context, 'backup and doubling', backupAndDoubling);
-    await checkCluster(context, observers);
+    await checkCluster(context, observers, standby);
   }
 }
 
 /** All rounds have the same order and end in the same state, so their measurements can be compared. */
-async function runSteadyRounds(context: Context, observers: Observers): Promise<void> {
+async function runSteadyRounds(context: Context, observers: Observers, standby: Standby): Promise<void> {
   const { deployment, db } = context;
   const levels = new Levels(deployment);
   await run(context, 'backup and doubling', backupAndDoubling);
@@ -179,7 +181,7 @@ async function runSteadyRounds(context: Context, observers: Observers): Promise<
     for (const [name, activity] of allActivities()) await run(context, name, activity);
     const dueMs = round * Math.min(durationMs / STEADY_ROUNDS.countMin, STEADY_ROUNDS.msMax);
     await Promise.race([sleep(Math.max(0, dueMs - elapsedMs())), failure.promise]);
-    await checkCluster(context, observers);
+    await checkCluster(context, observers, standby);
     await measure(round);
   }
   levels.check();
@@ -222,9 +224,11 @@ async function soak(deployment: Deployment): Promise<void> {
     const context = { deployment, db, dataset, random, scale, records: new Map() };
     const observers = await step('open a console, a mirror and a lock', () => Observers.open(context));
     await run(context, 'load', load);
+    const standby = await step('start a standby', () => Standby.start(deployment, failure.reject));
     await run(context, 'start tiering', startTiering);
-    await (options.steady ? runSteadyRounds : runRounds)(context, observers);
+    await (options.steady ? runSteadyRounds : runRounds)(context, observers, standby);
     await observers.close();
+    await step('switch to the standby', () => standby.promote(context));
   }
   report(deployment, samples);
   await step('stop', async () => {
