@@ -185,6 +185,13 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     await expectToFit('users');
   });
 
+  test('shows the lag of a standby in place of the last backup', async () => {
+    const view = small.nextView();
+    const standby = { state: 'following', sourceClusterId: '0123456789abcdef', lagMs: 8_000 } as const;
+    await show({ ...view, status: { ...view.status, standby } });
+    expect(await texts('#backup')).toEqual(['Standby of cluster 01234567: lag 8 s']);
+  });
+
   test('marks a running store whose voter does not report', async () => {
     const view = small.nextView();
     const groups = view.status.groups.map((group) => ({

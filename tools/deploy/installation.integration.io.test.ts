@@ -262,8 +262,7 @@ test.skipIf(!hasKubectl)(
       { ...shared, args: ['standby', 'follow', '$(BACKUP_DEST)', key], readinessProbe: {} },
       {
         ...shared,
-        args: ['standby', 'promote', '$(BACKUP_DEST)', '$(PROMOTE_FLAG)', key],
-        env: expect.arrayContaining([{ name: 'PROMOTE_FLAG', value: '--plan' }]),
+        args: ['standby', 'promote', '$(BACKUP_DEST)', key],
       },
     ]);
     const named = (name: string) => resources.find(({ metadata }) => metadata.name === name);

@@ -14,17 +14,14 @@ patches:
       # Restore points are verified and sorted in temporary files.
       - { op: add, path: /spec/template/spec/volumes/-, value: { name: tmp, emptyDir: {} } }
       - { op: add, path: /spec/template/spec/containers/0/volumeMounts/-, value: { name: tmp, mountPath: /tmp } }
-  # A job from this template changes nothing unless PROMOTE_FLAG is replaced.
+  # A job from this template promotes only if nothing is lost, unless flags are added.
   - target: { kind: CronJob, name: flotilla-restore }
     patch: |
       - { op: replace, path: /metadata/name, value: flotilla-promote }
       - { op: replace, path: /spec/jobTemplate/spec/template/spec/containers/0/name, value: promote }
       - op: replace
         path: /spec/jobTemplate/spec/template/spec/containers/0/args
-        value: [standby, promote, $(BACKUP_DEST), $(PROMOTE_FLAG), --encryption-key=/etc/flotilla-backup/key]
-      - op: add
-        path: /spec/jobTemplate/spec/template/spec/containers/0/env/-
-        value: { name: PROMOTE_FLAG, value: --plan }
+        value: [standby, promote, $(BACKUP_DEST), --encryption-key=/etc/flotilla-backup/key]
   # Only the primary prunes the destination.
   - patch: |
       $patch: delete

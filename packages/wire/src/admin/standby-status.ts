@@ -1,5 +1,5 @@
 import type { ControlValue } from '@flotilla/ports';
-import { enumOf, finiteNumber, optionalOf, record, text } from '../control-fields.ts';
+import { enumOf, finiteNumber, flag, optionalOf, record, text } from '../control-fields.ts';
 
 /** The state of a standby, or of a demoted cluster. Neither serves clients. */
 export type StandbyStatus = {
@@ -20,6 +20,8 @@ export type StandbyStatus = {
   readonly point?: { readonly id: string; readonly time: number } | undefined;
   /** The age of that point. */
   readonly lagMs?: number | undefined;
+  /** Whether the next point is partly applied. A promotion then needs its file. */
+  readonly hasPartialPoint?: boolean | undefined;
   /** The interval at which the archiver stores points of an idle primary. Absent if it stores none. */
   readonly heartbeatMs?: number | undefined;
   /** Why the follower cannot continue. */
@@ -41,6 +43,7 @@ const standbyStatus = record<StandbyStatus>({
   sourceClusterId: optionalOf(text),
   point: optionalOf(record({ id: text, time: finiteNumber })),
   lagMs: optionalOf(finiteNumber),
+  hasPartialPoint: optionalOf(flag),
   heartbeatMs: optionalOf(finiteNumber),
   problem: optionalOf(record({ reason: text, message: text })),
 });

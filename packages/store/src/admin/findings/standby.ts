@@ -5,7 +5,10 @@ import type { FindingContext } from './context.ts';
 
 type Finding = Pick<StatusProblem, 'what' | 'evidence' | 'next'> & Partial<StatusProblem>;
 
-function stopped({ problem }: StandbyStatus): Finding {
+const STOPPED_ADVICE =
+  'remove the cause, and the follower continues. If a point is lost, build a new standby from empty stores';
+
+function stopped({ problem, hasPartialPoint }: StandbyStatus): Finding {
   const evidence = problem?.message ?? '';
   if (problem?.reason === 'digest-mismatch')
     return {
@@ -13,12 +16,19 @@ function stopped({ problem }: StandbyStatus): Finding {
       what: "the standby's data differs from the primary's, so it cannot be promoted",
       evidence,
       next: 'verify the destination, and build a new standby from empty stores',
-      command: 'flotilla backup verify DEST --at latest',
+      command: 'flotilla help backup verify',
+    };
+  if (hasPartialPoint === true)
+    return {
+      severity: 'critical',
+      what: `the standby cannot complete a restore point (${problem?.reason}), so it cannot be promoted`,
+      evidence,
+      next: STOPPED_ADVICE,
     };
   return {
     what: `the standby cannot apply the next restore point (${problem?.reason})`,
     evidence,
-    next: 'remove the cause, and the follower continues. If a point is lost, build a new standby from empty stores',
+    next: STOPPED_ADVICE,
   };
 }
 
@@ -30,13 +40,13 @@ function noPoints({ heartbeatMs }: StandbyStatus): Finding {
       evidence:
         'the follower runs, but without a heartbeat it cannot tell an idle primary from a stopped archiver',
       next: "restart the primary's archiver with --heartbeat",
-      command: 'flotilla backup follow DEST --heartbeat 10s',
+      command: 'flotilla help backup follow',
     };
   return {
     what,
     evidence: `the follower runs, and even an idle primary would have a point every ${formatRoundedDuration(heartbeatMs)}`,
     next: 'check the primary and its archiver. If the primary is lost, see what a promotion would lose',
-    command: 'flotilla standby promote DEST --plan',
+    command: 'flotilla help standby promote',
   };
 }
 
@@ -51,26 +61,26 @@ const findings: Record<Exclude<StandbyStatus['state'], 'following'>, (status: St
   lagging: () => ({
     what: 'the standby is behind the destination',
     evidence: 'the follower runs, and has later restore points to apply',
-    next: 'wait. If the lag grows, check the disks of the standby, and the processor and network of the follower',
+    next: 'wait. If the lag grows, check the shard moves and disks of the standby, and the processor and network of the follower',
   }),
   'no-follower': ({ problem }) => ({
     what: "the standby's follower is not running",
     evidence: `it has not reported for over ${formatRoundedDuration(FOLLOWER_SILENT_MS_MAX)}${problem === undefined ? '' : `. Its last problem was: ${problem.message}`}`,
     next: 'read its last output, and start it again',
-    command: 'flotilla standby follow DEST',
+    command: 'flotilla help standby follow',
   }),
   promoting: () => ({
     severity: 'critical',
     what: 'the promotion of this standby has not finished',
     evidence: 'the cluster no longer follows its primary',
     next: 'wait for the command; if it has stopped, run it again',
-    command: 'flotilla standby promote DEST',
+    command: 'flotilla help standby promote',
   }),
   demoted: () => ({
     severity: 'critical',
     what: 'this cluster is demoted',
     evidence: 'it was closed so that its standby can be promoted without loss',
-    next: 'promote the standby, and use that cluster. Undo the demotion only if no standby has been promoted',
+    next: 'repeat the last standby command if it was interrupted. Then promote the standby. Undo the demotion only if no standby has been promoted',
     command: 'flotilla help standby',
   }),
   unknown: () => ({

@@ -14,6 +14,7 @@ const current: Progress = {
   contactAt: NOW,
   heartbeatMs: 10_000,
   problem: undefined,
+  begun: undefined,
   ...aged(2_000),
 };
 const config = {
@@ -54,6 +55,11 @@ test.each<[string, Partial<Progress>, RegExp]>([
   [
     'a mismatch',
     { problem: { reason: 'digest-mismatch', message: '' }, contactAt: 0 },
+    /^stopped Unavailable.*cannot be promoted/,
+  ],
+  [
+    'a partly applied point that is lost',
+    { begun: { id: 'next', time: NOW }, problem: { reason: 'missing-point', message: '' } },
     /^stopped Unavailable.*cannot be promoted/,
   ],
   ['a begun promotion', { role: 'promoting', contactAt: 0 }, /^promoting Unavailable/],

@@ -13,7 +13,7 @@ const LAG_LIMIT_HEARTBEATS = 3;
 
 export type Progress = Pick<
   StandbyMarker,
-  'role' | 'sourceClusterId' | 'point' | 'contactAt' | 'newestTime' | 'heartbeatMs' | 'problem'
+  'role' | 'sourceClusterId' | 'point' | 'begun' | 'contactAt' | 'newestTime' | 'heartbeatMs' | 'problem'
 >;
 
 export interface StandbyStats {
@@ -37,7 +37,7 @@ function stateOf(progress: Progress, nowMs: number): StandbyStatus['state'] {
 }
 
 export function standbyStatusOf(progress: Progress, nowMs: number): StandbyStatus | undefined {
-  const { role, sourceClusterId, point, heartbeatMs, problem } = progress;
+  const { role, sourceClusterId, point, begun, heartbeatMs, problem } = progress;
   if (role === 'primary') return undefined;
   if (role === 'demoted') return { state: 'demoted' };
   return {
@@ -45,6 +45,7 @@ export function standbyStatusOf(progress: Progress, nowMs: number): StandbyStatu
     sourceClusterId,
     point: point && { id: point.id, time: point.time },
     lagMs: point && Math.max(0, Math.round(nowMs - point.time)),
+    hasPartialPoint: point && begun !== undefined,
     heartbeatMs: heartbeatMs || undefined,
     problem: problem && { reason: problem.reason, message: problem.message },
   };
