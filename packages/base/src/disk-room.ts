@@ -7,10 +7,6 @@ export const DISK_RESERVE_BYTES = 536_870_912;
 /** Disk space per byte of keys and values, which allows for merges and the log. */
 const SPACE_FACTOR = 2;
 
-function neededBytes(dataBytes: number): number {
-  return DISK_RESERVE_BYTES + SPACE_FACTOR * dataBytes;
-}
-
 export interface StoreDisk {
   readonly storeId: string;
   readonly node?: string | undefined;
@@ -26,6 +22,12 @@ function diskOf({ storeId, node, diskTotalBytes }: StoreDisk): string {
 /** The bytes of keys and values that a plan copies to each disk. */
 export class IncomingData {
   readonly #disks = new Map<string, { bytes: number; readonly stores: Set<string> }>();
+  readonly #reserveBytes: number;
+
+  /** `reserveBytes` must remain free on each disk. */
+  constructor(reserveBytes: number = DISK_RESERVE_BYTES) {
+    this.#reserveBytes = reserveBytes;
+  }
 
   add(store: StoreDisk, bytes: number): void {
     const disk = this.#disks.get(diskOf(store)) ?? { bytes: 0, stores: new Set<string>() };
@@ -39,7 +41,7 @@ export class IncomingData {
   }
 
   hasRoom(store: StoreDisk, moreBytes = 0): boolean {
-    return store.diskFreeBytes > neededBytes(this.bytesOf(store) + moreBytes);
+    return store.diskFreeBytes > this.#neededBytes(this.bytesOf(store) + moreBytes);
   }
 
   noRoomText(store: StoreDisk, moreBytes = 0): string {
@@ -47,7 +49,11 @@ export class IncomingData {
     const others = [...(this.#disks.get(diskOf(store))?.stores ?? [])].filter((id) => id !== store.storeId);
     const shared = others.length === 0 ? '' : ` together with ${formatList(others)} on its node`;
     const what = bytes === 0 ? 'a replica' : `${formatBytes(bytes)} of data`;
-    const needs = `needs more than ${formatBytes(neededBytes(bytes))} to receive ${what}`;
+    const needs = `needs more than ${formatBytes(this.#neededBytes(bytes))} to receive ${what}`;
     return `store ${store.storeId} has ${formatBytes(store.diskFreeBytes)} free, but ${needs}${shared}`;
+  }
+
+  #neededBytes(dataBytes: number): number {
+    return this.#reserveBytes + SPACE_FACTOR * dataBytes;
   }
 }

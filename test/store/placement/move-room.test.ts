@@ -1,4 +1,5 @@
 import { DISK_RESERVE_BYTES } from '@flotilla/base';
+import { hostTuning } from '@flotilla/host';
 import { testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
 import { moveShortage } from '../../../packages/store/src/admin/moves/move-room.ts';
@@ -41,7 +42,7 @@ test('join, leave, move and rebalance send no shard to a full store, but its gro
     await admin.cancel({ moveId: configNumber });
     cluster.restart('s4');
     await cluster.advance(5_000);
-    cluster.freeSpace('s4', DISK_RESERVE_BYTES);
+    cluster.freeSpace('s4', hostTuning.diskFullBytes);
     const { number } = await admin.config();
     for (const change of [
       () => admin.join({ 3: ['s4'] }),
@@ -56,5 +57,27 @@ test('join, leave, move and rebalance send no shard to a full store, but its gro
     });
     expect((await admin.config()).number).toBe(number);
     expect(await admin.leave([2])).toMatchObject({ changed: true });
+  });
+});
+
+test.each<[string, Record<string, number>, boolean]>([
+  ['all stores are low on space', { s1: 300, s2: 300, s3: 300, s4: 300 }, true],
+  ['a store of both groups is low on space', { s2: 300 }, true],
+  ['a store of both groups is full', { s2: 250 }, false],
+  ['it frees one of two full stores', { s1: 250, s2: 250 }, true],
+  ['it frees a full store at the cost of another', { s1: 250, s4: 250 }, false],
+])('a small move when %s (MiB free: %j) is accepted: %s', async (_, free, isAccepted) => {
+  using cluster = testCluster({ stores: 4, groups: 1, shards: 2 });
+  const db = cluster.client();
+  await cluster.run(async () => {
+    await Promise.all(Array.from({ length: 20 }, (_, at) => db.put(`key/${at}`, 'value')));
+    for (const [store, mebibytes] of Object.entries(free)) cluster.freeSpace(store, mebibytes * 2 ** 20);
+    await cluster.advance(5_000);
+    const join = db.admin.join({ 2: ['s2', 's3', 's4'] });
+    if (isAccepted) await join;
+    else await expect(join).rejects.toMatchObject({ reason: 'store-full' });
+    await cluster.advance(10_000);
+    const { shards } = await db.admin.config();
+    expect(shards.filter(({ owner }) => owner === 2)).toHaveLength(Number(isAccepted));
   });
 });

@@ -11,6 +11,7 @@ import {
 import {
   domainWithQuorum,
   holdsOnlyReadReplicas,
+  isUsable,
   type KnownStore,
   knownStores,
   levelsOf,
@@ -51,7 +52,7 @@ export function placeGroups(
   config: ClusterConfig,
 ): Placement {
   const policies = config.extensions?.placements;
-  const candidates = receivers(storesWithLoad(config, topology));
+  const candidates = storesWithLoad(config, topology).filter(isUsable);
   const placement: Record<number, readonly string[]> = {};
   const voters = usualVoterCount(topology.groups.filter(({ gid }) => gid !== 0));
   for (const [key, named] of Object.entries(wanted)) {
@@ -68,10 +69,12 @@ export function placeGroups(
 function chooseStores(
   gid: number,
   policy: PlacementPolicy,
-  candidates: readonly PlacementCandidate[],
+  candidates: readonly KnownStore[],
   voters: number,
 ): string[] {
-  const members = planPlacement(policy, [], candidates, voters);
+  // A new group needs no snapshot, and the cluster checks that its shards fit.
+  const members =
+    planPlacement(policy, [], receivers(candidates), voters) ?? planPlacement(policy, [], candidates, voters);
   if (members !== undefined) return members.map(({ storeId }) => storeId);
   const problem =
     candidates.length < voters
@@ -79,7 +82,7 @@ function chooseStores(
       : `no such set meets its placement policy (${formatPlacement(policy)})`;
   throw new CommandFailure(
     `group ${gid} needs ${voters} stores that are up and not draining, but ${problem}: ` +
-      'start more, free disk space on any that are full, or name the stores with --stores',
+      'start more, or name the stores with --stores',
   );
 }
 

@@ -18,8 +18,8 @@ import { doublingEstimate, doublingProblem } from '../doubling/doubling-check.ts
 import { drainCommand } from './drain-command.ts';
 import { learnerRemovalProblem } from './learners-check.ts';
 import { makeMovePlan, shardLoads } from './moves/move-plan.ts';
-import { moveShortage } from './moves/move-room.ts';
-import { downTargetWarning, replaceProblem } from './replace-check.ts';
+import { requestedMoveShortage } from './moves/move-room.ts';
+import { receiverWarning, replaceProblem } from './replace-check.ts';
 import {
   cancelProblem,
   receiverProblem,
@@ -58,7 +58,7 @@ export interface ChangeRule<M extends ChangeMethod = ChangeMethod> {
   /** Selects the pending replacements that the result lists. Without it, the result lists shard moves. */
   lists?(params: AdminParams[M], replacement: Replacement): boolean;
   /** Text to append to the message of a result with these replacements. */
-  warning?(replacements: readonly Replacement[], states: StoreStates): string;
+  warning?(replacements: readonly Replacement[], context: ChangeContext): string;
 }
 
 /** The methods whose params have all the fields of their command. */
@@ -76,7 +76,7 @@ const checksSpace = {
   surveys: true,
   precheck({ plan }, { reports }, preview) {
     const { answer, moves, after } = preview();
-    const shortage = moveShortage({ moves, after }, reports);
+    const shortage = requestedMoveShortage({ moves, after }, reports);
     if (shortage === undefined) return undefined;
     const problem = `the shards do not fit: ${shortage}. Add disk space, or move its replicas to another store first`;
     if (!plan) return failure('store-full', problem);
@@ -189,8 +189,7 @@ const rules: ChangeRules = {
     precheck: (params, context) =>
       learnerRemovalProblem(context.config, { method: 'drain', params }, context),
     lists: ({ store }, { from }) => from === store,
-    warning: (replacements, { reports, isConnected }) =>
-      downTargetWarning(replacements, reports, isConnected),
+    warning: (replacements, context) => receiverWarning(context.config, replacements, context),
   },
 
   undrain: { lists: ({ store }, { from }) => from === store },

@@ -1,7 +1,7 @@
 import type { StoreId } from '@flotilla/base';
-import type { Replacement } from '@flotilla/controller';
+import { groupOf, type Replacement } from '@flotilla/controller';
 import type { AdminParams, AdminReply, ClusterConfig, GroupRecord } from '@flotilla/wire';
-import { receiverProblem, unavailableMembers } from './replicas-check.ts';
+import { receiverProblem, type StoreStates, unavailableMembers } from './replicas-check.ts';
 import { failure } from './replies.ts';
 import type { StoreReport } from './status/report.ts';
 
@@ -54,17 +54,23 @@ export function replaceProblem(
 }
 
 /**
- * Returns a warning if a drain sends replicas to a store that is down; otherwise empty. It is not an error,
+ * Returns a warning if a drain sends replicas to a store that is down or full; otherwise empty. It is not an error,
  * because two permanently failed stores that are each other's target could then never be drained.
  */
-export function downTargetWarning(
+export function receiverWarning(
+  config: ClusterConfig,
   replacements: readonly Replacement[],
-  reports: ReadonlyMap<StoreId, StoreReport>,
-  isConnected: (storeId: StoreId) => boolean,
+  states: StoreStates,
 ): string {
-  const to = replacements.find((each) => !reports.has(each.to) && !isConnected(each.to))?.to;
-  if (to === undefined) return '';
-  return `\nstore ${to} does not answer, so replicas assigned to it will wait: start it, or place them elsewhere: flotilla drain ${to}`;
+  for (const { gid, to } of replacements) {
+    const group = groupOf(config, gid);
+    if (group === undefined || receiverProblem(config, group, [to], states) === undefined) continue;
+    const problem = states.reports.has(to)
+      ? 'is short of disk space for the replicas assigned to it: add space'
+      : 'does not answer, so replicas assigned to it will wait: start it';
+    return `\nstore ${to} ${problem}, or place them elsewhere: flotilla drain ${to}`;
+  }
+  return '';
 }
 
 /**

@@ -1,13 +1,43 @@
 import { IncomingData, type StoreDisk, type StoreId } from '@flotilla/base';
-import { homeOf, type Preview } from '@flotilla/controller';
+import { groupOf, homeOf, type Preview } from '@flotilla/controller';
+import { hostTuning } from '@flotilla/host';
 import { namedReplicas } from '@flotilla/wire';
 import type { StoreReport } from '../status/report.ts';
 import { shardReports } from './move-plan.ts';
+
+/**
+ * Checks an operator's change, which may use more space than automatic balancing. Shards arrive as writes, so a store
+ * only has to keep accepting those. If the change frees a full store, only the stores whose data grows can prevent it.
+ */
+export function requestedMoveShortage(
+  change: Pick<Preview, 'moves' | 'after'>,
+  reports: ReadonlyMap<StoreId, StoreReport>,
+): string | undefined {
+  const sizes = shardReports(reports);
+  const growth = new Map<StoreId, number>();
+  const grow = (gid: number, bytes: number): void => {
+    const group = groupOf(change.after, gid);
+    for (const { storeId } of group ? namedReplicas(group) : [])
+      growth.set(storeId, (growth.get(storeId) ?? 0) + bytes);
+  };
+  for (const { shard, from, to } of change.moves) {
+    const bytes = sizes.get(shard)?.bytes ?? 0;
+    grow(from, -bytes);
+    grow(to, bytes);
+  }
+  const freesFullStore = [...reports].some(
+    ([storeId, { vitals }]) => vitals.diskRoom !== 'enough' && (growth.get(storeId) ?? 0) < 0,
+  );
+  const isChecked = (storeId: StoreId): boolean => !freesFullStore || (growth.get(storeId) ?? 0) > 0;
+  return moveShortage(change, reports, hostTuning.diskFullBytes, isChecked);
+}
 
 /** Describes a store that lacks the space for the shards that a change sends to it. Unfinished earlier moves count too. */
 export function moveShortage(
   { moves, after }: Pick<Preview, 'moves' | 'after'>,
   reports: ReadonlyMap<StoreId, StoreReport>,
+  reserveBytes: number = hostTuning.diskLowBytes,
+  isChecked: (storeId: StoreId) => boolean = () => true,
 ): string | undefined {
   const sizes = shardReports(reports);
   const added = new Set(moves.map(({ shard }) => shard));
@@ -16,7 +46,7 @@ export function moveShortage(
     .map((record, shard) => ({ shard, record, bytes: sizes.get(shard)?.bytes ?? 0 }))
     .filter(({ record, bytes }) => bytes > 0 && homeOf(record) !== record.owner)
     .sort((left, right) => right.bytes - left.bytes);
-  const incoming = new IncomingData();
+  const incoming = new IncomingData(reserveBytes);
   const localCopies = new Map<StoreId, number>();
   const receivers = new Map<StoreId, StoreDisk>();
   for (const { shard, record, bytes } of copies) {
@@ -24,7 +54,7 @@ export function moveShortage(
       const report = reports.get(storeId);
       if (report === undefined) continue;
       const disk = { ...report.vitals, storeId };
-      if (added.has(shard)) receivers.set(storeId, disk);
+      if (added.has(shard) && isChecked(storeId)) receivers.set(storeId, disk);
       // A store of both groups deletes its old copy after each move, so only concurrent moves need space.
       if (places.get(record.owner)?.some((place) => place.storeId === storeId)) {
         const count = localCopies.get(storeId) ?? 0;
