@@ -14,6 +14,7 @@ import { goalOf, idsOf, type ScaleStatus } from '../../../packages/client/src/sc
 import { ControllerHarness, storeRecord } from '../../../packages/controller/src/testing/harness.ts';
 import { drainCommand } from '../../../packages/store/src/admin/drain-command.ts';
 import { findInPlacement } from '../../../packages/store/src/admin/findings/placement.ts';
+import { receiverWarning } from '../../../packages/store/src/admin/replace-check.ts';
 import type { StoreReport } from '../../../packages/store/src/admin/status/report.ts';
 import { planRepairs } from '../../../packages/store/src/repair/repair-plan.ts';
 
@@ -203,4 +204,25 @@ test('a voter on a store with only read replicas causes a warning', () => {
   expect(placementWarnings({ 0: ['s1', 's2', 's4'] }, status, config)).toEqual([
     expect.stringContaining('store s4 holds only read replicas'),
   ]);
+});
+
+test.each<[Traits, RegExp]>([
+  [{}, /^$/],
+  [{ up: false }, /s4 does not answer/],
+  [{ diskFreeBytes: 1e8 }, /s4 is short of disk space/],
+])('the warning of a drain to a store with %j matches %s', (s4, warning) => {
+  const { config, reports } = clusterOf([{}, {}, {}, s4]);
+  const states = { reports, isConnected: () => false };
+  expect(receiverWarning(config, [{ gid: 0, from: 's3', to: 's4' }], states)).toMatch(warning);
+});
+
+test('stores without a zone share one only in the drains of format 4', () => {
+  const cluster = clusterOf([{ zone: '' }, {}, {}, { zone: '' }, {}]);
+  expect(drain(cluster)).toBe('s4');
+  expect(drain({ ...cluster, config: { ...cluster.config, format: 4 } })).toBe('s5');
+});
+
+test('join uses a store that is low on space if there is no other', () => {
+  const { config, status } = clusterOf([{}, {}, { diskFreeBytes: 5e8 }]);
+  expect(placeGroups({ 2: undefined }, { ...status, groups: [] }, config)).toEqual({ 2: ['s1', 's2', 's3'] });
 });

@@ -1,12 +1,14 @@
 import type { StoreId } from '@flotilla/base';
 import {
   type ClusterConfig,
+  clusterFormat,
   type GroupRecord,
   incomingReplica,
   NO_REPLICA,
   type ReplicaPlace,
   type ReplicaTarget,
   type StoreRecord,
+  supports,
 } from '@flotilla/wire';
 import { suitableStores, votersOf } from '../placement/constraints.ts';
 import { avoidLearnerStores, learnerStores, placeLearners, withoutLearner } from './learners.ts';
@@ -206,8 +208,8 @@ function nextToReplace(
 
 /**
  * Chooses the store for the new replica: the same store if only its disk was lost, otherwise the store with
- * the fewest replicas among `suitableStores`, preferring a zone that the group does not
- * use. Returns undefined if there is no candidate or the group must wait for capacity.
+ * the fewest replicas among `suitableStores`.
+ * Returns undefined if there is no candidate or the group must wait for capacity.
  *
  * If the best store is at its concurrency limit, the next one is used, unless it already has its share.
  * Without the fallback, a down store with the fewest replicas would block all groups. Without the share
@@ -223,21 +225,25 @@ function chooseTarget(
   const free = config.stores.filter((store) => !store.draining && !others.includes(store.storeId));
   const same = free.find((store) => store.storeId === outgoing.storeId);
   if (same !== undefined) return replicaCounts.hasCapacity(same.storeId) ? same : undefined;
-  const zones = new Set(
-    config.stores.filter((store) => others.includes(store.storeId)).map((store) => store.zone),
-  );
-  const rank = (store: StoreRecord): number => (zones.has(store.zone) ? 1 : 0);
-  const order = (left: StoreRecord, right: StoreRecord): number =>
-    rank(left) - rank(right) || replicaCounts.on(left.storeId) - replicaCounts.on(right.storeId);
   const suitable = suitableStores(config, group.gid, votersOf(group), outgoing.storeId, free);
-  const [least, ...next] = avoidLearnerStores(config, suitable).sort(order);
+  const best = supports(clusterFormat(config), 'storeChoice')
+    ? suitable
+    : bestBeforeFormat5(config, others, suitable);
+  const [least, ...next] = best.sort(
+    (left, right) => replicaCounts.on(left.storeId) - replicaCounts.on(right.storeId),
+  );
   if (least === undefined || replicaCounts.hasCapacity(least.storeId)) return least;
   return next.find(
-    (store) =>
-      rank(store) === rank(least) &&
-      replicaCounts.hasCapacity(store.storeId) &&
-      replicaCounts.on(store.storeId) < replicaCounts.share,
+    ({ storeId }) => replicaCounts.hasCapacity(storeId) && replicaCounts.on(storeId) < replicaCounts.share,
   );
+}
+
+/** Prefers stores without read replicas, and then zones that the staying voters do not use. */
+function bestBeforeFormat5(config: ClusterConfig, staying: StoreId[], stores: StoreRecord[]): StoreRecord[] {
+  const zones = config.stores.filter(({ storeId }) => staying.includes(storeId)).map(({ zone }) => zone);
+  const local = avoidLearnerStores(config, stores);
+  const apart = local.filter(({ zone }) => !zones.includes(zone));
+  return apart.length > 0 ? apart : local;
 }
 
 /** Replica counts per store, including replicas being added. */
