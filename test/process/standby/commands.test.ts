@@ -152,7 +152,10 @@ test('without the destination, a promotion cannot exclude a loss', async () => {
   expect(await follower.stop()).toMatchObject({ code: 0 });
   renameSync(dest, `${dest}-lost`);
   expect(await standby.run(['standby', 'promote', dest])).toMatchObject(refusal('--accept-loss'));
-  expect(await standby.json(['standby', 'promote', dest, '--accept-loss'])).toMatchObject([
+  const lossy = ['standby', 'promote', dest, '--accept-loss'];
+  const { err } = await standby.run(lossy);
+  const id = /add --id (\S+)/.exec(err)?.[1] ?? err;
+  expect(await standby.json([...lossy, '--id', id])).toMatchObject([
     { event: 'planned', isLossless: false },
     { event: 'promoted', changed: true },
   ]);

@@ -125,6 +125,9 @@ test('a promotion stops at a named point, and names the newer data', () =>
     expect(await standby.values()).toEqual({ a: '2' });
     expect((await standby.db.put('a', '4')).version).toBeGreaterThan(2 ** 52);
     expect(await standby.promote(primary)).toMatchObject({ point: { id }, changed: false });
+    await expect(standby.promote(primary, { id: later })).rejects.toMatchObject({
+      reason: 'point-unreachable',
+    });
     await standby.doubleShards();
   }));
 
@@ -136,7 +139,12 @@ test('a revoked user stays revoked, even if the destination is lost', () =>
     await auth.removeUser('eve');
     await standby.reach((await primary.demote()).point.id);
     const from = { ...memoryStore(), directories: () => Promise.reject(new Error('offline')) };
-    expect(await standby.promote(primary, { from, acceptLoss: true })).toMatchObject({
+    for (const unread of [from, memoryStore()])
+      await expect(standby.promote(primary, { from: unread, acceptLoss: true })).rejects.toMatchObject({
+        reason: 'destination-unread',
+      });
+    const { id } = (await standby.plan(primary, { from })).point;
+    expect(await standby.promote(primary, { from, id, acceptLoss: true })).toMatchObject({
       problem: { reason: 'storage' },
     });
     expect((await standby.db.admin.auth.list()).users.map(({ name }) => name)).toEqual(['ada']);
@@ -296,4 +304,58 @@ test('an interrupted demotion says that it is unfinished, and a closed client en
     await sites.sleep(1_000);
     await standby.db.close();
     expect(await ended).toBe('FLOTILLA_CLOSED');
+  }));
+
+test('an undo and a lossless promotion never both succeed', async () => {
+  for (let [step, isRefused] = [14, false]; !isRefused; step++) {
+    await withPair(async ({ primary, standby, follower }) => {
+      await follower.stop();
+      await primary.demote();
+      await standby.killedAt(step, ({ admin }) => promoteStandby(admin, primary.source));
+      const [undone] = await Promise.allSettled([undoDemotion(primary.db.admin, { to: primary.store })]);
+      isRefused = undone.status === 'rejected';
+      // The undo is refused from a step before the commit point.
+      expect(standby.marker?.role).toBe('promoting');
+      await expect(standby.promote(primary)).rejects.toMatchObject({ reason: 'loss-not-accepted' });
+    });
+  }
+});
+
+test('a replaced demotion leaves the record of its successor', () =>
+  withPair(async ({ sites, primary, standby, archiver }) => {
+    await archiver.stop();
+    await primary.db.put('a', '2');
+    const earlier = primary.demote().catch(({ reason }) => reason);
+    await sites.sleep(500);
+    const later = primary.demote();
+    await sites.sleep(500);
+    primary.archive();
+    await later;
+    expect(await earlier).toBe('replaced');
+    expect(await standby.plan(primary)).toMatchObject({ isLossless: true });
+  }));
+
+test('a plan refuses users that share a credential with a user of the standby', () =>
+  withPair(async ({ primary, standby }) => {
+    await primary.db.admin.auth.addUser('ada', { certificates: ['admin'] });
+    await standby.db.admin.auth.addUser('root', { certificates: ['admin'] });
+    await primary.demote();
+    await expect(standby.plan(primary)).rejects.toMatchObject({ reason: 'credential-in-use' });
+  }));
+
+test('a follower with a wrong destination replaces only a follower that has stopped', () =>
+  withPair(async ({ sites, primary, standby, follower }) => {
+    standby.follow(primary, { from: memoryStore() });
+    await sites.sleep(20_000);
+    await standby.reach(await primary.pointAfter({ a: '2' }));
+    expect(await follower.stop()).toBe('aborted');
+    await sites.until(() => standby.marker?.problem?.reason === 'missing-point');
+  }));
+
+test('a follower completes its begun point before it ends', () =>
+  withPair(async ({ sites, primary, standby, follower }) => {
+    await primary.db.put('a', '2');
+    await sites.until(() => standby.marker?.begun);
+    await follower.stop();
+    expect(standby.marker).toMatchObject({ begun: undefined, point: { id: primary.points.at(-1) } });
   }));

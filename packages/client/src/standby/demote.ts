@@ -31,6 +31,8 @@ export async function demote(cluster: StandbyCluster, options: DemoteOptions): P
   options.onProgress?.('waiting');
   const { id, time } = await awaitLastPoint(cluster, start, shards, options);
   const record = new DemotionRecord(options.to, cluster.core.clusterId);
+  await cluster.inspect();
+  if (cluster.marker?.claim !== cluster.claim) throw replaced();
   await record.write(time, shards);
   // An undo claims shard 0 before it removes the record, so one of the two commands removes it.
   await cluster.inspect();
@@ -58,7 +60,7 @@ export async function undo(cluster: StandbyCluster, { to, force }: UndoDemotionO
     if (force !== true && (await record.hasPromotion()))
       throw refusal(
         'already-promoted',
-        'a standby has been promoted in place of this cluster, so both would accept writes: keep this one demoted, or stop the other and add --force',
+        'a standby is or was being promoted in place of this cluster, so both would accept writes: keep this one demoted, or stop the other and add --force',
       );
     await cluster.claimOthers('primary');
   }

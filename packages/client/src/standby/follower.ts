@@ -1,11 +1,13 @@
 import { FlotillaError, must } from '@flotilla/base';
 import type { StandbyProblem } from '@flotilla/wire/internal/standby';
 import { RefusedError } from '../errors.ts';
+import { checkSignal, watchSignal } from '../promise-operations.ts';
 import { applyPoint, checkSecured } from './apply-point.ts';
-import { type Report, replaced, type StandbyCluster } from './cluster.ts';
+import { type PointState, type Report, replaced, type StandbyCluster } from './cluster.ts';
 import { loadFirstPoint, pointBeingLoaded } from './first-point.ts';
 import { nameOf, PointFeed, type TakePoint } from './point-feed.ts';
 import { isTransient, problemOf } from './problems.ts';
+import { SpooledPoint } from './spooled-point.ts';
 import type { FollowStandbyOptions } from './types.ts';
 
 /** The destination is listed four times per interval between points, within these limits. */
@@ -16,6 +18,10 @@ const RETRY_MS_MAX = 5_000;
 const HEARTBEAT_POLL_MS = 5_000;
 /** A promotion that has sent no step for this long, and has not committed, counts as abandoned. */
 const ABANDONED_MS = 30_000;
+/** A follower that has missed two reports counts as stopped. */
+const STOPPED_MS = 11_000;
+/** How long a follower may continue its point after the signal. A begun point would make a promotion depend on its file. */
+const FINISH_MS = 3_000;
 
 /** Keeps a standby at the newest point of a destination (decision 191). */
 export class Follower {
@@ -26,16 +32,29 @@ export class Follower {
   #heartbeatMs = 0;
   #retryMs = RETRY_MS_MIN;
   #hasClaimed = false;
-  /** The last sign of life of a promotion, and when this follower saw it. */
-  #promotion: { readonly contactAt: number; readonly seenMs: number } | undefined;
+  #isApplying = false;
+  /** The last sign of life of another command, and when this follower saw it. */
+  #contact: { readonly contactAt: number; readonly seenMs: number } | undefined;
 
   constructor(cluster: StandbyCluster, options: FollowStandbyOptions) {
     this.#cluster = cluster;
     this.#options = options;
   }
 
-  async run(): Promise<'aborted' | 'promoted'> {
+  /** `stop` has the signal of the cluster's steps. */
+  async run(stop: AbortController): Promise<'aborted' | 'promoted'> {
     const cluster = this.#cluster;
+    const { signal } = this.#options;
+    if (signal?.aborted === true) return 'aborted';
+    const giveUp = (): void => {
+      if (this.#isApplying)
+        void cluster.sleep(FINISH_MS).then(
+          () => stop.abort(),
+          () => {},
+        );
+      else stop.abort();
+    };
+    const unwatch = watchSignal(signal, { giveUp });
     cluster.reportRegularly(() => this.#report);
     try {
       for (; ; await cluster.sleep(this.#retryMs)) {
@@ -47,6 +66,9 @@ export class Follower {
     } catch (error) {
       if (this.#options.signal?.aborted === true) return 'aborted';
       throw error;
+    } finally {
+      unwatch();
+      stop.abort();
     }
   }
 
@@ -57,7 +79,7 @@ export class Follower {
     if (marker?.promotion !== undefined && marker.role !== 'demoted') return 'promoted';
     if (marker?.role === 'promoting') {
       [this.#hasClaimed, cluster.claim] = [false, 0];
-      if (!this.#isAbandoned(marker.contactAt)) return 'waiting';
+      if (!this.#isSilent(marker.contactAt, ABANDONED_MS)) return 'waiting';
     }
     if (this.#hasClaimed && marker?.claim !== cluster.claim) return 'replaced';
     if (point === undefined) {
@@ -68,10 +90,24 @@ export class Follower {
       if (cluster.marker?.point === undefined)
         await loadFirstPoint(cluster, id, this.#options, (source) => this.#claim(source));
     } else if (!this.#hasClaimed) {
+      await this.#checkSource(point);
       await this.#claim();
       this.#options.onEvent?.({ event: 'resumed', id: point.id, time: point.time });
     }
     return this.#follow();
+  }
+
+  /** A follower with a wrong destination or key must not replace one that works. */
+  async #checkSource(point: PointState): Promise<void> {
+    const { contactAt, sourceClusterId } = must(this.#cluster.marker, 'a standby');
+    if (this.#isSilent(contactAt, STOPPED_MS)) return;
+    const ignore = async (): Promise<void> => {};
+    try {
+      await SpooledPoint.use(this.#options, point.id, ignore);
+    } catch (error) {
+      // The point may have been pruned, or have an earlier key.
+      if (!(await new PointFeed(this.#options, sourceClusterId).next(point, ignore))) throw error;
+    }
   }
 
   async #claim(sourceClusterId?: string): Promise<void> {
@@ -97,7 +133,11 @@ export class Follower {
     const take: TakePoint = async (state, file) => {
       const { auth, time } = cluster.loadedPoint;
       if (state.auth !== auth) await checkSecured(cluster, state.auth, options);
-      await applyPoint(cluster, state, file, options);
+      this.#isApplying = true;
+      await applyPoint(cluster, state, file, options).finally(() => {
+        this.#isApplying = false;
+      });
+      checkSignal(options.signal);
       pollMs = Math.max(POLL_MS_MIN, Math.min(POLL_MS_MAX, (state.time - time) / 4));
     };
     if (begun !== undefined) await feed.resume(cluster.loadedPoint, begun, take);
@@ -137,9 +177,9 @@ export class Follower {
     onEvent?.({ event: 'retrying', message: error.message.split('; ')[0] ?? '' });
   }
 
-  #isAbandoned(contactAt: number): boolean {
-    if (this.#promotion?.contactAt !== contactAt) this.#promotion = { contactAt, seenMs: this.#nowMs };
-    return this.#nowMs - this.#promotion.seenMs >= ABANDONED_MS;
+  #isSilent(contactAt: number, forMs: number): boolean {
+    if (this.#contact?.contactAt !== contactAt) this.#contact = { contactAt, seenMs: this.#nowMs };
+    return this.#nowMs - this.#contact.seenMs >= forMs;
   }
 
   get #report(): Report {

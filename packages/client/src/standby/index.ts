@@ -24,7 +24,10 @@ export function followStandby(
   { core }: Admin,
   options: FollowStandbyOptions,
 ): Promise<'aborted' | 'promoted'> {
-  return StandbyCluster.use(core, options, (cluster) => new Follower(cluster, options).run());
+  const stop = new AbortController();
+  return StandbyCluster.use(core, { ...options, signal: stop.signal }, (cluster) =>
+    new Follower(cluster, options).run(stop),
+  );
 }
 
 /** Reads the points that a promotion would apply, and changes nothing. */
@@ -64,6 +67,13 @@ export function undoDemotion(
 /** A command changes nothing before it has chosen a claim. */
 function unfinished(cluster: StandbyCluster, task: string, how?: string): (error: unknown) => never {
   return (error) => {
-    throw cluster.claim === 0 ? error : withResumeAdvice(error, task, how);
+    if (cluster.claim === 0) throw error;
+    const isDelayed =
+      cluster.marker?.begun !== undefined && cluster.config.shards.some(({ intent }) => intent !== undefined);
+    throw withResumeAdvice(
+      error,
+      task,
+      isDelayed ? ', after the moves in `flotilla moves` have finished or been cancelled' : how,
+    );
   };
 }

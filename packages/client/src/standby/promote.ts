@@ -8,6 +8,14 @@ import { DemotionRecord } from './demotion-record.ts';
 import { walkToLastPoint } from './promotion-plan.ts';
 import type { PromoteOptions, PromotionPlan, PromotionResult } from './types.ts';
 
+/** The problems of a destination that can be read. */
+const BROKEN_CHAIN: ReadonlySet<string> = new Set([
+  'missing-point',
+  'corrupt-point',
+  'forked-point',
+  'foreign-point',
+]);
+
 /** Opens a standby at its last point (decision 191). */
 export async function promote(cluster: StandbyCluster, options: PromoteOptions): Promise<PromotionResult> {
   await cluster.inspect();
@@ -29,6 +37,7 @@ async function commit(
   options: PromoteOptions,
 ): Promise<PromotionPlan> {
   checkLoss(plan, options);
+  checkDestination(plan, options);
   do {
     await cluster.inspect();
     if (cluster.marker?.promotion !== undefined) throw replaced();
@@ -45,10 +54,16 @@ async function commit(
     take: (state, file) => applyPoint(cluster, state, file, options),
   });
   const { point } = reached;
-  const isLossless = plan.isLossless && reached.isLossless;
+  await checkShards(cluster);
+  // An undo removes the record and then looks for the note, so one of the two commands sees the other.
+  const record = new DemotionRecord(options.from, plan.sourceClusterId);
+  if (plan.isLossless && reached.isLossless) await record.notePromotion();
+  const isLossless =
+    plan.isLossless &&
+    reached.isLossless &&
+    (await record.isCoveredBy(point.time, cluster.loadedPoint.header.shards));
   const result = { ...(point.id === plan.point.id ? plan : reached), isLossless };
   checkLoss(result, options);
-  await checkShards(cluster);
   const floors = floorsOf(
     cluster.loadedPoint.header,
     options.revisionFloor,
@@ -71,6 +86,16 @@ function checkLoss({ isLossless, point }: PromotionPlan, { acceptLoss }: Promote
   );
 }
 
+/** A wrong location, key or credential hides intact points, and a promotion cannot be reversed. */
+function checkDestination({ problem, unreachable, point }: PromotionPlan, { id }: PromoteOptions): void {
+  if (problem === undefined || id !== undefined) return;
+  if (unreachable !== undefined && BROKEN_CHAIN.has(problem.reason)) return;
+  throw refusal(
+    'destination-unread',
+    `the destination may have later points: ${problem.message}. To promote without them, add --id ${point.id}`,
+  );
+}
+
 /** Every shard must be able to open, because the commit point cannot be reversed. */
 async function checkShards(cluster: StandbyCluster): Promise<void> {
   const { shards } = cluster.loadedPoint.header;
@@ -81,10 +106,7 @@ async function checkShards(cluster: StandbyCluster): Promise<void> {
   }
 }
 
-async function open(
-  cluster: StandbyCluster,
-  { from, skipAuth, revisionFloor }: PromoteOptions,
-): Promise<void> {
+async function open(cluster: StandbyCluster, { skipAuth, revisionFloor }: PromoteOptions): Promise<void> {
   const { core, shards, loadedPoint } = cluster;
   const marker = must(cluster.marker, 'a standby');
   const point = must(marker.point, 'a complete point');
@@ -94,7 +116,6 @@ async function open(
       'floor-fixed',
       `an earlier run has fixed the revision floor at ${promotion.revisionFloor}: finish the promotion without --revision-floor`,
     );
-  if (promotion.isLossless) await new DemotionRecord(from, marker.sourceClusterId).notePromotion();
   // An import only adds, so an earlier one would have kept users whom the primary revoked later.
   if (loadedPoint.auth !== '' && skipAuth !== true) await restoreAuth(core, loadedPoint.auth, cluster.call);
   // Shard 0 opens last, because status reports the promotion for as long as it is closed.

@@ -10,6 +10,7 @@ import { PointFeed, type TakePoint } from './point-feed.ts';
 import { haveSameData, mayPrecede, type Positions } from './positions.ts';
 import { problemOf } from './problems.ts';
 import type { PromoteOptions, PromotionPlan } from './types.ts';
+import { checkImport } from './users.ts';
 
 /** What a promotion does with the points that its plan has only read. */
 interface Execution {
@@ -43,6 +44,7 @@ export async function walkToLastPoint(
     unreachable: undefined,
     problem: undefined,
   };
+  if (promotion !== undefined) await checkPromotedAt(point.id, options);
   if (promotion !== undefined)
     return {
       ...plan,
@@ -91,6 +93,7 @@ export async function walkToLastPoint(
       `the standby would open at restore point ${id}, not at ${options.id ?? 'the planned one'}: ${why}`,
     );
   }
+  if (options.skipAuth !== true) await checkImport(cluster, last.auth);
   // An invalid floor must be refused before anything changes.
   floorsOf(header, options.revisionFloor, cluster.core.ports.clock.wallMs());
   const isLossless =
@@ -99,6 +102,17 @@ export async function walkToLastPoint(
     (await new DemotionRecord(options.from, sourceClusterId).isCoveredBy(time, header.shards));
   const unreachable = !isLossless && (feed.newest?.time ?? 0) > time ? feed.newest : undefined;
   return { ...plan, state: 'standby', point: { id, time }, isLossless, unreachable, problem };
+}
+
+async function checkPromotedAt(pointId: string, { from, id }: PromoteOptions): Promise<void> {
+  if (id === undefined || id === pointId) return;
+  const shardsOf = async (name: string): Promise<Positions> =>
+    (await readPointFile(from, name)).header.shards;
+  if (parsePointId(id) !== undefined && haveSameData(await shardsOf(id), await shardsOf(pointId))) return;
+  throw refusal(
+    'point-unreachable',
+    `an earlier promotion has fixed restore point ${pointId}, whose data differs from ${id}: check the endpoints, or omit --id`,
+  );
 }
 
 /** Later points with the same data also match `id`. They may have revoked a user. */
