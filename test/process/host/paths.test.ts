@@ -75,7 +75,7 @@ const reads: Uses = {
   'restore dest': ['restore PATH', 'restore PATH --prefix k --plan'],
   'restore --verify-key': onBackups('--verify-key', 'restore'),
   'restore --encryption-key': onBackups('--encryption-key', 'restore'),
-  'standby dest': ['standby follow PATH'],
+  'standby dest': ['standby demote PATH'],
   'standby --verify-key': onBackups('--verify-key', 'standby follow', 'standby promote'),
   'standby --encryption-key': onBackups('--encryption-key', 'standby follow', 'standby demote'),
   'dump --from-backup': ['dump --from-backup PATH'],
