@@ -276,14 +276,18 @@ export class Admin {
 
   /**
    * Keeps the keys under a prefix, which must contain a hash tag, in some regions. `undefined` removes the rule. It needs a
-   * group whose own policy has exactly these regions. Resolves when the moves have started; see `placedPrefixes`.
+   * group whose own policy has exactly these regions. The option `group` creates it, without giving it other shards.
+   * Resolves when the moves have started; see `placedPrefixes`.
    */
   placePrefix(
     prefix: string,
     regions: readonly string[] | undefined,
-    options: PlanOptions = {},
+    options: PlanOptions & {
+      readonly group?: { readonly gid: number; readonly stores: readonly string[] } | undefined;
+    } = {},
   ): Promise<ChangeResult> {
-    return this.#call('placePrefix', { ...this.#plannedChange(options), prefix, regions }, options);
+    const { group, ...others } = options;
+    return this.#call('placePrefix', { ...this.#plannedChange(others), prefix, regions, group }, others);
   }
 
   /** Lists the rules of `placePrefix`, and asks the stores whether a copy is left outside a rule's regions. */

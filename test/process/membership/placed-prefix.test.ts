@@ -67,11 +67,11 @@ test('a placed prefix stays in its region through scaling, a doubling, a lost st
   const advised = [...refusal.err.matchAll(/^ +flotilla (.*)$/gm)].map(([, line = '']) =>
     line.replaceAll("'", ''),
   );
-  expect([refusal.code, advised.pop()]).toEqual([1, PLACE]);
+  expect([refusal.code, advised.pop()]).toEqual([1, `${PLACE} --join 2`]);
   for (const line of advised) await run(line);
-  expect(await run(`${PLACE} --plan`)).toContain('plan: prefix "{eu}/" must stay in eu, on group 2');
+  expect(await run(`${PLACE} --join 2 --plan`)).toContain('plan: prefix "{eu}/" must stay in eu, on group 2');
   expect(await run('placement')).not.toContain('{eu}/');
-  expect(await run(PLACE)).toContain('prefix "{eu}/" is placed');
+  expect(await run(`${PLACE} --join 2`)).toContain('prefix "{eu}/" is placed');
   expect(await run('placement')).toMatch(/^\{eu\}\/ +eu +\d +2 +placed$/m);
 
   await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 30_000 });

@@ -1,6 +1,6 @@
 import type { Db } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { planLines } from '../../../packages/cli/src/text/recovery.ts';
 import { ClusterFixture } from '../../support/store/cluster.ts';
 import { recover } from '../../support/store/recovery.ts';
@@ -49,7 +49,7 @@ test('a prefix is placed only once every former replica has dropped its copy', (
     cluster.kill('s2');
     cluster.restart('s3');
     await cluster.advance(3_000);
-    expect(await obstacle(db)).toBe('a former copy is not yet deleted on s3');
+    expect(await obstacle(db)).toContain('a former copy may remain on s3:');
     cluster.restart('s1');
     cluster.restart('s2');
     await cluster.advance(5_000);
@@ -99,6 +99,13 @@ test('a recovery outside the region reports the violation, and placing the prefi
   const finding = () =>
     cluster.admin('status', { after: '' }).problems.find(({ what }) => what.includes('{eu}/'));
   placeOn(2, 's4');
+  const state = () => cluster.admin('placedPrefixes', {}).prefixes[0]?.obstacle;
+  cluster.time.advance(2_000);
+  expect(state()).toBeUndefined();
+  const corrupt = { group: { gid: 1, incarnation: 1 }, raftId: 3, why: 'corrupt', awaitsUpgrade: false };
+  const unopened = vi.spyOn(cluster.store('s3').node.host, 'unopened').mockReturnValue([corrupt]);
+  expect(state(), 'a replica that cannot be opened').toContain('may remain on s3:');
+  unopened.mockRestore();
 
   expect(planLines(recover(cluster, 's1', 's2', 's3', 's5')).join('\n')).toContain(
     'prefix "{eu}/" must stay in eu, but shard 1 is in group 2, which has a replica on s3 (us)',

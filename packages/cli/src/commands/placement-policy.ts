@@ -22,6 +22,11 @@ import { placePrefix, prefixLines, showPrefix } from './placement-prefix.ts';
 
 const placementFlags = {
   prefix: ['--prefix <prefix>', 'place the keys under this prefix, which must contain a hash tag'],
+  join: [
+    '--join <gid>',
+    'with --prefix and --regions, create this group for the prefix',
+    { parse: (text: string): number => gidOf(text) },
+  ],
   survive: [
     '--survive <domain>',
     'keep a quorum when any one such domain fails',
@@ -47,6 +52,8 @@ export const placement = defineCommand({
     const isChange = flags.clear || rulesOf(flags) !== undefined;
     if (flags.plan && !isChange)
       throw new CommandFailure('--plan needs --survive, --regions, --leader-region or --clear');
+    if (flags.join !== undefined && (flags.prefix === undefined || flags.regions === undefined))
+      throw new CommandFailure('--join needs --prefix and --regions');
     if (flags.prefix !== undefined) return runForPrefix(context, flags.prefix, scope, flags);
     const database = await context.database();
     await (isChange ? change(context, database, scope, flags) : show(context, database, scope));
@@ -66,7 +73,7 @@ async function runForPrefix(
     );
   const regions = rulesOf(flags)?.regions;
   const database = await context.database();
-  if (regions !== undefined) await placePrefix(context, database, { prefix, regions }, plan);
+  if (regions !== undefined) await placePrefix(context, database, { prefix, regions }, flags);
   else if (clear)
     await printChange(context, await database.admin.placePrefix(prefix, undefined, { plan }), plan);
   else await showPrefix(context, database, prefix);

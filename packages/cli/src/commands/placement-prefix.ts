@@ -3,7 +3,7 @@ import { receivers } from '@flotilla/base/internal/store-choice';
 import { type Db, type PlacedPrefix, type PrefixPlacement, RefusedError } from '@flotilla/client';
 import type { Context } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
-import { storesWithLoad } from '../members/placement.ts';
+import { placeGroups, storesWithLoad } from '../members/placement.ts';
 import { waitForMoves } from '../moves/wait.ts';
 import { polls, transientFailures } from '../poll.ts';
 import { interrupted, untilSignal } from '../signals/until-signal.ts';
@@ -43,11 +43,12 @@ export async function placePrefix(
   context: Context,
   database: Db,
   rule: PrefixPlacement,
-  plan: boolean,
+  { plan, join }: { readonly plan: boolean; readonly join?: number | undefined },
 ): Promise<void> {
   const { output } = context;
+  const group = join === undefined ? undefined : await chooseStores(database, join);
   const result = await database.admin
-    .placePrefix(rule.prefix, rule.regions, { plan })
+    .placePrefix(rule.prefix, rule.regions, { plan, group })
     .catch(async (error) => {
       if (!(error instanceof RefusedError) || error.details.reason !== 'no-group-left') throw error;
       throw new RefusedError(`${error.message}\n${await newGroupAdvice(database, rule)}`, {
@@ -83,7 +84,11 @@ export async function placePrefix(
     );
 }
 
-/** The join does not wait, because the rule cancels most of its moves. */
+async function chooseStores({ admin }: Db, gid: number): Promise<{ gid: number; stores: readonly string[] }> {
+  const [config, status] = await Promise.all([admin.config(), admin.status()]);
+  return { gid, stores: placeGroups({ [gid]: undefined }, status, config)[gid] ?? [] };
+}
+
 async function newGroupAdvice({ admin }: Db, { prefix, regions }: PrefixPlacement): Promise<string> {
   const [config, status] = await Promise.all([admin.config(), admin.status()]);
   const policies = config.extensions?.placements ?? {};
@@ -97,10 +102,9 @@ async function newGroupAdvice({ admin }: Db, { prefix, regions }: PrefixPlacemen
   const clear = (policies[gid] ?? policies.default) === undefined ? '' : ' --clear';
   return [
     missing > 0
-      ? `Start ${plural(missing, 'more store')} with --region ${regions.join(' or ')}. Then create the group, and repeat the command:`
-      : 'Create the group, and repeat the command:',
+      ? `Start ${plural(missing, 'more store')} with --region ${regions.join(' or ')}. Then create the group:`
+      : 'Create the group:',
     shell`  flotilla placement ${gid} --regions ${list}` + clear,
-    shell`  flotilla join ${gid}`,
-    shell`  flotilla placement --prefix ${prefix} --regions ${list}`,
+    shell`  flotilla placement --prefix ${prefix} --regions ${list} --join ${gid}`,
   ].join('\n');
 }

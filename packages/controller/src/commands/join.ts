@@ -1,5 +1,12 @@
 import { must, type StoreId } from '@flotilla/base';
-import { type ClusterConfig, type GroupRecord, type JoinGroup, limits, newGroupRecord } from '@flotilla/wire';
+import {
+  type ClusterConfig,
+  type controlFields,
+  type GroupRecord,
+  type JoinGroup,
+  limits,
+  newGroupRecord,
+} from '@flotilla/wire';
 import { controllerLimits } from '../format.ts';
 import { placementProblem } from '../placement/constraints.ts';
 import { describeShardChanges, replan } from '../planner/replan.ts';
@@ -14,7 +21,7 @@ export interface JoinCommand {
   readonly groups: readonly JoinGroup[];
 }
 
-const joinGroup = field.record<JoinGroup>({
+export const joinGroup: controlFields.Validator<JoinGroup> = field.record<JoinGroup>({
   gid: field.dataGroupId,
   stores: field.list(limits.storesMax, field.storeId),
 });
@@ -31,7 +38,7 @@ export const joinCommands: CommandSpecs<JoinCommand> = {
  * together. A group that already exists on the same stores is unchanged, so a join can be repeated, alone or
  * within a larger one. Joining a leaving group cancels its leave.
  */
-function join(config: ClusterConfig, wanted: readonly JoinGroup[]): Decision {
+export function join(config: ClusterConfig, wanted: readonly JoinGroup[]): Decision {
   const groups = [...wanted].sort((left, right) => left.gid - right.gid);
   const bad = validate(config, groups);
   if (bad !== undefined) return bad;

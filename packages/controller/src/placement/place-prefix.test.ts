@@ -76,6 +76,17 @@ test('a rule moves its keys and receipts into the pool, and the other shards out
   expect(harness.sizes()).toEqual({ 1: 0, 2: 8 });
 });
 
+test('a group that joins with a rule receives only the placed shard', () => {
+  const harness = cluster();
+  const group = { gid: 3, stores: ['s1', 's2', 's3'] };
+  const command: ControllerCommand = { kind: 'placePrefix', prefix: '{us}/', regions: ['us'], group };
+  expect(refusal(harness, command)).toContain('group 3 cannot hold');
+  harness.ok(confine(3, 'us'));
+  harness.ok(command);
+  expect([harness.open().length, harness.sizes()[3]]).toEqual([1, 1]);
+  expect(harness.ok(command).changed).toBe(false);
+});
+
 test('a shard that an operator has moved into the pool stays there', () => {
   const harness = placed();
   harness.ok({ kind: 'move', shard: (shardFor('{eu}/') + 1) % SHARDS, gid: 2 });

@@ -1,5 +1,5 @@
 import { must, utf8Encode } from '@flotilla/base';
-import { type ClusterConfig, features, hashTag, type PrefixPlacement } from '@flotilla/wire';
+import { type ClusterConfig, features, hashTag, type JoinGroup, type PrefixPlacement } from '@flotilla/wire';
 import { readRegions } from '@flotilla/wire/internal/placement-policies';
 import {
   placedShards,
@@ -12,6 +12,7 @@ import { prefixPlacementLimits, samePrefixPlacements } from '@flotilla/wire/inte
 import { type Decision, type Refused, refused, unchanged } from '../commands/decision.ts';
 import { refuseWhileDoubling } from '../commands/doubling.ts';
 import * as field from '../commands/fields.ts';
+import { join, joinGroup } from '../commands/join.ts';
 import type { CommandSpecs } from '../commands/spec.ts';
 import { homeOf, sendAll } from '../planner/intents.ts';
 import { planIntoPools } from '../planner/pools.ts';
@@ -25,6 +26,8 @@ export interface PlacePrefixCommand {
   readonly kind: 'placePrefix';
   readonly prefix: string;
   readonly regions: readonly string[] | undefined;
+  /** A group to create for the rule. An earlier join would have given it a share of all shards. */
+  readonly group?: JoinGroup | undefined;
 }
 
 export const prefixCommands: CommandSpecs<PlacePrefixCommand> = {
@@ -33,11 +36,12 @@ export const prefixCommands: CommandSpecs<PlacePrefixCommand> = {
     read: field.all({
       prefix: field.text(prefixPlacementLimits.prefixBytes),
       regions: field.optional(readRegions),
+      group: field.optional(joinGroup),
     }),
-    decide: ({ config }, { prefix, regions }) =>
+    decide: ({ config }, { prefix, regions, group }) =>
       regions === undefined
         ? removeRule(config, prefix)
-        : refuseWhileDoubling(config, setRule(config, { prefix, regions })),
+        : refuseWhileDoubling(config, setRule(config, { prefix, regions }, group)),
   },
 };
 
@@ -52,29 +56,42 @@ function removeRule(config: ClusterConfig, prefix: string): Decision {
 }
 
 /** Records a rule, and moves the shards that are outside their pools. */
-function setRule(config: ClusterConfig, rule: PrefixPlacement): Decision {
+function setRule(config: ClusterConfig, rule: PrefixPlacement, group: JoinGroup | undefined): Decision {
   const { prefix, regions } = rule;
   const others = prefixPlacementsOf(config).filter((each) => each.prefix !== prefix);
   const bad = checkRule(config, rule, others) ?? checkPolicy(config, { regions });
   if (bad !== undefined) return bad;
-  const gids = poolGroups(config, regions);
-  if (gids.length === 0) {
+  const joined = group && join(config, [group]);
+  if (joined?.kind === 'refused') return joined;
+  const isJoining = joined?.kind === 'changed';
+  const groups = (isJoining ? joined.groups : undefined) ?? config.groups;
+  const gids = poolGroups({ ...config, groups }, regions);
+  if (group === undefined ? gids.length === 0 : !gids.includes(group.gid)) {
     const needs = `a group whose own policy has --regions ${regions.join(',')}, and whose replicas are all there`;
-    return refused('no-group-left', `no group can hold prefix "${prefix}": it needs ${needs}`);
+    const subject = group === undefined ? 'no group can' : `group ${group.gid} cannot`;
+    return refused('no-group-left', `${subject} hold prefix "${prefix}": it needs ${needs}`);
   }
   const prefixPlacements = [...others, rule].sort((left, right) => (left.prefix < right.prefix ? -1 : 1));
-  const ruled = { ...config, extensions: { ...config.extensions, prefixPlacements } };
+  const ruled = { ...config, groups, extensions: { ...config.extensions, prefixPlacements } };
   const moves = planIntoPools(ruled, outsideTheirPools(ruled));
   const cause = ruleText(rule);
-  if (moves.length === 0 && samePrefixPlacements(prefixPlacementsOf(config), prefixPlacements))
+  if (!isJoining && moves.length === 0 && samePrefixPlacements(prefixPlacementsOf(config), prefixPlacements))
     return unchanged(`${cause}, as before`);
   const shards = sendAll(config.shards, moves, config.number + 1);
   const lines = [
+    ...(group && isJoining ? [`group ${group.gid} joins on ${formatList(group.stores)}`] : []),
     `${cause}, on ${formatGroups(gids)}`,
     `warning: the other keys of shard ${formatList(placedShards(config, prefix))} are kept there too`,
     ...describeShardChanges(config, { ...config, shards }),
   ];
-  return { kind: 'changed', cause, message: lines.join('\n'), shards, extensions: { prefixPlacements } };
+  return {
+    kind: 'changed',
+    cause,
+    message: lines.join('\n'),
+    groups,
+    shards,
+    extensions: { prefixPlacements },
+  };
 }
 
 function outsideTheirPools(config: ClusterConfig): ReadonlySet<number> {

@@ -35,6 +35,8 @@ export function servePlacedPrefixes(context: FeatureContext): void {
 }
 
 function reportOf({ host, config, hasher }: FeatureContext): Report {
+  // A replica that cannot be opened may hold any shard.
+  if ([...host.unopened()].some(({ group }) => group.gid !== 0)) return { absent: [] };
   const initialCount = initialShardCount(config());
   const copies = [...host.replicas()]
     .filter(isDataReplica)
@@ -64,7 +66,8 @@ function obstacleOf(
     .filter(({ region = '' }) => !rule.regions.includes(region))
     .map(({ storeId }) => storeId);
   const holders = outside.filter((storeId) => reports.get(storeId)?.absent.includes(rule.prefix) === false);
-  if (holders.length > 0) return `a former copy is not yet deleted on ${formatList(holders)}`;
+  if (holders.length > 0)
+    return `a former copy may remain on ${formatList(holders)}: see flotilla doctor if this persists`;
   const silent = outside.find((storeId) => !reports.has(storeId));
   return (
     silent &&

@@ -100,7 +100,11 @@ export interface AdminParams {
   readonly setPlacement: Change & Planned & PlacementChange;
   /** Undefined `regions` remove the rule. */
   readonly placePrefix: Change &
-    Planned & { readonly prefix: string; readonly regions: readonly string[] | undefined };
+    Planned & {
+      readonly prefix: string;
+      readonly regions: readonly string[] | undefined;
+      readonly group?: JoinGroup | undefined;
+    };
   readonly placedPrefixes: Record<never, never>;
   readonly cancelReplace: Change & { readonly gid: number };
   /** `together` are the stores that the caller drains next. */
@@ -279,7 +283,7 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
   setPlacement: { access: 'change', params: { ...planned, ...placementChange }, result: changeResult },
   placePrefix: {
     access: 'change',
-    params: { ...planned, prefix: text, regions: optionalOf(readRegions) },
+    params: { ...planned, prefix: text, regions: optionalOf(readRegions), group: optionalOf(joinGroup) },
     result: changeResult,
   },
   placedPrefixes: { access: 'monitor', params: {}, result: readPlacedPrefixes },
