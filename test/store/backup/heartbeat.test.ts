@@ -16,7 +16,7 @@ test('an idle cluster gets a point in each period, and full backups whose chains
   let [old, current] = ['', ''];
   await rig.run(async () => {
     await rig.db.put('a', '1');
-    rig.follow({ heartbeat: 5_000, fullEvery: 18_000 });
+    rig.follow({ heartbeat: 4_600, fullEvery: 18_000 });
     old = await rig.next('created');
     current = await rig.next('created');
     await rig.sleep(6_000);

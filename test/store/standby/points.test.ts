@@ -170,7 +170,7 @@ test('a standby follows a new encryption key once it has it, and refuses unsigne
     let archiver = primary.archive({ to: before, signKey, heartbeat: 1_000 });
     const { ended } = standby.follow(primary, { from: before, verifyKey: signKey });
     await standby.reach(await primary.pointAfter({ a: '1' }));
-    await sites.until(() => standby.marker?.heartbeatMs === 1_000);
+    await sites.until(() => standby.marker?.heartbeatMs === 900);
     await archiver.stop();
     archiver = primary.archive({ to: after, signKey });
     const id = await primary.pointAfter({ a: '2' });

@@ -106,7 +106,7 @@ export class Archiver {
       store,
       sign,
       gapMs: Math.max(GAP_MS_MIN, GAP_INTERVALS * every),
-      heartbeatMs: heartbeat && Math.ceil(heartbeat),
+      heartbeatMs: heartbeat && Math.ceil(every * Math.round(heartbeat / every)),
     };
     this.#everyMs = every;
     this.#fullEveryMs = fullEvery;
