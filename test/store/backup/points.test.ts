@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { must, type Task } from '@flotilla/base';
+import { must } from '@flotilla/base';
 import {
   encryptedBackupStore,
   listRestorePoints,
@@ -8,12 +8,13 @@ import {
 } from '@flotilla/client';
 import { ClientCore, Journals, journalReads } from '@flotilla/client/core';
 import { hostTuning } from '@flotilla/host';
-import { limits } from '@flotilla/wire';
+import { limits, MoveStep } from '@flotilla/wire';
 import { afterEach, expect, test, vi } from 'vitest';
 import { temporaryFile } from '../../../packages/cli/src/restore/temporary-file.ts';
 import { newPointName, type PointName } from '../../../packages/client/src/backup/points/catalog.ts';
 import { answerOf, finished } from '../../../packages/client/src/backup/points/journal-calls.ts';
 import { JournalTable } from '../../../packages/kv/src/backup/journal-table.ts';
+import { MoveCalls } from '../../../packages/store/src/moves/move-calls.ts';
 import { EVERY_MS, Rig } from '../../support/store/archiver-rig.ts';
 import { memoryStore } from '../../support/store/memory-backup-store.ts';
 
@@ -245,21 +246,21 @@ test('a pause ends by itself, and a write before the confirmation discards the p
 test('a point succeeds while a shard is frozen', async () => {
   const rig = new Rig();
   const journals = new Journals(rig.cluster.addClient('archiver', 20_000).core);
-  const frozenAt: number[] = [];
-  // A task runs between the steps of virtual time, which are longer than a freeze.
-  function* takePoints(): Task {
-    while (rig.cluster.newestConfig()?.groups.length !== 1) {
-      yield* journals.survey();
-      const point = yield* journals.point();
-      if (point.failure === undefined && point.value.shards.some(({ frozenBy }) => frozenBy !== 0))
-        frozenAt.push(point.value.time);
-    }
-  }
+  // A freeze can begin and end between two points, so its reply to the target is delayed.
+  const { step } = MoveCalls.prototype;
+  vi.spyOn(MoveCalls.prototype, 'step').mockImplementation(function (this: MoveCalls, group, entry, done) {
+    const late: typeof done = (...reply) => void rig.sleep(1_000).then(() => done(...reply));
+    step.call(this, group, entry, entry.step === MoveStep.freeze ? late : done);
+  });
   await rig.run(async () => {
     await answerOf(journals.open());
-    await Promise.all([rig.db.admin.leave([2]), finished(takePoints())]);
+    const left = rig.db.admin.leave([2]);
+    await rig.sleep(200);
+    await answerOf(journals.survey());
+    const { shards } = await answerOf(journals.point());
+    expect(shards.filter(({ frozenBy }) => frozenBy !== 0)).not.toEqual([]);
+    await left;
   });
-  expect(frozenAt).not.toEqual([]);
 });
 
 test('a position from another history of the cluster cannot be continued', async () => {
