@@ -9,17 +9,20 @@ import {
   truncateSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { connect } from '@flotilla/client';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { createBackup } from '../../../packages/cli/src/backup/create.ts';
 import { DirectoryStore } from '../../../packages/cli/src/backup/directory-store.ts';
 import { connector } from '../../../packages/cli/src/connect.ts';
 import { Output } from '../../../packages/cli/src/output.ts';
+import { nextPoint, startArchiver, timesOf } from '../../support/process/archiver.ts';
 import { Cluster, devArgs } from '../../support/process/cluster.ts';
 import { runStep, stepsOf } from '../../support/process/guide-steps.ts';
 import { call } from '../../support/process/in-process.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
-import { endAll, flotilla, root } from '../../support/process/running.ts';
+import { endAll, flotilla, root, testedBinary } from '../../support/process/running.ts';
 import { hasS3Server, startS3Server } from '../../support/process/s3-server.ts';
+import { Server } from '../../support/process/server.ts';
 import { makeShellContext } from '../../support/process/shell.ts';
 import { until } from '../../support/process/waits.ts';
 
@@ -236,4 +239,47 @@ test('pruning keeps a backup from a clock that was behind, because it has the la
   expect(await call(['backup', 'prune', location, '--keep', '1'])).toMatchObject({
     out: `removed ${older.id}\nremoved 1 of 2 backups`,
   });
+});
+
+test('a point after a doubling is verified, restores a prefix, and starts a cluster with dev --restore', async () => {
+  const location = temporaryDirectory();
+  const cluster = await Cluster.bootstrap({ stores: 1, shards: 2 });
+  await cluster.json(['join', '1', '--stores', 's1', '--wait']);
+  await using db = await connect({ endpoints: cluster.endpoints, timeout: 60_000 });
+  const keys = Array.from({ length: 80 }, (_, at) => `p/${at}`);
+  const write = (count: number, value: string): Promise<unknown> =>
+    db.putMany(keys.slice(0, count).map((key) => [key, value] as const));
+  const values = async (): Promise<unknown> => (await db.getMany(keys)).map((record) => record?.text());
+  await write(80, 'in the backup');
+  const args = [
+    'backup',
+    'follow',
+    location,
+    '--json',
+    '--every',
+    '200ms',
+    '--endpoints',
+    cluster.endpoints.join(),
+  ];
+  const archiver = new Server({ id: 'archiver', binary: testedBinary, args });
+  await startArchiver(archiver);
+  await write(60, 'before the doubling');
+  await cluster.json(['shards', 'double', '--from', '2']);
+  await write(40, 'after the doubling');
+  await db.deleteMany(keys.slice(0, 20));
+  const expected = await values();
+  const at = await nextPoint(archiver, () => db.put('other', ''));
+  await archiver.stop();
+  expect(timesOf(archiver, 'created')).toHaveLength(1);
+
+  expect(await call(['backup', 'verify', location, '--at', at])).toMatchObject({ code: 0 });
+
+  const restored = await Cluster.start({ stores: 1, args: ['--restore', location, '--at', at] });
+  await using copy = await connect({ endpoints: restored.endpoints, timeout: 60_000 });
+  expect((await copy.admin.config()).shards).toHaveLength(4);
+  expect(await copy.getMany(keys)).toEqual(await db.getMany(keys));
+
+  await db.deleteRange({ prefix: 'p/' });
+  await cluster.json(['restore', location, '--prefix', 'p/', '--at', at]);
+  expect(await values()).toEqual(expected);
 });
