@@ -1,5 +1,11 @@
 import { FlotillaError } from '@flotilla/base';
-import { type ClientCore, type JournalSurvey, Journals, journalsContinue } from '../../core/index.ts';
+import {
+  type ClientCore,
+  type JournalPositions,
+  type JournalSurvey,
+  Journals,
+  journalsContinue,
+} from '../../core/index.ts';
 import { InvalidArgumentError, RefusedError } from '../../errors.ts';
 import type { CallOptions } from '../../promise-operations.ts';
 import { lacksAncestor } from '../ancestry.ts';
@@ -20,7 +26,7 @@ import { BaseBackup } from './base-backup.ts';
 import { ChainChecker } from './chain-checker.ts';
 import { checkStart } from './check-start.ts';
 import type { FollowOptions } from './follow-options.ts';
-import { answerOf, finished, readJournals } from './journal-calls.ts';
+import { answerOf, checkJournals, finished, readJournals } from './journal-calls.ts';
 import { backupsOf, type ChainOptions, PointChain, type PointPolicies } from './point-chain.ts';
 
 const EVERY_MS = 10_000;
@@ -59,6 +65,8 @@ export class Archiver {
   readonly #journals: Journals;
   readonly #checker: ChainChecker;
   #phase: Phase = { kind: 'starting' };
+  /** The last chain that was given up because of its files or its key, and not because of the journals. */
+  #endedChain: PointChain | undefined;
   #wasFollowed = true;
   /** Until the store has worked once, its failure is taken for a wrong setting and ends the archiver. */
   #hasStoreWorked = false;
@@ -222,6 +230,11 @@ export class Archiver {
       typeof chain === 'string' || journalsContinue(chain.positions, opened.shards)
         ? chain
         : 'the journal does not continue the last restore point';
+    if (typeof current !== 'string' && current.problem !== undefined) {
+      this.#endedChain = current;
+      this.#phase = { kind: 'following', current: current.problem };
+      return;
+    }
     if (typeof current !== 'string') await current.checkWritable();
     this.#phase = { kind: 'following', current };
     if (typeof current === 'string') return;
@@ -243,7 +256,9 @@ export class Archiver {
     const phase = this.#phase;
     if (phase.kind === 'starting' || typeof phase.current === 'string') return;
     const problem = this.#checker.poll(phase.current);
-    if (problem !== undefined) this.#phase = { ...phase, current: problem };
+    if (problem === undefined) return;
+    this.#endedChain = phase.current;
+    this.#phase = { ...phase, current: problem };
   }
 
   /** Records the time of the current chain's last point. The journals stay while another chain still needs them. */
@@ -313,11 +328,18 @@ export class Archiver {
     await this.#settleBase();
   }
 
-  /** Returns the positions at which a chain starts that continues no other. */
-  async #restartJournals(): Promise<JournalSurvey['shards']> {
+  /** Closes the earlier chains, and returns where the next starts: if possible at the last point, so that a standby has no gap. */
+  async #restartJournals(): Promise<JournalPositions> {
     const { shards, archivedAt } = await answerOf(this.#journals.open());
-    await closePoints(this.#core, archivedAt, this.#callOptions);
-    return shards;
+    const ended = this.#endedChain;
+    if (ended === undefined || !journalsContinue(ended.positions, shards)) {
+      await closePoints(this.#core, archivedAt, this.#callOptions);
+      return shards;
+    }
+    // After this check the last point counts as part of the cluster's history, even if it was never acknowledged.
+    await checkJournals(this.#journals, ended.positions, shards);
+    await closePoints(this.#core, Math.max(archivedAt, ended.lastTime), this.#callOptions);
+    return ended.positions;
   }
 
   /** Starts the chain of a backup that has its instant, switches to it once the backup is complete, or gives it up. */
@@ -341,6 +363,7 @@ export class Archiver {
   }
 
   #abandon(why: string): void {
+    this.#endedChain = undefined;
     this.#phase = afterJournalLoss(this.#phase, why);
     if (this.#phase.kind === 'following') this.#delayBase();
   }

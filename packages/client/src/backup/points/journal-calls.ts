@@ -37,6 +37,19 @@ export function readJournals(
   );
 }
 
+/** Rejects with `journal-lost` if a journal that has grown since `from` had another checksum there. */
+export async function checkJournals(
+  journals: Journals,
+  from: JournalPositions,
+  to: JournalPositions,
+): Promise<void> {
+  const firstBytes = to.map((end, shard) => ({
+    ...end,
+    position: Math.min(end.position, (from[shard]?.position ?? 0) + 1),
+  }));
+  for (const ranges of journalReads(from, firstBytes)) await answerOf(journals.read(ranges));
+}
+
 export async function stopJournals(core: ClientCore): Promise<void> {
   const journals = new Journals(core);
   try {

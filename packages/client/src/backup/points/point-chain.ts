@@ -96,6 +96,8 @@ export class PointChain {
   currentAt: number;
   /** The backup has an earlier encryption key. The chain continues only until a new backup is complete. */
   hasOldKey = false;
+  /** Why a resumed chain can take no further point, although a new chain may start at its end. */
+  problem: string | undefined;
   readonly #options: ChainOptions;
   #startShardCount: number;
   /** The period that the files of the chain state. */
@@ -124,19 +126,19 @@ export class PointChain {
     const last = await lastPointOf(options.store, clusterId);
     if (last === undefined) return 'there are no restore points of this cluster';
     const { manifest, name, file, backups } = last;
-    if (file === undefined || name.isBroken)
-      return `a restore point of backup ${manifest.id} is corrupt or missing`;
+    const damaged = `a restore point of backup ${manifest.id} is corrupt or missing`;
+    if (file === undefined) return damaged;
     // The signature of a point also vouches for all before it.
     const hasSameKey =
       signKey === undefined
         ? manifest.signature === undefined
         : signatureError(manifest, signKey) === undefined && isSignedBy(file, signKey);
-    if (!hasSameKey) return 'the signing key has changed';
     // Further points would seem to continue that backup.
     const lost = backups.find((backup) => lacksAncestor(ancestry, backup));
     if (lost !== undefined)
       return `the cluster has no record of backup ${lost.id}, and may have lost its writes`;
-    if (ancestry.ancestors.some(({ id, isClosed }) => id === manifest.id && isClosed))
+    const closed = ancestry.ancestors.find(({ id, isClosed }) => id === manifest.id && isClosed);
+    if (closed !== undefined && closed.pointsUntil < name.time)
       return 'the journal does not continue the last restore point';
     const chain = new PointChain(options, manifest.id, infoOf(manifest).time, file.header.shards);
     chain.#last = { name, sha256: file.sha256, authSha256: file.header.authSha256 };
@@ -144,7 +146,10 @@ export class PointChain {
     chain.#startShardCount = file.startShardCount;
     chain.#heartbeatMs = last.heartbeatMs;
     chain.currentAt = name.time;
-    chain.hasOldKey = await needsOldKey(options.store, manifest.id);
+    if (name.isBroken) chain.problem = damaged;
+    else if (!hasSameKey) chain.problem = 'the signing key has changed';
+    else if (closed !== undefined) chain.problem = `the restore points of backup ${manifest.id} have ended`;
+    else chain.hasOldKey = await needsOldKey(options.store, manifest.id);
     return chain;
   }
 
