@@ -79,7 +79,7 @@ test('a placed prefix stays in its region through scaling, a doubling, a lost st
   const write = async (): Promise<void> => {
     const key = `{eu}/${MARK}${written++}`;
     await db.put(key, MARK);
-    await db.transaction((tx) => tx.put(key, MARK), { applyOnce: true, requestId: key });
+    await db.transaction(async (tx) => tx.put(key, MARK), { applyOnce: true, requestId: key });
   };
   const duringWrites = async (work: Promise<unknown>): Promise<void> => {
     const ended = Promise.allSettled([work]);
