@@ -1,4 +1,4 @@
-import { DecodeError, type StoreId } from '@flotilla/base';
+import { DecodeError, type StoreId, UsageError } from '@flotilla/base';
 import {
   type CompactCommand,
   type ControllerCommand,
@@ -234,7 +234,8 @@ export class Changes {
     try {
       entry = encodeControllerEntry(codec, command, requestId, author);
     } catch (cause) {
-      if (!(cause instanceof DecodeError)) throw cause;
+      // The codec throws a `UsageError` if the entry has more elements than a message may have.
+      if (!(cause instanceof DecodeError || cause instanceof UsageError)) throw cause;
       reply(failure('bad-request', cause.message));
       return;
     }
