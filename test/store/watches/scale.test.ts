@@ -157,6 +157,8 @@ test('watches of one filter share their polls, and a slow one delays no other', 
 
 test('idle watches send no polls, and keep one per group after moves', () =>
   withClient(async (db, cluster) => {
+    // The reads are counted on the leaders, so these must have spread first.
+    cluster.until(() => cluster.leader(1) !== cluster.leader(2), 60_000);
     const watches = await Promise.all(
       Array.from({ length: 50 }, (_, at) => started(db.watch({ prefix: `${at}/` }))),
     );
