@@ -91,6 +91,8 @@ export const features = {
   defaultBalancing: 5,
   /** A rebalance sends each hot shard to the lightest group, instead of the first one that is light enough. */
   lightestReceivers: 5,
+  /** A rebalance prefers a small shard in exchange for a hot one. */
+  smallSwaps: 5,
   /** The steps and items of a standby or a demoted cluster, and its role in the config. */
   standby: 5,
   /** The command `placePrefix`, and its rules in the config. */

@@ -3,7 +3,7 @@ import type { ControlValue } from '@flotilla/ports';
 import { type ClusterConfig, clusterFormat } from '@flotilla/wire';
 import { homeOf, type PlannedMove, sendAll } from '../planner/intents.ts';
 import { balanceLoads } from '../planner/load-planner.ts';
-import { decodeLoads, loadOf } from '../planner/loads.ts';
+import { decodeLoads, loadOf, type ShardLoad } from '../planner/loads.ts';
 import { liveGroups, type PlanInput, plan } from '../planner/planner.ts';
 import { planPools } from '../planner/pools.ts';
 import { describeShardChanges } from '../planner/replan.ts';
@@ -39,7 +39,7 @@ export const rebalanceCommands: CommandSpecs<RebalanceCommand> = {
  * only the counts are balanced.
  */
 function rebalance(config: ClusterConfig, column: Uint8Array): Decision {
-  const loads = decodeLoads(column).map(loadOf);
+  const loads = decodeLoads(column);
   if (loads.length > 0 && loads.length !== config.shards.length) {
     return refused(
       'bad-request',
@@ -63,12 +63,14 @@ function rebalance(config: ClusterConfig, column: Uint8Array): Decision {
   return { kind: 'changed', cause: encodeCause({ kind: 'rebalance' }), message: lines.join('\n'), shards };
 }
 
-function balance(input: PlanInput, loads: readonly number[], format: number): PlannedMove[] {
+function balance(input: PlanInput, measured: readonly ShardLoad[], format: number): PlannedMove[] {
   const moves = new Map(plan(input).map((move) => [move.shard, move]));
-  if (loads.length > 0) {
+  if (measured.length > 0) {
+    const loads = measured.map(loadOf);
+    const sizes = measured.map(({ bytes }) => bytes);
     const homes = input.shards.map((shard, number) => moves.get(number)?.to ?? shard.home);
     const mayMove = input.shards.map((shard) => !shard.isPinned && !shard.isMoving);
-    for (const [shard, to] of balanceLoads({ homes, loads, mayMove, groups: input.groups, format })) {
+    for (const [shard, to] of balanceLoads({ homes, loads, sizes, mayMove, groups: input.groups, format })) {
       moves.set(shard, { shard, from: must(input.shards[shard], 'a rebalanced shard exists').owner, to });
     }
   }

@@ -246,3 +246,15 @@ test('one GiB counts as 1,024 operations per second', () => {
   expect(loadOf({ ...none, bytes: 2 ** 20 - 1 })).toBe(0);
   expect(loadOf({ work: LOAD_MAX, bytes: 2 ** 20 })).toBe(LOAD_MAX);
 });
+
+test.each([
+  [4, 4],
+  [5, 6],
+])('format %i takes shard %i in exchange for a hot one', (format, taken) => {
+  const homes = [1, 1, 1, 1, 2, 2, 2, 2];
+  const loads = [1000, 1000, 407, 0, 0, 400, 5, 2];
+  const sizes = [1, 1, 1, 1, 50_000, 1, 10, 20];
+  const mayMove = homes.map(() => true);
+  const moved = balanceLoads({ homes, loads, sizes, mayMove, groups: [1, 2], format });
+  expect([...moved.keys()]).toEqual([0, taken]);
+});

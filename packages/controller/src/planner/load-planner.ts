@@ -28,6 +28,8 @@ export interface LoadInput {
   readonly homes: readonly number[];
   /** Indexed by shard; integers. */
   readonly loads: readonly number[];
+  /** Indexed by shard. Only their ratios matter. By default, all are equal. */
+  readonly sizes?: readonly number[];
   /** Indexed by shard. */
   readonly mayMove: readonly boolean[];
   /** Groups that may hold shards. */
@@ -53,6 +55,8 @@ const MIN_GAIN_DIVISOR = 100;
  * The divisor for a step that may be noise, applied to the lesser of the excess and the hottest shard's load.
  */
 const NOISY_GAIN_DIVISOR = 5;
+/** A swap for a much smaller shard must keep this share of the best score. */
+const SMALLER_SWAP_SCORE_MIN = 0.9;
 
 assert(
   loadLimits.begin > loadLimits.end && loadLimits.end > 20,
@@ -93,6 +97,7 @@ export function balanceLoads(input: LoadInput): ReadonlyMap<number, number> {
 interface WeightedShard {
   readonly shard: number;
   readonly load: number;
+  readonly size: number;
 }
 
 interface GroupLoad {
@@ -106,7 +111,7 @@ interface GroupLoad {
   fixedLoadMax: number;
 }
 
-function groupLoadsOf({ homes, loads, mayMove, groups }: LoadInput): readonly GroupLoad[] {
+function groupLoadsOf({ homes, loads, sizes, mayMove, groups }: LoadInput): readonly GroupLoad[] {
   const groupLoads = new Map<number, GroupLoad & { movable: WeightedShard[] }>();
   for (const gid of [...groups].sort((left, right) => left - right)) {
     groupLoads.set(gid, { gid, load: 0, count: 0, movable: [], fixedLoadMax: 0 });
@@ -116,7 +121,7 @@ function groupLoadsOf({ homes, loads, mayMove, groups }: LoadInput): readonly Gr
     const load = must(loads[shard], 'every shard has a load');
     group.load += load;
     group.count++;
-    if (mayMove[shard] === true) group.movable.push({ shard, load });
+    if (mayMove[shard] === true) group.movable.push({ shard, load, size: sizes?.[shard] ?? 0 });
     else group.fixedLoadMax = Math.max(group.fixedLoadMax, load);
   }
   for (const { movable } of groupLoads.values()) {
@@ -140,6 +145,7 @@ function cost(step: Step): number {
 
 /**
  * Returns the step with the highest score. Ties go to fewer moves, then to the first by receiver and load.
+ * From format 5, a swap takes the receiver's smallest shard that is almost as good, if that has less than half the size.
  */
 function bestStep(
   active: readonly GroupLoad[],
@@ -151,13 +157,21 @@ function bestStep(
   let best: Step | undefined;
   const prefersLightest = supports(format, 'lightestReceivers');
   const hottest = Math.max(donor.fixedLoadMax, donor.movable.at(-1)?.load ?? 0);
-  const offer = (receiver: GroupLoad, give: WeightedShard, take: WeightedShard | undefined): void => {
+  const stepOf = (
+    receiver: GroupLoad,
+    give: WeightedShard,
+    take: WeightedShard | undefined,
+  ): Step | undefined => {
     const shift = give.load - (take?.load ?? 0);
     const relief = Math.min(shift, donor.load - receiver.load - shift);
-    if (relief <= 0 || relief * MIN_GAIN_DIVISOR < excess) return;
-    if (relief * 2 < give.load && relief * NOISY_GAIN_DIVISOR < Math.min(excess, hottest)) return;
+    if (relief <= 0 || relief * MIN_GAIN_DIVISOR < excess) return undefined;
+    if (relief * 2 < give.load && relief * NOISY_GAIN_DIVISOR < Math.min(excess, hottest)) return undefined;
     const score = prefersLightest ? shift * (donor.load - receiver.load - shift) : relief;
-    const step = { receiver, give, take, score };
+    return { receiver, give, take, score };
+  };
+  const offer = (step: Step | undefined): void => {
+    if (step === undefined) return;
+    const { score } = step;
     const isBetter =
       best === undefined || score > best.score || (score === best.score && cost(step) < cost(best));
     if (isBetter) best = step;
@@ -167,13 +181,20 @@ function bestStep(
     const half = (donor.load - receiver.load) / 2;
     for (const give of donor.movable) {
       // A single move keeps the shard counts balanced only if the donor has exactly one more.
-      if (donor.count === receiver.count + 1) offer(receiver, give, undefined);
+      if (donor.count === receiver.count + 1) offer(stepOf(receiver, give, undefined));
       if (movesLeft < 2) continue;
       const at = firstAtLeast(receiver.movable, give.load - half);
-      for (const take of receiver.movable.slice(Math.max(0, at - 1), at + 1)) offer(receiver, give, take);
+      for (const take of receiver.movable.slice(Math.max(0, at - 1), at + 1))
+        offer(stepOf(receiver, give, take));
     }
   }
-  return best;
+  if (best?.take === undefined || !supports(format, 'smallSwaps')) return best;
+  const { receiver, give, take, score } = best;
+  const smaller = receiver.movable
+    .filter(({ size }) => 2 * size < take.size)
+    .sort((left, right) => left.size - right.size)
+    .flatMap((shard) => stepOf(receiver, give, shard) ?? []);
+  return smaller.find((step) => step.score >= SMALLER_SWAP_SCORE_MIN * score) ?? best;
 }
 
 function firstAtLeast(sorted: readonly WeightedShard[], load: number): number {
