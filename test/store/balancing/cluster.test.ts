@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { DataGroup } from '@flotilla/kv';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { shardsOf } from '../../support/process/shards.ts';
 import { ClusterFixture } from '../../support/store/cluster.ts';
 
@@ -71,4 +72,23 @@ test('a restarted store regains its leader although an operator has placed all l
   cluster.store('s3').start();
   cluster.run(60_000);
   expect([1, 2, 3].map((gid) => cluster.leader(gid).id)).toEqual(STORES);
+});
+
+test('an idle cluster evens out its sizes, and later checks wake no group', () => {
+  const cluster = spreadCluster(2);
+  const large = shardsOf(cluster.config, 1).slice(0, 4);
+  const { shards } = DataGroup.prototype;
+  const spy = vi.spyOn(DataGroup.prototype, 'shards').mockImplementation(function* (this: DataGroup) {
+    for (const status of shards.call(this))
+      yield { ...status, recordBytes: large.includes(status.shard) ? 2 ** 29 : 0 };
+  });
+  onTestFinished(() => spy.mockRestore());
+  cluster.run(660_000);
+  expect(cluster.lines('rebalance-deferred')).toEqual([]);
+  expect(large.map((shard) => cluster.config.shards[shard]?.owner).sort()).toEqual([1, 1, 2, 2]);
+  const replicas = cluster.stores.flatMap(({ node }) => [...node.host.replicas()]);
+  for (let second = 0; second < 600; second++) {
+    cluster.run(1_000);
+    expect(replicas.every(({ quiet }) => quiet.isQuiesced)).toBe(true);
+  }
 });

@@ -143,3 +143,13 @@ test('cancelled moves are not repeated for ten minutes', () => {
   expect(model.deferrals).toContain('a move was cancelled recently');
   expect(model.run(30, demand).imbalance).toBeLessThan(1.25);
 });
+
+test.each([0, 3])('very large idle shards stay if small ones have %i operations per second', (background) => {
+  const model = new BalancingModel();
+  const large = [2, 3].flatMap((gid) => model.shardsOf(gid).filter((_, at) => at === 0 || at === 7));
+  model.bytesOf = (shard) => (large.includes(shard) ? 5e10 : 1e7);
+  const demand = hot(model.shardsOf(1).slice(0, 6), 1.5 * CAPACITY, background);
+  model.run(30, (shard, second) => (large.includes(shard) ? 0 : demand(shard, second)));
+  expect(model.imbalance).toBeCloseTo(1);
+  expect(model.shardsOf(2, 3)).toEqual(expect.arrayContaining(large));
+});

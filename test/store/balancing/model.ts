@@ -1,6 +1,6 @@
 import { must, type StoreId } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
-import { DataGroup } from '@flotilla/kv';
+import { DataGroup, ShardState } from '@flotilla/kv';
 import { type ClusterConfig, entryFormats } from '@flotilla/wire';
 import { incarnationName } from '../../../packages/controller/src/commands/set-format.ts';
 import { ControllerHarness, joinCommand } from '../../../packages/controller/src/testing/harness.ts';
@@ -43,6 +43,7 @@ export class BalancingModel {
   unfitStore: StoreId | undefined;
   hasBackup = false;
   diskFreeBytes = DISK_BYTES;
+  bytesOf: (shard: number) => number = () => 1e8;
   #second = 0;
   readonly #operations: number[];
   readonly #busyMs = STORES.map(() => 0);
@@ -199,6 +200,12 @@ export class BalancingModel {
             bytes: 0,
           }))
           .filter(({ owner }) => owner === gid),
+      shards: () =>
+        this.shardsOf(gid).map((shard) => ({
+          shard,
+          state: ShardState.serving,
+          recordBytes: this.bytesOf(shard),
+        })),
       standby: () => (this.isDemoted ? { role: 'demoted' } : undefined),
       restoring: (shard: number) => (shard === this.closedShard ? 'backup' : undefined),
     });
@@ -206,7 +213,7 @@ export class BalancingModel {
 
   #storeReport(hasSpike: boolean): StoreReport {
     const { hasBackup, diskFreeBytes } = this;
-    const serving = this.config.shards.map((_, shard) => ({ shard, bytes: 1e8 }));
+    const serving = this.config.shards.map((_, shard) => ({ shard, bytes: this.bytesOf(shard) }));
     const vitals = { diskFreeBytes, diskTotalBytes: DISK_BYTES };
     return { hasSpike, hasBackup, vitals, replicas: [{ serving }] } as unknown as StoreReport;
   }

@@ -9,6 +9,7 @@ import type { StoreReport } from '../admin/status/report.ts';
 import { ClusterLoad } from './cluster-load.ts';
 import type { LoadReport } from './load-report.ts';
 import { type LeaderTransfer, planMoves, planTransfers, type ShardRelief } from './relief.ts';
+import { concentratesWork, planSizeMoves } from './sizes.ts';
 
 /** The least time between two runs, unless a store is saturated. */
 const PERIOD_MS = 30_000;
@@ -16,6 +17,9 @@ const PERIOD_MS = 30_000;
 const AFTER_CANCEL_MS = 600_000;
 /** Transfers or exchanges of leaders in one run. */
 const LEADER_STEPS_MAX = 8;
+/** Long enough for a hot spot that returns every week. */
+const HOT_SPOT_MEMORY_MS = 8 * 86_400_000;
+const HOT_SPOTS_MAX = 16;
 
 type Reports<Report> = ReadonlyMap<StoreId, Report>;
 
@@ -42,8 +46,8 @@ interface Run {
 }
 
 /**
- * Relieves busy stores, first by transferring leaders and then by moving shards (decision 186). It runs on the
- * controller's leader, and only at the request of a store.
+ * Relieves busy stores, first by transferring leaders and then by moving shards (decision 186). Otherwise it evens
+ * out the sizes of groups. It runs on the controller's leader, and only at the request of a store.
  */
 export class AutoRebalance {
   readonly #options: AutoRebalanceOptions;
@@ -51,6 +55,8 @@ export class AutoRebalance {
   #dueAtMs = Number.POSITIVE_INFINITY;
   #suspendedUntilMs = Number.NEGATIVE_INFINITY;
   #isRunning = false;
+  /** The loads for which shards have moved. Moves for size must not concentrate them again. */
+  #hotSpots: readonly { readonly work: ClusterLoad['shardWork']; readonly atMs: number }[] = [];
 
   constructor(options: AutoRebalanceOptions) {
     this.#options = options;
@@ -88,7 +94,8 @@ export class AutoRebalance {
     if (!load.isComplete && busy.length > 0)
       this.#logDeferral(busy, 'a shard is closed, has no leader or is not measured yet');
     if (!this.#canRelieve(load, busy)) {
-      done();
+      if (!load.isComplete || busy.some((id) => loads.get(id)?.pressure === 'saturated')) done();
+      else this.#evenSizes(load, busy, done);
       return;
     }
     this.#options.surveyStores((reports) => {
@@ -133,11 +140,41 @@ export class AutoRebalance {
 
   #moveShards({ load, reports, sources }: Run): void {
     const relief = this.#planMoves(load, [...sources]);
-    if (relief === undefined) return;
+    if (relief === undefined || !this.#startMoves(relief, reports, [...sources])) return;
+    const hotSpot = { work: load.shardWork, atMs: this.#options.now() };
+    this.#hotSpots = [...this.#hotSpots, hotSpot].slice(-HOT_SPOTS_MAX);
+  }
+
+  #evenSizes(load: ClusterLoad, busy: readonly StoreId[], done: () => void): void {
+    const { now, surveyStores } = this.#options;
+    const controller = this.#controllerAt(load.config);
+    const plan = controller && planSizeMoves(load, controller);
+    if (plan === undefined) {
+      done();
+      return;
+    }
+    const works = this.#hotSpots
+      .filter(({ atMs }) => now() - atMs < HOT_SPOT_MEMORY_MS)
+      .map(({ work }) => work);
+    if (busy.length > 0) works.push(load.shardWork);
+    if (works.some((work) => concentratesWork(work, load.config, plan.after))) {
+      this.#logDeferral(busy, 'even sizes would cause a hot spot');
+      done();
+      return;
+    }
+    surveyStores((reports) => {
+      if (this.#controllerAt(load.config) !== undefined) this.#startMoves(plan, reports, busy);
+      done();
+    });
+  }
+
+  /** Returns false if the moves must wait. */
+  #startMoves(relief: ShardRelief, reports: Reports<StoreReport>, busy: readonly StoreId[]): boolean {
     const isSuspended = this.#options.now() < this.#suspendedUntilMs;
     const obstacle = isSuspended ? 'a move was cancelled recently' : obstacleOf(relief, reports);
-    if (obstacle !== undefined) this.#logDeferral([...sources], obstacle);
+    if (obstacle !== undefined) this.#logDeferral(busy, obstacle);
     else for (const command of relief.commands) this.#options.propose(command);
+    return obstacle === undefined;
   }
 
   #planTransfers(load: ClusterLoad, sources: readonly StoreId[]): readonly LeaderTransfer[] {

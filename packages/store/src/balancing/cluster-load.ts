@@ -15,6 +15,7 @@ export class ClusterLoad {
   readonly config: ClusterConfig;
   /** Indexed by shard; undefined for a shard that its owner has not reported. */
   readonly shardWork: readonly (number | undefined)[];
+  readonly shardBytes: readonly number[];
   /** The stores to which a transfer was refused, for example because of a slow disk. */
   readonly unfitStores: Set<StoreId> = new Set();
   readonly #led = new Map<StoreId, readonly LedGroup[]>();
@@ -22,6 +23,7 @@ export class ClusterLoad {
 
   constructor(config: ClusterConfig, reports: ReadonlyMap<StoreId, LoadReport>) {
     const shardWork = config.shards.map((): number | undefined => undefined);
+    const shardBytes = config.shards.map(() => 0);
     for (const [storeId, { groups }] of reports) {
       this.#led.set(
         storeId,
@@ -29,12 +31,16 @@ export class ClusterLoad {
       );
       for (const { gid, shards } of groups) {
         this.#leaders.set(gid, storeId);
-        for (const { shard, work } of shards)
-          if (config.shards[shard]?.owner === gid) shardWork[shard] = work;
+        for (const { shard, work, bytes } of shards) {
+          if (config.shards[shard]?.owner !== gid) continue;
+          shardWork[shard] = work;
+          shardBytes[shard] = bytes;
+        }
       }
     }
     this.config = config;
     this.shardWork = shardWork;
+    this.shardBytes = shardBytes;
   }
 
   /** An unmeasured shard would appear idle. */

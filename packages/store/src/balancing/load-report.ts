@@ -1,4 +1,5 @@
 import type { Host } from '@flotilla/host';
+import { localBytesOf, ShardState } from '@flotilla/kv';
 import { limits } from '@flotilla/wire';
 import {
   bool,
@@ -22,6 +23,9 @@ const SATURATED_UTILIZATION = 0.7;
 const SATURATED_WORK_SHARE = 0.1;
 /** A load that has just grown by this factor is not yet part of the sustained work. */
 const RISE_MAX = 1.5;
+/** Groups whose sizes differ by less are not evened out. */
+export const SIZE_GAP_BYTES: number = 2 ** 30;
+const SIZE_PERIOD_MS = 600_000;
 
 const pressures = ['none', 'busy', 'saturated'] as const;
 type Pressure = (typeof pressures)[number];
@@ -32,8 +36,8 @@ const groupLoad = struct({
   isPinned: bool,
   /** The group's highest work in the recent samples. */
   peakWork: f64,
-  /** The sustained work of each open, measured shard: the lowest in the recent samples. */
-  shards: list(struct({ shard: u16, work: f64 }), limits.shardCountMax),
+  /** The size of each open, measured shard, and its sustained work: the lowest in the recent samples. */
+  shards: list(struct({ shard: u16, work: f64, bytes: f64 }), limits.shardCountMax),
 });
 export type GroupLoad = ValueOf<typeof groupLoad>;
 
@@ -50,7 +54,7 @@ export interface LoadReporterOptions {
   /** Total time that the event loop has been busy. */
   readonly busyMs: () => number;
   readonly busyWork?: number | undefined;
-  /** Called after each sample while the store is busy or saturated. */
+  /** Called after each sample while the store is busy or saturated, and infrequently while it leads a large group. */
   readonly onPressure: (isSaturated: boolean) => void;
 }
 
@@ -58,12 +62,14 @@ export interface LoadReporterOptions {
 export class LoadReporter {
   readonly #options: LoadReporterOptions;
   readonly #task: PeriodicTask;
+  readonly #sizeTask: PeriodicTask;
   #busyMs: number;
   #saturatedSamples = 0;
 
   constructor(options: LoadReporterOptions) {
     this.#options = options;
     this.#task = new PeriodicTask(options.now, SAMPLE_MS, SAMPLE_MS);
+    this.#sizeTask = new PeriodicTask(options.now, SIZE_PERIOD_MS, SIZE_PERIOD_MS);
     this.#busyMs = options.busyMs();
   }
 
@@ -74,9 +80,11 @@ export class LoadReporter {
     const isSaturated = busyMs - this.#busyMs >= SATURATED_UTILIZATION * elapsedMs;
     this.#saturatedSamples = isSaturated ? this.#saturatedSamples + 1 : 0;
     this.#busyMs = busyMs;
-    if (this.#options.loads.work === 0) return;
-    const { pressure } = this.report();
-    if (pressure !== 'none') this.#options.onPressure(pressure === 'saturated');
+    const checksSizes = this.#sizeTask.takeIfDue();
+    if (this.#options.loads.work === 0 && !checksSizes) return;
+    const { pressure, groups } = this.report();
+    if (pressure !== 'none' || (checksSizes && groups.some(isLarge)))
+      this.#options.onPressure(pressure === 'saturated');
   }
 
   report(): LoadReport {
@@ -91,19 +99,21 @@ export class LoadReporter {
         gid: replica.group.gid,
         isPinned: host.placement.isPinned(replica),
         peakWork: Math.max(...total),
-        shards: shards.map(({ shard, recent }) => ({ shard, work: Math.min(...recent) })),
+        shards: shards.map(({ shard, bytes, recent }) => ({ shard, bytes, work: Math.min(...recent) })),
       });
     }
     return { pressure: this.#pressureOf(sumBySample(totals)), groups };
   }
 
   /** Omits closed shards, which stops all balancing. */
-  #measuredShards(replica: DataReplica): { shard: number; recent: readonly number[] }[] {
+  #measuredShards(replica: DataReplica): { shard: number; bytes: number; recent: readonly number[] }[] {
     const { machine } = replica;
-    return [...machine.loads()].flatMap(({ shard }) => {
+    return [...machine.shards()].flatMap((status) => {
+      const { shard, state } = status;
+      if (state !== ShardState.serving) return [];
       const recent = this.#options.loads.recentWork(replica, shard);
       const isClosed = machine.restoring(shard) !== undefined || machine.standby(shard)?.role === 'demoted';
-      return recent === undefined || isClosed ? [] : { shard, recent };
+      return recent === undefined || isClosed ? [] : { shard, bytes: localBytesOf(status), recent };
     });
   }
 
@@ -115,6 +125,10 @@ export class LoadReporter {
       return 'saturated';
     return sustained >= busyWork ? 'busy' : 'none';
   }
+}
+
+function isLarge({ shards }: GroupLoad): boolean {
+  return shards.reduce((sum, { bytes }) => sum + bytes, 0) >= SIZE_GAP_BYTES;
 }
 
 function sumBySample(series: readonly (readonly number[])[]): number[] {

@@ -5,8 +5,9 @@ import {
   movesBetween,
   type Preview,
   type RebalanceCommand,
+  type ShardLoad,
 } from '@flotilla/controller';
-import { isInLeaderRegion } from '@flotilla/wire';
+import { type ClusterConfig, isInLeaderRegion } from '@flotilla/wire';
 import type { ClusterLoad } from './cluster-load.ts';
 
 /** Pure functions that choose how to relieve busy stores. */
@@ -15,6 +16,7 @@ import type { ClusterLoad } from './cluster-load.ts';
 const REMAINING_SHARE_MAX = 0.9;
 /** One command moves up to 16 shards. Repeating it with the same loads saves a measurement between the rounds. */
 const ROUNDS_MAX = 8;
+const MIB = 2 ** 20;
 
 export interface LeaderTransfer {
   readonly gid: number;
@@ -100,19 +102,31 @@ export function planMoves(
   sources: readonly StoreId[],
   controller: Pick<ControllerGroup, 'preview'>,
 ): ShardRelief | undefined {
-  // Sizes are omitted, because they would hide a hot spot in a cluster with much data.
-  const loads = encodeLoads(load.shardWork.map((work = 0) => ({ work, bytes: 0 })));
-  const command: RebalanceCommand = { kind: 'rebalance', loads };
+  // Real sizes would hide a hot spot among large shards. Scaled to below 1 MiB, they add no load,
+  // and the planner can still prefer a small shard for an exchange.
+  const loads = load.shardBytes.map((bytes, shard) => ({
+    work: load.shardWork[shard] ?? 0,
+    bytes: Math.min(bytes / MIB, MIB - 1),
+  }));
+  const relief = previewRebalance(load.config, loads, controller);
+  return relievesAny(load, sources, relief.moves) ? relief : undefined;
+}
+
+export function previewRebalance(
+  config: ClusterConfig,
+  loads: readonly ShardLoad[],
+  controller: Pick<ControllerGroup, 'preview'>,
+): ShardRelief {
+  const command: RebalanceCommand = { kind: 'rebalance', loads: encodeLoads(loads) };
   const commands: RebalanceCommand[] = [];
-  let after = load.config;
+  let after = config;
   while (commands.length < ROUNDS_MAX) {
     const round = controller.preview(command, after);
     if (round.moves.length === 0) break;
     commands.push(command);
     after = round.after;
   }
-  const moves = movesBetween(load.config, after);
-  return relievesAny(load, sources, moves) ? { commands, moves, after } : undefined;
+  return { commands, moves: movesBetween(config, after), after };
 }
 
 function relievesAny(load: ClusterLoad, sources: readonly StoreId[], moves: Preview['moves']): boolean {
