@@ -27,16 +27,17 @@ interface Membership {
   readonly groups: readonly { readonly learners?: Places | undefined }[];
 }
 
-/** Combines the config with what the stores report. `voters` are the replicas that count as load. */
+/** Combines the config with what the stores report. The voters of the `counted` groups are the load. */
 export function knownStores(
   { stores, groups }: Membership,
   reports: readonly (Partial<StoreDisk> & { readonly storeId: string; readonly up: boolean })[],
-  voters: Places = [],
+  counted: readonly { readonly replicas: Places }[] = [],
 ): KnownStore[] {
   const byId = new Map(reports.map((report) => [report.storeId, report]));
   const remote = new Set(groups.flatMap(({ learners = [] }) => learners.map(({ storeId }) => storeId)));
   const counts = new Map<string, number>();
-  for (const { storeId } of voters) counts.set(storeId, (counts.get(storeId) ?? 0) + 1);
+  for (const { storeId } of counted.flatMap(({ replicas }) => replicas))
+    counts.set(storeId, (counts.get(storeId) ?? 0) + 1);
   return stores.map(({ storeId, zone, region, node: registered, draining }) => {
     const { up: isUp = false, node, diskFreeBytes = Infinity, diskTotalBytes = 0 } = byId.get(storeId) ?? {};
     // A store that did not answer is not known to be full.

@@ -37,8 +37,7 @@ export interface Topology {
 }
 
 export function storesWithLoad(config: ClusterConfig, { stores, groups }: Topology): KnownStore[] {
-  const voters = groups.flatMap(({ replicas }) => replicas);
-  return knownStores(config, stores, voters);
+  return knownStores(config, stores, groups);
 }
 
 function storesOf({ groups }: Topology, gid: number): string[] | undefined {

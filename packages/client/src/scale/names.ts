@@ -1,11 +1,5 @@
-import {
-  formatList,
-  groupBy,
-  NODE_PREFIX,
-  quorumDomain,
-  type StoreLocation,
-  storesNamed,
-} from '@flotilla/base';
+import { formatList, NODE_PREFIX, quorumDomain, type StoreLocation, storesNamed } from '@flotilla/base';
+import { exposure } from '@flotilla/base/internal/store-choice';
 import type { ClusterConfig } from '@flotilla/wire';
 import { groupName, idsOf, refusal } from './goal.ts';
 
@@ -47,20 +41,12 @@ export function checkRemainingNodes(
   for (const { gid, replicas } of [config.controller, ...config.groups]) {
     const voters = stores.filter(({ storeId }) => idsOf(replicas).includes(storeId));
     if (voters.length < 3 || quorumDomain(voters)?.level === 'node') continue;
-    if (safeVoterCount(remaining, voters.length) >= voters.length) continue;
+    const safeVoters = remaining.length - exposure('node', remaining, voters.length);
+    if (safeVoters >= voters.length) continue;
     throw refusal(
       'too-few-nodes',
       `without ${node}, the quorum of ${groupName(gid)} would depend on one node: start the stores of another node first, ` +
         `or accept that risk by naming ${formatList(named)}`,
     );
   }
-}
-
-/** How many voters of a group the stores can hold with only a minority on each node. */
-function safeVoterCount(stores: readonly StoreLocation[], size: number): number {
-  const minority = Math.floor((size - 1) / 2);
-  return [...groupBy(stores, ({ node }) => node ?? '')].reduce(
-    (sum, [node, { length }]) => sum + (node === '' ? length : Math.min(length, minority)),
-    0,
-  );
 }

@@ -63,8 +63,8 @@ export function suitableStores(
       : [...candidates];
   const avoided = new Set(config.extensions?.avoidedStores);
   const reports = candidates.map(({ storeId }) => ({ storeId, up: !avoided.has(storeId) }));
-  const places = [config.controller, ...config.groups].flatMap(({ replicas }) => replicas);
-  const known = knownStores({ groups: config.groups, stores: [...current, ...candidates] }, reports, places);
+  const all = [config.controller, ...config.groups];
+  const known = knownStores({ groups: config.groups, stores: [...current, ...candidates] }, reports, all);
   const best = bestReceivers({ policy, voters: known.slice(0, current.length) }, from, known);
   const chosen = new Set(best.map(({ storeId }) => storeId));
   return candidates.filter(({ storeId }) => chosen.has(storeId));

@@ -71,7 +71,7 @@ type ChangeRules = { readonly [M in PlainMethod]?: ChangeRule<M> } & {
     Required<Pick<ChangeRule<M>, 'command'>>;
 };
 
-/** For the methods that move shards. */
+/** For the methods that move shards. The survey also gives the sizes in their plans. */
 const checksSpace = {
   surveys: true,
   precheck({ plan }, { reports }, preview) {

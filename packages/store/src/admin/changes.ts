@@ -99,13 +99,13 @@ export class Changes {
       return;
     }
     const { config } = machineOf(replica);
-    const run = (reports?: Reports): void => {
+    const run = (reports: Reports): void => {
       const early = this.#run(request, author, config, reports, reply);
       if (early !== undefined) reply(early);
     };
     const rule = ruleOf(request);
     if (rule.surveys) this.#options.reports(run, rule.surveyed?.(request.params, config));
-    else run();
+    else run(new Map());
   }
 
   /** Returns the reply of a request that ends early. Otherwise calls `reply`, now or later. */
@@ -113,7 +113,7 @@ export class Changes {
     request: ChangeRequest,
     author: string,
     configBeforeSurvey: ClusterConfig,
-    reports: Reports | undefined,
+    reports: Reports,
     reply: Respond,
   ): AdminReply | undefined {
     const { params } = request;
@@ -130,7 +130,7 @@ export class Changes {
       isRetry: machine.hasAnswered(params.requestId),
       nodeOf: this.#options.nodeOf,
       isBalancing: () => hasOnlyAutomaticMoves(machine),
-      reports: reports ?? new Map(),
+      reports,
       isConnected: (storeId) => this.#options.host.peer(storeId) !== undefined,
     };
     const command = commandOf(request, context);
@@ -200,7 +200,7 @@ export class Changes {
     machine: ControllerGroup,
     result: Outcome,
     preview: Preview | undefined,
-    reports: Reports | undefined,
+    reports: Reports,
     reply: Respond,
   ): void {
     let planned: readonly PlannedMove[];
@@ -213,13 +213,7 @@ export class Changes {
       throw cause;
     }
     const config = preview?.after ?? machine.config;
-    const finish = (known: Reports): void => {
-      reply(success({ ...result, plan: makeMovePlan(planned, { config, reports: known }) }));
-    };
-    if (reports !== undefined) finish(reports);
-    // First assignments copy nothing, so no sizes are needed.
-    else if (planned.every(({ from }) => from === 0)) finish(new Map());
-    else this.#options.reports(finish);
+    reply(success({ ...result, plan: makeMovePlan(planned, { config, reports }) }));
   }
 
   #propose(

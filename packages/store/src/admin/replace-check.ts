@@ -1,6 +1,7 @@
 import type { StoreId } from '@flotilla/base';
 import { groupOf, type Replacement } from '@flotilla/controller';
 import type { AdminParams, AdminReply, ClusterConfig, GroupRecord } from '@flotilla/wire';
+import { formatGroup } from './findings/context.ts';
 import { receiverProblem, type StoreStates, unavailableMembers } from './replicas-check.ts';
 import { failure } from './replies.ts';
 import type { StoreReport } from './status/report.ts';
@@ -15,11 +16,11 @@ export function replaceProblem(
   isConnected: (storeId: StoreId) => boolean,
   { gid, from, to }: AdminParams['replace'],
 ): AdminReply | undefined {
-  const group = [config.controller, ...config.groups].find((each) => each.gid === gid);
+  const group = groupOf(config, gid);
   // The controller itself reports unknown names and completed replacements.
   const isMember = group?.replicas.some((place) => place.storeId === from) === true;
   if (!isMember || !config.stores.some((store) => store.storeId === to)) return undefined;
-  const name = gid === 0 ? 'the controller group' : `group ${gid}`;
+  const name = formatGroup(gid);
   const problem = receiverProblem(config, group, [to], { reports, isConnected });
   if (problem !== undefined) return problem;
   const unavailable = unavailableMembers(group, { reports, isConnected });

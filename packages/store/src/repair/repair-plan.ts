@@ -105,8 +105,7 @@ function candidatesOf(
     const up = live.has(storeId) && !overdue.has(storeId);
     return { ...live.get(storeId), storeId, up, node: nodeOf(storeId) };
   });
-  const voters = groups.flatMap(({ replicas }) => replicas);
-  const stores = knownStores(config, reports, voters);
+  const stores = knownStores(config, reports, groups);
   const candidates = new Map(stores.map((store) => [store.storeId, { ...store, incoming: 0 }]));
   for (const group of groups) {
     const receiver = candidates.get(incomingReplica(group.change)?.storeId ?? '');

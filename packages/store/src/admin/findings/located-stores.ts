@@ -17,6 +17,5 @@ export function locatedVoters(
 /** Returns all stores with their failure domains and replica counts. */
 export function locatedStores({ config, groups, reports }: FindingContext): KnownStore[] {
   const running = [...reports].map(([storeId, { vitals }]) => ({ ...vitals, storeId, up: true }));
-  const voters = groups.flatMap(({ replicas }) => replicas);
-  return knownStores(config, running, voters);
+  return knownStores(config, running, groups);
 }
