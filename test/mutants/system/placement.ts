@@ -27,7 +27,7 @@ const rows: readonly Row[] = [
     'a drain chooses stores that meet the placement policy',
     ['placement'],
     regional,
-    replacements('(config, suitable)', '(config, free)'),
+    replacements('suitableStores(config, group.gid, votersOf(group), outgoing.storeId, free)', 'free'),
   ],
   [
     'placed-prefix-not-checked',
