@@ -39,7 +39,7 @@ test('join, leave, move and rebalance send no shard to a full store, but its gro
     await Promise.all(Array.from({ length: 60 }, (_, at) => db.put(`key/${at}`, 'value')));
     cluster.kill('s4');
     const { configNumber } = await admin.join({ 2: ['s4'] });
-    await admin.cancel({ moveId: configNumber });
+    await admin.cancel(configNumber);
     cluster.restart('s4');
     await cluster.advance(5_000);
     cluster.freeSpace('s4', hostTuning.diskFullBytes);
