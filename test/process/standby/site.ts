@@ -12,7 +12,7 @@ import { until } from '../../support/process/waits.ts';
 
 /** Secured clusters that are operated with the commands of `docs/operations/standby.md`. */
 
-export const SHARDS = 4;
+const SHARDS = 4;
 export const KEY_FILE = 'certs/backup-encryption.key';
 export const FIRST_KEY: string = '1'.repeat(64);
 
@@ -95,7 +95,7 @@ export class Site {
   }
 }
 
-export function manualBlock(heading: string, at: number): string {
+function manualBlock(heading: string, at: number): string {
   const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? '';
   return must(snippetsOf(section, 'sh')[at], `block ${at} of "${heading}"`).code;
 }

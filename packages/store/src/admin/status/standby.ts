@@ -13,8 +13,9 @@ const LAG_LIMIT_HEARTBEATS = 3;
 
 export type Progress = Pick<
   StandbyMarker,
-  'role' | 'sourceClusterId' | 'point' | 'begun' | 'contactAt' | 'newestTime' | 'heartbeatMs' | 'problem'
->;
+  'role' | 'sourceClusterId' | 'contactAt' | 'newestTime' | 'heartbeatMs' | 'problem'
+> &
+  Readonly<Record<'point' | 'begun', StandbyStatus['point']>>;
 
 export interface StandbyStats {
   /** Whether the config says that the cluster is a standby or is demoted. */
