@@ -87,6 +87,16 @@ test('a group that joins with a rule receives only the placed shard', () => {
   expect(harness.ok(command).changed).toBe(false);
 });
 
+test('a group that joins for a placed prefix receives it from the other group of the pool', () => {
+  const harness = placed();
+  harness.ok(confine(3, 'eu'));
+  const group = { gid: 3, stores: ['s5', 's6', 's7'] };
+  harness.ok({ kind: 'placePrefix', prefix: '{eu}/', regions: ['eu'], group });
+  harness.settleAll();
+  expect(harness.sizes()).toEqual({ 1: 7, 2: 0, 3: 1 });
+  expect(harness.ok(REBALANCE).changed).toBe(false);
+});
+
 test('a shard that an operator has moved into the pool stays there', () => {
   const harness = placed();
   harness.ok({ kind: 'move', shard: (shardFor('{eu}/') + 1) % SHARDS, gid: 2 });

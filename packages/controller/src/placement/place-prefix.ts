@@ -14,7 +14,7 @@ import { refuseWhileDoubling } from '../commands/doubling.ts';
 import * as field from '../commands/fields.ts';
 import { join, joinGroup } from '../commands/join.ts';
 import type { CommandSpecs } from '../commands/spec.ts';
-import { homeOf, sendAll } from '../planner/intents.ts';
+import { homeOf, sendAll, sendTo } from '../planner/intents.ts';
 import { planIntoPools } from '../planner/pools.ts';
 import { describeShardChanges } from '../planner/replan.ts';
 import { formatGroups, formatList } from '../text.ts';
@@ -72,16 +72,21 @@ function setRule(config: ClusterConfig, rule: PrefixPlacement, group: JoinGroup 
     return refused('no-group-left', `${subject} hold prefix "${prefix}": it needs ${needs}`);
   }
   const prefixPlacements = [...others, rule].sort((left, right) => (left.prefix < right.prefix ? -1 : 1));
-  const ruled = { ...config, groups, extensions: { ...config.extensions, prefixPlacements } };
+  const placed = placedShards(config, prefix);
+  // A new group receives the prefix even if another group of the pool has it.
+  const sent = config.shards.map((record, shard) =>
+    group && isJoining && placed.includes(shard) ? sendTo(record, group.gid, config.number + 1) : record,
+  );
+  const ruled = { ...config, groups, shards: sent, extensions: { ...config.extensions, prefixPlacements } };
   const moves = planIntoPools(ruled, outsideTheirPools(ruled));
   const cause = ruleText(rule);
   if (!isJoining && moves.length === 0 && samePrefixPlacements(prefixPlacementsOf(config), prefixPlacements))
     return unchanged(`${cause}, as before`);
-  const shards = sendAll(config.shards, moves, config.number + 1);
+  const shards = sendAll(sent, moves, config.number + 1);
   const lines = [
     ...(group && isJoining ? [`group ${group.gid} joins on ${formatList(group.stores)}`] : []),
     `${cause}, on ${formatGroups(gids)}`,
-    `warning: the other keys of shard ${formatList(placedShards(config, prefix))} are kept there too`,
+    `warning: the other keys of shard ${formatList(placed)} are kept there too`,
     ...describeShardChanges(config, { ...config, shards }),
   ];
   return {
