@@ -17,6 +17,16 @@ test('idle stores are reported until scale has used them, and emptied ones are n
   });
 });
 
+test('scale is not advised while it would wait for a store', async () => {
+  using cluster = testCluster({ stores: 5, groups: 1 });
+  cluster.kill('s4');
+  await cluster.advance(10_000);
+  await cluster.run(async () => {
+    const db = cluster.client();
+    expect([(await db.admin.status()).health, await scaleHints(db)]).toEqual(['healthy', []]);
+  });
+});
+
 test('scale names the store that it waits for, and stops at its signal', async () => {
   using cluster = testCluster({ stores: 4, groups: 1 });
   const { admin } = cluster.client();

@@ -15,6 +15,8 @@ export async function scaleAdvice(
   const light = [...counts].filter(([, count]) => count < Math.max(1, most - 1));
   if (health !== 'healthy' || most === 0 || light.length === 0) return [];
   const plan = await admin.scale({ plan: true, estimate: true }).catch(withoutAdvice);
+  // `scale` would wait for such a store.
+  if (stores.some(({ storeId, up }) => !up && plan?.stores.includes(storeId))) return [];
   const receivers = new Set(
     plan?.steps.flatMap((step) => {
       if (step.kind === 'join') return Object.values(step.groups).flat();

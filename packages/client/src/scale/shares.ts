@@ -4,6 +4,8 @@ import { type Pool, poolsOf } from '@flotilla/wire/internal/pools';
 
 /** Describes how the controller shares the shards among the groups, with and without placed prefixes. */
 
+export { poolsOf };
+
 /** The groups that hold placed prefixes, or can receive them. Scaling keeps them all. */
 export function reservedGroups(config: ClusterConfig): ReadonlySet<number> {
   const placed = poolsOf(config).filter(({ regions }) => regions !== undefined);
