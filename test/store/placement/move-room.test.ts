@@ -81,3 +81,19 @@ test.each<[string, Record<string, number>, boolean]>([
     expect(shards.filter(({ owner }) => owner === 2)).toHaveLength(Number(isAccepted));
   });
 });
+
+test.each([250, 400])(
+  'a change that frees a store with %i MiB left must not fill the others',
+  async (free) => {
+    using cluster = testCluster({ stores: 4, groups: 1, shards: 2 });
+    const db = cluster.client();
+    await cluster.run(async () => {
+      await Promise.all(Array.from({ length: 20 }, (_, at) => db.put(`key/${at}`, 'v'.repeat(1_000))));
+      cluster.freeSpace('s1', free * 2 ** 20);
+      // They are a quorum of both groups, and hold the shard twice during its move.
+      for (const store of ['s2', 's3']) cluster.freeSpace(store, hostTuning.diskFullBytes + 1_000);
+      await cluster.advance(5_000);
+      await expect(db.admin.join({ 2: ['s2', 's3', 's4'] })).rejects.toMatchObject({ reason: 'store-full' });
+    });
+  },
+);

@@ -7,7 +7,8 @@ import { shardReports } from './move-plan.ts';
 
 /**
  * Checks an operator's change, which may use more space than automatic balancing. Shards arrive as writes, so a store
- * only has to keep accepting those. If the change frees a full store, only the stores whose data grows can prevent it.
+ * only has to keep accepting those. A store that is already full does not prevent a change that frees space where it
+ * is short, unless its data grows. Any other store is checked, because a second copy of a shard could fill it.
  */
 export function requestedMoveShortage(
   change: Pick<Preview, 'moves' | 'after'>,
@@ -28,7 +29,8 @@ export function requestedMoveShortage(
   const freesFullStore = [...reports].some(
     ([storeId, { vitals }]) => vitals.diskRoom !== 'enough' && (growth.get(storeId) ?? 0) < 0,
   );
-  const isChecked = (storeId: StoreId): boolean => !freesFullStore || (growth.get(storeId) ?? 0) > 0;
+  const isChecked = (storeId: StoreId): boolean =>
+    !freesFullStore || reports.get(storeId)?.vitals.diskRoom !== 'none' || (growth.get(storeId) ?? 0) > 0;
   return moveShortage(change, reports, hostTuning.diskFullBytes, isChecked);
 }
 
