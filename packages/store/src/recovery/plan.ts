@@ -25,6 +25,7 @@ import {
   withPublicKey,
 } from '@flotilla/wire';
 import { RECOVERY_AUTHOR } from '@flotilla/wire/internal/redundancy';
+import { checkStaysClosed } from './closed-shards.ts';
 import { highest } from './copies.ts';
 import { afterDoublings, pairHalves, reopenDoubling } from './plan-doubling.ts';
 import { planShards, type ShardPlan, servesAsPlanned } from './plan-shards.ts';
@@ -89,6 +90,8 @@ export function planRecovery(given: readonly SurvivorReport[]): RecoveryPlan {
     [newest.controller, ...newest.groups].map((record) => remainsOf(record, reports)),
   );
   const shards = pairHalves(planShards(former, remains), remains);
+  const isNeeded = remains.some(({ hasQuorum }) => !hasQuorum);
+  if (isNeeded) checkStaysClosed(former, shards, remains);
   const outcomes = remains.map((group) => {
     // The controller's state always changes, because it holds the config.
     const isKept = group.record.gid !== 0 && group.isSettled && servesAsPlanned(group, shards);
@@ -103,7 +106,7 @@ export function planRecovery(given: readonly SurvivorReport[]): RecoveryPlan {
     reports.some((report) => report.storeId === storeId && report.incarnation === incarnation);
   const config = reopenDoubling(recoveredConfig(former, records, shards, reports), shards);
   return {
-    isNeeded: remains.some(({ hasQuorum }) => !hasQuorum),
+    isNeeded,
     formerClusterId,
     clusterId,
     survivors: reports.map(({ storeId }) => storeId),

@@ -1,6 +1,7 @@
 import type { ConfState, GroupName, RaftId, StoreId } from '@flotilla/base';
 import type { ShardStatus } from '@flotilla/kv';
 import type { ReplicaPlace } from '@flotilla/wire';
+import type { StandbyMarker } from '@flotilla/wire/internal/standby';
 
 /**
  * What a stopped store holds. A recovery plan depends on nothing else, so survivors on different machines reach the
@@ -67,6 +68,8 @@ export interface ShardCopy extends Pick<ShardStatus, 'shard' | 'state' | 'epoch'
   /** How often it has split; unreliable unless it is complete. */
   readonly depth?: number;
   readonly isSplitting?: boolean;
+  /** Absent unless the cluster has been a standby or demoted. */
+  readonly standby?: Pick<StandbyMarker, 'role' | 'claim'>;
   /** Set on a part of a copy: the number of splits that would separate it. */
   readonly splitsBehind?: number;
 }

@@ -120,7 +120,10 @@ function contentOf(store: OfflineStore, record: ReplicaRecord, config: ClusterCo
   };
   if (machine instanceof DataGroup) {
     const intents = machine.transactions.open().intents.length;
-    const shards = verifiedCopies(store, prefix);
+    const shards = verifiedCopies(store, prefix).map((copy): ShardCopy => {
+      const marker = machine.standby(copy.shard);
+      return marker === undefined ? copy : { ...copy, standby: { role: marker.role, claim: marker.claim } };
+    });
     const restoring = shards
       .map(({ shard }) => shard)
       .filter((shard) => machine.restoring(shard) !== undefined);
