@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Db, openBackup, openRestorePoint } from '@flotilla/client';
-import { followStandby, promoteStandby } from '@flotilla/client/internal/standby';
+import { followStandby, planPromotion, promoteStandby } from '@flotilla/client/internal/standby';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { temporaryFile } from '../../../packages/cli/src/restore/temporary-file.ts';
 import { Cluster } from '../../support/process/cluster.ts';
@@ -128,6 +128,7 @@ test('points record a rule that is added or removed, and a standby waits until i
   stop.abort();
   await Promise.all([archiving, following]);
   const promotion = { from: store, temporaryFile, acceptLoss: true };
+  await expect(planPromotion(standby.admin, promotion)).rejects.toThrow(COMMAND);
   await expect(promoteStandby(standby.admin, promotion)).rejects.toThrow(COMMAND);
   await promoteStandby(standby.admin, { ...promotion, skipPlacement: true });
   expect((await standby.get('{eu}/a'))?.text()).toBe('2');

@@ -6,6 +6,7 @@ import { refusal } from '../backup/restore-target.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import type { PointState, StandbyCluster } from './cluster.ts';
 import { DemotionRecord } from './demotion-record.ts';
+import { checkPlaced } from './placement.ts';
 import { PointFeed, type TakePoint } from './point-feed.ts';
 import { haveSameData, mayPrecede, type Positions } from './positions.ts';
 import { problemOf } from './problems.ts';
@@ -60,7 +61,8 @@ export async function walkToLastPoint(
   const take: TakePoint = async (state, file) => {
     skipsChanges = wanted !== undefined && state.id !== begun?.id && !mayPrecede(state.header.shards, wanted);
     if (skipsChanges) return;
-    await execution?.take(state, file);
+    if (execution === undefined) await checkPlaced(cluster, file.file, options);
+    else await execution.take(state, file);
     last = state;
     plan.pendingPoints++;
   };
