@@ -2,6 +2,7 @@ import { demoteCluster, undoDemotion } from '@flotilla/client/internal/standby';
 import { timeText } from '../backup/timelines/model.ts';
 import type { StandbyCommandOptions } from './flags.ts';
 import type { Session } from './session.ts';
+import { warningText } from './text.ts';
 
 const phases = {
   closing: 'closing the shards to clients',
@@ -14,7 +15,11 @@ export async function demote(
 ): Promise<void> {
   const request = { to: call.from, signal: call.signal, timeout: call.timeout };
   if (undo) {
-    const { changed } = await undoDemotion(admin, { ...request, force });
+    const { changed } = await undoDemotion(admin, {
+      ...request,
+      force,
+      onWarning: (message) => output.note(warningText(message, output.json)),
+    });
     if (output.json) return output.value({ event: 'reopened', changed });
     return output.line(
       changed ? 'the cluster serves clients again' : 'the cluster is not demoted; nothing changed',

@@ -3,7 +3,7 @@ import { planPromotion, promoteStandby } from '@flotilla/client/internal/standby
 import { timeText } from '../backup/timelines/model.ts';
 import type { StandbyCommandOptions } from './flags.ts';
 import type { Session } from './session.ts';
-import { eventText, planLines } from './text.ts';
+import { eventText, planLines, warningText } from './text.ts';
 
 export async function promote(
   { output, admin, clusterId, call }: Session,
@@ -21,6 +21,7 @@ export async function promote(
     ...request,
     // The promotion may lose less than was announced, but never more.
     notBefore: plan.point.time,
+    onWarning: (message) => output.note(warningText(message, output.json)),
     onEvent: (event) => output.note(output.json ? JSON.stringify(event) : eventText(event)),
   });
   const elapsedMs = performance.now() - startedAt;

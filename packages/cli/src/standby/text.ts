@@ -19,6 +19,10 @@ export function eventText(event: StandbyEvent): string {
   }
 }
 
+export function warningText(message: string, json: boolean): string {
+  return json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`;
+}
+
 /** Says at which point a promotion opens the cluster, and what it loses. */
 export function planLines(plan: PromotionPlan, nowMs: number): string[] {
   const { sourceClusterId, point, pendingPoints, isLossless, unreachable, problem, state } = plan;

@@ -1,12 +1,14 @@
 import { RestorePhase, RestoreStep } from '@flotilla/wire';
+import { BackupError } from '../backup/backup-error.ts';
 import type { PointName } from '../backup/points/catalog.ts';
 import { answerOf } from '../backup/points/journal-calls.ts';
 import { backupsOf, lastPointOf } from '../backup/points/point-chain.ts';
 import { readPointFile } from '../backup/points/point-file.ts';
+import type { ArchiveStore } from '../backup/ports.ts';
 import { refusal } from '../backup/restore-target.ts';
 import { adminCall } from '../calls/admin-call.ts';
 import { Journals } from '../core/index.ts';
-import { DeadlineError } from '../errors.ts';
+import { DeadlineError, RefusedError } from '../errors.ts';
 import { replaced, type StandbyCluster } from './cluster.ts';
 import { DemotionRecord, sha256Of } from './demotion-record.ts';
 import { Destination } from './destination.ts';
@@ -42,21 +44,18 @@ export async function demote(cluster: StandbyCluster, options: DemoteOptions): P
 }
 
 /** Reopens a demoted cluster, and returns whether it was demoted. */
-export async function undo(cluster: StandbyCluster, { to, force }: UndoDemotionOptions): Promise<boolean> {
+export async function undo(cluster: StandbyCluster, options: UndoDemotionOptions): Promise<boolean> {
+  const { to, force } = options;
   await inspectPrimary(cluster);
   const isDemoted = cluster.marker?.role === 'demoted';
   if (!isDemoted && cluster.config.extensions?.standby?.role !== 'demoted') return false;
   const { clusterId } = cluster.core;
   const record = new DemotionRecord(to, clusterId);
-  if (force !== true && !(await backupsOf(to)).some((backup) => backup.clusterId === clusterId))
-    throw refusal(
-      'not-followed',
-      'the destination has no backup of this cluster: name the one that the demotion used',
-    );
+  if (force !== true) await checkHasBackup(to, clusterId);
   if (isDemoted) {
     cluster.chooseClaim();
     if (!(await cluster.claimFirst('demoted'))) throw replaced();
-    await (force === true ? record.discard() : record.remove());
+    await (force === true ? discard(record, clusterId, options) : record.remove());
     if (force !== true && (await record.hasPromotion()))
       throw refusal(
         'already-promoted',
@@ -69,6 +68,33 @@ export async function undo(cluster: StandbyCluster, { to, force }: UndoDemotionO
   if (!(await cluster.claimFirst('primary'))) throw replaced();
   await cluster.recordRole('primary');
   return true;
+}
+
+async function checkHasBackup(to: ArchiveStore, clusterId: string): Promise<void> {
+  if ((await backupsOf(to)).some((backup) => backup.clusterId === clusterId)) return;
+  throw refusal(
+    'not-followed',
+    'the destination has no backup of this cluster: name the one that the demotion used',
+  );
+}
+
+/** A deletion also succeeds in a wrong or unmounted destination, which does not have the record. */
+async function discard(
+  record: DemotionRecord,
+  clusterId: string,
+  { to, onWarning }: UndoDemotionOptions,
+): Promise<void> {
+  try {
+    await record.discard();
+    await checkHasBackup(to, clusterId);
+  } catch (error) {
+    if (!(error instanceof BackupError || error instanceof RefusedError)) throw error;
+    const cause =
+      error instanceof BackupError ? error.message : 'this destination has no backup of the cluster';
+    onWarning?.(
+      `the record of the demotion may remain, so a promotion can wrongly report no loss until the archiver has stored a later write. Cause: ${cause}`,
+    );
+  }
 }
 
 async function inspectPrimary(cluster: StandbyCluster): Promise<void> {

@@ -41,9 +41,8 @@ export class DemotionRecord {
     return this.#delete(this.#demoted);
   }
 
-  /** A standby may lack the right to write, which must not prevent its promotion. */
-  notePromotion(): Promise<void> {
-    return writeJson(this.#store, this.#promoted, {}).catch(unlessOfStore);
+  async notePromotion(): Promise<void> {
+    if (!(await this.hasPromotion())) await writeJson(this.#store, this.#promoted, {});
   }
 
   async hasPromotion(): Promise<boolean> {
@@ -56,9 +55,9 @@ export class DemotionRecord {
     }
   }
 
-  /** Removes both files, as far as the store allows. */
+  /** Removes both files. */
   async discard(): Promise<void> {
-    for (const name of [this.#demoted, this.#promoted]) await this.#delete(name).catch(unlessOfStore);
+    for (const name of [this.#demoted, this.#promoted]) await this.#delete(name);
   }
 
   #delete(name: string): Promise<void> {

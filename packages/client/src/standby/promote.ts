@@ -1,5 +1,6 @@
 import { must } from '@flotilla/base';
 import { StandbyStep } from '@flotilla/wire/internal/standby';
+import { BackupError } from '../backup/backup-error.ts';
 import { floorsOf, restoreAuth } from '../backup/restore-cluster.ts';
 import { refusal, SMALL_STEPS_MAX } from '../backup/restore-target.ts';
 import { applyPoint } from './apply-point.ts';
@@ -57,7 +58,7 @@ async function commit(
   await checkShards(cluster);
   // An undo removes the record and then looks for the note, so one of the two commands sees the other.
   const record = new DemotionRecord(options.from, plan.sourceClusterId);
-  if (plan.isLossless && reached.isLossless) await record.notePromotion();
+  if (plan.isLossless && reached.isLossless) await notePromotion(record, options);
   const isLossless =
     plan.isLossless &&
     reached.isLossless &&
@@ -78,11 +79,27 @@ async function commit(
   return result;
 }
 
-function checkLoss({ isLossless, point }: PromotionPlan, { acceptLoss }: PromoteOptions): void {
+/** A standby may lack the right to write, which must not prevent its promotion. */
+async function notePromotion(record: DemotionRecord, { onWarning }: PromoteOptions): Promise<void> {
+  try {
+    await record.notePromotion();
+  } catch (error) {
+    if (!(error instanceof BackupError)) throw error;
+    onWarning?.(
+      `the destination does not record this promotion, so \`standby demote --undo\` could reopen the old primary: stop its stores. Cause: ${error.message}`,
+    );
+  }
+}
+
+function checkLoss({ isLossless, point, problem }: PromotionPlan, { acceptLoss }: PromoteOptions): void {
   if (isLossless || acceptLoss === true) return;
+  const advice =
+    problem === undefined
+      ? 'demote the primary first, or stop it'
+      : `first make the later points readable (${problem.reason}). If that is impossible, stop the primary`;
   throw refusal(
     'loss-not-accepted',
-    `a promotion would lose all writes after ${new Date(point.time).toISOString()}: demote the primary first, or stop it and add --accept-loss`,
+    `a promotion would lose all writes after ${new Date(point.time).toISOString()}: ${advice} and add --accept-loss`,
   );
 }
 

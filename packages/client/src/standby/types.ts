@@ -44,6 +44,8 @@ export interface PromoteOptions extends StandbyOptions {
   readonly notBefore?: number | undefined;
   readonly acceptLoss?: boolean | undefined;
   readonly revisionFloor?: number | undefined;
+  /** Called if the destination cannot record the promotion. */
+  readonly onWarning?: ((message: string) => void) | undefined;
 }
 
 export interface PromotionPlan {
@@ -86,4 +88,6 @@ export interface UndoDemotionOptions extends CallOptions {
   readonly to: ArchiveStore;
   /** Reopens the cluster even if the destination is unreachable, or records a promotion. */
   readonly force?: boolean | undefined;
+  /** Called if `force` may have left the record of the demotion. */
+  readonly onWarning?: ((message: string) => void) | undefined;
 }
