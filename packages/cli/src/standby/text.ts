@@ -2,6 +2,9 @@ import { formatRoundedDuration, plural } from '@flotilla/base';
 import type { PromotionPlan, StandbyEvent } from '@flotilla/client/internal/standby';
 import { timeText } from '../backup/timelines/model.ts';
 
+/** Log time can be this far ahead of correct clocks. */
+const SKEW_MS_MAX = 2_000;
+
 export function eventText(event: StandbyEvent): string {
   switch (event.event) {
     case 'loading':
@@ -27,10 +30,15 @@ export function warningText(message: string, json: boolean): string {
 export function planLines(plan: PromotionPlan, nowMs: number): string[] {
   const { sourceClusterId, point, pendingPoints, isLossless, unreachable, problem, state } = plan;
   const time = timeText(point.time);
+  const aheadMs = point.time - nowMs;
+  const age =
+    aheadMs > SKEW_MS_MAX
+      ? `age unknown: dated ${formatRoundedDuration(aheadMs)} ahead of this machine's clock`
+      : `${formatRoundedDuration(Math.max(0, -aheadMs))} ago`;
   const lines = [
     `primary: cluster ${sourceClusterId}`,
     `restore point: ${point.id}`,
-    `data as of: ${time} (${formatRoundedDuration(Math.max(0, nowMs - point.time))} ago)`,
+    `data as of: ${time} (${age})`,
   ];
   if (state === 'promoted') return [...lines, 'the cluster has already been promoted; nothing changed'];
   if (pendingPoints > 0) lines.push(`still to apply: ${plural(pendingPoints, 'restore point')}`);
@@ -42,7 +50,7 @@ export function planLines(plan: PromotionPlan, nowMs: number): string[] {
   if (problem !== undefined) lines.push(`warning: later points cannot be applied: ${problem.message}`);
   if (unreachable !== undefined)
     lines.push(
-      `warning: the destination has later data, as of ${timeText(unreachable.time)}. To keep it, restore ${unreachable.id} into an empty cluster instead`,
+      `warning: the destination has later data, at least up to ${unreachable.id} (${timeText(unreachable.time)}). To keep it, make the later points readable, or run \`flotilla restore\` with \`--at latest\` on an empty cluster instead`,
     );
   if (state === 'committed') lines.push('an unfinished promotion has fixed this restore point');
   return lines;

@@ -129,7 +129,7 @@ export class StandbyApplier {
 
   #complete(shard: Shard, { point, header, auth }: Step<'complete'>, marker: StandbyMarker): undefined {
     if (!isAt(marker, point.replays) || (marker.begun ?? point).id !== point.id) return;
-    const { items } = this.#options;
+    const { items, timeOf } = this.#options;
     shard.advanceRevision();
     items.put(shard, SystemItemType.standby, standbyItems.header, header);
     if (auth !== undefined) {
@@ -137,7 +137,13 @@ export class StandbyApplier {
       items.put(shard, SystemItemType.standby, standbyItems.auth, auth);
     }
     const newestTime = Math.max(marker.newestTime, point.time);
-    this.#update(shard, { point, begun: undefined, problem: undefined, newestTime });
+    this.#update(shard, {
+      point,
+      begun: undefined,
+      problem: undefined,
+      newestTime,
+      completedAt: timeOf(shard),
+    });
   }
 
   #open(shard: Shard, { point, revisionFloor, timeFloor }: Step<'open'>, marker: StandbyMarker): undefined {

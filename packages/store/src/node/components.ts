@@ -370,13 +370,13 @@ export class StoreComponents {
         propose: (command) => changes.decided(command),
       }),
     );
-    register({ storeStats: () => ({ standby: standbyStats(context) }) });
+    register({ storeStats: () => ({ standby: standbyStats(context, this.logClock) }) });
     this.history = new HistoryAdmin(context, loadRecorder, traffic);
     this.status = new StatusAdmin(context, {
       report: () => ({
         users: admission.accounts.loads,
         ...nodes.report(),
-        standby: standbyStats(context).status,
+        standby: standbyStats(context, this.logClock).status,
         lastPointMs: journals.storeStats().journals.lastPointMs,
         ...makeReport({
           storeId,

@@ -1,5 +1,6 @@
 import { authLimits } from '../auth/policy.ts';
 import {
+  appended,
   bool,
   bytes32,
   checked,
@@ -7,6 +8,7 @@ import {
   enumeration,
   extensibleMessage,
   message,
+  omittable,
   optional,
   struct,
   text16,
@@ -101,7 +103,7 @@ const floors = {
 };
 const promotion = struct({ ...floors, isLossless: bool });
 
-const marker = struct({
+const marker = {
   role,
   claim: u53,
   /** Empty in a cluster that was never a standby. */
@@ -117,9 +119,15 @@ const marker = struct({
   begun: optional(point),
   promotion: optional(promotion),
   ...report,
-});
+};
 /** The stored state of a shard. */
-export const standbyMarker = message(marker);
+export const standbyMarker = message(
+  struct({
+    ...marker,
+    /** The log time at which `point` was completed. Only the status uses it, so the results of steps omit it. */
+    completedAt: omittable(appended(u53)),
+  }),
+);
 export type StandbyMarker = ValueOf<typeof standbyMarker>;
 
 /** A `pointHeader` without its users and roles. */
@@ -156,7 +164,7 @@ export type StandbyRequest = ValueOf<typeof standbyRequest>;
 /** The result of every step. */
 export const standbyState = extensibleMessage(
   struct({
-    marker: optional(marker),
+    marker: optional(struct(marker)),
     recordDigest: digest,
     /** The end of the shard's own journal. */
     position: u53,

@@ -27,7 +27,10 @@ const config = {
 function textOf(change: Partial<Progress>, leader = 's1'): string {
   const groups = [{ gid: 1, leader, replicas: [] }] as unknown as GroupStatus[];
   const reports = new Map([
-    ['s1', { standby: standbyStatusOf({ ...current, ...change }, NOW) } as StoreReport],
+    [
+      's1',
+      { standby: standbyStatusOf({ ...current, ...change }, { wallMs: NOW, logMs: NOW }) } as StoreReport,
+    ],
   ]);
   const problems: StatusProblem[] = [];
   findInStandby({ config, groups, reports, addProblem: (problem) => problems.push(problem) });
@@ -44,6 +47,11 @@ test.each<[string, Partial<Progress>, RegExp]>([
   ['a stopped archiver', aged(60_001), /^no-points Degraded.*check the primary and its archiver/],
   ['no heartbeat', { ...aged(60_001), heartbeatMs: 0 }, /^no-points Degraded.*--heartbeat/],
   ['a slow follower', { ...aged(60_001), newestTime: NOW }, /^lagging Degraded/],
+  [
+    'a slow follower of points dated ahead',
+    { ...aged(-1_000), newestTime: NOW + 61_001 },
+    /^lagging Degraded/,
+  ],
   ['a stopped follower', { contactAt: NOW - 30_001 }, /^no-follower Degraded/],
   ['a first load', { point: undefined }, /^loading Degraded/],
   ['an abandoned load', { point: undefined, contactAt: 0 }, /^no-follower Degraded/],

@@ -1,6 +1,7 @@
 import type { StoreId } from '@flotilla/base';
 import type { ClusterConfig, StandbyStatus } from '@flotilla/wire';
 import type { StandbyMarker } from '@flotilla/wire/internal/standby';
+import type { LogClock } from '../../log-clock.ts';
 import type { StoreContext } from '../../node/context.ts';
 import { isDataReplica } from '../../node/data-replicas.ts';
 
@@ -13,7 +14,7 @@ const LAG_LIMIT_HEARTBEATS = 3;
 
 export type Progress = Pick<
   StandbyMarker,
-  'role' | 'sourceClusterId' | 'contactAt' | 'newestTime' | 'heartbeatMs' | 'problem'
+  'role' | 'sourceClusterId' | 'contactAt' | 'completedAt' | 'newestTime' | 'heartbeatMs' | 'problem'
 > &
   Readonly<Record<'point' | 'begun', StandbyStatus['point']>>;
 
@@ -24,28 +25,42 @@ export interface StandbyStats {
   readonly status: StandbyStatus | undefined;
 }
 
-function stateOf(progress: Progress, nowMs: number): StandbyStatus['state'] {
+/** Log time stays ahead of the wall clock long after a wrong clock has been corrected. */
+interface Now {
+  readonly wallMs: number;
+  readonly logMs: number;
+}
+
+/** The primary may date its points ahead. The last two bounds of a point's age each use the time of one cluster only. */
+function lagOf({ point, completedAt, newestTime }: Progress, { wallMs, logMs }: Now): number | undefined {
+  if (point === undefined) return undefined;
+  return Math.round(
+    Math.max(0, wallMs - point.time, logMs - (completedAt ?? logMs), newestTime - point.time),
+  );
+}
+
+function stateOf(progress: Progress, now: Now): StandbyStatus['state'] {
   const { role, point, contactAt, newestTime, heartbeatMs, problem } = progress;
   // The follower exits after a mismatch, and a new one would not help.
   if (problem?.reason === 'digest-mismatch') return 'stopped';
   if (role !== 'following') return 'promoting';
-  if (nowMs - contactAt > FOLLOWER_SILENT_MS_MAX) return 'no-follower';
+  if (now.logMs - contactAt > FOLLOWER_SILENT_MS_MAX) return 'no-follower';
   if (problem !== undefined) return 'stopped';
   if (point === undefined) return 'loading';
-  if (nowMs - point.time <= Math.max(LAG_LIMIT_MS_MIN, LAG_LIMIT_HEARTBEATS * heartbeatMs))
+  if ((lagOf(progress, now) ?? 0) <= Math.max(LAG_LIMIT_MS_MIN, LAG_LIMIT_HEARTBEATS * heartbeatMs))
     return 'following';
   return newestTime > point.time ? 'lagging' : 'no-points';
 }
 
-export function standbyStatusOf(progress: Progress, nowMs: number): StandbyStatus | undefined {
+export function standbyStatusOf(progress: Progress, now: Now): StandbyStatus | undefined {
   const { role, sourceClusterId, point, begun, heartbeatMs, problem } = progress;
   if (role === 'primary') return undefined;
   if (role === 'demoted') return { state: 'demoted' };
   return {
-    state: stateOf(progress, nowMs),
+    state: stateOf(progress, now),
     sourceClusterId,
     point: point && { id: point.id, time: point.time },
-    lagMs: point && Math.max(0, Math.round(nowMs - point.time)),
+    lagMs: lagOf(progress, now),
     hasPartialPoint: point && begun !== undefined,
     heartbeatMs: heartbeatMs || undefined,
     problem: problem && { reason: problem.reason, message: problem.message },
@@ -56,12 +71,12 @@ function isClosed({ extensions }: ClusterConfig): boolean {
   return (extensions?.standby?.role ?? 'primary') !== 'primary';
 }
 
-export function standbyStats({ host, config, ports }: StoreContext): StandbyStats {
+export function standbyStats({ host, config, ports }: StoreContext, logClock: LogClock): StandbyStats {
   const replica = host.replica(config().shards[0]?.owner ?? 0);
   if (!isDataReplica(replica) || !replica.isLeader)
     return { isClosed: isClosed(config()), status: undefined };
   const marker = replica.machine.standby(0);
-  const status = marker && standbyStatusOf(marker, ports.clock.wallMs());
+  const status = marker && standbyStatusOf(marker, { wallMs: ports.clock.wallMs(), logMs: logClock.nowMs() });
   return { isClosed: isClosed(config()), status: status ?? unreported(config()) };
 }
 
