@@ -210,4 +210,11 @@ test('a standby without access control takes no point of a secured primary', () 
     expect(standby.marker?.point?.id).toBe(first);
     standby.follow(primary, { skipAuth: true });
     await standby.reach(must(primary.points.at(-1), 'a point'));
+    await expect(standby.plan(primary)).rejects.toMatchObject({ reason: 'unsecured' });
+    await expect(standby.promote(primary, { acceptLoss: true })).rejects.toMatchObject({
+      reason: 'unsecured',
+    });
+    expect(standby.marker?.role).toBe('following');
+    await standby.promote(primary, { acceptLoss: true, skipAuth: true });
+    expect(standby.marker?.role).toBe('primary');
   }));

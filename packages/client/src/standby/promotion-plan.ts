@@ -4,6 +4,7 @@ import { readPointFile } from '../backup/points/point-file.ts';
 import { floorsOf } from '../backup/restore-cluster.ts';
 import { refusal } from '../backup/restore-target.ts';
 import { InvalidArgumentError } from '../errors.ts';
+import { checkSecured } from './apply-point.ts';
 import type { PointState, StandbyCluster } from './cluster.ts';
 import { DemotionRecord } from './demotion-record.ts';
 import { checkPlaced } from './placement.ts';
@@ -95,6 +96,8 @@ export async function walkToLastPoint(
       `the standby would open at restore point ${id}, not at ${options.id ?? 'the planned one'}: ${why}`,
     );
   }
+  // An import that has to enable access control could be refused after the commit point.
+  await checkSecured(cluster, last.auth, options);
   if (options.skipAuth !== true) await checkImport(cluster, last.auth);
   // An invalid floor must be refused before anything changes.
   floorsOf(header, options.revisionFloor, cluster.core.ports.clock.wallMs());
