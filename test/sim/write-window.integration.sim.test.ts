@@ -80,9 +80,9 @@ class Scenario {
   }
 
   /** Checks the latency of the light client beside the callers. Returns the load of the store that serves it. */
-  async checkLight(slowdown: number, start: () => GreedyCallers): Promise<Load> {
+  async checkLight(slowdown: number, start: () => GreedyCallers, samples = 11): Promise<Load> {
     const { cluster } = this;
-    const medianMs = (): Promise<number> => lightMedianMs(cluster, this.light, this.tagOf(1), 11);
+    const medianMs = (): Promise<number> => lightMedianMs(cluster, this.light, this.tagOf(1), samples);
     modelCosts(cluster, slowerCosts(slowdown));
     const aloneMs = await medianMs();
     const greedy = start();
@@ -140,6 +140,8 @@ describe('a light client stays fast', () => {
       const load = await scenario.checkLight(
         4,
         () => new GreedyCallers(cluster, 4, () => bulk.putMany(records)),
+        // With such large batches, the utilization of a short measurement varies by a tenth.
+        88,
       );
       expect(load.hasQueued).toBe(true);
       expect(load.utilization).toBeGreaterThan(SATURATED);
