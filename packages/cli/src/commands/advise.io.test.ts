@@ -34,8 +34,14 @@ describe('a running cluster, with synthetic histories', () => {
     vi.spyOn(connector, 'open').mockResolvedValue({
       admin: {
         status: async () => status({ stores, groups: [group(0), group(1), group(7)], shardCount: 4 }),
-        config: async () => ({ stores: [{ storeId: 's5', draining: true }] }),
-        scale: async () => ({ steps: [{ kind: 'replace', gid: 1, from: 's1', to: 's4' }] }),
+        config: async () => ({
+          stores: stores.map(({ storeId, zone }) => ({ storeId, zone, draining: storeId === 's5' })),
+          groups: [group(1), group(7)],
+        }),
+        scale: async () => ({
+          stores: ['s1', 's2', 's3', 's4'],
+          steps: [{ kind: 'replace', gid: 1, from: 's1', to: 's4' }],
+        }),
         loadHistory: async (id: string) => history(hours, id === 's1' ? shape : () => ({})),
       },
       close: async () => {},
