@@ -39,3 +39,17 @@ test('a promotion that cannot read the points of a demoted primary does not advi
       'first make the later points readable (missing-point)',
     );
   }));
+
+test('a standby does not report a lossless promotion after another has taken over', () =>
+  withPair(async ({ sites, primary, standby }) => {
+    const { point } = await primary.demote();
+    await standby.promote(primary);
+    const late = sites.add();
+    late.follow(primary);
+    await late.reach(point.id);
+    const successorClusterId = standby.db.clusterId;
+    expect(await late.plan(primary)).toMatchObject({ isLossless: false, successorClusterId });
+    await expect(late.promote(primary)).rejects.toThrow(`${successorClusterId} has already taken over`);
+    expect(await late.promote(primary, { acceptLoss: true })).toMatchObject({ isLossless: false });
+    expect(await late.values()).toEqual({ a: '1' });
+  }));

@@ -62,7 +62,7 @@ test('transactions that are open at a demotion are finished by the standby', () 
     await sites.sleep(6_000);
     const expected = await (await primary.restored(point.id)).values();
     for (const site of [standby, late]) {
-      await site.promote(primary);
+      await site.promote(primary, { from: memoryStore(new Map(primary.files)) });
       expect(await site.values()).toEqual(expected);
     }
   }));
@@ -267,8 +267,10 @@ test.for(['follower', 'promotion'])(
       await primary.db.putMany({ a: '3', b: '3' });
       const { point } = await primary.demote();
       sites.destroy(primary);
-      const options = { ...primary.source, firstPoint: async () => first };
       for (let [step, isDone] = [1, false]; !isDone; step++) {
+        // A destination allows only one lossless promotion.
+        const from = memoryStore(new Map(primary.files));
+        const options = { ...primary.source, from, firstPoint: async () => first };
         const standby = sites.add(shape);
         if (command === 'follower')
           await standby.killedAt(step, ({ admin }) => followStandby(admin, options));
@@ -281,7 +283,7 @@ test.for(['follower', 'promotion'])(
         if (command === 'promotion')
           isDone =
             (await standby.killedAt(step, ({ admin }) => promoteStandby(admin, options))) !== undefined;
-        expect(await standby.promote(primary)).toMatchObject({ point, isLossless: true });
+        expect(await standby.promote(primary, { from })).toMatchObject({ point, isLossless: true });
         expect(await standby.values()).toEqual({ ...valuesOf('2'), a: '3', b: '3' });
         expect((await standby.db.admin.config()).extensions?.standby?.role).toBe('primary');
         sites.destroy(standby);

@@ -47,6 +47,10 @@ export function planLines(plan: PromotionPlan, nowMs: number): string[] {
       ? 'loss: none, because the primary was demoted with exactly this data'
       : `loss: every write that the primary accepted after ${time}`,
   );
+  if (plan.successorClusterId !== undefined)
+    lines.push(
+      `warning: cluster ${plan.successorClusterId} has already taken over from the primary, and this standby has none of its writes`,
+    );
   if (problem !== undefined) lines.push(`warning: later points cannot be applied: ${problem.message}`);
   if (unreachable !== undefined)
     lines.push(

@@ -9,7 +9,7 @@ import type { Positions } from './positions.ts';
  * pruned meanwhile.
  *
  *   demotions/CLUSTER.json            the time of the last point, and a checksum of its positions
- *   demotions/CLUSTER-promoted.json   exists once a standby has taken over from that point
+ *   demotions/CLUSTER-promoted.json   the ID of the standby that has taken over from that point
  */
 export class DemotionRecord {
   readonly #store: ArchiveStore;
@@ -41,8 +41,16 @@ export class DemotionRecord {
     return this.#delete(this.#demoted);
   }
 
-  async notePromotion(): Promise<void> {
-    if (!(await this.hasPromotion())) await writeJson(this.#store, this.#promoted, {});
+  async notePromotion(clusterId: string): Promise<void> {
+    if (!(await this.hasPromotion())) await writeJson(this.#store, this.#promoted, { clusterId });
+  }
+
+  /** Returns the ID of the standby that has taken over, unless that is `clusterId`. */
+  async promotedOtherThan(clusterId: string): Promise<string | undefined> {
+    const note = (await readJson(this.#store, this.#promoted).catch(unlessOfStore)) as
+      | { clusterId?: unknown }
+      | undefined;
+    return typeof note?.clusterId === 'string' && note.clusterId !== clusterId ? note.clusterId : undefined;
   }
 
   async hasPromotion(): Promise<boolean> {

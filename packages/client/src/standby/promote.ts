@@ -55,15 +55,18 @@ async function commit(
     take: (state, file) => applyPoint(cluster, state, file, options),
   });
   const { point } = reached;
+  const { clusterId } = cluster.core;
   await checkShards(cluster);
   // An undo removes the record and then looks for the note, so one of the two commands sees the other.
   const record = new DemotionRecord(options.from, plan.sourceClusterId);
-  if (plan.isLossless && reached.isLossless) await notePromotion(record, options);
+  if (plan.isLossless && reached.isLossless) await notePromotion(record, clusterId, options);
+  const successorClusterId = await record.promotedOtherThan(clusterId);
   const isLossless =
+    successorClusterId === undefined &&
     plan.isLossless &&
     reached.isLossless &&
     (await record.isCoveredBy(point.time, cluster.loadedPoint.header.shards));
-  const result = { ...(point.id === plan.point.id ? plan : reached), isLossless };
+  const result = { ...(point.id === plan.point.id ? plan : reached), isLossless, successorClusterId };
   checkLoss(result, options);
   const floors = floorsOf(
     cluster.loadedPoint.header,
@@ -80,9 +83,13 @@ async function commit(
 }
 
 /** A standby may lack the right to write, which must not prevent its promotion. */
-async function notePromotion(record: DemotionRecord, { onWarning }: PromoteOptions): Promise<void> {
+async function notePromotion(
+  record: DemotionRecord,
+  clusterId: string,
+  { onWarning }: PromoteOptions,
+): Promise<void> {
   try {
-    await record.notePromotion();
+    await record.notePromotion(clusterId);
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
     onWarning?.(
@@ -91,8 +98,16 @@ async function notePromotion(record: DemotionRecord, { onWarning }: PromoteOptio
   }
 }
 
-function checkLoss({ isLossless, point, problem }: PromotionPlan, { acceptLoss }: PromoteOptions): void {
+function checkLoss(
+  { isLossless, point, problem, successorClusterId }: PromotionPlan,
+  { acceptLoss }: PromoteOptions,
+): void {
   if (isLossless || acceptLoss === true) return;
+  if (successorClusterId !== undefined)
+    throw refusal(
+      'loss-not-accepted',
+      `cluster ${successorClusterId} has already taken over from this standby's primary, and a promotion would lose all its writes: follow its destination with an empty cluster, or stop it and add --accept-loss`,
+    );
   const advice =
     problem === undefined
       ? 'demote the primary first, or stop it'

@@ -101,12 +101,23 @@ export async function walkToLastPoint(
   if (options.skipAuth !== true) await checkImport(cluster, last.auth);
   // An invalid floor must be refused before anything changes.
   floorsOf(header, options.revisionFloor, cluster.core.ports.clock.wallMs());
+  const record = new DemotionRecord(options.from, sourceClusterId);
+  const successorClusterId = await record.promotedOtherThan(cluster.core.clusterId);
   const isLossless =
+    successorClusterId === undefined &&
     problem === undefined &&
     !skipsChanges &&
-    (await new DemotionRecord(options.from, sourceClusterId).isCoveredBy(time, header.shards));
+    (await record.isCoveredBy(time, header.shards));
   const unreachable = !isLossless && (feed.newest?.time ?? 0) > time ? feed.newest : undefined;
-  return { ...plan, state: 'standby', point: { id, time }, isLossless, unreachable, problem };
+  return {
+    ...plan,
+    state: 'standby',
+    point: { id, time },
+    isLossless,
+    successorClusterId,
+    unreachable,
+    problem,
+  };
 }
 
 async function checkPromotedAt(pointId: string, { from, id }: PromoteOptions): Promise<void> {

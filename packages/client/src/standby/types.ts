@@ -56,8 +56,10 @@ export interface PromotionPlan {
   readonly point: PointRef;
   /** How many points must be applied first. */
   readonly pendingPoints: number;
-  /** Whether the primary was demoted with exactly this data. */
+  /** Whether the primary was demoted with exactly this data, and no other standby has taken over. */
   readonly isLossless: boolean;
+  /** Another standby that has taken over from the primary. This one lacks its writes. */
+  readonly successorClusterId?: string | undefined;
   /** The newest point or backup in the destination, if it is later than `point`. */
   readonly unreachable: PointRef | undefined;
   /** Why no later point can be applied. */
