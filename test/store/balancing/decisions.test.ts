@@ -96,6 +96,17 @@ test('an unexpected load that does not saturate its store is balanced after 15 m
   expect(model.run(120, demand).imbalance).toBeLessThan(1.25);
 });
 
+test('a busy store is relieved one sample after the last shard is measured', () => {
+  const model = new BalancingModel();
+  const demand = hot(model.shardsOf(1), CAPACITY / 2);
+  model.closedShard = 23;
+  expect(model.run(22, demand).deferrals).toContain(
+    'a shard is closed, has no leader or is not measured yet',
+  );
+  model.closedShard = undefined;
+  expect(model.run(6, demand).counts.moves).toBeGreaterThan(0);
+});
+
 test('the end of a spike moves no shard when its store leads several groups', () => {
   const model = new BalancingModel({ shards: 36, groups: 18 }).run(4 * HOUR, () => 100);
   model.run(60, hot(model.shardsOf(1), 1_600, 80));

@@ -11,7 +11,7 @@ import type { LoadReport } from './load-report.ts';
 import { type LeaderTransfer, planMoves, planTransfers, type ShardRelief } from './relief.ts';
 import { concentratesWork, planSizeMoves } from './sizes.ts';
 
-/** The least time between two runs, unless a store is saturated. */
+/** The least time between two runs, unless a store is saturated or the first run lacked a measurement. */
 const PERIOD_MS = 30_000;
 /** A run would repeat the moves that an operator has cancelled. */
 const AFTER_CANCEL_MS = 600_000;
@@ -55,6 +55,7 @@ export class AutoRebalance {
   #dueAtMs = Number.POSITIVE_INFINITY;
   #suspendedUntilMs = Number.NEGATIVE_INFINITY;
   #isRunning = false;
+  #wasLoadComplete = true;
   /** The loads for which shards have moved. Moves for size must not concentrate them again. */
   #hotSpots: readonly { readonly work: ClusterLoad['shardWork']; readonly atMs: number }[] = [];
 
@@ -63,7 +64,8 @@ export class AutoRebalance {
   }
 
   request(isSaturated: boolean): void {
-    this.#dueAtMs = Math.min(this.#dueAtMs, this.#startedAtMs + (isSaturated ? SAMPLE_MS : PERIOD_MS));
+    const periodMs = isSaturated || !this.#wasLoadComplete ? SAMPLE_MS : PERIOD_MS;
+    this.#dueAtMs = Math.min(this.#dueAtMs, this.#startedAtMs + periodMs);
   }
 
   reconcile(): void {
@@ -91,6 +93,7 @@ export class AutoRebalance {
   #relieve(config: ClusterConfig, loads: Reports<LoadReport>, done: () => void): void {
     const load = new ClusterLoad(config, loads);
     const busy = [...loads].flatMap(([storeId, { pressure }]) => (pressure === 'none' ? [] : storeId));
+    this.#wasLoadComplete = load.isComplete;
     if (!load.isComplete && busy.length > 0)
       this.#logDeferral(busy, 'a shard is closed, has no leader or is not measured yet');
     if (!this.#canRelieve(load, busy)) {
