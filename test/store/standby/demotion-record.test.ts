@@ -1,5 +1,5 @@
 import type { ArchiveStore } from '@flotilla/client';
-import { undoDemotion } from '@flotilla/client/internal/standby';
+import { demoteCluster, undoDemotion } from '@flotilla/client/internal/standby';
 import { afterEach, expect, test, vi } from 'vitest';
 import { memoryStore } from '../../support/store/memory-backup-store.ts';
 import { withPair } from '../../support/store/standby-rig.ts';
@@ -52,4 +52,55 @@ test('a standby does not report a lossless promotion after another has taken ove
     await expect(late.promote(primary)).rejects.toThrow(`${successorClusterId} has already taken over`);
     expect(await late.promote(primary, { acceptLoss: true })).toMatchObject({ isLossless: false });
     expect(await late.values()).toEqual({ a: '1' });
+  }));
+
+test('a promotion is not lossless if it cannot read whether another standby has taken over', () =>
+  withPair(async ({ primary, standby }) => {
+    await primary.demote();
+    const read: ArchiveStore['read'] = (name) => {
+      if (name.endsWith('-promoted.json')) throw new Error('timed out');
+      return primary.store.read(name);
+    };
+    const from = { ...primary.store, read };
+    await expect(standby.promote(primary, { from })).rejects.toMatchObject({ reason: 'loss-not-accepted' });
+    expect(await standby.promote(primary)).toMatchObject({ isLossless: true });
+  }));
+
+test('a repeated undo removes a record that a killed demotion wrote after the first', () =>
+  withPair(async ({ primary, standby, archiver }) => {
+    const { store: to, db } = primary;
+    const write: ArchiveStore['write'] = async (name, data) => {
+      await undoDemotion(db.admin, { to });
+      await to.write(name, data);
+      throw new Error('killed');
+    };
+    await expect(demoteCluster(db.admin, { to: { ...to, write } })).rejects.toThrow('killed');
+    await archiver.stop();
+    await db.put('a', '2');
+    expect(await undoDemotion(db.admin, { to })).toEqual({ changed: false });
+    expect(await standby.plan(primary)).toMatchObject({ isLossless: false });
+  }));
+
+test.for(['an undo', 'a failed demotion', 'a later point'])(
+  'the record that a forced undo has left does not count after %s',
+  (event) =>
+    withPair(async ({ primary, standby, archiver }) => {
+      const { store: to, db } = primary;
+      await primary.demote();
+      await undoDemotion(db.admin, { to: readOnly(to), force: true });
+      if (event === 'a later point') await primary.pointAfter({ a: '2' });
+      await archiver.stop();
+      await db.put('a', '3');
+      if (event === 'an undo') await undoDemotion(db.admin, { to, force: true });
+      if (event === 'a failed demotion')
+        await expect(demoteCluster(db.admin, { to, wait: 1_000 })).rejects.toThrow('check the archiver');
+      expect(await standby.plan(primary)).toMatchObject({ isLossless: false });
+    }),
+);
+
+test('a demotion leaves the cluster open if the destination is read-only', () =>
+  withPair(async ({ primary }) => {
+    const to = readOnly(primary.store);
+    await expect(demoteCluster(primary.db.admin, { to })).rejects.toThrow('access denied');
+    expect(await primary.values()).toEqual({ a: '1' });
   }));

@@ -21,9 +21,7 @@ export async function demote(
       onWarning: (message) => output.note(warningText(message, output.json)),
     });
     if (output.json) return output.value({ event: 'reopened', changed });
-    return output.line(
-      changed ? 'the cluster serves clients again' : 'the cluster is not demoted; nothing changed',
-    );
+    return output.line(changed ? 'the cluster serves clients again' : 'the cluster is not demoted');
   }
   const result = await demoteCluster(admin, {
     ...request,

@@ -25,6 +25,9 @@ export async function demote(cluster: StandbyCluster, options: DemoteOptions): P
   await inspectPrimary(cluster);
   const changed = cluster.marker?.role !== 'demoted';
   const start = await checkFollowed(cluster, options, changed);
+  const record = new DemotionRecord(options.to, cluster.core.clusterId);
+  // If this demotion failed, a record that an earlier one has left would pass for its own.
+  if (changed) await record.remove();
   options.onProgress?.('closing');
   cluster.chooseClaim();
   await cluster.recordRole('demoted');
@@ -32,7 +35,6 @@ export async function demote(cluster: StandbyCluster, options: DemoteOptions): P
   const shards = await cluster.claimOthers('demoted');
   options.onProgress?.('waiting');
   const { id, time } = await awaitLastPoint(cluster, start, shards, options);
-  const record = new DemotionRecord(options.to, cluster.core.clusterId);
   await cluster.inspect();
   if (cluster.marker?.claim !== cluster.claim) throw replaced();
   await record.write(time, shards);
@@ -43,19 +45,23 @@ export async function demote(cluster: StandbyCluster, options: DemoteOptions): P
   throw replaced();
 }
 
-/** Reopens a demoted cluster, and returns whether it was demoted. */
+/** Reopens a demoted cluster, and returns whether it was demoted. It also removes a record that an open cluster has left. */
 export async function undo(cluster: StandbyCluster, options: UndoDemotionOptions): Promise<boolean> {
   const { to, force } = options;
   await inspectPrimary(cluster);
   const isDemoted = cluster.marker?.role === 'demoted';
-  if (!isDemoted && cluster.config.extensions?.standby?.role !== 'demoted') return false;
+  const role = cluster.config.extensions?.standby?.role;
+  if (!isDemoted && role === undefined) return false;
   const { clusterId } = cluster.core;
   const record = new DemotionRecord(to, clusterId);
   if (force !== true) await checkHasBackup(to, clusterId);
   if (isDemoted) {
     cluster.chooseClaim();
     if (!(await cluster.claimFirst('demoted'))) throw replaced();
-    await (force === true ? discard(record, clusterId, options) : record.remove());
+  }
+  await (force === true ? discard(record, clusterId, options) : record.remove());
+  if (!isDemoted && role !== 'demoted') return false;
+  if (isDemoted) {
     if (force !== true && (await record.hasPromotion()))
       throw refusal(
         'already-promoted',
@@ -92,7 +98,7 @@ async function discard(
     const cause =
       error instanceof BackupError ? error.message : 'this destination has no backup of the cluster';
     onWarning?.(
-      `the record of the demotion may remain, so a promotion can wrongly report no loss until the archiver has stored a later write. Cause: ${cause}`,
+      `the record of the demotion may remain, so a promotion can wrongly report no loss until the archiver has stored a later write: run this command again when the destination is available. Cause: ${cause}`,
     );
   }
 }

@@ -3,6 +3,7 @@ import { BackupError, isNotFound } from '../backup/backup-error.ts';
 import type { ArchiveStore } from '../backup/ports.ts';
 import { callStore, readJson, writeJson } from '../backup/store-io.ts';
 import type { Positions } from './positions.ts';
+import type { PromotionPlan } from './types.ts';
 
 /**
  * The files through which a demoted primary and its standby learn of each other. They are outside the backups, which may be
@@ -24,13 +25,13 @@ export class DemotionRecord {
   }
 
   async write(time: number, shards: Positions): Promise<void> {
-    if (await this.isCoveredBy(time, shards)) return;
+    if (await this.#isCoveredBy(time, shards)) return;
     await this.remove();
     await writeJson(this.#store, this.#demoted, { time, sha256: checksumOf(shards) });
   }
 
   /** Whether a point has all data and users of the demoted cluster. An unreadable record proves nothing. */
-  async isCoveredBy(time: number, shards: Positions): Promise<boolean> {
+  async #isCoveredBy(time: number, shards: Positions): Promise<boolean> {
     const record = (await readJson(this.#store, this.#demoted).catch(unlessOfStore)) as
       | { time?: unknown; sha256?: unknown }
       | undefined;
@@ -45,12 +46,18 @@ export class DemotionRecord {
     if (!(await this.hasPromotion())) await writeJson(this.#store, this.#promoted, { clusterId });
   }
 
-  /** Returns the ID of the standby that has taken over, unless that is `clusterId`. */
-  async promotedOtherThan(clusterId: string): Promise<string | undefined> {
-    const note = (await readJson(this.#store, this.#promoted).catch(unlessOfStore)) as
-      | { clusterId?: unknown }
-      | undefined;
-    return typeof note?.clusterId === 'string' && note.clusterId !== clusterId ? note.clusterId : undefined;
+  /** Whether the standby `clusterId` would lose writes at a point. An unreadable note may be that of another standby. */
+  async assess(
+    clusterId: string,
+    time: number,
+    shards: Positions,
+  ): Promise<Pick<PromotionPlan, 'isLossless' | 'successorClusterId'>> {
+    const note = (await readJson(this.#store, this.#promoted).catch((error: unknown) =>
+      isNotFound(error) ? { clusterId } : unlessOfStore(error),
+    )) as { clusterId?: unknown } | undefined;
+    const promotedId = typeof note?.clusterId === 'string' ? note.clusterId : undefined;
+    if (promotedId !== clusterId) return { isLossless: false, successorClusterId: promotedId };
+    return { isLossless: await this.#isCoveredBy(time, shards) };
   }
 
   async hasPromotion(): Promise<boolean> {

@@ -60,12 +60,12 @@ async function commit(
   // An undo removes the record and then looks for the note, so one of the two commands sees the other.
   const record = new DemotionRecord(options.from, plan.sourceClusterId);
   if (plan.isLossless && reached.isLossless) await notePromotion(record, clusterId, options);
-  const successorClusterId = await record.promotedOtherThan(clusterId);
-  const isLossless =
-    successorClusterId === undefined &&
-    plan.isLossless &&
-    reached.isLossless &&
-    (await record.isCoveredBy(point.time, cluster.loadedPoint.header.shards));
+  const { isLossless: isRecorded, successorClusterId } = await record.assess(
+    clusterId,
+    point.time,
+    cluster.loadedPoint.header.shards,
+  );
+  const isLossless = isRecorded && plan.isLossless && reached.isLossless;
   const result = { ...(point.id === plan.point.id ? plan : reached), isLossless, successorClusterId };
   checkLoss(result, options);
   const floors = floorsOf(

@@ -102,12 +102,12 @@ export async function walkToLastPoint(
   // An invalid floor must be refused before anything changes.
   floorsOf(header, options.revisionFloor, cluster.core.ports.clock.wallMs());
   const record = new DemotionRecord(options.from, sourceClusterId);
-  const successorClusterId = await record.promotedOtherThan(cluster.core.clusterId);
-  const isLossless =
-    successorClusterId === undefined &&
-    problem === undefined &&
-    !skipsChanges &&
-    (await record.isCoveredBy(time, header.shards));
+  const { isLossless: isRecorded, successorClusterId } = await record.assess(
+    cluster.core.clusterId,
+    time,
+    header.shards,
+  );
+  const isLossless = isRecorded && problem === undefined && !skipsChanges;
   const unreachable = !isLossless && (feed.newest?.time ?? 0) > time ? feed.newest : undefined;
   return {
     ...plan,
