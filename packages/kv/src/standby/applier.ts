@@ -30,6 +30,7 @@ const UNCLAIMED: StandbyMarker = {
   replays: 0,
   offset: 0,
   contactAt: 0,
+  completedAt: 0,
   point: undefined,
   begun: undefined,
   promotion: undefined,

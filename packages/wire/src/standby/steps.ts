@@ -1,6 +1,5 @@
 import { authLimits } from '../auth/policy.ts';
 import {
-  appended,
   bool,
   bytes32,
   checked,
@@ -8,7 +7,6 @@ import {
   enumeration,
   extensibleMessage,
   message,
-  omittable,
   optional,
   struct,
   text16,
@@ -103,7 +101,7 @@ const floors = {
 };
 const promotion = struct({ ...floors, isLossless: bool });
 
-const marker = {
+const marker = struct({
   role,
   claim: u53,
   /** Empty in a cluster that was never a standby. */
@@ -119,15 +117,11 @@ const marker = {
   begun: optional(point),
   promotion: optional(promotion),
   ...report,
-};
+  /** The log time at which `point` was completed. */
+  completedAt: u53,
+});
 /** The stored state of a shard. */
-export const standbyMarker = message(
-  struct({
-    ...marker,
-    /** The log time at which `point` was completed. Only the status uses it, so the results of steps omit it. */
-    completedAt: omittable(appended(u53)),
-  }),
-);
+export const standbyMarker = message(marker);
 export type StandbyMarker = ValueOf<typeof standbyMarker>;
 
 /** A `pointHeader` without its users and roles. */
@@ -164,7 +158,7 @@ export type StandbyRequest = ValueOf<typeof standbyRequest>;
 /** The result of every step. */
 export const standbyState = extensibleMessage(
   struct({
-    marker: optional(struct(marker)),
+    marker: optional(marker),
     recordDigest: digest,
     /** The end of the shard's own journal. */
     position: u53,

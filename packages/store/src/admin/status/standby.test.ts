@@ -12,6 +12,7 @@ const current: Progress = {
   role: 'following',
   sourceClusterId: 'c1',
   contactAt: NOW,
+  completedAt: NOW,
   heartbeatMs: 10_000,
   problem: undefined,
   begun: undefined,

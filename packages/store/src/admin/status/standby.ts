@@ -34,9 +34,7 @@ interface Now {
 /** The primary may date its points ahead. The last two bounds of a point's age each use the time of one cluster only. */
 function lagOf({ point, completedAt, newestTime }: Progress, { wallMs, logMs }: Now): number | undefined {
   if (point === undefined) return undefined;
-  return Math.round(
-    Math.max(0, wallMs - point.time, logMs - (completedAt ?? logMs), newestTime - point.time),
-  );
+  return Math.round(Math.max(0, wallMs - point.time, logMs - completedAt, newestTime - point.time));
 }
 
 function stateOf(progress: Progress, now: Now): StandbyStatus['state'] {
