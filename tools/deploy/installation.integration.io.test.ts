@@ -247,6 +247,11 @@ test.skipIf(!hasKubectl)(
   async () => {
     const directory = await init();
     const overlay = join(directory, 'kustomization.yaml');
+    // The overlay of a former primary still has the patch that adds the heartbeat.
+    const manual = read(join(import.meta.dirname, '../../docs/operations/standby.md'));
+    const patch = /```yaml\n(.*?)```/s.exec(manual)?.[1] ?? '';
+    writeFileSync(overlay, read(overlay) + patch.replace(/^(?=.)/gm, '  '));
+    expect(JSON.stringify(render(directory)).match(/--heartbeat/g)).toHaveLength(1);
     writeFileSync(overlay, read(overlay).replace('components:\n', '$&  - deploy/components/standby\n'));
     const resources = render(directory);
     expect(checkManifests(resources)).toEqual([]);

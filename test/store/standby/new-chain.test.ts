@@ -1,5 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { must } from '@flotilla/base';
+import type { ArchiveStore } from '@flotilla/client';
 import { Journals } from '@flotilla/client/core';
 import { afterEach, expect, test, vi } from 'vitest';
 import { readPointFile, writePointFile } from '../../../packages/client/src/backup/points/point-file.ts';
@@ -64,6 +65,26 @@ test('a standby continues after the loss of a backup file under writes', () =>
     primary.files.delete(`${primary.backups[0]}/shard-0001.records`);
     for (let at = 0; at < 1_000 && primary.backups.length < 2; at++) await primary.db.put(`k${at}`, '');
     await expectNoGap(pair);
+  }));
+
+test('a standby reports the gap after a failed replacement backup, and stays promotable', () =>
+  withPair(async ({ sites, primary, standby, archiver }) => {
+    await archiver.stop();
+    await primary.db.put('a', '2');
+    let hasFailed = false;
+    const write: ArchiveStore['write'] = async (name, data) => {
+      if (hasFailed || !name.endsWith('.records')) return primary.store.write(name, data);
+      hasFailed = true;
+      await sites.sleep(2_000);
+      throw new Error('the disk is full');
+    };
+    primary.archive({ signKey, to: { ...primary.store, write } });
+    await sites.until(() => standby.marker?.problem?.reason === 'missing-point', standby.events);
+    const { unreachable } = await standby.promote(primary, { acceptLoss: true });
+    expect(await standby.values()).toEqual({ a: '1' });
+    expect(await (await primary.restored(must(unreachable, 'a later point').id)).values()).toEqual({
+      a: '2',
+    });
   }));
 
 test('a new chain does not continue a point of another history', () =>
