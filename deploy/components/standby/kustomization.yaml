@@ -11,6 +11,9 @@ patches:
       - { op: replace, path: /spec/template/metadata/labels/app.kubernetes.io~1component, value: standby }
       - { op: replace, path: /spec/template/spec/containers/0/name, value: follower }
       - { op: replace, path: /spec/template/spec/containers/0/args/0, value: standby }
+      # With millions of keys, the follower needs almost all of the archiver's 512Mi.
+      - { op: replace, path: /spec/template/spec/containers/0/resources/requests/memory, value: 1Gi }
+      - { op: replace, path: /spec/template/spec/containers/0/resources/limits/memory, value: 1Gi }
       # Restore points are verified and sorted in temporary files.
       - { op: add, path: /spec/template/spec/volumes/-, value: { name: tmp, emptyDir: {} } }
       - { op: add, path: /spec/template/spec/containers/0/volumeMounts/-, value: { name: tmp, mountPath: /tmp } }
