@@ -65,6 +65,7 @@ test.each<[string, Record<string, number>, boolean]>([
   ['a store of both groups is low on space', { s2: 300 }, true],
   ['a store of both groups is full', { s2: 250 }, false],
   ['it frees one of two full stores', { s1: 250, s2: 250 }, true],
+  ['a quorum of the receiving group is full', { s1: 250, s2: 250, s3: 250 }, false],
   ['it frees a full store at the cost of another', { s1: 250, s4: 250 }, false],
 ])('a small move when %s (MiB free: %j) is accepted: %s', async (_, free, isAccepted) => {
   using cluster = testCluster({ stores: 4, groups: 1, shards: 2 });

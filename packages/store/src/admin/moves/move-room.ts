@@ -8,7 +8,8 @@ import { shardReports } from './move-plan.ts';
 /**
  * Checks an operator's change, which may use more space than automatic balancing. Shards arrive as writes, so a store
  * only has to keep accepting those. A store that is already full does not prevent a change that frees space where it
- * is short, unless its data grows. Any other store is checked, because a second copy of a shard could fill it.
+ * is short, unless its data grows or a receiving group needs it for a quorum. Any other store is checked, because a
+ * second copy of a shard could fill it.
  */
 export function requestedMoveShortage(
   change: Pick<Preview, 'moves' | 'after'>,
@@ -29,8 +30,14 @@ export function requestedMoveShortage(
   const freesFullStore = [...reports].some(
     ([storeId, { vitals }]) => vitals.diskRoom !== 'enough' && (growth.get(storeId) ?? 0) < 0,
   );
+  const isFull = (storeId: StoreId): boolean => reports.get(storeId)?.vitals.diskRoom === 'none';
+  const targets = new Set(change.moves.map(({ to }) => to));
+  const targetsAcceptWrites = change.after.groups
+    .filter(({ gid }) => targets.has(gid))
+    .every(({ replicas }) => 2 * replicas.filter(({ storeId }) => isFull(storeId)).length < replicas.length);
+  const exemptsFullStores = freesFullStore && targetsAcceptWrites;
   const isChecked = (storeId: StoreId): boolean =>
-    !freesFullStore || reports.get(storeId)?.vitals.diskRoom !== 'none' || (growth.get(storeId) ?? 0) > 0;
+    !exemptsFullStores || !isFull(storeId) || (growth.get(storeId) ?? 0) > 0;
   return moveShortage(change, reports, hostTuning.diskFullBytes, isChecked);
 }
 
