@@ -43,6 +43,11 @@ test('no replacement is suggested if it would only move the quorum to another zo
   expect(findings('a/m', 'b/n', 'a/o', 'b/p')).toMatchObject([{ command: '' }]);
 });
 
+test('a group gets no advice to move replicas while one of its stores is down', () => {
+  expect(findings('a/m/down', 'a/n/down', 'a/o/down', 'b/p', 'c/q')).toEqual([]);
+  expect(findings('a/m', 'b/n/down', 'a/o', 'c/p')).toEqual([]);
+});
+
 test('within one zone, replicas that share a node are separated', () => {
   expect(findings('a/m', 'a/m', 'a/n', 'a/o')).toMatchObject([
     { what: expect.stringContaining('losing node m'), command: 'flotilla replace 0 --from s2 --to s4' },

@@ -30,6 +30,8 @@ function concentratedQuorums(context: FindingContext): void {
   const found = new Map<string, { gids: number[]; stores: Set<string>; command: string }>();
   for (const { gid, bytes } of context.groups) {
     const [policy, voters] = [policyOf(config, gid), located.get(gid) ?? []];
+    // The store that is down has its own finding, and the group needs its other replicas meanwhile.
+    if (voters.some(({ isUp }) => !isUp)) continue;
     const levels = levelsOf(policy, regions);
     const domain = domainWithQuorum(levels, voters);
     if (domain === undefined) continue;
