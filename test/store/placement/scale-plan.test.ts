@@ -190,6 +190,10 @@ test('a refusal for space advises only what is possible', () => {
   const growing = onThreeOf(4);
   growing.full.add('s1');
   expect(() => growing.plan({ groups: 8 })).toThrow(/--groups 3$/);
+  const filled = new Model(6);
+  filled.scale({ groups: 1 });
+  for (const store of ['s1', 's2', 's3']) filled.full.add(store);
+  expect(() => filled.plan()).toThrow(/scale without s1, s2 and s3$/);
 });
 
 test('the moves that a dry run does not list count with their mean size', () => {

@@ -1,7 +1,7 @@
-import { groupBy, IncomingData } from '@flotilla/base';
+import { formatList, groupBy, IncomingData } from '@flotilla/base';
 import type { ClusterConfig, MovePlan } from '@flotilla/wire';
 import { RefusedError } from '../errors.ts';
-import { type Goal, goalOf, refusal, type ScaleStatus } from './goal.ts';
+import { type Goal, goalOf, idsOf, refusal, type ScaleStatus } from './goal.ts';
 import type { LayoutStore } from './layout.ts';
 import { evenShares } from './shares.ts';
 import type { ScaleTarget } from './steps.ts';
@@ -95,30 +95,34 @@ export function checkSpace(
 ): void {
   const shortage = shortageOf(cost, status);
   if (shortage === undefined) return;
-  const { storeId, text } = shortage;
+  const { storeIds, text } = shortage;
   const groups = config.groups.length;
   const givesReplica =
     groups > 0 &&
     feasibleGoal(config, status, { ...target, groups })?.replacements.some(
-      ({ from }) => from.storeId === storeId,
+      ({ from }) => from.storeId === storeIds[0],
     );
   const without =
     target.stores === undefined
-      ? { without: [...(target.without ?? []), storeId] }
-      : { stores: target.stores.filter((id) => id !== storeId) };
+      ? { without: [...(target.without ?? []), ...storeIds] }
+      : { stores: target.stores.filter((id) => !storeIds.includes(id)) };
   let remedy = 'add a store';
   if (givesReplica) remedy = `first move only replicas with --groups ${groups}`;
   else if (feasibleGoal(config, status, { ...target, ...without }) !== undefined)
-    remedy = `scale without ${storeId}`;
+    remedy = `scale without ${formatList(storeIds)}`;
   throw refusal('disk-space', `${text}: enlarge its disk, or ${remedy}`);
 }
 
-function shortageOf({ received }: Cost, status: ScaleStatus): { storeId: string; text: string } | undefined {
+/** Lists the stores that lack space, and describes the first. */
+function shortageOf(
+  { received }: Cost,
+  status: ScaleStatus,
+): { storeIds: string[]; text: string } | undefined {
   const receivers = status.stores.filter(({ storeId, up }) => up && received.has(storeId));
   const incoming = new IncomingData();
   for (const store of receivers) incoming.add(store, received.get(store.storeId) ?? 0);
-  const full = receivers.find((store) => !incoming.hasRoom(store));
-  return full && { storeId: full.storeId, text: incoming.noRoomText(full) };
+  const full = receivers.filter((store) => !incoming.hasRoom(store));
+  return full[0] && { storeIds: idsOf(full), text: incoming.noRoomText(full[0]) };
 }
 
 /** Returns undefined if this target would be refused too. */
