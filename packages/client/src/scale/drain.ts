@@ -20,6 +20,7 @@ export interface DrainOptions extends CallOptions {
 }
 
 interface Prepared {
+  readonly format: number;
   readonly locations: readonly StoreLocation[];
   readonly stores: readonly string[];
   readonly targets: readonly DrainTarget[];
@@ -41,7 +42,7 @@ export class Drains {
   async start(name: string, options: DrainOptions): Promise<MembersResult> {
     checkOptions('admin.drain', options, drainRules);
     const { plan, together = [], ...call } = options;
-    const { locations, stores, targets, notes } = await this.#prepare([name].concat(together), call);
+    const { format, locations, stores, targets, notes } = await this.#prepare([name].concat(together), call);
     const own = resolveNames([name], locations);
     const drain = (store: string, isDryRun: boolean): Promise<MembersResult> =>
       adminCall(
@@ -52,8 +53,9 @@ export class Drains {
       );
     if (plan === true && own.length > 1)
       return described(await adminCall(this.#core, 'planDrain', { stores }, call), targets, notes, true);
-    // A refusal must come before the first store of a node is marked.
-    if (stores.length > 1 && targets.length === 0 && sharesNodes(locations))
+    // A refusal must come before the first store is marked. Early releases cannot plan several drains.
+    const plansFirst = sharesNodes(locations) || supports(format, 'storeChoice');
+    if (stores.length > 1 && targets.length === 0 && plansFirst)
       await adminCall(this.#core, 'planDrain', { stores }, call);
     if (plan !== true && targets.length > 0) {
       for (const store of stores) await drain(store, true);
@@ -100,15 +102,14 @@ export class Drains {
     const locations = knownStores(config, status.stores);
     const stores = resolveNames(names, locations);
     checkRemainingNodes(names, config, locations);
-    const targets = supports(clusterFormat(config), 'replicaTargets')
-      ? drainTargets(config, status, stores)
-      : [];
+    const format = clusterFormat(config);
+    const targets = supports(format, 'replicaTargets') ? drainTargets(config, status, stores) : [];
     await this.#setTargets(targets, true, call);
     const notes = [
       ...ambiguityNotes([...new Set(names)], locations),
       ...unplannedNotes(config, locations, stores, targets),
     ];
-    return { locations, stores, targets, notes };
+    return { format, locations, stores, targets, notes };
   }
 
   async #setTargets(targets: readonly DrainTarget[], plan: boolean, call: CallOptions): Promise<void> {
