@@ -72,6 +72,12 @@ test('scaling keeps the pool, and gives the read replicas of the other groups on
     expect(await obstacle(db)).toBeUndefined();
   }));
 
+test('a drain of several stores starts none if the pool cannot spare one of them', () =>
+  withPool(async ({ admin }) => {
+    await expect(admin.drain('s1', { together: ['s4'] })).rejects.toThrow('placement policy of group 2');
+    expect((await admin.config()).stores.filter(({ draining }) => draining)).toEqual([]);
+  }));
+
 test('a rule needs a finalized upgrade', () => {
   const cluster = new ClusterFixture();
   for (const store of cluster.stores) store.formatMax = 4;
@@ -115,6 +121,13 @@ test('a recovery outside the region reports the violation, and placing the prefi
     severity: 'warning',
     command: "flotilla placement --prefix '{eu}/' --regions eu",
   });
+  const setLearners = (store: string) =>
+    cluster.admin('setLearners', { requestId: store, plan: false, gid: 2, stores: [store] });
+  expect(() => setLearners('s1')).toThrow('a replica on s1 (us)');
+  expect(() =>
+    cluster.admin('setPlacement', { requestId: 'clear', plan: false, scope: 2, policy: undefined }),
+  ).toThrow('must stay in eu');
+  expect(setLearners('s5').changed).toBe(true);
   placeOn(3, 's5');
   expect(finding()).toBeUndefined();
 });

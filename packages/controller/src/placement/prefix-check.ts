@@ -1,6 +1,13 @@
 import { must } from '@flotilla/base';
 import type { ClusterConfig, PrefixPlacement, TierRule } from '@flotilla/wire';
-import { placedShards, poolObstacle, prefixPlacementsOf } from '@flotilla/wire/internal/pools';
+import {
+  hasPoolPolicy,
+  placedShards,
+  poolObstacle,
+  prefixPlacementsOf,
+  storesOutside,
+} from '@flotilla/wire/internal/pools';
+import { groupOf } from '../membership/targets.ts';
 import { homeOf } from '../planner/intents.ts';
 import { formatList } from '../text.ts';
 
@@ -39,13 +46,15 @@ export function prefixViolations(
 export function prefixProblem(before: ClusterConfig, after: ClusterConfig): string | undefined {
   const rules = prefixPlacementsOf(after);
   const known = prefixViolations(before, rules);
-  const added = prefixViolations(after).find(
+  const violations = prefixViolations(after);
+  const added = violations.find(
     ({ prefix, gid, isHome }) =>
       !known.some((old) => old.prefix === prefix && old.gid === gid && (old.isHome || !isHome)),
   );
-  if (added !== undefined) {
-    const what = `its shard ${added.shard} would be in group ${added.gid} with ${added.obstacle}`;
-    return `${ruleText(added)}, but ${what}: stay within the rule, or remove it first; see flotilla placement`;
+  const caused = added ?? violations.flatMap((each) => worsened(before, after, each) ?? [])[0];
+  if (caused !== undefined) {
+    const what = `its shard ${caused.shard} would be in group ${caused.gid} with ${caused.obstacle}`;
+    return `${ruleText(caused)}, but ${what}: stay within the rule, or remove it first; see flotilla placement`;
   }
   for (const rule of rules) {
     if (!hasLiveHome(after, rule) && hasLiveHome(before, rule)) {
@@ -59,6 +68,21 @@ export function prefixProblem(before: ClusterConfig, after: ClusterConfig): stri
     }
   }
   return undefined;
+}
+
+/** A pool's group that was recovered elsewhere must keep its policy, and may gain no further store outside its regions. */
+function worsened(
+  before: ClusterConfig,
+  after: ClusterConfig,
+  violation: PrefixViolation,
+): PrefixViolation | undefined {
+  const { gid, regions, isHome } = violation;
+  if (!isHome || !hasPoolPolicy(before, gid, regions)) return undefined;
+  const groupIn = (config: ClusterConfig) =>
+    must(groupOf(config, gid), 'the group of a known violation exists');
+  const tolerated = storesOutside(before, groupIn(before), regions).map(({ storeId }) => storeId);
+  const obstacle = poolObstacle(after, groupIn(after), regions, tolerated);
+  return obstacle === undefined ? undefined : { ...violation, obstacle };
 }
 
 export function ruleText({ prefix, regions }: PrefixPlacement): string {

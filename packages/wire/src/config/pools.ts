@@ -1,7 +1,7 @@
 // The groups that may hold the shards of placed prefixes (decision 189).
 import { utf8Encode, Xxh64 } from '@flotilla/base';
 import { shardsOfPrefix } from '../data/shard-map.ts';
-import { type ClusterConfig, type GroupRecord, namedReplicas } from './config.ts';
+import { type ClusterConfig, type GroupRecord, namedReplicas, type StoreRecord } from './config.ts';
 import type { PrefixPlacement } from './prefix-placements.ts';
 
 /** Shards, and the groups among which they are balanced. */
@@ -31,20 +31,38 @@ export function sameRegions(left: readonly string[] | undefined, right: readonly
 
 /** Returns why a group may not hold a shard that is placed in these regions, or undefined if it may. */
 export function poolObstacle(
+  config: ClusterConfig,
+  group: GroupRecord,
+  regions: readonly string[],
+  toleratedStores: readonly string[] = [],
+): string | undefined {
+  if (!hasPoolPolicy(config, group.gid, regions))
+    return `no policy of its own with --regions ${regions.join(',')}`;
+  const outside = storesOutside(config, group, regions).find(
+    ({ storeId }) => !toleratedStores.includes(storeId),
+  );
+  return outside && `a replica on ${outside.storeId} (${outside.region ?? 'no region'})`;
+}
+
+export function hasPoolPolicy(
+  { extensions }: ClusterConfig,
+  gid: number,
+  regions: readonly string[],
+): boolean {
+  return sameRegions(extensions?.placements?.[gid]?.regions, regions);
+}
+
+/** The stores in other regions that have or will receive a replica of the group. */
+export function storesOutside(
   { stores, extensions }: ClusterConfig,
   group: GroupRecord,
   regions: readonly string[],
-): string | undefined {
-  if (!sameRegions(extensions?.placements?.[group.gid]?.regions, regions))
-    return `no policy of its own with --regions ${regions.join(',')}`;
+): StoreRecord[] {
   const holders = [
     ...namedReplicas(group).map(({ storeId }) => storeId),
     ...(extensions?.replicaTargets?.find(({ gid }) => gid === group.gid)?.stores ?? []),
   ];
-  const outside = stores.find(
-    ({ storeId, region = '' }) => holders.includes(storeId) && !regions.includes(region),
-  );
-  return outside && `a replica on ${outside.storeId} (${outside.region ?? 'no region'})`;
+  return stores.filter(({ storeId, region = '' }) => holders.includes(storeId) && !regions.includes(region));
 }
 
 /** The groups that can receive a shard that is placed in these regions. */
