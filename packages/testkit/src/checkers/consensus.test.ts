@@ -44,12 +44,12 @@ function message(kind: MessageKind, fields: Partial<Message>): Message {
 /** Three replicas whose writes are durable immediately by default. */
 class Rig {
   readonly checker: ConsensusChecker = new ConsensusChecker(new Xxh64());
-  readonly a: ReplicaWatch = this.#replica(1);
-  readonly b: ReplicaWatch = this.#replica(2);
-  readonly c: ReplicaWatch = this.#replica(3);
+  readonly a: ReplicaWatch = this.addReplica(1);
+  readonly b: ReplicaWatch = this.addReplica(2);
+  readonly c: ReplicaWatch = this.addReplica(3);
   #commit = 1;
 
-  #replica(raftId: number): ReplicaWatch {
+  addReplica(raftId: number): ReplicaWatch {
     const watch = this.checker.replica(`s${raftId}`, group, raftId);
     const record: ReplicaRecord = {
       group,
@@ -580,5 +580,44 @@ describe('detects Raft safety violations', () => {
   test.each(bad)('%s', (_title, words, run) => {
     const rig = new Rig().begin();
     expect(() => run(rig)).toThrow(words);
+  });
+});
+
+describe('an entry of term 1 that was committed in term 3', () => {
+  /** The leader of term 2 has another entry at that index, and its append to the learner is delayed. */
+  function committedLate(quorumTerm = 3) {
+    const rig = new Rig().begin();
+    const learner = rig.addReplica(4);
+    rig.write(rig.a, [entry(3, 1)]);
+    rig.write(learner, [entry(1, 1), entry(2, 1), entry(3, 1)]);
+    rig.vote(rig.c, 2, 3);
+    rig.write(rig.c, [entry(3, 2)]);
+    rig.vote(rig.a, 3, 1);
+    rig.vote(rig.b, quorumTerm, 1);
+    rig.write(rig.a, [entry(4, 3)]);
+    rig.write(rig.b, [entry(3, 1), entry(4, 3)]);
+    rig.a.appliesTo(4);
+    return { rig, learner };
+  }
+
+  test('may be overwritten in term 2, but its replacement may not be applied', () => {
+    const { rig, learner } = committedLate();
+    rig.vote(learner, 2, 0);
+    rig.write(learner, [entry(3, 2)]);
+    expect(() => learner.appliesTo(3)).toThrow('entry 3 was applied with term 1');
+  });
+
+  test.each([
+    ['in term 3', 3, 0],
+    ["at the replica's commit index", 2, 3],
+  ])('may not be overwritten %s', (_, term, commit) => {
+    const { rig, learner } = committedLate();
+    rig.vote(learner, term, 0, commit);
+    expect(() => rig.write(learner, [entry(3, 2)])).toThrow('replaces entry 3 of term 1');
+  });
+
+  test('may not be overwritten in its quorum', () => {
+    const { rig } = committedLate(2);
+    expect(() => rig.write(rig.b, [entry(3, 2)])).toThrow('replaces entry 3 of term 1');
   });
 });

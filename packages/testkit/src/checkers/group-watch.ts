@@ -14,6 +14,8 @@ interface Seen {
 
 interface Applied {
   readonly term: number;
+  /** The term of the replica that applied it first. */
+  readonly inTerm: number;
   readonly by: string;
 }
 
@@ -133,9 +135,10 @@ export class GroupWatch<Replica extends WatchedReplica = WatchedReplica> {
         `entry ${index} was applied with term ${known.term} by ${known.by} and with term ${term} by ${replica.name}`,
       );
     }
-    this.#applied[index] = { term, by: replica.name };
+    const inTerm = Math.max(replica.written.term, term);
+    this.#applied[index] = { term, inTerm, by: replica.name };
     this.committed = Math.max(this.committed, index);
-    this.#committedTerm = Math.max(this.#committedTerm, replica.written.term, term);
+    this.#committedTerm = Math.max(this.#committedTerm, inTerm);
     this.#mustBeDurable(replica, index, term, 'was applied');
   }
 
@@ -147,24 +150,31 @@ export class GroupWatch<Replica extends WatchedReplica = WatchedReplica> {
     if (index > written.last) return;
     const term = written.termAt(index);
     // Entries covered by a snapshot have already been applied by some replica.
-    if (term !== undefined && index > written.startIndex && !this.isApplied(index, term)) {
+    if (term !== undefined && index > written.startIndex && !this.#isApplied(index, term)) {
       this.#mustBeDurable(replica, index, term, 'was reported as committed');
     }
     this.#announced = index;
   }
 
   #mustBeDurable(replica: WatchedReplica, index: number, term: number, what: string): void {
-    const hasIt = (id: number): boolean => this.replicas.get(id)?.hasDurable(index, term) === true;
-    const decides = (voters: readonly number[]): boolean =>
-      voters.length === 0 || voters.filter(hasIt).length * 2 > voters.length;
-    const confs = this.#confs.before(index);
-    if (confs.some((conf) => decides(conf.voters) && decides(conf.votersOutgoing))) return;
-    const voters = confs.at(-1)?.voters ?? [];
+    const hasIt = (id: number): boolean => this.#hasDurable(id, index, term);
+    if (this.#isQuorum(index, hasIt)) return;
+    const voters = this.#confs.before(index).at(-1)?.voters ?? [];
     const durable = voters.filter(hasIt).length;
     this.fail(
       'durability',
       `entry ${index} of term ${term} ${what} by ${replica.name} while durable on ${durable} of ${voters.length} replicas`,
     );
+  }
+
+  #hasDurable(id: number, index: number, term: number): boolean {
+    return this.replicas.get(id)?.hasDurable(index, term) === true;
+  }
+
+  #isQuorum(index: number, includes: (id: number) => boolean): boolean {
+    const decides = (voters: readonly number[]): boolean =>
+      voters.length === 0 || voters.filter(includes).length * 2 > voters.length;
+    return this.#confs.before(index).some((conf) => decides(conf.voters) && decides(conf.votersOutgoing));
   }
 
   /** Records the replica's configuration after the entry at `index`. */
@@ -193,7 +203,24 @@ export class GroupWatch<Replica extends WatchedReplica = WatchedReplica> {
     );
   }
 
-  isApplied(index: number, term: number): boolean {
+  /**
+   * Checks that a replica in `currentTerm` may overwrite an entry. A delayed append of a former leader can overwrite an entry
+   * that was committed in a later term. The replica is then not in the quorum that committed it, which has that later term.
+   */
+  overwrites(replica: WatchedReplica, index: number, term: number, currentTerm: number): void {
+    const applied = this.#applied[index];
+    if (applied?.term !== term) return;
+    const others = (id: number): boolean =>
+      this.replicas.get(id) !== replica && this.#hasDurable(id, index, term);
+    if (currentTerm < applied.inTerm && index > replica.written.commit && this.#isQuorum(index, others))
+      return;
+    this.fail(
+      'committed is never lost',
+      `${replica.name} replaces entry ${index} of term ${term} in term ${currentTerm}, but it was applied in term ${applied.inTerm}`,
+    );
+  }
+
+  #isApplied(index: number, term: number): boolean {
     return this.#applied[index]?.term === term;
   }
 

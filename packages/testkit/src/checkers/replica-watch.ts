@@ -25,7 +25,8 @@ interface Unsynced {
  *   are;
  * - a replica acts as leader only in a term that it has made durable;
  * - term and commit index never decrease, and a vote never changes within a term;
- * - an entry applied by any replica is never overwritten, and a leader only appends to its log;
+ * - an applied entry is overwritten only by a former leader's delayed append, outside the quorum that committed it;
+ * - a leader only appends to its log;
  * - the durable log reaches the applied index of the durable state;
  * - the log is compacted only up to the durable applied index.
  */
@@ -328,11 +329,7 @@ export class ReplicaWatch {
     for (const entry of write.replica === undefined ? (write.entries ?? []) : []) {
       const old = written.termAt(entry.index);
       if (old === undefined) break;
-      if (old === entry.term || !group.isApplied(entry.index, old)) continue;
-      group.fail(
-        'committed is never lost',
-        `${this.name} replaces entry ${entry.index} of term ${old}, which was applied, by one of term ${entry.term}`,
-      );
+      if (old !== entry.term) group.overwrites(this, entry.index, old, term);
     }
   }
 }
