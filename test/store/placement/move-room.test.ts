@@ -98,3 +98,18 @@ test.each([250, 400])(
     });
   },
 );
+
+test('a move is refused if one store of the receiving group is full and another is down', async () => {
+  using cluster = testCluster({ stores: 4, groups: 1, shards: 2 });
+  const db = cluster.client();
+  await cluster.run(async () => {
+    await Promise.all(Array.from({ length: 20 }, (_, at) => db.put(`key/${at}`, 'value')));
+    await db.admin.join({ 2: ['s2', 's3', 's4'] });
+    await cluster.advance(10_000);
+    for (const store of ['s1', 's2']) cluster.freeSpace(store, 250 * 2 ** 20);
+    cluster.kill('s4');
+    await cluster.advance(5_000);
+    const shard = (await db.admin.config()).shards.findIndex(({ owner }) => owner === 1);
+    await expect(db.admin.move(shard, 2)).rejects.toMatchObject({ reason: 'store-full' });
+  });
+});

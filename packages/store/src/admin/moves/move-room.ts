@@ -31,10 +31,13 @@ export function requestedMoveShortage(
     ([storeId, { vitals }]) => vitals.diskRoom !== 'enough' && (growth.get(storeId) ?? 0) < 0,
   );
   const isFull = (storeId: StoreId): boolean => reports.get(storeId)?.vitals.diskRoom === 'none';
+  const cannotWrite = (storeId: StoreId): boolean => isFull(storeId) || !reports.has(storeId);
   const targets = new Set(change.moves.map(({ to }) => to));
   const targetsAcceptWrites = change.after.groups
     .filter(({ gid }) => targets.has(gid))
-    .every(({ replicas }) => 2 * replicas.filter(({ storeId }) => isFull(storeId)).length < replicas.length);
+    .every(
+      ({ replicas }) => 2 * replicas.filter(({ storeId }) => cannotWrite(storeId)).length < replicas.length,
+    );
   const exemptsFullStores = freesFullStore && targetsAcceptWrites;
   const isChecked = (storeId: StoreId): boolean =>
     !exemptsFullStores || !isFull(storeId) || (growth.get(storeId) ?? 0) > 0;
