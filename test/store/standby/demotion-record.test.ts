@@ -104,3 +104,16 @@ test('a demotion leaves the cluster open if the destination is read-only', () =>
     await expect(demoteCluster(primary.db.admin, { to })).rejects.toThrow('access denied');
     expect(await primary.values()).toEqual({ a: '1' });
   }));
+
+test('a repeated undo reports a promotion that followed a forced one', () =>
+  withPair(async ({ primary, standby }) => {
+    const { store: to, db } = primary;
+    const onWarning = vi.fn();
+    await primary.demote();
+    await undoDemotion(db.admin, { to: readOnly(to), force: true });
+    await standby.promote(primary);
+    await expect(undoDemotion(db.admin, { to })).rejects.toThrow('stop this one, which is open');
+    await undoDemotion(db.admin, { to, force: true, onWarning });
+    expect(onWarning).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('both would accept writes'));
+    expect(await undoDemotion(db.admin, { to })).toEqual({ changed: false });
+  }));

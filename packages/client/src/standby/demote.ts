@@ -45,6 +45,8 @@ export async function demote(cluster: StandbyCluster, options: DemoteOptions): P
   throw replaced();
 }
 
+const PROMOTED = 'a standby is or was being promoted in place of this cluster, so both would accept writes';
+
 /** Reopens a demoted cluster, and returns whether it was demoted. It also removes a record that an open cluster has left. */
 export async function undo(cluster: StandbyCluster, options: UndoDemotionOptions): Promise<boolean> {
   const { to, force } = options;
@@ -60,15 +62,13 @@ export async function undo(cluster: StandbyCluster, options: UndoDemotionOptions
     if (!(await cluster.claimFirst('demoted'))) throw replaced();
   }
   await (force === true ? discard(record, clusterId, options) : record.remove());
+  if (force !== true && (await record.hasPromotion()))
+    throw refusal(
+      'already-promoted',
+      `${PROMOTED}: ${isDemoted ? 'keep this one demoted' : 'stop this one, which is open'}, or stop the other and add --force`,
+    );
   if (!isDemoted && role !== 'demoted') return false;
-  if (isDemoted) {
-    if (force !== true && (await record.hasPromotion()))
-      throw refusal(
-        'already-promoted',
-        'a standby is or was being promoted in place of this cluster, so both would accept writes: keep this one demoted, or stop the other and add --force',
-      );
-    await cluster.claimOthers('primary');
-  }
+  if (isDemoted) await cluster.claimOthers('primary');
   // Shard 0 opens last, because status reports the demotion for as long as it is closed.
   cluster.chooseClaim();
   if (!(await cluster.claimFirst('primary'))) throw replaced();
@@ -80,7 +80,7 @@ async function checkHasBackup(to: ArchiveStore, clusterId: string): Promise<void
   if ((await backupsOf(to)).some((backup) => backup.clusterId === clusterId)) return;
   throw refusal(
     'not-followed',
-    'the destination has no backup of this cluster: name the one that the demotion used',
+    'the destination has no backup of this cluster: name the one that the demotion used, and check that the endpoints are those of the demoted cluster',
   );
 }
 
@@ -91,7 +91,11 @@ async function discard(
   { to, onWarning }: UndoDemotionOptions,
 ): Promise<void> {
   try {
-    await record.discard();
+    await record.remove();
+    // An unreadable note must be removable too.
+    if (await record.hasPromotion().catch(() => true))
+      onWarning?.(`${PROMOTED}: make sure that one of them is stopped`);
+    await record.removePromotion();
     await checkHasBackup(to, clusterId);
   } catch (error) {
     if (!(error instanceof BackupError || error instanceof RefusedError)) throw error;

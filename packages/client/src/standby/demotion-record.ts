@@ -70,9 +70,8 @@ export class DemotionRecord {
     }
   }
 
-  /** Removes both files. */
-  async discard(): Promise<void> {
-    for (const name of [this.#demoted, this.#promoted]) await this.#delete(name);
+  removePromotion(): Promise<void> {
+    return this.#delete(this.#promoted);
   }
 
   #delete(name: string): Promise<void> {

@@ -110,7 +110,7 @@ function checkLoss(
     );
   const advice =
     problem === undefined
-      ? 'demote the primary first, or stop it'
+      ? 'demote the primary first. If it is demoted, check the access to the destination and try again. Otherwise stop it'
       : `first make the later points readable (${problem.reason}). If that is impossible, stop the primary`;
   throw refusal(
     'loss-not-accepted',
