@@ -62,6 +62,16 @@ test('the exhaustive searches of the split model find no violation', { timeout: 
   expect(code).toBe(0);
 });
 
+test('the model of splits at a key finds violations only in its faulty variants', {
+  timeout: 300_000,
+}, async () => {
+  const { code, output } = await model('key-split');
+  expect(output).not.toMatch(/then:|not empty/);
+  expect(output).toMatch(/^cancellations .* empty /m);
+  expect(output).toMatch(/^(\d+) of \1 faulty/m);
+  expect(code).toBe(0);
+});
+
 test('the default model is move', async () => {
   const [unnamed, moves] = await Promise.all([model('--list'), model('move', '--list')]);
   expect(unnamed).toEqual(moves);

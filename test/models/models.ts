@@ -1,3 +1,5 @@
+import { allBounds as keySplitBounds } from './key-split/bounds.ts';
+import { variants as keySplitVariants } from './key-split/variants.ts';
 import { allBounds as moveBounds } from './move/bounds.ts';
 import { variants as moveVariants } from './move/variants/index.ts';
 import { allBounds as raftBounds } from './raft/bounds.ts';
@@ -45,6 +47,14 @@ export const models: readonly Model[] = [
     variantNoun: 'protocol',
     bounds: splitBounds,
     variants: splitVariants,
+    sharesTime: false,
+  },
+  {
+    name: 'key-split',
+    about: 'the proposed protocol for splits at a key, with cancellations, moves and a client',
+    variantNoun: 'protocol',
+    bounds: keySplitBounds,
+    variants: keySplitVariants,
     sharesTime: false,
   },
   {

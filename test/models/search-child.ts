@@ -1,5 +1,6 @@
 import { loadWith, noAssertions } from '../support/patches.ts';
 import type { Job, JobLine } from './jobs.ts';
+import { allBounds as keySplitBounds } from './key-split/bounds.ts';
 import { models } from './models.ts';
 import { allBounds as moveBounds } from './move/bounds.ts';
 import { allBounds as raftBounds } from './raft/bounds.ts';
@@ -44,7 +45,9 @@ const [{ Search }, { CoveringSearch }, { Walks }] = await Promise.all([
   import('./walk.ts'),
 ]);
 const explore = await found(
-  { move: moveSearch, raft: raftSearch, split: splitSearch, tier: tierSearch }[model.name],
+  { move: moveSearch, raft: raftSearch, split: splitSearch, 'key-split': keySplitSearch, tier: tierSearch }[
+    model.name
+  ],
   'search',
 )();
 for (const patch of unused()) throw new Error(`${patch.file} was loaded without its patch, or not at all`);
@@ -61,6 +64,13 @@ async function moveSearch(): Promise<(name: string, limits: SearchLimits) => Sea
 async function splitSearch(): Promise<(name: string, limits: SearchLimits) => SearchResult> {
   const { SplitWorld } = await import('./split/split-world.ts');
   return (name, limits) => new Search(new SplitWorld(named(splitBounds, name), limits.sought), limits).run();
+}
+
+async function keySplitSearch(): Promise<(name: string, limits: SearchLimits) => SearchResult> {
+  const { KeySplitModel } = await import('./key-split/key-split-model.ts');
+  const { TransitionWorld } = await import('./transition-world.ts');
+  return (name, limits) =>
+    new Search(new TransitionWorld(new KeySplitModel(named(keySplitBounds, name))), limits).run();
 }
 
 async function tierSearch(): Promise<(name: string, limits: SearchLimits) => SearchResult> {

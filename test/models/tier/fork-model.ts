@@ -2,8 +2,8 @@ import { must } from '@flotilla/base';
 import { type ClaimCommand, claimAfter } from '@flotilla/controller';
 import { foreignEpoch, initialClaim, markerOf, permitsDeletion, type TierClaim } from '@flotilla/wire';
 import type { Fault } from '../search.ts';
+import type { Transition, TransitionModel } from '../transition-world.ts';
 import type { ForkBounds, Goal } from './bounds.ts';
-import type { Transition, TransitionModel } from './transition-world.ts';
 
 /**
  * A cluster and a copy of it share a destination. The controller's decisions and the rules for markers are the real ones. Shards

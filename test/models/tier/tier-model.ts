@@ -26,9 +26,9 @@ import {
 } from '@flotilla/wire';
 import { Interner } from '../interner.ts';
 import type { Fault } from '../search.ts';
+import type { Transition, TransitionModel } from '../transition-world.ts';
 import type { Bounds } from './bounds.ts';
 import { FILTER, Group, KEY, type Observation, UPLOADED } from './group.ts';
-import type { Transition, TransitionModel } from './transition-world.ts';
 
 /**
  * The real groups and the real rules of a sweep, with the stores reduced to the entries that they may propose.

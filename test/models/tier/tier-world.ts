@@ -1,8 +1,8 @@
 import type { World } from '../search.ts';
+import { TransitionWorld } from '../transition-world.ts';
 import type { Bounds, ForkBounds } from './bounds.ts';
 import { ForkModel } from './fork-model.ts';
 import { TierModel } from './tier-model.ts';
-import { TransitionWorld } from './transition-world.ts';
 
 export function tierWorld(bounds: Bounds | ForkBounds): World {
   return 'copy' in bounds

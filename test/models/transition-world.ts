@@ -1,4 +1,4 @@
-import type { Event, Fault, TraceFormatter, World } from '../search.ts';
+import type { Event, Fault, TraceFormatter, World } from './search.ts';
 
 export type Transition<State> = readonly [words: string, next: () => State];
 
