@@ -228,6 +228,7 @@ export function checkStyle(file: SourceFile): readonly Violation[] {
 }
 
 const SHARD_MAP = 'packages/wire/src/data/shard-map.ts';
+const SHARD_MAP_PARTS = /^packages\/wire\/src\/data\/(?:extent|hash-layout)\.ts$/;
 
 function isShardArithmetic({ left, operator, right }: Operation): boolean {
   const isShard = (operand: string): boolean => /^(?:[\w#]+\.)*shard(?:\.number)?$/.test(operand);
@@ -243,7 +244,7 @@ function isShardArithmetic({ left, operator, right }: Operation): boolean {
 /** Only the shard map computes shard numbers. Tests, fakes and checkers compute their expectations independently. */
 export function checkShardArithmetic({ path, operations }: SourceFile): readonly Violation[] {
   const isProduct = /^packages\/(?!testkit\/)[^/]+\/src\/(?!testing\/).*\.ts$/.test(path) && !isTest(path);
-  if (!isProduct || path === SHARD_MAP) return [];
+  if (!isProduct || path === SHARD_MAP || SHARD_MAP_PARTS.test(path)) return [];
   return operations.filter(isShardArithmetic).map(({ line }) => ({
     file: path,
     line,

@@ -101,6 +101,8 @@ export const features = {
   journalsThroughSplits: 5,
   /** The nodes of stores, the stores that drains avoid, and the controller's use of the planners' rule for choosing stores. */
   storeChoice: 5,
+  /** The range layout: the origins of shards, and splits that have a rule and can be cancelled. */
+  rangeLayout: 5,
 } as const;
 export type Feature = keyof typeof features;
 

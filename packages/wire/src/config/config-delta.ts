@@ -7,7 +7,7 @@ import {
   utf8Encode,
   type Writer,
 } from '@flotilla/base';
-import { doublesTo } from '../data/shard-map.ts';
+import { doublesTo, type ShardOrigin } from '../data/shard-map.ts';
 import { limits } from '../limits.ts';
 import {
   type ClusterConfig,
@@ -72,6 +72,8 @@ export interface ConfigDelta extends Extended {
   readonly format?: number;
   /** Depth of the resulting config. */
   readonly depth?: number;
+  /** The origins of the new shards. Present exactly in the range layout. */
+  readonly origins?: readonly ShardOrigin[];
 }
 
 export interface ShardPatch extends ShardRecord {
@@ -162,7 +164,14 @@ function diffList<T, K>(
 const gidOf = (group: GroupRecord): number => group.gid;
 const storeIdOf = (store: StoreRecord): StoreId => store.storeId;
 
-function canReach(config: ClusterConfig, shardCount: number, depth = 0): boolean {
+function canReach(
+  config: ClusterConfig,
+  shardCount: number,
+  depth = 0,
+  added?: readonly ShardOrigin[],
+): boolean {
+  if (config.number > 0 && (config.origins === undefined) !== (added === undefined)) return false;
+  if (added !== undefined) return shardCount === 1 + (config.origins?.length ?? 0) + added.length;
   const doublings = depth - (config.depth ?? 0);
   return config.number === 0 || doublesTo(config.shards.length, shardCount, doublings);
 }
@@ -171,7 +180,8 @@ function canReach(config: ClusterConfig, shardCount: number, depth = 0): boolean
 export function diffConfig(from: ClusterConfig, to: ClusterConfig): ConfigDelta {
   assert(to.number > from.number, () => `config ${to.number} does not come after config ${from.number}`);
   const shardCount = to.shards.length;
-  assert(canReach(from, shardCount, to.depth), 'only a doubling changes the number of shards');
+  const origins = to.origins?.slice(from.origins?.length);
+  assert(canReach(from, shardCount, to.depth, origins), 'only splits change the number of shards');
   const shards: ShardPatch[] = [];
   to.shards.forEach((record, shard) => {
     const old = from.shards[shard] ?? UNASSIGNED;
@@ -199,6 +209,7 @@ export function diffConfig(from: ClusterConfig, to: ClusterConfig): ConfigDelta 
     policy: samePolicy(from.policy, to.policy) ? undefined : to.policy,
     format: clusterFormat(to),
     ...(to.depth === undefined ? {} : { depth: to.depth }),
+    ...(origins && { origins }),
     ...extendedBy(changedExtensions(from.extensions, to.extensions)),
   };
 }
@@ -235,12 +246,12 @@ function patchList<T, K extends number | string>(
 
 /**
  * Applies a delta. Returns undefined if it is based on another config, as after a lost or duplicated push.
- * Throws `DecodeError` if it would lower an epoch or change the shard count other than by doubling, which
+ * Throws `DecodeError` if it would lower an epoch or change the shard count other than by splits, which
  * no delta of this cluster does.
  */
 export function applyConfigDelta(config: ClusterConfig, delta: ConfigDelta): ClusterConfig | undefined {
   if (delta.from !== config.number) return undefined;
-  if (!canReach(config, delta.shardCount, delta.depth)) {
+  if (!canReach(config, delta.shardCount, delta.depth, delta.origins)) {
     throw new DecodeError(`a delta for ${delta.shardCount} shards where there are ${config.shards.length}`);
   }
   return {
@@ -255,6 +266,7 @@ export function applyConfigDelta(config: ClusterConfig, delta: ConfigDelta): Clu
     policy: delta.policy ?? config.policy,
     format: delta.format ?? clusterFormat(config),
     ...(delta.depth === undefined ? {} : { depth: delta.depth }),
+    ...(delta.origins && { origins: appendOrigins(config.origins ?? [], delta.origins) }),
     ...extendedBy({
       proofs: config.extensions?.proofs,
       auth: config.extensions?.auth,
@@ -263,6 +275,14 @@ export function applyConfigDelta(config: ClusterConfig, delta: ConfigDelta): Clu
       ...delta.extensions,
     }),
   };
+}
+
+/** An unchanged list keeps its identity, by which the shard map is cached. */
+function appendOrigins(
+  before: readonly ShardOrigin[],
+  added: readonly ShardOrigin[],
+): readonly ShardOrigin[] {
+  return added.length === 0 ? before : [...before, ...added];
 }
 
 function patchShards(before: readonly ShardRecord[], delta: ConfigDelta): readonly ShardRecord[] {
@@ -312,7 +332,7 @@ function readList<T>(from: Reader, max: number, bytesMin: number, read: (from: R
 }
 
 export function writeConfigDelta(out: Writer, delta: ConfigDelta): void {
-  writeConfigHeader(out, clusterFormat(delta), delta.depth);
+  writeConfigHeader(out, clusterFormat(delta), delta.depth, delta.origins);
   writeExtensions(out, clusterFormat(delta), delta);
   out.u53(delta.from);
   out.u53(delta.number);

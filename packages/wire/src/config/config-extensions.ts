@@ -11,7 +11,9 @@ import {
 } from '@flotilla/base';
 import { authLimits } from '../auth/policy.ts';
 import { backupLimits } from '../backup/backup-messages.ts';
+import { type SplitRule, splitRule } from '../data/extent.ts';
 import { evidenceLimits, KEY_BYTES } from '../evidence/statements.ts';
+import { bool, struct, u8, u16, u53 } from '../layout.ts';
 import { limits } from '../limits.ts';
 import { type ClusterRole, clusterRole } from '../standby/cluster-role.ts';
 import { readClaim, type TierClaim, writeClaim } from '../tiering/claim.ts';
@@ -59,6 +61,18 @@ export interface DoublingRecord {
   readonly paused: boolean;
 }
 
+/** The open split of a cluster with key ranges. Its new shard gets the next number. */
+export interface SplitRecord {
+  /** Number of the config that opened it. */
+  readonly id: number;
+  readonly shard: number;
+  /** The depth before the split. */
+  readonly depth: number;
+  readonly rule: SplitRule;
+  /** Cancellation was requested; it may be too late to take effect. */
+  readonly cancelling: boolean;
+}
+
 /** A proof that a store incarnation has signed conflicting statements. */
 interface ProofRecord {
   readonly storeId: StoreId;
@@ -83,6 +97,8 @@ export interface ConfigExtensions {
   readonly standby?: ClusterRole | undefined;
   readonly compaction?: CompactionRecord | undefined;
   readonly doubling?: DoublingRecord | undefined;
+  /** Since format 5. */
+  readonly split?: SplitRecord | undefined;
   readonly tiering?: TieringConfig | undefined;
   /** Since format 4. */
   readonly tierClaim?: TierClaim | undefined;
@@ -125,6 +141,7 @@ const configFields: FieldTable<ConfigExtensions> = {
       })),
   },
   standby: { tag: 66, write: clusterRole.write, read: clusterRole.read },
+  split: { tag: 70, ...struct({ id: u53, shard: u16, depth: u8, rule: splitRule, cancelling: bool }) },
   lastBackup: {
     tag: 8,
     write(out, { id, timeMs }) {
@@ -246,6 +263,10 @@ export interface PolicyExtensions {
   readonly watchRetentionBytes?: number;
   /** The keys, and likewise the prefixes, that one user may watch in a shard. The default depends on the shard count. */
   readonly watchFeeds?: number;
+  /** Key ranges split when they are large or hot. Since format 5. */
+  readonly autoSplit?: boolean;
+  /** The size above which a key range splits, while there are few shards. Default: 64 MiB. Since format 5. */
+  readonly splitBytes?: number;
 }
 
 /** Tags 128 to 255. */
@@ -256,6 +277,8 @@ const policyFields: FieldTable<PolicyExtensions> = {
   evidence: { tag: 160, write: (out, isOn) => out.bool(isOn), read: (from) => from.bool() },
   watchRetentionMs: { tag: 140, write: (out, ms) => out.u53(ms), read: (from) => from.u53() },
   watchRetentionBytes: { tag: 141, write: (out, bytes) => out.u53(bytes), read: (from) => from.u53() },
+  autoSplit: { tag: 170, ...bool },
+  splitBytes: { tag: 171, ...u53 },
   watchFeeds: { tag: 142, write: (out, count) => out.u53(count), read: (from) => from.u53() },
 };
 

@@ -1,4 +1,8 @@
 import { DecodeError, Reader, Writer } from '@flotilla/base';
+import { splitRule } from '../data/extent.ts';
+import type { ShardOrigin } from '../data/shard-map.ts';
+import { type Layout as Codec, list, struct, u16 } from '../layout.ts';
+import { limits } from '../limits.ts';
 import { protocolSupports, supports } from '../versions.ts';
 import { readExtensions, withoutAuth } from './config-extensions.ts';
 
@@ -8,13 +12,29 @@ import { readExtensions, withoutAuth } from './config-extensions.ts';
  *   cluster format 1:   layout 3
  *   later formats:      layout 4 · cluster format u8
  *   after a doubling:   layout 5 · cluster format u8 · depth u8
+ *   with key ranges:    layout 6 · cluster format u8 · count u16 · (parent u16 · rule)…
  *
  * Since format 2, the section of `config-extensions.ts` follows.
  */
-const Layout = { withoutFormat: 3, withFormat: 4, withDepth: 5 } as const;
+const Layout = { withoutFormat: 3, withFormat: 4, withDepth: 5, withOrigins: 6 } as const;
 
-export function writeConfigHeader(out: Writer, format: number, depth = 0): void {
-  if (depth > 0) {
+export const shardOrigins: Codec<readonly ShardOrigin[]> = list(
+  struct({ parent: u16, rule: splitRule }),
+  limits.shardCountMax - 1,
+  u16,
+);
+
+export function writeConfigHeader(
+  out: Writer,
+  format: number,
+  depth = 0,
+  origins?: readonly ShardOrigin[],
+): void {
+  if (origins !== undefined) {
+    out.u8(Layout.withOrigins);
+    out.u8(format);
+    shardOrigins.write(out, origins);
+  } else if (depth > 0) {
     out.u8(Layout.withDepth);
     out.u8(format);
     out.u8(depth);
@@ -26,15 +46,16 @@ export function writeConfigHeader(out: Writer, format: number, depth = 0): void 
   }
 }
 
-/** Reads the format and the depth of a config. `what` names the message in errors. */
+/** Reads the format of a config, and its depth or origins. `what` names the message in errors. */
 export function readConfigHeader(
   from: Reader,
   what: string,
-): { readonly format: number; readonly depth?: number } {
+): { readonly format: number; readonly depth?: number; readonly origins?: readonly ShardOrigin[] } {
   const layout = from.u8();
   if (layout === Layout.withoutFormat) return { format: 1 };
   if (layout === Layout.withFormat) return { format: from.u8() };
   if (layout === Layout.withDepth) return { format: from.u8(), depth: from.u8() };
+  if (layout === Layout.withOrigins) return { format: from.u8(), origins: shardOrigins.read(from) };
   throw new DecodeError(`${what} format ${layout} is not known here`, { format: layout });
 }
 

@@ -7,6 +7,7 @@ import {
   utf8Encode,
   type Writer,
 } from '@flotilla/base';
+import type { ShardOrigin } from '../data/shard-map.ts';
 import { limits } from '../limits.ts';
 import {
   type Extended,
@@ -189,6 +190,8 @@ export interface ClusterConfig extends Extended {
   readonly format?: number;
   /** How often the shard count has doubled; absent if never. */
   readonly depth?: number;
+  /** The splits that created shards 1 and up. Present exactly in the range layout. Since format 5. */
+  readonly origins?: readonly ShardOrigin[];
 }
 
 /** The format of a config or delta. One that a program built without a format has format 1. */
@@ -289,7 +292,7 @@ export function readStore(from: Reader): StoreRecord {
 }
 
 export function writeConfig(out: Writer, config: ClusterConfig): void {
-  writeConfigHeader(out, clusterFormat(config), config.depth);
+  writeConfigHeader(out, clusterFormat(config), config.depth, config.origins);
   writeExtensions(out, clusterFormat(config), config);
   out.u53(config.number);
   out.text(config.cause);

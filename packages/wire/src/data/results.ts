@@ -1,6 +1,7 @@
 import { DecodeError, EMPTY_BYTES, putU53, type Reader, type Writer } from '@flotilla/base';
 import { limits } from '../limits.ts';
 import { protocolSupports } from '../versions.ts';
+import { type Division, division as divisionLayout } from './extent.ts';
 import { readPageEnd, type ScanStamp } from './scan-stamps.ts';
 import { type WaitReason, waitDelays } from './wait-reasons.ts';
 
@@ -54,6 +55,8 @@ export const Status = {
   coldRecord: 22,
   /** Count: records u32 · next key bytes16 (empty: done). Since format 4. */
   counted: 23,
+  /** Like `split`, and decoded as such, followed by the rule and the new number. Since protocol 3. */
+  splitWithDivision: 24,
   /** The caller lacks a permission: reason text. Since protocol 2. */
   denied: 28,
   /** A transaction command failed: `TransactionFailure` u8 · shard u16 · index u32 · number u53. Since format 2. */
@@ -118,6 +121,7 @@ export type Result =
       readonly depth: number;
       readonly epoch: number;
       readonly revision: number;
+      readonly division?: Division;
     }
   | { readonly status: typeof Status.ok; readonly version: number; readonly value: Uint8Array }
   | { readonly status: typeof Status.conflict; readonly version: number }
@@ -200,18 +204,21 @@ export function writeRedirect(
   out.u32(epoch);
 }
 
-/** The depth and the epoch that a split gave both halves, and the last revision of their parent. */
+/** The depth that a split gave the lower half, the epoch of both halves, and the last revision of their parent. */
 export interface SplitPoint {
   readonly depth: number;
   readonly epoch: number;
   readonly revision: number;
+  /** Absent for a doubling. */
+  readonly division?: Division;
 }
 
-export function writeSplit(out: Writer, { depth, epoch, revision }: SplitPoint): void {
-  out.u8(Status.split);
+export function writeSplit(out: Writer, { depth, epoch, revision, division }: SplitPoint): void {
+  out.u8(division === undefined ? Status.split : Status.splitWithDivision);
   out.u8(depth);
   out.u32(epoch);
   out.u53(revision);
+  if (division !== undefined) divisionLayout.write(out, division);
 }
 
 export function writeWait(out: Writer, status: WaitStatus, retryAfterMs: number): void {
@@ -380,6 +387,14 @@ export function readResult(from: Reader): Result {
         index: from.u32(),
         number: from.u53(),
         ...(status === Status.transactionFailed ? {} : { current: from.bytes16(limits.keyBytes) }),
+      };
+    case Status.splitWithDivision:
+      return {
+        status: Status.split,
+        depth: from.u8(),
+        epoch: from.u32(),
+        revision: from.u53(),
+        division: divisionLayout.read(from),
       };
     case Status.split:
       return { status, depth: from.u8(), epoch: from.u32(), revision: from.u53() };

@@ -18,7 +18,7 @@ import {
   shardCountAt,
   shardOf,
   upperHalf,
-} from './shard-map.ts';
+} from './hash-layout.ts';
 
 const hasher = new Xxh64();
 const DEPTH = 4;
