@@ -241,3 +241,22 @@ test('a config or delta without a format is encoded as format 1 and lowers no fo
   expect(implicit.finish()).toEqual(explicit.finish());
   expect(applyConfigDelta({ ...config, format: 2 }, delta)?.format).toBe(2);
 });
+
+test('a delta has only the new origins, and cannot change the layout', () => {
+  const origins = ['66', '6d', '74'].map((key, parent) => ({ parent, rule: { kind: 'key' as const, key } }));
+  const configOf = (count: number): ClusterConfig => ({
+    ...empty,
+    number: count,
+    format: 5,
+    shards: Array.from({ length: count }, () => unassigned),
+    origins: origins.slice(0, count - 1),
+  });
+  const out = new Writer();
+  writeConfigDelta(out, diffConfig(configOf(2), configOf(4)));
+  const delta = readConfigDelta(out.take());
+  expect(delta.origins).toEqual(origins.slice(1));
+  expect(applyConfigDelta(configOf(2), delta)).toEqual(configOf(4));
+  expect(applyConfigDelta(empty, diffConfig(empty, configOf(1)))).toEqual(configOf(1));
+  const { origins: _, ...hashed } = configOf(2);
+  expect(() => applyConfigDelta(hashed, delta)).toThrow(DecodeError);
+});
