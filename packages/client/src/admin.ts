@@ -48,11 +48,21 @@ import {
   followRules,
   policyRules,
   restoreRules,
+  splitRules,
+  spreadRules,
 } from './options/rules.ts';
 import type { CallOptions } from './promise-operations.ts';
 import { type DrainOptions, Drains } from './scale/drain.ts';
 import { runScale, type ScaleOptions } from './scale/run.ts';
 import type { ScalePlan } from './scale/steps.ts';
+import {
+  cancelOpenSplit,
+  runSplits,
+  type SplitOptions,
+  type SplitResult,
+  type SpreadOptions,
+} from './splits/run-splits.ts';
+import { boundaryGoal, spreadGoal } from './splits/split-goals.ts';
 import { forNewestStore } from './upgrade-status.ts';
 import { type Bytes, keyOf, textOf, wholeNumber } from './values.ts';
 import { type VerifyOptions, type VerifyReport, verifyGroups } from './verify.ts';
@@ -187,6 +197,34 @@ export class Admin {
     return this.#call('doubleShards', params, call);
   }
 
+  /**
+   * Makes `key` the start of a range, in a cluster with the range layout. This cannot be undone, and every client can see the
+   * key. It waits for other splits and for a move of the shard, and resolves when the split is complete. It is safe to repeat.
+   * After an abort, the open split continues.
+   */
+  async splitAt(key: Bytes, options: SplitOptions = {}): Promise<SplitResult> {
+    checkOptions('admin.splitAt', options, splitRules);
+    return runSplits(this.#core, boundaryGoal(keyOf(key), this.#core.ports.hasher), options);
+  }
+
+  /**
+   * Divides the keys under a prefix among several shards by hash, so that ascending keys do not all go to one shard. If the
+   * prefix already has several ranges, only the last one is hashed. Otherwise it behaves like {@link splitAt}.
+   */
+  async spread(prefix: Bytes, options: SpreadOptions): Promise<SplitResult> {
+    checkOptions('admin.spread', options, spreadRules);
+    const { shards, ...others } = { ...options };
+    return runSplits(this.#core, spreadGoal(keyOf(prefix), shards, this.#core.ports.hasher), others);
+  }
+
+  /**
+   * Requests the cancellation of the open split of a range, which may be too late. A running `splitAt` or `spread` starts its
+   * split again, and so can the policy `autoSplit`.
+   */
+  cancelSplit(options: CallOptions = {}): Promise<ChangeResult> {
+    return cancelOpenSplit(this.#core, options);
+  }
+
   /** Samples the keys of a shard's requests at its leader for a second. Needs the admin role, because it returns keys. */
   sampleKeys(shard: number, options: CallOptions = {}): Promise<KeySample> {
     return this.#call('sampleKeys', { shard }, options);
@@ -223,12 +261,21 @@ export class Admin {
   async policy(change: Partial<ClusterPolicy>, options: CallOptions = {}): Promise<ChangeResult> {
     checkOptions('admin.policy', change, policyRules);
     const { auto, moveBytesPerSecond, movesPerStore, autoCompact, replaceAfterMs, maintenance } = change;
-    const { watchRetentionMs, watchRetentionBytes, watchFeeds, evidence } = change;
+    const { watchRetentionMs, watchRetentionBytes, watchFeeds, evidence, autoSplit, splitBytes } = change;
     const settings = { auto, moveBytesPerSecond, movesPerStore, autoCompact, replaceAfterMs, maintenance };
     const requestId = this.#core.requestId();
     return this.#call(
       'policy',
-      { requestId, ...settings, watchRetentionMs, watchRetentionBytes, watchFeeds, evidence },
+      {
+        requestId,
+        ...settings,
+        watchRetentionMs,
+        watchRetentionBytes,
+        watchFeeds,
+        evidence,
+        autoSplit,
+        splitBytes,
+      },
       options,
     );
   }

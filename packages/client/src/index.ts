@@ -155,6 +155,7 @@ export type {
 export type { DrainOptions } from './scale/drain.ts';
 export type { ScaleOptions } from './scale/run.ts';
 export type { ScalePlan, ScaleStep, ScaleTarget } from './scale/steps.ts';
+export type { SplitOptions, SplitProgress, SplitResult, SpreadOptions } from './splits/run-splits.ts';
 export { EVENT_CHANNEL, OPERATION_CHANNEL, type OperationMessage } from './telemetry.ts';
 export type {
   AtomicRequest,

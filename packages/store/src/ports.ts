@@ -2,6 +2,7 @@ import type { StoreId } from '@flotilla/base';
 import type { HostOptions, HostPorts, HostTuning } from '@flotilla/host';
 import type { RangeCacheOptions } from '@flotilla/kv';
 import type { Compressor, ControlCodec, OpenObjectStore, Signing, StateCompactor } from '@flotilla/ports';
+import type { ShardLayout } from '@flotilla/wire/internal/shard-map';
 import type { ConditionSource } from './admin/conditions.ts';
 import type { ProcessUsage } from './admin/status/usage.ts';
 import type { LoadHistoryStorage } from './history/load-recorder.ts';
@@ -54,6 +55,8 @@ export interface StoreOptions {
   readonly bootstrap: readonly StoreId[] | undefined;
   /** The initial shard count of a cluster bootstrapped by this store. */
   readonly shardCount: number;
+  /** The layout of a cluster bootstrapped by this store; `hash` by default. `range` starts with one shard, whatever `shardCount` is. */
+  readonly layout?: ShardLayout | undefined;
   /** How long the store serves users without confirming their rights with the controller; 0 for no limit. */
   readonly authMaxAgeMs?: number | undefined;
   readonly tuning?: Partial<HostTuning>;

@@ -18,6 +18,8 @@ export interface ClusterOptions {
   /** Voters in the controller and in each initial group, capped at the number of stores. Default: 3. */
   readonly replicas?: number | undefined;
   readonly shards: number;
+  /** Default: `hash`. Key ranges start with one shard, whatever `shards` is. */
+  readonly layout?: SimStoreOptions['layout'];
   readonly tuning: Partial<HostTuning>;
   readonly pieceBytes: number;
   readonly moveTuning?: Partial<MoveTuning>;
@@ -82,6 +84,7 @@ export class SimCluster {
         bootstrap: initialStores.includes(id) ? initialStores : undefined,
         seeds: initialStores.map((id) => `${id}:7400`),
         shardCount: options.shards,
+        layout: options.layout,
         tuning: options.tuning,
         pieceBytes: options.pieceBytes,
         moveTuning: options.moveTuning ?? {},

@@ -1,5 +1,5 @@
 /** The client and peer protocols that this version speaks. A connection negotiates one in its handshake. */
-export const protocol = { min: 1, max: 2 } as const;
+export const protocol = { min: 1, max: 3 } as const;
 
 /** The protocols between nodes of the Raft library. No store speaks them, so the two refuse each other. */
 export const libraryProtocol = { min: 1_001, max: 1_001 } as const;
@@ -122,6 +122,8 @@ export const protocolFeatures = {
   watches: 2,
   backups: 2,
   doubling: 2,
+  /** Configs with origins, and split points with their rules. Only a cluster with key ranges sends them. */
+  rangeLayout: 3,
 } as const;
 
 export function protocolSupports(protocol: number, feature: keyof typeof protocolFeatures): boolean {

@@ -227,6 +227,17 @@ export const doubleShardsRules: OptionRules = {
   suggest: () => 'use { from: 64 } with the current shard count',
 };
 
+export const splitRules: OptionRules = {
+  names: ['onProgress', ...call],
+  harmful: adviceByName({ 'a split has no dry run, and would be executed': PREVIEWS }),
+};
+
+export const spreadRules: OptionRules = {
+  ...splitRules,
+  names: ['shards', ...splitRules.names],
+  suggest: () => 'use, for example, { shards: 16 }',
+};
+
 export const compactRules: OptionRules = {
   names: ['onProgress', ...call],
   harmful: adviceByName({ 'a compaction has no dry run, and would be executed': PREVIEWS }),
@@ -267,11 +278,13 @@ const policy = [
   'watchRetentionMs',
   'watchRetentionBytes',
   'watchFeeds',
+  'autoSplit',
+  'splitBytes',
 ];
 
 export const policyRules: OptionRules = {
   names: policy,
-  booleans: ['auto', 'autoCompact', 'maintenance', 'evidence'],
+  booleans: ['auto', 'autoCompact', 'maintenance', 'evidence', 'autoSplit'],
   essential: policy,
   harmful: adviceByName({ 'this change has no dry run, and would be executed': PREVIEWS }),
   suggest: () => 'use, for example, { auto: true }',

@@ -1,6 +1,7 @@
 import { CONTROLLER_GID } from '@flotilla/base';
 import {
   type ClusterPolicy,
+  controlFields,
   defaultPolicy,
   initialShardCount,
   limits,
@@ -10,6 +11,7 @@ import {
   type StoreInfo,
   supports,
 } from '@flotilla/wire';
+import { type ShardLayout, shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { controllerLimits } from '../format.ts';
 import { formatList } from '../text.ts';
 import { type ControllerView, type Decision, refused, unchanged } from './decision.ts';
@@ -27,6 +29,8 @@ export interface BootstrapCommand {
   readonly stores: readonly StoreInfo[];
   /** The format that the cluster starts with; 1 if absent. */
   readonly format?: number;
+  /** `hash` if absent. Key ranges start with one shard. Since format 5. */
+  readonly layout?: ShardLayout | undefined;
 }
 
 const readCluster = field.all({
@@ -36,9 +40,15 @@ const readCluster = field.all({
   stores: field.list(limits.storesMax, field.store),
 });
 
+const readLayout = field.all({ layout: field.optional(controlFields.enumOf(['hash', 'range'])) });
+
 export const bootstrapCommands: CommandSpecs<BootstrapCommand> = {
   found: {
-    read: (from, format) => ({ ...readCluster(from), ...field.format(format) }),
+    read: (from, format) => ({
+      ...readCluster(from),
+      ...field.format(format),
+      ...(supports(format, 'rangeLayout') && readLayout(from)),
+    }),
     decide: bootstrap,
   },
 };
@@ -68,6 +78,9 @@ function bootstrap(view: ControllerView, command: BootstrapCommand): Decision {
   }
   const bad = validate(command);
   if (bad !== undefined) return refused('bad-replicas', bad);
+  const hasRanges = command.layout === 'range';
+  if (hasRanges && command.shardCount !== 1)
+    return refused('bad-request', `key ranges start with one shard, not ${command.shardCount}`);
   const stores = command.stores
     .map((store) => ({ ...store, draining: false }))
     .sort((left, right) => (left.storeId < right.storeId ? -1 : 1));
@@ -81,14 +94,16 @@ function bootstrap(view: ControllerView, command: BootstrapCommand): Decision {
     shards: new Array<ShardRecord>(command.shardCount).fill(unassigned),
     controller: newGroupRecord(CONTROLLER_GID, 0, command.replicas),
     stores,
-    policy: newClusterPolicy(format),
+    policy: { ...newClusterPolicy(format), ...(hasRanges && { autoSplit: true }) },
     format,
+    ...(hasRanges && { origins: [] }),
   };
 }
 
 /** Compares only the immutable fields: members and stores may have changed since bootstrap. */
 function isSameCluster(view: ControllerView, command: BootstrapCommand): boolean {
   if (command.clusterId !== view.clusterId) return false;
+  if ((command.layout ?? 'hash') !== shardMapOf(view.config).layout) return false;
   return command.shardCount === initialShardCount(view.config);
 }
 

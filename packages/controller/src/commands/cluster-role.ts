@@ -21,11 +21,19 @@ function recordRole({ extensions }: ClusterConfig, { role, claim, shardCount }: 
   const last = extensions?.standby;
   if (last !== undefined && (claim < last.claim || (claim === last.claim && shardCount <= last.shardCount)))
     return unchanged(`the role of the cluster is ${last.role}`);
-  if (extensions?.doubling !== undefined && role !== 'primary' && role !== last?.role)
+  const isClosing = role !== 'primary' && role !== last?.role;
+  if (extensions?.doubling !== undefined && isClosing)
     return refused(
       'doubling-open',
       'the shard count is doubling: wait until it has finished; see flotilla status',
     );
   const cause = `set the role of the cluster to ${role}`;
-  return { kind: 'changed', cause, message: cause, extensions: { standby: { role, claim, shardCount } } };
+  const open = extensions?.split;
+  const split = open && isClosing ? { ...open, cancelling: true } : open;
+  return {
+    kind: 'changed',
+    cause,
+    message: cause,
+    extensions: { standby: { role, claim, shardCount }, split },
+  };
 }

@@ -31,6 +31,7 @@ import { backupCommands } from './record-backup.ts';
 import { formatCommands } from './set-format.ts';
 import { reportCommands } from './settle.ts';
 import type { CommandSpec, CommandSpecs } from './spec.ts';
+import { splitCommands } from './split.ts';
 import { claimCommands } from './tier-claim.ts';
 import { tierCommands } from './tiering.ts';
 
@@ -48,6 +49,7 @@ export type ControllerCommand = CommandOf<
   | typeof rebalanceCommands
   | typeof moveControlCommands
   | typeof doublingCommands
+  | typeof splitCommands
   | typeof policyCommands
   | typeof reportCommands
   | typeof backupCommands
@@ -78,6 +80,7 @@ const specs: CommandSpecs<ControllerCommand> = {
   ...rebalanceCommands,
   ...moveControlCommands,
   ...doublingCommands,
+  ...splitCommands,
   ...policyCommands,
   ...reportCommands,
   ...backupCommands,

@@ -10,6 +10,7 @@ import {
   type StoreInfo,
   type StoreRecord,
 } from '@flotilla/wire';
+import type { ShardOrigin } from '@flotilla/wire/internal/shard-map';
 import { hasDrainingVoters, maintainLearners, scheduleReplacements } from '../membership/replacements.ts';
 import { openTargets } from '../membership/targets.ts';
 import { type RefusalCode, truncate } from './response.ts';
@@ -61,6 +62,7 @@ export interface Changed {
   readonly policy?: ClusterPolicy;
   readonly format?: number;
   readonly depth?: number;
+  readonly origins?: readonly ShardOrigin[];
   /** Since format 2. Omitted fields keep their values; `undefined` removes one. */
   readonly extensions?: ConfigExtensions;
   /** Set only by bootstrap. */
@@ -76,6 +78,7 @@ export function changedConfig(
   made: { readonly author: string; readonly atMs: number },
 ): ClusterConfig {
   const depth = change.depth ?? config.depth;
+  const origins = change.origins ?? config.origins;
   const next = {
     number: config.number + 1,
     cause: truncate(change.cause, CAUSE_LENGTH_MAX),
@@ -88,9 +91,13 @@ export function changedConfig(
     policy: change.policy ?? config.policy,
     format: change.format ?? clusterFormat(config),
     ...(depth === undefined ? {} : { depth }),
+    ...(origins && { origins }),
   };
   const extensions = { ...config.extensions, ...change.extensions };
   if (extensions.avoidedStores && !hasDrainingVoters(next)) extensions.avoidedStores = undefined;
+  const { split } = extensions;
+  // A move waits until the split of its shard has ended, and that split may be waiting for the space that the move frees.
+  if (split && next.shards[split.shard]?.intent) extensions.split = { ...split, cancelling: true };
   const replicaTargets = openTargets({ ...next, extensions });
   const extended = { ...next, ...extendedBy({ ...extensions, replicaTargets }) };
   const { groups, controller } = scheduleReplacements(maintainLearners(extended));

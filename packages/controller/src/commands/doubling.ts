@@ -33,6 +33,11 @@ export const doublingCommands: CommandSpecs<DoubleShardsCommand | GroupSplitComm
 
 /** Starts a doubling, unless the doubling of `from` shards has started before. */
 function doubleShards(config: ClusterConfig, from: number): Decision {
+  if (config.origins !== undefined)
+    return refused(
+      'wrong-layout',
+      'this cluster has key ranges, which split one at a time: use flotilla shards split or flotilla shards spread',
+    );
   const { shards, depth = 0 } = config;
   const count = shards.length;
   const formerCounts = Array.from({ length: depth }, (_, at) => shardCountAt(initialShardCount(config), at));

@@ -14,6 +14,7 @@ import { formatMs } from '../text.ts';
 import { type Decision, refused, unchanged } from './decision.ts';
 import * as field from './fields.ts';
 import type { CommandSpecs } from './spec.ts';
+import { NEEDS_RANGES } from './split.ts';
 
 /** Changes the cluster policy. Undefined fields keep their current value. */
 export interface PolicyCommand {
@@ -46,6 +47,17 @@ const readWatchSettings = field.all({
   watchFeeds: field.optional(field.count),
 });
 
+const SPLIT_BYTES_MIN = 1_024;
+
+const readSplitSettings = field.all({
+  autoSplit: field.optional(field.flag),
+  splitBytes: field.optional(field.count),
+});
+
+function setsSplits({ autoSplit, splitBytes }: PolicyExtensions = {}): boolean {
+  return autoSplit !== undefined || splitBytes !== undefined;
+}
+
 /** Omits the settings that the command does not set, so that they do not replace the current ones. */
 function readExtensions(value: ControlValue, format: number): PolicyExtensions {
   const from = field.object(value, 'extensions');
@@ -58,11 +70,13 @@ function readExtensions(value: ControlValue, format: number): PolicyExtensions {
     ...settings,
     ...(supports(format, 'watchPolicy') ? readWatchSettings(from) : {}),
     ...(supports(format, 'evidence') ? field.all({ evidence: field.optional(field.flag) })(from) : {}),
+    ...(supports(format, 'rangeLayout') ? readSplitSettings(from) : {}),
   };
   return Object.fromEntries(Object.entries(all).filter(([, setting]) => setting !== undefined));
 }
 
 function formatOf(extensions: PolicyExtensions): number {
+  if (setsSplits(extensions)) return features.rangeLayout;
   if (extensions.evidence !== undefined) return features.evidence;
   const setsWatches = watchSettings.some((name) => extensions[name] !== undefined);
   return setsWatches ? features.watchPolicy : features.policyExtensions;
@@ -83,7 +97,13 @@ export const policyCommands: CommandSpecs<PolicyCommand> = {
 
 /** Updates the policy. Omitted fields keep their current value. */
 function setPolicy(config: ClusterConfig, command: PolicyCommand): Decision {
-  const { replaceAfterMs = 0 } = command.extensions ?? {};
+  const { replaceAfterMs = 0, splitBytes = SPLIT_BYTES_MIN } = command.extensions ?? {};
+  if (setsSplits(command.extensions) && config.origins === undefined) return NEEDS_RANGES;
+  if (splitBytes < SPLIT_BYTES_MIN)
+    return refused(
+      'bad-request',
+      `shards cannot split at ${splitBytes} bytes: use at least ${SPLIT_BYTES_MIN}`,
+    );
   if (replaceAfterMs > 0 && replaceAfterMs < limits.replaceAfterMsMin) {
     const least = formatMs(limits.replaceAfterMsMin);
     return refused(
@@ -137,6 +157,9 @@ function extensionsText({ extensions = {} }: PolicyCommand): string {
     text += `; up to ${watchRetentionBytes} bytes of watch events per group`;
   if (watchFeeds !== undefined)
     text += `; up to ${watchFeeds} watched keys and as many prefixes per user and shard`;
+  const { autoSplit, splitBytes } = extensions;
+  if (autoSplit !== undefined) text += `; automatic splits ${autoSplit ? 'on' : 'off'}`;
+  if (splitBytes !== undefined) text += `; shards split above ${splitBytes} bytes`;
   return text;
 }
 

@@ -44,6 +44,8 @@ function rebalance(config: ClusterConfig, column: Uint8Array): Decision {
     return refused(
       'bad-request',
       `loads of ${loads.length} shards do not fit a cluster of ${config.shards.length}: ask again`,
+      // A key range may split at any time, and the retry has new loads.
+      config.origins === undefined ? 'never' : 'backoff',
     );
   }
   if (liveGroups(config).length === 0) return unchanged('there is no group that could hold shards');

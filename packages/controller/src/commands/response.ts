@@ -45,6 +45,12 @@ export type RefusalCode =
   /** Moves and a doubling exclude each other. */
   | 'moves-open'
   | 'doubling-open'
+  /** The command is for clusters with the other shard layout. */
+  | 'wrong-layout'
+  /** Only one key range splits at a time. */
+  | 'split-open'
+  /** The rule does not suit the shard, or the state of the cluster forbids the split until an operator acts. */
+  | 'cannot-split'
   | 'user-exists'
   | 'role-exists'
   | 'unknown-user'

@@ -23,7 +23,7 @@ export interface PlanShard {
   readonly owner: number;
   /** The group that will own the shard once all open moves finish; 0 for none. */
   readonly home: number;
-  /** Whether the shard is being copied to its home, so that reassigning it cancels a copy. */
+  /** Whether the shard is being copied to its home or into its halves, so that reassigning it cancels a copy. */
   readonly isMoving: boolean;
   /** A pinned shard stays at its home if that group is live. */
   readonly isPinned: boolean;
@@ -37,10 +37,11 @@ export interface PlanInput {
 }
 
 export function planInput(config: ClusterConfig): PlanInput {
-  const shards = config.shards.map((record): PlanShard => {
+  const shards = config.shards.map((record, shard): PlanShard => {
     const { owner, intent, pinned } = record;
     const home = homeOf(record);
-    if (intent?.phase !== MovePhase.moving) return { owner, home, isMoving: false, isPinned: pinned };
+    const isSplitting = shard === config.extensions?.split?.shard;
+    if (intent?.phase !== MovePhase.moving) return { owner, home, isMoving: isSplitting, isPinned: pinned };
     // A moving intent with `next` set is past its commit point.
     const isMoving = intent.next === 0;
     return { owner: isMoving ? owner : intent.target, home, isMoving, isPinned: pinned };

@@ -14,7 +14,7 @@ import {
   namedReplicas,
   policyExtensionNames,
 } from '@flotilla/wire';
-import { doublingEstimate, doublingProblem } from '../doubling/doubling-check.ts';
+import { doublingEstimate, doublingProblem, splitProblem } from '../doubling/doubling-check.ts';
 import { drainCommand } from './drain-command.ts';
 import { learnerRemovalProblem } from './learners-check.ts';
 import { makeMovePlan, shardLoads } from './moves/move-plan.ts';
@@ -107,6 +107,20 @@ const rules: ChangeRules = {
       const problem = doublingProblem(config, reports, force);
       if (problem !== undefined || !plan) return problem;
       return success({ ...answer, message: `${answer.message}\n${doublingEstimate(config, reports)}` });
+    },
+  },
+
+  splitShard: {
+    surveys: true,
+    surveyed({ shard }, config) {
+      const group = groupOf(config, config.shards[shard]?.owner ?? 0);
+      return group?.replicas.map(({ storeId }) => storeId) ?? [];
+    },
+    precheck({ shard }, { config, reports }, preview) {
+      const { answer } = preview();
+      // A waiting client repeats its request, which needs no log entry.
+      if (!answer.ok) return answer;
+      return answer.changed ? splitProblem(config, reports, shard) : success(answer);
     },
   },
 

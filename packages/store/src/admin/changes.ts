@@ -41,6 +41,7 @@ const internalKinds = [
   'cancelled',
   'tooLate',
   'groupSplit',
+  'splitEnded',
   'tierCollected',
   'tierRenewClaim',
   'tierConflict',
@@ -58,6 +59,10 @@ export function isInternalCommand(command: ControllerCommand): command is Intern
 /** Ends the author of a command that the controller's leader has decided. */
 const BY_POLICY = ', by policy';
 
+/** How long automatic splits yield to a requested one. A waiting client repeats its request every second. */
+const SPLIT_PRIORITY_MS = 2_500;
+
+type SplitShardCommand = Extract<ControllerCommand, { kind: 'splitShard' }>;
 type Outcome = Omit<ChangeResult, 'plan'>;
 type Reports = ReadonlyMap<StoreId, StoreReport>;
 
@@ -67,6 +72,7 @@ export interface ChangesOptions {
   readonly codec: ControlCodec;
   readonly relay: Relay;
   readonly log: LogSink;
+  readonly now: () => number;
   readonly nodeOf: ChangeContext['nodeOf'];
   readonly stampFor: (replica: Replica) => number;
   /** Surveys all stores, or `only` some. The map contains those that responded. */
@@ -87,6 +93,7 @@ export interface ChangesOptions {
  */
 export class Changes {
   readonly #options: ChangesOptions;
+  #splitRequestedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ChangesOptions) {
     this.#options = options;
@@ -98,6 +105,7 @@ export class Changes {
       this.#options.relay.toLeader(0, { ...request, author }, hops, reply);
       return;
     }
+    if (request.method === 'splitShard') this.#splitRequestedAtMs = this.#options.now();
     const { config } = machineOf(replica);
     const run = (reports: Reports): void => {
       const early = this.#run(request, author, config, reports, reply);
@@ -163,7 +171,9 @@ export class Changes {
   }
 
   /** Proposes a command only on the leader that decided it, because its observations mean nothing to another. */
-  decided(command: RepairCommand | EvidenceCommand | RebalanceCommand): void {
+  decided(command: RepairCommand | EvidenceCommand | RebalanceCommand | SplitShardCommand): void {
+    if (command.kind === 'splitShard' && this.#options.now() - this.#splitRequestedAtMs < SPLIT_PRIORITY_MS)
+      return;
     const replica = this.#leader();
     if (replica !== undefined)
       this.#propose(replica, command, '', `store ${this.#options.storeId}${BY_POLICY}`, () => {});

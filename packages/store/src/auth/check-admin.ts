@@ -35,6 +35,8 @@ export function checkAdmin(access: Access, request: AdminRequest, reply: Respond
 
 function detailsOf({ method, params }: AdminRequest, isAccepted: boolean): LogFields {
   if (method === 'changeAuth') return { requestId: params.requestId, ...changeDetails(params.change) };
+  // A boundary is part of a key.
+  if (method === 'splitShard') return { ...params, rule: params.rule.kind };
   // A destination that was not accepted may contain credentials.
   return method === 'tierInit' && !isAccepted ? { requestId: params.requestId } : params;
 }

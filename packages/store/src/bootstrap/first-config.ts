@@ -49,6 +49,7 @@ export class FirstConfig {
     if (members.every(({ storeId }) => this.#announced.has(storeId))) {
       return Math.min(...this.#announced.values());
     }
+    if (this.#options.store.layout === 'range') return undefined;
     const nowMs = this.#options.ports.clock.monoMs();
     this.#waitUntilMs ??= nowMs + HANDSHAKE_WAIT_MS;
     return nowMs < this.#waitUntilMs ? undefined : entryFormats.min;
@@ -60,7 +61,9 @@ export class FirstConfig {
     const command: ControllerCommand = {
       kind: 'found',
       clusterId: clusterId(),
-      shardCount: store.shardCount,
+      ...(store.layout === 'range'
+        ? { shardCount: 1, layout: store.layout }
+        : { shardCount: store.shardCount }),
       replicas: replica.members,
       stores: replica.members.map((member) => this.#factsOf(member)),
       format,

@@ -6,7 +6,7 @@ import { shardReports } from '../admin/moves/move-plan.ts';
 import { failure } from '../admin/replies.ts';
 import type { StoreReport } from '../admin/status/report.ts';
 
-/** What the controller's leader checks before a doubling. The groups stay correct if these reports are outdated. */
+/** What the controller's leader checks before a doubling or a single split. The groups stay correct if these reports are outdated. */
 
 type Reports = ReadonlyMap<StoreId, StoreReport>;
 
@@ -24,7 +24,19 @@ export function doublingProblem(
     return failure('restore-running', 'a restore is in progress: double the shards when it has finished');
   if (all.some(({ hasBackup }) => hasBackup))
     return failure('backup-running', 'a backup is in progress: double the shards when it has finished');
-  return spaceProblem(config, reports) ?? (force ? undefined : clientProblem(config, reports));
+  return (
+    spaceProblem('a doubling', spaceNeeded(config, reports), reports) ??
+    (force ? undefined : clientProblem(config, reports))
+  );
+}
+
+/** Returns why the split of one shard should not start now. */
+export function splitProblem(
+  config: ClusterConfig,
+  reports: Reports,
+  shard: number,
+): AdminFailure | undefined {
+  return spaceProblem(`the split of shard ${shard}`, spaceNeeded(config, reports, shard), reports);
 }
 
 /** States the cost of a doubling and what it achieves. */
@@ -39,10 +51,15 @@ export function doublingEstimate(config: ClusterConfig, reports: Reports): strin
   ].join('\n');
 }
 
-/** Returns the space for a second copy of the largest shard of each of a store's groups. */
-function spaceNeeded({ shards }: ClusterConfig, reports: Reports): ReadonlyMap<StoreId, number> {
+/** Returns the space for a second copy of the largest shard of each of a store's groups, or of `only` one shard. */
+function spaceNeeded(
+  { shards }: ClusterConfig,
+  reports: Reports,
+  only?: number,
+): ReadonlyMap<StoreId, number> {
   const largest = new Map<number | undefined, number>();
   for (const { shard, bytes } of shardReports(reports).values()) {
+    if (only !== undefined && shard !== only) continue;
     const gid = shards[shard]?.owner;
     largest.set(gid, Math.max(largest.get(gid) ?? 0, bytes));
   }
@@ -54,15 +71,18 @@ function spaceNeeded({ shards }: ClusterConfig, reports: Reports): ReadonlyMap<S
   );
 }
 
-function spaceProblem(config: ClusterConfig, reports: Reports): AdminFailure | undefined {
-  const needs = spaceNeeded(config, reports);
+function spaceProblem(
+  work: string,
+  needs: ReadonlyMap<StoreId, number>,
+  reports: Reports,
+): AdminFailure | undefined {
   for (const [storeId, { vitals }] of reports) {
     const needed = needs.get(storeId) ?? 0;
     if (needed === 0 || vitals.diskFreeBytes - needed >= hostTuning.diskLowBytes) continue;
     const what = `store ${storeId} has only ${formatBytes(vitals.diskFreeBytes)} free`;
     return failure(
       'no-space',
-      `${what}, and a doubling needs ${formatBytes(needed)} beyond a reserve of ${formatBytes(hostTuning.diskLowBytes)}: add disk space`,
+      `${what}, and ${work} needs ${formatBytes(needed)} beyond a reserve of ${formatBytes(hostTuning.diskLowBytes)}: add disk space`,
     );
   }
   return undefined;

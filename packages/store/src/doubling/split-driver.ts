@@ -1,18 +1,12 @@
 import { formatRoundedDuration, TransferWindow } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
 import { localBytesOf, type ShardStatus, type SplitStatus, splitEntry } from '@flotilla/kv';
-import {
-  type ClusterConfig,
-  type CopyLimit,
-  type DoublingRecord,
-  limits,
-  type StatusProblem,
-  supports,
-} from '@flotilla/wire';
+import { type CopyLimit, limits, type StatusProblem, supports } from '@flotilla/wire';
 import { propose } from '../calls/propose.ts';
 import { COPY_WINDOW_BYTES_MAX } from '../moves/tuning.ts';
 import type { StoreContext } from '../node/context.ts';
 import { type DataReplica, isLedGroup } from '../node/data-replicas.ts';
+import { type SplitWork, splitWorkOf } from './split-work.ts';
 
 /** The delay after a step that was refused, or that waits for transactions to end. */
 const RETRY_MS = 10;
@@ -55,6 +49,7 @@ interface ShardTask {
 /** The progress of one group while this store leads it. */
 interface GroupTask {
   readonly id: number;
+  readonly name: string;
   readonly replica: DataReplica;
   /** The shards that have not been opened; the last one is next. */
   readonly shards: number[];
@@ -78,19 +73,23 @@ export class SplitDriver {
     this.#context = context;
   }
 
+  /** A small split takes much less time than a tick. */
+  reconcile(): void {
+    if (this.#context.config().extensions?.split !== undefined) this.#tickAfter(0);
+  }
+
   tick(): void {
     const { host } = this.#context;
-    const config = this.#context.config();
-    const doubling = config.extensions?.doubling;
-    if (doubling === undefined && this.#tasks.size === 0) return;
+    const work = splitWorkOf(this.#context.config());
+    if (work === undefined && this.#tasks.size === 0) return;
     const former = this.#tasks;
     this.#tasks = new Map();
-    for (const gid of doubling?.pending ?? []) {
+    for (const gid of work?.gids ?? []) {
       const replica = host.replica(gid);
-      if (doubling === undefined || !isLedGroup(replica) || !supports(replica.machine.format, 'doubling'))
+      if (work === undefined || !isLedGroup(replica) || !supports(replica.machine.format, work.feature))
         continue;
       const known = former.get(replica);
-      const task = known?.id === doubling.id ? known : this.#newTask(config, doubling, replica);
+      const task = known?.id === work.id ? known : this.#newTask(work, replica);
       this.#tasks.set(replica, task);
       this.#advance(task, false);
     }
@@ -100,11 +99,11 @@ export class SplitDriver {
   }
 
   conditions(): readonly StatusProblem[] {
-    return [...this.#tasks.values()].flatMap(({ id, replica, open }): StatusProblem[] => {
+    return [...this.#tasks.values()].flatMap(({ name, replica, open }): StatusProblem[] => {
       const { shard, wait } = open.find((each) => each.wait !== undefined) ?? {};
       const waitedMs = wait === undefined ? 0 : this.#context.now() - wait.sinceMs;
       if (wait === undefined || waitedMs < STALL_MS) return [];
-      const what = `doubling ${id} is waiting for ${wait.obstacle} in group ${replica.group.gid}`;
+      const what = `${name} is waiting for ${wait.obstacle} in group ${replica.group.gid}`;
       const details = `the split of shard ${shard} has waited for ${formatRoundedDuration(waitedMs)}`;
       return [{ severity: 'warning', what, evidence: details, next: remedies[wait.obstacle], command: '' }];
     });
@@ -121,35 +120,39 @@ export class SplitDriver {
     return busy.window.isAtMax ? 'round-trip' : 'replication';
   }
 
-  #newTask(config: ClusterConfig, { id }: DoublingRecord, replica: DataReplica): GroupTask {
-    const { gid } = replica.group;
-    const shards = config.shards.flatMap(({ owner }, shard) => (owner === gid ? [shard] : [])).reverse();
+  #newTask({ id, name, shardsOf }: SplitWork, replica: DataReplica): GroupTask {
+    const shards = shardsOf(replica.group.gid).reverse();
     const window = new TransferWindow(COPY_WINDOW_BYTES_MAX);
     const scheduled = (): number => this.#advance(task, true);
-    const task: GroupTask = { id, replica, shards, open: [], window, reportAtMs: 0, scheduled };
+    const task: GroupTask = { id, name, replica, shards, open: [], window, reportAtMs: 0, scheduled };
     return task;
   }
 
   /** Proposes the steps that are due. One that must be charged waits for the scheduler. Returns its charge. */
   #advance(task: GroupTask, isScheduled: boolean): number {
     const { host, now, config } = this.#context;
-    const { depth = 0, extensions } = config();
-    if (extensions?.doubling?.id !== task.id || !isLedGroup(task.replica)) return 0;
-    this.#openShards(task, depth);
-    if (task.open.length === 0 && now() >= task.reportAtMs) this.#report(task);
+    const work = splitWorkOf(config());
+    if (work?.id !== task.id || !isLedGroup(task.replica)) return 0;
+    this.#openShards(task, work);
+    if (task.open.length === 0 && now() >= task.reportAtMs) this.#report(task, work);
     let chargedBytes = 0;
     for (const each of task.open) {
+      const isDue = each.inFlightBytes === 0 && now() >= each.dueAtMs;
+      if (work.state === 'cancelling') {
+        each.wait = undefined;
+        if (isDue) this.#step(task, each, work, STEP_BYTES_MIN);
+        continue;
+      }
       const status = task.replica.machine.shard(each.shard);
       const obstacle = this.#obstacleOf(task.replica, each.shard, status?.split);
       if (obstacle !== each.wait?.obstacle) each.wait = obstacle && { obstacle, sinceMs: now() };
       if (obstacle === 'unfinished transactions') {
         // A copied shard holds off new transactions, so its last step is neither paused nor scheduled.
         if (status?.split?.hasWoundedIntent === true) this.#tickAfter(RETRY_MS);
-        else if (each.inFlightBytes === 0 && now() >= each.dueAtMs)
-          this.#step(task, each, depth, STEP_BYTES_MIN);
+        else if (isDue) this.#step(task, each, work, STEP_BYTES_MIN);
         continue;
       }
-      if (obstacle !== undefined || extensions.doubling.paused) {
+      if (obstacle !== undefined || work.state === 'paused') {
         each.chargedBytes = undefined;
         continue;
       }
@@ -170,19 +173,19 @@ export class SplitDriver {
         }
         each.chargedBytes += dueBytes;
         chargedBytes += dueBytes;
-        this.#step(task, each, depth, bytes);
+        this.#step(task, each, work, bytes);
       }
     }
     return chargedBytes;
   }
 
-  #openShards(task: GroupTask, depth: number): void {
+  #openShards(task: GroupTask, work: SplitWork): void {
     const { machine } = task.replica;
-    const hasSplit = (shard: number): boolean => (machine.shard(shard)?.depth ?? 0) > depth;
+    const hasEnded = (shard: number): boolean => work.hasEnded(machine.shard(shard));
     const isLarge = (shard: number): boolean => weightOf(machine.shard(shard)) > this.#stepBytes(task);
-    task.open = task.open.filter(({ shard }) => !hasSplit(shard));
+    task.open = task.open.filter(({ shard }) => !hasEnded(shard));
     for (let shard = task.shards.at(-1); shard !== undefined; shard = task.shards.at(-1)) {
-      if (!hasSplit(shard)) {
+      if (!hasEnded(shard)) {
         const isBlocked = task.open.some((each) => each.wait !== undefined || isLarge(each.shard));
         if (isBlocked || task.open.length >= OPEN_SHARDS_MAX) return;
         const unknown = { seenBytes: undefined, chargedBytes: undefined, wait: undefined };
@@ -218,11 +221,19 @@ export class SplitDriver {
     return isNeeded && this.#context.now() >= each.dueAtMs ? bytes : 0;
   }
 
-  #step(task: GroupTask, each: ShardTask, depth: number, bytes: number): void {
+  #step(task: GroupTask, each: ShardTask, work: SplitWork, bytes: number): void {
     const { host, now } = this.#context;
     const { replica, window } = task;
     const { shard } = each;
-    const entry = splitEntry({ id: task.id, shard, depth, bytesMax: this.#stepBytes(task) });
+    const { id, depth, division, state } = work;
+    const entry = splitEntry({
+      id,
+      shard,
+      depth,
+      bytesMax: this.#stepBytes(task),
+      ...(division && { division }),
+      ...(state === 'cancelling' && { cancel: true }),
+    });
     const part = window.send(Math.max(bytes, STEP_BYTES_MIN), now());
     each.inFlightBytes += bytes;
     const onApplied = (ms: number): void => host.background.recordApply('move', bytes, ms);
@@ -232,7 +243,7 @@ export class SplitDriver {
       entry,
       ({ kind }) => {
         const after = replica.machine.shard(shard);
-        const hasChanged = (after?.depth ?? 0) > depth || after?.split?.progressBytes !== each.seenBytes;
+        const hasChanged = work.hasEnded(after) || after?.split?.progressBytes !== each.seenBytes;
         const isUseful = kind === 'applied' && hasChanged;
         each.inFlightBytes -= bytes;
         each.seenBytes = after?.split?.progressBytes;
@@ -247,10 +258,12 @@ export class SplitDriver {
     );
   }
 
-  #report(task: GroupTask): void {
+  #report(task: GroupTask, work: SplitWork): void {
     const { command, now } = this.#context;
     task.reportAtMs = Number.POSITIVE_INFINITY;
-    command({ kind: 'groupSplit', id: task.id, gid: task.replica.group.gid }, () => {
+    const { group, machine } = task.replica;
+    const report = work.report(group.gid, (shard) => machine.shard(shard));
+    command(report, () => {
       task.reportAtMs = now() + REPORT_MS;
     });
   }

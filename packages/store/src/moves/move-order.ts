@@ -13,11 +13,11 @@ export interface MoveOrder extends MoveName {
   readonly isCancelling: boolean;
 }
 
-/** Returns all open moves in admission order, by (move, shard). */
+/** Returns all open moves in admission order, by (move, shard). The move of a splitting shard waits, because its epoch is not final. */
 export function ordersOf(config: ClusterConfig): readonly MoveOrder[] {
   const orders: MoveOrder[] = [];
   for (const [shard, { owner, epoch, intent }] of config.shards.entries()) {
-    if (intent === undefined) continue;
+    if (intent === undefined || shard === config.extensions?.split?.shard) continue;
     orders.push({
       moveId: intent.moveId,
       shard,

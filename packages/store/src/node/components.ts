@@ -42,6 +42,7 @@ import { ConfigSubscriber } from '../config/subscriber.ts';
 import { KeySampler } from '../doubling/key-sampler.ts';
 import { clientProtocolMin } from '../doubling/old-clients.ts';
 import { SplitDriver } from '../doubling/split-driver.ts';
+import { shardCountAfterSplits } from '../doubling/split-work.ts';
 import { ConfirmedKeys } from '../evidence/confirmed-keys.ts';
 import { Evidence } from '../evidence/evidence.ts';
 import { provenStores } from '../evidence/proven-stores.ts';
@@ -301,7 +302,7 @@ export class StoreComponents {
         stampFeeds: (connection, replica, entry) => polls.stamp(connection, replica, entry),
         throttle: this.moves.throttle,
         shardCount,
-        knownShards: () => holder.config.shards.length * (holder.config.extensions?.doubling ? 2 : 1),
+        knownShards: () => shardCountAfterSplits(holder.config),
       }),
     );
     this.rangeCaches = options.rangeCache && new RangeCachePool(options.rangeCache);
@@ -359,7 +360,7 @@ export class StoreComponents {
       new TrafficRecorder({
         now,
         counters,
-        measure: () => ({ ...vitals.latencies(), operations: this.loads.operations(config().shards.length) }),
+        measure: () => ({ ...vitals.latencies(), operations: this.loads.operations(config()) }),
       }),
     );
     register(

@@ -28,7 +28,7 @@ import { ALL_CAPABILITIES } from '@flotilla/wire/internal/capabilities';
 import type { Access } from '../auth/access.ts';
 import { assignSession } from '../auth/session-owner.ts';
 import type { ConfigChange } from '../config/holder.ts';
-import { clientProtocolMin, OLD_CLIENT_REFUSAL } from '../doubling/old-clients.ts';
+import { clientProtocolMin, oldClientRefusal } from '../doubling/old-clients.ts';
 import type { ClientEnd, RelayedClient } from '../relay/tunnel-ends.ts';
 import type { Backlog, BackloggedClient } from './backlog.ts';
 import { allocateReply, isUnshared, recycleReply } from './reply-buffers.ts';
@@ -231,7 +231,8 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
 
   /** Sends only the delta if the client has the config that it is based on. */
   pushConfig(change: ConfigChange): void {
-    if (this.isOpen && this.protocol < clientProtocolMin(change.config)) this.close(OLD_CLIENT_REFUSAL);
+    const protocolMin = clientProtocolMin(change.config);
+    if (this.isOpen && this.protocol < protocolMin) this.close(oldClientRefusal(protocolMin));
     if (this.#state !== 'open' || this.#failpoints.take('client-config-skipped')) return;
     if (!this.access.has('user')) return;
     const isNext = change.delta !== undefined && this.#sentConfig === change.from;
@@ -273,7 +274,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
         `store ${this.#owner.storeId} speaks protocol ${protocol.min} to ${protocol.max}, the client ${theirs}: update the older one`,
       );
     } else if (hello.protocolMax < this.#owner.config().protocolMin) {
-      this.#refuse('wrong-protocol', OLD_CLIENT_REFUSAL);
+      this.#refuse('wrong-protocol', oldClientRefusal(this.#owner.config().protocolMin));
     } else if (cluster === '') {
       this.#refuse(
         'no-cluster',

@@ -2,7 +2,7 @@ import { formatRoundedDuration, plural, type StoreId } from '@flotilla/base';
 import type { Replica, ReplicaWatch } from '@flotilla/host';
 import type { DataGroup, Decision, Intent, TransactionCounts } from '@flotilla/kv';
 import { Op, Status, type StatusProblem, TransactionFailure } from '@flotilla/wire';
-import { ancestorAmong } from '@flotilla/wire/internal/shard-map';
+import { publishedShard } from '@flotilla/wire/internal/shard-map';
 import type { StoreContext } from '../node/context.ts';
 import { isDataReplica, isLedGroup, ledGroups } from '../node/data-replicas.ts';
 import { ShardCalls } from './shard-calls.ts';
@@ -108,7 +108,7 @@ export class TransactionRecovery {
     const [oldest] = old.toSorted((left, right) => left.preparedAt - right.preparedAt);
     if (oldest === undefined) return [];
     const { storeId, config } = this.#context;
-    const gid = config().shards[ancestorAmong(oldest.home, config().shards.length)]?.owner ?? 0;
+    const gid = config().shards[publishedShard(config(), oldest.home)]?.owner ?? 0;
     return [
       {
         severity: 'warning',

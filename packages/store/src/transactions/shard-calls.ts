@@ -17,7 +17,7 @@ import {
   type TransactionCommand,
   transactionFields,
 } from '@flotilla/wire';
-import { ancestorAmong } from '@flotilla/wire/internal/shard-map';
+import { publishedShard } from '@flotilla/wire/internal/shard-map';
 import { type ProposalMethod, RemoteProposer } from '../calls/remote-proposer.ts';
 import type { StoreContext } from '../node/context.ts';
 
@@ -88,9 +88,8 @@ export class ShardCalls {
   }
 
   #ownerOf(shard: number): number {
-    const { shards } = this.#context.config();
-    // Until a doubling ends, the config lists only the parent of a new shard.
-    const record = shards[ancestorAmong(shard, shards.length)];
+    const config = this.#context.config();
+    const record = config.shards[publishedShard(config, shard)];
     const redirect = this.#redirects.get(shard);
     return redirect !== undefined && redirect.epoch > (record?.epoch ?? 0)
       ? redirect.gid

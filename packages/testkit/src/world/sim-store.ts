@@ -5,6 +5,7 @@ import { MemoryLogStore, type MemoryWorld } from '@flotilla/storage';
 import type { IntegrityTuning, MoveTuning, StoreNode, TierTuning } from '@flotilla/store';
 import { type MemoryNetwork, MsgpackControlCodec, RunLengthCompressor } from '@flotilla/transport';
 import { entryFormats, type Lineage } from '@flotilla/wire';
+import type { ShardLayout } from '@flotilla/wire/internal/shard-map';
 import { CheckFailure } from '../checkers/failure.ts';
 import type { DiskSabotage } from '../sabotage.ts';
 import { type StubChange, StubChanges } from '../tiering/stub-changes.ts';
@@ -42,6 +43,7 @@ export interface SimStoreOptions {
   readonly zone?: string | undefined;
   readonly node?: string | undefined;
   readonly shardCount: number;
+  readonly layout?: ShardLayout | undefined;
   readonly tuning: Partial<HostTuning>;
   /** Chunk size for shard moves. */
   readonly pieceBytes: number;
@@ -270,6 +272,7 @@ export class SimStore {
         version: '1.0.0',
         bootstrap: this.#options.bootstrap,
         shardCount: this.#options.shardCount,
+        layout: this.#options.layout,
         // Replicas are compared at the indexes where all of them commit, and a simulated group has few entries.
         tuning: { stateCommitEntries: 64, ...this.#options.tuning },
         pieceBytes: this.#options.pieceBytes,

@@ -28,6 +28,7 @@ import {
   text,
   textUpTo,
 } from '../control-fields.ts';
+import { DEPTH_MAX, readSplitRule, type SplitRule } from '../data/extent.ts';
 import { limits } from '../limits.ts';
 import { type ClusterRole, clusterRoleFields } from '../standby/cluster-role.ts';
 import { type CompactionParams, type CompactionStatus, readCompactionStatus } from './compaction.ts';
@@ -89,6 +90,9 @@ export interface AdminParams {
   readonly rebalance: Change & Planned;
   /** `from` is the shard count to double. `force` disconnects protocol 1 clients. */
   readonly doubleShards: Change & Planned & { readonly from: number; readonly force: boolean };
+  /** Opens the split of a key range, unless the shard is already deeper than `depth`. */
+  readonly splitShard: Change & { readonly shard: number; readonly depth: number; readonly rule: SplitRule };
+  readonly cancelSplit: Change & { readonly id: number };
   readonly pause: Change & MoveName;
   readonly resume: Change & MoveName;
   readonly cancel: Change & MoveName;
@@ -157,6 +161,8 @@ export interface AdminResults {
   readonly move: ChangeResult;
   readonly rebalance: ChangeResult;
   readonly doubleShards: ChangeResult;
+  readonly splitShard: ChangeResult;
+  readonly cancelSplit: ChangeResult;
   readonly pause: ChangeResult;
   readonly resume: ChangeResult;
   readonly cancel: ChangeResult;
@@ -254,6 +260,12 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
     params: { ...planned, from: countUpTo(limits.shardCountMax), force: flag },
     result: changeResult,
   },
+  splitShard: {
+    access: 'change',
+    params: { ...change, shard, depth: countUpTo(DEPTH_MAX), rule: readSplitRule },
+    result: changeResult,
+  },
+  cancelSplit: { access: 'change', params: { ...change, id: count }, result: changeResult },
   pause: { access: 'change', params: moveName, result: changeResult },
   resume: { access: 'change', params: moveName, result: changeResult },
   cancel: { access: 'change', params: moveName, result: changeResult },

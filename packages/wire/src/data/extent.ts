@@ -1,6 +1,7 @@
 // The sets of keys that shards hold, and the rules that divide them (decision 195).
 import { compareBytes, EMPTY_BYTES, hexDecode, hexEncode, must } from '@flotilla/base';
-import type { Hasher } from '@flotilla/ports';
+import type { ControlValue, Hasher } from '@flotilla/ports';
+import { fields, invalidField } from '../control-fields.ts';
 import { bytes16, checked, converted, type Layout, optional, struct, u16 } from '../layout.ts';
 import { limits } from '../limits.ts';
 import { hashTag } from './placement.ts';
@@ -44,6 +45,20 @@ export const splitRule: Layout<SplitRule> = converted(
   (key) => (key === undefined ? HASH_RULE : keyRule(key)),
   boundaryOf,
 );
+
+/** Reads the rule of an admin request or a controller command. */
+export function readSplitRule(value: ControlValue, where: string): SplitRule {
+  const { kind, key } = fields(value, where);
+  if (kind === 'hash') return HASH_RULE;
+  const isKey = kind === 'key' && typeof key === 'string' && key.length <= 2 * BOUNDARY_BYTES_MAX;
+  const boundary = isKey ? hexDecode(key) : undefined;
+  if (boundary !== undefined) return keyRule(boundary);
+  throw invalidField(where, `the hash rule, or a key of at most ${BOUNDARY_BYTES_MAX} bytes in hexadecimal`);
+}
+
+export function sameRule(left: SplitRule, right: SplitRule): boolean {
+  return left.kind === 'key' && right.kind === 'key' ? left.key === right.key : left.kind === right.kind;
+}
 
 export const division: Layout<Division> = struct({
   rule: splitRule,

@@ -1,7 +1,8 @@
 import { assert } from '@flotilla/base';
 import type { Host, Replica } from '@flotilla/host';
 import type { DataGroup, ShardLoad } from '@flotilla/kv';
-import { ancestorAmong } from '@flotilla/wire/internal/shard-map';
+import type { ClusterConfig } from '@flotilla/wire';
+import { publishedShard } from '@flotilla/wire/internal/shard-map';
 import { f64, struct, type ValueOf } from '@flotilla/wire/layout';
 import { ledGroups } from '../../node/data-replicas.ts';
 import { PeriodicTask } from '../../node/periodic-task.ts';
@@ -106,12 +107,12 @@ export class LoadMeter {
     return recent?.length === RECENT_SAMPLES ? recent : undefined;
   }
 
-  /** Reads and writes per second by shard. Until a doubling ends, a new shard counts towards the one that it split from. */
-  operations(shardCount: number): number[] {
-    const rates = new Array<number>(shardCount).fill(0);
+  /** Reads and writes per second by shard. Until it is published, a new shard counts towards the one that it split from. */
+  operations(config: ClusterConfig): number[] {
+    const rates = new Array<number>(config.shards.length).fill(0);
     for (const { operationRates } of this.#samples.values()) {
       for (const [shard, rate] of operationRates) {
-        const listed = ancestorAmong(shard, shardCount);
+        const listed = publishedShard(config, shard);
         rates[listed] = (rates[listed] ?? 0) + rate;
       }
     }

@@ -1,6 +1,6 @@
 import type { StoreId } from '@flotilla/base';
 import type { ClusterConfig, ClusterOverview, MoveProgress, StatusPage } from '@flotilla/wire';
-import { ancestorAmong } from '@flotilla/wire/internal/shard-map';
+import { publishedShard } from '@flotilla/wire/internal/shard-map';
 import type { StoreReport } from './report.ts';
 
 interface OverviewInputs {
@@ -11,11 +11,11 @@ interface OverviewInputs {
 }
 
 /**
- * Sets a shard's value in a column. Until a doubling ends, a new shard is added to the one that it split from, which
+ * Sets a shard's value in a column. Until it is published, a new shard is added to the one that it split from, which
  * is reported first.
  */
-function put(column: (number | null)[], shard: number, value: number): void {
-  const parent = ancestorAmong(shard, column.length);
+function put(config: ClusterConfig, column: (number | null)[], shard: number, value: number): void {
+  const parent = publishedShard(config, shard);
   column[parent] = value + (shard === parent ? 0 : (column[parent] ?? 0));
 }
 
@@ -29,16 +29,16 @@ export function makeOverview({ config, reports, status, moves }: OverviewInputs)
   for (const [gid, leader] of leaders) {
     const replica = reports.get(leader)?.replicas.find((each) => each.gid === gid);
     for (const { shard, bytes: size, rate } of replica?.serving ?? []) {
-      put(operations, shard, Math.round(rate?.operations ?? 0));
-      put(bytes, shard, size);
+      put(config, operations, shard, Math.round(rate?.operations ?? 0));
+      put(config, bytes, shard, size);
     }
   }
   for (const [storeId, { usage }] of reports) {
     for (const size of usage?.shards ?? []) {
       // A former owner or a deposed leader has an old size.
-      if (leaders.get(owners[ancestorAmong(size.shard, owners.length)] ?? 0) !== storeId) continue;
-      put(keys, size.shard, size.keys);
-      put(bytes, size.shard, size.bytes);
+      if (leaders.get(owners[publishedShard(config, size.shard)] ?? 0) !== storeId) continue;
+      put(config, keys, size.shard, size.keys);
+      put(config, bytes, size.shard, size.bytes);
     }
   }
   const counters = [...reports].flatMap(([storeId, { usage }]) =>
