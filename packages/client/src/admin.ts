@@ -20,10 +20,10 @@ import {
   type ReplicaTransitions,
   readConfig,
   type StatusPage,
-  shardOf,
   type TierStatus,
   type UpgradeStatus,
 } from '@flotilla/wire';
+import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { AuthAdmin } from './auth/auth-admin.ts';
 import type { BackupInfo } from './backup/backup-info.ts';
 import { type BackupCluster, type BackupOptions, createBackup } from './backup/create-backup.ts';
@@ -579,7 +579,7 @@ export class Admin {
     const bytes = keyOf(key);
     const [config, status] = await Promise.all([this.config(undefined, options), this.status(options)]);
     if (config.shards.length === 0) throw new InvalidArgumentError('the cluster has no shards yet');
-    const shard = shardOf(bytes, config.shards.length, this.#core.ports.hasher);
+    const { shard } = shardMapOf(config).locate(bytes, this.#core.ports.hasher);
     const { owner = 0, epoch = 0 } = config.shards[shard] ?? {};
     const group = config.groups.find(({ gid }) => gid === owner);
     const addresses = new Map(config.stores.map(({ storeId, address }) => [storeId, address]));

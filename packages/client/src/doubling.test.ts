@@ -84,17 +84,6 @@ test('a range delete covers both halves and counts each record once', async () =
   expect(last?.floor).toBe(last?.commands[0]?.seq);
 });
 
-test('a transaction whose scanned shard has split conflicts', async () => {
-  const { harness, cluster, db } = await filled();
-  const tx = db.begin();
-  await harness.run(Array.fromAsync(tx.scan({ prefix: 'k100' })));
-  tx.put('sum', '10');
-  cluster.double();
-  cluster.pushConfig();
-  await harness.run(db.get('k1000'));
-  expect(await harness.failureOf(tx.commit())).toMatchObject({ code: 'FLOTILLA_CONFLICT' });
-});
-
 /** Serves polls from one event per key, whose revision is 1,000 plus the key's index. Each response has one event per shard. */
 function serveEvents({ cluster }: FacadeHarness) {
   for (const store of cluster.stores.values()) {

@@ -3,7 +3,6 @@ import { describe, expect, test } from 'vitest';
 import {
   ancestorAmong,
   canGrowTo,
-  coveringShards,
   descendantsAt,
   doublesTo,
   halvesWith,
@@ -11,14 +10,13 @@ import {
   initialShardCount,
   isInExtent,
   isInUpperHalf,
-  isWithinDepthLimit,
   lineageOf,
-  locate,
   type ShardId,
   shardCountAt,
   shardOf,
   upperHalf,
 } from './hash-layout.ts';
+import { ShardMap } from './shard-map.ts';
 
 const hasher = new Xxh64();
 const DEPTH = 4;
@@ -139,16 +137,14 @@ describe.each([1, 2, 3, 7, 12])('a cluster that started with %i shards', (initia
     for (const [configDepth, listed] of levels.entries()) {
       const config = { shardCount: listed.length, depth: configDepth };
       const shards = divide(listed, () => random.below(3) > 0);
-      const depths = new Uint32Array(shardCountAt(initialCount, DEPTH));
-      for (const { shard, depth } of shards) depths[shard] = depth;
-      expect(coveringShards(initialCount, depths)).toEqual(
-        shards.map(({ shard, depth }) => ({ shard, depth })),
-      );
+      const map = new ShardMap(config);
+      for (const { shard, depth } of shards)
+        for (let at = configDepth; at < depth; at++)
+          map.split({ shard: shard % (initialCount << at), depth: at });
+      expect(map.covering()).toEqual(shards.map(({ shard, depth }) => ({ shard, depth })));
       for (const { shard, depth, keys } of shards) {
         for (const { key } of keys) {
-          const found = { shard: -1, depth: -1 };
-          locate(config, depths, key, hasher, found);
-          expect(found).toEqual({ shard, depth });
+          expect(map.locate(key, hasher)).toEqual({ shard, depth });
         }
       }
     }
@@ -157,5 +153,4 @@ describe.each([1, 2, 3, 7, 12])('a cluster that started with %i shards', (initia
 
 test('impossible depths are rejected, including those at which a shift wraps around', () => {
   expect([doublesTo(4, 12, 1), doublesTo(4, 2, -1), doublesTo(4, 4, 32)]).toEqual([false, false, false]);
-  expect([0, 12, 13, 32].map(isWithinDepthLimit)).toEqual([true, true, false, false]);
 });

@@ -3,7 +3,6 @@
 // A shard's extent is the set of keys that it holds. Among `count` shards, the extent of shard `s` is the keys whose hash is `s`
 // modulo `count`. A split divides it between `s` and `s + count`. `initialCount` is the shard count at depth 0.
 import type { Hasher } from '@flotilla/ports';
-import { limits } from '../limits.ts';
 import { hashTag } from './placement.ts';
 
 /** A shard between two of its splits. A number and a depth always name the same keys. */
@@ -21,29 +20,6 @@ export function shardOf(key: Uint8Array, shardCount: number, hasher: Hasher): nu
 export function shardsOfPrefix(prefix: Uint8Array, shardCount: number, hasher: Hasher): number[] {
   if (hashTag(prefix).length < prefix.length) return [shardOf(prefix, shardCount, hasher)];
   return Array.from({ length: shardCount }, (_, shard) => shard);
-}
-
-/**
- * Sets `into` to the shard of a key when some shards may have split since a config. `depths` has the depth of each shard
- * number.
- */
-export function locate(
-  config: { readonly shardCount: number; readonly depth: number },
-  depths: Uint32Array,
-  key: Uint8Array,
-  hasher: Hasher,
-  into: { shard: number; depth: number },
-): void {
-  const hash = hasher.hash(hashTag(key));
-  let { depth, shardCount } = config;
-  for (; (depths[hash % shardCount] as number) > depth; depth++) shardCount *= 2;
-  into.shard = hash % shardCount;
-  into.depth = depth;
-}
-
-/** The shards that together hold every key, in ascending order. In `depths`, a number that is not in use has depth 0. */
-export function coveringShards(initialCount: number, depths: Uint32Array): ShardId[] {
-  return [...depths].flatMap((depth, shard) => (shard < initialCount << depth ? [{ shard, depth }] : []));
 }
 
 /** Whether a shard holds a key at a depth. */
@@ -121,9 +97,4 @@ export function shardCountAt(initialCount: number, depth: number): number {
 /** Whether this many doublings turn `from` shards into `to` shards. The arguments need not be validated. */
 export function doublesTo(from: number, to: number, doublings: number): boolean {
   return doublings >= 0 && to === from * 2 ** doublings;
-}
-
-/** Whether a cluster that started with one shard would be within the limit on shards at this depth. */
-export function isWithinDepthLimit(depth: number): boolean {
-  return 2 ** depth <= limits.shardCountMax;
 }

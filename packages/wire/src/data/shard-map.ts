@@ -143,6 +143,21 @@ export class ShardMap {
     return shards;
   }
 
+  /**
+   * The first `count` sections that overlap a span, or the last, as one span. No shard crosses its bounds. A single section
+   * is the same object until it splits at a key.
+   */
+  leadingSections({ from, to }: KeySpan, count: number, reverse: boolean): KeySpan {
+    const sections = this.#sections;
+    let first = this.#sectionAt(from);
+    let last = to === undefined ? sections.length - 1 : this.#sectionAt(to);
+    if (last > first && isEmptySpan({ from: (sections[last] as Section).from, to })) last--;
+    if (reverse) first = Math.max(first, last - count + 1);
+    else last = Math.min(last, first + count - 1);
+    const section = sections[first] as Section;
+    return last === first ? section : { from: section.from, to: (sections[last] as Section).to };
+  }
+
   /** Like `covering`. A prefix that contains a hash tag has one shard. */
   coveringPrefix(prefix: Uint8Array, hasher: Hasher): ShardId[] {
     if (hashTag(prefix).length < prefix.length) return [this.locate(prefix, hasher)];

@@ -313,7 +313,7 @@ export class ReplyHandler implements BatchOwner {
    */
   #split(batch: Batch, operation: Operation, result: Extract<Result, { status: typeof Status.split }>): void {
     const dispatcher = this.#dispatcher;
-    dispatcher.routes.split(operation, batch.lane.group.gid, result.epoch);
+    dispatcher.routes.split(operation, batch.lane.group.gid, result.epoch, result.division);
     if (operation.isKeyed) {
       operation.shard = BY_KEY;
       operation.retryReason = retryReasons.moved;

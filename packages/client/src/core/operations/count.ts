@@ -37,7 +37,7 @@ class CountRead extends ReadOperation {
 }
 
 /**
- * Counts the keys of a range in every shard. Each read counts a bounded number and names the key at which to resume, so
+ * Counts the keys of a range in the shards that cover it. Each read counts a bounded number and names the key at which to resume, so
  * no key is counted twice after a move or a split. Before format 4 it reads pages of keys instead.
  */
 export class RangeCount {
@@ -69,7 +69,7 @@ export class RangeCount {
     }
     core.whenRouted(core.deadlineMs(this.#options.timeoutMs), (reason) => {
       if (reason !== undefined) this.#finish(reason);
-      else this.#admit(core.routes.shards(core.ports.hasher, taggedPrefix(this.#range)));
+      else this.#admit(core.routes.shards(core.ports.hasher, taggedPrefix(this.#range), this.#range));
     });
   }
 
@@ -130,7 +130,9 @@ export class RangeCount {
     } else if (result?.status === Status.counted) {
       this.#continue(result.count, result.next.length > 0 ? [read] : [], result.next.slice());
     } else if (result?.status === Status.split) {
-      this.#continue(0, this.#core.routes.children(read), read.key);
+      const { routes } = this.#core;
+      const halves = routes.children(read).filter((half) => routes.overlaps(half, this.#range));
+      this.#continue(0, halves, read.key);
     } else if (result?.status === Status.gap) {
       this.#continue(0, [read], result.next.slice());
     } else if (result?.status === Status.page && (result.records.length > 0 || !result.more)) {

@@ -24,7 +24,7 @@ class Step extends WriteOperation {
 }
 
 /**
- * Deletes a range in every shard. Each command deletes a bounded number of keys, resumes where the previous
+ * Deletes a range in the shards that cover it. Each command deletes a bounded number of keys, resumes where the previous
  * one stopped and is applied once. The operation is not atomic: a failure does not undo earlier deletions.
  */
 export class DeleteRange {
@@ -73,7 +73,11 @@ export class DeleteRange {
         this.#fail(reason);
         return;
       }
-      this.#shards = this.#core.routes.shards(this.#core.ports.hasher, taggedPrefix(this.#range));
+      this.#shards = this.#core.routes.shards(
+        this.#core.ports.hasher,
+        taggedPrefix(this.#range),
+        this.#range,
+      );
       if (this.#isProbe) this.#shards = this.#shards.slice(0, 1);
       while (this.#next < Math.min(SHARD_CONCURRENCY, this.#shards.length) && !this.#isDone)
         this.#nextShard();

@@ -1,5 +1,6 @@
 import { compareBytes, EMPTY_BYTES, prefixEnd } from '@flotilla/base';
 import { hashTag } from '@flotilla/wire';
+import type { KeySpan } from '@flotilla/wire/internal/extent';
 
 /** A half-open key range. */
 export interface KeyRange {
@@ -22,10 +23,16 @@ export function isEmptyRange(range: KeyRange): boolean {
   return range.to !== undefined && compareBytes(range.from, range.to) >= 0;
 }
 
-/**
- * Returns the range's prefix if it contains a complete hash tag. Any other range spans all shards, because keys are
- * hashed.
- */
+/** The keys that two spans have in common. */
+export function intersection(left: KeySpan, right: KeySpan): KeySpan {
+  const endsFirst = right.to === undefined || (left.to !== undefined && compareBytes(left.to, right.to) < 0);
+  return {
+    from: compareBytes(left.from, right.from) > 0 ? left.from : right.from,
+    to: endsFirst ? left.to : right.to,
+  };
+}
+
+/** Returns the range's prefix if it contains a complete hash tag. One shard then holds the whole range. */
 export function taggedPrefix({ prefix }: KeyRange): Uint8Array | undefined {
   return prefix !== undefined && hashTag(prefix) !== prefix ? prefix : undefined;
 }

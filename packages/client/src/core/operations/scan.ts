@@ -1,5 +1,6 @@
 import { compareBytes, groupBy, keyAfter, must } from '@flotilla/base';
 import { limits, type PageRecord, ReadKind, Status } from '@flotilla/wire';
+import { ALL_KEYS, isEmptySpan, type KeySpan } from '@flotilla/wire/internal/extent';
 import type { ScanStamp } from '@flotilla/wire/internal/scan-stamps';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
@@ -7,13 +8,14 @@ import type { ShardId } from '../routing/routes.ts';
 import { type ShardSet, setOfOne, singlesOf } from '../routing/shard-sets.ts';
 import { type ReadChoice, unexpectedStatus } from './get-many.ts';
 import { ReadOperation } from './operation.ts';
-import { isEmptyRange, type KeyRange, taggedPrefix } from './range.ts';
+import { intersection, isEmptyRange, type KeyRange, taggedPrefix } from './range.ts';
 
 /**
- * Scans a range in key order. Keys are hashed across shards, so the cursor merges several streams of pages.
+ * Scans a range in key order. The boundaries of the shards divide it into sections; the hash layout has only one. The cursor
+ * reads a window of adjacent sections at a time (decision 197). It merges one stream of pages for each set of shards there.
  * When one stream's buffer is empty, it refills all nearly empty buffers, with one frame per group.
  *
- * A stream begins with all shards of a group, which merges them. If the group declines, the stream divides into lists
+ * A stream begins with the window's shards in a group, which merges them. If the group declines, the stream divides into lists
  * of shards, and then into single shards. It also does so if the scan turns out to be long (decisions 81 and 172).
  *
  * A scan is not a snapshot: each page reflects its shard at the time of the read. If a shard moves, the scan
@@ -25,6 +27,8 @@ const BUFFER_RECORDS = 32_768;
 const BUFFER_BYTES = 16_777_216;
 const PAGE_RECORDS_MIN = 16;
 const PAGE_BYTES_MIN = 16_384;
+/** The sections of a window share the buffer, so more would make the pages small. */
+const WINDOW_SECTIONS_MAX = 64;
 
 export interface ScanOptions extends ReadChoice {
   readonly reverse: boolean;
@@ -52,6 +56,8 @@ export interface ScannedPage extends ShardId {
   readonly from: Uint8Array;
   readonly to: Uint8Array | undefined;
   readonly records: readonly PageRecord[];
+  /** The shard has no keys outside this span. */
+  readonly bounds?: KeySpan;
   /** Set if the records are part of a merged page. */
   readonly merged?: MergedOrigin | undefined;
 }
@@ -98,13 +104,17 @@ export class ScanCursor {
   readonly #core: ClientCore;
   readonly #range: KeyRange;
   readonly #options: ScanOptions;
-  readonly #streams: Stream[] = [];
+  /** The part of the range beyond the window. */
+  #unopened: KeySpan | undefined;
+  #windowSections = 1;
+  /** The sections opened since a page was last full. The next window has as many, which doubles their number. */
+  #sparseSections = 0;
+  #streams: Stream[] = [];
   /** Non-empty streams, as a binary heap ordered by first key. */
   readonly #heap: Stream[] = [];
   /** Empty streams that may have more records. The merge waits for them. */
   #missing = 0;
   #remaining: number;
-  #started = false;
   #hasResults = false;
   #closed = false;
   #waiter: (() => void) | undefined;
@@ -116,6 +126,7 @@ export class ScanCursor {
   constructor(core: ClientCore, range: KeyRange, options: ScanOptions) {
     this.#core = core;
     this.#range = range;
+    this.#unopened = range;
     this.#options = options;
     this.#remaining = options.limit;
     if (isEmptyRange(range)) this.#remaining = 0;
@@ -124,7 +135,11 @@ export class ScanCursor {
   /** No more records will be returned. Check `failure` for the reason. */
   get isDone(): boolean {
     if (this.#closed || this.#remaining <= 0 || this.failure !== undefined) return true;
-    return this.#started && this.#missing === 0 && this.#heap.length === 0;
+    return this.#unopened === undefined && this.#isWindowDone();
+  }
+
+  #isWindowDone(): boolean {
+    return this.#missing === 0 && this.#heap.length === 0;
   }
 
   /** Returns the next buffered record. On undefined, check `failure` and `isDone`, then call `fill`. */
@@ -154,13 +169,13 @@ export class ScanCursor {
       return;
     }
     this.#waiter = done;
-    if (this.#started) {
+    if (this.#missing > 0) {
       this.#fetch();
       return;
     }
     this.#core.whenRouted(this.#core.deadlineMs(this.#options.timeoutMs), (reason) => {
       if (this.#closed) return;
-      if (reason === undefined) this.#start();
+      if (reason === undefined) this.#openWindow();
       else this.#fail(reason);
     });
   }
@@ -191,7 +206,7 @@ export class ScanCursor {
     }
     this.#hasResults = true;
     if (result?.status === Status.split) {
-      this.#divide(stream, this.#core.routes.children(stream.set).map(setOfOne), this.#deadlineMs());
+      this.#followSplit(stream);
       return;
     }
     if (result?.status === Status.notMerged && page.otherShards !== undefined) {
@@ -218,6 +233,7 @@ export class ScanCursor {
     stream.at = 0;
     for (const record of result.records) stream.heldBytes += bytesOf(record);
     stream.more = result.more;
+    if (result.more) this.#sparseSections = 0;
     stream.shouldDivide =
       page.wantsStamp || result.records.length < page.limit || page.limit === limits.scanPageRecords;
     const last = result.records.at(-1);
@@ -228,6 +244,20 @@ export class ScanCursor {
       if (stream.records.length > 0) this.#add(stream);
     }
     if (this.#canContinue()) this.#wake();
+    else if (this.#isWindowDone()) this.#openWindow();
+  }
+
+  #followSplit(stream: Stream): void {
+    if (this.#streams.length > 1) {
+      this.#divide(stream, this.#core.routes.children(stream.set).map(setOfOne), this.#deadlineMs());
+      return;
+    }
+    // A single stream has no buffered records. A new window leaves out the half that the scan has not reached.
+    const { from, to } = this.#range;
+    this.#unopened = this.#options.reverse ? { from, to: stream.to } : { from: stream.from, to };
+    this.#missing = 0;
+    this.#sparseSections = 0;
+    this.#openWindow();
   }
 
   /** Whether a merged page is of use to `onPage`: the scan is short, and the routes still map its keys to its shards. */
@@ -261,28 +291,40 @@ export class ScanCursor {
     const byShard = groupBy(records, (record) =>
       set.others.length === 0 ? set.shard : routes.shards(ports.hasher, record.key)[0]?.shard,
     );
-    for (const { shard, depth } of [set, ...set.others])
-      onPage({ shard, depth, from, to: until, records: byShard.get(shard) ?? [], merged });
+    for (const { shard, depth } of [set, ...set.others]) {
+      const bounds = routes.map.extent(shard, depth);
+      onPage({ shard, depth, from, to: until, records: byShard.get(shard) ?? [], bounds, merged });
+    }
   }
 
   #canContinue(): boolean {
-    return this.isDone || (this.#started && this.#missing === 0);
+    return this.isDone || (this.#missing === 0 && this.#heap.length > 0);
   }
 
-  #start(): void {
-    this.#started = true;
+  #openWindow(): void {
     const { routes, shardSets, ports } = this.#core;
-    const key = this.#options.shardKey ?? taggedPrefix(this.#range);
+    const { reverse, shardKey: key = taggedPrefix(this.#range) } = this.#options;
+    const rest = must(this.#unopened, 'a part of the range');
+    this.#windowSections = Math.min(Math.max(1, this.#sparseSections), WINDOW_SECTIONS_MAX);
+    this.#sparseSections += this.#windowSections;
+    const window =
+      key === undefined ? routes.map.leadingSections(rest, this.#windowSections, reverse) : ALL_KEYS;
     const sets =
-      key === undefined ? shardSets.all(ports.hasher) : routes.shards(ports.hasher, key).map(setOfOne);
+      key === undefined
+        ? shardSets.all(ports.hasher, window)
+        : routes.shards(ports.hasher, key).map(setOfOne);
+    this.#unopened = partBeyond(rest, window, reverse);
+    this.#streams = [];
+    this.#shardCount = 0;
     for (const set of sets) this.#shardCount += sizeOf(set);
     this.#shardRecordsMax = Math.max(PAGE_RECORDS_MIN, Math.floor(BUFFER_RECORDS / this.#shardCount));
     this.#shardBytesMax = Math.max(PAGE_BYTES_MIN, Math.floor(BUFFER_BYTES / this.#shardCount));
-    for (const set of sets) this.#open(set, this.#range);
+    const span = intersection(window, rest);
+    for (const set of sets) this.#open(set, span);
     this.#fetch();
   }
 
-  #open(set: ShardSet, { from, to }: Pick<KeyRange, 'from' | 'to'>): Stream {
+  #open(set: ShardSet, { from, to }: KeySpan): Stream {
     const stream: Stream = {
       set,
       records: [],
@@ -301,10 +343,14 @@ export class ScanCursor {
   }
 
   /**
-   * Divides a stream into one for each set. Each part resumes where the stream had got to. The records already
-   * buffered stay with the first.
+   * Divides a stream into one for each set that can have further keys. Each part resumes where the stream had got to.
+   * The records already buffered stay with the first.
    */
-  #divide(stream: Stream, [first, ...others]: readonly ShardSet[], deadlineMs: number): void {
+  #divide(stream: Stream, sets: readonly ShardSet[], deadlineMs: number): void {
+    const { routes } = this.#core;
+    const [first = sets[0], ...others] = sets.filter(
+      (set) => sizeOf(set) > 1 || routes.overlaps(set, stream),
+    );
     stream.set = must(first, 'a part');
     stream.limit = this.#firstLimit(stream.set);
     const parts = [stream, ...others.map((set) => this.#open(set, stream))];
@@ -314,7 +360,8 @@ export class ScanCursor {
   /** The set's share of the records, plus two standard deviations. A set that has more is read again. */
   #firstLimit(set: ShardSet): number {
     const records = Math.min(this.#options.expected ?? this.#remaining, BUFFER_RECORDS);
-    const fraction = sizeOf(set) / this.#shardCount;
+    // Only hashing spreads the records evenly. One of several sections may have them all.
+    const fraction = this.#windowSections > 1 ? 1 : sizeOf(set) / this.#shardCount;
     const share = records * fraction;
     const limit = Math.ceil(share + 2 * Math.sqrt(share * (1 - fraction))) + 1;
     // A page with a stamp must suffice even if the set has all the records. A second read would add a check for each shard.
@@ -442,6 +489,12 @@ export class ScanCursor {
     }
     heap[at] = moving;
   }
+}
+
+/** The part of a span that a scan reaches after a window, if there is one. */
+function partBeyond({ from, to }: KeySpan, window: KeySpan, reverse: boolean): KeySpan | undefined {
+  const part = reverse ? { from, to: window.from } : window.to && { from: window.to, to };
+  return part === undefined || isEmptySpan(part) ? undefined : part;
 }
 
 function sizeOf({ others }: ShardSet): number {

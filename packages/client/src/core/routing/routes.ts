@@ -1,18 +1,18 @@
-import { DecodeError } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
+import { applyConfigDelta, type ClusterConfig, readConfig, readConfigDelta } from '@flotilla/wire';
 import {
-  applyConfigDelta,
-  type ClusterConfig,
-  initialShardCount,
-  limits,
-  readConfig,
-  readConfigDelta,
-} from '@flotilla/wire';
+  type Division,
+  type Extent,
+  hashedExtent,
+  holdsKey,
+  type KeySpan,
+  spansOverlap,
+} from '@flotilla/wire/internal/extent';
 import {
-  coveringShards,
-  isInExtent,
-  locate,
+  describeMap,
+  type ReadonlyShardMap,
   type ShardId,
+  ShardMap,
   shardCountAt,
   upperHalf,
 } from '@flotilla/wire/internal/shard-map';
@@ -32,11 +32,15 @@ export class Routes {
   /** Incremented on every change, after which queued operations may need rerouting. */
   version = 0;
 
-  /** The count and the depth of the config. While the count doubles, some shards are deeper. */
+  /** The count and the depth of the config. The map may have further splits. */
   shardCount = 0;
   depth = 0;
-  #initialCount = 0;
-  #depths: Uint32Array = new Uint32Array(0);
+  #map = new ShardMap({ shardCount: 0 });
+
+  /** The shards of the config, and the finished splits that stores have reported since. */
+  get map(): ReadonlyShardMap {
+    return this.#map;
+  }
 
   /** Whether the cached config has tiering. Tiering is never turned off, and implies that every store supports it. */
   get hasTiering(): boolean {
@@ -45,23 +49,32 @@ export class Routes {
 
   /** Sets the shard and the depth for a key. */
   locate(key: Uint8Array, hasher: Hasher, into: { shard: number; depth: number }): void {
-    locate(this, this.#depths, key, hasher, into);
+    const { shard, depth } = this.#map.locate(key, hasher);
+    into.shard = shard;
+    into.depth = depth;
   }
 
-  /** Every shard, or only that of `key`. */
-  shards(hasher: Hasher, key?: Uint8Array): ShardId[] {
-    if (key === undefined) return coveringShards(this.#initialCount, this.#depths);
-    const id = { shard: 0, depth: 0 };
-    this.locate(key, hasher, id);
-    return [id];
+  /** The shard of `key`. Without a key, the shards that can hold keys of `span`, by default of any. */
+  shards(hasher: Hasher, key?: Uint8Array, span?: KeySpan): ShardId[] {
+    return key === undefined ? this.#map.covering(span) : [this.#map.locate(key, hasher)];
   }
 
-  holds({ shard, depth }: ShardId, key: Uint8Array, hasher: Hasher): boolean {
-    return isInExtent(this.#initialCount, shard, depth, key, hasher);
+  holds(id: ShardId, key: Uint8Array, hasher: Hasher): boolean {
+    return holdsKey(this.#extent(id), key, hasher);
+  }
+
+  overlaps(id: ShardId, span: KeySpan): boolean {
+    return spansOverlap(this.#extent(id), span);
+  }
+
+  /** The released methods `holds` and `children` also accept the shards of a future doubling. */
+  #extent(id: ShardId): Extent {
+    if (this.#map.has(id)) return this.#map.extent(id.shard, id.depth);
+    return hashedExtent(id.shard, shardCountAt(this.#map.extent(0, 0).modulus, id.depth));
   }
 
   depthOf(shard: number): number {
-    return this.#depths[shard] ?? 0;
+    return this.#map.depthOf(shard);
   }
 
   hasSplit({ shard, depth }: ShardId): boolean {
@@ -69,22 +82,16 @@ export class Routes {
   }
 
   /** The two halves of a shard. The first keeps its number. */
-  children({ shard, depth }: ShardId): [ShardId, ShardId] {
-    return [
-      { shard, depth: depth + 1 },
-      { shard: upperHalf(shard, shardCountAt(this.#initialCount, depth)), depth: depth + 1 },
-    ];
+  children(id: ShardId): [ShardId, ShardId] {
+    const half = (shard: number): ShardId => ({ shard, depth: id.depth + 1 });
+    return this.#map.children(id) ?? [half(id.shard), half(upperHalf(id.shard, this.#extent(id).modulus))];
   }
 
-  /** Notes that a shard has split in this group. */
-  split(parent: ShardId, gid: number, epoch: number): void {
-    const count = shardCountAt(this.#initialCount, parent.depth + 1);
-    if (count > limits.shardCountMax) throw new DecodeError('a shard has split beyond the limit');
-    this.#grow(count);
-    for (const { shard, depth } of this.children(parent)) {
-      this.#depths[shard] = Math.max(this.#depths[shard] as number, depth);
-      this.patch(shard, gid, epoch);
-    }
+  /** Notes that a shard has split in this group. Throws `DecodeError` if the split does not fit the map. */
+  split(parent: ShardId, gid: number, epoch: number, division?: Division): void {
+    const halves = this.#map.split(parent, division);
+    this.#grow(this.#map.count);
+    for (const { shard } of halves) this.patch(shard, gid, epoch);
   }
 
   #grow(count: number): void {
@@ -94,7 +101,7 @@ export class Routes {
       return all;
     };
     if (count <= this.owner.length) return;
-    [this.owner, this.epoch, this.#depths] = [grown(this.owner), grown(this.epoch), grown(this.#depths)];
+    [this.owner, this.epoch] = [grown(this.owner), grown(this.epoch)];
   }
 
   /** Applies an encoded config and returns whether it was newer. Throws `DecodeError` if it is invalid. */
@@ -113,15 +120,15 @@ export class Routes {
 
   take(config: ClusterConfig): boolean {
     if (this.config !== undefined && config.number <= this.config.number) return false;
+    if (this.shardCount === 0) this.#map = new ShardMap(describeMap(config));
+    else this.#map.extend(describeMap(config));
     this.#grow(config.shards.length);
     this.shardCount = config.shards.length;
     this.depth = config.depth ?? 0;
-    this.#initialCount = initialShardCount(config);
     this.config = config;
     this.version++;
     for (let shard = 0; shard < config.shards.length; shard++) {
       const record = config.shards[shard] as ClusterConfig['shards'][number];
-      this.#depths[shard] = Math.max(this.#depths[shard] as number, this.depth);
       if (record.epoch < (this.epoch[shard] as number)) continue;
       this.owner[shard] = record.owner;
       this.epoch[shard] = record.epoch;

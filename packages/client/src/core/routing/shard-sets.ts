@@ -1,5 +1,6 @@
 import type { Hasher } from '@flotilla/ports';
 import { encodeOtherShards, limits } from '@flotilla/wire';
+import { ALL_KEYS, type KeySpan } from '@flotilla/wire/internal/extent';
 import { groupDigest } from '@flotilla/wire/internal/group-digest';
 import type { Routes, ShardId } from './routes.ts';
 
@@ -21,22 +22,33 @@ export function singlesOf(set: ShardSet): ShardSet[] {
   return [set, ...set.others].map(setOfOne);
 }
 
-/** Divides all shards into one set per group, once for each version of the routes. A store declines a set that is out of date. */
+/** Divides shards into sets by group, once for each version of the routes. A store declines a set that is out of date. */
 export class ShardSets {
   readonly #routes: Routes;
   #version = -1;
-  #sets: readonly ShardSet[] = [];
+  #sets = new WeakMap<KeySpan, readonly ShardSet[]>();
 
   constructor(routes: Routes) {
     this.#routes = routes;
   }
 
-  all(hasher: Hasher): readonly ShardSet[] {
+  /** The sets of all shards that can hold keys of a span. They are cached by the identity of the span. */
+  all(hasher: Hasher, span: KeySpan = ALL_KEYS): readonly ShardSet[] {
+    if (this.#version !== this.#routes.version) this.#sets = new WeakMap();
+    this.#version = this.#routes.version;
+    let sets = this.#sets.get(span);
+    if (sets === undefined) {
+      sets = this.#divide(span, hasher);
+      this.#sets.set(span, sets);
+    }
+    return sets;
+  }
+
+  #divide(span: KeySpan, hasher: Hasher): ShardSet[] {
     const routes = this.#routes;
-    if (this.#version === routes.version) return this.#sets;
     const lists: ShardId[][] = [];
     const open = new Map<number, ShardId[]>();
-    for (const id of routes.shards(hasher)) {
+    for (const id of routes.map.covering(span).sort((left, right) => left.shard - right.shard)) {
       const gid = routes.owner[id.shard] as number;
       let list = open.get(gid);
       // Shards without an owner may be assigned to different groups.
@@ -47,14 +59,11 @@ export class ShardSets {
       }
       list.push(id);
     }
-    this.#version = routes.version;
-    this.#sets = lists.map((list) =>
-      setOfGroup(
-        list.map(({ shard, depth }) => ({ shard, depth, epoch: routes.epoch[shard] as number })),
-        hasher,
-      ),
-    );
-    return this.#sets;
+    const hasWholeGroups = span.from.length === 0 && span.to === undefined;
+    return lists.flatMap((list) => {
+      const named = list.map(({ shard, depth }) => ({ shard, depth, epoch: routes.epoch[shard] as number }));
+      return hasWholeGroups ? setOfGroup(named, hasher) : setsOfLists(named);
+    });
   }
 }
 
@@ -67,16 +76,20 @@ function setOfList([first, ...others]: readonly NamedShard[]): ShardSet {
   return others.length === 0 ? set : { ...set, others, otherShards: encodeOtherShards(others) };
 }
 
+function setsOfLists(shards: readonly NamedShard[]): ShardSet[] {
+  const sets: ShardSet[] = [];
+  for (let at = 0; at < shards.length; at += limits.mergedScanShards)
+    sets.push(setOfList(shards.slice(at, at + limits.mergedScanShards)));
+  return sets;
+}
+
 function setOfGroup(shards: readonly NamedShard[], hasher: Hasher): ShardSet {
   const set = setOfOne(shards[0] as ShardId);
   if (shards.length === 1) return set;
-  const parts: ShardSet[] = [];
-  for (let at = 0; at < shards.length; at += limits.mergedScanShards)
-    parts.push(setOfList(shards.slice(at, at + limits.mergedScanShards)));
   return {
     ...set,
     others: shards.slice(1),
     otherShards: groupDigest(encodeOtherShards(shards), hasher),
-    parts,
+    parts: setsOfLists(shards),
   };
 }

@@ -1,5 +1,6 @@
 import { must, Prng, utf8Encode, VirtualTime, Xxh64 } from '@flotilla/base';
 import { CheckKind, decodeTransactionCommand, Op, Status, TransactionFailure } from '@flotilla/wire';
+import { ShardMap } from '@flotilla/wire/internal/shard-map';
 import { expect, test } from 'vitest';
 import type { ClientCore } from '../client-core.ts';
 import { TransactionCommit } from './commit.ts';
@@ -15,7 +16,7 @@ function startCommit() {
   let seq = 0;
   const core = {
     ports: { clock: time, timers: time, random: new Prng(1), hasher: new Xxh64() },
-    routes: { shardCount: 1, owner: [1], shards: () => [{ shard: 0, depth: 0 }] },
+    routes: { shardCount: 1, owner: [1], map: new ShardMap({ shardCount: 1 }) },
     homeKeys: new HomeKeys(time),
     whenRouted: (_: number, done: (failure: undefined) => void) => done(undefined),
     openSession: () => ({ id: new Uint8Array(16), floor: 0, shards: new Set(), take: () => seq++ }),

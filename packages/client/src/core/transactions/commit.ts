@@ -30,7 +30,15 @@ import { tuning } from '../options.ts';
 import { coldDelayMs, conflictDelayMs } from '../retry/backoff.ts';
 import type { Session } from '../retry/session.ts';
 import { ShardProbe } from '../routing/shard-probe.ts';
-import { busiestKey, exclusivePart, homeOf, partsByShard, type TransactionRequest } from './parts.ts';
+import {
+  busiestKey,
+  exclusivePart,
+  followSplits,
+  homeOf,
+  type PlacedCheck,
+  partsByShard,
+  type TransactionRequest,
+} from './parts.ts';
 import { type MergedRange, planValidation, ValidationRead } from './range-validation.ts';
 import { Step } from './step.ts';
 import type { Tickets } from './tickets.ts';
@@ -77,7 +85,7 @@ export class TransactionCommit {
   /** Complete on success. Each attempt replaces the results of the one before. */
   readonly results: IncrementResults = new Map();
   readonly #core: ClientCore;
-  readonly #request: TransactionRequest;
+  #request: TransactionRequest;
   readonly #deadlineMs: number;
   readonly #done: (commit: TransactionCommit) => void;
   readonly #steps = new Set<Step>();
@@ -126,10 +134,10 @@ export class TransactionCommit {
   #begin(): void {
     const core = this.#core;
     const nowMs = core.ports.clock.monoMs();
-    // The count of a range cannot be divided between the halves of its shard.
-    const outdated = this.#request.checks.find(
-      ({ place }) => place !== undefined && core.routes.hasSplit(place),
-    );
+    const isOutdated = ({ place }: PlacedCheck): boolean =>
+      place !== undefined && core.routes.hasSplit(place);
+    if (this.#request.checks.some(isOutdated)) this.#request = followSplits(core, this.#request);
+    const outdated = this.#request.checks.find(isOutdated);
     if (outdated !== undefined) {
       this.conflict = { check: outdated, version: 0 };
       this.#finish();
@@ -331,7 +339,6 @@ export class TransactionCommit {
       return;
     }
     attempt.mayCommit = false;
-    const { routes } = this.#core;
     const { checks = [], writes = [], depth = 0 } = this.#parts.find((part) => part.shard === shard) ?? {};
     switch (reason) {
       case TransactionFailure.check: {
@@ -356,7 +363,6 @@ export class TransactionCommit {
         return;
       case TransactionFailure.replan:
         if (index > depth) {
-          routes.split({ shard, depth }, routes.owner[step.shard] as number, number);
           this.#retryAfterSplit();
           return;
         }
@@ -402,8 +408,8 @@ export class TransactionCommit {
   }
 
   /**
-   * Probes the shards for splits, and starts a new attempt. An attempt reveals only one split, and the config shows
-   * none until a doubling ends, so this asks all the shards.
+   * Probes the shards for splits, and starts a new attempt. A refusal names only one shard, and not how it has split.
+   * The config shows no split until a doubling ends, so this asks all the shards.
    */
   #retryAfterSplit(): void {
     this.#endAttempt();

@@ -117,7 +117,7 @@ export class KeyQueueCall extends UnbatchedCall {
   }
 
   #place(): ShardId {
-    return this.#core.routes.shards(this.ports.hasher, this.#key)[0] as ShardId;
+    return this.#core.routes.map.locate(this.#key, this.ports.hasher);
   }
 
   #findLeader(): void {

@@ -1,14 +1,18 @@
-import { binaryText, compareBytes, EMPTY_BYTES, equalBytes } from '@flotilla/base';
+import { binaryText, compareBytes, EMPTY_BYTES, equalBytes, groupBy } from '@flotilla/base';
 import {
   CheckKind,
   commutingIncrements,
   hasUpdates,
   type Part,
+  partBytes,
   supports,
   type TransactionCheck,
   type TransactionWrite,
+  transactionLimits,
 } from '@flotilla/wire';
+import { ALL_KEYS, spansOverlap } from '@flotilla/wire/internal/extent';
 import type { ClientCore } from '../client-core.ts';
+import { intersection } from '../operations/range.ts';
 import type { MergedOrigin, ScannedPage } from '../operations/scan.ts';
 import type { ShardId } from '../routing/routes.ts';
 import type { Tickets } from './tickets.ts';
@@ -20,6 +24,8 @@ export type PlacedCheck = TransactionCheck & {
   readonly scanStart?: Uint8Array;
   /** One read can validate all checks that stem from this merged page. */
   readonly merged?: MergedOrigin | undefined;
+  /** The records that a check of a range counts. They are needed to divide it when its shard splits. */
+  readonly records?: ScannedPage['records'];
 };
 
 export interface TransactionRequest {
@@ -72,7 +78,7 @@ export function checksToReread(
 export function partsByShard({ routes, ports }: ClientCore, { checks, writes }: TransactionRequest): Part[] {
   const parts = new Map<number, ShardId & { checks: TransactionCheck[]; writes: TransactionWrite[] }>();
   const partOf = ({ key, place }: Pick<PlacedCheck, 'key' | 'place'>) => {
-    const id = place ?? (routes.shards(ports.hasher, key)[0] as ShardId);
+    const id = place ?? routes.map.locate(key, ports.hasher);
     const part = parts.get(id.shard) ?? { shard: id.shard, depth: id.depth, checks: [], writes: [] };
     parts.set(id.shard, part);
     return part;
@@ -128,11 +134,8 @@ export function pageCheck(
   page: ScannedPage,
   consumed: Pick<ScannedPage, 'from' | 'to'>,
 ): PlacedCheck | undefined {
-  const from = compareBytes(page.from, consumed.from) > 0 ? page.from : consumed.from;
-  const endsFirst =
-    consumed.to === undefined || (page.to !== undefined && compareBytes(page.to, consumed.to) < 0);
-  const to = endsFirst ? page.to : consumed.to;
-  if (to !== undefined && compareBytes(from, to) >= 0) return undefined;
+  const { from, to } = intersection(page, consumed);
+  if (!spansOverlap({ from, to }, page.bounds ?? ALL_KEYS)) return undefined;
   const inside = page.records.filter(
     ({ key }) => compareBytes(key, from) >= 0 && (to === undefined || compareBytes(key, to) < 0),
   );
@@ -145,5 +148,28 @@ export function pageCheck(
     count: inside.length,
     version,
     merged: page.merged,
+    records: inside,
   };
+}
+
+/**
+ * Replaces the range checks of shards that have split with checks of their descendants. These inherit the revision, so any
+ * later write still has a greater version. Returns the same request if the result would exceed a limit.
+ */
+export function followSplits({ routes, ports }: ClientCore, request: TransactionRequest): TransactionRequest {
+  const { map } = routes;
+  const checks = request.checks.flatMap((check) => {
+    const { place, records } = check;
+    if (check.kind !== CheckKind.range || !place || !records || !routes.hasSplit(place)) return check;
+    const span = { from: check.key, to: check.to.length > 0 ? check.to : undefined };
+    const byShard = groupBy(records, ({ key }) => map.locate(key, ports.hasher).shard);
+    return map.descendants(place).flatMap((id) => {
+      const page = { ...id, ...span, records: byShard.get(id.shard) ?? [], bounds: map.extent(id.shard) };
+      const part = pageCheck(page, span);
+      return part === undefined ? [] : { ...check, ...part };
+    });
+  });
+  const bytes = partBytes({ shard: 0, checks, writes: request.writes });
+  const fits = checks.length <= transactionLimits.checks && bytes <= transactionLimits.bytes;
+  return fits ? { ...request, checks } : request;
 }

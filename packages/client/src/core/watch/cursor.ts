@@ -1,7 +1,7 @@
 import { hexEncode, utf8Encode } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { encodeFilter, limits, type WatchFilter, type WatchPosition } from '@flotilla/wire';
-import { isWithinDepthLimit } from '@flotilla/wire/internal/shard-map';
+import { DEPTH_MAX } from '@flotilla/wire/internal/extent';
 
 /**
  * A cursor is text that needs no quoting in a shell or a URL. Numbers are in base 36.
@@ -52,10 +52,7 @@ export function decodeCursor(scope: CursorScope, cursor: string): WatchPosition[
     return { shard, depth, revision };
   });
   const isValid = ({ shard, depth, revision }: WatchPosition): boolean =>
-    shard < limits.shardCountMax &&
-    isWithinDepthLimit(depth) &&
-    Number.isSafeInteger(revision) &&
-    revision >= 0;
+    shard < limits.shardCountMax && depth <= DEPTH_MAX && Number.isSafeInteger(revision) && revision >= 0;
   return positions.every(isValid) ? positions : 'malformed';
 }
 

@@ -33,8 +33,29 @@ export function hasWatchPolicy({ routes }: ClientCore): boolean {
 }
 
 /** A key whose shard holds every matching key, if there is one. */
-export function shardKeyOf({ kind, key }: WatchFilter): Uint8Array | undefined {
+function shardKeyOf({ kind, key }: WatchFilter): Uint8Array | undefined {
   return kind === FilterKind.key ? key : taggedPrefix(prefixRange(key));
+}
+
+/** The shards that can hold matching keys. */
+export function shardsOfFilter({ routes, ports }: ClientCore, filter: WatchFilter): ShardId[] {
+  return routes.shards(ports.hasher, shardKeyOf(filter), prefixRange(filter.key));
+}
+
+/** The halves of a split shard that can hold matching keys. */
+export function halvesOfFilter(
+  { routes, ports }: ClientCore,
+  filter: WatchFilter,
+  parent: ShardId,
+): ShardId[] {
+  const key = shardKeyOf(filter);
+  return routes
+    .children(parent)
+    .filter((half) =>
+      key === undefined
+        ? routes.overlaps(half, prefixRange(filter.key))
+        : routes.holds(half, key, ports.hasher),
+    );
 }
 
 class Item extends WriteOperation {
@@ -56,10 +77,8 @@ export interface FeedRequest {
 
 /** Opens or renews a feed in each shard of a watch. */
 export class FeedCommands extends Bulk<Item> {
-  /** By shard: its revision after `openFeed`, or the feed's floor after `renewFeed`. */
+  /** By shard: its revision after `openFeed`, or the feed's floor after `renewFeed`. A shard that has split has none. */
   readonly revisions: Map<number, number> = new Map();
-  /** A shard has split, so the commands must be sent again, to its halves. */
-  hasSplit = false;
   /** The failure is that a shard has no room for the feed. */
   isFull = false;
   readonly #request: FeedRequest;
@@ -89,11 +108,7 @@ export class FeedCommands extends Bulk<Item> {
   }
 
   protected take({ shard, result }: Item): ClientFailure | undefined {
-    if (result === undefined) return undefined;
-    if (result.status === Status.split) {
-      this.hasSplit = true;
-      return undefined;
-    }
+    if (result === undefined || result.status === Status.split) return undefined;
     if (result.status === Status.cursorExpired) return historyLost(shard);
     if (result.status === Status.tooManyFeeds) {
       this.isFull = true;

@@ -3,7 +3,14 @@ import type { TimerId } from '@flotilla/ports';
 import { FEED_GRACE_MS, type WatchPosition } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import type { ClientFailure } from '../failure.ts';
-import { FeedCommands, type FeedRequest, hasWatchPolicy, shardKeyOf } from './feed-commands.ts';
+import type { ShardId } from '../routing/routes.ts';
+import {
+  FeedCommands,
+  type FeedRequest,
+  halvesOfFilter,
+  hasWatchPolicy,
+  shardsOfFilter,
+} from './feed-commands.ts';
 
 /** The feed commands that a client has in flight, unless one filter needs more. */
 const WINDOW_COMMANDS = 1_024;
@@ -23,6 +30,9 @@ interface Call {
   readonly request: FeedRequest;
   done: ((outcome: Outcome) => void) | undefined;
   readonly addedAtMs: number;
+  readonly positions: WatchPosition[];
+  /** After a split, the shards that have yet to answer. */
+  halves?: readonly ShardId[];
   fullSinceMs?: number;
   commands?: FeedCommands | undefined;
   timer?: TimerId;
@@ -45,7 +55,7 @@ export class FeedQueue {
   /** The timeout of the request starts with its turn. */
   add(request: FeedRequest, done: (outcome: Outcome) => void): FeedCall {
     const { clock, timers } = this.#core.ports;
-    const call: Call = { request, done, addedAtMs: clock.monoMs() };
+    const call: Call = { request, done, addedAtMs: clock.monoMs(), positions: [] };
     this.#enqueue(call);
     return {
       cancel() {
@@ -74,26 +84,33 @@ export class FeedQueue {
   }
 
   #start(call: Call): void {
-    const { routes, ports } = this.#core;
-    const shards = routes.shards(ports.hasher, shardKeyOf(call.request.filter));
+    const { ports } = this.#core;
+    const shards = call.halves ?? shardsOfFilter(this.#core, call.request.filter);
     this.#commands += shards.length;
-    call.commands = new FeedCommands(
-      this.#core,
-      call.request,
-      shards,
-      ({ failure, hasSplit, isFull, revisions }) => {
-        this.#commands -= shards.length;
-        call.commands = undefined;
-        if (isFull && this.#mayWaitForRoom(call))
-          call.timer = ports.timers.set(FULL_RETRY_MS, () => this.#enqueue(call));
-        else if (failure !== undefined) call.done?.(failure);
-        else if (hasSplit) this.#waiting.push(call);
-        else call.done?.(shards.map((id) => ({ ...id, revision: revisions.get(id.shard) as number })));
-        if (failure?.code === 'unavailable' || failure?.code === 'deadline') this.#failOverdue(failure);
-        this.#startWaiting();
-      },
-    );
+    call.commands = new FeedCommands(this.#core, call.request, shards, ({ failure, isFull, revisions }) => {
+      this.#commands -= shards.length;
+      call.commands = undefined;
+      if (isFull && this.#mayWaitForRoom(call))
+        call.timer = ports.timers.set(FULL_RETRY_MS, () => this.#enqueue(call));
+      else if (failure !== undefined) call.done?.(failure);
+      else this.#onAnswers(call, shards, revisions);
+      if (failure?.code === 'unavailable' || failure?.code === 'deadline') this.#failOverdue(failure);
+      this.#startWaiting();
+    });
     call.commands.start();
+  }
+
+  /** Only the halves of split shards are asked next. Among many shards, one might split during every repeat of the whole call. */
+  #onAnswers(call: Call, shards: readonly ShardId[], revisions: ReadonlyMap<number, number>): void {
+    const halves: ShardId[] = [];
+    for (const id of shards) {
+      const revision = revisions.get(id.shard);
+      if (revision === undefined) halves.push(...halvesOfFilter(this.#core, call.request.filter, id));
+      else call.positions.push({ ...id, revision });
+    }
+    call.halves = halves;
+    if (halves.length > 0) this.#waiting.push(call);
+    else call.done?.(call.positions);
   }
 
   #mayWaitForRoom(call: Call): boolean {

@@ -207,7 +207,7 @@ export class Poller {
         return;
       }
       if (result.status === Status.split) {
-        this.#core.routes.split(source, gid, result.epoch);
+        this.#core.routes.split(source, gid, result.epoch, result.division);
         const halves = this.#owner.onSplit(source).map((half) => ({ ...source, ...half, isCurrent: false }));
         this.#sources = [...this.#sources.filter((other) => other !== source), ...halves];
         served.push(...halves);

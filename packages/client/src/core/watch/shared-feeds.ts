@@ -90,7 +90,7 @@ class SharedFeed implements PollerSet {
   }
 
   /**
-   * Merges the pollers that have caught up. During a doubling, pollers learn of a split at different times. Only
+   * Merges the pollers that have caught up. Pollers learn of a split at different times. Only
    * those with the same shards can merge.
    */
   #merge(): void {

@@ -3,7 +3,7 @@ import { eventWeight, Op, type ShardEvent, type WatchFilter, type WatchPosition 
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
 import { type CursorFault, CursorLog, type CursorScope, decodeCursor } from './cursor.ts';
-import { cursorExpired, type FeedRequest, historyLost, shardKeyOf } from './feed-commands.ts';
+import { cursorExpired, type FeedRequest, halvesOfFilter, historyLost } from './feed-commands.ts';
 import type { FeedCall } from './feed-queue.ts';
 import { type Membership, sharedFeedsOf } from './shared-feeds.ts';
 import type { Consumer } from './shared-poller.ts';
@@ -143,12 +143,10 @@ export class WatchStream implements Consumer {
   }
 
   onSplit({ shard, depth, revision }: WatchPosition): readonly WatchPosition[] {
-    const { routes, ports } = this.#core;
-    const key = shardKeyOf(this.#options.filter);
-    const halves = routes
-      .children({ shard, depth })
-      .filter((half) => key === undefined || routes.holds(half, key, ports.hasher))
-      .map((half) => ({ ...half, revision }));
+    const halves = halvesOfFilter(this.#core, this.#options.filter, { shard, depth }).map((half) => ({
+      ...half,
+      revision,
+    }));
     this.#buffer.push({ position: { shard, depth, revision }, halves });
     return halves;
   }
@@ -180,7 +178,11 @@ export class WatchStream implements Consumer {
     }
     this.#send(Op.renewFeed, (results) => {
       const floors = new Map(results.map(({ shard, revision }) => [shard, revision]));
-      const behind = positions.find(({ shard, revision }) => revision < (floors.get(shard) ?? 0));
+      // The renewals have revealed every split before the cursor, even if the config is older.
+      const { map } = this.#core.routes;
+      const behind = positions.find(
+        (each) => !map.has(each) || each.revision < (floors.get(each.shard) ?? 0),
+      );
       if (behind === undefined) this.#begin(positions);
       else this.onFailure(historyLost(behind.shard));
     });
