@@ -18,5 +18,6 @@ log-level: info
 auth-max-age: 5m
 
 # Only for creating the cluster. Delete both lines once it has formed.
+# For range shards, replace the second line with "layout: range".
 bootstrap: [s1, s2, s3]
 shards: 64

@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os';
 import { withPath } from '@flotilla/base';
 import type { Hasher, LogSink, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { type DataDirectory, openFilesLimit, stateSizesOf } from '@flotilla/storage';
-import { StoreNode } from '@flotilla/store';
+import { StoreNode, savedConfig } from '@flotilla/store';
 import {
   MsgpackControlCodec,
   NodeClock,
@@ -15,7 +15,7 @@ import {
   WsNetwork,
   ZstdCompressor,
 } from '@flotilla/transport';
-import { entryFormats } from '@flotilla/wire';
+import { type ClusterConfig, entryFormats } from '@flotilla/wire';
 import { accessFlagsOf } from './access/access-flags.ts';
 import { Authenticator, type AuthenticatorOptions } from './access/authenticator.ts';
 import { PlaintextCallers } from './access/plaintext-callers.ts';
@@ -30,6 +30,7 @@ import { KeyBrowser } from './console/key-browser.ts';
 import { membershipChanges } from './console/membership-changes.ts';
 import { processUsage } from './console/process-usage.ts';
 import { consoleRoutes } from './console/routes.ts';
+import { checkLayout } from './datadir/check-layout.ts';
 import { LoadHistoryFile } from './datadir/load-history-file.ts';
 import { openStorage } from './datadir/open-storage.ts';
 import { PeerFiles } from './datadir/peer-files.ts';
@@ -89,6 +90,10 @@ export async function startStore(config: StoreConfig, hooks: StartHooks): Promis
   try {
     checkNotFenced(directory.path);
     checkNotRecovering(directory.path);
+    const { logStore, stateStore } = directory;
+    checkLayout(config, () =>
+      savedConfig({ logStore, stateStore, hasher, codec: new MsgpackControlCodec() }),
+    );
     const store = await compose(
       { ...config, memory },
       { pages: new Map(), isDev: false, readSettings: undefined, settingsFile: undefined, ...hooks, log },
@@ -223,7 +228,7 @@ async function compose(
       fatal(reason, 70);
     },
   });
-  const checks = startChecks(config, readSettings, () => handlers.storeCount() > 1);
+  const checks = startChecks(config, readSettings, (): ClusterConfig => node.config);
   const nextStart = new StartMonitor({ storeId, checks, timers, log });
   const discarded = new DiscardedCommits(storeId, directory.path);
   let identityStored: Promise<void> = Promise.resolve();
@@ -264,6 +269,7 @@ async function compose(
       clusterId,
       bootstrap: config.bootstrap.includes(storeId) ? config.bootstrap : undefined,
       shardCount: config.shards,
+      layout: config.layout,
       authMaxAgeMs: config.authMaxAge,
       tuning: { ...hostTuningOf(config), ...applyTuningOf(stateSizesOf(config.memory)) },
       integrityTuning: config.scrubInterval === undefined ? {} : { scrubIntervalMs: config.scrubInterval },

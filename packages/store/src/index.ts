@@ -9,7 +9,6 @@ export { exportRecords } from './recovery/export.ts';
 export {
   type OfflineStore,
   readableConfig,
-  /** @public Released in 0.3.0. */
   savedConfig,
   type WritableOfflineStore,
 } from './recovery/offline-store.ts';

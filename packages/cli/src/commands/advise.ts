@@ -68,6 +68,8 @@ async function clusterOutlook(database: Db, days: number): Promise<ClusterOutloo
   if (stores.length === 0) throw new CommandFailure(`no store returned its history: ${missing[0]?.why}`);
   const cluster = {
     ...status,
+    // Key ranges split by themselves.
+    shardCount: config.origins === undefined ? status.shardCount : Number.POSITIVE_INFINITY,
     stores: storesWithLoad(config, status),
     placements: config.extensions?.placements,
   };

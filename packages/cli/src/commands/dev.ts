@@ -44,8 +44,12 @@ function hostOf(options: CommandOptions): string {
 }
 
 function devOptions(options: CommandOptions & Shape, directory: string): DevOptions {
-  const { shards, groups } = options;
-  if (groups > shards) {
+  const { shards, groups, layout } = options;
+  if (layout === 'range' && shards !== 1)
+    throw new CommandFailure(
+      '--shards: the range layout starts with one shard, which splits as it grows: omit --shards',
+    );
+  if (layout !== 'range' && groups > shards) {
     throw new CommandFailure(`--groups ${groups} is more than --shards ${shards}: each group needs a shard`);
   }
   return {
@@ -55,15 +59,17 @@ function devOptions(options: CommandOptions & Shape, directory: string): DevOpti
     port: options.port,
     groups,
     shards,
+    layout,
   };
 }
 
 function clusterText(options: DevOptions, continues: boolean): string {
-  const { stores, groups, shards, directory } = options;
+  const { stores, groups, shards, layout, directory } = options;
+  const shardsText = layout === 'range' ? 'range shards' : plural(shards, 'shard');
   const parts = plural(stores, 'store');
   return continues
     ? `flotilla dev: continuing with ${parts} and the data in ${directory}`
-    : `flotilla dev: new cluster of ${parts}, ${plural(groups, 'data group')} and ${plural(shards, 'shard')} in ${directory}`;
+    : `flotilla dev: new cluster of ${parts}, ${plural(groups, 'data group')} and ${shardsText} in ${directory}`;
 }
 
 function ignoredFlags(options: CommandOptions): string[] {
@@ -97,11 +103,16 @@ const devFlags = {
     `number of shards in a new cluster (default: ${newCluster.shards})`,
     { parse: integerIn(1, SHARD_COUNT_MAX) },
   ],
+  layout: [
+    '--layout <layout>',
+    'how a new cluster assigns keys to shards (default: hash)',
+    { choices: ['hash', 'range'] },
+  ],
   ephemeral: ['--ephemeral', 'use a temporary data directory and delete it on exit'],
   secure: ['--secure', 'use TLS, with certificates that are created in the data directory'],
   insecure: ['--insecure', 'allow a --host other than loopback without TLS'],
   restart: ['--restart', 'restart stores that exit'],
-  restore: ['--restore <dest>', 'load a backup into the new cluster, which takes its shard count'],
+  restore: ['--restore <dest>', 'load a backup into the new cluster, which takes its layout and shards'],
   ...needing('--restore', backupFlags),
 } as const satisfies Flags;
 type CommandOptions = OptionsOf<typeof devFlags>;
@@ -120,7 +131,8 @@ export const devCommand = defineCommand({
       throw new CommandFailure('--tls-post-quantum needs --secure');
     const backup = dest === undefined ? undefined : await openSource(output, dest, options);
     if (backup !== undefined && !options.skipPlacement) refusePlacedKeys(backup);
-    const shape = backup === undefined ? newCluster : shapeFor(backup, newCluster, options);
+    const defaults = options.layout === 'range' ? { ...newCluster, shards: 1 } : newCluster;
+    const shape = backup === undefined ? defaults : shapeFor(backup, defaults, options);
     const settings = devOptions({ ...shape, ...options }, directory);
     const httpPort =
       options.httpPort === undefined
@@ -129,12 +141,12 @@ export const devCommand = defineCommand({
     const { ephemeral } = options;
     await checkPortsFree(planDev(settings).endpoints);
     const place = ephemeral ? mkdtempSync(join(tmpdir(), 'flotilla-dev-')) : directory;
-    const layout = planDev({ ...settings, directory: place });
-    const continues = checkData(layout);
+    const plain = planDev({ ...settings, directory: place });
+    const continues = checkData(plain);
     mkdirSync(place, { recursive: true, mode: 0o700 });
     const tokenFile = join(place, 'recovery.token');
     const plan = withRecoveryToken(
-      secure ? await securePlan(layout, place, globals.access) : layout,
+      secure ? await securePlan(plain, place, globals.access) : plain,
       tokenFile,
     );
     const access = {

@@ -23,6 +23,8 @@ const clearedVariables = {
   FLOTILLA_ALLOW_PLAINTEXT: undefined,
   FLOTILLA_BOOTSTRAP: undefined,
   FLOTILLA_JOIN: undefined,
+  FLOTILLA_LAYOUT: undefined,
+  FLOTILLA_SHARDS: undefined,
   FLOTILLA_TLS_CA: undefined,
   FLOTILLA_TLS_CERT: undefined,
   FLOTILLA_TLS_KEY: undefined,

@@ -4,7 +4,7 @@ import { addressText, DEFAULT_HOST, isLoopback, isWildcard } from '@flotilla/ser
 import { CommandFailure } from '../failure.ts';
 import type { StoreLaunch } from '../supervisor/store-process.ts';
 
-/** Computes the layout of a local cluster before any process starts. */
+/** Plans the stores and groups of a local cluster before any process starts. */
 
 export interface DevOptions {
   readonly directory: string;
@@ -14,6 +14,8 @@ export interface DevOptions {
   readonly port: number;
   readonly groups: number;
   readonly shards: number;
+  /** Undefined keeps the layout of an existing cluster. */
+  readonly layout?: 'hash' | 'range' | undefined;
 }
 
 /** Paths of files. */
@@ -46,7 +48,7 @@ export function reachableAddress(host: string, port: number): string {
 }
 
 export function planDev(options: DevOptions): DevPlan {
-  const { directory, stores, host = DEFAULT_HOST, port, groups, shards } = options;
+  const { directory, stores, host = DEFAULT_HOST, port, groups, shards, layout } = options;
   if (port + stores - 1 > 65_535) {
     throw new CommandFailure(`--port ${port} is too high for ${stores} stores: the highest port is 65535`);
   }
@@ -70,6 +72,7 @@ export function planDev(options: DevOptions): DevPlan {
       if (others.length > 0) args.push('--join', others.join(','));
       if (bootstrapIds.includes(id))
         args.push('--bootstrap', bootstrapIds.join(','), '--shards', String(shards));
+      if (layout !== undefined) args.push('--layout', layout);
       return { id, address, data, args: [...args, '--dev'] };
     }),
   };

@@ -63,6 +63,11 @@ export const initFlags = {
     'number of stores (default: 3)',
     { parse: integerIn(STORES_MIN, CERTIFICATES_MAX) },
   ],
+  layout: [
+    '--layout <layout>',
+    'how the cluster assigns keys to shards (default: hash)',
+    { choices: ['hash', 'range'] },
+  ],
   cpu: [
     '--cpu <cores>',
     'CPU request of each store, like 4 or 500m (default: 2)',

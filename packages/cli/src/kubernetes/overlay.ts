@@ -2,7 +2,7 @@ import type { Settings } from './settings.ts';
 
 /** Returns the text of the user's `kustomization.yaml`. Values are quoted, because YAML reads `1.10` and `no` as other types. */
 export function overlayText(settings: Settings): string {
-  const { namespace, backup, stores, cpu, memory, storage, storageClass } = settings;
+  const { namespace, backup, stores, layout, cpu, memory, storage, storageClass } = settings;
   const image = Object.entries(settings.image).flatMap(([field, value]) =>
     value === undefined ? [] : `${field}: "${value}"`,
   );
@@ -10,6 +10,10 @@ export function overlayText(settings: Settings): string {
     'accessModes: [ReadWriteOnce]',
     `resources: { requests: { storage: "${storage}" } }`,
     ...(storageClass === undefined ? [] : [`storageClassName: "${storageClass}"`]),
+  ];
+  const container = [
+    'name: store',
+    ...(layout === undefined ? [] : [`env: [{ name: FLOTILLA_LAYOUT, value: ${layout} }]`]),
   ];
   return `# The settings of this Flotilla installation. Edit this file, and apply its directory with kubectl apply -k.
 # Do not edit deploy/, which an upgrade replaces. The secrets are applied separately, from secrets/.
@@ -41,7 +45,7 @@ patches:
         template:
           spec:
             containers:
-              - name: store
+              - ${container.join('\n                ')}
                 resources:
                   requests: { cpu: "${cpu}", memory: "${memory}" }
                   limits: { memory: "${memory}" }

@@ -16,6 +16,7 @@ export interface Settings {
   readonly image: Readonly<Record<'newName' | 'newTag' | 'digest', string | undefined>>;
   readonly backup: string;
   readonly stores: number;
+  readonly layout: KubernetesOptions['layout'];
   readonly maxStores: number;
   readonly days: number;
   readonly cpu: string;
@@ -46,6 +47,7 @@ export function settingsOf(options: KubernetesOptions): Settings {
     image,
     backup: backupOption(backup),
     stores,
+    layout: options.layout,
     maxStores: maxStoresOption(options, stores, Math.max(2 * stores, CERTIFICATES_DEFAULT)),
     days: options.days ?? DAYS_DEFAULT,
     cpu: options.cpu ?? '2',

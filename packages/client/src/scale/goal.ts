@@ -127,12 +127,13 @@ export function votersAhead(group: GroupRecord): string[] {
 
 /** More groups than stores were the operator's choice. */
 function groupCount(
-  { shards, stores }: ClusterConfig,
+  { shards, stores, origins }: ClusterConfig,
   current: number,
   wanted: number,
   { groups }: ScaleTarget,
 ): number {
-  const most = Math.min(shards.length, limits.groupsMax);
+  // Key ranges split by themselves, so a group without a shard receives one later.
+  const most = Math.min(origins === undefined ? shards.length : limits.shardCountMax, limits.groupsMax);
   if (groups === undefined) return Math.min(most, current > stores.length ? current : wanted);
   if (groups <= most) return groups;
   throw refusal(

@@ -26,7 +26,10 @@ export function notesOf(config: ClusterConfig, goal: Goal): string[] {
     notes.push(
       `stores hold ${least} to ${most} replicas: failure domains or the placement policy prevent a better balance`,
     );
-  if (groups.length > 1 && shards.length < SHARDS_PER_GROUP_MIN * groups.length) {
+  if (config.origins !== undefined) {
+    if (shards.length < groups.length)
+      notes.push('some groups have no shard until more ranges have split: see flotilla shards');
+  } else if (groups.length > 1 && shards.length < SHARDS_PER_GROUP_MIN * groups.length) {
     const sizes = `${plural(shards.length, 'shard')} for ${plural(groups.length, 'group')}`;
     notes.push(`there are only ${sizes}: flotilla shards double allows a finer balance`);
   }

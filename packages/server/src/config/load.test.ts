@@ -36,6 +36,15 @@ describe('store settings', () => {
     ]);
   });
 
+  test('the range layout refuses a shard count, and names its source', () => {
+    const flags = { data: 'd', layout: 'range' };
+    expect(load({ flags }).config.layout).toBe('range');
+    expect(errorOf({ flags, environment: { FLOTILLA_SHARDS: '256' } })).toMatch(
+      /^FLOTILLA_SHARDS: the range layout starts with one shard/,
+    );
+    expect(errorOf({ flags: { ...flags, layout: 'ranges' } })).toBe('--layout: use hash or range');
+  });
+
   test('lists are comma-separated or YAML sequences', () => {
     const { config } = load({
       flags: { data: 'd', bootstrap: 's1,s2' },

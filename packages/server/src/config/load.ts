@@ -127,7 +127,12 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   const withoutLease = origins.lease === 'default' && !canHoldLease(given);
   if (withoutLease) origins.lease = 'off, since heartbeats are slow';
   const config = withoutLease ? { ...given, lease: false } : given;
-  const conflicts = crossValidate(config).map(({ setting, text }: SettingError) => {
+  const errors: SettingError[] = [...crossValidate(config)];
+  if (config.layout === 'range' && origins.shards !== 'default' && config.shards !== 1) {
+    const text = 'the range layout starts with one shard, which splits as it grows: remove this setting';
+    errors.push({ setting: 'shards', text });
+  }
+  const conflicts = errors.map(({ setting, text }) => {
     const origin = origins[setting] as string;
     return `${origin === 'default' || origin === 'not given' ? `--${kebab(setting)}` : origin}: ${text}`;
   });

@@ -34,7 +34,10 @@ export interface StoreConfig {
   readonly join: readonly string[];
   /** The stores that bootstrap the cluster. Any other store only joins. */
   readonly bootstrap: readonly string[];
+  /** Ignored in the range layout, which starts with one shard. */
   readonly shards: number;
+  /** The layout of a new cluster, by default `hash`. If it is set, an existing cluster must have it. */
+  readonly layout?: 'hash' | 'range' | undefined;
   readonly zone: string;
   readonly region?: string | undefined;
   /** The machine that the store runs on. */
@@ -233,6 +236,12 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     fallback: '256',
     placeholder: 'N',
     help: 'number of shards in a new cluster; flotilla shards double raises it later',
+  },
+  layout: {
+    schema: z.enum(['hash', 'range'], { error: 'use hash or range' }),
+    fallback: undefined,
+    placeholder: 'LAYOUT',
+    help: 'how a new cluster assigns keys to shards: hash (the default), or range for key ranges that split automatically',
   },
   zone: {
     schema: zone,

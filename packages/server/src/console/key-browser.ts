@@ -15,10 +15,10 @@ import {
   type BrowsedPage,
   type BrowsedRecord,
   clusterFormat,
-  shardOf,
   supports,
   type ValuePreview,
 } from '@flotilla/wire';
+import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { HttpError } from '../http-error.ts';
 import { type KeyQuery, listKeys } from './key-listing.ts';
 import { readableKeys } from './readable-keys.ts';
@@ -98,10 +98,10 @@ export class KeyBrowser {
   }
 
   #describe({ keyBytes, version }: KeyInfo, ttl = Number.POSITIVE_INFINITY): BrowsedKey {
-    const { shards } = this.#node.config;
-    const shard = shardOf(keyBytes, shards.length, this.#ports.hasher);
+    const { config } = this.#node;
+    const { shard } = shardMapOf(config).locate(keyBytes, this.#ports.hasher);
     const ttlMs = Number.isFinite(ttl) ? ttl : null;
-    return { key: hexEncode(keyBytes), version, ttlMs, shard, gid: shards[shard]?.owner ?? 0 };
+    return { key: hexEncode(keyBytes), version, ttlMs, shard, gid: config.shards[shard]?.owner ?? 0 };
   }
 
   async #asClient<T>({ credential, remoteAddress }: KeyCaller, read: (db: Db) => Promise<T>): Promise<T> {

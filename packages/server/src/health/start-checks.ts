@@ -2,10 +2,12 @@ import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { UsageError, usingFile } from '@flotilla/base';
 import { AccessCheck, DataDirectoryError, requireIdentity } from '@flotilla/storage';
+import type { ClusterConfig } from '@flotilla/wire';
 import { tlsFiles, tokenFiles } from '../access/secrets.ts';
 import { type SecretFiles, WatchedFiles } from '../access/watched-files.ts';
 import type { StoreConfig } from '../config/settings.ts';
 import { readTextFile } from '../config/text-file.ts';
+import { checkLayout } from '../datadir/check-layout.ts';
 import { checkLineageFile } from '../datadir/lineage-file.ts';
 import { checkNotFenced, checkNotRecovering } from '../recovery/markers.ts';
 import type { StartChecks } from './start-monitor.ts';
@@ -14,7 +16,7 @@ import type { StartChecks } from './start-monitor.ts';
 export function startChecks(
   running: StoreConfig,
   readSettings: (() => Promise<StoreConfig>) | undefined,
-  hasPeers: () => boolean,
+  cluster: () => ClusterConfig,
 ): StartChecks {
   const access = new AccessCheck(running.data);
   let next = running;
@@ -22,13 +24,14 @@ export function startChecks(
     async settings() {
       next = (await readSettings?.()) ?? running;
       await checkSameStore(running, next);
+      checkLayout(next, cluster);
     },
     'certificate, key or CA': filesCheck(() => tlsFiles(next)),
     'token file': filesCheck(() => tokenFiles(next)),
     'recovery token file': filesCheck(() => tokenFiles({ tokenFile: next.recoveryTokenFile })),
     async 'data directory'() {
       await access.run();
-      if (hasPeers()) checkLineageFile(running.data);
+      if (cluster().stores.length > 1) checkLineageFile(running.data);
       checkNotFenced(running.data);
       checkNotRecovering(running.data);
     },

@@ -1,6 +1,7 @@
 import { must, type Prng, UsageError, utf8Encode } from '@flotilla/base';
 import { Db } from '@flotilla/client';
-import { limits, shardOf } from '@flotilla/wire';
+import { limits } from '@flotilla/wire';
+import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import type { CheckFailure } from '../checkers/failure.ts';
 import { STORES_MAX } from '../cluster-shape.ts';
 import { SimCluster } from '../sim-cluster.ts';
@@ -24,6 +25,8 @@ export interface TestClusterOptions {
   readonly groups?: number;
   /** Number of shards: 1 to 4096, and at least `groups`. Default: 16. */
   readonly shards?: number;
+  /** How keys are assigned to shards. `range` starts with one shard, so it excludes `shards`. Default: `hash`. */
+  readonly layout?: 'hash' | 'range' | undefined;
   /** Places stores and clients in regions. Default: one data centre. */
   readonly regions?: RegionLayout;
   /** Spreads the stores over this many zones, in turn. Default: none. */
@@ -80,13 +83,14 @@ export class TestCluster implements Disposable {
   #isClosed = false;
 
   constructor(options: TestClusterOptions) {
-    const { seed = 1, stores = 3, groups = 2, shards = 16 } = options;
+    const { seed = 1, stores = 3, groups = 2, layout = 'hash' } = options;
     this.seed = wholeNumber('seed', seed, 0, 0xffff_ffff);
     wholeNumber('groups', groups, 1, GROUPS_MAX);
     this.#cluster = new SimCluster(seed, {
       stores: wholeNumber('stores', stores, 1, STORES_MAX),
       groups,
-      shards: wholeNumber('shards', shards, groups, limits.shardCountMax),
+      shards: firstShardCount(layout, options.shards, groups),
+      layout,
       tuning: {},
       zones: wholeNumber('zones', options.zones ?? 0, 0, STORES_MAX),
       nodes: wholeNumber('nodes', options.nodes ?? 0, 0, STORES_MAX),
@@ -296,9 +300,9 @@ export class TestCluster implements Disposable {
 
   /** The group that owns the shard of a key, in the newest config. */
   groupOf(key: string): number {
-    const { shards } = must(this.#cluster.newestConfig(), 'the cluster was bootstrapped');
-    const shard = shardOf(utf8Encode(key), shards.length, this.#cluster.world.hasher);
-    return must(shards[shard], 'a shard of the config').owner;
+    const config = must(this.#cluster.newestConfig(), 'the cluster was bootstrapped');
+    const { shard } = shardMapOf(config).locate(utf8Encode(key), this.#cluster.world.hasher);
+    return must(config.shards[shard], 'a shard of the config').owner;
   }
 
   /** Returns the latest events as text, oldest first: faults, log messages and client calls. */
@@ -397,6 +401,13 @@ export class TestCluster implements Disposable {
     const open = this.#openCount;
     return open === 0 ? 'no client call' : `${open} calls of clients`;
   }
+}
+
+function firstShardCount(layout: string, shards: number | undefined, groups: number): number {
+  if (layout === 'hash') return wholeNumber('shards', shards ?? 16, groups, limits.shardCountMax);
+  if (layout !== 'range') throw new UsageError(`there is no layout ${layout}: use hash or range`);
+  if ((shards ?? 1) === 1) return 1;
+  throw new UsageError('the range layout starts with one shard: omit shards, and call db.admin.splitAt(key)');
 }
 
 function closed(): UsageError {
