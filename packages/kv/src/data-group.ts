@@ -9,6 +9,7 @@ import {
   type ShardDigests,
   supports,
 } from '@flotilla/wire';
+import type { ShardLayout } from '@flotilla/wire/internal/shard-map';
 import type { StandbyMarker } from '@flotilla/wire/internal/standby';
 import { BackupTable } from './backup/backup-table.ts';
 import { JournalTable } from './backup/journal-table.ts';
@@ -78,6 +79,8 @@ export interface DataGroupOptions {
   readonly hasher: Hasher;
   /** The cluster's shard count at depth 0, which never changes. */
   readonly shardCount: number;
+  /** The cluster's layout, which never changes; `hash` by default. The range layout starts with one shard. */
+  readonly layout?: ShardLayout;
   /** Size limit of the session row cache. */
   readonly rowCacheBytes?: number;
   /** Size limit for the items of one page or delta. A single item or revision may exceed it. */
@@ -124,7 +127,7 @@ export class DataGroup {
     const { gid, store, hasher, shardCount, pieceBytes } = options;
     const keys = new KeySpace(options.prefix.slice());
     const group = new GroupRecord(gid, store, keys);
-    const shards = new ShardTable(shardCount, keys);
+    const shards = new ShardTable(shardCount, keys, options.layout);
     const lookup = new ShardLookup(gid, shards);
     const purge = new Purge(store, keys);
     const format = (): number => group.format;
@@ -152,7 +155,7 @@ export class DataGroup {
     const standby = new StandbyApplier({
       store,
       hasher,
-      shardCount,
+      shards,
       writer,
       items,
       transactions,
@@ -163,7 +166,7 @@ export class DataGroup {
     const counts = options.transactionCounts;
     const batches = new BatchApplier(
       lookup,
-      shardCount,
+      shards,
       sessions,
       cutoffs,
       new Executor(store, records, locks),
@@ -179,7 +182,7 @@ export class DataGroup {
         format,
       }),
       watches,
-      new RestoreApplier({ hasher, shardCount, writer, records, items, watches, journals, standby, format }),
+      new RestoreApplier({ hasher, shards, writer, records, items, watches, journals, standby, format }),
       hasher,
       wanted,
     );
@@ -288,6 +291,10 @@ export class DataGroup {
   /** The format whose rules apply follows. Only an upgrade entry raises it, so all replicas switch at one index. */
   get format(): number {
     return this.#group.format;
+  }
+
+  get layout(): ShardLayout {
+    return this.#shards.layout;
   }
 
   /** Highest log time applied. */

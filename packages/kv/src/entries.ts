@@ -87,10 +87,15 @@ export function journalEntry(step: JournalEntry): Uint8Array {
   return out.finish();
 }
 
-/** Encodes a log entry that advances the split of a shard. */
+/** The oldest entry format that can express the entry. */
+export function splitEntryFormat({ division, cancel }: SplitEntry): number {
+  return cancel || division ? features.rangeLayout : features.doubling;
+}
+
+/** Encodes a log entry that advances or cancels the split of a shard. */
 export function splitEntry(step: SplitEntry): Uint8Array {
   const out = new Writer(32);
-  beginEntry(out, EntryBody.split, 0, 2);
+  beginEntry(out, EntryBody.split, 0, splitEntryFormat(step));
   writeSplitEntry(out, step);
   return out.finish();
 }

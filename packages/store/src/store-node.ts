@@ -246,6 +246,7 @@ export class StoreNode {
           prefix,
           hasher,
           shardCount: this.#shardCount,
+          layout: this.#holder.config.origins === undefined ? 'hash' : 'range',
           transactionCounts: this.#components.transactions.counts,
           rangeCaches: this.#components.rangeCaches,
           ...(this.#options.pieceBytes === undefined ? {} : { pieceBytes: this.#options.pieceBytes }),

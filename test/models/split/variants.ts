@@ -190,6 +190,6 @@ export const variants: readonly (FaultyVariant & { readonly harm: ViolationKind 
     rule: 'an entry of a finished split has no effect',
     harm: 'unordered split',
     bounds: 'appends',
-    patches: [patch(applier, 'if (shard.depth !== depth || id <= shard.fence) return false;', ''), noDigest],
+    patches: [patch(applier, 'if (shard.depth !== depth || id <= shard.fence) return;', ''), noDigest],
   },
 ];

@@ -139,7 +139,7 @@ const rows: readonly Row[] = [
     'the switch of a split opens the journal of the upper half',
     ['backup'],
     { ...backup, seconds: 6, doublingsPercent: 100 },
-    journalTable('if (parent?.isOpen !== true) return;', 'if (parent?.isOpen !== false) return;'),
+    journalTable('upper.journal !== undefined) return;', 'parent.isOpen) return;'),
   ],
 ];
 

@@ -83,15 +83,16 @@ export class JournalTable {
   }
 
   /**
-   * Starts an empty journal in the upper half of a split, at the revision of the switch. No journal opens during a split, so
-   * if that of the lower half is open, the upper half has received none of its items.
+   * Starts an empty journal in the upper half of a split, at the revision of the switch. It is open if that of the lower
+   * half is. Only in a doubling can the upper half have inherited a journal, which is then closed.
    */
   afterSwitch({ journal: parent }: Shard, upper: Shard): void {
-    if (parent?.isOpen !== true) return;
+    if (parent === undefined || upper.journal !== undefined) return;
     const journal = this.#create(upper, undefined);
     journal.isOpen = true;
     journal.archiver = parent.archiver;
     journal.archivedAt = parent.archivedAt;
+    if (!parent.isOpen) journal.close();
     upper.journal = journal;
     this.#options.items.put(upper, SystemItemType.journal, EMPTY_BYTES, journal.encodeHeader());
   }
@@ -118,7 +119,9 @@ export class JournalTable {
 
   #takeOver(shard: Shard, archiver: number, isOpen: boolean): void {
     if (archiver < (shard.journal?.archiver ?? 0)) return;
-    if (isOpen && (shard.split !== undefined || shard.restoring !== undefined)) return;
+    // A doubling may have copied items of the closed journal to its upper half.
+    const isDoubling = shard.split !== undefined && shard.split.range === undefined;
+    if (isOpen && (isDoubling || shard.restoring !== undefined)) return;
     const journal = shard.journal ?? this.#create(shard, undefined);
     shard.journal = journal;
     journal.archiver = archiver;

@@ -31,8 +31,9 @@ import type { SessionRow } from '../sessions/session-row.ts';
 import { mixSession, type SessionTable } from '../sessions/session-table.ts';
 import type { Shard } from '../shards/shard.ts';
 import type { ShardLookup } from '../shards/shard-lookup.ts';
+import type { ShardTable } from '../shards/shard-table.ts';
 import type { WantedValues } from '../tiering/wanted-values.ts';
-import { commandSpan, isPlaced } from '../transactions/admission.ts';
+import { commandSpan, isPlaced, isWithinExtents } from '../transactions/admission.ts';
 import type { TransactionApplier } from '../transactions/applier.ts';
 import type { WatchTable } from '../watch/watch-table.ts';
 import type { Executor, SessionCommand } from './executor.ts';
@@ -42,6 +43,11 @@ import { writeLocked } from './shard-reads.ts';
 
 const THROTTLED_RETRY_MS = 100;
 const TOO_MANY_SESSIONS_RETRY_MS = 1000;
+const MISPLACED_PART = 'a key does not belong to the shard of its part';
+
+export function writeMisplaced(out: Writer, shard: number): void {
+  writeRefused(out, `its key does not belong to shard ${shard}`);
+}
 
 export function writeRestoring(out: Writer): void {
   writeNotReady(out, 'restoring');
@@ -54,8 +60,11 @@ export function writeRestoring(out: Writer): void {
  */
 export class BatchApplier {
   readonly #lookup: ShardLookup;
-  /** At depth 0. */
+  readonly #shards: ShardTable;
+  /** The bound on shard numbers at depth 0. */
   readonly #shardCount: number;
+  /** Whether keys are checked here. Otherwise the leader has checked them. */
+  readonly #checksKeys: boolean;
   readonly #sessions: SessionTable;
   readonly #cutoffs: SessionCutoffs;
   readonly #executor: Executor;
@@ -73,7 +82,7 @@ export class BatchApplier {
 
   constructor(
     lookup: ShardLookup,
-    shardCount: number,
+    shards: ShardTable,
     sessions: SessionTable,
     cutoffs: SessionCutoffs,
     executor: Executor,
@@ -89,7 +98,9 @@ export class BatchApplier {
     this.#watches = watches;
     this.#hasher = hasher;
     this.#lookup = lookup;
-    this.#shardCount = shardCount;
+    this.#shards = shards;
+    this.#shardCount = shards.countAt(0);
+    this.#checksKeys = shards.layout === 'range';
     this.#sessions = sessions;
     this.#cutoffs = cutoffs;
     this.#executor = executor;
@@ -144,6 +155,10 @@ export class BatchApplier {
       this.#applyWithoutSession(shard, format, stamp, out);
       return;
     }
+    if (this.#checksKeys && command.op !== Op.deleteRange && shard.excludes(command.key, this.#hasher)) {
+      if (out !== undefined) writeMisplaced(out, shard.number);
+      return;
+    }
     this.#applyInSession(shard, format, now, out);
     // Count the work rather than the command size: even a short append rewrites the whole value.
     shard.trafficBytes += command.key.length + this.#executor.work - work;
@@ -172,10 +187,13 @@ export class BatchApplier {
       writeRefused(out, fault);
     } else if (isTransactionOp(op)) {
       this.#writeTransactionRefusal(format, out);
-    } else if (isInShard(this.#command, { shardCount: this.#shardCount, hasher: this.#hasher })) {
+    } else if (
+      this.#checksKeys ||
+      isInShard(this.#command, { shardCount: this.#shardCount, hasher: this.#hasher })
+    ) {
       writeWait(out, Status.throttled, THROTTLED_RETRY_MS);
     } else {
-      writeRefused(out, `its key does not belong to shard ${shardOfField(shard)}`);
+      writeMisplaced(out, shardOfField(shard));
     }
   }
 
@@ -184,8 +202,8 @@ export class BatchApplier {
     const body = readTransactionCommand(this.#command, shardCount, format);
     if (typeof body === 'string') writeRefused(out, body);
     else if (isRecoveryOp(body.op)) writeRefused(out, 'only stores may send it');
-    else if (isPlaced(body, shardCount, this.#hasher)) writeLocked(out);
-    else writeRefused(out, 'a key does not belong to the shard of its part');
+    else if (this.#checksKeys || isPlaced(body, shardCount, this.#hasher)) writeLocked(out);
+    else writeRefused(out, MISPLACED_PART);
   }
 
   /**
@@ -203,7 +221,9 @@ export class BatchApplier {
       this.#watches.apply(shard, command, Math.max(stamp, shard.timeFloor), out);
       return;
     }
-    const body = readTransactionCommand(command, this.#shardCount, format);
+    let body = readTransactionCommand(command, this.#shardCount, format);
+    if (this.#checksKeys && typeof body !== 'string' && !isWithinExtents(body, this.#shards, this.#hasher))
+      body = MISPLACED_PART;
     if (typeof body !== 'string')
       this.#executor.work += this.#transactions.apply(shard, body, command.value, format, stamp, out);
     else if (out !== undefined) writeRefused(out, body);

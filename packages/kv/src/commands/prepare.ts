@@ -29,7 +29,7 @@ import {
   shardOfField,
   stampEntry,
 } from '@flotilla/wire';
-import { isInExtent, shardCountAt } from '@flotilla/wire/internal/shard-map';
+import { isInExtent, type ShardLayout, shardCountAt } from '@flotilla/wire/internal/shard-map';
 import { isPlaced, type ReservationGate } from '../transactions/admission.ts';
 import { rangeDeleteKeys } from './executor.ts';
 
@@ -38,11 +38,13 @@ export interface Placement {
   /** The shard count at depth 0. */
   readonly shardCount: number;
   /**
-   * The shards that exist or that an open doubling creates; `shardCount` by default. A transaction that refers to another
+   * The shards that exist or that an open split creates; `shardCount` by default. A transaction that refers to another
    * one must wait, because no store could finish it.
    */
   readonly knownShards?: number;
   readonly hasher: Hasher;
+  /** In the range layout, apply checks the keys instead. A leader may not yet know the extent of an arriving shard. */
+  readonly layout?: ShardLayout;
 }
 
 /** Admission control for valid commands. A command that is not admitted gets a `throttled` result. */
@@ -97,6 +99,8 @@ function validateCommands(
   gates: Gates,
 ): void {
   const { admits, admitsRange, reservations } = gates;
+  const hashing = placement?.layout === 'range' ? undefined : placement;
+  const knownShards = placement?.knownShards ?? hashing?.shardCount ?? limits.shardCountMax;
   const from = new Reader(entry, head.bodyAt);
   const batch = readBatchHead(from);
   if (batch.floor > Number.MAX_SAFE_INTEGER - sessionLimits.window) {
@@ -106,11 +110,12 @@ function validateCommands(
   for (let at = 0; at < head.count; at++) {
     readCommand(from, scratch);
     if (isTransactionOp(scratch.op)) {
-      if (!admitsTransaction(scratch, head.format, placement, gates)) refuseCommand(entry, head, at);
+      if (!admitsTransaction(scratch, head.format, hashing, knownShards, gates))
+        refuseCommand(entry, head, at);
       continue;
     }
     const isAdmitted =
-      !isInvalid(scratch, head.format, placement) &&
+      !isInvalid(scratch, head.format, hashing) &&
       (reservations === undefined ||
         !hasSession(scratch.op) ||
         reservations.gate.admitsWrite(scratch, reservations.now)) &&
@@ -140,6 +145,7 @@ function admitsTransaction(
   command: Command,
   format: number,
   placement: Placement | undefined,
+  knownShards: number,
   { admits, reservations }: Gates,
 ): boolean {
   if (commandFault(command, format) !== undefined) return false;
@@ -148,8 +154,7 @@ function admitsTransaction(
   // A client may only release the locks of an attempt that it has given up.
   if (isRecoveryOp(body.op)) return body.op === Op.resolve && !body.commits;
   if (placement !== undefined && !isPlaced(body, placement.shardCount, placement.hasher)) return false;
-  if (highestPeerShard(body) >= (placement?.knownShards ?? placement?.shardCount ?? limits.shardCountMax))
-    return false;
+  if (highestPeerShard(body) >= knownShards) return false;
   if (admits !== undefined && !partsOf(body).every((part) => admits(part.shard, partBytes(part))))
     return false;
   return reservations === undefined || reservations.gate.admitsTransaction(body, reservations.now);

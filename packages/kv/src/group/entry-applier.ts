@@ -23,6 +23,7 @@ import type { BackupTable } from '../backup/backup-table.ts';
 import type { JournalTable } from '../backup/journal-table.ts';
 import type { BatchApplier } from '../commands/batch.ts';
 import { isWellFormedBatch } from '../commands/batch-validation.ts';
+import { splitEntryFormat } from '../entries.ts';
 import type { LockTable } from '../locks/lock-table.ts';
 import type { MoveApplier } from '../moves/applier.ts';
 import type { Evictions } from '../sessions/evictions.ts';
@@ -162,7 +163,7 @@ export class EntryApplier {
 
   #applySplit(index: number, entry: Uint8Array, head: EntryHead): void {
     const step = tryDecode(() => readSplitEntry(new Reader(entry, head.bodyAt)));
-    if (step === undefined) return;
+    if (step === undefined || splitEntryFormat(step) > head.format) return;
     this.#options.group.advanceTime(head.stamp);
     this.#options.splits.apply(index, step);
   }

@@ -16,7 +16,7 @@ import {
 } from '@flotilla/wire';
 import { groupDigest, namesWholeGroup } from '@flotilla/wire/internal/group-digest';
 import type { RangeValidation } from '@flotilla/wire/internal/scan-stamps';
-import { writeRestoring } from '../commands/batch.ts';
+import { writeMisplaced, writeRestoring } from '../commands/batch.ts';
 import { executeCount } from '../commands/count.ts';
 import {
   cutoffOf,
@@ -112,7 +112,8 @@ export class GroupReader {
     const before = out.length;
     const now = this.#group.timeOf(shard);
     if (isKeyRead(read.kind)) {
-      executeGet(this.#records, shard, read, now, context, out);
+      if (shard.excludes(read.key, this.#hasher)) writeMisplaced(out, shard.number);
+      else executeGet(this.#records, shard, read, now, context, out);
     } else if (isScanRead(read.kind) || read.kind === ReadKind.count) {
       const view = this.#cached?.viewFor(store, read, shard, context) ?? store;
       (read.kind === ReadKind.count ? executeCount : executeScan)(view, shard, read, now, context, out);

@@ -72,6 +72,8 @@ export class MoveApplier {
       case MoveStep.forget:
         return this.#source.forget(shard, step);
       case MoveStep.activateEmpty:
+        // Only a split can give a later number its range.
+        if (this.#shards.layout === 'range' && shard.number > 0) return { answer: MoveAnswer.stale };
         return this.#target.activateEmpty(shard, step, index);
       case MoveStep.beginImport:
         return this.#target.beginImport(shard, step, index);

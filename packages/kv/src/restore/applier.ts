@@ -15,7 +15,7 @@ import {
   writeRefused,
   writeWait,
 } from '@flotilla/wire';
-import { isInExtent } from '@flotilla/wire/internal/shard-map';
+import { holdsKey } from '@flotilla/wire/internal/extent';
 import { isStandbyStep, standbyRequest, standbyState } from '@flotilla/wire/internal/standby';
 import type { JournalTable } from '../backup/journal-table.ts';
 import { cursorAt } from '../items/cursor.ts';
@@ -24,6 +24,7 @@ import { RecordBatch } from '../items/record-batch.ts';
 import { encodeRecord } from '../records/record-format.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
+import type { ShardTable } from '../shards/shard-table.ts';
 import type { StandbyApplier } from '../standby/applier.ts';
 import type { SystemItems } from '../system/system-items.ts';
 import { evaluateIntent } from '../transactions/counters.ts';
@@ -41,8 +42,7 @@ const batch = new RecordBatch();
 
 export interface RestoreApplierOptions {
   readonly hasher: Hasher;
-  /** At depth 0. */
-  readonly shardCount: number;
+  readonly shards: ShardTable;
   readonly writer: ItemWriter;
   readonly records: RecordTable;
   readonly items: SystemItems;
@@ -211,8 +211,8 @@ export class RestoreApplier {
   }
 
   #checkPlacement(shard: Shard, key: Uint8Array): void {
-    const { shardCount, hasher } = this.#options;
-    if (!isInExtent(shardCount, shard.number, shard.depth, key, hasher))
+    const { shards, hasher } = this.#options;
+    if (!holdsKey(shards.extentOf(shard), key, hasher))
       throw new DecodeError(`a key does not belong to shard ${shard.number}`);
   }
 }

@@ -42,8 +42,10 @@ export class ShardLookup {
     return this.#shards.known.filter(({ state }) => state === ShardState.serving);
   }
 
-  /** Whether this replica still serves the keys as part of a shard of a lower depth. */
+  /** Whether this replica still serves the keys as part of their former shard. */
   #isBeforeSplit(number: number, depth: number): boolean {
+    if (this.#shards.known.some(({ split }) => split?.range !== undefined && split.upper.number === number))
+      return true;
     const parent =
       depth === 0 ? undefined : this.#shards.get(ancestorAmong(number, this.#shards.countAt(depth - 1)));
     return parent?.state === ShardState.serving && parent.depth < depth;

@@ -2,6 +2,7 @@ import { assert, EMPTY_BYTES, NewerFormatError, Reader, type Writer } from '@flo
 import { CURSOR_BYTES_MAX, writeDigests } from '@flotilla/wire';
 import { readMarkFields, writeMarkFields } from '../backup/mark.ts';
 import { KeySpace } from '../records/keys.ts';
+import { rangeSplit } from '../split/range-split.ts';
 import type { Split } from '../split/split.ts';
 import { Shard, ShardState } from './shard.ts';
 import type { ShardCopy } from './shard-copy.ts';
@@ -14,13 +15,15 @@ import type { ShardCopy } from './shard-copy.ts';
  *   records u53 · their bytes u53 · rows u53 · has export u8 · [move u53 · baseRevision u53 · index u53 · bytes u53], and
  *   while Importing: source gid u32 · its incarnation u53 · cursor bytes16 · is complete u8 · pos u53, or
  *   after a backup or during a split (format 2): attempt u53 · is marked u8 · [the fields of the mark], and
- *   during a split: upper shard u16 · generation u53 · cursor bytes16 · digests and counts of each half, as above ·
- *   digest of the upper half's events
+ *   during a split: upper shard u16 · generation u53 · [rule · extent] · cursor bytes16 · digests and counts of each half, as
+ *   above · digest of the upper half's events
  *
  * A shard with cold values (format 3) has record format 2, in which cold bytes u53 follow each count of rows.
  */
 const SHARD_FORMAT = 1;
 const COLD_SHARD_FORMAT = 2;
+/** Set in the number of the upper shard if a rule and an extent follow (format 5). */
+const RANGE_BIT = 0x8000;
 
 export function writeShard(out: Writer, shard: Shard): void {
   shard.check();
@@ -125,9 +128,14 @@ function readTotals(from: Reader, shard: ShardCopy, hasCold: boolean): void {
   if (hasCold) shard.coldBytes = from.u53();
 }
 
-function writeOpenSplit(out: Writer, { lower, upper, cursor, upperEvents }: Split, hasCold: boolean): void {
-  out.u16(upper.number);
+function writeOpenSplit(
+  out: Writer,
+  { lower, upper, range, cursor, upperEvents }: Split,
+  hasCold: boolean,
+): void {
+  out.u16(range === undefined ? upper.number : upper.number | RANGE_BIT);
   out.u53(upper.generation);
+  if (range !== undefined) rangeSplit.write(out, range);
   out.bytes16(cursor);
   writeTotals(out, lower, hasCold);
   writeTotals(out, upper, hasCold);
@@ -136,7 +144,10 @@ function writeOpenSplit(out: Writer, { lower, upper, cursor, upperEvents }: Spli
 }
 
 function readOpenSplit(from: Reader, shard: Shard, hasCold: boolean): void {
-  const split = shard.openSplit(from.u16(), from.u53());
+  const upper = from.u16();
+  const generation = from.u53();
+  const range = (upper & RANGE_BIT) === 0 ? undefined : rangeSplit.read(from);
+  const split = shard.openSplit(upper & ~RANGE_BIT, generation, range);
   split.cursor = from.bytes16(CURSOR_BYTES_MAX).slice();
   readTotals(from, split.lower, hasCold);
   readTotals(from, split.upper, hasCold);

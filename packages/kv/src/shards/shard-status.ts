@@ -1,3 +1,5 @@
+import type { SplitPoint } from '@flotilla/wire';
+import type { Extent } from '@flotilla/wire/internal/extent';
 import { type Shard, ShardState } from './shard.ts';
 
 /** A read-only copy of a shard's metadata as of the last applied entry. */
@@ -23,6 +25,11 @@ export interface ShardStatus {
   readonly staging: StagingStatus | undefined;
   /** How often a serving shard has split; absent if it never has. */
   readonly depth?: number;
+  /** The keys of a shard in the range layout. Absent before the cluster's first split, when shard 0 holds all keys. */
+  readonly extent?: Extent;
+  /** Present with `extent`: the keys at depth 0, and the splits since then. */
+  readonly firstExtent?: Extent;
+  readonly splitPoints?: readonly SplitPoint[];
   readonly split?: SplitStatus;
 }
 
@@ -75,7 +82,7 @@ export function isKnown(shard: Shard): boolean {
 }
 
 export function statusOf(shard: Shard): ShardStatus {
-  const { openExport: open, staging, depth, split } = shard;
+  const { openExport: open, staging, depth, extent, firstExtent, splitPoints, split } = shard;
   return {
     shard: shard.number,
     state: shard.state,
@@ -94,6 +101,7 @@ export function statusOf(shard: Shard): ShardStatus {
     openExport: open && { moveId: open.moveId, r0: open.baseRevision, bytes: open.bytes },
     staging: staging && { ...staging },
     ...(depth > 0 && { depth }),
+    ...(extent && firstExtent && { extent, firstExtent, splitPoints }),
     ...(split && {
       split: {
         progressBytes: split.progressBytes,

@@ -1,7 +1,8 @@
 import { assert, Writer } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
 import { limits, supports } from '@flotilla/wire';
-import { shardCountAt } from '@flotilla/wire/internal/shard-map';
+import { type Extent, hashedExtent } from '@flotilla/wire/internal/extent';
+import { type ShardLayout, shardCountAt } from '@flotilla/wire/internal/shard-map';
 import { GROUP_SHARD, GroupKind, type KeySpace, kindPrefixEnd } from '../records/keys.ts';
 import { Shard } from './shard.ts';
 import { readShard, writeShard } from './shard-record.ts';
@@ -11,6 +12,7 @@ import { readShard, writeShard } from './shard-record.ts';
  * cluster's shards. A shard without an entry is Absent with fence 0.
  */
 export class ShardTable {
+  readonly layout: ShardLayout;
   readonly #shardCount: number;
   readonly #keys: KeySpace;
   readonly #byNumber: Map<number, Shard> = new Map();
@@ -18,14 +20,20 @@ export class ShardTable {
   /** Sorted by shard number, so that behaviour does not depend on insertion order. */
   #known: Shard[] = [];
 
-  constructor(shardCount: number, keys: KeySpace) {
+  constructor(shardCount: number, keys: KeySpace, layout: ShardLayout = 'hash') {
+    this.layout = layout;
     this.#shardCount = shardCount;
     this.#keys = keys;
   }
 
-  /** The cluster's shard count at a depth. */
+  /** The bound on shard numbers at a depth. A key range can have any number at any depth. */
   countAt(depth: number): number {
-    return shardCountAt(this.#shardCount, depth);
+    return this.layout === 'range' ? limits.shardCountMax : shardCountAt(this.#shardCount, depth);
+  }
+
+  /** The keys of a serving shard. */
+  extentOf({ extent, number, depth }: Shard): Extent {
+    return extent ?? hashedExtent(number, shardCountAt(this.#shardCount, depth));
   }
 
   /** The bound on shard numbers in a group of this format. It cannot know how often other groups' shards have split. */

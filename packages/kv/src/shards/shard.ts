@@ -1,10 +1,13 @@
 import { assert, compareBytes, must } from '@flotilla/base';
+import type { Hasher } from '@flotilla/ports';
 import type { SplitPoint } from '@flotilla/wire';
+import { type Extent, holdsKey } from '@flotilla/wire/internal/extent';
 import type { StandbyMarker } from '@flotilla/wire/internal/standby';
 import type { Journal } from '../backup/journal.ts';
 import { Mark, type MarkFields } from '../backup/mark.ts';
 import type { ShardQueues } from '../locks/shard-queues.ts';
 import { GROUP_SHARD, GroupKind, type KeySpace, Kind } from '../records/keys.ts';
+import type { RangeSplit } from '../split/range-split.ts';
 import { Split } from '../split/split.ts';
 import type { ShardTransactions } from '../transactions/shard-transactions.ts';
 import type { ShardFeeds } from '../watch/shard-feeds.ts';
@@ -139,8 +142,14 @@ export class Shard extends ShardCopy {
   restoring: string | undefined = undefined;
   /** Undefined unless the cluster is or was a standby, or was ever demoted. A standby is also `restoring`. */
   standby: StandbyMarker | undefined = undefined;
-  /** The splits that produced the shard, oldest first. */
+  /** The split at each former depth, oldest first. */
   splitPoints: readonly SplitPoint[] = [];
+  /**
+   * The keys at depth 0 and now, in the range layout. Undefined if they follow from the number and the depth: in the hash
+   * layout, and before the cluster's first split. `ShardTable.extentOf` covers all cases.
+   */
+  firstExtent: Extent | undefined = undefined;
+  extent: Extent | undefined = undefined;
 
   // Local fields. They differ between replicas, so no result may depend on them.
 
@@ -171,12 +180,17 @@ export class Shard extends ShardCopy {
     return this.splitPoints.length;
   }
 
+  /** Whether a key is outside the stored extent. In the hash layout, the leader checks keys before it proposes them. */
+  excludes(key: Uint8Array, hasher: Hasher): boolean {
+    return this.extent !== undefined && !holdsKey(this.extent, key, hasher);
+  }
+
   /** Whether clients wait. No record expires, and no transaction is settled. */
   get isClosed(): boolean {
     return this.restoring !== undefined || this.standby?.role === 'demoted';
   }
 
-  /** Of the closed shards, only those of a loaded standby split. They repeat a doubling of the primary. */
+  /** Of the closed shards, only those of a loaded standby split. They repeat the splits of the primary. */
   get maySplit(): boolean {
     return !this.isClosed || (this.restoring !== undefined && (this.standby?.replays ?? 0) > 0);
   }
@@ -235,12 +249,18 @@ export class Shard extends ShardCopy {
   }
 
   /** Opens two empty halves, this shard and `upper`, under a new generation. */
-  openSplit(upper: number, generation: number): Split {
-    const split = new Split(new ShardCopy(this.number, this.keys), new ShardCopy(upper, this.keys));
+  openSplit(upper: number, generation: number, range: RangeSplit | undefined): Split {
+    const split = new Split(new ShardCopy(this.number, this.keys), new ShardCopy(upper, this.keys), range);
     split.lower.useGeneration(generation);
     split.upper.useGeneration(generation);
     this.split = split;
     return split;
+  }
+
+  /** Abandons any halves. No entry of this split can open it again. */
+  cancelSplit(id: number): void {
+    this.split = undefined;
+    this.raiseFence(id);
   }
 
   /** The commit point of a split: this shard serves the lower half from here on, and `upper` the other. */
@@ -284,6 +304,8 @@ export class Shard extends ShardCopy {
     this.restoring = undefined;
     this.standby = undefined;
     this.splitPoints = [];
+    this.firstExtent = undefined;
+    this.extent = undefined;
     this.frozenJournal = this.journal;
     this.journal = undefined;
     this.nextDue = Number.POSITIVE_INFINITY;

@@ -1,5 +1,6 @@
 import type { Hasher, StateStore } from '@flotilla/ports';
 import { limits, type SplitEntry } from '@flotilla/wire';
+import { halvesOf, splitObstacle } from '@flotilla/wire/internal/extent';
 import { upperHalf } from '@flotilla/wire/internal/shard-map';
 import type { JournalTable } from '../backup/journal-table.ts';
 import { ShardMismatchError } from '../integrity/shard-check.ts';
@@ -11,7 +12,7 @@ import type { ShardTable } from '../shards/shard-table.ts';
 import type { SystemItems } from '../system/system-items.ts';
 import type { TransactionTable } from '../transactions/transaction-table.ts';
 import type { Split } from './split.ts';
-import { addSplitPoint } from './split-points.ts';
+import { addSplitPoint, setFirstExtent } from './split-points.ts';
 
 export interface SplitApplierOptions {
   readonly store: StateStore;
@@ -27,7 +28,7 @@ export interface SplitApplierOptions {
   readonly activated: (shard: Shard) => void;
 }
 
-/** Applies split entries (decision 83). They may be delayed or repeated; one that does not match the state has no effect. */
+/** Applies split entries (decisions 83 and 196). They may be delayed or repeated; one that does not match the state has no effect. */
 export class SplitApplier {
   readonly #options: SplitApplierOptions;
 
@@ -36,12 +37,30 @@ export class SplitApplier {
   }
 
   apply(index: number, entry: SplitEntry): void {
-    const { store, hasher, writer, shards, sessions, transactions, journals } = this.#options;
+    const { shards } = this.#options;
+    const { id, depth, division, cancel } = entry;
     const shard = shards.get(entry.shard);
-    if (shard === undefined || !this.#matches(shard, entry)) return;
+    if (shard?.state !== ShardState.serving) return;
+    if (shard.depth !== depth || id <= shard.fence) return;
+    if (shards.layout !== (cancel || division ? 'range' : 'hash')) return;
+    if (cancel) this.#cancel(shard, id, index);
+    else this.#advance(shard, entry, index);
+  }
+
+  #advance(shard: Shard, entry: SplitEntry, index: number): void {
+    const { store, hasher, writer, shards, sessions, transactions, journals } = this.#options;
+    const number = this.#newNumber(shard, entry);
+    if (number === undefined || shard.openExport !== undefined) return;
+    if ((shards.get(number)?.state ?? ShardState.absent) !== ShardState.absent) return;
     sessions.flush();
     journals.beforeSplitStep(shard);
-    const split = shard.split ?? shard.openSplit(upperHalf(shard.number, shards.countAt(shard.depth)), index);
+    const split =
+      shard.split ??
+      shard.openSplit(
+        number,
+        index,
+        entry.division && { rule: entry.division.rule, extent: shards.extentOf(shard) },
+      );
     const { lower, upper, others } = split.advance(store, hasher, shard, entry.bytesMax);
     writer.insertUnobserved(split.lower, lower);
     writer.insertUnobserved(split.upper, upper);
@@ -53,13 +72,30 @@ export class SplitApplier {
     else this.#switch(shard, split, entry.id, index);
   }
 
-  #matches(shard: Shard, { id, depth }: SplitEntry): boolean {
+  /** Returns the number of the upper half, or undefined if the shard cannot split as the entry asks. */
+  #newNumber(shard: Shard, { division }: SplitEntry): number | undefined {
     const { shards } = this.#options;
-    if (shard.state !== ShardState.serving || shard.openExport !== undefined) return false;
-    if (shard.depth !== depth || id <= shard.fence) return false;
-    const count = shards.countAt(shard.depth);
-    const upperState = shards.get(upperHalf(shard.number, count))?.state ?? ShardState.absent;
-    return shard.number < count && 2 * count <= limits.shardCountMax && upperState === ShardState.absent;
+    if (division === undefined) {
+      const count = shards.countAt(shard.depth);
+      return shard.number < count && 2 * count <= limits.shardCountMax
+        ? upperHalf(shard.number, count)
+        : undefined;
+    }
+    const isPossible =
+      shard.split?.follows(division) ??
+      splitObstacle(shards.extentOf(shard), shard.depth, division.rule) === undefined;
+    return isPossible && division.upper > shard.number ? division.upper : undefined;
+  }
+
+  /** The new number has no shard record yet, and a later split copies under another generation, so the number can be reused. */
+  #cancel(shard: Shard, id: number, index: number): void {
+    const { purge } = this.#options;
+    const { split, openExport } = shard;
+    shard.cancelSplit(id);
+    for (const half of split ? [split.lower, split.upper] : [])
+      purge.drop(half.number, half.generation, index);
+    if (openExport !== undefined && shard.openExport === undefined)
+      purge.drop(shard.number, openExport.index, index);
   }
 
   #switch(shard: Shard, split: Split, id: number, index: number): void {
@@ -74,10 +110,15 @@ export class SplitApplier {
     purge.drop(shard.number, shard.generation, index);
     const upper = shards.getOrCreate(split.upper.number);
     shard.finishSplit(upper, id);
-    for (const half of [shard, upper]) {
-      addSplitPoint(items, half);
-      activated(half);
+    if (split.range === undefined) {
+      for (const half of [shard, upper]) addSplitPoint(items, half);
+    } else {
+      const { rule, extent } = split.range;
+      shard.firstExtent ??= extent;
+      addSplitPoint(items, shard, { rule, upper: upper.number });
+      setFirstExtent(items, upper, halvesOf(extent, rule)[1]);
     }
+    for (const half of [shard, upper]) activated(half);
     journals.afterSwitch(shard, upper);
   }
 }

@@ -1,36 +1,73 @@
-import { EMPTY_BYTES, Reader, Writer } from '@flotilla/base';
+import { EMPTY_BYTES, must, u32At } from '@flotilla/base';
 import type { StateView } from '@flotilla/ports';
 import type { SplitPoint } from '@flotilla/wire';
+import { type Division, division, type Extent, halvesOf } from '@flotilla/wire/internal/extent';
+import { message, repeated, struct, u32, u53 } from '@flotilla/wire/layout';
 import type { Shard } from '../shards/shard.ts';
 import { payloadOf, SystemItemType } from '../system/system-format.ts';
 import { type SystemItems, systemItemKey } from '../system/system-items.ts';
+import { storedExtent } from './range-split.ts';
 
 /**
- * The system item that lists the splits that produced a shard. As an item it moves with the shard, so moves need not know
- * about depths. A shard of depth 0 has none.
- *
- *   (epoch u32 · revision u53)…
+ * The `splits` item tells which keys a copy holds. As an item it moves with the shard, so moves need not know about depths
+ * or extents. A shard that the cluster started with has none until it splits.
  */
 
-/** Sets `Shard.splitPoints` from the item. */
+/** In the hash layout, the item lists the doublings that produced the shard. */
+const hashItem = message(repeated(struct({ epoch: u32, revision: u53 })));
+
+/** No split has this epoch, so it distinguishes the two encodings. */
+const RANGE_TAG = 0;
+
+/** In the range layout, it has the extent of the number at depth 0, and the splits of that number. */
+const rangeItem = message(
+  struct({
+    tag: u32,
+    firstExtent: storedExtent,
+    points: repeated(struct({ epoch: u32, revision: u53, division })),
+  }),
+);
+
+/** Sets the shard's split points and extents from the item. */
 export function loadSplitPoints(state: StateView, shard: Shard): void {
   const stored = state.get(systemItemKey(shard, SystemItemType.splits, EMPTY_BYTES));
-  const from = new Reader(stored === undefined ? EMPTY_BYTES : payloadOf(stored));
-  const points: SplitPoint[] = [];
-  while (from.remaining > 0)
-    points.push({ depth: points.length + 1, epoch: from.u32(), revision: from.u53() });
-  shard.splitPoints = points;
+  setFrom(shard, stored === undefined ? EMPTY_BYTES : payloadOf(stored));
 }
 
-/** Raises the shard's depth by one, at its current epoch and a new revision. */
-export function addSplitPoint(items: SystemItems, shard: Shard): void {
-  const point = { depth: shard.depth + 1, epoch: shard.epoch, revision: shard.revision };
-  shard.splitPoints = [...shard.splitPoints, point];
-  const out = new Writer(64);
-  for (const { epoch, revision } of shard.splitPoints) {
-    out.u32(epoch);
-    out.u53(revision);
-  }
+function setFrom(shard: Shard, payload: Uint8Array): void {
+  const range = payload.length > 0 && u32At(payload, 0) === RANGE_TAG ? rangeItem.decode(payload) : undefined;
+  const points = range?.points ?? hashItem.decode(payload);
+  shard.splitPoints = points.map((point, at) => ({ depth: at + 1, ...point }));
+  shard.firstExtent = range?.firstExtent;
+  shard.extent = range?.points.reduce(
+    (extent, { division }) => halvesOf(extent, division.rule)[0],
+    range.firstExtent,
+  );
+}
+
+/** Puts a shard of the range layout at depth 0 with this extent, at a new revision. */
+export function setFirstExtent(items: SystemItems, shard: Shard, extent: Extent): void {
+  save(items, shard, encode(extent, []));
+}
+
+/**
+ * Raises the shard's depth by one, at its current epoch and a new revision. A shard needs a division exactly if it has a
+ * `firstExtent`.
+ */
+export function addSplitPoint(items: SystemItems, shard: Shard, division?: Division): void {
+  const { depth, epoch, revision, firstExtent, splitPoints } = shard;
+  const point = { depth: depth + 1, epoch, revision, ...(division && { division }) };
+  save(items, shard, encode(firstExtent, [...splitPoints, point]));
+}
+
+function encode(firstExtent: Extent | undefined, splitPoints: readonly SplitPoint[]): Uint8Array {
+  if (firstExtent === undefined) return hashItem.encode(splitPoints);
+  const points = splitPoints.map((point) => ({ ...point, division: must(point.division, 'a division') }));
+  return rangeItem.encode({ tag: RANGE_TAG, firstExtent, points });
+}
+
+function save(items: SystemItems, shard: Shard, payload: Uint8Array): void {
   shard.advanceRevision();
-  items.put(shard, SystemItemType.splits, EMPTY_BYTES, out.take());
+  items.put(shard, SystemItemType.splits, EMPTY_BYTES, payload);
+  setFrom(shard, payload);
 }

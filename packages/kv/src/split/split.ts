@@ -1,7 +1,15 @@
-import { EMPTY_BYTES } from '@flotilla/base';
+import { EMPTY_BYTES, keyAfter, prefixEnd } from '@flotilla/base';
 import type { Hasher, SortedRecords, StateView } from '@flotilla/ports';
-import { DigestSum, ItemKind, journalLimits, type LiveItemKind } from '@flotilla/wire';
-import { isInUpperHalf } from '@flotilla/wire/internal/shard-map';
+import { DigestSum, FilterKind, ItemKind, journalLimits, type LiveItemKind } from '@flotilla/wire';
+import {
+  type Division,
+  type Extent,
+  HASH_RULE,
+  halvesOf,
+  hashedExtent,
+  holdsKey,
+  spansOverlap,
+} from '@flotilla/wire/internal/extent';
 import type { Journal } from '../backup/journal.ts';
 import { compareToCursor, cursorEnd } from '../items/cursor.ts';
 import { scanItems } from '../items/item-scan.ts';
@@ -9,7 +17,9 @@ import { RecordBatch } from '../items/record-batch.ts';
 import { waiterKey } from '../locks/shard-queues.ts';
 import type { ShardCopy } from '../shards/shard-copy.ts';
 import { payloadOf, SystemItemType } from '../system/system-format.ts';
+import { decodeFeedId } from '../watch/feed.ts';
 import { eventKey } from '../watch/history.ts';
+import type { RangeSplit } from './range-split.ts';
 
 const END = cursorEnd(2);
 /** The work of copying one item, apart from its bytes. */
@@ -40,15 +50,29 @@ export class Split {
   /** Keeps the parent's number. */
   readonly lower: ShardCopy;
   readonly upper: ShardCopy;
-  /** The part of the parent's digest of rows that the lower half lacks: the events and waiters of the upper. */
+  /** Undefined in a doubling. */
+  readonly range: RangeSplit | undefined;
+  /** The part of the parent's digest of rows that the lower half lacks: the events, waiters and feeds that only the upper has. */
   readonly upperEvents: DigestSum = new DigestSum();
   cursor: Uint8Array = EMPTY_BYTES;
   /** The weight of the items copied, less that of the writes ahead of the cursor. Not stored: it serves only for pacing. */
   progressBytes = 0;
+  readonly #lowerExtent: Extent;
+  readonly #upperExtent: Extent;
 
-  constructor(lower: ShardCopy, upper: ShardCopy) {
+  constructor(lower: ShardCopy, upper: ShardCopy, range: RangeSplit | undefined) {
     this.lower = lower;
     this.upper = upper;
+    this.range = range;
+    const extent = range?.extent ?? hashedExtent(lower.number, upper.number - lower.number);
+    [this.#lowerExtent, this.#upperExtent] = halvesOf(extent, range?.rule ?? HASH_RULE);
+  }
+
+  /** Whether this is the split that a division describes. */
+  follows({ rule, upper }: Division): boolean {
+    const own = this.range?.rule;
+    if (upper !== this.upper.number) return false;
+    return rule.kind === 'key' ? own?.kind === 'key' && own.key === rule.key : own?.kind === 'hash';
   }
 
   get isCopied(): boolean {
@@ -113,22 +137,31 @@ export class Split {
     if (kind === ItemKind.row) return [lower, upper];
     if (name[0] === SystemItemType.event) return [this.#halfOf(hasher, eventKey(payloadOf(stored)))];
     if (name[0] === SystemItemType.waiter) return [this.#halfOf(hasher, waiterKey(name.subarray(1)))];
+    if (name[0] === SystemItemType.feed) return this.#halvesOfFeed(name);
     // Participants and homes refer to each other by shard number.
     if (name[0] === SystemItemType.intent || name[0] === SystemItemType.decision) return [lower];
-    // Both halves inherit a closed journal, whose floor keeps readers from continuing.
+    // In a doubling, both halves inherit a closed journal, whose floor keeps readers from continuing.
     const isJournal = name[0] === SystemItemType.journal || name[0] === SystemItemType.journalChunk;
-    if (isJournal && parent.journal?.isOpen === true) return [lower];
+    if (isJournal && (parent.journal?.isOpen === true || this.range !== undefined)) return [lower];
     return [lower, upper];
   }
 
   #halfOf(hasher: Hasher, key: Uint8Array): ShardCopy {
-    const { lower, upper } = this;
-    return isInUpperHalf(lower.number, upper.number, key, hasher) ? upper : lower;
+    return holdsKey(this.#upperExtent, key, hasher) ? this.upper : this.lower;
+  }
+
+  /** A feed goes only where its filter can match. Otherwise a series of splits would copy every feed into every shard. */
+  #halvesOfFeed(name: Uint8Array): readonly ShardCopy[] {
+    const { kind, key } = decodeFeedId(name.subarray(1)).filter;
+    const span = { from: key, to: kind === FilterKind.key ? keyAfter(key) : prefixEnd(key) };
+    if (!spansOverlap(span, this.#upperExtent)) return [this.lower];
+    return spansOverlap(span, this.#lowerExtent) ? [this.lower, this.upper] : [this.upper];
   }
 
   /** Whether `upperEvents` covers this item of a half. */
   isUpperEvent(half: ShardCopy, kind: LiveItemKind, name: Uint8Array): boolean {
     if (half !== this.upper || kind !== ItemKind.system) return false;
+    if (name[0] === SystemItemType.feed) return !this.#halvesOfFeed(name).includes(this.lower);
     return name[0] === SystemItemType.event || name[0] === SystemItemType.waiter;
   }
 }

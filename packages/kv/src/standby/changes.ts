@@ -8,11 +8,12 @@ import {
   restoreLimits,
   SESSION_BYTES,
 } from '@flotilla/wire';
-import { isInExtent } from '@flotilla/wire/internal/shard-map';
+import { holdsKey } from '@flotilla/wire/internal/extent';
 import { ItemHandle } from '../items/item-handle.ts';
 import type { ItemWriter } from '../items/item-writer.ts';
 import { encodeRecord } from '../records/record-format.ts';
 import type { Shard } from '../shards/shard.ts';
+import type { ShardTable } from '../shards/shard-table.ts';
 import { SystemItemType } from '../system/system-format.ts';
 import type { SystemItems } from '../system/system-items.ts';
 import { decisionIn, idOf, prepareIn } from '../transactions/transaction-table.ts';
@@ -22,8 +23,7 @@ import { decisionIn, idOf, prepareIn } from '../transactions/transaction-table.t
 export interface ChangeTarget {
   readonly store: StateStore;
   readonly hasher: Hasher;
-  /** At depth 0. */
-  readonly shardCount: number;
+  readonly shards: ShardTable;
   readonly writer: ItemWriter;
   readonly items: SystemItems;
   /** The group's current format. */
@@ -34,7 +34,7 @@ const TRANSACTION_ID_BYTES = SESSION_BYTES + 8;
 
 /** Throws `DecodeError` for a change that the shard could not store, or could not index when it opens. */
 export function checkChange(
-  { shardCount, hasher, format }: ChangeTarget,
+  { shards, hasher, format }: ChangeTarget,
   shard: Shard,
   change: JournalChange,
 ): void {
@@ -50,7 +50,7 @@ export function checkChange(
     throw new DecodeError('a key or a value has an invalid size');
   if (value !== undefined && (createVersion === 0 || createVersion > version))
     throw new DecodeError(`a record has version ${version} and create version ${createVersion}`);
-  if (!isInExtent(shardCount, shard.number, shard.depth, key, hasher))
+  if (!holdsKey(shards.extentOf(shard), key, hasher))
     throw new DecodeError(`a key does not belong to shard ${shard.number}`);
 }
 

@@ -19,6 +19,7 @@ import {
   writeBatchHead,
   writeCommand,
 } from '@flotilla/wire';
+import type { ShardLayout } from '@flotilla/wire/internal/shard-map';
 import { prepareBatch } from '../commands/prepare.ts';
 import { DataGroup } from '../data-group.ts';
 import { moveEntry, timeEntry } from '../entries.ts';
@@ -47,6 +48,7 @@ export interface RigOptions {
   readonly store?: MemoryStore;
   readonly prefix?: Uint8Array;
   readonly shardCount?: number;
+  readonly layout?: ShardLayout;
   readonly rowCacheBytes?: number;
   readonly rangeCaches?: RangeCachePool;
 }
@@ -94,6 +96,7 @@ export class Rig {
   readonly store: MemoryStore;
   readonly hasher: Xxh64 = new Xxh64();
   readonly shardCount: number;
+  readonly layout: ShardLayout;
   readonly gid: number;
   readonly prefix: Uint8Array;
   readonly #rowCacheBytes: number | undefined;
@@ -107,6 +110,7 @@ export class Rig {
   constructor(options: RigOptions = {}) {
     this.store = options.store ?? new MemoryStore();
     this.shardCount = options.shardCount ?? 4;
+    this.layout = options.layout ?? 'hash';
     this.gid = options.gid ?? 7;
     this.prefix = options.prefix ?? PREFIX;
     this.#rowCacheBytes = options.rowCacheBytes;
@@ -128,6 +132,7 @@ export class Rig {
       prefix: this.prefix,
       hasher: this.hasher,
       shardCount: this.shardCount,
+      layout: this.layout,
       rangeCaches: this.#rangeCaches,
       ...(this.#rowCacheBytes === undefined ? {} : { rowCacheBytes: this.#rowCacheBytes }),
     });

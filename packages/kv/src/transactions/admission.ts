@@ -4,6 +4,7 @@ import {
   type Command,
   commutingIncrements,
   Op,
+  type Part,
   partsOf,
   shardOfField,
   type TransactionCommand,
@@ -21,13 +22,24 @@ export function commandSpan({ op, key, value }: Command): Span {
 
 /** Whether every key belongs to the shard of its part. `shardCount` is that of depth 0. */
 export function isPlaced(command: TransactionCommand, shardCount: number, hasher: Hasher): boolean {
-  return partsOf(command).every(({ shard, depth = 0, checks, writes }) => {
-    const belongs = (key: Uint8Array): boolean => isInExtent(shardCount, shard, depth, key, hasher);
-    return (
-      writes.every(({ key }) => belongs(key)) &&
-      checks.every(({ kind, key }) => kind === CheckKind.range || belongs(key))
-    );
+  return partsOf(command).every((part) =>
+    everyKey(part, (key) => isInExtent(shardCount, part.shard, part.depth ?? 0, key, hasher)),
+  );
+}
+
+/** Like `isPlaced`, by the stored extents. It skips a part of another depth or group, which cannot execute. */
+export function isWithinExtents(command: TransactionCommand, shards: ShardTable, hasher: Hasher): boolean {
+  return partsOf(command).every((part) => {
+    const shard = shards.get(part.shard);
+    return shard?.depth !== (part.depth ?? 0) || everyKey(part, (key) => !shard.excludes(key, hasher));
   });
+}
+
+function everyKey({ checks, writes }: Part, belongs: (key: Uint8Array) => boolean): boolean {
+  return (
+    writes.every(({ key }) => belongs(key)) &&
+    checks.every(({ kind, key }) => kind === CheckKind.range || belongs(key))
+  );
 }
 
 /** Decides on the leader which proposals must wait for a starved operation. Times are log times. */

@@ -72,7 +72,8 @@ export function offlineMachine(
   const prefix = machinePrefix(group, generation);
   if (group.gid === 0) return new ControllerGroup({ store, prefix, codec });
   const shardCount = initialShardCount(config) || limits.shardCountMax;
-  return new DataGroup({ gid: group.gid, store, prefix, hasher, shardCount });
+  const layout = config.origins === undefined ? 'hash' : 'range';
+  return new DataGroup({ gid: group.gid, store, prefix, hasher, shardCount, layout });
 }
 
 /**

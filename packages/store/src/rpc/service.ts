@@ -246,7 +246,7 @@ export class RpcService implements BatchOwner {
       return;
     }
     const { shardCount, knownShards, hasher } = this.#options;
-    const placement = { shardCount: shardCount(), knownShards: knownShards(), hasher };
+    const placement = { shardCount: shardCount(), knownShards: knownShards(), hasher, layout: group.layout };
     const ranges = this.#rangeDeletes;
     const keysBefore = ranges.keys;
     let deletes: AuditedDeletes | undefined;

@@ -9,7 +9,6 @@ import {
   inheritValues,
   initialShardCount,
   isInExtent,
-  isInUpperHalf,
   lineageOf,
   type ShardId,
   shardCountAt,
@@ -111,8 +110,6 @@ describe.each([1, 2, 3, 7, 12])('a cluster that started with %i shards', (initia
       for (const parent of shards) {
         const upper = must(parent.halves[1], 'an upper half');
         expect(upperHalf(parent.shard, shards.length)).toBe(upper.shard);
-        const moved = keysOf(parent).filter((key) => isInUpperHalf(parent.shard, upper.shard, key, hasher));
-        expect(moved).toEqual(keysOf(upper));
         const halves = numbersOf(parent.halves);
         for (const half of halves) expect(halvesWith(half, 2 * shards.length)).toEqual(halves);
       }

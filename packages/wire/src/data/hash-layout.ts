@@ -33,11 +33,6 @@ export function isInExtent(
   return hasher.hash(hashTag(key)) % (initialCount << depth) === shard;
 }
 
-/** Whether the split of shard `lower` gives a key to the new shard, `upper`. */
-export function isInUpperHalf(lower: number, upper: number, key: Uint8Array, hasher: Hasher): boolean {
-  return hasher.hash(hashTag(key)) % (2 * (upper - lower)) === upper;
-}
-
 /** The number of the shard that splits from `shard`, which is one of `count` shards. The lower half keeps its number. */
 export function upperHalf(shard: number, count: number): number {
   return shard + count;

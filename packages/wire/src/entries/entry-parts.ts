@@ -112,10 +112,10 @@ export function isAllowedOnFullDisk(entry: Uint8Array): boolean {
     const head = readEntryHead(entry);
     if (isSupportedFormat(head.format) && entryBodyOf(head) === EntryBody.clientBatch)
       return !commandsOf(entry, head).some(needsSpace);
+    if (isSupportedFormat(head.format) && entryBodyOf(head) === EntryBody.split)
+      return readSplitEntry(new Reader(entry, head.bodyAt)).cancel === true;
     // Of the move steps, only pages are rejected: the final changes must proceed, because the shard is frozen by then.
-    return !entryParts(entry).some(
-      ({ name }) => name === 'importChunk' || name === 'split' || name === 'recall',
-    );
+    return !entryParts(entry).some(({ name }) => name === 'importChunk' || name === 'recall');
   } catch (error) {
     if (error instanceof DecodeError) return false;
     throw error;
