@@ -140,8 +140,9 @@ export class StoreNode {
    */
   readiness(): { readonly ready: boolean; readonly reasons: readonly string[] } {
     const reasons = readinessFailures(this.#context, this.#components.health, this.#drain.hasStarted);
-    const staleness = this.#components.authorizer.staleness();
-    if (staleness !== undefined) reasons.push(staleness);
+    const { authorizer, layouts } = this.#components;
+    for (const reason of [authorizer.staleness(), layouts.conflict()])
+      if (reason !== undefined) reasons.push(reason);
     return { ready: reasons.length === 0, reasons };
   }
 

@@ -50,6 +50,7 @@ export async function runSplits(
 ): Promise<SplitResult> {
   const { onProgress, ...call } = options;
   let config = await fetchConfig(core, call);
+  checkLayout(config);
   let total = 0;
   for (let step = goal(config); step !== undefined; step = goal(config)) {
     const { shard, rule, remaining } = step;
@@ -80,6 +81,15 @@ export async function cancelOpenSplit(core: ClientCore, options: CallOptions): P
   if (extensions?.split === undefined)
     return { configNumber: number, changed: false, message: 'no split is open', plan: undefined };
   return adminCall(core, 'cancelSplit', { requestId: core.requestId(), id: extensions.split.id }, options);
+}
+
+/** A store would advise a cluster of an older format to finalize its upgrade, which does not help. */
+function checkLayout({ origins }: ClusterConfig): void {
+  if (origins !== undefined) return;
+  throw new RefusedError(
+    'this cluster assigns keys to shards by hash, so its shards split only all at once: use flotilla shards double',
+    { outcome: 'not-applied', details: { reason: 'wrong-layout' } },
+  );
 }
 
 /** Splits cannot be undone, so none is made for a goal that is out of reach. */

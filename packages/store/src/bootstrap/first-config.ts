@@ -6,9 +6,10 @@ import {
   stampControllerEntry,
 } from '@flotilla/controller';
 import type { Host, Replica } from '@flotilla/host';
-import { entryFormats, type ReplicaPlace, type StoreInfo } from '@flotilla/wire';
+import { entryFormats, features, type ReplicaPlace, type StoreInfo } from '@flotilla/wire';
 import { propose } from '../calls/propose.ts';
 import type { StoreOptions, StorePorts } from '../ports.ts';
+import type { LayoutAgreement } from './layout-agreement.ts';
 
 /** How long the leader waits to learn the formats of a bootstrap store before it assumes the oldest. */
 const HANDSHAKE_WAIT_MS = 3_000;
@@ -18,6 +19,7 @@ export interface FirstConfigOptions {
   readonly store: StoreOptions;
   readonly host: Host;
   readonly formatMax: number;
+  readonly layouts: LayoutAgreement;
   readonly clusterId: () => string;
   readonly stampFor: (replica: Replica) => number;
 }
@@ -36,20 +38,23 @@ export class FirstConfig {
   }
 
   tick(): void {
-    const { host } = this.#options;
+    const { host, layouts } = this.#options;
     const replica = host.replica(0);
     if (!(replica?.machine instanceof ControllerGroup) || replica.machine.config.number > 0) return;
     for (const { storeId, formats } of host.connectedPeers()) this.#announced.set(storeId, formats[1]);
-    if (!replica.isServing || this.#isProposed) return;
+    if (!replica.isServing || this.#isProposed || layouts.conflict() !== undefined) return;
     const format = this.#commonFormat(replica.members);
     if (format !== undefined) this.#propose(replica, format);
   }
 
   #commonFormat(members: readonly ReplicaPlace[]): number | undefined {
+    if (this.#options.store.layout === 'range') {
+      // Every member has asked for key ranges. An older store that is no member cannot join, so its format does not count.
+      return Math.min(...members.map(({ storeId }) => this.#announced.get(storeId) ?? features.rangeLayout));
+    }
     if (members.every(({ storeId }) => this.#announced.has(storeId))) {
       return Math.min(...this.#announced.values());
     }
-    if (this.#options.store.layout === 'range') return undefined;
     const nowMs = this.#options.ports.clock.monoMs();
     this.#waitUntilMs ??= nowMs + HANDSHAKE_WAIT_MS;
     return nowMs < this.#waitUntilMs ? undefined : entryFormats.min;

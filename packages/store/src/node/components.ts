@@ -32,6 +32,7 @@ import { WriteHolds } from '../backup/write-holds.ts';
 import { Balancing } from '../balancing/balancing.ts';
 import { Bootstrapper } from '../bootstrap/bootstrapper.ts';
 import { FirstConfig } from '../bootstrap/first-config.ts';
+import { LayoutAgreement } from '../bootstrap/layout-agreement.ts';
 import { Registrar } from '../bootstrap/registrar.ts';
 import { serveCompactions } from '../compaction/compaction-admin.ts';
 import { CompactionDriver } from '../compaction/compaction-driver.ts';
@@ -103,6 +104,7 @@ export interface ComponentOptions {
  */
 export class StoreComponents {
   readonly logClock: LogClock;
+  readonly layouts: LayoutAgreement;
   readonly authorizer: Authorizer;
   readonly moves: Moves;
   readonly integrity: Integrity;
@@ -176,7 +178,8 @@ export class StoreComponents {
     register(new LogTimeMonitor(this.logClock, ports.log));
 
     // Joining the cluster and following its config
-    register(new FirstConfig({ ...context, store: options, formatMax: format.max }));
+    this.layouts = register(new LayoutAgreement(context, format.max));
+    register(new FirstConfig({ ...context, layouts: this.layouts, store: options, formatMax: format.max }));
     register(new UpgradeDriver({ ...context, format }));
     serveUpgrades({ ...context, format, changes });
     register(

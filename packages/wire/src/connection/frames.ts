@@ -90,6 +90,8 @@ export const FrameKind = {
   statements: 71,
   publicKey: 72,
   proof: 73,
+  /** Between stores, consensus lane: the sender has no config yet, and wants the range layout. No body. Since protocol 3. */
+  wantsRanges: 74,
 } as const;
 export type FrameKind = (typeof FrameKind)[keyof typeof FrameKind];
 

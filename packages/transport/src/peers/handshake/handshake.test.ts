@@ -132,7 +132,7 @@ describe('the handshake of an accepted socket', () => {
 
   const refusals: readonly (readonly [string, Partial<Hello>, string])[] = [
     ['a client', { role: Role.client }, 'wrong-role'],
-    ['a later protocol', { protocolMin: 3, protocolMax: 4 }, 'wrong-protocol'],
+    ['a later protocol', { protocolMin: 4, protocolMax: 5 }, 'wrong-protocol'],
     ['a later format', { formatMin: 2, formatMax: 2 }, 'wrong-format'],
     ['another cluster', { clusterId: 'c2' }, 'wrong-cluster'],
     ['no store id', { storeId: '' }, 'bad-store-id'],

@@ -1,0 +1,62 @@
+import { expect, test } from 'vitest';
+import { ClusterFixture } from '../../support/store/cluster.ts';
+import { RawClient } from '../../support/store/raw-client.ts';
+import type { StoreFixture } from '../../support/store/store.ts';
+
+const ALL = ['s1', 's2', 's3'];
+type Settings = Partial<Pick<StoreFixture, 'layout' | 'formatMax'>>;
+
+function restart(store: StoreFixture, settings: Settings): void {
+  store.crash();
+  Object.assign(store, settings).start();
+}
+
+const conflicts: readonly (readonly [odd: Settings, layout: 'hash' | 'range'])[] = [
+  [{ layout: undefined }, 'range'],
+  [{ formatMax: 4 }, 'range'],
+  [{ layout: 'range' }, 'hash'],
+];
+
+test.each(ALL.flatMap((id) => conflicts.map((conflict) => [id, ...conflict] as const)))(
+  'the bootstrap waits while %s has %o and the others want %s',
+  (id, odd, layout) => {
+    const cluster = new ClusterFixture({ layout });
+    const { formatMax } = cluster.store(id);
+    Object.assign(cluster.store(id), odd);
+    for (const store of cluster.stores) Object.assign(store, { bootstrap: ALL }).start();
+    cluster.run(10_000);
+    expect(cluster.config.number).toBe(0);
+    const why = expect.stringMatching(`by ${id}(:|, but) .*the same --layout`);
+    for (const store of cluster.stores) {
+      expect(store.node.readiness().reasons).toContainEqual(why);
+      expect(cluster.lines('bootstrap-blocked', [store])).toEqual([{ why }]);
+    }
+    restart(cluster.store(id), { layout, formatMax });
+    cluster.until(() => cluster.stores.every(({ node }) => node.readiness().ready));
+    expect(cluster.config.format).toBe(formatMax);
+    expect(cluster.config.origins).toEqual(layout === 'range' ? [] : undefined);
+  },
+);
+
+test.each(['hash', 'range'] as const)('the option does not affect an existing %s cluster', (layout) => {
+  const cluster = ClusterFixture.start({ layout, groups: [ALL] });
+  const { shards, origins } = cluster.config;
+  cluster.put('key', 'value');
+  for (const store of cluster.stores) restart(store, { layout: layout === 'hash' ? 'range' : undefined });
+  expect(cluster.get('key')).toBe('value');
+  expect([cluster.config.shards, cluster.config.origins]).toEqual([shards, origins]);
+});
+
+test.each([
+  ['hash', 1, undefined],
+  ['hash', 2, undefined],
+  ['range', 1, 'wrong-protocol'],
+  ['range', 2, 'wrong-protocol'],
+  ['range', 3, undefined],
+] as const)('the refusal of a %s cluster for protocol %i is %s', (layout, protocolMax, refusal) => {
+  const cluster = ClusterFixture.start({ layout });
+  const client = new RawClient(cluster, 's1');
+  client.hello({ protocolMax });
+  cluster.run(20);
+  expect([client.isWelcome, client.refusal]).toEqual([refusal === undefined, refusal]);
+});
