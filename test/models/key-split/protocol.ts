@@ -1,4 +1,4 @@
-// The proposed rules for splitting a shard at a key (decision 194). No product code implements them yet.
+// A model of the rules for splitting a shard at a key (decision 194).
 
 /** The keys from `from` up to, but excluding, `to`. */
 export interface Extent {
