@@ -35,6 +35,7 @@ export type {
   StoreUpgradeStatus,
   Suspicion,
   TierStatus,
+  UnsplitShard,
   UpgradeStatus,
   UserLoad,
 } from '@flotilla/wire';

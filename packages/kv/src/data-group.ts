@@ -45,6 +45,7 @@ import { writeShard } from './shards/shard-record.ts';
 import { isKnown, type ShardLoad, type ShardStatus, statusOf } from './shards/shard-status.ts';
 import { ShardTable } from './shards/shard-table.ts';
 import { SplitApplier } from './split/applier.ts';
+import { scanRecordSizes } from './split/record-sizes.ts';
 import { loadSplitPoints } from './split/split-points.ts';
 import { StandbyApplier } from './standby/applier.ts';
 import { loadStandbyMarker } from './standby/marker.ts';
@@ -388,6 +389,17 @@ export class DataGroup {
   /** Returns false while a restore or a demotion delays the split of a shard. */
   maySplit(number: number): boolean {
     return this.#shards.get(number)?.maySplit !== false;
+  }
+
+  /** Reads the keys and sizes of a serving shard; see `scanRecordSizes`. */
+  recordSizes(
+    number: number,
+    from: Uint8Array,
+    bytesMax: number,
+    visit: (key: Uint8Array, bytes: number) => boolean,
+  ): Uint8Array | undefined {
+    const shard = this.#shards.get(number);
+    return shard && scanRecordSizes(this.#store, shard, from, bytesMax, visit);
   }
 
   /** Yields all known shards in ascending order. */

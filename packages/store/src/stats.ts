@@ -60,6 +60,10 @@ export interface StoreStats {
   /** The sum of the write windows of the groups that this store leads. */
   readonly writeWindow?: number;
   readonly rangeCache?: Readonly<RangeCacheStats>;
+  /** The splits that this store has started as the controller's leader, by cause. */
+  readonly automaticSplits?: ReadonlyMap<string, number>;
+  /** The shards that it leads and cannot split, by reason. */
+  readonly unsplitShards?: ReadonlyMap<string, number>;
   readonly configNumber: number;
   /** How far the clock is ahead of the median of all stores, ms. */
   readonly clockAheadMs: number;

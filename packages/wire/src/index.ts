@@ -38,6 +38,7 @@ export * from './admin/status.ts';
 export * from './admin/tiering.ts';
 export * from './admin/traffic-history.ts';
 export * from './admin/transitions.ts';
+export type { UnsplitShard } from './admin/unsplit-shards.ts';
 export * from './admin/upgrade-status.ts';
 export * from './admin/user-load.ts';
 export * from './admin/verify.ts';

@@ -23,7 +23,7 @@ export const workClasses: Readonly<Record<WorkClass, WorkClassRules>> = {
   verify: { weight: 32, shareMin: 0.4 },
   /** Copying a shard into a group that this store leads, for a move or a split. */
   move: { weight: 4, shareMin: 0.25 },
-  /** Reading a shard for a move. */
+  /** Reading a shard for a move, or to find its median. */
   export: { weight: 4, shareMin: 0.25 },
   backup: { weight: 4, shareMin: 0.25 },
   /** Only the merges that no writer waits for. */

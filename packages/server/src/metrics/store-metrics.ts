@@ -577,6 +577,20 @@ export const metricAreas: readonly MetricArea[] = [
       ({ stats }) => stats.moves.pauseMs,
     ],
   ]),
+  area('Automatic splits', [
+    [
+      'automatic_splits_total',
+      "Splits that this store has started as the controller's leader: for size or for heat.",
+      ({ stats }) => [...(stats.automaticSplits ?? [])],
+      'reason',
+    ],
+    [
+      'unsplit_shards',
+      'Large or hot key ranges that this store leads and cannot split.',
+      ({ stats }) => [...(stats.unsplitShards ?? [])],
+      'reason',
+    ],
+  ]),
   stateMetrics,
   area('Background work', [
     [

@@ -62,7 +62,7 @@ const BY_POLICY = ', by policy';
 /** How long automatic splits yield to a requested one. A waiting client repeats its request every second. */
 const SPLIT_PRIORITY_MS = 2_500;
 
-type SplitShardCommand = Extract<ControllerCommand, { kind: 'splitShard' }>;
+type SplitCommand = Extract<ControllerCommand, { kind: 'splitShard' | 'cancelSplit' }>;
 type Outcome = Omit<ChangeResult, 'plan'>;
 type Reports = ReadonlyMap<StoreId, StoreReport>;
 
@@ -171,12 +171,15 @@ export class Changes {
   }
 
   /** Proposes a command only on the leader that decided it, because its observations mean nothing to another. */
-  decided(command: RepairCommand | EvidenceCommand | RebalanceCommand | SplitShardCommand): void {
-    if (command.kind === 'splitShard' && this.#options.now() - this.#splitRequestedAtMs < SPLIT_PRIORITY_MS)
-      return;
+  decided(
+    command: RepairCommand | EvidenceCommand | RebalanceCommand | SplitCommand,
+    reply: Respond = () => {},
+  ): void {
     const replica = this.#leader();
-    if (replica !== undefined)
-      this.#propose(replica, command, '', `store ${this.#options.storeId}${BY_POLICY}`, () => {});
+    if (command.kind === 'splitShard' && this.#options.now() - this.#splitRequestedAtMs < SPLIT_PRIORITY_MS)
+      reply(failure('split-open', 'a requested split goes first', 'backoff'));
+    else if (replica === undefined) reply(leaderChanged());
+    else this.#propose(replica, command, '', `store ${this.#options.storeId}${BY_POLICY}`, reply);
   }
 
   /** Needs no request ID, because a retry finds the compaction in progress or harmlessly repeats it. */

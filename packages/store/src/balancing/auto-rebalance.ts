@@ -143,7 +143,7 @@ export class AutoRebalance {
 
   #moveShards({ load, reports, sources }: Run): void {
     const relief = this.#planMoves(load, [...sources]);
-    if (relief === undefined || !this.#startMoves(relief, reports, [...sources])) return;
+    if (relief === undefined || !this.startMoves(relief, reports, [...sources])) return;
     const hotSpot = { work: load.shardWork, atMs: this.#options.now() };
     this.#hotSpots = [...this.#hotSpots, hotSpot].slice(-HOT_SPOTS_MAX);
   }
@@ -166,13 +166,13 @@ export class AutoRebalance {
       return;
     }
     surveyStores((reports) => {
-      if (this.#controllerAt(load.config) !== undefined) this.#startMoves(plan, reports, busy);
+      if (this.#controllerAt(load.config) !== undefined) this.startMoves(plan, reports, busy);
       done();
     });
   }
 
   /** Returns false if the moves must wait. */
-  #startMoves(relief: ShardRelief, reports: Reports<StoreReport>, busy: readonly StoreId[]): boolean {
+  startMoves(relief: ShardRelief, reports: Reports<StoreReport>, busy: readonly StoreId[]): boolean {
     const isSuspended = this.#options.now() < this.#suspendedUntilMs;
     const obstacle = isSuspended ? 'a move was cancelled recently' : obstacleOf(relief, reports);
     if (obstacle !== undefined) this.#logDeferral(busy, obstacle);

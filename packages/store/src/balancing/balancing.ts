@@ -14,7 +14,7 @@ type BalancingOptions = Pick<LoadReporterOptions, 'loads' | 'busyMs'> &
 export class Balancing {
   readonly #context: FeatureContext;
   readonly #reporter: LoadReporter;
-  readonly #rebalance: AutoRebalance;
+  readonly rebalance: AutoRebalance;
 
   constructor(context: FeatureContext, options: BalancingOptions) {
     const { admin, surveys, host } = context;
@@ -26,7 +26,7 @@ export class Balancing {
       onPressure: (isSaturated) => this.#requestRun(isSaturated, 0),
     });
     const survey = surveys.define('loads', loadReport, () => this.#reporter.report());
-    this.#rebalance = new AutoRebalance({
+    this.rebalance = new AutoRebalance({
       ...context,
       ...options,
       cores: context.options.cores ?? 1,
@@ -49,19 +49,19 @@ export class Balancing {
   }
 
   reconcile(): void {
-    this.#rebalance.reconcile();
+    this.rebalance.reconcile();
   }
 
   tick(): void {
     this.#reporter.tick();
-    this.#rebalance.tick();
+    this.rebalance.tick();
   }
 
   /** A lost request is repeated after the next sample. */
   #requestRun(isSaturated: boolean, hops: number): void {
     const { admin, host, config } = this.#context;
     if (config().groups.length < 2 || !mayBalance(config())) return;
-    if (host.replica(0)?.isLeader === true) this.#rebalance.request(isSaturated);
+    if (host.replica(0)?.isLeader === true) this.rebalance.request(isSaturated);
     else admin.relay.toLeader(0, { internal: 'requestBalancing', isSaturated }, hops, () => {});
   }
 

@@ -13,12 +13,12 @@ import {
   type ValueOf,
 } from '@flotilla/wire/layout';
 import { type LoadMeter, RECENT_SAMPLES, SAMPLE_MS } from '../admin/status/load-meter.ts';
-import { type DataReplica, ledGroups } from '../node/data-replicas.ts';
+import { type DataReplica, isClosed, ledGroups } from '../node/data-replicas.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
 
 /** Small operations per second. Less is no burden for a store, however uneven. */
-const BUSY_WORK = 500;
-const SATURATED_UTILIZATION = 0.7;
+export const BUSY_WORK = 500;
+export const SATURATED_UTILIZATION = 0.7;
 /** Background work can occupy the event loop too, so saturation also needs this share of the work of a busy store. */
 const SATURATED_WORK_SHARE = 0.1;
 /** A load that has just grown by this factor is not yet part of the sustained work. */
@@ -112,8 +112,9 @@ export class LoadReporter {
       const { shard, state } = status;
       if (state !== ShardState.serving) return [];
       const recent = this.#options.loads.recentWork(replica, shard);
-      const isClosed = machine.restoring(shard) !== undefined || machine.standby(shard)?.role === 'demoted';
-      return recent === undefined || isClosed ? [] : { shard, bytes: localBytesOf(status), recent };
+      return recent === undefined || isClosed(machine, shard)
+        ? []
+        : { shard, bytes: localBytesOf(status), recent };
     });
   }
 

@@ -13,7 +13,7 @@ import type { ClusterLoad } from './cluster-load.ts';
 /** Pure functions that choose how to relieve busy stores. */
 
 /** The stores that take part in a change must end below this share of the busy store's work. */
-const REMAINING_SHARE_MAX = 0.9;
+export const REMAINING_SHARE_MAX = 0.9;
 /** One command moves up to 16 shards. Repeating it with the same loads saves a measurement between the rounds. */
 const ROUNDS_MAX = 8;
 const MIB = 2 ** 20;
@@ -102,14 +102,16 @@ export function planMoves(
   sources: readonly StoreId[],
   controller: Pick<ControllerGroup, 'preview'>,
 ): ShardRelief | undefined {
-  // Real sizes would hide a hot spot among large shards. Scaled to below 1 MiB, they add no load,
-  // and the planner can still prefer a small shard for an exchange.
-  const loads = load.shardBytes.map((bytes, shard) => ({
-    work: load.shardWork[shard] ?? 0,
-    bytes: Math.min(bytes / MIB, MIB - 1),
-  }));
-  const relief = previewRebalance(load.config, loads, controller);
+  const relief = previewRebalance(load.config, workLoads(load.shardWork, load.shardBytes), controller);
   return relievesAny(load, sources, relief.moves) ? relief : undefined;
+}
+
+/**
+ * Real sizes would hide a hot spot among large shards. Scaled to below 1 MiB, they add no load,
+ * and the planner can still prefer a small shard for an exchange.
+ */
+export function workLoads(work: ClusterLoad['shardWork'], sizes: readonly number[]): ShardLoad[] {
+  return sizes.map((bytes, shard) => ({ work: work[shard] ?? 0, bytes: Math.min(bytes / MIB, MIB - 1) }));
 }
 
 export function previewRebalance(

@@ -16,6 +16,7 @@ import {
   readRead,
   shardOfField,
 } from '@flotilla/wire';
+import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { failure, success } from '../admin/replies.ts';
 import type { FeatureContext } from '../node/context.ts';
 
@@ -26,27 +27,33 @@ const KEYS_PER_SLICE = 50;
 
 interface Sampling {
   readonly shard: number;
+  /** The shard has all keys of its range. */
+  readonly isOrdered: boolean;
   readonly keys: Uint8Array[];
   keysMax: number;
 }
 
-/** Finds the most requested key of one shard at a time. It decodes requests only while a sample is being taken. */
+/** Samples the requested keys of one shard at a time. It decodes requests only while a sample is being taken. */
 export class KeySampler {
   readonly #timers: Timers;
+  readonly #config: FeatureContext['config'];
   #sampling: Sampling | undefined;
 
-  constructor({ admin, timers }: FeatureContext) {
+  constructor({ admin, timers, config }: FeatureContext) {
+    this.#config = config;
     this.#timers = timers;
     admin.serveAtOwner('sampleKeys', ({ params, reply }) => {
-      if (!this.#start(params.shard, (sample) => reply(success(sample))))
+      if (!this.start(params.shard, (keys) => reply(success(summaryOf(keys)))))
         reply(failure('overloaded', 'the store is taking another sample: try again', 'backoff'));
     });
   }
 
   /** Returns false if another sample is being taken. */
-  #start(shard: number, done: (sample: KeySample) => void): boolean {
+  start(shard: number, done: (keys: readonly Uint8Array[]) => void): boolean {
     if (this.#sampling !== undefined) return false;
-    const sampling: Sampling = { shard, keys: [], keysMax: 0 };
+    const map = shardMapOf(this.#config());
+    const isOrdered = shard < map.count && map.extent(shard).modulus === 1;
+    const sampling: Sampling = { shard, isOrdered, keys: [], keysMax: 0 };
     this.#sampling = sampling;
     const beginSlice = (slice: number): void => {
       sampling.keysMax = sampling.keys.length + KEYS_PER_SLICE;
@@ -55,9 +62,7 @@ export class KeySampler {
         return;
       }
       this.#sampling = undefined;
-      const [key, keyCount] = mostFrequent(sampling.keys);
-      const [tag, tagCount] = mostFrequent(sampling.keys.map(hashTag));
-      done({ size: sampling.keys.length, key, keyCount, tag, tagCount });
+      done(sampling.keys);
     };
     beginSlice(0);
     return true;
@@ -69,7 +74,7 @@ export class KeySampler {
 
   /** Samples the keys of the reads that start at `at`. */
   onReads(body: Uint8Array, at: number): void {
-    if (this.#sampling !== undefined) take(this.#sampling, readKeys(new Reader(body, at)));
+    if (this.#sampling !== undefined) take(this.#sampling, readKeys(new Reader(body, at), this.#sampling));
   }
 }
 
@@ -102,13 +107,20 @@ function* writtenKeys(entry: Uint8Array): Generator<Access> {
   }
 }
 
-function* readKeys(from: Reader): Generator<Access> {
+function* readKeys(from: Reader, { isOrdered }: Sampling): Generator<Access> {
   const read = emptyRead();
   while (from.remaining > 0) {
     readRead(from, read);
-    // A scan within a hash tag goes to one shard; any other goes to all.
+    // A scan of hashed keys goes to all their shards, unless it is within a hash tag.
     if (isKeyRead(read.kind) || hashTag(read.key) !== read.key) yield read;
+    else if (isOrdered) yield read.reverse && read.hasEnd ? { shard: read.shard, key: read.to } : read;
   }
+}
+
+function summaryOf(keys: readonly Uint8Array[]): KeySample {
+  const [key, keyCount] = mostFrequent(keys);
+  const [tag, tagCount] = mostFrequent(keys.map(hashTag));
+  return { size: keys.length, key, keyCount, tag, tagCount };
 }
 
 function mostFrequent(names: readonly Uint8Array[]): readonly [Uint8Array, number] {

@@ -24,6 +24,8 @@ import { serveLeaderTransfers } from '../admin/transfer-leader.ts';
 import { Admission } from '../admission/admission.ts';
 import { serveAuth } from '../auth/auth-admin.ts';
 import { Authorizer } from '../auth/authorizer.ts';
+import { SplitCoordinator } from '../auto-split/split-coordinator.ts';
+import { SplitFinder } from '../auto-split/split-finder.ts';
 import { BackupService } from '../backup/backup-service.ts';
 import { ImageLimiter } from '../backup/image-limiter.ts';
 import { JournalLimiter } from '../backup/journal-limiter.ts';
@@ -293,6 +295,7 @@ export class StoreComponents {
     const admission = register(
       new Admission({ ...context, afterSteps, busyMs, replicas: () => context.host.replicas() }),
     );
+    const sampler = new KeySampler(context);
     this.service = register(
       new RpcService({
         ...context,
@@ -301,7 +304,7 @@ export class StoreComponents {
         coldReads: tiering.reads,
         recalls: tiering.recalls,
         logTime,
-        observer: new KeySampler(context),
+        observer: sampler,
         stampFeeds: (connection, replica, entry) => polls.stamp(connection, replica, entry),
         throttle: this.moves.throttle,
         shardCount,
@@ -366,7 +369,7 @@ export class StoreComponents {
         measure: () => ({ ...vitals.latencies(), operations: this.loads.operations(config()) }),
       }),
     );
-    register(
+    const { rebalance } = register(
       new Balancing(context, {
         loads: this.loads,
         busyMs,
@@ -374,11 +377,22 @@ export class StoreComponents {
         propose: (command) => changes.decided(command),
       }),
     );
+    const splitCoordinator = register(
+      new SplitCoordinator(context, { changes, rebalance, surveyStores: reports }),
+    );
+    const splitFinder = register(
+      new SplitFinder(context, {
+        sampler,
+        busyMs,
+        request: (split, done) => splitCoordinator.request(split, 0, done),
+      }),
+    );
     register({ storeStats: () => ({ standby: standbyStats(context, this.logClock) }) });
     this.history = new HistoryAdmin(context, loadRecorder, traffic);
     this.status = new StatusAdmin(context, {
       report: () => ({
         users: admission.accounts.loads,
+        unsplit: splitFinder.unsplit(),
         ...nodes.report(),
         standby: standbyStats(context, this.logClock).status,
         lastPointMs: journals.storeStats().journals.lastPointMs,

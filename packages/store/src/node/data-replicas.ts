@@ -17,3 +17,8 @@ export function isLedGroup(replica: Replica | undefined): replica is DataReplica
 export function* ledGroups(replicas: Iterable<Replica>): Generator<DataReplica> {
   for (const replica of replicas) if (isLedGroup(replica)) yield replica;
 }
+
+/** Whether a restore or a demotion keeps clients from a shard. */
+export function isClosed(machine: DataGroup, shard: number): boolean {
+  return machine.restoring(shard) !== undefined || machine.standby(shard)?.role === 'demoted';
+}

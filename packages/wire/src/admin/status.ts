@@ -17,6 +17,7 @@ import {
 } from '../control-fields.ts';
 import { limits } from '../limits.ts';
 import { readStandbyStatus, type StandbyStatus } from './standby-status.ts';
+import { readUnsplitShards, type UnsplitShard } from './unsplit-shards.ts';
 import { readUserLoads, type UserLoad } from './user-load.ts';
 
 /** Cluster status: a summary, problems, stores, groups and moves. */
@@ -189,6 +190,8 @@ export type StatusPage = {
   readonly moves: readonly MoveStatus[];
   /** Sorted by descending operation rate. */
   readonly hottest: readonly HotShard[];
+  /** Up to 64 key ranges that are large or hot, but do not split. Absent if there are none. */
+  readonly unsplit?: readonly UnsplitShard[] | undefined;
   /** The users with the highest cost at a store, in descending order. Absent if no store reports any. */
   readonly users?: readonly UserLoad[] | undefined;
   /** Opaque cursor of the next page; empty on the last one. */
@@ -306,6 +309,7 @@ export const readStatusPage: (value: ControlValue) => StatusPage = resultOf<Stat
   groups: listOf(limits.groupsMax, groupStatus),
   moves: listOf(limits.shardCountMax, moveStatus),
   hottest: listOf(HOT_SHARDS_MAX, hotShard),
+  unsplit: optionalOf(readUnsplitShards),
   users: optionalOf(readUserLoads),
   next: text,
 });

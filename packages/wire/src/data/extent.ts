@@ -28,6 +28,7 @@ export interface Division {
 }
 
 export const BOUNDARY_BYTES_MAX = 256;
+export const SPLIT_BYTES_DEFAULT: number = 64 * 2 ** 20;
 export const ALL_KEYS: KeySpan = { from: EMPTY_BYTES, to: undefined };
 export const HASH_RULE: SplitRule = { kind: 'hash' };
 

@@ -2,6 +2,7 @@ import { formatBytes, shell } from '@flotilla/base';
 import { limits } from '@flotilla/wire';
 import { shardReports } from '../moves/move-plan.ts';
 import type { FindingContext } from './context.ts';
+import { findInRanges } from './ranges.ts';
 
 /** An imbalance of less is not worth an irreversible change. */
 const UNBALANCED_BYTES = 2 ** 30;
@@ -14,7 +15,8 @@ const TAG_RATIO = 2;
 
 export function findInShards(context: FindingContext): void {
   const doubling = context.config.extensions?.doubling;
-  if (doubling === undefined) largeShard(context);
+  if (context.config.origins !== undefined) findInRanges(context);
+  else if (doubling === undefined) largeShard(context);
   else if (doubling.paused) {
     context.addProblem({
       severity: 'advice',

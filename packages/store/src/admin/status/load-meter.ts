@@ -14,7 +14,7 @@ export const RECENT_SAMPLES = 3;
 const DECAY_MS = 30_000;
 
 /** An operation of this size takes twice the CPU time of a small one. */
-const BYTES_PER_OPERATION = 4_096;
+export const BYTES_PER_OPERATION = 4_096;
 
 /** The load that one shard puts on its group's leader. */
 export const shardRate = struct({

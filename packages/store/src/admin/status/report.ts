@@ -5,6 +5,11 @@ import type { ReplicaRole } from '@flotilla/wire';
 import { limits, readSlowCopies, readUserLoads, type UserLoad } from '@flotilla/wire';
 import { readStandbyStatus, type StandbyStatus } from '@flotilla/wire/internal/standby-status';
 import {
+  readUnsplitShards,
+  UNSPLIT_SHARDS_MAX,
+  type UnsplitShard,
+} from '@flotilla/wire/internal/unsplit-shards';
+import {
   enumeration,
   list,
   map,
@@ -106,6 +111,8 @@ export interface StoreReport extends ValueOf<typeof baseReport> {
   readonly snapshots?: readonly SnapshotReport[];
   /** A shard that it leads has many session rows. Also encoded separately. */
   readonly sessionRows?: SessionRows;
+  /** The shards that it leads and cannot split. Also encoded separately. */
+  readonly unsplit?: readonly UnsplitShard[];
   /** The nodes of the stores that it cannot reach. Also encoded separately. */
   readonly absentNodes?: readonly KnownNode[];
 }
@@ -214,6 +221,7 @@ export function reportReply(report: StoreReport): ControlObject {
     ...(report.standby && { standby: report.standby }),
     oldClients: report.oldClients,
     snapshots: report.snapshots,
+    ...(report.unsplit?.length ? { unsplit: report.unsplit.slice(0, UNSPLIT_SHARDS_MAX) } : {}),
     ...(report.absentNodes && { absentNodes: knownNodes.encode(report.absentNodes) }),
     ...(report.sessionRows && { sessionRows: sessionRowsReport.encode(report.sessionRows) }),
   };
@@ -241,6 +249,7 @@ export function decodeReport(bytes: Uint8Array, fields: ControlObject = {}): Sto
       ? { absentNodes: knownNodes.decode(fields.absentNodes) }
       : {}),
     ...(fields.users === undefined ? {} : { users: readUserLoads(fields.users) }),
+    ...(fields.unsplit !== undefined && { unsplit: readUnsplitShards(fields.unsplit, 'unsplit') }),
     ...(hasSpike === true ? { hasSpike } : {}),
     ...(hasBackup === true ? { hasBackup } : {}),
     ...(typeof fields.lastPointMs === 'number' ? { lastPointMs: fields.lastPointMs } : {}),

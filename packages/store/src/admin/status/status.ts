@@ -26,6 +26,7 @@ import { summarizeHealth } from './health-summary.ts';
 import type { ReplicaReport, StoreReport } from './report.ts';
 import { reportedStandby } from './standby.ts';
 import { faultTolerance } from './tolerance.ts';
+import { unsplitShards } from './unsplit.ts';
 
 /** Groups and stores per page. Keeps the worst-case page below the control codec's element limit. */
 const ITEMS_PER_PAGE = 25;
@@ -73,6 +74,7 @@ export function wholeStatus({
   );
   const problems = findProblems(config, groups, reports, { ...start, clusterId, isDev }, proven?.(config));
   const standby = reportedStandby(config, groups, reports);
+  const unsplit = unsplitShards(reports);
   const writable = stores.filter(({ storeId, up }) => up && reports.get(storeId)?.vitals.diskRoom !== 'none');
   return {
     ...summarizeHealth({ config, groups, stores, problems, observer, standby }),
@@ -89,6 +91,7 @@ export function wholeStatus({
     groups: groups.map(shown),
     moves: moves(config).slice(0, MOVES_SHOWN_MAX),
     hottest: hottest(groups, reports),
+    ...(unsplit.length > 0 && { unsplit }),
     ...userLoads(reports),
   };
 }
