@@ -557,8 +557,11 @@ export class Admin {
   #backupCluster(signal: AbortSignal | undefined): BackupCluster {
     const call = signal === undefined ? {} : { signal };
     const movingShards = async (): Promise<ReadonlySet<number>> => {
-      const { shards } = await this.config(undefined, call);
-      return new Set(shards.flatMap(({ intent }, shard) => (intent === undefined ? [] : [shard])));
+      const { shards, extensions } = await this.config(undefined, call);
+      const splitting = extensions?.split?.shard;
+      return new Set(
+        shards.flatMap(({ intent }, shard) => (intent !== undefined || shard === splitting ? [shard] : [])),
+      );
     };
     const shardCount = async (): Promise<number> => (await this.config(undefined, call)).shards.length;
     const authPolicy = async (): Promise<string | undefined> =>

@@ -129,10 +129,7 @@ const rows: readonly Row[] = [
     'the journal of a new shard is applied after those of the shards that held its keys',
     ['two doublings'],
     { test: 'test/store/backup/points-and-doublings.test.ts' },
-    merge(
-      'lineageOf(shard, startShardCount, shardCount)',
-      'lineageOf(shard, startShardCount, shardCount).reverse()',
-    ),
+    merge('merge(spool, runs)', 'merge(spool, runs.toReversed())'),
   ],
   [
     'point-misses-writes-to-a-new-shard',

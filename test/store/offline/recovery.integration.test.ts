@@ -117,7 +117,7 @@ describe('the plan', () => {
     cluster.join([1, ...FIRST]);
     cluster.settled();
     const begin = { step: RestoreStep.begin, ifRevision: 0, revisionFloor: 1, timeFloor: 0 };
-    new RestoreSteps(cluster.core, 'b1', 0, undefined).send(2, begin).catch(() => {});
+    new RestoreSteps(cluster.core, 'b1', cluster.core.routes, undefined).send(2, begin).catch(() => {});
     cluster.until(() => machineOf(cluster.store('s1'), 1)?.restoring(2) === 'b1');
     const conditions = plan(cluster, 's1').shards.map(({ condition }) => condition);
     expect(conditions).toEqual(['stale', 'stale', 'restoring', 'stale']);

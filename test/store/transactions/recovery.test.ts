@@ -60,7 +60,10 @@ class Transfer {
       role,
       sourceClusterId: '',
     });
-    void new RestoreSteps(this.cluster.core, 'any', 0, undefined).submit(this.participant, body);
+    void new RestoreSteps(this.cluster.core, 'any', this.cluster.core.routes, undefined).submit(
+      this.participant,
+      body,
+    );
     this.cluster.run(100);
   }
 

@@ -143,7 +143,8 @@ export function chooseBase(
     .findLast(({ clusterId }) => clusterId === cluster.clusterId);
   if (latest === undefined) return { reason: 'there is no earlier backup of this cluster' };
   if (latest.state === 'broken') return { reason: `a base of backup ${latest.id} is missing or unreadable` };
-  if (latest.shardCount !== cluster.shardCount) return { reason: 'the shard count has changed' };
+  if (latest.layout !== 'range' && latest.shardCount !== cluster.shardCount)
+    return { reason: 'the shard count has changed' };
   if (chainOf(latest, backups).length > BACKUP_INCREMENTS_MAX)
     return { reason: `${BACKUP_INCREMENTS_MAX} incremental backups follow the last full one` };
   return { base: latest.id };

@@ -23,7 +23,7 @@ import { warn } from './warn.ts';
 
 type BackupRow = Listed & {
   readonly timeline: string | undefined;
-  /** Set only if a doubling has followed the backup. A restore of its last point needs this count. */
+  /** Set only if a split has followed the backup. In the hash layout, a restore of its last point needs this count. */
   readonly lastPointShardCount: number | undefined;
 };
 
@@ -61,7 +61,16 @@ function backupCells(backup: BackupRow): string[] {
   if (state === 'incomplete') return [id, state, kindOf(backup), '', size];
   const { records, shardCount, lastPointShardCount, clusterId, timeline = '' } = backup;
   const shards = lastPointShardCount === undefined ? `${shardCount}` : `${shardCount}-${lastPointShardCount}`;
-  return [id, state, kindOf(backup), formatCount(records), size, shards, clusterId, timeline];
+  return [
+    id,
+    state,
+    kindOf(backup),
+    formatCount(records),
+    size,
+    backup.layout === undefined ? shards : `${shards} (range)`,
+    clusterId,
+    timeline,
+  ];
 }
 
 function lastPointShardCountOf({ backup, instants }: Chain): number | undefined {

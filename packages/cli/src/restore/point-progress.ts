@@ -1,7 +1,13 @@
 import type { Output } from '../output.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
 
-const nouns = { reading: 'points', sorting: 'shards', verifying: 'records', loading: 'records' } as const;
+const nouns = {
+  reading: 'points',
+  sorting: 'shards',
+  verifying: 'records',
+  splitting: 'shards',
+  loading: 'records',
+} as const;
 
 /** Shows the progress of each phase in which a restore point is verified and loaded. */
 export class PointProgress {

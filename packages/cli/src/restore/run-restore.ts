@@ -15,8 +15,11 @@ function resultText({ id, changed, resumed, records, bytes }: RestoreResult, ela
 /** Restores a verified backup, and prints the progress and the result. */
 export async function runRestore(database: Db, output: Output, options: RestoreOptions): Promise<void> {
   const progress = new LoggedProgress(output, 'restoring');
-  const onProgress = ({ bytes, totalBytes, records }: RestoreProgress): void =>
-    progress.update(bytes, totalBytes, records);
+  const splitting = new LoggedProgress(output, 'splitting', 'shards');
+  const onProgress = ({ bytes, totalBytes, records, splits }: RestoreProgress): void => {
+    if (splits === undefined) progress.update(bytes, totalBytes, records);
+    else splitting.update(splits.done, splits.total, splits.done);
+  };
   const result = await database.admin.restore({ ...options, onProgress }).finally(() => progress.clear());
   const { elapsedMs } = progress;
   if (output.json) await output.value({ event: 'restored', ...result, seconds: elapsedMs / 1000 });

@@ -15,6 +15,8 @@ export function eventText(event: StandbyEvent): string {
       return `applied restore point ${timeText(event.time)}: ${plural(event.changes, 'change')}`;
     case 'doubling':
       return `doubling to ${plural(event.shardCount, 'shard')}, as the primary did`;
+    case 'splitting':
+      return `splitting to ${plural(event.shardCount, 'shard')}, as the primary did`;
     case 'stopped':
       return `warning: cannot follow (${event.reason}), and will retry: ${event.message}`;
     case 'retrying':

@@ -314,8 +314,10 @@ describe('verification', () => {
     [{ base: undefined }, 'no base backup contains'],
     [{ base: { id: '../../secret', sha256: '0'.repeat(64) } }, 'not a valid manifest'],
     [{ shards: [] }, 'not a valid manifest'],
+    [{ origins: [] }, 'not a valid manifest'],
+    [{ origins: [{ parent: 0, rule: { kind: 'key', key: 'xy' } }] }, 'not a valid manifest'],
     [{ clusterId: '\x1b[2J' }, 'not a valid manifest'],
-    [{ padding: 'x'.repeat(4 * 1024 * 1024) }, 'larger than'],
+    [{ padding: 'x'.repeat(8 * 1024 * 1024) }, 'larger than'],
   ])('refuses a manifest with a valid checksum and invalid contents (%#)', async (change, text) => {
     const { to, id } = await chain();
     await rewrite(to, id, () => change);
@@ -336,7 +338,7 @@ describe('verification', () => {
 
   test('asks for an upgrade if the format is newer', async () => {
     const { to, id } = await chain();
-    to.files.set(`${id}/manifest.json`, utf8Encode('{"format":3}'));
+    to.files.set(`${id}/manifest.json`, utf8Encode('{"format":4}'));
     await expect(openBackup(to, id)).rejects.toMatchObject(failure('newer-format', 'upgrade'));
   });
 });

@@ -12,6 +12,8 @@ export interface BackupInfo {
   readonly id: string;
   readonly clusterId: string;
   readonly shardCount: number;
+  /** Absent in the hash layout. */
+  readonly layout?: 'range';
   /** The instant of the backup, in ms since 1970, by the cluster's clock. */
   readonly time: number;
   /** The ID of the base of an incremental backup. */
@@ -22,11 +24,12 @@ export interface BackupInfo {
   readonly fileBytes: number;
 }
 
-export function infoOf({ id, clusterId, time, base, shards }: ManifestContents): BackupInfo {
+export function infoOf({ id, clusterId, time, base, shards, origins }: ManifestContents): BackupInfo {
   return {
     id,
     clusterId,
     shardCount: shards.length,
+    ...(origins && { layout: 'range' }),
     time: correctedTime(
       time,
       shards.map(({ mark }) => mark),

@@ -1,6 +1,7 @@
 import { BackupError, corruptFile, isNotFound } from './backup-error.ts';
-import { type Manifest, readManifest } from './manifest.ts';
+import { type Manifest, type ManifestContents, readManifest } from './manifest.ts';
 import { manifestName } from './names.ts';
+import { continuesOrigins } from './origins.ts';
 import type { BackupStore } from './ports.ts';
 import { callStore } from './store-io.ts';
 
@@ -22,6 +23,15 @@ export async function needsOldKey(store: BackupStore, id: string): Promise<boole
   return false;
 }
 
+/** Whether an incremental backup with these shards can follow `base`. Released readers accept no doubling between the two. */
+export function fitsBase(
+  { shards, origins }: Pick<ManifestContents, 'origins'> & { readonly shards: readonly unknown[] },
+  base: ManifestContents,
+): boolean {
+  if (origins !== undefined && base.origins !== undefined) return continuesOrigins(origins, base.origins);
+  return origins === base.origins && shards.length === base.shards.length;
+}
+
 export async function readChain(store: BackupStore, id: string): Promise<Chain> {
   let last = await readManifest(store, id);
   const chain: [Manifest, ...Manifest[]] = [last];
@@ -35,11 +45,7 @@ export async function readChain(store: BackupStore, id: string): Promise<Chain> 
       const message = `backup ${id} depends on backup ${baseId}, which is missing: put it back or use another backup`;
       throw new BackupError('damaged', message, { cause });
     });
-    if (
-      base.sha256 !== sha256 ||
-      base.clusterId !== last.clusterId ||
-      base.shards.length !== last.shards.length
-    )
+    if (base.sha256 !== sha256 || base.clusterId !== last.clusterId || !fitsBase(last, base))
       throw corruptFile(name, `it is based on a different backup ${baseId}`);
     chain.push(base);
     last = base;

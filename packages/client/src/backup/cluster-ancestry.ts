@@ -8,6 +8,7 @@ import {
   readConfig,
   recoveryCount,
 } from '@flotilla/wire';
+import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { adminCall } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
 import type { CallOptions } from '../promise-operations.ts';
@@ -67,7 +68,7 @@ async function restoreSourceOf(core: ClientCore, { config }: History): Promise<s
   // A recovery keeps the record of the restore, but may have lost the restored data.
   if (recoveryCount(core.clusterId) > 0) return undefined;
   try {
-    const steps = new RestoreSteps(core, 'any', config.depth ?? 0, INSPECT_MS);
+    const steps = new RestoreSteps(core, 'any', shardMapOf(config), INSPECT_MS);
     const { phase, backupId } = await steps.send(0, { step: RestoreStep.inspect });
     return phase === RestorePhase.finished ? backupId : undefined;
   } catch (error) {

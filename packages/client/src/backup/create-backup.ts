@@ -1,12 +1,13 @@
 import type { Hasher } from '@flotilla/ports';
 import { type BackupPage, type PrefixPlacement, RecordDigest, type ShardMark } from '@flotilla/wire';
+import { ancestorByOrigins } from '@flotilla/wire/internal/shard-map';
 import { clusterTimeOf } from '../core/index.ts';
 import { InvalidArgumentError, UnavailableError } from '../errors.ts';
 import { checkSignal } from '../promise-operations.ts';
 import { lacksAncestor, writeAncestry } from './ancestry.ts';
 import { BackupError } from './backup-error.ts';
 import { type BackupInfo, checkNotRemoved, infoOf, writeStart } from './backup-info.ts';
-import { BACKUP_INCREMENTS_MAX, readChain } from './chain.ts';
+import { BACKUP_INCREMENTS_MAX, fitsBase, readChain } from './chain.ts';
 import { type BackupWorkOptions, eachShard } from './each-shard.ts';
 import {
   checksumOf,
@@ -39,7 +40,7 @@ export interface BackupOptions extends BackupWorkOptions {
 export interface BackupCluster {
   readonly hasher: Hasher;
   openCut(): Promise<BackupCut>;
-  /** Shards with open moves. Each move waits until its shard has been copied. */
+  /** Shards with open moves or splits. Each of these waits until its shard has been copied. */
   movingShards(): Promise<ReadonlySet<number>>;
   /** Reads the shard count from the controller. */
   shardCount(): Promise<number>;
@@ -69,8 +70,13 @@ async function readBase({ to: store, signKey }: BackupOptions, id: string): Prom
 function checkBase(base: Manifest, cut: BackupCut, ancestry: Ancestry): void {
   const { id, clusterId, shards } = base;
   if (clusterId !== cut.clusterId) throw unusableBase(id, `it belongs to the cluster ${clusterId}`);
-  if (shards.length !== cut.shardCount)
-    throw unusableBase(id, `it has ${shards.length} shards and the cluster has ${cut.shardCount}`);
+  if (!fitsBase(cut, base))
+    throw unusableBase(
+      id,
+      base.origins === undefined
+        ? `it has ${shards.length} shards and the cluster has ${cut.shardCount}`
+        : 'it has splits that the cluster has lost',
+    );
   if (shards.some(({ mark }) => mark.revision > (cut.shards[mark.shard]?.revision ?? 0)))
     throw unusableBase(id, 'it contains writes that the cluster has lost');
   if (lacksAncestor(ancestry, infoOf(base)))
@@ -95,8 +101,10 @@ async function copyShard(
   // Without all values, the digest of an incremental backup is checked afterwards, through its chain.
   const digest = base === undefined ? new RecordDigest(hasher) : undefined;
   let count = 0;
+  // Both halves of a split continue from the revision of their parent.
+  const earlier = base?.shards[ancestorByOrigins(cut.origins, shard, base.shards.length)];
   async function* recordPages(): AsyncGenerator<BackupPage> {
-    for await (const page of cut.pages(shard, base?.shards[shard]?.mark.revision ?? 0)) {
+    for await (const page of cut.pages(shard, earlier?.mark.revision ?? 0)) {
       if (page.systemItems.length > 0) systemPages.push({ records: [], systemItems: page.systemItems });
       for (const record of page.records) digest?.add(record);
       count += page.records.length;
@@ -178,6 +186,7 @@ export async function createBackup(cluster: BackupCluster, options: BackupOption
       ...(base === undefined ? {} : { base: { id: base.id, sha256: base.sha256 } }),
       ...(auth === undefined ? {} : { auth }),
       ...(prefixPlacements.length === 0 ? {} : { prefixPlacements }),
+      ...(cut.origins && { origins: cut.origins }),
       shards,
     };
     if (base !== undefined) {

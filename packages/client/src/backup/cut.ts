@@ -5,6 +5,7 @@ import { errorOf } from '../errors.ts';
 import { checkSignal, watchSignal } from '../promise-operations.ts';
 import { rejection } from '../rejection.ts';
 import { readClusterAncestry } from './cluster-ancestry.ts';
+import { publishedOrigins } from './origins.ts';
 import type { BackupCut } from './ports.ts';
 
 export interface CutOptions {
@@ -47,16 +48,22 @@ export async function openCut(core: ClientCore, { signal }: CutOptions = {}): Pr
     await close();
     throw errorOf(failure);
   }
+  const call = signal === undefined ? {} : { signal };
+  const origins = await publishedOrigins(core, cut.shards.length, call).catch(async (error: unknown) => {
+    await close();
+    throw error;
+  });
   return {
     clusterId: core.clusterId,
     shardCount: cut.shards.length,
+    origins,
     attempt: cut.attempt,
     shards: cut.shards.map(({ gid: _, ...mark }) => mark),
     pages: (shard, valuesAbove) => pagesOf(cut, shard, valuesAbove),
     async ancestry() {
       const archivedAt = await new Promise<Answer<number>>((resolve) => cut.archivedAt(resolve));
       if (archivedAt.failure !== undefined) throw errorOf(archivedAt.failure);
-      return readClusterAncestry(core, archivedAt.value, signal === undefined ? {} : { signal });
+      return readClusterAncestry(core, archivedAt.value, call);
     },
     release: async (shard) => cut.release(shard),
     close,

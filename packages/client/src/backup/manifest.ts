@@ -8,6 +8,7 @@ import {
   type ShardMark,
 } from '@flotilla/wire';
 import { prefixPlacementLimits } from '@flotilla/wire/internal/prefix-placements';
+import { ShardMap, type ShardOrigin } from '@flotilla/wire/internal/shard-map';
 import { BackupError, corruptFile, isNotFound } from './backup-error.ts';
 import { checkBackupId, isBackupId, manifestName } from './names.ts';
 import type { BackupStore } from './ports.ts';
@@ -16,8 +17,8 @@ import { readJson, writeJson } from './store-io.ts';
 
 /** The file that describes a backup. It is written last, so a backup is complete exactly if it exists. */
 
-/** A manifest has the second format only if the cluster has placement rules. */
-const BackupFormat = { plain: 1, withPlacement: 2 } as const;
+/** A manifest has the lowest format that can describe it. */
+const BackupFormat = { plain: 1, withPlacement: 2, withOrigins: 3 } as const;
 
 export interface FileSummary {
   readonly bytes: number;
@@ -42,6 +43,8 @@ export interface ManifestContents {
   readonly auth?: string;
   /** Absent if the cluster has none. */
   readonly prefixPlacements?: readonly PrefixPlacement[];
+  /** The splits that created shards 1 and up. Present exactly in the range layout. */
+  readonly origins?: readonly ShardOrigin[] | undefined;
   /** Indexed by shard number. */
   readonly shards: readonly ShardEntry[];
 }
@@ -53,7 +56,8 @@ export interface Manifest extends ManifestContents {
   readonly signature?: string | undefined;
 }
 
-function formatOf({ prefixPlacements }: ManifestContents): number {
+function formatOf({ prefixPlacements, origins }: ManifestContents): number {
+  if (origins !== undefined) return BackupFormat.withOrigins;
   return prefixPlacements === undefined ? BackupFormat.plain : BackupFormat.withPlacement;
 }
 
@@ -79,13 +83,13 @@ export async function readManifest(store: BackupStore, id: string): Promise<Mani
     const message = `backup ${id} does not exist or is incomplete: see flotilla backup list`;
     throw new BackupError('not-found', message, { cause });
   });
-  if (isObject(file) && isNumber(file.format) && file.format > BackupFormat.withPlacement) {
+  if (isObject(file) && isNumber(file.format) && file.format > BackupFormat.withOrigins) {
     throw new BackupError(
       'newer-format',
-      `backup ${id} has format ${file.format}, and this version reads formats up to ${BackupFormat.withPlacement}: upgrade Flotilla`,
+      `backup ${id} has format ${file.format}, and this version reads formats up to ${BackupFormat.withOrigins}: upgrade Flotilla`,
     );
   }
-  if (!isManifestFile(file) || file.format !== formatOf(file.backup))
+  if (!isManifestFile(file) || file.format !== formatOf(file.backup) || !hasValidMap(file.backup))
     throw corruptFile(name, 'it is not a valid manifest');
   const { sha256, signature, backup } = file;
   if (checksumOf(backup) !== sha256) throw corruptFile(name, 'its checksum does not match');
@@ -170,6 +174,20 @@ function isRuleList(value: unknown): boolean {
   return Array.isArray(value) && value.length <= prefixPlacementLimits.rules && value.every(isPlacementRule);
 }
 
+const isKeyRule = fields({ kind: matching(/^key$/), key: matching(/^([0-9a-f]{2})*$/) });
+const isHashRule = fields({ kind: matching(/^hash$/) });
+const isOrigin = fields({ parent: isNumber, rule: (rule) => isKeyRule(rule) || isHashRule(rule) });
+
+function hasValidMap({ shards, origins }: ManifestContents): boolean {
+  try {
+    if (origins !== undefined) new ShardMap({ shardCount: shards.length, origins });
+    return true;
+  } catch (error) {
+    if (error instanceof DecodeError) return false;
+    throw error;
+  }
+}
+
 const isContents = fields({
   id: isBackupId,
   clusterId: matching(/^[\x21-\x7e]{1,64}$/),
@@ -177,6 +195,7 @@ const isContents = fields({
   base: optional(fields({ id: isBackupId, sha256: isSha256 })),
   auth: optional(isAuthPolicy),
   prefixPlacements: optional(isRuleList),
+  origins: optional((value) => Array.isArray(value) && value.every(isOrigin)),
   shards: isShardList,
 });
 

@@ -1,5 +1,6 @@
 import { compareBytes, must } from '@flotilla/base';
 import type { BackupRecord } from '@flotilla/wire';
+import { ancestorByOrigins } from '@flotilla/wire/internal/shard-map';
 import { corruptFile } from './backup-error.ts';
 import type { ManifestContents } from './manifest.ts';
 import { shardFileName } from './names.ts';
@@ -63,7 +64,8 @@ export async function* mergeRecords(
   if (manifest === undefined) return;
   const name = shardFileName(manifest.id, shard, 'records');
   const file = must(manifest.shards[shard], 'the backup has no such shard').records;
-  const base = new BaseCursor(mergeRecords(store, bases, shard, prefix));
+  const ancestor = ancestorByOrigins(manifest.origins, shard, (bases[0] ?? manifest).shards.length);
+  const base = new BaseCursor(mergeRecords(store, bases, ancestor, prefix));
   let batch: BackupRecord[] = [];
   let bytes = 0;
   let previous: Uint8Array | undefined;

@@ -66,6 +66,7 @@ export async function verifyChain(
     prefixPlacements: manifest.prefixPlacements ?? [],
     clusterId: manifest.clusterId,
     shardCount: manifest.shards.length,
+    ...(manifest.origins && { origins: manifest.origins }),
     shards: manifest.shards.map(({ mark }) => mark),
     systemItems: (shard) => readSystemItems(store, manifest, shard),
     records: (shard, prefix) => mergeRecords(store, chain, shard, prefix),

@@ -1,4 +1,5 @@
 import type { BackupPage, BackupRecord, BackupSystemItem, PrefixPlacement, ShardMark } from '@flotilla/wire';
+import type { ShardOrigin } from '@flotilla/wire/internal/shard-map';
 
 export type { ShardMark };
 
@@ -50,6 +51,8 @@ export interface Ancestry {
 export interface BackupCut {
   readonly clusterId: string;
   readonly shardCount: number;
+  /** The splits that created shards 1 and up. Present exactly in the range layout. */
+  readonly origins?: readonly ShardOrigin[] | undefined;
   readonly attempt: number;
   /** Indexed by shard number. */
   readonly shards: readonly ShardMark[];
@@ -77,6 +80,8 @@ export interface RestoreSource {
   readonly signature?: 'verified' | 'unchecked';
   readonly clusterId: string;
   readonly shardCount: number;
+  /** The splits that created shards 1 and up. Present exactly in the range layout. */
+  readonly origins?: readonly ShardOrigin[] | undefined;
   /** Indexed by shard number. */
   readonly shards: readonly ShardMark[];
   systemItems(shard: number): AsyncIterable<BackupSystemItem>;

@@ -1,5 +1,6 @@
-import { binaryText, groupBy, must, startsWithBytes } from '@flotilla/base';
+import { binaryText, groupBy, must, prefixEnd, startsWithBytes } from '@flotilla/base';
 import { foldWrites, type TransactionWrite, transactionLimits } from '@flotilla/wire';
+import { ShardMap } from '@flotilla/wire/internal/shard-map';
 import { BackupError } from './backup-error.ts';
 import { type BackupWorkOptions, eachShard } from './each-shard.ts';
 import { addDecisions, committedWrites } from './intents.ts';
@@ -61,7 +62,10 @@ export async function readBackupPrefix(
     addDecisions(source, shard, committed),
   );
 
-  await eachShard(task, shards, options, async ({ shard, records: total }, advance) => {
+  const holders = new ShardMap(source)
+    .covering({ from: prefix, to: prefixEnd(prefix) })
+    .flatMap(({ shard }) => shards[shard] ?? []);
+  await eachShard(task, holders, options, async ({ shard, records: total }, advance) => {
     // The transaction limits bound the intents of a shard.
     const intents: TransactionWrite[][] = [];
     for await (const writes of committedWrites(source, shard, committed))

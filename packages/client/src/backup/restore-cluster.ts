@@ -6,10 +6,10 @@ import {
   isRestorableId,
   RestorePhase,
   RestoreStep,
-  readConfig,
   restoreLimits,
   supports,
 } from '@flotilla/wire';
+import { ShardMap } from '@flotilla/wire/internal/shard-map';
 import { adminCall } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
 import {
@@ -22,12 +22,14 @@ import {
   UnsupportedError,
 } from '../errors.ts';
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../promise-operations.ts';
+import { fetchConfig } from '../splits/run-splits.ts';
 import { BackupError } from './backup-error.ts';
 import { addDecisions, committedWrites } from './intents.ts';
 import { checkPlacement } from './placement-rules.ts';
 import { parsePointId } from './points/catalog.ts';
 import type { RestoreSource } from './ports.ts';
 import { restoreShard, type ShardCopy } from './restore-shard.ts';
+import { prepareShards } from './restore-splits.ts';
 import { RestoreSteps, type ShardState } from './restore-steps.ts';
 import {
   checkCluster,
@@ -50,6 +52,8 @@ export interface RestoreProgress {
   /** Keys and values, without overhead. */
   readonly bytes: number;
   readonly totalBytes: number;
+  /** Present while the cluster repeats the splits of a range backup, before it loads any record. */
+  readonly splits?: { readonly done: number; readonly total: number };
 }
 
 /** The options of `restore`, apart from the backup. `timeout` applies to each step, not to the whole restore. */
@@ -98,24 +102,40 @@ export async function restoreCluster(
     ...(timeout === undefined ? {} : { timeout }),
     ...(signal === undefined ? {} : { signal }),
   };
-  const config = readConfig((await adminCall(core, 'config', { number: undefined }, call)).config);
+  let config = await fetchConfig(core, call);
   if (config.extensions?.standby?.role === 'standby')
     throw refusal('standby', 'this cluster is a standby: promote it, or restore into a new cluster');
   checkCluster(core.clusterId, config, source);
   checkSignal(signal);
-  const steps = new RestoreSteps(core, id, config.depth ?? 0, timeoutMs);
+  const unfinished = (error: unknown): never => {
+    const how = parsePointId(id) === undefined ? '' : `, with --id ${id} in place of --at`;
+    throw withResumeAdvice(error, `the restore of backup ${id}`, how);
+  };
+  const progress = {
+    records: 0,
+    totalRecords: shards.reduce((sum, { records }) => sum + records, 0),
+    bytes: 0,
+    totalBytes: shards.reduce((sum, { bytes }) => sum + bytes, 0),
+  };
+  config = await prepareShards(core, config, source, {
+    ...call,
+    onProgress: ({ done, total }) => options.onProgress?.({ ...progress, splits: { done, total } }),
+  }).catch(unfinished);
+  checkSignal(signal);
+  const map = new ShardMap({ shardCount: source.shardCount, depth: config.depth, origins: source.origins });
+  const steps = new RestoreSteps(core, id, map, timeoutMs);
   const unwatch = watchSignal(signal, steps);
   try {
     const target = new RestoreTarget(steps, source);
-    await target.inspect(config.extensions?.doubling !== undefined);
+    await target.inspect((config.extensions?.doubling ?? config.extensions?.split) !== undefined);
     const { states } = target;
     const changed = !states.every(isFinished);
     const result = {
       id,
       changed,
       resumed: changed && states.some(({ phase }) => phase !== RestorePhase.none),
-      records: shards.reduce((sum, { records }) => sum + records, 0),
-      bytes: shards.reduce((sum, { bytes }) => sum + bytes, 0),
+      records: progress.totalRecords,
+      bytes: progress.totalBytes,
     };
     if (!changed) return result;
     if (options.skipPlacement !== true) checkPlacement(config, source.prefixPlacements);
@@ -125,7 +145,6 @@ export async function restoreCluster(
     // Before the data, so that it is never unprotected. A resumed restore has already passed this step.
     if (source.auth !== undefined && options.skipAuth !== true && !result.resumed)
       await restoreAuth(core, source.auth, call);
-    const progress = { records: 0, totalRecords: result.records, bytes: 0, totalBytes: result.bytes };
     const onLoaded = (records: number, bytes: number): void => {
       progress.records += records;
       progress.bytes += bytes;
@@ -142,8 +161,7 @@ export async function restoreCluster(
         );
       }
     } catch (error) {
-      const how = parsePointId(id) === undefined ? '' : `, with --id ${id} in place of --at`;
-      throw withResumeAdvice(error, `the restore of backup ${id}`, how);
+      unfinished(error);
     }
     return result;
   } finally {

@@ -18,7 +18,7 @@ test.each([
     deadlineMs: () => Number.POSITIVE_INFINITY,
     submit: (step: WriteOperation) => sent.push(step),
   } as unknown as ClientCore;
-  const steps = new RestoreSteps(core, 'b1', 0, undefined);
+  const steps = new RestoreSteps(core, 'b1', { depthOf: () => 0 }, undefined);
   const loads: Promise<void>[] = [];
   for (let trips = 0; trips < 20; trips++) {
     nowMs += 100;

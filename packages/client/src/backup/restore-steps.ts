@@ -8,6 +8,7 @@ import {
   type RestoreState,
   Status,
 } from '@flotilla/wire';
+import type { ReadonlyShardMap } from '@flotilla/wire/internal/shard-map';
 import { type ClientCore, type FailureCode, failure, WriteOperation } from '../core/index.ts';
 import { unexpectedStatus } from '../core/operations/get-many.ts';
 import { errorOf } from '../errors.ts';
@@ -36,6 +37,8 @@ const SPLIT = {
   hasSplit: true,
 } as const;
 
+type Depths = Pick<ReadonlyShardMap, 'depthOf'>;
+
 class Step extends WriteOperation {
   onSettled!: () => void;
 
@@ -48,18 +51,18 @@ class Step extends WriteOperation {
 export class RestoreSteps {
   readonly #core: ClientCore;
   readonly #backupId: string;
-  readonly #depth: number;
+  readonly #map: Depths;
   readonly #timeoutMs: number | undefined;
   readonly #open = new Set<Step>();
   readonly #window: TransferWindow;
   /** The first failure, which ends all other work. */
   #stop: { readonly error: unknown } | undefined;
 
-  /** `depth` is that of the config whose shard count matches the backup. */
-  constructor(core: ClientCore, backupId: string, depth: number, timeoutMs: number | undefined) {
+  /** A step has no effect in a shard that is deeper than in `map`. */
+  constructor(core: ClientCore, backupId: string, map: Depths, timeoutMs: number | undefined) {
     this.#core = core;
     this.#backupId = backupId;
-    this.#depth = depth;
+    this.#map = map;
     this.#timeoutMs = timeoutMs;
     this.#window = new TransferWindow(
       Math.min(WINDOW_BYTES_MAX, WINDOW_SHARE * core.settings.operationBytesMax),
@@ -85,7 +88,7 @@ export class RestoreSteps {
     const step = new Step();
     step.op = Op.restore;
     step.shard = shard;
-    step.depth = this.#depth;
+    step.depth = this.#map.depthOf(shard);
     step.value = body;
     step.deadlineMs = this.#core.deadlineMs(this.#timeoutMs);
     this.#open.add(step);

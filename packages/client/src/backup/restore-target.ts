@@ -18,8 +18,31 @@ export function refusal(reason: string, message: string): RefusedError {
   return new RefusedError(message, { details: { reason } });
 }
 
-function newClusterAdvice({ shardCount }: RestoreSource): string {
-  return `start a new cluster with --shards ${shardCount}, and restore into that`;
+function newClusterAdvice({ shardCount, origins }: RestoreSource): string {
+  const flag = origins === undefined ? `--shards ${shardCount}` : '--layout range';
+  return `start a new cluster with ${flag}, and restore into that`;
+}
+
+export function otherSplits(source: RestoreSource): RefusedError {
+  return refusal(
+    'other-splits',
+    `this cluster has a split that the backup does not have, and shards cannot merge: ${newClusterAdvice(source)} before you split, spread or place any keys`,
+  );
+}
+
+export function notEmpty(occupied: readonly ShardState[]): RefusedError {
+  const shards = formatList(occupied.map(({ shard }) => shard));
+  return refusal(
+    'not-empty',
+    `the cluster is not empty (data in ${occupied.length === 1 ? 'shard' : 'shards'} ${shards}), and a restore never overwrites data: check the endpoints, and restore into a new cluster that no client writes to`,
+  );
+}
+
+export function alreadyRestored(backupId: string, change: string): RefusedError {
+  return refusal(
+    'already-restored',
+    `this cluster was already restored from backup ${backupId}, and ${change} since: start a new cluster to restore it again`,
+  );
 }
 
 export function checkCluster(clusterId: string, config: ClusterConfig, source: RestoreSource): void {
@@ -30,7 +53,14 @@ export function checkCluster(clusterId: string, config: ClusterConfig, source: R
       `backup ${source.backupId} was taken from this cluster: ${newCluster}. To bring back keys in this cluster, add --prefix`,
     );
   }
-  if (config.shards.length !== source.shardCount) {
+  const [saved, own] = [source, config].map(({ origins }) => (origins === undefined ? 'hash' : 'range'));
+  if (saved !== own) {
+    throw refusal(
+      'layout',
+      `the backup has the ${saved} layout, this cluster the ${own} layout: ${newCluster}. To copy only the keys into this cluster, run flotilla restore with --prefix "" --all`,
+    );
+  }
+  if (own === 'hash' && config.shards.length !== source.shardCount) {
     const counts = `the backup has a shard count of ${source.shardCount}, this cluster of ${config.shards.length}`;
     throw refusal('shard-count', `${counts}: ${newCluster}`);
   }
@@ -44,7 +74,7 @@ export function checkCluster(clusterId: string, config: ClusterConfig, source: R
   }
 }
 
-function checkBackup({ phase, backupId }: ShardState, wanted: string): void {
+export function checkBackup({ phase, backupId }: ShardState, wanted: string): void {
   if (phase === RestorePhase.none || backupId === wanted) return;
   const advice = `start a new cluster to restore backup ${wanted}`;
   throw phase === RestorePhase.finished
@@ -59,7 +89,7 @@ export function isFinished({ phase }: ShardState): boolean {
   return phase === RestorePhase.finished;
 }
 
-function isOccupied({ phase, isWritten }: ShardState): boolean {
+export function isOccupied({ phase, isWritten }: ShardState): boolean {
   return phase === RestorePhase.none && isWritten;
 }
 
@@ -75,10 +105,10 @@ export class RestoreTarget {
   }
 
   /**
-   * Reads the state of every shard. Rejects unless the cluster is empty or holds a restore of this backup. A doubling waits
+   * Reads the state of every shard. Rejects unless the cluster is empty or holds a restore of this backup. An open split waits
    * for closed shards, so it excludes only a new restore.
    */
-  async inspect(isDoubling: boolean): Promise<void> {
+  async inspect(isSplitting: boolean): Promise<void> {
     const { backupId, shards } = this.#source;
     await this.#steps.each(shards, SMALL_STEPS_MAX, async ({ shard }) => {
       this.states[shard] = await this.#steps.send(shard, { step: RestoreStep.inspect });
@@ -86,17 +116,14 @@ export class RestoreTarget {
     // Shard 0 comes first, and is the last to finish.
     for (const state of this.states) checkBackup(state, backupId);
     const first = this.states[0]?.phase;
-    if (isDoubling && first !== RestorePhase.loading && first !== RestorePhase.sealed) throw this.#doubling();
+    if (isSplitting && first !== RestorePhase.loading && first !== RestorePhase.sealed)
+      throw this.#splitting();
     // All shards were closed before any was sealed, so those that have split since had finished.
     for (const state of first === RestorePhase.sealed ? this.states : []) {
       if (state.hasSplit) this.states[state.shard] = { ...state, phase: RestorePhase.finished, backupId };
     }
-    if (this.states.every(isFinished) && this.states.some(({ isWritten }) => isWritten)) {
-      throw refusal(
-        'already-restored',
-        `this cluster was already restored from backup ${backupId}, and its data has changed since: start a new cluster to restore it again`,
-      );
-    }
+    if (this.states.every(isFinished) && this.states.some(({ isWritten }) => isWritten))
+      throw alreadyRestored(backupId, 'its data has changed');
     await this.#checkEmpty();
   }
 
@@ -122,27 +149,23 @@ export class RestoreTarget {
 
   /**
    * Throws if a shard has data or has split. A client may write, or a shard may split, while the shards are being
-   * closed. They then reopen, so that the keys can be examined or the doubling can finish.
+   * closed. They then reopen, so that the keys can be examined or the split can finish.
    */
   async #checkEmpty(): Promise<void> {
     const occupied = this.states.filter(isOccupied);
-    const isDoubling = this.states.some((state) => state.hasSplit && !isFinished(state));
-    if (occupied.length === 0 && !isDoubling) return;
+    const isSplitting = this.states.some((state) => state.hasSplit && !isFinished(state));
+    if (occupied.length === 0 && !isSplitting) return;
     for (const states of [this.states.slice(1), this.states.slice(0, 1)]) {
       const closed = states.filter(({ phase }) => phase === RestorePhase.loading);
       await this.#steps.each(closed, SMALL_STEPS_MAX, ({ shard, revision }) =>
         this.#steps.send(shard, { step: RestoreStep.cancel, ifRevision: revision }),
       );
     }
-    if (isDoubling) throw this.#doubling();
-    const shards = formatList(occupied.map(({ shard }) => shard));
-    throw refusal(
-      'not-empty',
-      `the cluster is not empty (data in ${occupied.length === 1 ? 'shard' : 'shards'} ${shards}), and a restore never overwrites data: check the endpoints, and restore into a new cluster that no client writes to`,
-    );
+    throw isSplitting ? this.#splitting() : notEmpty(occupied);
   }
 
-  #doubling(): RefusedError {
+  #splitting(): RefusedError {
+    if (this.#source.origins !== undefined) return otherSplits(this.#source);
     return refusal(
       'doubling-open',
       `this cluster is doubling its shard count: ${newClusterAdvice(this.#source)}`,

@@ -5,8 +5,8 @@ import type { BackupStore } from './ports.ts';
 
 /** Calls of a backup store, with its failures converted to `BackupError`. */
 
-/** A manifest of 4,096 shards takes less than half of this. */
-const JSON_BYTES_MAX = 4 * 1024 * 1024;
+/** A manifest of 4,096 shards with the longest boundaries takes less than half of this. */
+const JSON_BYTES_MAX = 8 * 1024 * 1024;
 
 function storageError(action: string, cause: unknown): FlotillaError {
   if (cause instanceof FlotillaError) return cause;

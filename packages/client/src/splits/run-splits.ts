@@ -114,6 +114,6 @@ async function nextConfig(core: ClientCore, after: number, call: CallOptions): P
   return fetchConfig(core, call);
 }
 
-async function fetchConfig(core: ClientCore, call: CallOptions): Promise<ClusterConfig> {
+export async function fetchConfig(core: ClientCore, call: CallOptions): Promise<ClusterConfig> {
   return readConfig((await adminCall(core, 'config', { number: undefined }, call)).config);
 }

@@ -6,13 +6,15 @@ import {
   pointHeader,
   writeJournalChange,
 } from '@flotilla/wire';
+import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { type StandbyPoint, StandbyStep } from '@flotilla/wire/internal/standby';
 import { adminCall } from '../calls/admin-call.ts';
-import { RefusedError, UnavailableError } from '../errors.ts';
-import { lostState, type PointState, type StandbyCluster } from './cluster.ts';
+import { UnavailableError } from '../errors.ts';
+import type { PointState, StandbyCluster } from './cluster.ts';
 import { checkPlaced } from './placement.ts';
 import { haveSameData } from './positions.ts';
 import { StandbyStop } from './problems.ts';
+import { planSplits } from './splits.ts';
 import type { SpooledPoint } from './spooled-point.ts';
 import type { StandbyOptions } from './types.ts';
 
@@ -34,7 +36,10 @@ export async function applyPoint(
   file: SpooledPoint,
   options: StandbyOptions,
 ): Promise<void> {
-  await checkPlaced(cluster, file.file, options);
+  // A new rule of a range cluster needs the boundaries that the primary made for it, which may arrive with the same point.
+  const needsBoundaries =
+    file.file.newOrigins !== undefined && cluster.shards.length < state.header.shards.length;
+  if (!needsBoundaries) await checkPlaced(cluster, file.file, options);
   const { onEvent } = options;
   const { id, time, sha256, header } = state;
   const last = must(cluster.marker?.point, 'a complete point');
@@ -42,22 +47,15 @@ export async function applyPoint(
   const point = { id, time, sha256, replays: last.replays + (hasChanges ? 1 : 0) };
   let changes = 0;
   if (hasChanges) {
-    const shardCount = header.shards.length;
-    if (cluster.shards.length > shardCount) throw lostState(shardCount);
-    if (cluster.shards.length < shardCount) {
-      await cluster.recordRole('standby', shardCount);
-      // Once the point is begun, a refusal would also delay a promotion.
-      await double(cluster, true);
-    }
+    const earlierCount = cluster.loadedPoint.header.shards.length;
+    const split = await planSplits(cluster, file.file, options);
     const { begun } = await cluster.send(0, { step: StandbyStep.begin, ifPoint: last.id, point });
     if (begun?.id !== id) throw overtaken(id);
-    while (cluster.shards.length < shardCount) {
-      await double(cluster, false);
-      onEvent?.({ event: 'doubling', shardCount: 2 * cluster.shards.length });
-      await cluster.inspect();
-    }
+    await split?.();
+    if (needsBoundaries) await checkPlaced(cluster, file.file, options);
+    const map = shardMapOf(cluster.config);
     changes = await replayShards(cluster, state, last.replays, (shard) =>
-      file.changes(shard, cluster.core.ports.hasher),
+      file.changes(shard, map, earlierCount, cluster.core.ports.hasher),
     );
   }
   await completePoint(cluster, state, point, last.id);
@@ -140,24 +138,6 @@ export async function checkSecured(
     'unsecured',
     'the primary has access control, but this cluster has none: add an admin and run `flotilla auth enable`, or use --skip-auth',
   );
-}
-
-/** A standby serves no client, so the doubling need not wait for old clients or for stores that are down. */
-async function double({ core, shards, call }: StandbyCluster, plan: boolean): Promise<void> {
-  try {
-    await adminCall(
-      core,
-      'doubleShards',
-      { requestId: core.requestId(), plan, from: shards.length, force: true },
-      call,
-    );
-  } catch (error) {
-    if (!(error instanceof RefusedError)) throw error;
-    throw new StandbyStop(
-      'refused',
-      `the standby cannot yet double its shards like the primary: ${error.message}`,
-    );
-  }
 }
 
 function overtaken(id: string): Error {

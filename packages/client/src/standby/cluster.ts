@@ -1,13 +1,7 @@
 import { must, utf8Decode } from '@flotilla/base';
-import {
-  type ClusterConfig,
-  clusterFormat,
-  type PointHeader,
-  pointHeader,
-  readConfig,
-  supports,
-} from '@flotilla/wire';
+import { type ClusterConfig, clusterFormat, type PointHeader, pointHeader, supports } from '@flotilla/wire';
 import type { ClusterRole } from '@flotilla/wire/internal/cluster-role';
+import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import {
   type StandbyMarker,
   type StandbyPoint,
@@ -24,11 +18,12 @@ import { adminCall } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
 import { UnavailableError, UnsupportedError } from '../errors.ts';
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../promise-operations.ts';
+import { fetchConfig } from '../splits/run-splits.ts';
 import { isTransient, StandbyStop } from './problems.ts';
 
 /** The largest random part of a claim, which separates commands that start together. */
 const CLAIM_SPREAD = 2 ** 24;
-const DOUBLING_POLL_MS = 200;
+const SPLIT_POLL_MS = 200;
 const REPORT_MS = 5_000;
 
 /** What a standby knows of a point without its file. */
@@ -83,13 +78,28 @@ export class StandbyCluster {
     return [...this.config.shards.keys()];
   }
 
-  /** Reads the config and shard 0. It waits for the doubling of a standby, during which the shards differ in depth. */
+  /** Reads the config and shard 0. */
   async inspect(): Promise<void> {
-    for (; ; await this.sleep(DOUBLING_POLL_MS)) {
-      this.config = readConfig(
-        (await adminCall(this.core, 'config', { number: undefined }, this.call)).config,
-      );
-      const { doubling, standby } = this.config.extensions ?? {};
+    for (; ; await this.sleep(SPLIT_POLL_MS)) {
+      await this.#readConfig();
+      this.startSteps('any');
+      const result = await this.steps.submit(0, standbyRequest.encode({ step: StandbyStep.inspect }));
+      if (result === undefined) continue;
+      const { marker, header, auth } = standbyState.decode(result.value);
+      this.marker = marker;
+      this.point = marker?.point &&
+        header &&
+        auth && { ...marker.point, header: pointHeader.decode(header), auth: utf8Decode(auth) };
+      return;
+    }
+  }
+
+  /** Waits for the splits of a standby or a demoted cluster, whose commands need the depth of every shard. */
+  async #readConfig(): Promise<void> {
+    for (; ; await this.sleep(SPLIT_POLL_MS)) {
+      this.config = await fetchConfig(this.core, this.call);
+      const { doubling, split, standby } = this.config.extensions ?? {};
+      if (split !== undefined && (standby?.role ?? 'primary') !== 'primary') continue;
       if (doubling === undefined) break;
       if (standby?.role !== 'standby' || doubling.paused)
         throw refusal(
@@ -103,18 +113,13 @@ export class StandbyCluster {
       );
     if (this.config.groups.length === 0)
       throw refusal('no-groups', 'the cluster has no data group: create one with `flotilla join 1 --wait`');
-    this.startSteps('any');
-    const { marker, header, auth } = await this.#send(0, { step: StandbyStep.inspect });
-    this.point = marker?.point &&
-      header &&
-      auth && { ...marker.point, header: pointHeader.decode(header), auth: utf8Decode(auth) };
   }
 
   /** Replaces `steps`. Only the steps of a restore use `backupId`. */
   startSteps(backupId: string): void {
     checkSignal(this.call.signal);
     this.#unwatch();
-    this.steps = new RestoreSteps(this.core, backupId, this.config.depth ?? 0, timeoutOf(this.call));
+    this.steps = new RestoreSteps(this.core, backupId, shardMapOf(this.config), timeoutOf(this.call));
     this.#unwatch = watchSignal(this.call.signal, this.steps);
   }
 
@@ -177,10 +182,10 @@ export class StandbyCluster {
   async report(report: Report): Promise<void> {
     if (this.claim === 0) return;
     const body = standbyRequest.encode({ step: StandbyStep.report, claim: this.claim, ...report });
-    const submit = (depth: number) => new RestoreSteps(this.core, 'any', depth, REPORT_MS).submit(0, body);
-    const { depth = 0 } = this.config;
+    const steps = new RestoreSteps(this.core, 'any', this.core.routes, REPORT_MS);
     try {
-      const result = (await submit(depth)) ?? (await submit(depth + 1));
+      // A reply that shard 0 has split updates the routes.
+      const result = (await steps.submit(0, body)) ?? (await steps.submit(0, body));
       const marker = result && standbyState.decode(result.value).marker;
       if ((marker?.claim ?? 0) > this.claim) this.steps.stop(replaced());
     } catch (error) {
@@ -219,8 +224,7 @@ export class StandbyCluster {
 
   async #send(shard: number, request: StandbyRequest): Promise<StandbyState> {
     const result = await this.steps.submit(shard, standbyRequest.encode(request));
-    if (result === undefined)
-      throw new UnavailableError('the shard count is doubling; run the command again');
+    if (result === undefined) throw new UnavailableError(`shard ${shard} has split; run the command again`);
     const state = standbyState.decode(result.value);
     if (shard === 0) this.marker = state.marker;
     return state;

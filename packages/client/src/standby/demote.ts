@@ -31,6 +31,8 @@ export async function demote(cluster: StandbyCluster, options: DemoteOptions): P
   options.onProgress?.('closing');
   cluster.chooseClaim();
   await cluster.recordRole('demoted');
+  // The role ends the splits of a range cluster, so only now are its shards known.
+  if (cluster.config.origins !== undefined) await cluster.inspect();
   if (!(await cluster.claimFirst('demoted'))) throw replaced();
   const shards = await cluster.claimOthers('demoted');
   options.onProgress?.('waiting');

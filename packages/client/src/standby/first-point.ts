@@ -4,7 +4,8 @@ import { openRestorePoint } from '../backup/points/open-point.ts';
 import { readPointFile } from '../backup/points/point-file.ts';
 import type { RestoreSource } from '../backup/ports.ts';
 import { loadShards } from '../backup/restore-cluster.ts';
-import { checkCluster, RestoreTarget, refusal } from '../backup/restore-target.ts';
+import { prepareShards } from '../backup/restore-splits.ts';
+import { checkCluster, otherSplits, RestoreTarget, refusal } from '../backup/restore-target.ts';
 import { checkSecured, completePoint, replayShards } from './apply-point.ts';
 import type { StandbyCluster } from './cluster.ts';
 import { checkPlaced } from './placement.ts';
@@ -39,6 +40,11 @@ export async function loadFirstPoint(
   const state = { id, time: nameOf(id).time, sha256, header, auth: source.auth ?? '' };
   checkCluster(cluster.core.clusterId, cluster.config, source);
   await checkSecured(cluster, state.auth, options);
+  cluster.config = await prepareShards(cluster.core, cluster.config, source, {
+    ...cluster.call,
+    onProgress: ({ done, total }) => onProgress?.('splitting', done, total),
+  });
+  if (cluster.shards.length !== source.shardCount) throw otherSplits(source);
   await checkPlaced(cluster, source, options);
   cluster.startSteps(id);
   const { steps, config } = cluster;

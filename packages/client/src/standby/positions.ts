@@ -1,6 +1,6 @@
 import type { PointHeader } from '@flotilla/wire';
 
-/** Compares the journal positions of points. A shard that a doubling has yet to create is at position 0. */
+/** Compares the journal positions of points. A shard that a split has yet to create is at position 0. */
 
 export type Positions = readonly Pick<PointHeader['shards'][number], 'position' | 'recordDigest'>[];
 

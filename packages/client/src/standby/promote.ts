@@ -26,7 +26,7 @@ export async function promote(cluster: StandbyCluster, options: PromoteOptions):
   cluster.claim = must(cluster.marker, 'a standby').claim;
   const changed = plan.state !== 'promoted';
   if (changed) await open(cluster, options);
-  // The promotion may have used its claim to allow a doubling.
+  // The promotion may have used its claim to allow splits.
   cluster.claim++;
   if (cluster.config.extensions?.standby?.role === 'standby') await cluster.recordRole('primary');
   return { ...plan, changed };

@@ -1,7 +1,8 @@
 import { equalBytes, must } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { type JournalChange, JournalItemType, shardOf } from '@flotilla/wire';
-import { lineageOf } from '@flotilla/wire/internal/shard-map';
+import { type JournalChange, JournalItemType } from '@flotilla/wire';
+import { holdsKey } from '@flotilla/wire/internal/extent';
+import type { ReadonlyShardMap } from '@flotilla/wire/internal/shard-map';
 import { BackupError } from '../backup/backup-error.ts';
 import { isSignedBy, type PointFile, readPointFile } from '../backup/points/point-file.ts';
 import { Spool } from '../backup/points/spool.ts';
@@ -51,14 +52,23 @@ export class SpooledPoint {
     }
   }
 
-  /** Yields the changes of a shard in order. Before a split, its records changed in the journals of its ancestors. */
-  async *changes(shard: number, hasher: Hasher): AsyncGenerator<readonly JournalChange[]> {
+  /**
+   * Yields the changes of a shard in order, for a standby whose last point has `earlierCount` shards. Before a split, its records
+   * changed in the journals of its ancestors.
+   */
+  async *changes(
+    shard: number,
+    map: ReadonlyShardMap,
+    earlierCount: number,
+    hasher: Hasher,
+  ): AsyncGenerator<readonly JournalChange[]> {
     const { header, startShardCount } = this.file;
     const count = header.shards.length;
-    for (const holder of lineageOf(shard, startShardCount, count)) {
+    const extent = map.extent(shard);
+    for (const holder of map.lineage(shard, earlierCount)) {
       const { from, position } = must(header.shards[holder], 'a shard of the point');
       const belongs = ({ type, key }: JournalChange): boolean =>
-        (type === JournalItemType.record ? shardOf(key, count, hasher) : holder) === shard;
+        type === JournalItemType.record ? holdsKey(extent, key, hasher) : holder === shard;
       for await (const changes of this.#spool.read({ at: this.#starts[holder] ?? 0, bytes: position - from }))
         yield startShardCount === count ? changes : changes.filter(belongs);
     }

@@ -14,7 +14,7 @@ export interface PointRef {
 export type StandbyEvent =
   | ({ readonly event: 'loading' | 'resumed' } & PointRef)
   | ({ readonly event: 'point'; readonly changes: number } & PointRef)
-  | { readonly event: 'doubling'; readonly shardCount: number }
+  | { readonly event: 'doubling' | 'splitting'; readonly shardCount: number }
   | ({ readonly event: 'stopped' } & StandbyProblem)
   | { readonly event: 'retrying'; readonly message: string };
 
@@ -31,9 +31,13 @@ export interface StandbyOptions extends CallOptions, Pick<OpenPointOptions, 'tem
 export interface FollowStandbyOptions extends StandbyOptions {
   /** Returns the ID of the restore point that an empty cluster loads, or undefined to be asked again later. */
   readonly firstPoint: () => Promise<string | undefined>;
-  /** Reports the load of the first point. The phases count points, shards, records and records. */
+  /** Reports the load of the first point. The phases count points, shards, records, splits and records. */
   readonly onProgress?:
-    | ((phase: 'reading' | 'sorting' | 'verifying' | 'loading', done: number, total: number) => void)
+    | ((
+        phase: 'reading' | 'sorting' | 'verifying' | 'splitting' | 'loading',
+        done: number,
+        total: number,
+      ) => void)
     | undefined;
 }
 

@@ -111,12 +111,13 @@ export class BackupTable {
     out.u8(BackupStatus.ok);
     writeShardPositions(
       out,
-      this.#serving().map(({ number, revision, timeFloor, backupAttempt, mark }) => ({
+      this.#serving().map(({ number, depth, revision, timeFloor, backupAttempt, mark }) => ({
         shard: number,
         revision,
         time: Math.max(logTime, this.#stamp(), timeFloor),
         attempt: backupAttempt,
         markExpiresAt: mark?.fields.expiresAt ?? 0,
+        divisions: this.#shards.layout === 'range' ? depth : 0,
       })),
     );
   }

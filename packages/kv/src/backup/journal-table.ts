@@ -187,6 +187,9 @@ export class JournalTable {
         archiver: journal?.archiver ?? 0,
         floor: journal?.floor ?? 0,
         frozenBy: isServing ? 0 : shard.moveId,
+        ...(this.#options.shards.layout === 'range' && {
+          divisions: isServing ? shard.depth : shard.frozenDepth,
+        }),
       };
     });
   }

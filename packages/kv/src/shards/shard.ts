@@ -158,6 +158,7 @@ export class Shard extends ShardCopy {
   trafficBytes = 0;
   /** The journal of a frozen copy, so that restore points need not wait for its move. A restart forgets it. */
   frozenJournal: Journal | undefined = undefined;
+  frozenDepth = 0;
   /** The range cache of the group, if it is valid for this copy. Otherwise the next scan of the shard resets the cache. */
   ranges: RecordObserver | undefined = undefined;
   /** The number of the last read of the range cache that named the shard. */
@@ -303,6 +304,7 @@ export class Shard extends ShardCopy {
     this.transactions = undefined;
     this.restoring = undefined;
     this.standby = undefined;
+    this.frozenDepth = this.depth;
     this.splitPoints = [];
     this.firstExtent = undefined;
     this.extent = undefined;

@@ -8,7 +8,7 @@ import {
   readJournalChanges,
   type ShardMark,
 } from '@flotilla/wire';
-import { shardOf } from '@flotilla/wire/internal/shard-map';
+import type { ReadonlyShardMap } from '@flotilla/wire/internal/shard-map';
 import { CheckFailure } from './failure.ts';
 
 /** What a backup and the points after it hold. */
@@ -24,9 +24,14 @@ export class ArchivedState {
   }
 
   /** Applies the journal of each shard up to a point, and compares the records with the point's digests. */
-  advance(journals: readonly Uint8Array[], marks: readonly ShardMark[], hasher: Hasher): void {
+  advance(
+    journals: readonly Uint8Array[],
+    marks: readonly ShardMark[],
+    map: ReadonlyShardMap,
+    hasher: Hasher,
+  ): void {
     for (const [shard, journal] of journals.entries()) this.#replay(shard, journal);
-    const byShard = groupBy([...this.records.values()], ({ key }) => shardOf(key, marks.length, hasher));
+    const byShard = groupBy([...this.records.values()], ({ key }) => map.locate(key, hasher).shard);
     for (const { shard, recordDigest, records } of marks) {
       const own = byShard.get(shard) ?? [];
       const digest = new RecordDigest(hasher);

@@ -14,6 +14,7 @@ import {
 import { limits } from '../limits.ts';
 import { CURSOR_BYTES_MAX, digest } from '../moves/move-entries.ts';
 import { type BackupPage, readBackupPage } from './backup-items.ts';
+import { withDivisions } from './divisions.ts';
 
 /**
  * What a backup asks of a data group. Since format 2.
@@ -100,15 +101,17 @@ export const readBackupStatus = code(
 ).read;
 
 /** A serving shard in the result of `confirm`. */
-const shardPosition = struct({
-  shard: u16,
-  revision: u53,
-  time: u53,
-  /** The highest attempt that has reached the shard. */
-  attempt: u53,
-  /** The log time at which its mark is dropped; 0 if it has none. */
-  markExpiresAt: u53,
-});
+const shardPosition = withDivisions(
+  struct({
+    shard: u16,
+    revision: u53,
+    time: u53,
+    /** The highest attempt that has reached the shard. */
+    attempt: u53,
+    /** The log time at which its mark is dropped; 0 if it has none. */
+    markExpiresAt: u53,
+  }),
+);
 export type ShardPosition = ValueOf<typeof shardPosition>;
 
 const shardPositions = list(shardPosition, limits.shardCountMax);

@@ -20,6 +20,7 @@ import {
 import { limits } from '../limits.ts';
 import { digest } from '../moves/move-entries.ts';
 import { backupLimits } from './backup-messages.ts';
+import { withDivisions } from './divisions.ts';
 
 /**
  * What an archiver asks of a data group. Since format 4.
@@ -117,15 +118,17 @@ const pointShard = {
   checksum: u32,
 };
 
-const journalState = struct({
-  ...pointShard,
-  isOpen: bool,
-  archiver: u53,
-  /** The first position that can be read. */
-  floor: u53,
-  /** The move that has frozen this copy, or 0 if it serves. */
-  frozenBy: u53,
-});
+const journalState = withDivisions(
+  struct({
+    ...pointShard,
+    isOpen: bool,
+    archiver: u53,
+    /** The first position that can be read. */
+    floor: u53,
+    /** The move that has frozen this copy, or 0 if it serves. */
+    frozenBy: u53,
+  }),
+);
 export type JournalState = ValueOf<typeof journalState>;
 
 /** The result of `survey`, `pause` and `confirm`. */

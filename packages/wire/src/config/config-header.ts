@@ -1,8 +1,5 @@
 import { DecodeError, Reader, Writer } from '@flotilla/base';
-import { splitRule } from '../data/extent.ts';
-import type { ShardOrigin } from '../data/shard-map.ts';
-import { type Layout as Codec, list, struct, u16 } from '../layout.ts';
-import { limits } from '../limits.ts';
+import { type ShardOrigin, shardOrigins } from '../data/shard-map.ts';
 import { protocolSupports, supports } from '../versions.ts';
 import { readExtensions, withoutAuth } from './config-extensions.ts';
 
@@ -17,12 +14,6 @@ import { readExtensions, withoutAuth } from './config-extensions.ts';
  * Since format 2, the section of `config-extensions.ts` follows.
  */
 const Layout = { withoutFormat: 3, withFormat: 4, withDepth: 5, withOrigins: 6 } as const;
-
-export const shardOrigins: Codec<readonly ShardOrigin[]> = list(
-  struct({ parent: u16, rule: splitRule }),
-  limits.shardCountMax - 1,
-  u16,
-);
 
 export function writeConfigHeader(
   out: Writer,

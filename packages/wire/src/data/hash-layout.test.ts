@@ -9,13 +9,12 @@ import {
   inheritValues,
   initialShardCount,
   isInExtent,
-  lineageOf,
   type ShardId,
   shardCountAt,
   shardOf,
   upperHalf,
 } from './hash-layout.ts';
-import { ShardMap } from './shard-map.ts';
+import { mapGrownFrom, ShardMap } from './shard-map.ts';
 
 const hasher = new Xxh64();
 const DEPTH = 4;
@@ -71,13 +70,14 @@ describe.each([1, 2, 3, 7, 12])('a cluster that started with %i shards', (initia
   test('the lineage of a shard lists the holders of its keys in order', () => {
     const last = must(levels.at(-1), 'a level');
     for (const [depth, { length }] of levels.entries()) {
+      const map = mapGrownFrom(length, { shardCount: last.length });
       for (const shard of last) {
         for (const key of keysOf(shard)) {
           const holders = levels
             .slice(depth)
             .flat()
             .filter((each) => keysOf(each).includes(key));
-          expect(lineageOf(shard.shard, length, last.length)).toEqual([...new Set(numbersOf(holders))]);
+          expect(map.lineage(shard.shard, length)).toEqual([...new Set(numbersOf(holders))]);
         }
       }
     }

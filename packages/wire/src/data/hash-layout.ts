@@ -43,16 +43,6 @@ export function ancestorAmong(shard: number, count: number): number {
   return shard % count;
 }
 
-/**
- * The shards that have held the keys of `shard` while `from` shards became `count`. The order is ascending, which is also the
- * order in time, so `shard` is last.
- */
-export function lineageOf(shard: number, from: number, count: number): number[] {
-  const holders = new Set<number>();
-  for (let among = from; among < count; among *= 2) holders.add(ancestorAmong(shard, among));
-  return [...holders.add(shard)];
-}
-
 /** Whether `from` shards become `to` shards by any number of doublings, including none. */
 export function canGrowTo(from: number, to: number): boolean {
   return doublesTo(from, to, Math.round(Math.log2(to / from)));

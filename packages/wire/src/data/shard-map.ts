@@ -1,6 +1,8 @@
 // The shard map: which shard holds which keys, now and before each split (decisions 184 and 195).
+
 import { compareBytes, DecodeError, must, prefixEnd } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
+import { type Layout, list, struct, u16 } from '../layout.ts';
 import { limits } from '../limits.ts';
 import {
   ALL_KEYS,
@@ -14,6 +16,7 @@ import {
   type SplitRule,
   spansOverlap,
   splitObstacle,
+  splitRule,
 } from './extent.ts';
 import { type ShardId, upperHalf } from './hash-layout.ts';
 import { hashTag } from './placement.ts';
@@ -27,6 +30,12 @@ export interface ShardOrigin {
   readonly parent: number;
   readonly rule: SplitRule;
 }
+
+export const shardOrigins: Layout<readonly ShardOrigin[]> = list(
+  struct({ parent: u16, rule: splitRule }),
+  limits.shardCountMax - 1,
+  u16,
+);
 
 /** What configs and backups record of a map. */
 export interface MapDescription {
@@ -237,6 +246,22 @@ function leavesOf(roots: readonly Node[]): Node[] {
   return nodes
     .filter(({ halves }) => halves === undefined)
     .sort((left, right) => left.id.shard - right.id.shard);
+}
+
+/** The map of `shardCount` shards, with at least the splits since there were `earlierCount`. Backups record no depth. */
+export function mapGrownFrom(
+  earlierCount: number,
+  { shardCount, origins }: MapDescription,
+): ReadonlyShardMap {
+  const depth = origins === undefined ? Math.round(Math.log2(shardCount / earlierCount)) : 0;
+  return new ShardMap({ shardCount, depth, origins });
+}
+
+/** The shard that held the keys of `shard` when there were `count` shards. It needs only the origins since then. */
+export function ancestorByOrigins(origins: MapDescription['origins'], shard: number, count: number): number {
+  let ancestor = shard;
+  while (ancestor >= count) ancestor = must(origins?.[ancestor - 1], 'the origin of a later shard').parent;
+  return ancestor;
 }
 
 export type ReadonlyShardMap = Omit<ShardMap, 'split' | 'extend'>;

@@ -12,6 +12,7 @@ import { lacksAncestor } from '../ancestry.ts';
 import { BackupError } from '../backup-error.ts';
 import { closePoints, readClusterAncestry } from '../cluster-ancestry.ts';
 import type { BackupCluster } from '../create-backup.ts';
+import { publishedOrigins } from '../origins.ts';
 import { signerOf } from '../signature.ts';
 import {
   afterJournalLoss,
@@ -286,7 +287,8 @@ export class Archiver {
     const confirmed = await answerOf(journals.point());
     // A new leader's log time may be slightly earlier. The point gets the same time in both chains.
     const time = Math.max(confirmed.time, ...this.#chains.map(({ lastTime }) => lastTime + 1));
-    const point = { ...confirmed, time };
+    const origins = await publishedOrigins(this.#core, confirmed.shards.length, this.#callOptions);
+    const point = { ...confirmed, time, origins };
     const policies = await this.#policiesAt(point);
     for (const chain of this.#chains) {
       // The next step starts a new backup.

@@ -1,4 +1,4 @@
-import { compareBytes, must } from '@flotilla/base';
+import { compareBytes, equalBytes, must } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import {
   type BackupRecord,
@@ -6,9 +6,10 @@ import {
   type JournalChange,
   JournalItemType,
 } from '@flotilla/wire';
-import { ancestorAmong, lineageOf, shardOf } from '@flotilla/wire/internal/shard-map';
+import { holdsKey, isEmptySpan } from '@flotilla/wire/internal/extent';
+import type { ReadonlyShardMap } from '@flotilla/wire/internal/shard-map';
 import type { RestoreSource } from '../ports.ts';
-import { byTypeAndKey, overlay, type SortedChanges } from './sort-changes.ts';
+import { byTypeAndKey, merge, overlay, type SortedChanges } from './sort-changes.ts';
 import type { Spool } from './spool.ts';
 
 /** Merges a backup and the sorted journals after it into the shards of a restore point (decision 188). */
@@ -20,6 +21,9 @@ export interface PointParts {
   readonly journals: readonly SortedChanges[];
   /** The shard count at the start of the journals. */
   readonly startShardCount: number;
+  readonly map: ReadonlyShardMap;
+  /** The first keys of the shards, ascending. */
+  readonly boundaries: readonly Uint8Array[];
   readonly hasher: Hasher;
 }
 
@@ -40,13 +44,17 @@ export async function* pointRecords(
   shard: number,
   prefix: Uint8Array | undefined,
 ): AsyncGenerator<readonly BackupRecord[]> {
-  const { base, spool, startShardCount, hasher } = parts;
-  const shardCount = parts.journals.length;
+  const { base, spool, startShardCount, map, boundaries, hasher } = parts;
+  const extent = map.extent(shard);
+  if (isEmptySpan(extent)) return;
   const isInShard = (key: Uint8Array): boolean =>
-    shardCount === startShardCount || shardOf(key, shardCount, hasher) === shard;
-  let merged = base.records(ancestorAmong(shard, base.shardCount), prefix);
-  for (const holder of lineageOf(shard, startShardCount, shardCount))
-    merged = overlay(merged, spool.read(changesOf(parts, holder).records), byKey);
+    map.count === startShardCount || holdsKey(extent, key, hasher);
+  const range = boundaries.findLastIndex((boundary) => equalBytes(boundary, extent.from));
+  const runs = map
+    .lineage(shard, startShardCount)
+    .flatMap((holder) => changesOf(parts, holder).records.get(range) ?? []);
+  const ancestor = must(map.lineage(shard, base.shardCount)[0], 'a shard of the backup');
+  const merged = overlay(base.records(ancestor, prefix), merge(spool, runs), byKey);
   for await (const batch of merged) {
     const records = batch.filter(({ key, value }) => value !== undefined && isInShard(key));
     if (records.length > 0) yield records;

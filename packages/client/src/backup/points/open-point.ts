@@ -1,5 +1,5 @@
 import { DecodeError } from '@flotilla/base';
-import { canGrowTo } from '@flotilla/wire/internal/shard-map';
+import { mapGrownFrom, type ShardOrigin } from '@flotilla/wire/internal/shard-map';
 import { InvalidArgumentError } from '../../errors.ts';
 import { checkOptions } from '../../options/check.ts';
 import { openPointRules } from '../../options/rules.ts';
@@ -9,7 +9,7 @@ import { BackupError } from '../backup-error.ts';
 import { openBackup, verifySource } from '../open-backup.ts';
 import type { ArchiveStore, RestoreSource } from '../ports.ts';
 import { linkPoints, listFiles, parsePointId } from './catalog.ts';
-import { pointRecords, pointSystemItems } from './merge-point.ts';
+import { type PointParts, pointRecords, pointSystemItems } from './merge-point.ts';
 import { corruptPoint, isSignedBy, type PointFile, readPointFile } from './point-file.ts';
 import { readAhead } from './read-ahead.ts';
 import { type SortedChanges, sortChanges } from './sort-changes.ts';
@@ -58,12 +58,12 @@ export async function openRestorePoint(
     );
   const { startShardCount } = target;
   const shardCount = target.header.shards.length;
-  if (!canGrowTo(startShardCount, base.shardCount) || !canGrowTo(base.shardCount, shardCount))
+  if (base.shardCount < startShardCount || base.shardCount > shardCount)
     throw corruptPoint(id, 'its backup has another shard count');
   const spool = new Spool(options.temporaryFile());
   try {
-    const { sorted, auth } = await sortJournals(store, chain, target, spool, options);
-    const parts = { base, spool, journals: sorted, startShardCount, hasher: await sharedHasher() };
+    const { auth, origins, ...sorted } = await sortJournals(store, chain, target, spool, options);
+    const parts = { ...sorted, base, spool, startShardCount, hasher: await sharedHasher() };
     const source: RestoreSource = {
       ...base,
       backupId: id,
@@ -71,6 +71,7 @@ export async function openRestorePoint(
       prefixPlacements: target.prefixPlacements,
       shards: target.header.shards,
       shardCount,
+      ...(origins && { origins }),
       records: (shard, prefix) => pointRecords(parts, shard, prefix),
       systemItems: (shard) => pointSystemItems(parts, shard),
     };
@@ -101,23 +102,32 @@ export async function chainOf(store: ArchiveStore, backupId: string, id: string)
   );
 }
 
+/** What a point records only as a difference from the previous one. */
+interface Accumulated {
+  readonly auth: string;
+  readonly origins: readonly ShardOrigin[] | undefined;
+}
+
 async function sortJournals(
   store: ArchiveStore,
   chain: readonly string[],
   target: PointFile,
   spool: Spool,
   options: OpenPointOptions,
-): Promise<{ readonly sorted: readonly SortedChanges[]; readonly auth: string }> {
+): Promise<Accumulated & Pick<PointParts, 'journals' | 'map' | 'boundaries'>> {
   const unsorted = new Spool(options.temporaryFile());
   try {
-    const { journals, auth } = await joinJournals(store, chain, target, unsorted, options);
+    const { journals, auth, origins } = await joinJournals(store, chain, target, unsorted, options);
+    const map = mapGrownFrom(target.startShardCount, { shardCount: journals.length, origins });
+    const boundaries = map.covering().map(({ shard }) => map.extent(shard).from);
     const sorted: SortedChanges[] = [];
     const onStep = (): void => {
       checkSignal(options.signal);
       options.onProgress?.('sorting', sorted.length, journals.length);
     };
-    for (const journal of journals) sorted.push(await sortChanges(unsorted.read(journal), spool, onStep));
-    return { sorted, auth };
+    for (const journal of journals)
+      sorted.push(await sortChanges(unsorted.read(journal), spool, boundaries, onStep));
+    return { journals: sorted, map, boundaries, auth, origins };
   } finally {
     unsorted.file.close();
   }
@@ -130,7 +140,7 @@ async function joinJournals(
   target: PointFile,
   spool: Spool,
   { signal, onProgress }: OpenPointOptions,
-): Promise<{ readonly journals: readonly Extent[]; readonly auth: string }> {
+): Promise<Accumulated & { readonly journals: readonly Extent[] }> {
   const first = await readPointFile(store, chain[0] as string, () => checkSignal(signal));
   const journals = target.header.shards.map(({ shard, position }) => {
     // The journal of a shard that a later split has created starts at 0.
@@ -150,13 +160,15 @@ async function joinJournals(
       spool.file.write(journal.at + position - journal.from, bytes);
     });
   let [previousSha256, auth, done] = ['', '', 0];
-  for await (const { header, sha256 } of readAhead(chain, FILES_AT_ONCE, read)) {
+  const origins: ShardOrigin[] | undefined = target.newOrigins && [];
+  for await (const { header, sha256, newOrigins = [] } of readAhead(chain, FILES_AT_ONCE, read)) {
     if (header.previousSha256 !== previousSha256)
       throw corruptPoint(header.id, 'it follows a different point');
     previousSha256 = sha256;
     auth = header.auth ?? auth;
+    origins?.push(...newOrigins);
     onProgress?.('reading', ++done, chain.length);
   }
   if (previousSha256 !== target.sha256) throw corruptPoint(target.header.id, 'it changed while it was read');
-  return { journals, auth };
+  return { journals, auth, origins };
 }

@@ -1,6 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto';
 import type { PrefixPlacement } from '@flotilla/wire';
 import { samePrefixPlacements } from '@flotilla/wire/internal/prefix-placements';
+import type { MapDescription } from '@flotilla/wire/internal/shard-map';
 import type { JournalPositions, JournalSurvey } from '../../core/index.ts';
 import { lacksAncestor } from '../ancestry.ts';
 import { BackupError, isNotFound } from '../backup-error.ts';
@@ -214,7 +215,7 @@ export class PointChain {
 
   /** Stores a point, which must be later than {@link lastTime}. `journals` are the changes since {@link positions}. */
   async append(
-    point: JournalSurvey,
+    point: JournalSurvey & Pick<MapDescription, 'origins'>,
     { auth, prefixPlacements }: PointPolicies,
     journals: AsyncIterable<Uint8Array>,
   ): Promise<{ readonly id: string; readonly time: number; readonly fileBytes: number }> {
@@ -232,7 +233,8 @@ export class PointChain {
       auth: authSha256 === last?.authSha256 ? undefined : auth,
       shards: point.shards.map((state) => ({ ...state, from: this.positions[state.shard]?.position ?? 0 })),
     };
-    const first = { header, startShardCount: this.#startShardCount, prefixPlacements };
+    const newOrigins = point.origins?.slice(last === undefined ? 0 : this.positions.length - 1);
+    const first = { header, startShardCount: this.#startShardCount, prefixPlacements, newOrigins };
     const { sha256, bytes } = await writePointFile(store, first, journals, sign);
     this.#last = { name, sha256, authSha256 };
     this.#prefixPlacements = prefixPlacements;

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { DecodeError, Reader, utf8Decode, utf8Encode, Writer } from '@flotilla/base';
 import { type PointHeader, type PrefixPlacement, pointHeader } from '@flotilla/wire';
 import { readPrefixPlacements, writePrefixPlacements } from '@flotilla/wire/internal/prefix-placements';
-import { canGrowTo } from '@flotilla/wire/internal/shard-map';
+import { canGrowTo, type ShardOrigin, shardOrigins } from '@flotilla/wire/internal/shard-map';
 import { BackupError, corruptFile } from '../backup-error.ts';
 import { decodeBlock, encodeBlock, splitBlocks } from '../page-file.ts';
 import type { BackupStore } from '../ports.ts';
@@ -13,13 +13,14 @@ import { parsePointId } from './catalog.ts';
 /**
  * The file of a restore point consists of blocks like those of a page file:
  *
- *   first block:   format u8 · [start shard count u16, from format 2] · [placement rules, in format 3] · `pointHeader`
+ *   first block:   format u8 · [start shard count u16, from format 2] · [placement rules, from format 3] ·
+ *                  [new origins, in format 4] · `pointHeader`
  *   other blocks:  the journals since the previous point, in the order of the shards
  *   last block:    the SHA-256 of the earlier compressed blocks, in hexadecimal · [its signature, in base64]
  */
 
 /** A point has the lowest format that can describe it, so that earlier versions read as many points as possible. */
-const PointFormat = { plain: 1, afterSplit: 2, withPlacement: 3 } as const;
+const PointFormat = { plain: 1, afterSplit: 2, withPlacement: 3, withOrigins: 4 } as const;
 const LENGTH_BYTES = 4;
 const SHA256_DIGITS = 64;
 
@@ -29,6 +30,8 @@ interface FirstBlock {
   readonly startShardCount: number;
   /** All rules that the cluster had at the point. */
   readonly prefixPlacements: readonly PrefixPlacement[];
+  /** In the range layout, the origins of the shards that the previous point lacks. The first point of a backup has all. */
+  readonly newOrigins?: readonly ShardOrigin[] | undefined;
 }
 
 export interface PointFile extends FirstBlock {
@@ -114,7 +117,8 @@ export async function readPointFile(store: BackupStore, id: string, take?: TakeJ
   }
 }
 
-function formatOf({ header, startShardCount, prefixPlacements }: FirstBlock): number {
+function formatOf({ header, startShardCount, prefixPlacements, newOrigins }: FirstBlock): number {
+  if (newOrigins !== undefined) return PointFormat.withOrigins;
   if (prefixPlacements.length > 0) return PointFormat.withPlacement;
   return startShardCount === header.shards.length ? PointFormat.plain : PointFormat.afterSplit;
 }
@@ -125,6 +129,7 @@ function encodeFirstBlock(first: FirstBlock): Uint8Array {
   out.u8(format);
   if (format >= PointFormat.afterSplit) out.u16(first.startShardCount);
   if (format >= PointFormat.withPlacement) writePrefixPlacements(out, first.prefixPlacements);
+  if (first.newOrigins !== undefined) shardOrigins.write(out, first.newOrigins);
   pointHeader.write(out, first.header);
   return out.take();
 }
@@ -132,20 +137,25 @@ function encodeFirstBlock(first: FirstBlock): Uint8Array {
 function decodeFirstBlock(id: string, block: Uint8Array): FirstBlock {
   const from = new Reader(block);
   const format = from.u8();
-  if (format > PointFormat.withPlacement) {
+  if (format > PointFormat.withOrigins) {
     throw new BackupError(
       'newer-format',
-      `restore point ${id} has format ${format}, and this version reads formats up to ${PointFormat.withPlacement}: upgrade Flotilla`,
+      `restore point ${id} has format ${format}, and this version reads formats up to ${PointFormat.withOrigins}: upgrade Flotilla`,
     );
   }
   const countBeforeSplits = format >= PointFormat.afterSplit ? from.u16() : undefined;
   const prefixPlacements = format >= PointFormat.withPlacement ? readPrefixPlacements(from) : [];
+  const newOrigins = format >= PointFormat.withOrigins ? shardOrigins.read(from) : undefined;
   const header = pointHeader.decode(from.raw(from.remaining));
   if (header.id !== id) throw new DecodeError('it was written under another name');
   const startShardCount = countBeforeSplits ?? header.shards.length;
-  if (!canGrowTo(startShardCount, header.shards.length))
-    throw new DecodeError('its shard counts are invalid');
-  return { header, startShardCount, prefixPlacements };
+  const count = header.shards.length;
+  const isValid =
+    newOrigins === undefined
+      ? canGrowTo(startShardCount, count)
+      : startShardCount <= count && newOrigins.length < count;
+  if (!isValid) throw new DecodeError('its shard counts are invalid');
+  return { header, startShardCount, prefixPlacements, newOrigins };
 }
 
 export function corruptPoint(id: string, problem: string): BackupError {

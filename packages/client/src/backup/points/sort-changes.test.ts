@@ -28,10 +28,13 @@ test.each([2_000, 100_000, undefined])(
       read: async (at, into) => into.set(memory.subarray(at, at + into.length)),
       close() {},
     });
-    const { records, systemItems } = await sortChanges([changes], spool, () => {}, runBytes);
+    const boundaries = ['', 'a', 'k2'].map((key) => utf8Encode(key));
+    const { records, systemItems } = await sortChanges([changes], spool, boundaries, () => {}, runBytes);
     const found = await Promise.all(
-      [records, systemItems].map((extent) => Array.fromAsync(spool.read(extent))),
+      [...records.values(), systemItems].map((extent) => Array.fromAsync(spool.read(extent))),
     );
+    expect([...records.keys()]).toEqual([1, 2]);
+    expect([...(found[1]?.[0]?.[0]?.key ?? [])]).toEqual([...utf8Encode('k2')]);
     const last = new Map(changes.map((change) => [`${change.type} ${change.key}`, change]));
     expect(found.flat(2).map(textOf)).toEqual([...last.values()].sort(byTypeAndKey).map(textOf));
   },

@@ -1,4 +1,4 @@
-import { compareBytes, plainBytes } from '@flotilla/base';
+import { compareBytes, groupBy, plainBytes } from '@flotilla/base';
 import { type JournalChange, JournalItemType } from '@flotilla/wire';
 import type { Batches, Extent, Spool } from './spool.ts';
 
@@ -53,9 +53,9 @@ export async function* overlay<T>(
   }
 }
 
-/** `runs` is not empty, and has the oldest first. */
-function merge(spool: Spool, runs: readonly Extent[]): AsyncGenerator<readonly JournalChange[]> {
-  if (runs.length === 1) return spool.read(runs[0] as Extent);
+/** `runs` has the oldest first. */
+export function merge(spool: Spool, runs: readonly Extent[]): AsyncGenerator<readonly JournalChange[]> {
+  if (runs.length <= 1) return spool.read(runs[0] ?? { at: 0, bytes: 0 });
   const half = runs.length >> 1;
   return overlay(merge(spool, runs.slice(0, half)), merge(spool, runs.slice(half)), byTypeAndKey);
 }
@@ -121,14 +121,38 @@ export class ChangeSorter {
 
 /** Each is sorted by type and key, and includes removals. */
 export interface SortedChanges {
-  readonly records: Extent;
+  /** By the index of the last boundary that is not after their keys. */
+  readonly records: ReadonlyMap<number, Extent>;
   readonly systemItems: Extent;
 }
 
-/** Sorts a journal into `spool`. `onStep` may throw to end the work. */
+/** Appends sorted records, and returns where those of each range are. A reader then needs only its part of a journal. */
+async function appendRanges(
+  spool: Spool,
+  sorted: Batches<JournalChange>,
+  boundaries: readonly Uint8Array[],
+): Promise<Map<number, Extent>> {
+  const extents = new Map<number, Extent>();
+  let last = 0;
+  const rangeOf = ({ key }: JournalChange): number => {
+    while (last + 1 < boundaries.length && compareBytes(boundaries[last + 1] as Uint8Array, key) <= 0) last++;
+    return last;
+  };
+  for await (const batch of sorted) {
+    for (const [range, changes] of groupBy(batch, rangeOf)) {
+      const added = await spool.append([changes]);
+      const { at } = extents.get(range) ?? added;
+      extents.set(range, { at, bytes: added.at + added.bytes - at });
+    }
+  }
+  return extents;
+}
+
+/** Sorts a journal into `spool`. `boundaries` ascend from the empty key. `onStep` may throw to end the work. */
 export async function sortChanges(
   journal: Batches<JournalChange>,
   spool: Spool,
+  boundaries: readonly Uint8Array[],
   onStep: () => void,
   runBytes: number = RUN_BYTES,
 ): Promise<SortedChanges> {
@@ -140,7 +164,7 @@ export async function sortChanges(
     await systemItems.add(changes.filter(({ type }) => type !== JournalItemType.record));
   }
   return {
-    records: await spool.append(await records.finish(onStep)),
+    records: await appendRanges(spool, await records.finish(onStep), boundaries),
     systemItems: await spool.append(await systemItems.finish(onStep)),
   };
 }

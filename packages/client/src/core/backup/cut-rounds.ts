@@ -15,6 +15,7 @@ import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, failure } from '../failure.ts';
 import { backupRunning } from './failures.ts';
 import { type Answer, GroupCalls } from './group-call.ts';
+import { hasDoubled, missingShards } from './reported-shards.ts';
 
 /** The time limit of one step in one group. The next round tries again. */
 const STEP_MS = 3_000;
@@ -102,10 +103,10 @@ export class CutRounds {
   }
 
   *#round(): Task<RoundResult> {
-    const config = this.#core.routes.config as ClusterConfig;
+    const config = this.#config;
     // The survey also reopens lost connections, over which the end of a doubling is announced.
     const { shards, problem } = yield* this.#survey(config);
-    if (config.extensions?.doubling !== undefined || this.#hasSplit(shards)) return DOUBLING;
+    if (config.extensions?.doubling !== undefined || hasDoubled(this.#config, shards)) return DOUBLING;
     if (this.#missing(shards).length > 0) return problem ?? this.#notServed(shards);
     const obstacle = this.#checkForeignMarks(shards);
     if (obstacle !== undefined) return obstacle;
@@ -165,14 +166,13 @@ export class CutRounds {
       }
       shards[mark.shard] = { ...mark, time: position.time };
     }
-    const found = shards.filter(() => true);
-    if (this.#hasSplit(marks)) return DOUBLING;
+    const found = [...positionOf.values()].filter(({ shard }) => shard in shards);
+    if (hasDoubled(this.#config, marks)) return DOUBLING;
     return this.#missing(found).length === 0 ? { value: shards } : (problem ?? this.#notServed(found));
   }
 
-  /** Whether a group reports a shard of a doubling that the client's config does not show yet. */
-  #hasSplit(found: readonly { readonly shard: number }[]): boolean {
-    return found.some(({ shard }) => shard >= this.#core.routes.shardCount);
+  get #config(): ClusterConfig {
+    return this.#core.routes.config as ClusterConfig;
   }
 
   /** Removes the marks of a group. One that does not answer is asked again after the pause. */
@@ -205,7 +205,7 @@ export class CutRounds {
           }
           if (answer.failure !== undefined) problem = answer.failure.message;
           else shards.push(...answer.value.map((shard) => ({ ...shard, gid })));
-          const mayBeEnough = shards.length >= this.#core.routes.shardCount;
+          const mayBeEnough = shards.length >= this.#config.shards.length;
           if (--left > 0 && !(mayBeEnough && isEnough?.(shards) === true)) return;
           this.#calls.cancel();
           done({ shards, problem });
@@ -214,14 +214,11 @@ export class CutRounds {
     });
   }
 
-  #missing(found: readonly { readonly shard: number }[]): readonly number[] {
-    const present = new Set(found.map(({ shard }) => shard));
-    return Array.from({ length: this.#core.routes.shardCount }, (_, shard) => shard).filter(
-      (shard) => !present.has(shard),
-    );
+  #missing(found: readonly ShardPosition[]): readonly number[] {
+    return missingShards(this.#config, found);
   }
 
-  #notServed(found: readonly { readonly shard: number }[]): string {
+  #notServed(found: readonly ShardPosition[]): string {
     const missing = this.#missing(found);
     const shards = `${missing.length === 1 ? 'shard' : 'shards'} ${formatList(missing)}`;
     return `no group serves ${shards}; see \`flotilla status\` and \`flotilla moves\``;

@@ -1,5 +1,4 @@
 import { type JournalRange, type JournalState, journalLimits } from '@flotilla/wire';
-import { canGrowTo } from '@flotilla/wire/internal/shard-map';
 
 /** How far an archiver has read the journal of each shard. Indexed by shard number. */
 export type JournalPositions = readonly Pick<JournalState, 'position' | 'checksum'>[];
@@ -13,7 +12,7 @@ const NEW_JOURNAL = { position: 0, checksum: undefined } as const;
  */
 export function journalsContinue(from: JournalPositions, shards: readonly JournalState[]): boolean {
   return (
-    canGrowTo(from.length, shards.length) &&
+    from.length <= shards.length &&
     shards.every((now, shard) => {
       const { position, checksum = now.checksum } = from[shard] ?? NEW_JOURNAL;
       if (!now.isOpen || position < now.floor) return false;

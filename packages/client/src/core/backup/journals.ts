@@ -17,6 +17,7 @@ import { type ClientFailure, failure } from '../failure.ts';
 import { clusterTimeOf } from './cluster-time.ts';
 import { archiverReplaced, journalLost } from './failures.ts';
 import { type Answer, GroupCalls } from './group-call.ts';
+import { hasDoubled, missingShards } from './reported-shards.ts';
 
 /** The time limit of one step in one group. */
 const STEP_MS = 3_000;
@@ -150,10 +151,10 @@ export class Journals {
     const confirmed = yield* this.#report(gids, { step: JournalStep.confirm });
     if (paused.failure !== undefined) return paused;
     if (confirmed.failure !== undefined) return confirmed;
-    for (const { shard, position, isOpen } of confirmed.value.shards) {
+    for (const { shard, position, isOpen, divisions } of confirmed.value.shards) {
       const before = paused.value.shards[shard];
       if (!isOpen) return { failure: journalLost(shard) };
-      if (before?.isOpen === true && position === before.position) continue;
+      if (before?.isOpen === true && position === before.position && divisions === before.divisions) continue;
       this.#holdMs = Math.min(backupLimits.hold, 2 * this.#holdMs);
       return unavailable(`shard ${shard} was written before all groups had answered`);
     }
@@ -235,11 +236,10 @@ export class Journals {
           shards[state.shard] = { ...state, gid: gids[at] as number };
       }
     }
-    const { shardCount } = this.#core.routes;
-    if (shards.length > shardCount) return unavailable(DOUBLING);
-    const missing = Array.from({ length: shardCount }, (_, shard) => shard).filter(
-      (shard) => shards[shard] === undefined,
-    );
+    const config = this.#core.routes.config as ClusterConfig;
+    const reported = shards.filter(() => true);
+    if (hasDoubled(config, reported)) return unavailable(DOUBLING);
+    const missing = missingShards(config, reported);
     if (missing.length > 0)
       return answers.find((answer) => answer.failure !== undefined) ?? notServed(missing);
     this.#gids = shards.map(({ gid }) => gid);

@@ -9,6 +9,7 @@ import {
   journalsContinue,
 } from '@flotilla/client/core';
 import { type ClusterConfig, clusterFormat, supports } from '@flotilla/wire';
+import { ShardMap } from '@flotilla/wire/internal/shard-map';
 import { checkInstant, restoredValues } from '../../checkers/backup-cut.ts';
 import { CheckFailure } from '../../checkers/failure.ts';
 import { ArchivedState } from '../../checkers/restore-point.ts';
@@ -140,6 +141,9 @@ export class Points implements Activity {
     const archive = this.#archive;
     const { shards, time } = point.value;
     if (archive === undefined || !journalsContinue(archive.positions, shards)) return undefined;
+    const origins = caller.core.routes.config?.origins?.slice(0, shards.length - 1);
+    // An archiver would wait for the config of the last split.
+    if (origins !== undefined && origins.length < shards.length - 1) return undefined;
     const changes = shards.map(() => new Writer());
     for (const ranges of journalReads(archive.positions, shards, isSlow ? SLOW_READ_BYTES : undefined)) {
       const read = yield* journals.read(ranges);
@@ -150,6 +154,7 @@ export class Points implements Activity {
     state.advance(
       changes.map((each) => each.take()),
       shards,
+      new ShardMap({ shardCount: shards.length, origins }),
       caller.core.ports.hasher,
     );
     archive.positions = shards;

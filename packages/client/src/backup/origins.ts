@@ -1,0 +1,38 @@
+import { sameRule } from '@flotilla/wire/internal/extent';
+import type { ShardOrigin } from '@flotilla/wire/internal/shard-map';
+import type { ClientCore } from '../core/index.ts';
+import { UnavailableError } from '../errors.ts';
+import type { CallOptions } from '../promise-operations.ts';
+import { fetchConfig } from '../splits/run-splits.ts';
+
+/** The splits of a range cluster, as its backups and points record them (decision 198). */
+
+const POLL_MS = 20;
+const PUBLICATION_MS = 30_000;
+
+/** The origins that a range cluster had with `shardCount` shards. It waits until the controller has published the last. */
+export async function publishedOrigins(
+  core: ClientCore,
+  shardCount: number,
+  call: CallOptions,
+): Promise<readonly ShardOrigin[] | undefined> {
+  const { clock, timers } = core.ports;
+  const deadlineMs = clock.monoMs() + PUBLICATION_MS;
+  let origins = core.routes.config?.origins;
+  while (origins !== undefined && origins.length < shardCount - 1) {
+    if (clock.monoMs() >= deadlineMs)
+      throw new UnavailableError(
+        `the controller has not yet recorded the new shard ${shardCount - 1}; see \`flotilla status\``,
+      );
+    await new Promise<void>((resolve) => timers.set(POLL_MS, resolve));
+    ({ origins } = await fetchConfig(core, call));
+  }
+  return origins?.slice(0, shardCount - 1);
+}
+
+/** Whether `later` begins with the splits of `earlier`. */
+export function continuesOrigins(later: readonly ShardOrigin[], earlier: readonly ShardOrigin[]): boolean {
+  return earlier.every(
+    ({ parent, rule }, at) => later[at]?.parent === parent && sameRule(later[at].rule, rule),
+  );
+}

@@ -1,0 +1,74 @@
+import { type ClusterConfig, RestorePhase, RestoreStep } from '@flotilla/wire';
+import { adminCall } from '../calls/admin-call.ts';
+import type { ClientCore } from '../core/index.ts';
+import { RefusedError } from '../errors.ts';
+import { type CallOptions, timeoutOf, watchSignal } from '../promise-operations.ts';
+import { fetchConfig, repeatSplits, type SplitOptions } from '../splits/run-splits.ts';
+import { continuesOrigins } from './origins.ts';
+import type { RestoreSource } from './ports.ts';
+import { RestoreSteps, type ShardState } from './restore-steps.ts';
+import {
+  alreadyRestored,
+  checkBackup,
+  isFinished,
+  isOccupied,
+  notEmpty,
+  otherSplits,
+  SMALL_STEPS_MAX,
+} from './restore-target.ts';
+
+/**
+ * Gives an empty range cluster the shards of a backup, and returns its config. Splits cannot be undone, so it first checks that
+ * the cluster is empty.
+ */
+export async function prepareShards(
+  core: ClientCore,
+  config: ClusterConfig,
+  source: RestoreSource,
+  options: SplitOptions,
+): Promise<ClusterConfig> {
+  const { backupId, origins } = source;
+  if (origins === undefined) return config;
+  const { onProgress: _, ...call } = options;
+  const states = await inspectShards(core, config, call);
+  for (const state of states) checkBackup(state, backupId);
+  const isSplitting = config.extensions?.split !== undefined;
+  if (states.every(isFinished) && (isSplitting || states.length > source.shardCount))
+    throw alreadyRestored(backupId, 'it has started to split its shards');
+  // An earlier run has made all splits before it closed a shard.
+  if (states[0]?.phase !== RestorePhase.none) return config;
+  if (states.some(isOccupied)) throw notEmpty(states.filter(isOccupied));
+  if (!continuesOrigins(origins, config.origins ?? [])) throw otherSplits(source);
+  await repeatSplits({ core }, origins, options);
+  // A new shard starts in the group of its parent. The restore also works if the shards stay there.
+  await adminCall(core, 'rebalance', { requestId: core.requestId(), plan: false }, call).catch(
+    (error: unknown) => {
+      if (!(error instanceof RefusedError)) throw error;
+    },
+  );
+  return fetchConfig(core, call);
+}
+
+/** Also finds the shards that splits create meanwhile. */
+async function inspectShards(
+  core: ClientCore,
+  config: ClusterConfig,
+  call: CallOptions,
+): Promise<ShardState[]> {
+  const { routes } = core;
+  const steps = new RestoreSteps(core, 'any', routes, timeoutOf(call));
+  const unwatch = watchSignal(call.signal, steps);
+  const states: ShardState[] = [];
+  try {
+    for (let count = config.shards.length; states.length < count; count = routes.map.count) {
+      const shards = [...Array(count).keys()].slice(states.length);
+      await steps.each(shards, SMALL_STEPS_MAX, async (shard) => {
+        do states[shard] = await steps.send(shard, { step: RestoreStep.inspect });
+        while (states[shard].hasSplit);
+      });
+    }
+    return states;
+  } finally {
+    unwatch();
+  }
+}
