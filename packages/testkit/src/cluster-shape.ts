@@ -1,6 +1,7 @@
 import { Prng } from '@flotilla/base';
 import type { MoveTuning } from '@flotilla/store';
 import { entryFormats, limits } from '@flotilla/wire';
+import type { ShardLayout } from '@flotilla/wire/internal/shard-map';
 import { regionLayout } from './regions/regional-schedule.ts';
 import type { ScheduleOptions } from './schedule-options.ts';
 import { drawTierShape, type TierShape } from './tiering/tier-shape.ts';
@@ -15,6 +16,8 @@ export interface Shape {
   /** Voters in the controller and in each initial group. Defaults to {@link REPLICAS}. */
   readonly replicas?: number | undefined;
   readonly shards: number;
+  /** If set, the cluster has key ranges. */
+  readonly ranges?: RangeShape | undefined;
   readonly logKeepBytes: number;
   readonly pieceBytes: number;
   readonly moveTuning: Partial<MoveTuning>;
@@ -49,6 +52,17 @@ export interface Shape {
   readonly lists: number;
   readonly counters: number;
 }
+
+export interface RangeShape {
+  /** Splits that the operator tries before the load starts. */
+  readonly initialSplits: number;
+  /** Mean interval between its later splits. */
+  readonly pauseMs: number;
+  /** The threshold of automatic splits. */
+  readonly splitBytes: number;
+}
+
+export const layouts: readonly ShardLayout[] = ['hash', 'range'];
 
 /** Default voters per group, and the minimum that survives the loss of a disk. */
 export const REPLICAS = 3;
@@ -95,6 +109,19 @@ const CHECKPOINTS_MS = [4_000, 4_000, 700, 50, 'off', 'off'] as const;
 /** At 80 ms, a leader in the furthest region has no lease. */
 const REGION_ROUND_TRIPS_MS = [10, 40, 80, 80] as const;
 
+const INITIAL_SPLITS = [0, 6, 12, 20] as const;
+const SPLIT_PAUSES_MS = [20, 100, 400] as const;
+const SPLIT_BYTES = [1_024, 4_096, 65_536] as const;
+
+/** The layout for a suite that covers both. A third of the seeds have key ranges, and none of them would upgrade. */
+export function layoutOfSeed(seed: number): ShardLayout {
+  return !mayUpgrade(seed) && new Prng(seed).fork('layout').chance(0.5) ? 'range' : 'hash';
+}
+
+function mayUpgrade(seed: number): boolean {
+  return seed % 3 === 2;
+}
+
 /** Defaults to one store per voter, plus three spare stores if shards move. */
 export function shapeOf(options: ScheduleOptions): Shape {
   const { seed, seconds, movesMs, stores, groups, replicas, thinkMs, burst } = options;
@@ -103,7 +130,8 @@ export function shapeOf(options: ScheduleOptions): Shape {
   const random = new Prng(seed).fork('shape');
   const pick = <T>(values: readonly T[]): T => values[random.below(values.length)] as T;
   const regionRoundTripMs = drawRegionRoundTripMs(options);
-  const doubleAtMs = drawDoubleAtMs(options);
+  const ranges = drawRanges(options);
+  const doubleAtMs = ranges === undefined ? drawDoubleAtMs(options) : undefined;
   const isMoving = movesMs !== undefined;
   // Few operations and few concurrent callers per key keep the linearizability search short.
   const bursts = burst === undefined ? drawBursts(new Prng(seed).fork('bursts'), clients) : [burst];
@@ -115,8 +143,11 @@ export function shapeOf(options: ScheduleOptions): Shape {
     groups: groups ?? (isMoving ? 3 + random.below(2) : 2),
     replicas,
     // Two doublings lead to the usual count.
-    shards: (isMoving ? pick(SHARD_COUNTS) : 16) >> (doubleAtMs === undefined ? 0 : DOUBLINGS_MAX),
+    shards: ranges
+      ? 1
+      : (isMoving ? pick(SHARD_COUNTS) : 16) >> (doubleAtMs === undefined ? 0 : DOUBLINGS_MAX),
     doubleAtMs,
+    ranges,
     tiering: drawTierShape(options),
     logKeepBytes: LOGS_BYTES[seed % LOGS_BYTES.length] as number,
     // Each chunk costs a round trip.
@@ -147,11 +178,12 @@ export function sequentialKeySpace({ registers, lists, counters, bursts }: Shape
 
 /**
  * Draws the time of the finalization. Every third seed upgrades. An upgrade restarts stores, so runs with a chosen
- * set of faults have none.
+ * set of faults have none. Older formats have no key ranges.
  */
 function drawFinalizeAtMs(options: ScheduleOptions): number | undefined {
-  const { seed, seconds, faults, sabotage, workload = 'plain' } = options;
-  if (seed % 3 !== 2 || faults !== undefined || sabotage !== undefined) return undefined;
+  const { seed, seconds, faults, sabotage, layout, workload = 'plain' } = options;
+  if (!mayUpgrade(seed) || layout === 'range' || faults !== undefined || sabotage !== undefined)
+    return undefined;
   // Transactions, watches and tiering are refused until the upgrade is finalized, which faults often postpone for long.
   const latestMs = workload === 'plain' && drawTierShape(options) === undefined ? seconds * 500 : 1_000;
   return Math.floor(new Prng(seed).fork('upgrade').unit() ** 2 * latestMs);
@@ -186,6 +218,17 @@ function drawEvidenceOffChance({ seed, evidencePercent = 0 }: ScheduleOptions): 
 function drawDoubleAtMs({ seed, seconds, doublingsPercent = 0 }: ScheduleOptions): number | undefined {
   const random = new Prng(seed).fork('doublings');
   return random.below(100) < doublingsPercent ? Math.floor(random.unit() ** 3 * seconds * 400) : undefined;
+}
+
+function drawRanges({ seed, layout }: ScheduleOptions): RangeShape | undefined {
+  if (layout !== 'range') return undefined;
+  const random = new Prng(seed).fork('ranges');
+  const pick = (values: readonly number[]): number => values[random.below(values.length)] as number;
+  return {
+    initialSplits: pick(INITIAL_SPLITS),
+    pauseMs: pick(SPLIT_PAUSES_MS),
+    splitBytes: pick(SPLIT_BYTES),
+  };
 }
 
 function drawRegionRoundTripMs({ seed, regionsPercent = 0 }: ScheduleOptions): number | undefined {

@@ -45,6 +45,9 @@ export class EntryWatch {
     if (machine instanceof DataGroup) {
       const isFirst = this.#world.moves.applied(group, entry.index, data, stateOf(machine));
       if (isFirst) this.#checkReferences(group, machine, data, stubs);
+      // The faults that wait for a freeze also hit the steps of a range's split.
+      if (data[1] === EntryBody.split && this.#world.configs.newest?.extensions?.split !== undefined)
+        this.onStep(store, MoveStep.freeze, replica.isLeader);
       if (data[1] === EntryBody.move) {
         this.onStep(store, stepOf(data), replica.isLeader);
         if (isFirst) this.onFirst(group, data);

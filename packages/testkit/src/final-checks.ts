@@ -1,4 +1,4 @@
-import { assert, type Prng, utf8Encode } from '@flotilla/base';
+import { assert, type Prng, utf8Decode, utf8Encode } from '@flotilla/base';
 import { prefixRange, ScanCursor } from '@flotilla/client/core';
 import type { Replica } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
@@ -14,8 +14,8 @@ import {
   type GroupRecord,
   ReadLevel,
   type ReplicaPlace,
-  shardOf,
 } from '@flotilla/wire';
+import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { CheckFailure } from './checkers/failure.ts';
 import { REPLICAS } from './cluster-shape.ts';
 import { findLeftovers } from './orphaned-state.ts';
@@ -36,6 +36,8 @@ const POLL_INTERVAL_MS = 500;
 const RESUME_MS = 2_000;
 /** A group that joins at the end, so that manually placed shards are rebalanced too. */
 const LAST_GID = 9_999;
+/** The search for a key of a shard tries this many for each value of the hash. */
+const KEYS_PER_RESIDUE = 64;
 
 export interface FinalChecksOptions {
   readonly cluster: SimCluster;
@@ -92,7 +94,11 @@ export class FinalChecks {
 
   #finalWrite(shard: number, done: () => void): void {
     const { core } = this.#client;
-    const key = this.#keyIn(shard);
+    const key = this.#keyIn(shard, 'last/');
+    if (key === undefined) {
+      this.#conditionalWrite(shard, done);
+      return;
+    }
     const call = { kind: 'put', value: `last:${++this.#writes};` } as const;
     const open = this.#recorder.invoke('last', key, call);
     core.submit(
@@ -103,13 +109,26 @@ export class FinalChecks {
     );
   }
 
-  /** Returns a key in the shard that the workload does not use. */
-  #keyIn(shard: number): string {
-    const { shards } = this.#config;
-    for (let at = 0; ; at++) {
-      const key = `last/${at}`;
-      if (shardOf(utf8Encode(key), shards.length, this.#cluster.world.hasher) === shard) return key;
-    }
+  /** A workload would find a new record in its range. A write whose condition fails passes through the log all the same. */
+  #conditionalWrite(shard: number, done: () => void): void {
+    const { core } = this.#client;
+    const key = this.#keyIn(shard, `${utf8Decode(shardMapOf(this.#config).extent(shard).from)}\0`);
+    const call = { kind: 'put', value: '', condition: { kind: 'present' } } as const;
+    // An extent may be empty.
+    if (key === undefined) done();
+    else
+      core.submit(
+        new SimWrite(key, call, core.deadlineMs(this.#leftMs), ({ kind }) => {
+          if (kind !== 'unknown' && kind !== 'not-applied') done();
+        }),
+      );
+  }
+
+  #keyIn(shard: number, prefix: string): string | undefined {
+    const map = shardMapOf(this.#config);
+    for (let at = 0; at < KEYS_PER_RESIDUE * map.extent(shard).modulus; at++)
+      if (map.locate(utf8Encode(prefix + at), this.#cluster.world.hasher).shard === shard) return prefix + at;
+    return undefined;
   }
 
   #finalRead(key: string, done: () => void): void {
@@ -124,13 +143,19 @@ export class FinalChecks {
     );
   }
 
-  /** Checks that an open doubling finishes. It may have to wait for the marks of a crashed backup to expire. */
-  endDoubling(): void {
-    const moveId = this.#config.extensions?.doubling?.id;
+  /**
+   * Stops automatic splits, and checks that an open doubling or split finishes. It may have to wait for the marks of a
+   * crashed backup to expire.
+   */
+  endSplits(): void {
+    if (this.#config.policy.autoSplit === true) this.#request('policy', { ...SAME_POLICY, autoSplit: false });
+    const openId = (): number | undefined =>
+      (this.#config.extensions?.doubling ?? this.#config.extensions?.split)?.id;
+    const moveId = openId();
     if (moveId === undefined) return;
     // Unlike any other fault of a minority, a full disk makes a split wait.
     for (const store of this.#cluster.stores) store.hasRoom();
-    const isOpen = (): boolean => this.#config.extensions?.doubling !== undefined;
+    const isOpen = (): boolean => openId() !== undefined;
     const isPaused = (): boolean => this.#config.extensions?.doubling?.paused === true;
     const isMarked = this.#cluster.stores.some(({ node }) =>
       [...(node?.host.replicas() ?? [])].some(
@@ -150,11 +175,16 @@ export class FinalChecks {
         );
       this.#within(
         () => !isOpen() || isPaused() || this.#config.policy.moveBytesPerSecond !== 0,
-        () => `doubling ${moveId} is still open`,
+        () => `split ${openId()} is still open`,
       );
     }
-    this.#cluster.world.events.tell('the doubling has ended');
+    this.#cluster.world.events.tell('all splits have ended');
     this.answer([]);
+  }
+
+  /** @deprecated Use `endSplits`. */
+  endDoubling(): void {
+    this.endSplits();
   }
 
   /** Checks that all moves finish within the same deadline as the calls. */
@@ -406,7 +436,9 @@ export class FinalChecks {
     let found = '';
     this.#within(
       () => {
-        found = this.#cluster.stores.map((store) => findLeftovers(store, this.#config)).join('');
+        found = this.#cluster.stores
+          .map((store) => findLeftovers(store, this.#config, this.#cluster.world.moves.extents))
+          .join('');
         return found === '';
       },
       () => found,

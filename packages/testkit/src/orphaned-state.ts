@@ -1,12 +1,14 @@
 import { groupNameText, sameGroup } from '@flotilla/base';
 import { DataGroup, readShardNames, ShardState } from '@flotilla/kv';
 import type { ClusterConfig } from '@flotilla/wire';
+import type { ExtentModel } from './checkers/moves/extent-model.ts';
 import type { SimStore } from './world/sim-store.ts';
 import {
   copyOf,
   isHostRecord,
   isTransactionItem,
   recordedShardOf,
+  recordKeyOf,
   replicaOf,
   shardOf,
 } from './world/state-keys.ts';
@@ -15,8 +17,8 @@ import {
  * Describes the group and shard state that a store should no longer have once all moves have finished, one
  * sentence per finding. Returns an empty string if there is none.
  */
-export function findLeftovers(store: SimStore, config: ClusterConfig): string {
-  return [...shardLeftovers(store, config), ...storedLeftovers(store, config)]
+export function findLeftovers(store: SimStore, config: ClusterConfig, extents: ExtentModel): string {
+  return [...shardLeftovers(store, config), ...storedLeftovers(store, config, extents)]
     .map((what) => `${store.id}: ${what}. `)
     .join('');
 }
@@ -41,13 +43,17 @@ function* shardLeftovers({ node, losses }: SimStore, config: ClusterConfig): Gen
       } else if ((shard?.state ?? ShardState.absent) !== ShardState.absent) {
         yield `${where} is still in state ${shard?.state}`;
       }
+      if (shard?.split !== undefined) yield `${where} has the halves of a split`;
       if (shard?.openExport !== undefined) yield `${where} has an export of move ${shard.openExport.moveId}`;
     }
   }
 }
 
-/** Finds unused tables, and keys of removed replicas, of transactions, and of shard copies that no shard record references. */
-function* storedLeftovers(store: SimStore, config: ClusterConfig): Generator<string> {
+/**
+ * Finds unused tables, records outside their shard's extent, and keys of removed replicas, of transactions, and of shard
+ * copies that no shard record references.
+ */
+function* storedLeftovers(store: SimStore, config: ClusterConfig, extents: ExtentModel): Generator<string> {
   const { state, stateDisk, log, node, losses } = store;
   const stored = new Map<string, number>();
   const named = new Set<string>();
@@ -72,6 +78,9 @@ function* storedLeftovers(store: SimStore, config: ClusterConfig): Generator<str
     if (group.gid === 0 || isHostRecord(key)) return true;
     const shard = shardOf(group.gid, key);
     if (shard !== undefined) {
+      const record = recordKeyOf(group.gid, key);
+      if (record !== undefined && !extents.holds(shard, record.name))
+        count(stored, `shard ${shard} in ${name}, outside its extent`);
       if (isTransactionItem(key)) count(stored, `the transactions of shard ${shard} in ${name}`);
       count(stored, `copy ${copyOf(key)} of shard ${shard} in ${name}`);
       return true;

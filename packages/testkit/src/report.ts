@@ -1,3 +1,4 @@
+import type { SplitCounts } from './checkers/moves/split-tally.ts';
 import type { ProgressCounts, ProgressResult } from './progress/progress-run.ts';
 import type { SimulationResult } from './simulation.ts';
 import type { SimulationOptions } from './simulation-input.ts';
@@ -33,7 +34,10 @@ export function report(
   ].join('\n');
 }
 
-export function progressReport(seed: number, { failure, story }: ProgressResult): string {
+export function progressReport(
+  { seed, layout = 'hash' }: SimulationOptions,
+  { failure, story }: ProgressResult,
+): string {
   return [
     `seed ${seed} failed its progress run`,
     failure?.report() ?? 'no check failed',
@@ -41,7 +45,7 @@ export function progressReport(seed: number, { failure, story }: ProgressResult)
     'last events before it:',
     ...story.map((event) => `  ${event}`),
     '',
-    `replay: ${simCommand} --seed ${seed} --progress only`,
+    `replay: ${simCommand} --seed ${seed} --layout ${layout} --progress only`,
   ].join('\n');
 }
 
@@ -71,6 +75,7 @@ export function replayCommand(options: SimulationOptions): string {
     if (value !== undefined) words.push(`--${name} ${value}`);
   };
   add('workload', options.workload);
+  add('layout', options.layout);
   add('repair', options.repairPercent ?? 0);
   add('learners', options.learnersPercent ?? 0);
   add('tiering', options.tieringPercent ?? 0);
@@ -108,6 +113,10 @@ export function formatTiering({ offloaded, relocated, recalled, deleted }: Reado
   return `${offloaded} values offloaded, ${relocated} relocated, ${recalled} recalled, ${deleted} objects deleted`;
 }
 
+export function formatSplits({ done, hashed, deepest, cancelledLate, cancelled }: SplitCounts): string {
+  return `${done} splits (${hashed} by hash, ${deepest} to depth 15, ${cancelledLate} cancelled too late), ${cancelled} cancelled`;
+}
+
 /** One line per seed. */
 export function summary(
   result: Omit<SimulationResult, 'failure' | 'story' | 'schedule'>,
@@ -128,12 +137,14 @@ export function summary(
     moves,
     coordination,
     tiering,
+    splits,
   } = result;
   return [
     `seed ${String(seed).padEnd(10)}`,
     `${operations} operations (${unknown} unknown)`,
     ...(coordination === undefined ? [] : [formatCoordination(coordination)]),
     ...(tiering === undefined ? [] : [formatTiering(tiering)]),
+    ...(splits === undefined ? [] : [formatSplits(splits)]),
     `${faults} faults`,
     `${moves.done} moves (${moves.hit} with faults, ${moves.cancelled} cancelled, ${moves.restarted} restarted)`,
     `${elections} elections`,

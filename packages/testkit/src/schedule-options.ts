@@ -10,6 +10,8 @@ export interface ScheduleOptions {
   readonly seconds: number;
   /** What the clients do. Default: `plain`. */
   readonly workload?: Workload;
+  /** With `range`, an operator splits key ranges, and the run has no doubling and no upgrade. Default: `hash`. */
+  readonly layout?: 'hash' | 'range';
   /** Default: `replicas`, plus 3 if shards move. */
   readonly stores?: number;
   /**

@@ -47,6 +47,15 @@ const shapeRow: ShapeRow = {
   replicas: (value, place) =>
     value === undefined ? undefined : integerOf(value, place, 1, limits.replicasPerGroup),
   shards: whole(1, 4_096),
+  ranges: (value, place) => {
+    if (value === undefined) return undefined;
+    const fields = fieldsOf(value, place, ['initialSplits', 'pauseMs', 'splitBytes']);
+    return {
+      initialSplits: integerOf(fields.initialSplits, `${place}.initialSplits`, 0, limits.shardCountMax),
+      pauseMs: numberOf(fields.pauseMs, `${place}.pauseMs`, 1),
+      splitBytes: integerOf(fields.splitBytes, `${place}.splitBytes`, 1),
+    };
+  },
   logKeepBytes: whole(0),
   pieceBytes: whole(1),
   moveTuning: (value, place) => {

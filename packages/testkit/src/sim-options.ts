@@ -1,7 +1,8 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { limits } from '@flotilla/wire';
-import { CALLERS, CHECKPOINT_MS_MAX, CLIENTS, REPLICAS, STORES_MAX } from './cluster-shape.ts';
+import type { ShardLayout } from '@flotilla/wire/internal/shard-map';
+import { CALLERS, CHECKPOINT_MS_MAX, CLIENTS, layouts, REPLICAS, STORES_MAX } from './cluster-shape.ts';
 import { simCommand } from './report.ts';
 import type { SimulationOptions } from './simulation-input.ts';
 import { type Workload, workloads } from './workload/coordination/workloads.ts';
@@ -16,6 +17,7 @@ const usage = `usage: ${simCommand} [options]
   --seconds S   simulated seconds of load and faults per seed (default 30)
   --workload W  plain (default): calls outside transactions; coordination: a mix of ${workloads.slice(2).join(', ')};
                 or one of those
+  --layout L    hash or range (default: range in a third of the seeds, or hash with --doublings)
   --progress P  on (default): each seed also checks that, without faults, transactions and pairs of operator actions end
                 promptly; only: just that run, which ignores the options for load and faults; off
   --moves MS    mean interval between shard moves (default 2000; 0 disables moves)
@@ -23,7 +25,7 @@ const usage = `usage: ${simCommand} [options]
   --learners P  percentage of seeds with read replicas and incremental snapshots (default 50, or 0 without moves)
   --tiering P   percentage of seeds with tiered storage and faults of its object store (default 33, or 0 without moves)
   --regions P   percentage of seeds with three regions, placement policies and regional faults (default 25, or 0 without moves)
-  --doublings P percentage of seeds that double the shard count up to twice (default 33, or 0 without moves)
+  --doublings P percentage of hashed seeds that double the shard count up to twice (default 33, or 0 without moves)
   --evidence P  percentage of seeds with signed evidence, half of which also turn it off and on (default 50)
   --stores N    number of stores (default: --replicas, plus 3 if moves are enabled)
   --replicas N  voters in the controller and initial groups, and the maximum for later groups (default ${REPLICAS})
@@ -93,6 +95,7 @@ function parse(args: readonly string[]): ReturnType<typeof parseArgs>['values'] 
         seeds: text,
         seconds: text,
         workload: text,
+        layout: text,
         progress: text,
         moves: text,
         repair: text,
@@ -139,6 +142,13 @@ function workloadOf(text: string): Workload {
   return workloads.find((name) => name === text) ?? exitWithUsage(`--workload: there is no workload ${text}`);
 }
 
+function layoutOf(text: string): ShardLayout {
+  return (
+    layouts.find((name) => name === text) ??
+    exitWithUsage(`--layout ${text} is not one of ${layouts.join(', ')}`)
+  );
+}
+
 /** Returns undefined after printing help. */
 export function simOptions(args: readonly string[]): SimOptions | undefined {
   const values = parse(args);
@@ -163,6 +173,7 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
   const burst = count('burst', 1, 1_000);
   const checkpointMs = values.tables === 'off' ? 'off' : count('tables', 0, CHECKPOINT_MS_MAX);
   const faults = values.faults === undefined ? undefined : faultsOf(values.faults as string);
+  const layout = values.layout ?? (values.doublings === undefined ? undefined : 'hash');
   const seeds = count('seeds', 1, 1_000_000) ?? 1;
   if (values.json === true && (values.trace === true || values.shrink === true)) {
     exitWithUsage('--json cannot be combined with --trace or --shrink');
@@ -185,6 +196,7 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
     run: {
       seconds: count('seconds', 1, 3_600) ?? 30,
       ...(values.workload === undefined ? {} : { workload: workloadOf(values.workload as string) }),
+      ...(layout === undefined ? {} : { layout: layoutOf(layout as string) }),
       ...(movesMs === 0 ? {} : { movesMs }),
       repairPercent: count('repair', 0, 100) ?? (movesMs === 0 ? 0 : DEFAULT_REPAIR_PERCENT),
       learnersPercent: count('learners', 0, 100) ?? (movesMs === 0 ? 0 : DEFAULT_LEARNERS_PERCENT),

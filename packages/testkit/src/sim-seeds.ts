@@ -1,3 +1,4 @@
+import { layoutOfSeed } from './cluster-shape.ts';
 import { type ProgressCounts, runProgress } from './progress/progress-run.ts';
 import { progressReport, progressSummary, replayCommand, report, summary } from './report.ts';
 import type { SimOptions } from './sim-options.ts';
@@ -25,7 +26,7 @@ const TWICE_EVERY = 100;
 /** Runs the seed at the given offset in the requested range: first with faults and then, if that passed, for progress. */
 export async function runSeed(at: number, options: SimOptions): Promise<SeedRun> {
   const run = seedOptions(at, options);
-  const { seed } = run;
+  const { seed, layout } = run;
   const twice = options.twice || seed % TWICE_EVERY === 0;
   const first: SeedRun =
     options.progress === 'only'
@@ -40,12 +41,12 @@ export async function runSeed(at: number, options: SimOptions): Promise<SeedRun>
       : runAndReport(run, { command: replayCommand(run), twice, trace: options.trace });
   if (!first.passed || options.progress === 'off') return first;
   const begunMs = performance.now();
-  const result = await runProgress({ seed, trace: options.trace ? print : undefined });
+  const result = await runProgress({ seed, layout, trace: options.trace ? print : undefined });
   const { counts, failure } = result;
   const realMs = first.realMs + performance.now() - begunMs;
-  const again = twice ? (await runProgress({ seed })).counts.hash : counts.hash;
+  const again = twice ? (await runProgress({ seed, layout })).counts.hash : counts.hash;
   const lines = [`${first.text}  ${progressSummary(counts)}`];
-  if (failure !== undefined) lines.push('', progressReport(seed, result), '');
+  if (failure !== undefined) lines.push('', progressReport(run, result), '');
   else if (again !== counts.hash)
     lines.push('', `the second progress run of seed ${seed} has the hash ${again}`, '');
   const passed = failure === undefined && again === counts.hash;
@@ -64,7 +65,8 @@ function print(ms: number, words: string): void {
 }
 
 export function seedOptions(at: number, { first, run }: SimOptions): SimulationOptions {
-  return { ...run, seed: (first + at) % 0x1_0000_0000 };
+  const seed = (first + at) % 0x1_0000_0000;
+  return { layout: layoutOfSeed(seed), ...run, seed };
 }
 
 export interface ReportOptions {

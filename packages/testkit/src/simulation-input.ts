@@ -1,5 +1,5 @@
 import { limits } from '@flotilla/wire';
-import { CHECKPOINT_MS_MAX, STORES_MAX } from './cluster-shape.ts';
+import { CHECKPOINT_MS_MAX, layouts, STORES_MAX } from './cluster-shape.ts';
 import { InputError, integerOf, listOf, numberOf, oneOf, show } from './input.ts';
 import type { Schedule } from './schedule.ts';
 import type { ScheduleOptions } from './schedule-options.ts';
@@ -23,6 +23,7 @@ export function checkSimulationOptions(options: SimulationOptions): void {
   integerOf(seed, 'seed', 0, 0xffff_ffff);
   integerOf(seconds, 'seconds', 1, 3_600);
   if (options.workload !== undefined) oneOf(options.workload, 'workload', workloads);
+  if (options.layout !== undefined) oneOf(options.layout, 'layout', layouts);
   if (stores !== undefined) integerOf(stores, 'stores', 1, STORES_MAX);
   if (options.replicas !== undefined) integerOf(options.replicas, 'replicas', 1, limits.replicasPerGroup);
   if (groups !== undefined) integerOf(groups, 'groups', 1, 64);

@@ -97,6 +97,7 @@ test('the replay command includes every option that affects the run', () => {
     seed: 7,
     seconds: 10,
     movesMs: 900,
+    layout: 'range',
     repairPercent: 30,
     learnersPercent: 20,
     tieringPercent: 60,
@@ -113,8 +114,19 @@ test('the replay command includes every option that affects the run', () => {
   } as const;
   const command = replayCommand(options);
   expect(command).toBe(
-    'npm run sim -- --seed 7 --seconds 10 --moves 900 --repair 30 --learners 20 --tiering 60 --regions 40 --doublings 50 --evidence 70 --stores 5 --replicas 4 --groups 3 --clients 10 --callers 2 --think 40 --faults crash,reset',
+    'npm run sim -- --seed 7 --seconds 10 --moves 900 --layout range --repair 30 --learners 20 --tiering 60 --regions 40 --doublings 50 --evidence 70 --stores 5 --replicas 4 --groups 3 --clients 10 --callers 2 --think 40 --faults crash,reset',
   );
   const parsed = simOptions(command.split(' ').slice(4));
   expect(parsed === undefined ? undefined : seedOptions(0, parsed)).toEqual(options);
+});
+
+test('the seed chooses the layout, unless an option does', () => {
+  const layoutsOf = (...args: string[]): Set<string | undefined> => {
+    const options = must(simOptions(['--seed', '1', ...args]), 'options');
+    return new Set(Array.from({ length: 20 }, (_, at) => seedOptions(at, options).layout));
+  };
+  expect(layoutsOf()).toEqual(new Set(['hash', 'range']));
+  expect(layoutsOf('--layout', 'range')).toEqual(new Set(['range']));
+  // The replay commands of earlier versions always have this option.
+  expect(layoutsOf('--doublings', '0')).toEqual(new Set(['hash']));
 });

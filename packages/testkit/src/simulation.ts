@@ -6,6 +6,7 @@ import { asFailure, CheckFailure } from './checkers/failure.ts';
 import type { Operation } from './checkers/history.ts';
 import { checkLinearizability } from './checkers/linearizability.ts';
 import type { MoveCounts } from './checkers/moves/move-tally.ts';
+import type { SplitCounts } from './checkers/moves/split-tally.ts';
 import { RepairChecker, type RepairCounts } from './checkers/repair-checker.ts';
 import { checkScans } from './checkers/scans.ts';
 import { checkStaleReads } from './checkers/stale-reads.ts';
@@ -13,6 +14,7 @@ import { CALLERS, CLIENTS, REPLICAS, regionsOf, sequentialKeySpace } from './clu
 import { FaultInjector } from './fault-injector.ts';
 import { FinalChecks } from './final-checks.ts';
 import { QuorumHealer } from './quorum-liveness.ts';
+import { RangeRun } from './range-run.ts';
 import { PlacementChecker, type RegionCounts } from './regions/placement-checker.ts';
 import { placer } from './regions/placer.ts';
 import { prefixPlacer } from './regions/prefix-placer.ts';
@@ -40,7 +42,7 @@ import type { Application } from './workload/coordination/application.ts';
 import type { ReportedCounts } from './workload/coordination/counts.ts';
 import { CoordinationLoad } from './workload/coordination/load.ts';
 import { DOUBLINGS_MAX, Doubler } from './workload/doubler.ts';
-import { type KeySpace, keySpace } from './workload/keys.ts';
+import { allKeys, type KeySpace, keySpace } from './workload/keys.ts';
 import { type Decision, Operator } from './workload/operator.ts';
 import { Recorder } from './workload/recorder.ts';
 import { ShortLivedClients } from './workload/short-lived-clients.ts';
@@ -81,6 +83,8 @@ export interface SimulationResult {
   readonly moves: MoveCounts;
   /** Completed doublings of the shard count. */
   readonly doublings?: number;
+  /** The splits since the load started. Absent unless the run has key ranges. */
+  readonly splits?: Readonly<SplitCounts>;
   /** Absent if the workload is `plain`. */
   readonly coordination?: Readonly<ReportedCounts>;
   /** Absent unless the run resizes groups and runs self-repair. */
@@ -194,6 +198,7 @@ class Simulation {
     const { shape } = this.#schedule;
     this.#cluster = new SimCluster(options.seed, {
       ...shape,
+      layout: shape.ranges === undefined ? 'hash' : 'range',
       hasTinyTables: true,
       regions: regionsOf(shape, options.clients),
       tuning: {
@@ -228,13 +233,17 @@ class Simulation {
       hasLargeValues: shape.tiering !== undefined,
       lacksUpdates: shape.finalizeAtMs !== undefined,
       skipsBackup: (random) => this.#doubler?.holdsOff(world.configs.newest, random) === true,
-      shardCountMax: shape.shards << (shape.doubleAtMs === undefined ? 0 : DOUBLINGS_MAX),
+      shardCountMax: shape.ranges
+        ? undefined
+        : shape.shards << (shape.doubleAtMs === undefined ? 0 : DOUBLINGS_MAX),
     });
   }
 
   run(): void {
     const { world } = this.#cluster;
-    const { finalizeAtMs, upgradeFrom = 1, replaceAfterMs, learnersMax } = this.#schedule.shape;
+    const { finalizeAtMs, upgradeFrom = 1, replaceAfterMs, learnersMax, ranges } = this.#schedule.shape;
+    const rangeRun =
+      ranges && new RangeRun(this.#cluster, ranges, this.#coordination?.keys ?? allKeys(this.#keys));
     if (finalizeAtMs !== undefined) {
       for (const store of this.#cluster.stores) store.formatMax = upgradeFrom;
     }
@@ -242,6 +251,7 @@ class Simulation {
     // Self-repair counts downtime from the first config on, so its checker must too.
     if (replaceAfterMs !== undefined) this.#repairs = new RepairChecker(this.#cluster, replaceAfterMs);
     this.#cluster.bootstrap();
+    rangeRun?.prepare();
     if (this.#options.movesMs !== undefined) {
       this.#setPolicy();
       this.#startEcho();
@@ -251,6 +261,7 @@ class Simulation {
     this.#startLoad();
     if (finalizeAtMs !== undefined) this.#startUpgrade(finalizeAtMs);
     this.#startOperators();
+    for (const operator of rangeRun?.operators ?? []) this.#startOperator(...operator);
     if (replaceAfterMs !== undefined)
       this.#startOperator('resizer', RESIZE_INTERVAL_MS, resizer(replaceAfterMs));
     if (learnersMax !== undefined)
@@ -272,7 +283,7 @@ class Simulation {
     });
     checks.answer([...this.#workers, ...this.#operators]);
     const isMoving = this.#options.movesMs !== undefined;
-    checks.endDoubling();
+    checks.endSplits();
     if (this.#coordination !== undefined) checks.endBackups(this.#coordination);
     if (isMoving) checks.endMoves();
     if (core.frozen.size > 0) {
@@ -280,7 +291,7 @@ class Simulation {
       world.events.tell('all faults are repaired');
       checks.answer([]);
       world.time.advance(LATE_REQUESTS_MS);
-      checks.endDoubling();
+      checks.endSplits();
     }
     checks.endPlacements();
     checks.endReplacements();
@@ -559,6 +570,7 @@ class Simulation {
       echoes: this.#echo?.count ?? 0,
       moves: world.tally.counts,
       doublings: world.configs.newest?.depth ?? 0,
+      ...(this.#schedule.shape.ranges === undefined ? {} : { splits: world.splits }),
       ...(coordination === undefined ? {} : { coordination }),
       ...(this.#repairs === undefined ? {} : { repair: this.#repairs.counts }),
       ...(this.#placements === undefined ? {} : { regions: this.#placements.counts }),

@@ -1,6 +1,7 @@
 import { failpointDescriptions } from '@flotilla/ports';
+import { noSplits, type SplitCounts } from './checkers/moves/split-tally.ts';
 import { regionalFaultKinds } from './regions/regional-schedule.ts';
-import { formatCoordination, formatTiering, progressSummary } from './report.ts';
+import { formatCoordination, formatSplits, formatTiering, progressSummary } from './report.ts';
 import type { SeedRun } from './sim-seeds.ts';
 import type { TierCounts } from './tiering/reference-checker.ts';
 import { objectFaultKinds } from './tiering/sim-object-store.ts';
@@ -36,6 +37,7 @@ export class Totals {
   readonly #sums = new Map<string, number>();
   readonly #coordination = emptyCounts();
   readonly #tiering: TierCounts = { offloaded: 0, relocated: 0, recalled: 0, deleted: 0 };
+  readonly #splits = noSplits();
   readonly #faults = new Map<string, number>();
   readonly #failpoints = new Map<string, number>();
 
@@ -59,6 +61,9 @@ export class Totals {
     if (result.regions !== undefined) this.#add('regional', 1);
     this.#add('doublings', result.doublings ?? 0);
     if ((result.doublings ?? 0) > 0) this.#add('doubled', 1);
+    if (result.splits !== undefined) this.#add('withRanges', 1);
+    for (const [name, count] of Object.entries(result.splits ?? {}))
+      this.#splits[name as keyof SplitCounts] += count;
     if (result.tiering !== undefined) this.#add('tiered', 1);
     for (const [name, count] of Object.entries(result.tiering ?? {}))
       this.#tiering[name as keyof TierCounts] += count;
@@ -83,6 +88,7 @@ export class Totals {
       `replicas: ${of('added')} added, ${of('removed')} removed, ${of('repairs')} replacements ordered by self-repair`,
       `read replicas: ${of('withLearners')} seeds, ${of('learnerChanges')} additions and removals, ${of('incrementalSnapshots')} incremental snapshots`,
       `doublings: ${of('doublings')} in ${of('doubled')} seeds`,
+      `key ranges: ${of('withRanges')} seeds, ${formatSplits(this.#splits)} under load`,
       `evidence: ${of('withEvidence')} seeds, at least ${of('signedBatches')} signed batches verified`,
       `regions: ${of('regional')} seeds, ${of('constrained')} changes checked against a placement policy, ${of('prefixChecks')} against a placed prefix`,
       `tiering: ${of('tiered')} seeds, ${formatTiering(this.#tiering)} before the faults ended`,

@@ -36,3 +36,12 @@ test('a watch that delivered a change of one half owes the later ones of the oth
   deliver(0);
   expect(watch.isCurrent).toBe(false);
 });
+
+test('a watch must not skip the change of another key in the same range', () => {
+  const history = new Map<number, AppliedChange[]>();
+  const watch = new WatchOrder('the watch', history, () => true);
+  const first = { shard: 0, generation: 1, key: 'a', value: 'x', version: 1, createVersion: 1, order: 0 };
+  const second = { ...first, key: 'b', version: 2, order: 1 };
+  history.set(0, [first]).set(1, [second]);
+  expect(() => watch.delivered({ ...second, revision: 2 }, 1, [0])).toThrow('before a=x');
+});

@@ -8,7 +8,7 @@ export interface AppliedChange extends RecordChange {
   readonly previous?: string | undefined;
 }
 
-/** All changes of records so far, in the order in which they were applied, by their shard after the last possible doubling. */
+/** All changes of records so far, in the order in which they were applied, by their shard after the last possible split. */
 export type AppliedHistory = ReadonlyMap<number, readonly AppliedChange[]>;
 
 /** A delivered event. Unlike a change, a deletion has a revision too. */
@@ -68,9 +68,9 @@ export class WatchOrder {
 
   /**
    * Checks that an event is the next one due. `shard` is that of the key in the history. Revisions give the order
-   * within a shard that has yet to split.
+   * within a shard that has yet to split. No split has separated the `neighbours` from it, so their earlier changes come first.
    */
-  delivered(event: DeliveredEvent, shard: number): void {
+  delivered(event: DeliveredEvent, shard: number, neighbours: readonly number[] = []): void {
     const { revision } = event;
     const changes = this.#history.get(shard) ?? [];
     const due = [
@@ -95,9 +95,26 @@ export class WatchOrder {
       shard,
       fitting.map((at) => at + 1),
     );
+    for (const other of neighbours)
+      this.#expectPast(other, changes[Math.min(...fitting)] as AppliedChange, what);
     if (this.#firsts.has(shard)) return;
     this.#firsts.set(shard, Math.min(...fitting));
     this.#startedBefore(changes[Math.max(...fitting)] as AppliedChange);
+  }
+
+  /** Checks that no change of a shard from before `change` is still due. */
+  #expectPast(shard: number, change: AppliedChange, what: string): void {
+    const skippedAt = (position: number): AppliedChange | undefined => {
+      const next = this.#history.get(shard)?.[this.#next(shard, position) ?? -1];
+      return next !== undefined && next.order < change.order ? next : undefined;
+    };
+    const positions = this.#positionsIn(shard);
+    const skipped = skippedAt(Math.max(...positions));
+    if (skipped !== undefined) throw new CheckFailure('watch', `${what}, before ${formatChange(skipped)}`);
+    this.#positions.set(
+      shard,
+      positions.filter((position) => skippedAt(position) === undefined),
+    );
   }
 
   /**

@@ -7,8 +7,9 @@ import {
   type BackupRecord,
   type GroupRecord,
   RecordDigest,
-  shardOf,
 } from '@flotilla/wire';
+import { HASH_RULE, keyRule } from '@flotilla/wire/internal/extent';
+import { type MapDescription, type ShardLayout, ShardMap } from '@flotilla/wire/internal/shard-map';
 import { CheckFailure } from '../checkers/failure.ts';
 import { type ApiClient, type ApiCluster, pick } from './api-cluster.ts';
 
@@ -27,7 +28,7 @@ const RECORDS = 40;
 const UNTAGGED = 6;
 const VALUE_BYTES = 400;
 
-export const actionNames = [
+const hashActions = [
   'backup',
   'double',
   'move',
@@ -44,13 +45,39 @@ export const actionNames = [
   'finalize',
 ] as const;
 
-export type ActionName = (typeof actionNames)[number];
+export type ActionName = (typeof hashActions)[number] | 'split' | 'spread' | 'cancelSplit';
+
+export const actionNames: Readonly<Record<ShardLayout, readonly ActionName[]>> = {
+  hash: hashActions,
+  range: [
+    ...hashActions.filter((name) => name !== 'double' && name !== 'finalize'),
+    'split',
+    'spread',
+    'cancelSplit',
+  ],
+};
+
+/** Boundaries among the keys of the clients and of the ballast. */
+export const SPLIT_KEYS: readonly string[] = [
+  'app/account/2',
+  'app/account/4',
+  'app/hot',
+  'app/lease/2',
+  'b',
+  'ballast/103',
+  'ballast/{tag}',
+  'guest/',
+];
+const SPREAD_PREFIXES = ['app/account/', 'app/expiring/', 'app/lease/', 'ballast/'] as const;
 
 export const actions: Readonly<Record<ActionName, Action>> = {
   backup,
   double: ({ db, cluster }) => db.admin.doubleShards({ from: cluster.config.shards.length }),
+  split: ({ db, random }) => db.admin.splitAt(pick(random, SPLIT_KEYS)),
+  spread: ({ db, random }) => db.admin.spread(pick(random, SPREAD_PREFIXES), { shards: 2 }),
+  cancelSplit: ({ db }) => db.admin.cancelSplit(),
   move: ({ db, cluster: { config }, random }) => {
-    const shard = random.below(config.shards.length);
+    const shard = config.extensions?.split?.shard ?? random.below(config.shards.length);
     const others = config.groups.filter(({ gid }) => gid !== config.shards[shard]?.owner);
     return db.admin.move(shard, pick(random, others.length > 0 ? others : config.groups).gid);
   },
@@ -135,10 +162,19 @@ function backupError({ code, message }: ClientFailure): Error {
   return code === 'unsupported' ? new UnsupportedError(message) : new UnavailableError(message);
 }
 
-/** A backup of the ballast, as if taken from another cluster with the same shard count. */
+const BACKUP_RANGES: MapDescription = {
+  shardCount: 3,
+  origins: [
+    { parent: 0, rule: keyRule(utf8Encode('ballast/103')) },
+    { parent: 1, rule: HASH_RULE },
+  ],
+};
+
+/** A backup of the ballast, as if taken from another cluster with the same shard count, or with key ranges of its own. */
 function backupFor({ config, sim }: ApiCluster): RestoreSource {
   const { hasher } = sim.world;
-  const shardCount = config.shards.length;
+  const description = config.origins === undefined ? { shardCount: config.shards.length } : BACKUP_RANGES;
+  const map = new ShardMap(description);
   const all: BackupRecord[] = ballast().map(([key, value]) => ({
     key: utf8Encode(key),
     value: utf8Encode(value),
@@ -147,12 +183,12 @@ function backupFor({ config, sim }: ApiCluster): RestoreSource {
     expiresAt: 0,
   }));
   const recordsOf = (shard: number): BackupRecord[] =>
-    all.filter(({ key }) => shardOf(key, shardCount, hasher) === shard);
+    all.filter(({ key }) => map.locate(key, hasher).shard === shard);
   return {
     backupId: 'simulated',
     clusterId: 'another',
-    shardCount,
-    shards: config.shards.map((_, shard) => {
+    ...description,
+    shards: map.all().map(({ shard }) => {
       const records = recordsOf(shard);
       const digest = new RecordDigest(hasher);
       for (const record of records) digest.add(record);

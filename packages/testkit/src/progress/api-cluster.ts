@@ -28,7 +28,12 @@ export class ApiCluster {
   readonly sim: SimCluster;
   readonly programs: Programs;
 
-  constructor(seed: number, shards: number, groups = 2, options: Pick<ClusterOptions, 'verifiesCache'> = {}) {
+  constructor(
+    seed: number,
+    shards: number,
+    groups = 2,
+    options: Pick<ClusterOptions, 'verifiesCache' | 'layout'> = {},
+  ) {
     const clocks = { clockDrift: false, wallSpreadMs: 0 };
     const shape = { stores: STORES, groups, shards, tuning: {}, pieceBytes: PIECE_BYTES };
     this.sim = new SimCluster(seed, { ...shape, ...clocks, ...options });

@@ -88,6 +88,8 @@ export class Pairs {
     const { config } = this.#cluster;
     const open = config.shards.flatMap(({ intent }, shard) => (intent ? [`the move of shard ${shard}`] : []));
     if (config.extensions?.doubling !== undefined) open.push('the doubling');
+    if (config.extensions?.split !== undefined)
+      open.push(`the split of shard ${config.extensions.split.shard}`);
     for (const { gid } of config.extensions?.replicaTargets ?? []) open.push(`the resize of group ${gid}`);
     for (const { gid, change, leaving } of [config.controller, ...config.groups]) {
       if (change !== undefined) open.push(`the replica change of group ${gid}`);

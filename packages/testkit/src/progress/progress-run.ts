@@ -1,9 +1,10 @@
 import type { Prng } from '@flotilla/base';
 import { clusterFormat, entryFormats, supports } from '@flotilla/wire';
+import type { ShardLayout } from '@flotilla/wire/internal/shard-map';
 import { asFailure, type CheckFailure } from '../checkers/failure.ts';
 import { planStorm, stormKinds } from '../user/storm.ts';
 import { addUsers, checkSecret, guestCalls } from './access.ts';
-import { type ActionName, actionNames, ballast } from './actions.ts';
+import { type ActionName, actionNames, ballast, SPLIT_KEYS } from './actions.ts';
 import { type ApiClient, ApiCluster, pick } from './api-cluster.ts';
 import { expiringRecord } from './expiry.ts';
 import { checkFairShares } from './greedy.ts';
@@ -15,6 +16,8 @@ import { checkAccounts, overlappingTransactions } from './transactions.ts';
 
 export interface ProgressOptions {
   readonly seed: number;
+  /** Default: `hash`. */
+  readonly layout?: ShardLayout | undefined;
   /** Replaces the pairs that the seed selects. */
   readonly pairs?: readonly Pair[];
   readonly trace?: ((ms: number, words: string) => void) | undefined;
@@ -39,7 +42,12 @@ export interface ProgressResult {
 }
 
 /** The actions that hold shards for a long time, and so are drawn more often. */
-const HOLDERS: readonly ActionName[] = ['backup', 'backup', 'double', 'move', 'join', 'leave'];
+const HOLDERS: Readonly<Record<ShardLayout, readonly ActionName[]>> = {
+  hash: ['backup', 'backup', 'double', 'move', 'join', 'leave'],
+  range: ['backup', 'backup', 'split', 'split', 'spread', 'move', 'join', 'leave'],
+};
+/** Half of the ballast. */
+const SPLIT_BYTES = 8_192;
 const LATER_PAIRS = 3;
 /** Copying the ballast takes about a second. */
 const COPY_BYTES_PER_SECOND = 16_384;
@@ -51,14 +59,19 @@ const STORY_EVENTS = 30;
  * Runs pairs of operator actions beside transactions, short TTLs and access control. Without faults, everything must end
  * promptly. The clients then continue under faults, and their results must stay right. A violation is returned, not thrown.
  */
-export async function runProgress({ seed, pairs: given, trace }: ProgressOptions): Promise<ProgressResult> {
-  const cluster = new ApiCluster(seed, 2 + (seed % 3));
+export async function runProgress({
+  seed,
+  layout = 'hash',
+  pairs: given,
+  trace,
+}: ProgressOptions): Promise<ProgressResult> {
+  const cluster = new ApiCluster(seed, 2 + (seed % 3), 2, { layout });
   const { events } = cluster.sim.world;
   events.listener = trace;
   const [pairs, traffic] = [new Pairs(cluster), new Traffic(cluster)];
   let failure: CheckFailure | undefined;
   try {
-    const plan = given ?? drawPairs(seed, cluster.random('plan'));
+    const plan = given ?? drawPairs(seed, layout, cluster.random('plan'));
     bootstrap(cluster, plan);
     await cluster.programs.run(() => program(cluster, plan, pairs, traffic), RUN_MS_MAX);
   } catch (error) {
@@ -78,11 +91,12 @@ export async function runProgress({ seed, pairs: given, trace }: ProgressOptions
 }
 
 /** Draws the pairs of operator actions for a seed. Consecutive seeds start with each ordered pair in turn. */
-function drawPairs(seed: number, random: Prng): readonly Pair[] {
-  const nameAt = (at: number): ActionName => actionNames[Math.floor(at) % actionNames.length] as ActionName;
-  const draw = (): ActionName => pick(random, random.chance(0.6) ? HOLDERS : actionNames);
+function drawPairs(seed: number, layout: ShardLayout, random: Prng): readonly Pair[] {
+  const names = actionNames[layout];
+  const nameAt = (at: number): ActionName => names[Math.floor(at) % names.length] as ActionName;
+  const draw = (): ActionName => pick(random, random.chance(0.6) ? HOLDERS[layout] : names);
   const later = Array.from({ length: LATER_PAIRS }, (): Pair => [draw(), draw()]);
-  return [[nameAt(seed), nameAt(seed / actionNames.length)], ...later];
+  return [[nameAt(seed), nameAt(seed / names.length)], ...later];
 }
 
 /**
@@ -114,6 +128,11 @@ async function program(
   await setup.db.admin.policy({ moveBytesPerSecond: COPY_BYTES_PER_SECOND });
   // A restore needs an empty cluster, and the clients need format 2.
   const isRestoring = plan[0]?.includes('restore') === true;
+  if (cluster.sim.options.layout === 'range') {
+    const random = cluster.random('ranges');
+    await setup.db.admin.policy({ splitBytes: SPLIT_BYTES });
+    for (const key of SPLIT_KEYS) if (!isRestoring && random.chance(0.3)) await setup.db.admin.splitAt(key);
+  }
   if (!isRestoring) await setup.db.putMany(ballast());
   if (isRestoring || !supports(clusterFormat(cluster.config), 'transactions')) {
     await pairs.run(remaining.shift() as Pair, [setup, cluster.client('other')]);

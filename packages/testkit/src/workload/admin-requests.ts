@@ -76,17 +76,21 @@ function leaveOf(groupsMin: number): Decision {
 }
 
 /** Moves a shard, and sometimes cancels or pauses a move shortly afterward. */
-export const moveShard: Decision = ({ random, config }) => {
-  const shard = random.below(config.shards.length);
-  const gids = config.groups.map((group) => group.gid);
-  const others = gids.filter((gid) => gid !== config.shards[shard]?.owner);
-  if (others.length === 0) return undefined;
-  const gid = pick(random, others);
-  const wish = { plan: false, shard, gid };
-  const words = `move of shard ${shard} to ${gid}`;
-  if (!random.chance(0.35)) return { method: 'move', params: wish, words };
-  return { method: 'move', params: wish, words, soonThen: random.chance(0.6) ? cancelSome : pauseSome };
-};
+export function moveOf(shard: number): Decision {
+  return ({ random, config }) => {
+    const gids = config.groups.map((group) => group.gid);
+    const others = gids.filter((gid) => gid !== config.shards[shard]?.owner);
+    if (others.length === 0) return undefined;
+    const gid = pick(random, others);
+    const wish = { plan: false, shard, gid };
+    const words = `move of shard ${shard} to ${gid}`;
+    if (!random.chance(0.35)) return { method: 'move', params: wish, words };
+    return { method: 'move', params: wish, words, soonThen: random.chance(0.6) ? cancelSome : pauseSome };
+  };
+}
+
+export const moveShard: Decision = (situation) =>
+  moveOf(situation.random.below(situation.config.shards.length))(situation);
 
 const rebalance: Decision = ({ random }) => ({
   method: 'rebalance',
@@ -271,6 +275,6 @@ function shuffle<T>(random: Prng, values: readonly T[]): T[] {
   return values.map(() => left.splice(random.below(left.length), 1)[0] as T);
 }
 
-function pick<T>(random: Prng, values: readonly T[]): T {
+export function pick<T>(random: Prng, values: readonly T[]): T {
   return values[random.below(values.length)] as T;
 }

@@ -19,13 +19,13 @@ import {
   readCommand,
   readEntryHead,
   sealFrame,
-  shardOf,
   shardOfField,
   writeBatchHead,
   writeCommand,
   writeHello,
   writeWriteHead,
 } from '@flotilla/wire';
+import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import type { SimWorld } from '../world/sim-world.ts';
 
 export interface CommandReplayOptions {
@@ -106,19 +106,16 @@ export class CommandReplay {
   }
 
   /**
-   * Chooses the shard to which a command is replayed. After a doubling, most replays go to the half that has their
+   * Chooses the shard to which a command is replayed. After a split, most replays go to the half that has their
    * key.
    */
-  #placeOf(
-    { op, key, shard: field }: Command,
-    { shards, depth = 0 }: ClusterConfig,
-  ): { shard: number; depth: number } {
+  #placeOf({ op, key, shard: field }: Command, config: ClusterConfig): { shard: number; depth: number } {
     const { random, world } = this.#options;
-    const isRehashed =
-      depthOfField(field) < depth && hasSession(op) && op !== Op.deleteRange && random.chance(0.8);
-    return isRehashed
-      ? { shard: shardOf(key, shards.length, world.hasher), depth }
-      : { shard: shardOfField(field), depth: depthOfField(field) };
+    const map = shardMapOf(config);
+    const place = { shard: shardOfField(field), depth: depthOfField(field) };
+    const isRerouted =
+      place.depth < map.depthOf(place.shard) && hasSession(op) && op !== Op.deleteRange && random.chance(0.8);
+    return isRerouted ? map.locate(key, world.hasher) : place;
   }
 
   /** Returns the connection to `address`, dialing if there is none. */

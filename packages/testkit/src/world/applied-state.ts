@@ -16,6 +16,7 @@ export function stateOf(machine: DataGroup): AppliedState {
   return {
     format: () => machine.format,
     facts: (number) => factsOf(machine, number),
+    keys: (number) => machine.shard(number),
     journal: (number) =>
       machine.journals.states(0).find(({ shard, frozenBy }) => shard === number && frozenBy === 0),
     digests: (number) => must(machine.digest(number), `shard ${number} has a copy`),

@@ -7,6 +7,7 @@ import { CheckFailure } from '../checkers/failure.ts';
 import { ConfigChecker } from '../checkers/moves/config-checker.ts';
 import { MoveChecker } from '../checkers/moves/move-checker.ts';
 import { MoveTally } from '../checkers/moves/move-tally.ts';
+import { countSplit, noSplits, type SplitCounts } from '../checkers/moves/split-tally.ts';
 import { ReferenceChecker } from '../tiering/reference-checker.ts';
 import { SimObjectStore } from '../tiering/sim-object-store.ts';
 import { EventKind, EventLog } from './event-log.ts';
@@ -30,6 +31,7 @@ export class SimWorld {
   readonly moves: MoveChecker = new MoveChecker();
   readonly configs: ConfigChecker = new ConfigChecker(this.moves, new Xxh64());
   readonly tally: MoveTally = new MoveTally();
+  readonly splits: SplitCounts = noSplits();
   readonly objects: SimObjectStore;
   readonly references: ReferenceChecker;
   readonly hasher: Xxh64 = new Xxh64();
@@ -72,6 +74,7 @@ export class SimWorld {
     this.moves.onStep = (step, before) => this.tally.stepped(step, before);
     this.configs.onConfig = (config, before) => {
       this.tally.changed(config, before);
+      countSplit(this.splits, config, before);
       this.events.tell(() => `config ${config.number}: ${config.cause}`);
     };
   }

@@ -1,6 +1,7 @@
 import { groupNameText, sameGroup, Writer } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { type ClusterConfig, type ShardRecord, writeConfig } from '@flotilla/wire';
+import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { CheckFailure } from '../failure.ts';
 import type { MoveChecker } from './move-checker.ts';
 import { formatFacts, type ShardFacts } from './shard-facts.ts';
@@ -13,6 +14,7 @@ import { formatFacts, type ShardFacts } from './shard-facts.ts';
  * - an intent is removed only after its source has closed the move;
  * - with no open intent, the owner serves at the config's epoch;
  * - no intent is open during a doubling, which ends only when each owner serves both halves;
+ * - the split of a range ends only after its group has switched or cancelled it, and the map then has the groups' extents;
  * - a group is removed only when it holds no data and no shard refers to it.
  */
 export class ConfigChecker {
@@ -42,19 +44,21 @@ export class ConfigChecker {
     }
     this.#known.set(config.number, this.#digest(config));
     this.#newest = config;
-    const { shards, depth = 0 } = config;
-    const id = config.extensions?.doubling?.id;
-    this.#moves.doubling = id === undefined ? undefined : { id, count: shards.length, depth };
-    const hasDoubled = depth > (before?.depth ?? 0);
+    this.#moves.config = config;
+    const { shards } = config;
+    const countBefore = before?.shards.length ?? shards.length;
+    if (before === undefined) this.#moves.extents.initialCount = countBefore;
+    const split = before?.extensions?.split;
+    const hasGrown = shards.length > countBefore;
     for (const [shard, record] of shards.entries()) {
-      this.#shard(
-        config,
-        shard,
-        before?.shards[hasDoubled ? shard % (shards.length / 2) : shard],
-        record,
-        hasDoubled,
-      );
+      const parent = shard < countBefore ? shard : (split?.shard ?? shard - countBefore);
+      const hasSplit = hasGrown && parent === (split?.shard ?? parent);
+      this.#shard(config, shard, before?.shards[parent], record, hasSplit);
     }
+    const hasEnded = split !== undefined && split.id !== config.extensions?.split?.id;
+    if (hasEnded && (this.#moves.holder(split.shard)?.facts.fence ?? 0) < split.id)
+      this.#fail(config, `split ${split.id} has ended, but its group may still switch`);
+    if (hasGrown || hasEnded) this.#moves.extents.expectMap(`config ${config.number}`, shardMapOf(config));
     this.#groups(config, before);
     this.onConfig(config, before);
   }
@@ -88,7 +92,8 @@ export class ConfigChecker {
     if (flips && owner !== before?.intent?.target) {
       fail(`group ${owner} owns it, and the open intent was for group ${before?.intent?.target ?? 'none'}`);
     }
-    if (intent !== undefined && this.#moves.doubling !== undefined) fail('it moves during a doubling');
+    if (intent !== undefined && config.extensions?.doubling !== undefined) fail('it moves during a doubling');
+    if (flips && config.extensions?.split?.shard === shard) fail('it has moved during its split');
     const isNew = intent !== undefined && intent.moveId !== before?.intent?.moveId;
     if (isNew && intent.moveId !== config.number) fail(`a new intent has the number ${intent.moveId}`);
     if (isNew && intent.target === owner) fail('an intent targets the current owner');

@@ -1,5 +1,6 @@
 import { type GroupName, groupNameText, Reader } from '@flotilla/base';
 import {
+  type ClusterConfig,
   EntryBody,
   type EntryHead,
   type JournalState,
@@ -14,12 +15,15 @@ import {
   readTierEntry,
   readTimeBody,
   type ShardDigests,
+  type SplitEntry,
   supports,
   TierStep,
 } from '@flotilla/wire';
+import { type Extent, hashedExtent } from '@flotilla/wire/internal/extent';
 import { stepName } from '../../world/fault-text.ts';
 import { CheckFailure } from '../failure.ts';
 import type { StubFinder } from './cold-model.ts';
+import { ExtentModel } from './extent-model.ts';
 import { SessionModel } from './session-model.ts';
 import { differences, formatFacts, INITIAL_FACTS, type ShardFacts } from './shard-facts.ts';
 import { checkStep } from './step-rules.ts';
@@ -31,6 +35,8 @@ export interface AppliedState {
   /** Undefined unless the group serves the shard. */
   journal?(shard: number): Pick<JournalState, 'isOpen' | 'floor'> | undefined;
   facts(shard: number): ShardFacts;
+  /** A shard stores its extent only once a key range has split. */
+  keys?(shard: number): { readonly depth?: number; readonly extent?: Extent | undefined } | undefined;
   /** Requires that the replica has a copy of the shard. */
   digests(shard: number): ShardDigests;
 }
@@ -66,7 +72,8 @@ interface Ownership {
  * - at most one group serves a shard, and some group always has its data;
  * - a target activates the frozen revision and digests at the next epoch, without moving time backward;
  * - only the serving group executes commands, and revisions are contiguous across groups;
- * - a shard splits once per doubling, and both halves continue its revision and time at the next epoch;
+ * - a shard splits only as the config orders, and both halves continue its revision and time at the next epoch;
+ * - the cancellation of a split only raises the fence;
  * - of the steps of tiering, only a sample takes a revision;
  * - a session's command executes at most once, wherever it is retried.
  */
@@ -78,8 +85,9 @@ export class MoveChecker {
   readonly #groups = new Map<string, Group>();
   readonly #ownership = new Map<number, Ownership>();
   readonly #sessions = new SessionModel();
-  /** The doubling that the newest config orders, and the shard count and depth before it. */
-  doubling: { readonly id: number; readonly count: number; readonly depth: number } | undefined;
+  readonly extents: ExtentModel = new ExtentModel();
+  /** The newest config, which orders the splits. */
+  config: ClusterConfig | undefined;
   /** Whether a split has closed a journal, as it does before format 5. */
   hasSplitClosedJournal = false;
   /** Called for each step that changed the shard's state. */
@@ -137,7 +145,12 @@ export class MoveChecker {
   #batch(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
     const executed = this.#sessions.apply(entry, head, group.stamp, (shard) => {
       const { state, epoch, timeFloor, revision } = group.shards.get(shard) ?? INITIAL_FACTS;
-      return { epoch: state === 'serving' ? epoch : undefined, timeFloor, revision };
+      return {
+        epoch: state === 'serving' ? epoch : undefined,
+        depth: this.extents.depthOf(shard),
+        timeFloor,
+        revision,
+      };
     });
     let total = 0;
     for (const [shard, predicted] of executed) {
@@ -235,7 +248,8 @@ export class MoveChecker {
   }
 
   #split(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
-    const { id, shard } = readSplitEntry(new Reader(entry, head.bodyAt));
+    const step = readSplitEntry(new Reader(entry, head.bodyAt));
+    const { id, shard } = step;
     let before = group.shards.get(shard) ?? INITIAL_FACTS;
     // Before format 5, the first step closes the journal.
     if (state.journal?.(shard)?.isOpen === false && this.#journaled.delete(shard)) {
@@ -247,11 +261,15 @@ export class MoveChecker {
     }
     const after = state.facts(shard);
     if (differences(before, after).length === 0) return;
-    const { doubling } = this;
-    const words = `entry ${group.index} of doubling ${id} in group ${group.name}`;
-    if (before.state !== 'serving' || doubling?.id !== id || doubling.depth !== this.#sessions.depthOf(shard))
+    const words = `entry ${group.index} of split ${id} in group ${group.name}`;
+    if (before.state !== 'serving' || id <= before.fence || !this.#isOrdered(step))
       this.#fail('split', shard, `${words} changed a shard that no config orders to split`);
-    const upper = shard + doubling.count;
+    if (step.cancel) {
+      this.#expectOnly(group, shard, { ...before, fence: id }, after, () => `took a revision with ${words}`);
+      group.shards.set(shard, after);
+      return;
+    }
+    const upper = this.extents.split(shard, step.division);
     const expected = {
       ...before,
       fence: id,
@@ -265,10 +283,29 @@ export class MoveChecker {
       if (wrong.length > 0)
         this.#fail('split', shard, `${words} gave shard ${half} the wrong ${wrong.join(', ')}`);
       group.shards.set(half, expected);
+      this.#checkExtent(group, half, state);
     }
     this.#ownership.set(upper, { holder: group, frozen: undefined });
     if (this.#journaled.has(shard)) this.#journaled.add(upper);
     this.#sessions.split(shard, upper);
+  }
+
+  #isOrdered({ id, shard, cancel }: SplitEntry): boolean {
+    const { doubling, split } = this.config?.extensions ?? {};
+    const depth = this.extents.depthOf(shard);
+    if (split === undefined) return doubling?.id === id && (this.config?.depth ?? 0) === depth && !cancel;
+    return split.id === id && split.shard === shard && split.depth === depth && (split.cancelling || !cancel);
+  }
+
+  #checkExtent(group: Group, shard: number, state: AppliedState): void {
+    const keys = state.keys?.(shard);
+    if (keys === undefined || this.config?.origins === undefined) return;
+    this.extents.expectServed(
+      `group ${group.name}`,
+      shard,
+      keys.depth ?? 0,
+      keys.extent ?? hashedExtent(0, 1),
+    );
   }
 
   #expectOnly(
@@ -347,6 +384,7 @@ export class MoveChecker {
         return;
       case MoveStep.activate:
         this.#activated(group, step.moveId, words, shard, state);
+        this.#checkExtent(group, shard, state);
         return;
       case MoveStep.forget:
       case MoveStep.beginImport:

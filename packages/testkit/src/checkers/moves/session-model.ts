@@ -26,6 +26,7 @@ import { ColdModel } from './cold-model.ts';
 export interface ShardView {
   /** Undefined if the shard is not serving, in which case no command executes. */
   readonly epoch: number | undefined;
+  readonly depth: number;
   readonly timeFloor: number;
   readonly revision: number;
 }
@@ -50,20 +51,12 @@ export class SessionModel {
   /** Shards that transactions, watches or lock queues have used. Intents delay their commands, and events and waiters take revisions. */
   readonly #unpredicted = new Set<number>();
 
-  readonly #depths = new Map<number, number>();
-
   /** Shards that have received a step of a restore, which may raise their time floor. */
   readonly restored: Set<number> = new Set();
   readonly cold: ColdModel = new ColdModel();
 
-  depthOf(shard: number): number {
-    return this.#depths.get(shard) ?? 0;
-  }
-
-  /** Splits a shard of the model. Both halves inherit the rows, and execute only commands of the next depth. */
+  /** Splits a shard of the model. Both halves inherit the rows. */
   split(lower: number, upper: number): void {
-    const depth = this.depthOf(lower) + 1;
-    this.#depths.set(lower, depth).set(upper, depth);
     if (!this.predicts(lower)) this.#unpredicted.add(upper);
     for (const [key, row] of [...this.#rows]) {
       const [shard, session] = key.split(' ');
@@ -128,8 +121,8 @@ export class SessionModel {
         }
         continue;
       }
-      if (depthOfField(command.shard) !== this.depthOf(shard)) continue;
-      const { epoch: served, timeFloor, revision } = view(shard);
+      const { epoch: served, depth, timeFloor, revision } = view(shard);
+      if (depthOfField(command.shard) !== depth) continue;
       if (served !== epoch || commandFault(command, head.format) !== undefined || isRefused(entry, head, at))
         continue;
       if (command.op === Op.closeSession) {

@@ -28,6 +28,8 @@ type Accounts = readonly (Found | undefined)[];
 
 /** Transfers between the accounts of a branch. Every consistent view of a branch has a total of 0 and no overdraft. */
 export class Bank implements Activity {
+  readonly keys: readonly string[] = BRANCHES.flatMap(({ accounts }) => accounts);
+
   *step(caller: Caller): Task {
     const branch = caller.pick(BRANCHES);
     const dice = caller.random.below(100);

@@ -23,6 +23,7 @@ function readStep(key: string, record: Found | undefined): Step {
  * appends, from which the checker derives the dependencies between the transactions.
  */
 export class Lists implements Activity {
+  readonly keys: readonly string[] = Array.from({ length: ACTIVE_LISTS }, (_, slot) => `append/${slot}`);
   /** The timing of a transaction changes until it ends. */
   readonly #history: { readonly timing: Timing; readonly steps: readonly Step[] }[] = [];
   readonly #uses: number[] = new Array(ACTIVE_LISTS).fill(0);

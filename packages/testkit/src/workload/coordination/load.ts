@@ -1,6 +1,7 @@
 import { type Prng, runTask, type Task } from '@flotilla/base';
 import type { SimCluster } from '../../sim-cluster.ts';
 import type { SimClient } from '../../world/sim-client.ts';
+import { EXPIRING_PREFIX } from '../keys.ts';
 import type { Recorder } from '../recorder.ts';
 import type { Activity } from './activity.ts';
 import { Application, attempt } from './application.ts';
@@ -47,8 +48,8 @@ export interface CoordinationLoadOptions {
   readonly clockSpreadMs: CallerContext['clockSpreadMs'];
   readonly lacksUpdates: boolean;
   readonly hasLargeValues: boolean;
-  /** The shard count after the last doubling that the run may have. */
-  readonly shardCountMax: number;
+  /** The shard count after the last doubling that the run may have; undefined with key ranges. */
+  readonly shardCountMax: number | undefined;
   readonly skipsBackup: (random: Prng) => boolean;
 }
 
@@ -80,6 +81,11 @@ export class CoordinationLoad {
         ? [new Backups(cluster.world, options.skipsBackup)]
         : [];
     this.#points = this.#backups.map(() => new Points(cluster.world, options.skipsBackup));
+  }
+
+  /** Some of the keys that the workload will write. */
+  get keys(): readonly string[] {
+    return [EXPIRING_PREFIX, ...this.#activities.flatMap(({ keys = [] }) => keys)];
   }
 
   startClient(name: string, callers: number, thinkMs: number): Application {

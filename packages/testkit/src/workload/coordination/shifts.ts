@@ -14,6 +14,7 @@ const ON_CALL_MAX = 2;
  * often write different keys, so only the validation of reads, absent keys and ranges keeps the count within bounds.
  */
 export class Shifts implements Activity {
+  readonly keys: readonly string[] = SHIFTS.flatMap((shift) => PEOPLE.map((person) => shift + person));
   /** The position in the history from which a shift is known to be staffed. */
   readonly #staffedAt = new Map<string, number>();
 

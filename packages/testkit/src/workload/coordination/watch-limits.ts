@@ -8,7 +8,7 @@ import type { Caller } from './caller.ts';
 /** More than the workload's prefixes, so only the feeds of keys are evicted. */
 const FEEDS = 8;
 const HISTORY_BYTES = 8_192;
-/** In the shard of the workload's watched key, and outside its prefixes. */
+/** Outside the workload's prefixes. In the hash layout, it shares the shard of the watched key. */
 const TAG = 'limits/{w}';
 
 /** A watch whose consumer is a task. */

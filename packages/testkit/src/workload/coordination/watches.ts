@@ -1,7 +1,8 @@
 import { runTask, type Task, utf8Decode, utf8Encode } from '@flotilla/base';
-import { FilterKind, shardOf } from '@flotilla/wire';
+import { FilterKind } from '@flotilla/wire';
+import { ChangeHistory } from '../../checkers/change-history.ts';
 import { CheckFailure } from '../../checkers/failure.ts';
-import { type AppliedChange, type AppliedHistory, WatchOrder } from '../../checkers/watch-order.ts';
+import { WatchOrder } from '../../checkers/watch-order.ts';
 import { ARCHIVE_PREFIX } from '../../tiering/archive-worker.ts';
 import type { SimWorld } from '../../world/sim-world.ts';
 import { EXPIRING_PREFIX } from '../keys.ts';
@@ -44,8 +45,7 @@ const BURST_WRITES = 10;
 
 /** What the subscriptions of a run share. */
 interface Watched {
-  readonly history: AppliedHistory;
-  readonly shardOf: (key: string) => number;
+  readonly history: ChangeHistory;
   /** Whether the run may have a small watch policy. */
   readonly isLimited: () => boolean;
 }
@@ -92,7 +92,8 @@ class Subscription {
     const name = `the watch on ${watchedKey}`;
     const matches = (key: string): boolean =>
       kind === FilterKind.key ? key === watchedKey : key.startsWith(watchedKey);
-    const order = this.#saved?.order ?? new WatchOrder(name, this.#watched.history, matches, withPrevious);
+    const { history } = this.#watched;
+    const order = this.#saved?.order ?? new WatchOrder(name, history.parts, matches, withPrevious);
     const watch = new TaskWatch(caller, {
       filter: { kind, key: utf8Encode(watchedKey), previous: withPrevious },
       cursor: this.#saved?.cursor(),
@@ -112,7 +113,11 @@ class Subscription {
         const { revision } = event;
         context.counts.watchEvents++;
         caller.completed(() => `received revision ${revision} of ${key} from ${name}`);
-        order.delivered({ ...event, key, value, previous }, this.#watched.shardOf(key));
+        order.delivered(
+          { ...event, key, value, previous },
+          history.partOf(key),
+          history.neighboursOf(key, matches),
+        );
         saved.cursor = event.cursor;
         // A slow consumer lets events gather in the buffer and in the shards.
         if (random.chance(0.05)) yield* caller.sleep(300 * random.unit());
@@ -162,25 +167,16 @@ function* rejoinDuringWrites(caller: Caller, alike: readonly Subscription[]): Ta
 
 /** Every kind of write to watched keys, and watches whose events are compared with the applied history. */
 export class Watches implements Activity {
+  readonly keys: readonly string[] = KEYS;
   /** By filter. */
   readonly #subscriptions: readonly (readonly Subscription[])[];
   /** The first step decides whether the run has limits. */
   #isUndecided = true;
   #limits: WatchLimits | undefined;
 
-  constructor(world: SimWorld, shardCountMax: number, hasArchive: boolean) {
-    const shardOfKey = (key: string): number => shardOf(utf8Encode(key), shardCountMax, world.hasher);
-    const history = new Map<number, AppliedChange[]>();
-    const values = new Map<string, string | undefined>();
-    let order = 0;
-    world.recordListeners.push((change) => {
-      const shard = shardOfKey(change.key);
-      const changes = history.get(shard) ?? [];
-      changes.push({ ...change, order: order++, previous: values.get(change.key) });
-      history.set(shard, changes);
-      values.set(change.key, change.value);
-    });
-    const watched = { history, shardOf: shardOfKey, isLimited: () => this.#limits !== undefined };
+  constructor(world: SimWorld, shardCountMax: number | undefined, hasArchive: boolean) {
+    const history = new ChangeHistory(world, shardCountMax);
+    const watched = { history, isLimited: () => this.#limits !== undefined };
     this.#subscriptions = [...FILTERS, ...(hasArchive ? [ARCHIVE_FILTER] : [])].map((filter) =>
       Array.from({ length: filter.watches ?? 1 }, () => new Subscription(filter, watched)),
     );

@@ -1,0 +1,65 @@
+import { must, utf8Encode } from '@flotilla/base';
+import type { AdminMethod, AdminParams, ClusterConfig } from '@flotilla/wire';
+import { CheckFailure } from './checkers/failure.ts';
+import { noSplits } from './checkers/moves/split-tally.ts';
+import type { RangeShape } from './cluster-shape.ts';
+import { BOOTSTRAP_TIMEOUT_MS, type SimCluster } from './sim-cluster.ts';
+import { SAME_POLICY } from './workload/admin-requests.ts';
+import type { Decision } from './workload/operator.ts';
+import { disturbSplit, Splitter } from './workload/splitter.ts';
+
+/** A split of a small shard takes only a few round trips. */
+const DISTURBANCE_INTERVAL_MS = 10;
+
+/** The parts of a run that only key ranges have. Create it before the stores start. */
+export class RangeRun {
+  readonly #cluster: SimCluster;
+  readonly #shape: RangeShape;
+  readonly #splitter: Splitter;
+
+  /** The initial splits are near `keys`. Later ones are near any key that has been written. */
+  constructor(cluster: SimCluster, shape: RangeShape, keys: readonly string[]) {
+    this.#cluster = cluster;
+    this.#shape = shape;
+    this.#splitter = new Splitter(keys);
+    cluster.world.recordListeners.push(({ shard, key }) => {
+      cluster.world.moves.extents.expectRecord(shard, utf8Encode(key));
+      this.#splitter.written(key);
+    });
+  }
+
+  get operators(): readonly (readonly [name: string, meanPauseMs: number, decide: Decision])[] {
+    return [
+      ['splitter', this.#shape.pauseMs, this.#splitter.decide],
+      ['canceller', DISTURBANCE_INTERVAL_MS, disturbSplit],
+    ];
+  }
+
+  /** Splits the empty cluster and starts to distribute its shards, so that short runs have several too. */
+  prepare(): void {
+    const cluster = this.#cluster;
+    const { world } = cluster;
+    const client = cluster.addClient('ranges');
+    const { core } = client;
+    const random = world.random.fork('initial splits');
+    const config = (): ClusterConfig => must(cluster.newestConfig(), 'the cluster was bootstrapped');
+    const ask = <M extends AdminMethod>(method: M, params: Omit<AdminParams[M], 'requestId'>): void => {
+      const problem = cluster.ask(client, method, params, BOOTSTRAP_TIMEOUT_MS);
+      if (problem !== undefined) throw new CheckFailure('liveness', `${method} did not succeed: ${problem}`);
+    };
+    ask('policy', { ...SAME_POLICY, splitBytes: this.#shape.splitBytes });
+    for (let count = 0; count < this.#shape.initialSplits; count++) {
+      const request = this.#splitter.next(config(), random);
+      if (request === undefined) continue;
+      let isAnswered = false;
+      const params = { requestId: core.requestId(), ...request.params };
+      core.admin(request.method, params, core.deadlineMs(core.settings.timeoutMs), () => {
+        isAnswered = true;
+      });
+      if (!world.waitFor(() => isAnswered && config().extensions?.split === undefined, BOOTSTRAP_TIMEOUT_MS))
+        throw new CheckFailure('liveness', `the ${request.words} did not end`, cluster.describe());
+    }
+    ask('rebalance', { plan: false });
+    Object.assign(world.splits, noSplits());
+  }
+}
