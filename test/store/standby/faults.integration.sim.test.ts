@@ -24,8 +24,10 @@ class Pair {
   constructor(seed: number) {
     this.sites = new Sites(seed);
     this.random = new Prng(seed);
-    this.primary = this.sites.add({ stores: 3 });
-    this.standby = this.sites.add({ stores: 3, groups: 1 + this.random.below(3) });
+    // Odd and even seeds switch differently, so each layout gets both.
+    const layout = seed % 4 < 2 ? 'hash' : 'range';
+    this.primary = this.sites.add({ stores: 3, layout });
+    this.standby = this.sites.add({ stores: 3, layout, groups: 1 + this.random.below(3) });
     const { store } = this.primary;
     this.primary.store = {
       ...store,
@@ -56,7 +58,7 @@ class Pair {
     const { sites, random, primary, standby } = this;
     const site = pick(random, [primary, standby]);
     const { admin } = site.db;
-    const { shards, groups } = must(site.cluster.newestConfig(), 'a config');
+    const { shards, groups, origins } = must(site.cluster.newestConfig(), 'a config');
     const gids = groups.map(({ gid }) => gid);
     const actions: (() => Promise<unknown>)[] = [
       () => admin.move(random.below(shards.length), pick(random, gids)).catch(unlessOfFlotilla),
@@ -86,7 +88,9 @@ class Pair {
           await primary.store.deleteDirectory(id);
       },
     ];
-    await pick(random, actions)();
+    const boundary = (): string => `${pick(random, ['account', 'receipt', 'session'])}/${random.below(10)}`;
+    const split = origins && primary.db.admin.splitAt(boundary()).catch(unlessOfFlotilla);
+    await Promise.all([split, pick(random, actions)()]);
     await sites.sleep(random.below(600));
   }
 

@@ -4,6 +4,7 @@ import {
   Db,
   type FollowOptions,
   openRestorePoint,
+  type RestoreSource,
   type TemporaryFile,
 } from '@flotilla/client';
 import {
@@ -21,6 +22,7 @@ import {
 } from '@flotilla/client/internal/standby';
 import { SimCluster } from '@flotilla/testkit/internal';
 import { entryFormats } from '@flotilla/wire';
+import type { ShardLayout } from '@flotilla/wire/internal/shard-map';
 import type { StandbyMarker } from '@flotilla/wire/internal/standby';
 import { vi } from 'vitest';
 import { isDataReplica } from '../../../packages/store/src/node/data-replicas.ts';
@@ -35,6 +37,7 @@ export interface SiteOptions {
   readonly stores?: number;
   readonly groups?: number;
   readonly shards?: number;
+  readonly layout?: ShardLayout;
   readonly formatMax?: number;
 }
 
@@ -82,11 +85,18 @@ export class Sites {
     vi.spyOn(Date, 'now').mockImplementation(() => Math.floor(this.#nowMs));
   }
 
-  add({ stores = 1, groups = 2, shards = 4, formatMax = entryFormats.max }: SiteOptions = {}): Site {
+  add({
+    stores = 1,
+    groups = 2,
+    shards = 4,
+    layout = 'hash',
+    formatMax = entryFormats.max,
+  }: SiteOptions = {}): Site {
     const cluster = new SimCluster(this.#seed++ >>> 0, {
       stores,
       groups,
       shards,
+      layout,
       tuning: {},
       pieceBytes: 65_536,
     });
@@ -115,6 +125,13 @@ export class Sites {
 
   sleep(ms: number): Promise<void> {
     return new Promise((wake) => this.#sleepers.push({ dueMs: this.#nowMs + ms, wake }));
+  }
+
+  /** Fires when a test should stop waiting. */
+  timeout(): AbortSignal {
+    const stop = new AbortController();
+    void this.sleep(PATIENCE_MS).then(() => stop.abort());
+    return stop.signal;
   }
 
   async until(isDone: () => unknown, details: unknown = ''): Promise<void> {
@@ -241,10 +258,18 @@ export class Site {
     return Object.fromEntries(entries.map(({ key, value }) => [key, utf8Decode(value)]));
   }
 
+  open(id: string): Promise<RestoreSource> {
+    return openRestorePoint(this.store, id, { temporaryFile });
+  }
+
   /** Restores one of this site's points into a new cluster. */
   async restored(id: string): Promise<Site> {
-    const from = await openRestorePoint(this.store, id, { temporaryFile });
-    const site = this.#sites.add({ groups: 1, shards: from.shardCount });
+    const from = await this.open(id);
+    const site = this.#sites.add({
+      groups: 1,
+      shards: from.shardCount,
+      layout: from.origins ? 'range' : 'hash',
+    });
     await site.db.admin.restore({ from });
     return site;
   }

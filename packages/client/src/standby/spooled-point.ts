@@ -63,14 +63,14 @@ export class SpooledPoint {
     hasher: Hasher,
   ): AsyncGenerator<readonly JournalChange[]> {
     const { header, startShardCount } = this.file;
-    const count = header.shards.length;
+    const hasSplits = Math.min(startShardCount, earlierCount) < header.shards.length;
     const extent = map.extent(shard);
     for (const holder of map.lineage(shard, earlierCount)) {
       const { from, position } = must(header.shards[holder], 'a shard of the point');
       const belongs = ({ type, key }: JournalChange): boolean =>
         type === JournalItemType.record ? holdsKey(extent, key, hasher) : holder === shard;
       for await (const changes of this.#spool.read({ at: this.#starts[holder] ?? 0, bytes: position - from }))
-        yield startShardCount === count ? changes : changes.filter(belongs);
+        yield hasSplits ? changes.filter(belongs) : changes;
     }
   }
 
