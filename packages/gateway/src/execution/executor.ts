@@ -56,7 +56,7 @@ const OVERWRITES = '';
  */
 const SCRIPTED = '\u0100';
 
-/** A key of all scripts that list keys. A listing is validated in every shard, so separate commits would keep conflicting. */
+/** A key of all scripts that list keys. A listing can span every shard, so separate commits would keep conflicting. */
 const LISTINGS = SCRIPTED + SCRIPTED;
 
 /**

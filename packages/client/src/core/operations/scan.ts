@@ -1,4 +1,4 @@
-import { compareBytes, groupBy, keyAfter, must } from '@flotilla/base';
+import { groupBy, keyAfter, must } from '@flotilla/base';
 import { limits, type PageRecord, ReadKind, Status } from '@flotilla/wire';
 import { ALL_KEYS, isEmptySpan, type KeySpan } from '@flotilla/wire/internal/extent';
 import type { ScanStamp } from '@flotilla/wire/internal/scan-stamps';
@@ -7,6 +7,7 @@ import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
 import type { ShardId } from '../routing/routes.ts';
 import { type ShardSet, setOfOne, singlesOf } from '../routing/shard-sets.ts';
 import { type ReadChoice, unexpectedStatus } from './get-many.ts';
+import { MergeHeap } from './merge-heap.ts';
 import { ReadOperation } from './operation.ts';
 import { intersection, isEmptyRange, type KeyRange, taggedPrefix } from './range.ts';
 
@@ -110,8 +111,8 @@ export class ScanCursor {
   /** The sections opened since a page was last full. The next window has as many, which doubles their number. */
   #sparseSections = 0;
   #streams: Stream[] = [];
-  /** Non-empty streams, as a binary heap ordered by first key. */
-  readonly #heap: Stream[] = [];
+  /** The streams that have buffered records. */
+  readonly #heap: MergeHeap<Stream>;
   /** Empty streams that may have more records. The merge waits for them. */
   #missing = 0;
   #remaining: number;
@@ -128,6 +129,7 @@ export class ScanCursor {
     this.#range = range;
     this.#unopened = range;
     this.#options = options;
+    this.#heap = new MergeHeap(options.reverse);
     this.#remaining = options.limit;
     if (isEmptyRange(range)) this.#remaining = 0;
   }
@@ -139,21 +141,21 @@ export class ScanCursor {
   }
 
   #isWindowDone(): boolean {
-    return this.#missing === 0 && this.#heap.length === 0;
+    return this.#missing === 0 && this.#heap.top === undefined;
   }
 
   /** Returns the next buffered record. On undefined, check `failure` and `isDone`, then call `fill`. */
   take(): PageRecord | undefined {
     if (this.#missing > 0 || this.isDone) return undefined;
-    const stream = this.#heap[0];
+    const stream = this.#heap.top;
     if (stream === undefined) return undefined;
     const record = stream.records[stream.at++] as PageRecord;
     this.#remaining--;
     stream.heldBytes -= bytesOf(record);
     if (stream.at < stream.records.length) {
-      this.#sink(0);
+      this.#heap.sinkTop();
     } else {
-      this.#removeTop();
+      this.#heap.removeTop();
       if (stream.more) this.#missing++;
     }
     return record;
@@ -241,7 +243,7 @@ export class ScanCursor {
     this.#report(page, result.records, result.more, result.stamp);
     if (!hadHead) {
       this.#missing--;
-      if (stream.records.length > 0) this.#add(stream);
+      if (stream.records.length > 0) this.#heap.add(stream);
     }
     if (this.#canContinue()) this.#wake();
     else if (this.#isWindowDone()) this.#openWindow();
@@ -298,7 +300,7 @@ export class ScanCursor {
   }
 
   #canContinue(): boolean {
-    return this.isDone || (this.#missing === 0 && this.#heap.length > 0);
+    return this.isDone || (this.#missing === 0 && this.#heap.top !== undefined);
   }
 
   #openWindow(): void {
@@ -448,47 +450,6 @@ export class ScanCursor {
     this.#waiter = undefined;
     waiter?.();
   }
-
-  #isBefore(left: Stream, right: Stream): boolean {
-    const order = compareBytes(headKey(left), headKey(right));
-    return this.#options.reverse ? order > 0 : order < 0;
-  }
-
-  #add(stream: Stream): void {
-    const heap = this.#heap;
-    let at = heap.length;
-    heap.push(stream);
-    while (at > 0) {
-      const parent = (at - 1) >> 1;
-      if (!this.#isBefore(stream, heap[parent] as Stream)) break;
-      heap[at] = heap[parent] as Stream;
-      at = parent;
-    }
-    heap[at] = stream;
-  }
-
-  #removeTop(): void {
-    const last = must(this.#heap.pop(), 'a non-empty heap');
-    if (this.#heap.length === 0) return;
-    this.#heap[0] = last;
-    this.#sink(0);
-  }
-
-  #sink(from: number): void {
-    const heap = this.#heap;
-    const moving = heap[from] as Stream;
-    let at = from;
-    for (;;) {
-      let child = 2 * at + 1;
-      if (child >= heap.length) break;
-      if (child + 1 < heap.length && this.#isBefore(heap[child + 1] as Stream, heap[child] as Stream))
-        child++;
-      if (!this.#isBefore(heap[child] as Stream, moving)) break;
-      heap[at] = heap[child] as Stream;
-      at = child;
-    }
-    heap[at] = moving;
-  }
 }
 
 /** The part of a span that a scan reaches after a window, if there is one. */
@@ -503,8 +464,4 @@ function sizeOf({ others }: ShardSet): number {
 
 function bytesOf({ key, value }: PageRecord): number {
   return key.length + value.length;
-}
-
-function headKey(stream: Stream): Uint8Array {
-  return (stream.records[stream.at] as PageRecord).key;
 }
