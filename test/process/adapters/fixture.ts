@@ -6,10 +6,11 @@ import { endAll } from '../../support/process/running.ts';
 import { settled } from '../../support/process/shards.ts';
 
 /** Runs a store with two groups for the tests of a file. The returned function gives its client. */
-export function useClient(): () => Db {
+export function useClient(layout: 'hash' | 'range' = 'hash'): () => Db {
   let db: Db;
   beforeAll(async () => {
-    const { address } = await workingTree.startSingleStore(temporaryDirectory(), 4);
+    const shards = layout === 'hash' ? '--shards=4' : '--layout=range';
+    const { address } = await workingTree.startStore('s1', temporaryDirectory(), '--bootstrap=s1', shards);
     db = await connect({ endpoints: address, timeout: 120_000 });
     await db.admin.join({ 1: ['s1'], 2: ['s1'] });
     await settled(db);

@@ -3,12 +3,14 @@ import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import type { Db } from '@flotilla/client';
 import { FlotillaLevel } from '@flotilla/client/level';
+import { boundaryAtOrBefore } from '@flotilla/wire/internal/extent';
 import { beforeEach, expect, test } from 'vitest';
 import { manyKeys, useClient } from './fixture.ts';
 
 const require = createRequire(import.meta.url);
 
 const client = useClient();
+const rangeClient = useClient('range');
 let db: Db;
 
 beforeEach(() => {
@@ -18,16 +20,32 @@ beforeEach(() => {
 const put = (key: string, value = key) => ({ type: 'put', key, value }) as const;
 const del = (key: string) => ({ type: 'del', key }) as const;
 
-test('passes the test suite of abstract-level', async () => {
+/** After each batch, splits the shard at the middle key of the database. */
+class SplittingLevel extends FlotillaLevel {
+  protected override async _batch(operations: Parameters<FlotillaLevel['_batch']>[0]): Promise<void> {
+    await super._batch(operations);
+    const keys = await rangeClient()
+      .keys({ prefix: `level/${this.location}/` })
+      .toArray();
+    const middle = keys[keys.length >> 1];
+    if (middle !== undefined) await rangeClient().admin.splitAt(boundaryAtOrBefore(middle.keyBytes));
+  }
+}
+
+test.concurrent.each([
+  ['hash', FlotillaLevel, () => db, 4],
+  ['range', SplittingLevel, rangeClient, 100],
+])('passes the test suite of abstract-level in the %s layout', async (_, Level, parent, shardsMin) => {
   const harness = require('tape').createHarness();
   const rows: { type: string; ok?: boolean }[] = [];
   const stream = harness.createStream({ objectMode: true }).on('data', rows.push.bind(rows));
-  const factory = (options: object): FlotillaLevel => new FlotillaLevel(db, randomUUID(), options);
+  const factory = (options: object): FlotillaLevel => new Level(parent(), randomUUID(), options);
   require('abstract-level/test')({ test: harness, factory });
   await once(stream, 'end');
   const assertions = rows.filter(({ type }) => type === 'assert');
   expect(assertions.filter(({ ok }) => !ok)).toEqual([]);
   expect(assertions.length).toBeGreaterThan(4_000);
+  expect((await parent().admin.config()).shards.length).toBeGreaterThanOrEqual(shardsMin);
 });
 
 test('clears and iterates over only its own keys, from the empty to the highest', async () => {

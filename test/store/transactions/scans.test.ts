@@ -77,6 +77,7 @@ describe.each([false, true])('with a write: %s', (writes) => {
     ['a write beside the range', false, [(db) => db.put('b', 'v')]],
     ['an insert and its removal', false, [insert, (db) => db.delete('a/new')]],
     ['a move', false, [move]],
+    ['a doubling', false, [double]],
   ])('%s after the scan: conflict %s', (_, conflicts, changes) =>
     withRecords(async (db, cluster) => {
       await db.put('a/0', 'v', { ttl: 5_000 });
