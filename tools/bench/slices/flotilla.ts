@@ -22,7 +22,10 @@ const IDS = ['s1', 's2', 's3'];
 const BUDGET_SHARE = 0.75;
 
 export interface FlotillaSetup {
-  readonly shards: number;
+  /** The number of hashed shards, or the range layout. */
+  readonly shards: number | 'range';
+  /** Further options of the measured stores. */
+  readonly flags?: readonly string[];
   /** Distinguishes the directories of data sets. */
   readonly dataSet: string;
   load(cluster: LocalCluster): Promise<void>;
@@ -89,7 +92,10 @@ function endpointsOf({ stores }: LocalCluster): string[] {
 async function createData(checkout: Checkout, directory: string, setup: FlotillaSetup): Promise<void> {
   await using running = new AsyncDisposableStack();
   const port = await freePorts(IDS.length, ports.loading);
-  const flags = [`--bootstrap=${IDS.join()}`, `--shards=${setup.shards}`];
+  const flags = [
+    `--bootstrap=${IDS.join()}`,
+    setup.shards === 'range' ? '--layout=range' : `--shards=${setup.shards}`,
+  ];
   const cluster = await startCluster(checkout, { directory, port, flags }, running);
   await checkout.output(['scale', `--endpoints=${endpointsOf(cluster).join()}`]);
   await setup.load(cluster);
@@ -109,8 +115,9 @@ export async function flotillaSubject(
     data,
     async start(directory, running, limit) {
       const port = await freePorts(IDS.length, ports.measuring);
-      const flags =
+      const memory =
         limit === undefined ? [] : [`--memory=${Math.floor((BUDGET_SHARE * limit.bytes) / 2 ** 20)}MiB`];
+      const flags = [...memory, ...(setup.flags ?? [])];
       const cluster = await startCluster(checkout, { directory, port, flags }, running, limit);
       await placeLeaders(cluster.db, settings.leaders);
       const client: ClientSettings = {

@@ -28,7 +28,7 @@ const options = readOptions(
   {
     subjects: {
       fallback: 'this,etcd',
-      help: 'any of this, etcd, floor, self, slowed, auto-on, auto-off, a release such as 0.5.0, and the path of an installed checkout',
+      help: 'any of this, etcd, floor, self, slowed, auto-on, auto-off, ranges, auto-ranges, a release such as 0.5.0, and the path of an installed checkout',
     },
     reference: { fallback: '', help: 'installed checkout; short for --subjects this,PATH' },
     rows: { fallback: ROW_IDS.join(), help: 'rows to measure' },
@@ -40,6 +40,7 @@ const options = readOptions(
     keys: { fallback: '100000', help: 'stored records' },
     connections: { fallback: '64', help: 'clients, each with one caller' },
     shards: { fallback: `${DEFAULT_SHARDS}`, help: "Flotilla's shards" },
+    uncached: { fallback: false, help: "turns Flotilla's range cache off" },
     'memory-limit': { fallback: '', help: 'memory of each server including its page cache, such as 768MiB' },
     plot: { fallback: '', help: 'SVG file for the rates of the first two subjects' },
   },
@@ -71,6 +72,7 @@ const settings: Settings = {
   keys: count('keys'),
   connections: count('connections'),
   shards: count('shards'),
+  uncached: options.uncached,
   ...sliceSettingsOf(options),
 };
 const { keys, connections, seconds, warmupSeconds } = settings;

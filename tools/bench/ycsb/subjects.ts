@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { randomValue } from '../../../packages/cli/src/bench/random.ts';
+import { ownedCounts, settled } from '../../../test/support/process/shards.ts';
 import { loadOnce } from '../compare/data-set.ts';
 import { fill, fillAndCompact } from '../compare/flotilla.ts';
 import type { Records } from '../compare/records.ts';
@@ -7,28 +8,31 @@ import { type EtcdCluster, startEtcd } from '../etcd/cluster.ts';
 import { EtcdDriver, type EtcdLoad } from '../etcd/driver.ts';
 import { floorSubject } from '../floor/subject.ts';
 import { loadOf } from '../lib/load.ts';
-import { refuse } from '../lib/program.ts';
+import { progress, refuse } from '../lib/program.ts';
 import { checkoutOf, type FlotillaSetup, flotillaSubject, requireCheckout } from '../slices/flotilla.ts';
 import type { SliceSettings } from '../slices/options.ts';
 import { slowed } from '../slices/slowdown.ts';
 import { ports, type Subject } from '../slices/subject.ts';
 import type { ReplaySettings } from './replay.ts';
-import { RECORD_BYTES, recordKey, smallKeysOf } from './trace.ts';
+import { boundariesOf, RECORD_BYTES, recordKey, smallKeysOf } from './trace.ts';
 
 /** Loads the subjects that `--subjects` names. */
 
 export interface Settings extends SliceSettings, ReplaySettings {
   readonly shards: number;
+  readonly uncached: boolean;
 }
 
 const records: Records = { name: 'ycsb', keyAt: recordKey, valueAt: () => randomValue(RECORD_BYTES) };
 
 /** etcd keeps all entries since its last snapshot in memory, also after a restart. By default, those are up to 100,000. */
 const SNAPSHOT_COUNT = { loading: 20, limited: 10_000 };
+const MOVES_TIMEOUT_MS = 600_000;
 
-function flotillaSetup({ keys, connections, shards }: Settings): FlotillaSetup {
+function flotillaSetup({ keys, connections, shards, uncached }: Settings): FlotillaSetup {
   return {
     shards,
+    flags: uncached ? ['--range-cache=off'] : [],
     dataSet: `ycsb-${keys}`,
     async load(cluster) {
       await fill(cluster.db, loadOf('put', 1, keys), records);
@@ -96,7 +100,31 @@ function balancingLoader(auto: boolean): Loader {
   };
 }
 
+/** A cluster with the range layout, which is divided into `ranges` before it is loaded. */
+async function rangeSubject(name: string, ranges: number, settings: Settings): Promise<Subject> {
+  const hashed = flotillaSetup(settings);
+  const setup: FlotillaSetup = {
+    ...hashed,
+    shards: 'range',
+    dataSet: `${ranges}-${hashed.dataSet}`,
+    async load(cluster) {
+      const { admin } = cluster.db;
+      for (const key of boundariesOf(ranges)) await admin.splitAt(key);
+      await fill(cluster.db, loadOf('put', 1, settings.keys), records);
+      await settled(cluster.db, MOVES_TIMEOUT_MS);
+      await admin.rebalance();
+      progress(
+        `    shards by group: ${JSON.stringify(ownedCounts(await settled(cluster.db, MOVES_TIMEOUT_MS)))}`,
+      );
+      await fillAndCompact(cluster, loadOf('put', 1, smallKeysOf(settings.keys)));
+    },
+  };
+  return { ...(await flotillaSubject(checkoutOf('this', settings.data), setup, settings)), name };
+}
+
 const namedLoaders = new Map<string, Loader>([
+  ['ranges', (settings) => rangeSubject(`${settings.shards} ranges`, settings.shards, settings)],
+  ['auto-ranges', (settings) => rangeSubject('Automatic ranges', 1, settings)],
   ['auto-on', balancingLoader(true)],
   ['auto-off', balancingLoader(false)],
   ['etcd', etcdSubject],

@@ -24,9 +24,11 @@ export interface Request {
   readonly last?: number;
 }
 
-export type Mix = 'a' | 'b' | 'c' | 'd' | 'e' | 'f' | 'put' | 'get';
+export type Mix = 'a' | 'b' | 'c' | 'd' | 'e' | 'f' | 'put' | 'get' | 'scan10' | 'scan100';
 
-const mixes: Readonly<Record<Mix, readonly [percent: number, kind: Kind, otherwise: Kind]>> = {
+const mixes: Readonly<
+  Record<Mix, readonly [percent: number, kind: Kind, otherwise: Kind, scanned?: number]>
+> = {
   a: [50, 'read', 'update'],
   b: [95, 'read', 'update'],
   c: [100, 'read', 'read'],
@@ -35,6 +37,8 @@ const mixes: Readonly<Record<Mix, readonly [percent: number, kind: Kind, otherwi
   f: [50, 'read', 'readModifyWrite'],
   put: [100, 'put', 'put'],
   get: [100, 'get', 'get'],
+  scan10: [100, 'scan', 'scan', 10],
+  scan100: [100, 'scan', 'scan', 100],
 };
 
 export function smallKeysOf(records: number): number {
@@ -48,7 +52,16 @@ function hashOf(record: number): number {
 
 /** Hashed, so that inserts are spread over the key range. */
 export function recordKey(record: number): string {
-  return `user${String(hashOf(record)).padStart(10, '0')}`;
+  return keyOfHash(hashOf(record));
+}
+
+function keyOfHash(hash: number): string {
+  return `user${String(hash).padStart(10, '0')}`;
+}
+
+/** The keys that divide the records into equal ranges. */
+export function boundariesOf(ranges: number): string[] {
+  return Array.from({ length: ranges - 1 }, (_, at) => keyOfHash(Math.floor((2 ** 32 * (at + 1)) / ranges)));
 }
 
 /** The end of a scan. Without one, etcd would count all later keys. */
@@ -73,14 +86,14 @@ export function traceOf(mix: Mix, records: number, length: number, seed: number)
   const random = seededRandom(seed);
   const uniform = (): number => random(2 ** 32) / 2 ** 32;
   const [popular, age, scan] = [scrambledZipfian(records), zipfian(records), scansOf(records)];
-  const [percent, usual, otherwise] = mixes[mix];
+  const [percent, usual, otherwise, scanned] = mixes[mix];
   const next = (): Request => {
     const kind = random(100) < percent ? usual : otherwise;
     if (kind === 'insert') return { kind, record: 0 };
     if (kind === 'readLatest') return { kind, record: age(uniform()) };
     if (kind === 'put' || kind === 'get') return { kind, record: random(smallKeysOf(records)) };
     const record = popular(uniform());
-    return kind === 'scan' ? scan(record, 1 + random(SCAN_RECORDS_MAX)) : { kind, record };
+    return kind === 'scan' ? scan(record, scanned ?? 1 + random(SCAN_RECORDS_MAX)) : { kind, record };
   };
   return Array.from({ length }, next);
 }
