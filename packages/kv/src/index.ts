@@ -39,7 +39,7 @@ export type { StoredShard } from './shards/stored-shards.ts';
 export { storedShards } from './shards/stored-shards.ts';
 export { compressColdValue, compressionWork, decodeColdValue, storedLength } from './tiering/cold-codec.ts';
 export { type ColdHole, type ColdValue, isColdValue } from './tiering/stub.ts';
-export { advanceSweep, beginSweep, isCollectable, type Sweep } from './tiering/sweep.ts';
+export { advanceSweep, beginSweep, followSplits, isCollectable, type Sweep } from './tiering/sweep.ts';
 export type { Candidate, Reference, ReferenceSlice } from './tiering/tier-reader.ts';
 export { AWAITED_MS, type WantedValue } from './tiering/wanted-values.ts';
 export type { TransactionCounts } from './transactions/applier.ts';

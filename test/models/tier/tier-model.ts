@@ -3,6 +3,7 @@ import {
   advanceSweep,
   backupEntry,
   beginSweep,
+  followSplits,
   isCollectable,
   ShardState,
   type Sweep,
@@ -24,6 +25,7 @@ import {
   Op,
   TierStep,
 } from '@flotilla/wire';
+import { ShardMap } from '@flotilla/wire/internal/shard-map';
 import { Interner } from '../interner.ts';
 import type { Fault } from '../search.ts';
 import type { Transition, TransitionModel } from '../transition-world.ts';
@@ -44,6 +46,8 @@ import { FILTER, Group, KEY, type Observation, UPLOADED } from './group.ts';
 const OBJECTS = [1, 2].map((deadline) => makeObjectId(deadline, { u32: () => 0 })) as [string, string];
 const SPLIT_ID = 20;
 const MARK_INDEX = 30;
+/** By depth. */
+const MAPS = [0, 1].map((depth) => new ShardMap({ shardCount: 1 << depth, depth }));
 
 /** A sweep that has found no reference to its object so far. */
 type OpenSweep = Omit<Sweep, 'cursor'> & { readonly cursor: readonly number[]; readonly object: string };
@@ -170,10 +174,11 @@ export class TierModel implements TransitionModel<State> {
     const sweeps =
       state.sweep !== null
         ? [state.sweep]
-        : (this.#depthOf(state) > 0 ? [0, 1] : [0]).flatMap((depth) =>
-            OBJECTS.map((object) => ({ ...beginSweep(depth, 1 << depth), cursor: [], object })),
-          );
-    for (const sweep of sweeps) for (const [id, who] of replicas) yield* this.#slice(state, sweep, id, who);
+        : OBJECTS.map((object) => ({ ...beginSweep(0, 1), cursor: [], object }));
+    // The collector may learn of the split before any slice.
+    for (const sweep of sweeps)
+      for (const map of MAPS.slice(sweep.depth, this.#depthOf(state) + 1))
+        for (const [id, who] of replicas) yield* this.#slice(state, sweep, map, id, who);
   }
 
   *#commands(state: State, at: 0 | 1): Generator<Transition<State>> {
@@ -195,10 +200,11 @@ export class TierModel implements TransitionModel<State> {
   *#slice(
     state: State,
     { object, ...fields }: OpenSweep,
+    map: ShardMap,
     id: number,
     who: string,
   ): Generator<Transition<State>> {
-    const sweep = { ...fields, cursor: Uint8Array.from(fields.cursor) };
+    const sweep = followSplits({ ...fields, cursor: Uint8Array.from(fields.cursor) }, map);
     const [, slice] = this.#run(id, `slice ${sweep.shard} ${sweep.cursor.join()}`, (group) =>
       group.machine.tier.references({ ...sweep, bytesMax: 1 }),
     );

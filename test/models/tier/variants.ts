@@ -77,9 +77,15 @@ export const variants: readonly FaultyVariant[] = [
   ),
   variant(
     'collect-across-split',
-    'a split restarts the sweep',
+    'a sweep waits for the map that shows a split',
     'split',
     patch(sweep, 'slice.depth > sweep.depth', 'false'),
+  ),
+  variant(
+    'collect-without-new-shards',
+    'a sweep continues through the shards that splits append',
+    'split',
+    patch(sweep, 'shardCount: map.count', 'shardCount: sweep.shardCount'),
   ),
   variant(
     'collect-without-events',

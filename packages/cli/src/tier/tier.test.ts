@@ -86,7 +86,7 @@ test.each([
   expect(polled).toHaveLength(left);
 });
 
-test('verify --cold follows cursors, and is incomplete after an outage or a doubling', async () => {
+test('verify --cold follows cursors and splits, and is incomplete after an outage', async () => {
   const verify = async (shardCounts: number[], downShard?: number): Promise<unknown> => {
     const admin = {
       config: async () => ({
@@ -109,5 +109,5 @@ test('verify --cold follows cursors, and is incomplete after an outage or a doub
   };
   expect(await verify([6, 6])).toMatchObject({ exitCode: 0, result: 'verified', values: 12, bytes: 3_600 });
   expect(await verify([6, 6], 5)).toMatchObject({ exitCode: 3, cause: 'shard 5: no answer' });
-  expect(await verify([6, 12])).toMatchObject({ exitCode: 3, result: 'incomplete' });
+  expect(await verify([6, 12, 13, 13])).toMatchObject({ exitCode: 0, result: 'verified', values: 26 });
 });

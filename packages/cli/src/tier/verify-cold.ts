@@ -1,5 +1,5 @@
 import { formatBytes, formatCount, plural } from '@flotilla/base';
-import type { ColdCheck, Db } from '@flotilla/client';
+import type { ClusterConfig, ColdCheck, Db } from '@flotilla/client';
 import PQueue from 'p-queue';
 import type { Context } from '../command-spec.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
@@ -18,6 +18,7 @@ interface Tally {
   problems: number;
   lostPreviousValues: number;
   shardsDone: number;
+  shardsTotal: number;
   /** Why some shards were not checked. */
   cause: string | undefined;
 }
@@ -35,7 +36,8 @@ const outcomes = {
 /** Stops at the first outage, which would delay every other shard as well. */
 async function checkShards(
   { admin }: Db,
-  shards: readonly number[],
+  config: ClusterConfig,
+  gid: number | undefined,
   onSlice: (problems: ColdCheck['problems'], tally: Tally) => Promise<void>,
 ): Promise<Tally> {
   const tally: Tally = {
@@ -44,6 +46,7 @@ async function checkShards(
     problems: 0,
     lostPreviousValues: 0,
     shardsDone: 0,
+    shardsTotal: 0,
     cause: undefined,
   };
   const checkShard = async (shard: number): Promise<void> => {
@@ -67,7 +70,7 @@ async function checkShards(
     }
   };
   const queue = new PQueue({ concurrency: SHARDS_AT_ONCE });
-  const tasks = shards.map((shard) => async () => {
+  const taskOf = (shard: number) => async (): Promise<void> => {
     try {
       await checkShard(shard);
     } catch (error) {
@@ -75,8 +78,16 @@ async function checkShards(
       if (exitCode !== ExitCode.unavailable) throw error;
       tally.cause ??= `shard ${shard}: ${report.message}`;
     }
-  });
-  await queue.addAll(tasks).finally(() => queue.clear());
+  };
+  // A split during the check gives unchecked values to a new shard.
+  for (let { shards } = config, from = 0; from < shards.length; { shards } = await admin.config()) {
+    const tasks = shards.flatMap(({ owner }, shard) =>
+      shard >= from && owner !== 0 && (gid ?? owner) === owner ? taskOf(shard) : [],
+    );
+    from = shards.length;
+    tally.shardsTotal += tasks.length;
+    await queue.addAll(tasks).finally(() => queue.clear());
+  }
   return tally;
 }
 
@@ -92,22 +103,23 @@ export async function reportColdValues(context: Context, gid: number | undefined
   const config = await database.admin.config();
   if (config.extensions?.tiering === undefined)
     throw new CommandFailure('tiering is off, so there are no cold values: run verify without --cold');
-  const shards = config.shards.flatMap(({ owner }, shard) =>
-    owner !== 0 && (gid ?? owner) === owner ? shard : [],
-  );
-  if (gid !== undefined && shards.length === 0) throw new CommandFailure(`group ${gid} has no shards`);
+  if (gid !== undefined && !config.shards.some(({ owner }) => owner !== 0 && owner === gid))
+    throw new CommandFailure(`group ${gid} has no shards`);
   const progress = new Progress(output, 'values');
-  const tally = await checkShards(database, shards, async (problems, { shardsDone, values }) => {
-    if (problems.length > 0) progress.clear();
-    for (const { key, object, kind } of problems) {
-      if (output.json) await output.value({ event: kind, ...jsonField('key', key), object });
-      else await output.line(`${kind}: ${printable(key)} in ${object}`);
-    }
-    await output.flush();
-    progress.update(shardsDone, shards.length, values);
-  }).finally(() => progress.clear());
-  if ((await database.admin.config()).shards.length !== config.shards.length)
-    tally.cause ??= 'the shard count has doubled';
+  const tally = await checkShards(
+    database,
+    config,
+    gid,
+    async (problems, { shardsDone, shardsTotal, values }) => {
+      if (problems.length > 0) progress.clear();
+      for (const { key, object, kind } of problems) {
+        if (output.json) await output.value({ event: kind, ...jsonField('key', key), object });
+        else await output.line(`${kind}: ${printable(key)} in ${object}`);
+      }
+      await output.flush();
+      progress.update(shardsDone, shardsTotal, values);
+    },
+  ).finally(() => progress.clear());
 
   const { values, bytes, problems, lostPreviousValues, cause } = tally;
   const whole = cause === undefined ? 'verified' : 'incomplete';

@@ -1,5 +1,6 @@
 import { EMPTY_BYTES } from '@flotilla/base';
 import { objectDeadline } from '@flotilla/wire';
+import type { ReadonlyShardMap } from '@flotilla/wire/internal/shard-map';
 import type { ReferenceSlice } from './tier-reader.ts';
 
 /**
@@ -7,7 +8,7 @@ import type { ReferenceSlice } from './tier-reader.ts';
  * caller keeps the set of objects that the accepted slices refer to.
  */
 export interface Sweep {
-  /** The depth and the shard count, which come from one config. */
+  /** The depth of the current shard and the shard count, which come from one config. */
   readonly depth: number;
   readonly shardCount: number;
   /** The next slice. The sweep is complete when `shard` equals `shardCount`. */
@@ -23,7 +24,15 @@ export function beginSweep(depth: number, shardCount: number): Sweep {
   return { depth, shardCount, shard: 0, cursor: EMPTY_BYTES, revision: 0, time: Number.MAX_SAFE_INTEGER };
 }
 
-/** Accepts the next slice. After `repeat` ask for it again later. After `restart` start again, once the config shows the split. */
+/**
+ * Continues a sweep under the latest map, which must be done before each slice. A split leaves the lower half's items at their
+ * positions, and gives the others to a number that the sweep has yet to reach (decision 199).
+ */
+export function followSplits(sweep: Sweep, map: ReadonlyShardMap): Sweep {
+  return { ...sweep, depth: map.depthOf(sweep.shard), shardCount: map.count };
+}
+
+/** Accepts the next slice. After `repeat` ask for it again later. After `restart` the sweep needs a map that shows the shard's split. */
 export function advanceSweep(
   sweep: Sweep,
   slice: Omit<ReferenceSlice, 'references'>,

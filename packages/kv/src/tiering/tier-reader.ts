@@ -61,7 +61,7 @@ export interface ReferenceSlice {
   readonly isConclusive: boolean;
   /** The shard's log time. The slice says nothing about an object with a later deadline. */
   readonly time: number;
-  /** All slices of a collection must have the depth from which it derived the list of shards. */
+  /** Must be the shard's depth in the map from which a collection has its list of shards. */
   readonly depth: number;
   /** Must not decrease from one slice of a shard to the next, because a stub can pass from a record to an event. */
   readonly revision: number;

@@ -1,6 +1,7 @@
 import { EMPTY_BYTES, must, resultOf, type Task } from '@flotilla/base';
-import { advanceSweep, beginSweep, isCollectable, type Sweep } from '@flotilla/kv';
+import { advanceSweep, beginSweep, followSplits, isCollectable, type Sweep } from '@flotilla/kv';
 import { isObjectId, objectPrefix } from '@flotilla/wire';
+import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import type { TierContext } from './context.ts';
 import type { GroupService } from './group-service.ts';
 import { objectNumbers, readSliceReply } from './messages.ts';
@@ -13,6 +14,7 @@ const WAIT_MS_MIN = 30_000;
 export interface Census {
   readonly sweep: Sweep;
   readonly sizes: Map<string, number>;
+  /** The referenced bytes of each object. A value may count twice if its shard split during the sweep. */
   readonly referenced: ReadonlyMap<string, number>;
   /** By how many bytes compression has shortened the referenced values of each object. */
   readonly savings: ReadonlyMap<string, number>;
@@ -71,21 +73,17 @@ export class CensusTaker {
         savings: new Map(),
         ofRecords: new Set(),
       };
-    for (;;) {
-      const swept = yield* this.#sweep();
-      if (swept !== undefined) return { ...swept, sizes };
-    }
+    return { ...(yield* this.#sweep()), sizes };
   }
 
-  /** Returns undefined if a split has made the sweep void. */
-  *#sweep(): Task<Omit<Census, 'sizes'> | undefined> {
+  *#sweep(): Task<Omit<Census, 'sizes'>> {
     const { config, logTime, now, tuning } = this.#context;
     let advancedAtMs = now();
     const time = logTime();
     const referenced = new Map<string, number>();
     const savings = new Map<string, number>();
     const ofRecords = new Set<string>();
-    let sweep = beginSweep(config().depth ?? 0, config().shards.length);
+    let sweep = beginSweep(0, config().shards.length);
     while (sweep.shard < sweep.shardCount) {
       const { shard, cursor } = sweep;
       const gid = config().shards[shard]?.owner ?? 0;
@@ -95,7 +93,7 @@ export class CensusTaker {
           : yield* resultOf(
               this.#groups.call({ step: 'references', gid, shard, cursor, time }, readSliceReply),
             );
-      const next = slice.ok ? advanceSweep(sweep, slice.value) : 'repeat';
+      const next = slice.ok ? advanceSweep(followSplits(sweep, shardMapOf(config())), slice.value) : 'repeat';
       if (slice.ok && typeof next !== 'string') {
         const ofEvents = objectNumbers.decode(slice.value.ofEvents ?? EMPTY_BYTES);
         for (const [object, bytes] of objectNumbers.decode(slice.value.objects)) {
@@ -114,7 +112,6 @@ export class CensusTaker {
       if (now() - advancedAtMs > Math.max(WAIT_MS_MIN, tuning.passIntervalMs / 4))
         throw new TaskFailure(this.problem);
       yield* sleep(this.#context, RETRY_MS);
-      if (next === 'restart') return undefined;
     }
     return { sweep, referenced, savings, ofRecords };
   }

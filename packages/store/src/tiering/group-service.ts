@@ -2,6 +2,7 @@ import { DecodeError, EMPTY_BYTES, type Start, type Task, utf8Encode } from '@fl
 import { type Reference, type ReferenceSlice, storedLength } from '@flotilla/kv';
 import type { ControlValue } from '@flotilla/ports';
 import { type AdminParams, type AdminReply, type ColdCheck, TierStep } from '@flotilla/wire';
+import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import type { Relay } from '../admin/relay.ts';
 import { failure, type Respond, success } from '../admin/replies.ts';
 import { type DataReplica, isLedGroup } from '../node/data-replicas.ts';
@@ -137,8 +138,8 @@ export class GroupService {
   *#verify(replica: DataReplica, shard: number, cursor: Uint8Array): Task<ColdCheck> {
     const { config, reportLoss } = this.#context;
     const { references, next, depth } = yield* this.#slice(replica, shard, cursor, VERIFY_LIMITS);
-    if (depth !== (config().depth ?? 0))
-      throw new TaskFailure('a doubling is in progress: verify the cold values when it has finished');
+    if (depth !== shardMapOf(config()).depthOf(shard))
+      throw new TaskFailure(`shard ${shard} is being split: verify the cold values when that has finished`);
     const failures = yield* this.#reader.readAll(references, (fetched) =>
       fetched.kind === 'value' ? undefined : fetched,
     );

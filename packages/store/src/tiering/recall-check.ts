@@ -94,7 +94,10 @@ export class RecallCheck {
 
   *#measure(prefix: string): Task<BytesByGroup> {
     const totals = new Map<number, number>();
-    for (const [shard, { owner: gid }] of this.#context.config().shards.entries()) {
+    const { config } = this.#context;
+    // Splits append shards during the measurement.
+    for (let shard = 0; shard < config().shards.length; shard++) {
+      const gid = config().shards[shard]?.owner ?? 0;
       for (let cursor = gid === 0 ? undefined : EMPTY_BYTES; cursor !== undefined; ) {
         const slice: TaskResult<MeasureReply> = yield* resultOf(
           this.#groups.call({ step: 'measure', gid, shard, cursor, prefix }, readMeasureReply),

@@ -1,6 +1,7 @@
 import { formatRoundedDuration, resultOf, resultsOf, type Start, type Task } from '@flotilla/base';
-import { advanceSweep, beginSweep } from '@flotilla/kv';
+import { advanceSweep, beginSweep, followSplits } from '@flotilla/kv';
 import { type AdminFailure, type AdminReply, type ClusterConfig, watchPolicyOf } from '@flotilla/wire';
+import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import type { Relay } from '../admin/relay.ts';
 import { failure, success } from '../admin/replies.ts';
 import type { TierContext } from './context.ts';
@@ -90,7 +91,7 @@ export class UsageCheck {
   *#findReference(config: ClusterConfig, search: Search): Task<string | undefined> {
     if (config.groups.length === 0) return undefined;
     yield* this.#fenceAll(config);
-    for (let sweep = beginSweep(config.depth ?? 0, config.shards.length); sweep.shard < sweep.shardCount; ) {
+    for (let sweep = beginSweep(0, config.shards.length); sweep.shard < sweep.shardCount; ) {
       const { shard, cursor } = sweep;
       const gid = config.shards[shard]?.owner ?? 0;
       if (gid === 0) throw new TaskFailure(`no group serves shard ${shard}`);
@@ -103,7 +104,10 @@ export class UsageCheck {
         const retention = formatRoundedDuration(watchPolicyOf(config).retentionMs);
         return `watch events of shard ${shard} have cold previous values; try again when they have expired, after ${retention}`;
       }
-      const next = advanceSweep(sweep, slice.value);
+      const next = advanceSweep(followSplits(sweep, shardMapOf(config)), slice.value);
+      // The client retries, because the config will soon show the split. A doubling takes longer.
+      if (next === 'restart' && config.extensions?.doubling === undefined)
+        throw new TaskFailure(`shard ${shard} has just split`);
       if (typeof next === 'string')
         return `shard ${shard} is being moved, split or backed up; try again afterwards`;
       sweep = next;
