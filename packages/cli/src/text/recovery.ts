@@ -50,6 +50,7 @@ function shardLines({ shards }: RecoveryPlan, condition: ShardCondition, what: s
 export function planLines(plan: RecoveryPlan): string[] {
   const titles = ['GROUP', 'REPLICAS LEFT', 'ACTION', 'RECORDS', 'MAY LOSE'];
   const intents = plan.groups.reduce((sum, group) => sum + group.intents, 0);
+  const divided = plan.shards.filter(({ source }) => source !== undefined).length;
   const excluded = plan.excluded.map(({ storeId }) => storeId);
   return [
     `cluster ${plan.formerClusterId}, recovered from ${formatList(plan.survivors)}`,
@@ -64,12 +65,17 @@ export function planLines(plan: RecoveryPlan): string[] {
     ...shardLines(plan, 'partial', 'only partly copied'),
     ...shardLines(plan, 'restoring', 'to stay closed by an unfinished restore'),
     ...shardLines(plan, 'lost', 'lost, to restart empty'),
+    ...(divided > 0
+      ? [`to be copied out of ranges with other bounds or numbers: ${plural(divided, 'shard')}`]
+      : []),
     ...(plan.endedMoves > 0 ? [`to be ended: ${plural(plan.endedMoves, 'open shard move')}`] : []),
     ...(plan.config.extensions?.doubling === undefined
       ? []
       : [`to be finished after the start: the doubling to ${plan.shards.length} shards`]),
     ...(intents > 0
-      ? [`to be settled after the start: ${plural(intents, 'prepared transaction part')}`]
+      ? [
+          `to be settled ${plan.committed === undefined ? 'after' : 'before'} the start: ${plural(intents, 'prepared transaction part')}`,
+        ]
       : []),
     ...(plan.config.extensions?.tiering === undefined
       ? []

@@ -12,16 +12,32 @@ import { addSplitPoint, loadSplitPoints } from '../split/split-points.ts';
 import { SystemItemType } from '../system/system-format.ts';
 import { SystemItems } from '../system/system-items.ts';
 import { type ColdValue, coldValueOf } from '../tiering/stub.ts';
+import {
+  copyExtent,
+  ensureHistory,
+  latestExtent,
+  type OfflineWriter,
+  type RangeHistory,
+} from './offline-ranges.ts';
 
 /** Reads and changes the shards of a stopped replica, outside the log and the rules of moves. */
 
 const PAGE_BYTES = 1024 * 1024;
+
+interface AssignedRange extends RangeHistory {
+  /** The number of the copy from which the shard is filled. Undefined if it needs no new copy. */
+  readonly source: number | undefined;
+  /** The shard starts empty. A copy with its number holds other keys. */
+  readonly isEmpty: boolean;
+}
 
 export interface ShardAssignment {
   /** The epoch of each shard that the group is to serve. */
   readonly epochs: ReadonlyMap<number, number>;
   /** The depth of a shard that starts empty or from an unfinished copy. Any other keeps its own. */
   readonly depth: number;
+  /** In the range layout, what each of these shards holds. */
+  readonly ranges?: ReadonlyMap<number, AssignedRange> | undefined;
   /** Closes all moves up to this ID. */
   readonly fence: number;
   /** Above the revision of every copy. */
@@ -45,18 +61,31 @@ export function assignShards(
   known: readonly number[],
   assignment: ShardAssignment,
 ): void {
-  const { store, prefix } = group;
+  const { store, prefix, hasher } = group;
   const keys = new KeySpace(prefix);
-  for (const number of new Set([...known, ...assignment.epochs.keys()])) {
+  const writer = new ItemWriter(store, hasher, new ChangeIndex(store));
+  const offline = { store, hasher, writer, items: new SystemItems(store, hasher, writer) };
+  const load = (number: number): Shard => {
     const shard = new Shard(number, keys);
+    const stored = store.get(shard.key);
+    if (stored !== undefined) readShard(stored, shard);
+    return shard;
+  };
+  const shards = [...new Set([...known, ...assignment.epochs.keys()])].map((number) => {
     const epoch = assignment.epochs.get(number);
-    if (epoch === undefined) {
-      shard.raiseFence(assignment.fence);
-    } else {
-      const stored = store.get(shard.key);
-      if (stored !== undefined) readShard(stored, shard);
-      serve(group, shard, epoch, assignment);
-    }
+    const range = assignment.ranges?.get(number);
+    const source = range?.source === undefined ? undefined : load(range.source);
+    const keepsCopy = epoch !== undefined && source === undefined && range?.isEmpty !== true;
+    const shard = keepsCopy ? load(number) : new Shard(number, keys);
+    const revision = Math.max(assignment.revision, (source ?? shard).revision);
+    if (epoch === undefined) shard.raiseFence(assignment.fence);
+    else serve(offline, shard, epoch, { ...assignment, revision });
+    if (range && source) copyExtent(offline, source, shard, latestExtent(range));
+    if (range) ensureHistory(offline, shard, range);
+    return shard;
+  });
+  // Only now, because a number may be both a source and a target.
+  for (const shard of shards) {
     const out = new Writer(128);
     writeShard(out, shard);
     store.put(shard.key, out.take());
@@ -64,12 +93,11 @@ export function assignShards(
 }
 
 function serve(
-  { store, hasher }: StoredGroup,
+  { store, items }: OfflineWriter,
   shard: Shard,
   epoch: number,
   { depth, fence, revision, index }: ShardAssignment,
 ): void {
-  const items = new SystemItems(store, hasher, new ItemWriter(store, hasher, new ChangeIndex(store)));
   const mayLackDepth = shard.state === ShardState.absent || shard.staging?.isComplete === false;
   if (shard.state === ShardState.absent) shard.activateEmpty(fence, epoch, index);
   if (shard.state === ShardState.importing) dropHistories(items, shard);

@@ -1,9 +1,20 @@
 import { ShardState, type ShardStatus } from '@flotilla/kv';
 import { descendantsAt } from '@flotilla/wire/internal/shard-map';
+import { reportedExtent } from './extents.ts';
 import type { ShardCopy } from './report.ts';
 
 export function copyOf(status: ShardStatus): ShardCopy {
-  const { shard, state, epoch, recordCount, staging, openExport, hintEpoch } = status;
+  const {
+    shard,
+    state,
+    epoch,
+    recordCount,
+    staging,
+    openExport,
+    hintEpoch,
+    firstExtent,
+    splitPoints = [],
+  } = status;
   return {
     shard,
     state,
@@ -16,6 +27,10 @@ export function copyOf(status: ShardStatus): ShardCopy {
     hintEpoch,
     depth: status.depth ?? 0,
     isSplitting: status.split !== undefined,
+    ...(firstExtent && {
+      firstExtent: reportedExtent(firstExtent),
+      divisions: splitPoints.flatMap(({ division }) => division ?? []),
+    }),
   };
 }
 
@@ -38,18 +53,23 @@ export function partsAt(copy: ShardCopy, initialCount: number, depth: number): S
  * Returns the sort key by which the best copy of a shard is chosen. A staged copy has the data of the epoch before
  * its own, and loses a tie against its source.
  */
-function rank({ state, epoch, revision, isComplete }: ShardCopy): readonly number[] {
+export function rank({ state, epoch, revision, isComplete }: ShardCopy): readonly number[] {
   const isStaged = state === ShardState.importing;
   return [Number(isComplete), isStaged ? epoch - 1 : epoch, revision, Number(!isStaged)];
 }
 
-/** Returns the first item of the highest rank. Ranks are compared element by element. */
+/** Returns the first item of the highest rank. */
 export function highest<T>(items: readonly T[], rankOf: (item: T) => readonly number[]): T | undefined {
+  return byRank(items, rankOf)[0];
+}
+
+/** Returns the items in descending order. Ranks are compared element by element. */
+export function byRank<T>(items: readonly T[], rankOf: (item: T) => readonly number[]): T[] {
   const compare = (left: T, right: T): number => {
     const other = rankOf(left);
     return rankOf(right).reduce((order, value, at) => order || value - (other[at] ?? 0), 0);
   };
-  return [...items].sort(compare)[0];
+  return [...items].sort(compare);
 }
 
 /** Returns the newest copy of each shard that has one. */

@@ -116,6 +116,18 @@ export class ExportReplay {
     return !this.#isExact && this.#uncertainPuts.has(binaryText(stateKey));
   }
 
+  /** Returns undefined if `read` meets corrupt data, or data that an unreadable block may have replaced. */
+  readIfCertain<T>(read: () => T): T | undefined {
+    const before = this.#state.uncertainReads();
+    try {
+      const value = read();
+      return this.#state.uncertainReads() === before ? value : undefined;
+    } catch (error) {
+      corruptionOf(error);
+      return undefined;
+    }
+  }
+
   #track<T>(step: () => T): T {
     const before = this.#state.uncertainReads();
     try {

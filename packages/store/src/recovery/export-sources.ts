@@ -1,8 +1,11 @@
-import { ShardState, type StoredCopy, storedCopies } from '@flotilla/kv';
-import { type ClusterConfig, initialShardCount, shardOf } from '@flotilla/wire';
-import { shardCountAt } from '@flotilla/wire/internal/shard-map';
-import { copyOf, newestCopies, partsAt } from './copies.ts';
+import { ShardState, type ShardStatus, type StoredCopy, storedCopies } from '@flotilla/kv';
+import { storedSplits } from '@flotilla/kv/internal/offline-ranges';
+import { type ClusterConfig, initialShardCount } from '@flotilla/wire';
+import { type Extent, hashedExtent, holdsKey } from '@flotilla/wire/internal/extent';
+import { shardCountAt, shardMapOf } from '@flotilla/wire/internal/shard-map';
+import { byRank, copyOf, rank } from './copies.ts';
 import type { ExportObserver, ExportReplay } from './export-replay.ts';
+import { contains, overlaps } from './extents.ts';
 import type { OfflineStore } from './offline-store.ts';
 
 /** A copy of a shard whose records are exported. */
@@ -24,7 +27,16 @@ export function exportSources(
   observer: ExportObserver,
 ): ExportSource[] {
   const intact = groups.filter((group) => group.hasShardMetadata);
-  const held = intact.flatMap((group) => [...group.machine.shards()].map((status) => ({ group, status })));
+  const held = intact.flatMap((group) =>
+    [...group.machine.shards()]
+      .filter(({ state }) => state !== ShardState.absent)
+      .map((status) => ({
+        group,
+        status,
+        copy: copyOf(status),
+        extent: extentOf(stateStore, group, status, config),
+      })),
+  );
   const found = groups.flatMap((group) => {
     if (intact.includes(group)) return [];
     observer.damage(
@@ -33,36 +45,37 @@ export function exportSources(
     return storedCopies(stateStore, group.prefix).map((copy) => ({ ...copy, group }));
   });
 
-  const depth = held.reduce((most, { status }) => Math.max(most, status.depth ?? 0), config.depth ?? 0);
-  const initialCount = initialShardCount(config);
-  const parts = newestCopies(
-    held.flatMap((source) => {
-      const whole = copyOf(source.status);
-      // Only a serving copy has its depth loaded. A copy whose depth may be lost must not displace its other half.
-      const loaded = whole.state === ShardState.serving ? whole : { ...whole, depth: config.depth ?? 0 };
-      const own = source.group.isExact ? loaded : { ...whole, depth };
-      return partsAt(own, initialCount, depth).map((copy) => ({ source, copy }));
-    }),
-  );
-  const shardCount = shardCountAt(initialCount, depth);
-  const { size } = new Set([...parts.keys(), ...found.map(({ shard }) => shard)]);
-  if (size < shardCount) observer.note(`the store holds ${size} of ${shardCount} shards`);
+  const numbers = new Set(held.map(({ status }) => status.shard));
+  const { length } = config.shards;
+  const size = config.shards.filter((_, shard) => {
+    if (numbers.has(shard) || found.some((copy) => copy.shard === shard)) return true;
+    const keys = shardMapOf(config).extent(shard);
+    return held.some(({ extent }) => extent !== undefined && contains(extent, keys));
+  }).length;
+  if (size < length) observer.note(`the store holds ${size} of ${length} shards`);
 
   const sources: ExportSource[] = [];
-  for (const [source, copy] of new Map([...parts.values()].map((part) => [part.source, part.copy]))) {
-    const { group } = source;
-    const { shard, generation, recordCount, state } = source.status;
+  const ranked = byRank(held, ({ copy }) => rank(copy));
+  for (const [at, { group, status, copy, extent }] of ranked.entries()) {
+    const { shard, generation, recordCount, state } = status;
+    const better = ranked.slice(0, at);
+    const isReplaced = better.some((other) =>
+      extent && other.extent ? contains(other.extent, extent) : other.copy.shard === shard,
+    );
+    if (isReplaced) continue;
+    const newer = better.flatMap((other) =>
+      other.extent && (extent === undefined || overlaps(other.extent, extent)) ? other.extent : [],
+    );
     if (!copy.isComplete) observer.note(`shard ${shard} is the unfinished copy of a move and lacks keys`);
     if (group.machine.restoring(shard) !== undefined)
       observer.note(`shard ${shard} is part of an unfinished restore and may lack keys`);
-    const isNewest = (key: Uint8Array): boolean =>
-      copy.splitsBehind === undefined || parts.get(shardOf(key, shardCount, hasher))?.source === source;
+    const isNewest = (key: Uint8Array): boolean => !newer.some((other) => holdsKey(other, key, hasher));
     const mayBeStale = state !== ShardState.serving && found.some((other) => other.shard === shard);
     sources.push({ group, shard, generation, recordCount, mayBeStale, isNewest });
   }
   // Without metadata, a copy is current only if no move or split has made another. Both halves of a split have one generation.
   const ambiguous = found.filter(
-    (copy) => parts.has(copy.shard) || found.some((other) => other !== copy && other.shard === copy.shard),
+    (copy) => numbers.has(copy.shard) || found.some((other) => other !== copy && other.shard === copy.shard),
   );
   for (const copy of found) {
     const { group, shard, generation } = copy;
@@ -72,5 +85,24 @@ export function exportSources(
   }
   return sources.sort(
     (left, right) => Number(right.mayBeStale) - Number(left.mayBeStale) || left.shard - right.shard,
+  );
+}
+
+/**
+ * The keys of a copy, or undefined if they are uncertain. An unreadable or outdated `splits` item must not let a shard displace
+ * its other half.
+ */
+function extentOf(
+  state: OfflineStore['stateStore'],
+  group: ExportReplay,
+  status: ShardStatus,
+  config: ClusterConfig,
+): Extent | undefined {
+  // A move copies the item last.
+  if (config.number === 0 || status.staging?.isComplete === false) return undefined;
+  const stored = group.readIfCertain(() => storedSplits(state, group.prefix, status));
+  return (
+    stored &&
+    (stored.extent ?? hashedExtent(status.shard, shardCountAt(initialShardCount(config), stored.depth)))
   );
 }

@@ -5,7 +5,7 @@ import { halvesWith, inheritValues } from '@flotilla/wire/internal/shard-map';
 import { partsAt } from './copies.ts';
 import type { ShardPlan } from './plan-shards.ts';
 import type { ShardCopy } from './report.ts';
-import type { GroupRemains } from './survivors.ts';
+import type { AlignedRemains, GroupRemains } from './survivors.ts';
 
 /**
  * The config and the surviving copies may be from before, during or after a doubling. A recovery is planned as if every
@@ -13,10 +13,7 @@ import type { GroupRemains } from './survivors.ts';
  */
 
 /** Returns the config and the groups as they would be after every doubling that any of them has seen. */
-export function afterDoublings(
-  config: ClusterConfig,
-  groups: readonly GroupRemains[],
-): { readonly former: ClusterConfig; readonly remains: readonly GroupRemains[] } {
+export function afterDoublings(config: ClusterConfig, groups: readonly GroupRemains[]): AlignedRemains {
   const { shards, depth: configDepth = 0, extensions } = config;
   const depth = groups
     .flatMap(({ best }) => best?.content.shards ?? [])

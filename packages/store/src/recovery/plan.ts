@@ -29,6 +29,7 @@ import { checkStaysClosed } from './closed-shards.ts';
 import { highest } from './copies.ts';
 import { afterDoublings, pairHalves, reopenDoubling } from './plan-doubling.ts';
 import { planShards, type ShardPlan, servesAsPlanned } from './plan-shards.ts';
+import { afterSplits } from './plan-splits.ts';
 import type { ReplicaContent, SurvivorReport } from './report.ts';
 import { type GroupRemains, remainsOf, replicaOn } from './survivors.ts';
 
@@ -77,6 +78,8 @@ export interface RecoveryPlan {
   /** The revision from which the shards of rebuilt groups continue. */
   readonly revisionFloor: number;
   readonly config: ClusterConfig;
+  /** Present if the recovery itself ends all open transactions. It commits these attempts, and aborts the others. */
+  readonly committed?: readonly string[];
   /** Describes each placed prefix that the recovery leaves outside its regions. */
   readonly placementViolations?: readonly string[];
 }
@@ -85,7 +88,8 @@ export function planRecovery(given: readonly SurvivorReport[]): RecoveryPlan {
   const reports = [...given].sort((left, right) => (left.storeId < right.storeId ? -1 : 1));
   const formerClusterId = commonClusterId(reports);
   const newest = newestConfig(reports);
-  const { former, remains } = afterDoublings(
+  const align = newest.origins === undefined ? afterDoublings : afterSplits;
+  const { former, remains, committed } = align(
     newest,
     [newest.controller, ...newest.groups].map((record) => remainsOf(record, reports)),
   );
@@ -116,6 +120,7 @@ export function planRecovery(given: readonly SurvivorReport[]): RecoveryPlan {
     endedMoves: newest.shards.filter(({ intent }) => intent !== undefined).length,
     revisionFloor: revisionFloor(reports, formerClusterId),
     config,
+    ...(committed && { committed }),
     placementViolations: prefixViolations(config).map(
       (each) => `${ruleText(each)}, but ${violationText(each)}`,
     ),

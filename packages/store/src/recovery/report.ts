@@ -1,7 +1,9 @@
 import type { ConfState, GroupName, RaftId, StoreId } from '@flotilla/base';
 import type { ShardStatus } from '@flotilla/kv';
 import type { ReplicaPlace } from '@flotilla/wire';
+import type { Division } from '@flotilla/wire/internal/extent';
 import type { StandbyMarker } from '@flotilla/wire/internal/standby';
+import type { ReportedExtent } from './extents.ts';
 
 /**
  * What a stopped store holds. A recovery plan depends on nothing else, so survivors on different machines reach the
@@ -52,8 +54,17 @@ export interface ReplicaContent {
   readonly restoring: readonly number[];
   /** Prepared parts of transactions that await their outcome. */
   readonly intents: number;
+  /** Present in the range layout, if any copy has an intent or a decision. */
+  readonly transactions?: TransactionsReport;
   /** The controller's config, encoded like that of the store; empty for a data group. */
   readonly config: string;
+}
+
+export interface TransactionsReport {
+  /** The attempts that have a decision. */
+  readonly committed: readonly string[];
+  /** The highest number of a home or a participant. */
+  readonly lastShard: number;
 }
 
 export interface ShardCopy extends Pick<ShardStatus, 'shard' | 'state' | 'epoch' | 'recordCount'> {
@@ -68,8 +79,13 @@ export interface ShardCopy extends Pick<ShardStatus, 'shard' | 'state' | 'epoch'
   /** How often it has split; unreliable unless it is complete. */
   readonly depth?: number;
   readonly isSplitting?: boolean;
+  /** The `splits` item in the range layout. Shard 0 has none before its first split. */
+  readonly firstExtent?: ReportedExtent;
+  readonly divisions?: readonly Division[];
   /** Absent unless the cluster has been a standby or demoted. */
   readonly standby?: Pick<StandbyMarker, 'role' | 'claim'>;
   /** Set on a part of a copy: the number of splits that would separate it. */
   readonly splitsBehind?: number;
+  /** Set instead in the range layout: the number of the copy. */
+  readonly source?: number;
 }

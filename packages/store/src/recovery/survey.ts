@@ -18,6 +18,7 @@ import { type ClusterConfig, clusterFormat, EntryBody, writeConfig } from '@flot
 import { copyOf } from './copies.ts';
 import { formerReplicas } from './former-replicas.ts';
 import { corruptionOf, type OfflineStore, offlineMachine, savedConfig } from './offline-store.ts';
+import { reportTransactions } from './offline-transactions.ts';
 import type { ReplicaContent, ReplicaReport, ShardCopy, SurvivorReport } from './report.ts';
 
 /** More generations than a replica ever uses, for one whose own are unknown. */
@@ -127,7 +128,16 @@ function contentOf(store: OfflineStore, record: ReplicaRecord, config: ClusterCo
     const restoring = shards
       .map(({ shard }) => shard)
       .filter((shard) => machine.restoring(shard) !== undefined);
-    return { ...common, format: machine.format, shards, restoring, intents, config: '' };
+    const transactions = config.origins && reportTransactions({ store, prefix, machine });
+    return {
+      ...common,
+      format: machine.format,
+      shards,
+      restoring,
+      intents,
+      config: '',
+      ...(transactions && { transactions }),
+    };
   }
   const check = controllerCheck(store.stateStore, prefix);
   for (const [from, to] of check.ranges) {

@@ -1,5 +1,11 @@
 import { type ConfState, sameGroup } from '@flotilla/base';
-import { allReplicas, type GroupRecord, type ReplicaPlace, sameReplicas } from '@flotilla/wire';
+import {
+  allReplicas,
+  type ClusterConfig,
+  type GroupRecord,
+  type ReplicaPlace,
+  sameReplicas,
+} from '@flotilla/wire';
 import { highest } from './copies.ts';
 import type { ReplicaContent, ReplicaReport, SurvivorReport } from './report.ts';
 
@@ -19,6 +25,14 @@ export interface GroupRemains {
   readonly hasQuorum: boolean;
   /** The group can continue as it is, and no election can change its members or shards. */
   readonly isSettled: boolean;
+}
+
+/** A config and the remains of its groups, in terms of the same shards. */
+export interface AlignedRemains {
+  readonly former: ClusterConfig;
+  readonly remains: readonly GroupRemains[];
+  /** See `RecoveryPlan`. */
+  readonly committed?: readonly string[];
 }
 
 export function replicaOn(store: SurvivorReport, record: GroupRecord): ReplicaReport | undefined {
