@@ -1,12 +1,16 @@
 import { report, simulate } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
 
-test.each(['plain', 'coordination'] as const)(
-  'the %s workload passes with tiering under faults and moves',
-  (workload) => {
+test.each([
+  ['plain', 'range'],
+  ['coordination', 'hash'],
+] as const)(
+  'the %s workload passes with tiering under faults and moves, in the %s layout',
+  (workload, layout) => {
     const options = {
       seed: 1,
       workload,
+      layout,
       faults: ['crash', 'reset'] as const,
       seconds: 3,
       stores: 3,

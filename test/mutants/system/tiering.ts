@@ -82,6 +82,13 @@ const rows: readonly Row[] = [
     sweep('objectDeadline(object) <= sweep.time', 'true'),
   ],
   [
+    'tier-unswept-half',
+    'a sweep continues through the shards that splits append',
+    ['keeps the objects of new shards'],
+    { test: 'test/store/tiering/collection.test.ts' },
+    sweep('shardCount: map.count', 'shardCount: sweep.shardCount'),
+  ],
+  [
     'tier-collect-during-a-backup',
     'a slice does not count while the shard is marked',
     ['cold references'],

@@ -11,9 +11,14 @@ export const [FIRST = '', SECOND = ''] = KEYS;
 export const COLD_BYTES = KEYS.length * SIZE;
 export const valueFor = (key: string): string => key.padEnd(SIZE, key);
 
-export function start(tuning: Partial<TierTuning> = {}): ClusterFixture {
+export function start(tuning: Partial<TierTuning> = {}, layout: 'hash' | 'range' = 'hash'): ClusterFixture {
   const tierTuning = { uploadLifeMs: 1_000, graceMs: 100, retentionMs: 0, ...tuning };
-  return ClusterFixture.start({ shardCount: 4, groups: TWO_GROUPS, tierTuning });
+  return ClusterFixture.start({
+    layout,
+    shardCount: layout === 'hash' ? 4 : 1,
+    groups: TWO_GROUPS,
+    tierTuning,
+  });
 }
 
 export function sleep(cluster: ClusterFixture, ms: number): Promise<void> {

@@ -1,5 +1,6 @@
 import { recoveredClusterId } from '@flotilla/wire';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import { TierReader } from '../../../packages/kv/src/tiering/tier-reader.ts';
 import { recover } from '../../support/store/recovery.ts';
 import {
   COLD_BYTES,
@@ -31,6 +32,49 @@ describe('collection', () => {
       expect([storedBytes(cluster), objectStore.objects.has(foreign)]).toEqual([COLD_BYTES / 2, true]);
       await expectValues(db, kept);
     }));
+
+  test('a collection finishes although each shard splits just before its slice, and keeps the objects of new shards', () =>
+    withColdValues(
+      async (db, cluster) => {
+        await db.delete(FIRST);
+        const references = TierReader.prototype.references;
+        const boundaries = KEYS.slice(1, 6);
+        let splitting: Promise<unknown> | undefined;
+        // The last shard gives no slice until it has split again.
+        using _ = vi.spyOn(TierReader.prototype, 'references').mockImplementation(function (
+          this: TierReader,
+          ...args
+        ) {
+          const key = boundaries[args[0].shard];
+          if (key === undefined || args[0].shard < cluster.config.shards.length - 1)
+            return references.apply(this, args);
+          splitting = db.admin.splitAt(key);
+          return undefined;
+        });
+        const { collection } = await run(cluster, db);
+        await splitting;
+        expect(cluster.config.shards).toHaveLength(boundaries.length + 1);
+        expect(collection).toMatchObject({ objectBytes: COLD_BYTES, unreferencedBytes: SIZE });
+        await expectValues(db, KEYS.slice(1));
+      },
+      start({}, 'range'),
+    ));
+
+  test('ranges of different depths are relocated, verified and recalled, and then allow another destination', () =>
+    withColdValues(
+      async (db, cluster) => {
+        await db.admin.spread('old/', { shards: 4 });
+        const kept = KEYS.filter((_, at) => at % 2 === 0);
+        await Promise.all(KEYS.filter((key) => !kept.includes(key)).map((key) => db.delete(key)));
+        expect((await run(cluster, db)).collection).toMatchObject({ objectBytes: COLD_BYTES / 2 });
+        const checks = await Promise.all(cluster.config.shards.map((_, shard) => db.admin.verifyCold(shard)));
+        expect(checks.reduce((sum, { values }) => sum + values, 0)).toBe(kept.length);
+        await finished(cluster, db, await db.admin.tierRecall(''));
+        expect((await db.admin.tierInit('/other')).changed).toBe(true);
+        await expectValues(db, kept);
+      },
+      start({}, 'range'),
+    ));
 
   test('the small objects of a trickle of writes are merged', () =>
     withColdValues(async (db, cluster) => {
