@@ -55,6 +55,7 @@ import type { CallOptions } from './promise-operations.ts';
 import { type DrainOptions, Drains } from './scale/drain.ts';
 import { runScale, type ScaleOptions } from './scale/run.ts';
 import type { ScalePlan } from './scale/steps.ts';
+import { placePrefix } from './splits/place-prefix.ts';
 import {
   cancelOpenSplit,
   runSplits,
@@ -322,19 +323,22 @@ export class Admin {
   }
 
   /**
-   * Keeps the keys under a prefix, which must contain a hash tag, in some regions. `undefined` removes the rule. It needs a
+   * Keeps the keys under a prefix in some regions. In the hash layout, the prefix must contain a hash tag. In the range layout,
+   * shards first split at its bounds, and a plan that needs splits has only a message. `undefined` removes the rule. It needs a
    * group whose own policy has exactly these regions. The option `group` creates it, without giving it other shards.
    * Resolves when the moves have started; see `placedPrefixes`.
    */
   placePrefix(
     prefix: string,
     regions: readonly string[] | undefined,
-    options: PlanOptions & {
-      readonly group?: { readonly gid: number; readonly stores: readonly string[] } | undefined;
-    } = {},
+    options: PlanOptions &
+      SplitOptions & {
+        readonly group?: { readonly gid: number; readonly stores: readonly string[] } | undefined;
+      } = {},
   ): Promise<ChangeResult> {
     const { group, ...others } = options;
-    return this.#call('placePrefix', { ...this.#plannedChange(others), prefix, regions, group }, others);
+    const params = { ...this.#plannedChange(others), prefix, regions, group };
+    return placePrefix(this.#core, params, others);
   }
 
   /** Lists the rules of `placePrefix`, and asks the stores whether a copy is left outside a rule's regions. */

@@ -1,6 +1,8 @@
+import { utf8Encode, Xxh64 } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
-import { expect, test, vi } from 'vitest';
+import { shardMapOf } from '@flotilla/wire/internal/shard-map';
+import { describe, expect, test, vi } from 'vitest';
 import { planLines } from '../../../packages/cli/src/text/recovery.ts';
 import { ClusterFixture } from '../../support/store/cluster.ts';
 import { recover } from '../../support/store/recovery.ts';
@@ -8,8 +10,18 @@ import { recover } from '../../support/store/recovery.ts';
 const machines = { us: ['s1', 's2', 's3', 's7'], eu: ['s4', 's5', 's6'] };
 
 /** Group 1 is in us and has all shards. Group 2 is confined to eu. */
-async function withPool(program: (db: Db, cluster: TestCluster) => Promise<void>): Promise<void> {
-  using cluster = testCluster({ stores: 7, groups: 1, shards: 4, regions: { machines, roundTripsMs: [] } });
+async function withPool(
+  program: (db: Db, cluster: TestCluster) => Promise<void>,
+  layout: 'hash' | 'range' = 'hash',
+): Promise<void> {
+  const shards = layout === 'hash' ? 4 : 1;
+  using cluster = testCluster({
+    stores: 7,
+    groups: 1,
+    layout,
+    shards,
+    regions: { machines, roundTripsMs: [] },
+  });
   await cluster.advance(1_000);
   await cluster.run(
     async () => {
@@ -17,7 +29,7 @@ async function withPool(program: (db: Db, cluster: TestCluster) => Promise<void>
       await db.put('{eu}/key', 'value');
       await db.admin.setPlacement(2, { regions: ['eu'] });
       await db.admin.join({ 2: machines.eu });
-      for (let shard = 0; shard < 4; shard++) await db.admin.move(shard, 1);
+      for (let shard = 0; shard < shards; shard++) await db.admin.move(shard, 1);
       await cluster.advance(3_000);
       await program(db, cluster);
     },
@@ -130,4 +142,62 @@ test('a recovery outside the region reports the violation, and placing the prefi
   expect(setLearners('s5').changed).toBe(true);
   placeOn(3, 's5');
   expect(finding()).toBeUndefined();
+});
+
+describe('in the range layout', () => {
+  async function ownersOf({ admin }: Db, ...keys: string[]): Promise<(number | undefined)[]> {
+    const config = await admin.config();
+    return keys.map(
+      (key) => config.shards[shardMapOf(config).locate(utf8Encode(key), new Xxh64()).shard]?.owner,
+    );
+  }
+
+  test.each(['eu/', '{eu}/', 'é'.repeat(128)])(
+    'a prefix and its receipts get their own shards (%#)',
+    (prefix) =>
+      withPool(async (db, cluster) => {
+        await db.put(`${prefix}key`, 'value');
+        const before = await db.admin.config();
+        const { message } = await db.admin.placePrefix(prefix, ['eu'], { plan: true });
+        expect(message).toContain('first need 4 splits');
+        expect(await db.admin.config()).toEqual(before);
+        expect((await db.admin.placePrefix(prefix, ['eu'])).message).not.toContain('warning');
+        await cluster.advance(5_000);
+        expect(await obstacle(db)).toBeUndefined();
+        expect(await ownersOf(db, prefix, `${prefix}key`, `flotilla/request/${prefix}id`)).toEqual([2, 2, 2]);
+        expect(await ownersOf(db, 'eu', 'eu0', '{ev}', 'flotilla/request/id')).toEqual([1, 1, 1, 1]);
+        expect((await db.get(`${prefix}key`))?.text()).toBe('value');
+        expect((await db.admin.placePrefix(prefix, ['eu'])).changed).toBe(false);
+      }, 'range'),
+  );
+
+  test('later splits stay in the pool, including a shard that has given away all its keys', () =>
+    withPool(async (db, cluster) => {
+      await db.admin.placePrefix('eu/', ['eu']);
+      for (let at = 30; at > 15; at--) await db.admin.splitAt(`eu/${at}`);
+      await db.admin.spread('eu/log/', { shards: 2 });
+      await cluster.advance(5_000);
+      const { shards = [], ...placed } = (await db.admin.placedPrefixes()).prefixes[0] ?? {};
+      expect(placed).toMatchObject({ groups: [2], obstacle: undefined });
+      expect(shards).toHaveLength((await db.admin.config()).shards.length - 3);
+      for (const shard of shards) await expect(db.admin.move(shard, 1)).rejects.toThrow('must stay in eu');
+    }, 'range'));
+
+  test('a refused rule causes no split, and a spread prefix can be placed whole or by tag', () =>
+    withPool(async ({ admin }) => {
+      await admin.spread('events/', { shards: 2 });
+      await admin.spread('flotilla/request/jobs/', { shards: 2 });
+      const { origins } = await admin.config();
+      await expect(admin.placePrefix('events/eu/', ['eu'])).rejects.toThrow(
+        'keys of prefix "events/eu/" are inside a spread range',
+      );
+      await expect(admin.placePrefix('jobs/eu/', ['eu'])).rejects.toThrow('the request IDs of prefix');
+      await expect(admin.placePrefix('us/', ['us'])).rejects.toThrow('no group can hold');
+      expect((await admin.config()).origins).toEqual(origins);
+      expect((await admin.placePrefix('events/{eu}/', ['eu'], { plan: true })).message).toContain(
+        'the other keys of shard',
+      );
+      await admin.placePrefix('events/', ['eu']);
+      expect((await admin.placedPrefixes()).prefixes[0]?.shards).toHaveLength(3);
+    }, 'range'));
 });

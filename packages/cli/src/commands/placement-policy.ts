@@ -21,7 +21,7 @@ import { placePrefix, prefixLines, showPrefix } from './placement-prefix.ts';
 /** Shows and sets placement policies, and moves the replicas that violate a new one. */
 
 const placementFlags = {
-  prefix: ['--prefix <prefix>', 'place the keys under this prefix, which must contain a hash tag'],
+  prefix: ['--prefix <prefix>', 'place the keys under this prefix; in the hash layout, it needs a hash tag'],
   join: [
     '--join <gid>',
     'with --prefix and --regions, create this group for the prefix',

@@ -1,6 +1,12 @@
 import { formatList, plural, shell, usualVoterCount } from '@flotilla/base';
 import { receivers } from '@flotilla/base/internal/store-choice';
-import { type Db, type PlacedPrefix, type PrefixPlacement, RefusedError } from '@flotilla/client';
+import {
+  type Db,
+  type PlacedPrefix,
+  type PrefixPlacement,
+  RefusedError,
+  type SplitOptions,
+} from '@flotilla/client';
 import type { Context } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import { placeGroups, storesWithLoad } from '../members/placement.ts';
@@ -47,15 +53,23 @@ export async function placePrefix(
 ): Promise<void> {
   const { output } = context;
   const group = join === undefined ? undefined : await chooseStores(database, join);
+  let step: string | undefined;
+  const onProgress: SplitOptions['onProgress'] = ({ message }) => {
+    if (message !== step) output.note(message);
+    step = message;
+  };
   const result = await database.admin
-    .placePrefix(rule.prefix, rule.regions, { plan, group })
+    .placePrefix(rule.prefix, rule.regions, { plan, group, onProgress })
     .catch(async (error) => {
       if (!(error instanceof RefusedError) || error.details.reason !== 'no-group-left') throw error;
       throw new RefusedError(`${error.message}\n${await newGroupAdvice(database, rule)}`, {
         details: error.details,
       });
     });
-  await printChange(context, result, plan);
+  // Shards that have yet to split have no sizes, so only the message describes their moves.
+  if (plan && !output.json && result.changed && result.plan === undefined)
+    for (const line of result.message.split('\n')) await output.line(`plan: ${line}`);
+  else await printChange(context, result, plan);
   if (plan) return;
   await waitForMoves(output, database, result);
   await output.flush();

@@ -1,6 +1,7 @@
 import { concatBytes, formatList, shell, startsWithBytes, utf8Encode } from '@flotilla/base';
 import type { ClusterConfig, PrefixPlacement } from '@flotilla/wire';
-import { placedShards, poolObstacle, prefixPlacementsOf } from '@flotilla/wire/internal/pools';
+import { placedShards } from '@flotilla/wire/internal/placed-ranges';
+import { poolObstacle, prefixPlacementsOf } from '@flotilla/wire/internal/pools';
 import { refusal } from './restore-target.ts';
 
 /** Decides whether a cluster keeps the placed keys of a backup in their regions (decision 190). */

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { concatBytes, FlotillaError, utf8Encode } from '@flotilla/base';
 import { CheckKind, limits, Op } from '@flotilla/wire';
+import { RECEIPT_PREFIX } from '@flotilla/wire/internal/placed-ranges';
 import type { Scope } from '../calls/scope.ts';
 import { get, write } from '../calls/single-key.ts';
 import { TimeLimit } from '../calls/time-limit.ts';
@@ -20,7 +21,6 @@ import { textOf, wholeNumber } from '../values.ts';
 import type { SettleOptions } from './types.ts';
 
 // Clients of all versions share the keys and values of receipts, so neither may change.
-const SPACE = utf8Encode('flotilla/request/');
 const APPLIED = 'applied';
 const CANCELLED = 'cancelled';
 
@@ -72,7 +72,7 @@ export class Receipt {
         `a request ID must be a string such as crypto.randomUUID(), not ${id === '' ? 'empty' : typeName(id)}`,
       );
     }
-    const bytesMax = limits.keyBytes - SPACE.length;
+    const bytesMax = limits.keyBytes - RECEIPT_PREFIX.length;
     const name = utf8Encode(id).length > bytesMax ? undefined : keys.stored(id);
     if (name === undefined || name.length > bytesMax)
       throw new InvalidArgumentError(
@@ -80,7 +80,7 @@ export class Receipt {
       );
     this.#root = { core, keys: KeySpace.root };
     this.#id = id;
-    this.#key = concatBytes(SPACE, name);
+    this.#key = concatBytes(RECEIPT_PREFIX, name);
     this.#ttl = wholeNumber(options.requestTtl ?? TTL_MS_MIN, 'requestTtl', TTL_MS_MIN);
     this.#lifetime = new TimeLimit(
       core,
@@ -171,7 +171,7 @@ export class Receipt {
   /** A store's denial names no key. */
   #explain(error: unknown): unknown {
     if (!(error instanceof PermissionDeniedError)) return error;
-    const name = textOf(this.#key.subarray(SPACE.length));
+    const name = textOf(this.#key.subarray(RECEIPT_PREFIX.length));
     return new PermissionDeniedError(
       `the request ID "${name}" must start with a prefix that the user may read and write: ${error.message}`,
       { outcome: error.outcome, details: { ...error.details, requestId: this.#id }, cause: error },

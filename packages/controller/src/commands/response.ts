@@ -51,6 +51,8 @@ export type RefusalCode =
   | 'split-open'
   /** The rule does not suit the shard, or the state of the cluster forbids the split until an operator acts. */
   | 'cannot-split'
+  /** A prefix can be placed once shards have split at its bounds. The message describes the whole change. */
+  | 'needs-splits'
   | 'user-exists'
   | 'role-exists'
   | 'unknown-user'

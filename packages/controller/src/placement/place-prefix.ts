@@ -1,15 +1,11 @@
 import { must, utf8Encode } from '@flotilla/base';
 import { type ClusterConfig, features, hashTag, type JoinGroup, type PrefixPlacement } from '@flotilla/wire';
+import { isPlacedByTag, placedShards } from '@flotilla/wire/internal/placed-ranges';
 import { readRegions } from '@flotilla/wire/internal/placement-policies';
-import {
-  placedShards,
-  poolGroups,
-  poolsOf,
-  prefixPlacementsOf,
-  sameRegions,
-} from '@flotilla/wire/internal/pools';
+import { poolGroups, poolsOf, prefixPlacementsOf, sameRegions } from '@flotilla/wire/internal/pools';
 import { prefixPlacementLimits, samePrefixPlacements } from '@flotilla/wire/internal/prefix-placements';
-import { type Decision, type Refused, refused, unchanged } from '../commands/decision.ts';
+import { shardMapOf } from '@flotilla/wire/internal/shard-map';
+import { changedConfig, type Decision, type Refused, refused, unchanged } from '../commands/decision.ts';
 import { refuseWhileDoubling } from '../commands/doubling.ts';
 import * as field from '../commands/fields.ts';
 import { join, joinGroup } from '../commands/join.ts';
@@ -17,8 +13,9 @@ import type { CommandSpecs } from '../commands/spec.ts';
 import { homeOf, sendAll, sendTo } from '../planner/intents.ts';
 import { planIntoPools } from '../planner/pools.ts';
 import { describeShardChanges } from '../planner/replan.ts';
-import { formatGroups, formatList } from '../text.ts';
-import { ruleText } from './prefix-check.ts';
+import { formatGroups, formatList, plural } from '../text.ts';
+import { withBounds } from './prefix-bounds.ts';
+import { prefixProblem, ruleText } from './prefix-check.ts';
 import { checkPolicy } from './set-placement.ts';
 
 /** Sets the placement rule of a prefix, or removes it if `regions` is undefined. */
@@ -41,7 +38,7 @@ export const prefixCommands: CommandSpecs<PlacePrefixCommand> = {
     decide: ({ config }, { prefix, regions, group }) =>
       regions === undefined
         ? removeRule(config, prefix)
-        : refuseWhileDoubling(config, setRule(config, { prefix, regions }, group)),
+        : refuseWhileDoubling(config, place(config, { prefix, regions }, group)),
   },
 };
 
@@ -53,6 +50,24 @@ function removeRule(config: ClusterConfig, prefix: string): Decision {
   const cause = `remove the placement rule for "${prefix}"`;
   const message = `${cause}\nits keys may move to any group at the next rebalance`;
   return { kind: 'changed', cause, message, extensions: { prefixPlacements } };
+}
+
+/** Sets a rule if its prefix has shards of its own. Otherwise checks it as if it had, so that no split is made in vain. */
+function place(config: ClusterConfig, rule: PrefixPlacement, group: JoinGroup | undefined): Decision {
+  const bytes = utf8Encode(rule.prefix);
+  if (shardMapOf(config).layout === 'hash' && hashTag(bytes).length === bytes.length) {
+    const what = `prefix "${rule.prefix}" has no hash tag, so its keys are in all shards`;
+    return refused('bad-request', `${what}: use a prefix such as "{${rule.regions[0]}}/"`);
+  }
+  const divided = withBounds(config, rule.prefix);
+  if ('kind' in divided) return divided;
+  const decision = setRule(divided, rule, group);
+  if (divided === config || decision.kind !== 'changed') return decision;
+  const problem = prefixProblem(divided, changedConfig(divided, decision, divided));
+  if (problem !== undefined) return refused('placement-violated', problem);
+  const splits = plural(divided.shards.length - config.shards.length, 'split');
+  const what = `prefix "${rule.prefix}" and its request IDs first need ${splits}, which cannot be undone`;
+  return refused('needs-splits', `${what}\n${decision.message}`);
 }
 
 /** Records a rule, and moves the shards that are outside their pools. */
@@ -83,10 +98,13 @@ function setRule(config: ClusterConfig, rule: PrefixPlacement, group: JoinGroup 
   if (!isJoining && moves.length === 0 && samePrefixPlacements(prefixPlacementsOf(config), prefixPlacements))
     return unchanged(`${cause}, as before`);
   const shards = sendAll(sent, moves, config.number + 1);
+  const shared = placed.filter((shard) => isPlacedByTag(config, prefix, shard));
   const lines = [
     ...(group && isJoining ? [`group ${group.gid} joins on ${formatList(group.stores)}`] : []),
     `${cause}, on ${formatGroups(gids)}`,
-    `warning: the other keys of shard ${formatList(placed)} are kept there too`,
+    ...(shared.length > 0
+      ? [`warning: the other keys of shard ${formatList(shared)} are kept there too`]
+      : []),
     ...describeShardChanges(config, { ...config, shards }),
   ];
   return {
@@ -111,11 +129,6 @@ function checkRule(
   { prefix, regions }: PrefixPlacement,
   others: readonly PrefixPlacement[],
 ): Refused | undefined {
-  const bytes = utf8Encode(prefix);
-  if (hashTag(bytes).length === bytes.length) {
-    const what = `prefix "${prefix}" has no hash tag, so its keys are in all shards`;
-    return refused('bad-request', `${what}: use a prefix such as "{${regions[0]}}/"`);
-  }
   if (others.length >= prefixPlacementLimits.rules)
     return refused(
       'limit-reached',
@@ -131,7 +144,10 @@ function checkRule(
     const shared = placedShards(config, other.prefix).find((shard) => shards.includes(shard));
     if (shared !== undefined && !sameRegions(other.regions, regions)) {
       const what = `${ruleText(other)}, and shares shard ${shared} with "${prefix}"`;
-      return refused('placement-violated', `${what}: choose another hash tag`);
+      return refused(
+        'placement-violated',
+        `${what}: choose another ${isPlacedByTag(config, prefix, shared) ? 'hash tag' : 'prefix'}`,
+      );
     }
   }
   return undefined;

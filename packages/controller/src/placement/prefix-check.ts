@@ -1,12 +1,13 @@
 import { must } from '@flotilla/base';
 import type { ClusterConfig, PrefixPlacement, TierRule } from '@flotilla/wire';
+import { placedShards } from '@flotilla/wire/internal/placed-ranges';
 import {
   hasPoolPolicy,
-  placedShards,
   poolObstacle,
   prefixPlacementsOf,
   storesOutside,
 } from '@flotilla/wire/internal/pools';
+import { publishedShard } from '@flotilla/wire/internal/shard-map';
 import { groupOf } from '../membership/targets.ts';
 import { homeOf } from '../planner/intents.ts';
 import { formatList } from '../text.ts';
@@ -47,9 +48,16 @@ export function prefixProblem(before: ClusterConfig, after: ClusterConfig): stri
   const rules = prefixPlacementsOf(after);
   const known = prefixViolations(before, rules);
   const violations = prefixViolations(after);
+  // A new shard inherits the violations of the shard that it has split from.
   const added = violations.find(
-    ({ prefix, gid, isHome }) =>
-      !known.some((old) => old.prefix === prefix && old.gid === gid && (old.isHome || !isHome)),
+    ({ prefix, shard, gid, isHome }) =>
+      !known.some(
+        (old) =>
+          old.shard === publishedShard(before, shard) &&
+          old.prefix === prefix &&
+          old.gid === gid &&
+          (old.isHome || !isHome),
+      ),
   );
   const caused = added ?? violations.flatMap((each) => worsened(before, after, each) ?? [])[0];
   if (caused !== undefined) {

@@ -1,10 +1,11 @@
-import { formatList, type StoreId, utf8Encode } from '@flotilla/base';
+import { formatList, type StoreId } from '@flotilla/base';
 import { prefixViolations, violationText } from '@flotilla/controller/internal/prefix-check';
-import { ShardState } from '@flotilla/kv';
+import { ShardState, type ShardStatus } from '@flotilla/kv';
 import { type ClusterConfig, controlFields, type PlacedPrefix, type PrefixPlacement } from '@flotilla/wire';
-import { placedShards, prefixPlacementsOf } from '@flotilla/wire/internal/pools';
+import { holdsPlacedKeys, placedShards } from '@flotilla/wire/internal/placed-ranges';
+import { prefixPlacementsOf } from '@flotilla/wire/internal/pools';
 import { prefixPlacementLimits } from '@flotilla/wire/internal/prefix-placements';
-import { initialShardCount, isInExtent } from '@flotilla/wire/internal/shard-map';
+import { initialShardCount, publishedShard, shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { success } from '../admin/replies.ts';
 import { controlReport } from '../admin/survey.ts';
 import type { FeatureContext } from '../node/context.ts';
@@ -12,6 +13,9 @@ import { isDataReplica } from '../node/data-replicas.ts';
 
 /** The placed prefixes of which a store has no copy. A store that lacks a rule thus confirms nothing about it. */
 type Report = { readonly absent: readonly string[] };
+
+/** For all rules together, so that the reply fits in a control message. */
+const SHARDS_LISTED_MAX = 1_024;
 
 const { listOf, resultOf, text } = controlFields;
 const readReport = resultOf<Report>({ absent: listOf(prefixPlacementLimits.rules, text) });
@@ -24,35 +28,40 @@ export function servePlacedPrefixes(context: FeatureContext): void {
     // The reports must be newer than the config that shows the end of the moves.
     const config = context.config();
     survey({}, (reports) => {
-      const prefixes = prefixPlacementsOf(config).map((rule): PlacedPrefix => {
+      const prefixes = prefixPlacementsOf(config).map((rule, _, rules): PlacedPrefix => {
         const shards = placedShards(config, rule.prefix);
         const groups = [...new Set(shards.flatMap((shard) => config.shards[shard]?.owner || []))];
-        return { ...rule, shards, groups, obstacle: obstacleOf(config, rule, reports) };
+        const listed = shards.slice(0, SHARDS_LISTED_MAX / rules.length);
+        return { ...rule, shards: listed, groups, obstacle: obstacleOf(config, rule, reports) };
       });
       reply(success({ configNumber: config.number, prefixes }));
     });
   });
 }
 
-function reportOf({ host, config, hasher }: FeatureContext): Report {
+function reportOf({ host, config }: FeatureContext): Report {
   // A replica that cannot be opened may hold any shard.
   if ([...host.unopened()].some(({ group }) => group.gid !== 0)) return { absent: [] };
-  const initialCount = initialShardCount(config());
   const copies = [...host.replicas()]
     .filter(isDataReplica)
     .flatMap(({ machine }) => [...machine.shards()])
     .filter(({ state }) => state !== ShardState.absent);
-  // A copy from before a doubling has the keys under another shard number. Only a serving shard reports its depth.
-  const allDepths = Array.from({ length: (config().depth ?? 0) + 1 }, (_, depth) => depth);
-  const isHeld = (prefix: Uint8Array): boolean =>
-    copies.some(({ shard, state, depth = 0 }) =>
-      (state === ShardState.serving ? [depth] : allDepths).some((each) =>
-        isInExtent(initialCount, shard, each, prefix, hasher),
-      ),
-    );
-  return {
-    absent: prefixPlacementsOf(config()).flatMap(({ prefix }) => (isHeld(utf8Encode(prefix)) ? [] : prefix)),
-  };
+  const isHeld = (prefix: string): boolean => copies.some((copy) => mayHold(config(), copy, prefix));
+  return { absent: prefixPlacementsOf(config()).flatMap(({ prefix }) => (isHeld(prefix) ? [] : prefix)) };
+}
+
+/** A copy from before a split has the keys under another shard number. Only a serving shard reports its depth. */
+function mayHold(
+  config: ClusterConfig,
+  { shard, state, depth = 0, extent }: ShardStatus,
+  prefix: string,
+): boolean {
+  const map = shardMapOf(config);
+  const keys = extent ?? (map.has({ shard, depth }) ? map.extent(shard, depth) : undefined);
+  if (state === ShardState.serving && keys !== undefined) return holdsPlacedKeys(keys, prefix);
+  return placedShards(config, prefix).some((placed) =>
+    map.lineage(placed, initialShardCount(config)).includes(publishedShard(config, shard)),
+  );
 }
 
 function obstacleOf(

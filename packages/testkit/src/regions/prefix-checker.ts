@@ -1,6 +1,7 @@
 import { utf8Encode } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { type ClusterConfig, namedReplicas, type PrefixPlacement, shardOf } from '@flotilla/wire';
+import { type ClusterConfig, namedReplicas, type PrefixPlacement } from '@flotilla/wire';
+import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { CheckFailure } from '../checkers/failure.ts';
 
 /**
@@ -20,14 +21,21 @@ export function checkPlacedPrefixes(config: ClusterConfig, before: ClusterConfig
 }
 
 function groupsOutside(
-  { shards, groups, stores }: ClusterConfig,
+  config: ClusterConfig,
   { prefix, regions }: PrefixPlacement,
   hasher: Hasher,
 ): number[] {
-  const { owner, intent } = shards[shardOf(utf8Encode(`${prefix}key`), shards.length, hasher)] ?? {};
+  const { shards, groups, stores } = config;
+  const holders = [prefix, `flotilla/request/${prefix}`]
+    .flatMap((each) => shardMapOf(config).coveringPrefix(utf8Encode(each), hasher))
+    .flatMap(({ shard }) => [
+      shards[shard]?.owner,
+      shards[shard]?.intent?.target,
+      shards[shard]?.intent?.next,
+    ]);
   const inside = stores.filter(({ region = '' }) => regions.includes(region)).map(({ storeId }) => storeId);
   return groups
-    .filter(({ gid }) => [owner, intent?.target, intent?.next].includes(gid))
+    .filter(({ gid }) => holders.includes(gid))
     .filter((group) => namedReplicas(group).some(({ storeId }) => !inside.includes(storeId)))
     .map(({ gid }) => gid);
 }

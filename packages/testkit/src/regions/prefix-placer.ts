@@ -1,13 +1,24 @@
 import { clusterFormat, namedReplicas, supports } from '@flotilla/wire';
+import { keyRule } from '@flotilla/wire/internal/extent';
+import { missingBounds } from '@flotilla/wire/internal/placed-ranges';
+import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import type { Decision, OperatorRequest } from '../workload/operator.ts';
 
 const PREFIXES = ['{a}/', '{b}/', '{c}/'];
+/** The registers of the workload, whose shards keep splitting. Each further prefix would first need four splits. */
+const RANGE_PREFIX = 'reg/';
 
 /** Confines a group to the regions that it is in, and places a prefix there. Sometimes removes a rule instead. */
 export const prefixPlacer: Decision = ({ random, config }) => {
-  const prefix = PREFIXES[random.below(PREFIXES.length)] as string;
+  const map = shardMapOf(config);
+  const prefix = map.layout === 'range' ? RANGE_PREFIX : (PREFIXES[random.below(PREFIXES.length)] as string);
   const group = config.groups[random.below(Math.max(1, config.groups.length))];
   if (group === undefined || !supports(clusterFormat(config), 'prefixPlacement')) return undefined;
+  const [bound] = missingBounds(config, prefix);
+  if (bound !== undefined) {
+    const params = { shard: bound.shard, depth: map.depthOf(bound.shard), rule: keyRule(bound.key) };
+    return { method: 'splitShard', params, words: `split shard ${bound.shard} at a bound of ${prefix}` };
+  }
   const place = (regions: readonly string[] | undefined): OperatorRequest => ({
     method: 'placePrefix',
     params: { plan: false, prefix, regions },

@@ -6,8 +6,9 @@ import { limits } from '../limits.ts';
 
 /** The placement rule of a prefix, and whether the cluster meets it. */
 export type PlacedPrefix = PrefixPlacement & {
+  /** Ascending. Each rule lists at most an equal share of 1,024 shards. */
   readonly shards: readonly number[];
-  /** The groups that serve these shards. */
+  /** The groups that serve the prefix. */
   readonly groups: readonly number[];
   /** Why a copy may exist outside the regions. Undefined if every store outside them has confirmed that it has none. */
   readonly obstacle: string | undefined;

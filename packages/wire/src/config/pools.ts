@@ -1,7 +1,7 @@
 // The groups that may hold the shards of placed prefixes (decision 189).
-import { utf8Encode, Xxh64 } from '@flotilla/base';
-import { shardsOfPrefix } from '../data/shard-map.ts';
+
 import { type ClusterConfig, type GroupRecord, namedReplicas, type StoreRecord } from './config.ts';
+import { placedShards } from './placed-ranges.ts';
 import type { PrefixPlacement } from './prefix-placements.ts';
 
 /** Shards, and the groups among which they are balanced. */
@@ -13,15 +13,8 @@ export interface Pool {
   readonly gids: readonly number[];
 }
 
-const hasher = new Xxh64();
-
 export function prefixPlacementsOf({ extensions }: ClusterConfig): readonly PrefixPlacement[] {
   return extensions?.prefixPlacements ?? [];
-}
-
-/** The shards that a rule for the prefix places. They hold its receipts too, whose keys have the same hash tag. */
-export function placedShards({ shards }: ClusterConfig, prefix: string): number[] {
-  return shardsOfPrefix(utf8Encode(prefix), shards.length, hasher);
 }
 
 /** Both lists must be sorted. */

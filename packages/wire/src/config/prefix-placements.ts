@@ -13,7 +13,7 @@ export const prefixPlacementLimits = { rules: 64, prefixBytes: 256 } as const;
 
 /** A rule that keeps all replicas of the keys under a prefix in some regions. */
 export type PrefixPlacement = {
-  /** Contains a hash tag, as `{eu}/` does. */
+  /** In the hash layout, it contains a hash tag, as `{eu}/` does. */
   readonly prefix: string;
   /** In ascending order. */
   readonly regions: readonly string[];

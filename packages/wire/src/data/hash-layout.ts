@@ -16,12 +16,6 @@ export function shardOf(key: Uint8Array, shardCount: number, hasher: Hasher): nu
   return hasher.hash(hashTag(key)) % shardCount;
 }
 
-/** The shards that can hold keys with a prefix: one if the prefix contains a hash tag, and otherwise all. */
-export function shardsOfPrefix(prefix: Uint8Array, shardCount: number, hasher: Hasher): number[] {
-  if (hashTag(prefix).length < prefix.length) return [shardOf(prefix, shardCount, hasher)];
-  return Array.from({ length: shardCount }, (_, shard) => shard);
-}
-
 /** Whether a shard holds a key at a depth. */
 export function isInExtent(
   initialCount: number,

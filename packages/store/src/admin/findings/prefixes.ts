@@ -3,13 +3,15 @@ import { prefixViolations, violationText } from '@flotilla/controller/internal/p
 import { prefixPlacementsOf } from '@flotilla/wire/internal/pools';
 import type { FindingContext } from './context.ts';
 
+const SHARDS_LISTED_MAX = 4;
+
 /** Finds placed prefixes whose shards are outside their pools. */
 export function findInPlacedPrefixes({ config, addProblem }: FindingContext): void {
   for (const rule of prefixPlacementsOf(config)) {
     const { prefix, regions } = rule;
     const violations = prefixViolations(config, [rule]);
     if (violations.length === 0) continue;
-    const evidence = violations.map(violationText).join('; ');
+    const evidence = violations.slice(0, SHARDS_LISTED_MAX).map(violationText).join('; ');
     if (violations.some(({ isHome }) => isHome)) {
       addProblem({
         severity: 'warning',
