@@ -207,6 +207,15 @@ describe.skipIf(!hasKubectl)('the rendered installation', () => {
     expect(ofKind(resources, 'Job')).toEqual([]);
   });
 
+  test('passes the layout to the stores, without a shard count', async () => {
+    const resources = render(await init('--layout=range'));
+    expect(checkManifests(resources)).toEqual([]);
+    const text = JSON.stringify(ofKind(resources, 'StatefulSet'));
+    expect(text).toContain('{"name":"FLOTILLA_LAYOUT","value":"range"}');
+    expect(text).toContain('FLOTILLA_BOOTSTRAP');
+    expect(text).not.toContain('FLOTILLA_SHARDS');
+  });
+
   test('has one type for all secrets, which a renewal keeps and no other installation has', async () => {
     const typesOf = (directory: string) => {
       const objects: (Resource & { type?: string })[] = render(join(directory, 'secrets'));

@@ -19,10 +19,12 @@ import {
   type PlacedPrefixes,
   type ReplicaTransitions,
   readConfig,
+  type ShardInfo,
   type StatusPage,
   type TierStatus,
   type UpgradeStatus,
 } from '@flotilla/wire';
+import { decodeShardList } from '@flotilla/wire/internal/shard-list';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { AuthAdmin } from './auth/auth-admin.ts';
 import type { BackupInfo } from './backup/backup-info.ts';
@@ -456,6 +458,11 @@ export class Admin {
   /** Returns the current status of the cluster, including its problems. */
   status(options: CallOptions = {}): Promise<ClusterStatus> {
     return clusterStatus(this.#core, options);
+  }
+
+  /** Lists the shards that can hold keys, in key order, with their size and load. */
+  shards(options: CallOptions = {}): Promise<readonly ShardInfo[]> {
+    return this.#call('shards', {}, options).then(({ list }) => decodeShardList(list));
   }
 
   /** Lists the recent Raft role transitions of a store's replicas. Rejects if the store does not respond. */

@@ -28,6 +28,7 @@ export type {
   PrefixPlacement,
   ReplicaStatus,
   ReplicaTransitions,
+  ShardInfo,
   SlowCopy,
   StandbyStatus,
   StatusProblem,

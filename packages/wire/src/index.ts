@@ -33,6 +33,7 @@ export {
   type PlannedReplica,
   type PlannedShard,
 } from './admin/results.ts';
+export type { ShardInfo } from './admin/shard-list.ts';
 export type { StandbyStatus } from './admin/standby-status.ts';
 export * from './admin/status.ts';
 export * from './admin/tiering.ts';

@@ -1,5 +1,6 @@
 import { Reader, Writer } from '@flotilla/base';
 import * as wire from '@flotilla/wire';
+import { shardList } from '@flotilla/wire/internal/shard-list';
 import { standbyMarker, standbyRequest } from '@flotilla/wire/internal/standby';
 import { conditionList } from '../../../packages/store/src/admin/conditions.ts';
 import { forwardedReply, forwardedRequest } from '../../../packages/store/src/admin/forwarding.ts';
@@ -52,6 +53,7 @@ export const codecs: Readonly<Record<string, Codec>> = {
   loadReport,
   movesReport,
   objectNumbers,
+  shardList,
   tierReport,
   trafficHistory,
   usageReport,

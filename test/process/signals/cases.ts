@@ -61,6 +61,8 @@ export const waitingCommands: readonly string[] = [
   'scale',
   'scan key',
   'shards double',
+  'shards split --at key',
+  'shards spread key --shards 2',
   'standby demote backups',
   'standby promote backups',
   'tier run --wait',

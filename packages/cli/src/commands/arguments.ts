@@ -107,3 +107,14 @@ export function moveOf(text: string): number | { readonly moveId: number; readon
   const moveId = Number(match[1]);
   return match[2] === undefined ? moveId : { moveId, shard: Number(match[2]) };
 }
+
+/** Accepts any positive whole number, for a setting whose range the cluster checks. */
+export function positive(parse: (text: string) => number, example: string): Parser<number> {
+  return (text, flag) => {
+    try {
+      const value = parse(text);
+      if (Number.isSafeInteger(value) && value > 0) return value;
+    } catch {}
+    throw new CommandFailure(`${flag}: "${text}" is not valid: use a positive value, like ${example}`);
+  };
+}

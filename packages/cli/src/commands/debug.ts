@@ -5,9 +5,8 @@ import { formatBytes, usingFile } from '@flotilla/base';
 import { resolvePath } from '@flotilla/server/texts';
 import { defineCommand } from '../command-spec.ts';
 import { configHistory } from '../config-history.ts';
-import { gatherBundle } from '../debug/bundle.ts';
+import { gatherBundle, withoutBoundaries } from '../debug/bundle.ts';
 import { CommandFailure } from '../failure.ts';
-import { configJson } from '../text/config.ts';
 import { version } from '../version.ts';
 
 /** Incremented on incompatible changes. */
@@ -38,7 +37,7 @@ export const debugCommand = defineCommand({
     const bundle = await gatherBundle({
       status: () => cluster.admin.status(),
       moves: () => cluster.admin.moves({ all: true }),
-      config: async () => configJson(await cluster.admin.config()),
+      config: async () => withoutBoundaries(await cluster.admin.config()),
       configs: (first) => configHistory(cluster.admin, first),
       transitions: (store) => cluster.admin.transitions(store),
       metrics: (address) =>

@@ -5,7 +5,8 @@ import { CommandFailure } from '../failure.ts';
 import type { Flags, OptionsOf } from '../flags.ts';
 import { followMoves, printMoves } from '../moves/follow.ts';
 import { scaleHints } from '../scale/advice.ts';
-import { gidOf, integerIn, moveOf, numberOf, switchOf } from './arguments.ts';
+import { SPLIT_BYTES_DEFAULT } from '../shards/limits.ts';
+import { gidOf, integerIn, moveOf, numberOf, positive, switchOf } from './arguments.ts';
 import { planFlag, printChange } from './change.ts';
 import { watchFlags, watchPolicyLines, watchSettingsOf } from './watch-policy.ts';
 
@@ -104,11 +105,15 @@ function policyOf({
   autoCompact,
   replaceAfter,
   evidence,
+  split,
+  splitSize,
   ...others
 }: PolicyOptions): Partial<ClusterPolicy> {
   return {
     ...watchSettingsOf(others),
     ...(auto === undefined ? {} : { auto }),
+    ...(split === undefined ? {} : { autoSplit: split }),
+    ...(splitSize === undefined ? {} : { splitBytes: splitSize }),
     ...(moveRate === undefined ? {} : { moveBytesPerSecond: moveRate }),
     ...(movesPerStore === undefined ? {} : { movesPerStore }),
     ...(autoCompact === undefined ? {} : { autoCompact }),
@@ -119,6 +124,12 @@ function policyOf({
 
 const policyFlags = {
   auto: ['--auto <switch>', 'automatic rebalancing: on or off', { parse: switchOf }],
+  split: ['--split <switch>', 'automatic splits in the range layout: on or off', { parse: switchOf }],
+  splitSize: [
+    '--split-size <size>',
+    'size above which a range splits; it rises with the shard count',
+    { parse: positive(parseBytes, '64MiB') },
+  ],
   moveRate: [
     '--move-rate <rate>',
     'maximum bytes per second copied to each store, or unlimited',
@@ -151,7 +162,7 @@ type PolicyOptions = OptionsOf<typeof policyFlags>;
 const policy = defineCommand({
   usage: 'policy',
   summary:
-    'show or set the policy for rebalancing, shard moves, compaction, self-repair, evidence and watches',
+    'show or set the policy for rebalancing, splits, moves, compaction, self-repair, evidence and watches',
   examples: ['policy', 'policy --auto on --move-rate 16MB --moves-per-store 2'],
   flags: policyFlags,
   async run(context, _args, options) {
@@ -170,6 +181,10 @@ const policy = defineCommand({
     }
     const rate = now.moveBytesPerSecond === 0 ? 'unlimited' : sizeText(now.moveBytesPerSecond);
     await output.line(`auto ${now.auto ? 'on' : 'off'}`);
+    if (config.origins !== undefined) {
+      await output.line(`split ${now.autoSplit === true ? 'on' : 'off'}`);
+      await output.line(`split-size ${sizeText(now.splitBytes ?? SPLIT_BYTES_DEFAULT)}`);
+    }
     await output.line(`move-rate ${rate}`);
     await output.line(`moves-per-store ${now.movesPerStore}`);
     await output.line(`auto-compact ${now.autoCompact === true ? 'on' : 'off'}`);

@@ -1,8 +1,7 @@
 import { type ClusterConfig, type ClusterPolicy, watchPolicyOf } from '@flotilla/client';
 import { durationText, parseBytes, parseDuration, sizeText } from '@flotilla/server/texts';
-import { CommandFailure } from '../failure.ts';
 import type { Flags, OptionsOf } from '../flags.ts';
-import type { Parser } from './arguments.ts';
+import { positive } from './arguments.ts';
 
 /** The part of `flotilla policy` that concerns watches. */
 
@@ -36,17 +35,6 @@ export function watchSettingsOf({
     ...(watchRetention === undefined ? {} : { watchRetentionMs: watchRetention }),
     ...(watchHistory === undefined ? {} : { watchRetentionBytes: watchHistory }),
     ...(watchFeeds === undefined ? {} : { watchFeeds }),
-  };
-}
-
-/** The cluster checks the range. */
-function positive(parse: (text: string) => number, example: string): Parser<number> {
-  return (text, flag) => {
-    try {
-      const value = parse(text);
-      if (Number.isSafeInteger(value) && value > 0) return value;
-    } catch {}
-    throw new CommandFailure(`${flag}: "${text}" is not valid: use a positive value, like ${example}`);
   };
 }
 

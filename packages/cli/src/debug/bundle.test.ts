@@ -1,6 +1,7 @@
+import type { ClusterConfig } from '@flotilla/client';
 import { expect, test } from 'vitest';
 import { status, store } from '../testing/status.ts';
-import { type BundleSources, gatherBundle } from './bundle.ts';
+import { type BundleSources, gatherBundle, withoutBoundaries } from './bundle.ts';
 
 const sources = (change: Partial<BundleSources> = {}): BundleSources => ({
   status: () => Promise.resolve(status({ configNumber: 450 })),
@@ -44,4 +45,14 @@ test('unavailable parts are listed with the reason, and the others are included'
   ]);
   expect(bundle.moves).toEqual([{ moveId: 3 }]);
   expect(asked).toEqual(['s1']);
+});
+
+test('a config loses the boundaries of finished and open splits', () => {
+  const rule = { kind: 'key', key: 'abcd' };
+  const config = { shards: [], origins: [{ parent: 0, rule }], extensions: { split: { shard: 1, rule } } };
+  expect(withoutBoundaries(config as unknown as ClusterConfig)).toEqual({
+    shards: [],
+    origins: [{ parent: 0, rule: { kind: 'key' } }],
+    extensions: { split: { shard: 1, rule: { kind: 'key' } } },
+  });
 });

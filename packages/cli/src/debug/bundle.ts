@@ -1,3 +1,6 @@
+import type { ClusterConfig } from '@flotilla/client';
+import { configJson } from '../text/config.ts';
+
 /**
  * Collects cluster diagnostics. The cluster is probably unhealthy, so a part that cannot be fetched is
  * recorded with the reason instead of failing the bundle.
@@ -44,6 +47,17 @@ async function listOf<T>(items: AsyncIterable<T>): Promise<readonly T[]> {
   const list: T[] = [];
   for await (const item of items) list.push(item);
   return list;
+}
+
+/** The JSON form of a config without the boundaries of key ranges, which are parts of keys. */
+export function withoutBoundaries(config: ClusterConfig): Record<string, unknown> {
+  const { origins, extensions } = config;
+  const split = extensions?.split;
+  return {
+    ...configJson(config),
+    origins: origins?.map(({ parent, rule }) => ({ parent, rule: { kind: rule.kind } })),
+    ...(split && { extensions: { ...extensions, split: { ...split, rule: { kind: split.rule.kind } } } }),
+  };
 }
 
 /** Rejects only if the cluster status is unavailable. */

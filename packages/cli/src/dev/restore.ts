@@ -9,10 +9,22 @@ import { RESTORE_TIMEOUT_MS, runRestore } from '../restore/run-restore.ts';
 export interface Shape {
   readonly groups: number;
   readonly shards: number;
+  readonly layout?: 'hash' | 'range';
 }
 
 /** Returns the shape of a new cluster for the backup. */
-export function shapeFor({ shardCount }: RestoreSource, defaults: Shape, given: Partial<Shape>): Shape {
+export function shapeFor(
+  { shardCount, origins }: RestoreSource,
+  defaults: Shape,
+  given: Partial<Shape>,
+): Shape {
+  const layout = origins === undefined ? 'hash' : 'range';
+  if ((given.layout ?? layout) !== layout)
+    throw new CommandFailure(
+      `--layout must be ${layout}, as in the backup: omit it, or copy the records with dump --from-backup and load`,
+    );
+  // The restore repeats the splits.
+  if (layout === 'range') return { ...defaults, shards: 1, layout };
   if (given.shards !== undefined && given.shards !== shardCount) {
     throw new CommandFailure(`--shards must be ${shardCount}, as in the backup: omit it`);
   }

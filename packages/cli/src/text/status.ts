@@ -27,6 +27,8 @@ export interface StatusInput {
   readonly configNumber: number;
   readonly shardCount: number;
   readonly splitShards?: number | undefined;
+  readonly layout?: 'range' | undefined;
+  readonly split?: { readonly shard: number; readonly cancelling: boolean } | undefined;
   readonly tolerance?: FaultTolerance | undefined;
   readonly lastRestorePointMs?: number | undefined;
   readonly standby?: StandbyStatus | undefined;
@@ -85,7 +87,9 @@ export function statusLines(status: StatusInput, nowMs: number = Date.now()): st
   if (problems.length < status.problems.length)
     lines.push('Recommendations are available: see flotilla doctor.', '');
   const { clusterId, configNumber, shardCount, splitShards, moves, tolerance, lastRestorePointMs } = status;
-  lines.push(`cluster ${clusterId}, config ${configNumber}, ${plural(shardCount, 'shard')}`);
+  const { layout, split } = status;
+  const shards = plural(shardCount, layout === 'range' ? 'range shard' : 'shard');
+  lines.push(`cluster ${clusterId}, config ${configNumber}, ${shards}`);
   if (tolerance !== undefined) lines.push(`can fail now: ${toleranceText(tolerance)}`);
   if (lastRestorePointMs !== undefined) {
     const age = formatRoundedDuration(Math.max(0, nowMs - lastRestorePointMs));
@@ -93,6 +97,10 @@ export function statusLines(status: StatusInput, nowMs: number = Date.now()): st
   }
   lines.push(...standbyLines(status));
   if (splitShards !== undefined) lines.push(doublingText(shardCount, splitShards));
+  if (split !== undefined) {
+    const action = split.cancelling ? 'cancelling the split of' : 'splitting';
+    lines.push(`${action} shard ${split.shard}: see flotilla shards`);
+  }
   if (moves.length > 0) lines.push(`moving ${plural(moves.length, 'shard')}: see flotilla moves`);
   lines.push(...slowCopyLines(status.stores), '', ...storeTable(status), '', ...groupTable(status));
   return lines;

@@ -125,6 +125,8 @@ export async function runScale(
 function changeOf(step: ScaleStep | VoterStep, config: ClusterConfig | undefined): string {
   if (step.kind === 'replace') return `replace ${step.gid} ${step.from}`;
   if (step.kind === 'join') return `join after ${config?.groups.length}`;
+  // Each split can make another rebalance necessary.
+  if (step.kind === 'rebalance') return `rebalance ${config?.shards.length}`;
   return JSON.stringify(step);
 }
 

@@ -109,7 +109,8 @@ export class Timeline {
       this.#sampled ??= overview;
       return;
     }
-    const bands = loadBands(overview.operations);
+    const { ranges, operations } = overview;
+    const bands = loadBands(ranges?.map(({ shard }) => operations[shard] ?? 0) ?? operations);
     this.loads.push({ atMs, bands, traffic: trafficBetween(this.#sampled, overview) });
     this.#sampled = overview;
   }

@@ -375,3 +375,25 @@ describe('usage errors', () => {
     subject.check();
   });
 });
+
+test('a cluster with ranges scales to more groups than shards, and uses them after splits', async () => {
+  expect(() => testCluster({ layout: 'range', shards: 8 })).toThrow(/starts with one shard/);
+  expect(() => testCluster({ layout: 'ranges' as 'range' })).toThrow(/use hash or range/);
+  using cluster = testCluster({ layout: 'range', groups: 1 });
+  const db = cluster.client();
+  await cluster.run(async () => {
+    expect(await db.admin.scale()).toMatchObject({
+      groups: 3,
+      notes: [expect.stringMatching(/no shard until/)],
+    });
+    await db.putMany({ b: '1', c: '2', d: '3' });
+    for (const key of ['c', 'b']) await db.admin.splitAt(key);
+    expect((await db.admin.scale()).notes).toEqual([]);
+    const shards = await db.admin.shards();
+    expect(shards.map(({ shard, usage }) => `${shard}: ${usage?.keys}`)).toEqual(['0: 0', '2: 1', '1: 2']);
+    const groups = ['a', 'b', 'c'].map((key) => cluster.groupOf(key));
+    expect(shards.map(({ gid }) => gid)).toEqual(groups);
+    expect(groups.toSorted()).toEqual([1, 2, 3]);
+  });
+  cluster.check();
+});

@@ -68,7 +68,7 @@ export interface OverallProgress {
 /** Load during the few seconds up to `atMs`. */
 export interface LoadColumn {
   readonly atMs: number;
-  /** Operations per second for equally sized ranges of shards, in shard order. */
+  /** Operations per second for equally sized ranges of shards, in order of their keys and then of their numbers. */
   readonly bands: readonly number[];
   readonly traffic?: Traffic;
   /** The column comes from the histories of the stores, and some had none for this time. */
@@ -85,6 +85,16 @@ export interface ClusterOverview {
   readonly bytes: readonly number[];
   /** Null where the shard's group has no leader, or its leader is too old to report keys. */
   readonly keys?: readonly (number | null)[];
+  /** In the range layout, the shards that can hold keys, in key order. The bounds are hexadecimal. */
+  readonly ranges?:
+    | readonly {
+        readonly shard: number;
+        readonly from: string;
+        readonly to: string | undefined;
+        readonly modulus: number;
+        readonly residue: number;
+      }[]
+    | undefined;
   /** The counters of the stores that responded and are new enough to report them. */
   readonly counters?: readonly (StoreCounters & { readonly storeId: StoreId })[];
   /** Open and recently finished moves. */

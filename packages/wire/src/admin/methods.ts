@@ -126,6 +126,7 @@ export interface AdminParams {
   readonly config: { readonly number: number | undefined };
   /** Summaries in ascending order, from this number on. */
   readonly configs: { readonly from: number; readonly limit: number };
+  readonly shards: Record<never, never>;
   readonly status: { readonly after: string };
   readonly transitions: TransitionsParams;
   readonly loadHistory: { readonly store: StoreId };
@@ -184,6 +185,7 @@ export interface AdminResults {
   readonly transferLeader: { readonly leader: StoreId };
   readonly config: { readonly config: Uint8Array };
   readonly configs: { readonly configs: readonly ConfigSummary[]; readonly more: boolean };
+  readonly shards: { readonly list: Uint8Array };
   readonly status: StatusPage;
   readonly transitions: TransitionsPage;
   readonly loadHistory: { readonly history: Uint8Array };
@@ -371,6 +373,7 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
     params: { from: count, limit: countUpTo(CONFIG_SUMMARIES_MAX) },
     result: resultOf({ configs: listOf(CONFIG_SUMMARIES_MAX, configSummary), more: flag }),
   },
+  shards: { access: 'monitor', params: {}, result: resultOf({ list: bytes }) },
   status: { access: 'monitor', params: { after: text }, result: readStatusPage },
   upgradeStatus: { access: 'monitor', params: {}, result: readUpgradeStatus },
   finalizeUpgrade: { access: 'change', params: {}, result: changeResult },

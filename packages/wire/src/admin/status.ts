@@ -178,6 +178,10 @@ export type StatusPage = {
   readonly isDev?: boolean | undefined;
   /** During a doubling, how many of the `shardCount` shards are known to have split. */
   readonly splitShards?: number | undefined;
+  /** Absent in the hash layout. */
+  readonly layout?: 'range' | undefined;
+  /** The open split of a key range. */
+  readonly split?: { readonly shard: number; readonly cancelling: boolean } | undefined;
   /** Absent until a group has shards, and before version 0.5.0. */
   readonly tolerance?: FaultTolerance | undefined;
   /** The latest time to which restore points can restore the cluster. Absent if it is not followed, and before version 0.5.0. */
@@ -294,6 +298,8 @@ export const readStatusPage: (value: ControlValue) => StatusPage = resultOf<Stat
   shardCount: countUpTo(limits.shardCountMax),
   isDev: optionalOf(flag),
   splitShards: optionalOf(count),
+  layout: optionalOf(enumOf(['range'])),
+  split: optionalOf(record({ shard: count, cancelling: flag })),
   tolerance: optionalOf(
     record<FaultTolerance>({
       stores: count,

@@ -2,7 +2,7 @@ import { assert } from '@flotilla/base';
 import type { Host, Replica } from '@flotilla/host';
 import type { DataGroup, ShardLoad } from '@flotilla/kv';
 import type { ClusterConfig } from '@flotilla/wire';
-import { publishedShard } from '@flotilla/wire/internal/shard-map';
+import { publishedShard, shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { f64, struct, type ValueOf } from '@flotilla/wire/layout';
 import { ledGroups } from '../../node/data-replicas.ts';
 import { PeriodicTask } from '../../node/periodic-task.ts';
@@ -107,7 +107,7 @@ export class LoadMeter {
     return recent?.length === RECENT_SAMPLES ? recent : undefined;
   }
 
-  /** Reads and writes per second by shard. Until it is published, a new shard counts towards the one that it split from. */
+  /** Reads and writes per second of the shards in key order. Until it is published, a new shard counts towards the one that it split from. */
   operations(config: ClusterConfig): number[] {
     const rates = new Array<number>(config.shards.length).fill(0);
     for (const { operationRates } of this.#samples.values()) {
@@ -116,7 +116,9 @@ export class LoadMeter {
         rates[listed] = (rates[listed] ?? 0) + rate;
       }
     }
-    return rates;
+    return shardMapOf(config)
+      .covering()
+      .map(({ shard }) => rates[shard] ?? 0);
   }
 
   /** The groups with the most operations, the busiest first; idle ones are left out. */

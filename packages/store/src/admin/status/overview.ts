@@ -1,6 +1,7 @@
-import type { StoreId } from '@flotilla/base';
+import { hexEncode, type StoreId } from '@flotilla/base';
 import type { ClusterConfig, ClusterOverview, MoveProgress, StatusPage } from '@flotilla/wire';
-import { publishedShard } from '@flotilla/wire/internal/shard-map';
+import { shardList } from '@flotilla/wire/internal/shard-list';
+import { publishedShard, shardMapOf } from '@flotilla/wire/internal/shard-map';
 import type { StoreReport } from './report.ts';
 
 interface OverviewInputs {
@@ -50,8 +51,34 @@ export function makeOverview({ config, reports, status, moves }: OverviewInputs)
     operations,
     bytes,
     keys,
+    ranges: config.origins && rangesOf(config),
     counters,
     moves,
     lastBackup: config.extensions?.lastBackup,
   };
+}
+
+function rangesOf(config: ClusterConfig): ClusterOverview['ranges'] {
+  const map = shardMapOf(config);
+  return map.covering().map(({ shard }) => {
+    const { from, to, modulus, residue } = map.extent(shard);
+    return { shard, from: hexEncode(from), to: to && hexEncode(to), modulus, residue };
+  });
+}
+
+/** Encodes the result of the admin method `shards`. */
+export function encodeShardList(inputs: Omit<OverviewInputs, 'moves'>): Uint8Array {
+  const { owners, keys, bytes, operations, status } = makeOverview({ ...inputs, moves: [] });
+  const shards = owners.map((gid, shard) => {
+    const count = keys?.[shard] ?? null;
+    return {
+      gid,
+      usage:
+        count === null
+          ? undefined
+          : { keys: count, bytes: bytes[shard] ?? 0, operations: operations[shard] ?? 0 },
+      obstacle: status.unsplit?.find((each) => each.shard === shard)?.reason,
+    };
+  });
+  return shardList.encode({ origins: inputs.config.origins, shards });
 }

@@ -6,7 +6,7 @@ import { listMoves } from '../moves/moves-page.ts';
 import type { MovesReport } from '../moves/moves-report.ts';
 import { type Respond, success } from '../replies.ts';
 import { PAGING_MS, type Survey } from '../survey.ts';
-import { makeOverview } from './overview.ts';
+import { encodeShardList, makeOverview } from './overview.ts';
 import { decodeReport, reportReply, type StoreReport } from './report.ts';
 import { type StatusSurvey, statusPage, type WholeStatus, wholeStatus } from './status.ts';
 import { transitionsPage } from './transitions.ts';
@@ -23,7 +23,7 @@ export interface StatusSources {
 
 /** Serves the status of the cluster and the console's overview, from a survey of all stores. */
 export class StatusAdmin {
-  /** With the param `usage`, the reports include the stats that only the console shows. */
+  /** With the param `usage`, the reports include the stats that only the console and the list of shards show. */
   readonly survey: Survey<StoreReport>;
   readonly #context: FeatureContext;
   readonly #sources: StatusSources;
@@ -46,6 +46,12 @@ export class StatusAdmin {
     };
     admin.serve('status', ({ params, caller, reply }) =>
       this.#page(params.after, caller?.access.has('admin') === true, reply),
+    );
+    admin.serve('shards', ({ reply }) =>
+      this.survey({ usage: true }, (reports) => {
+        const found = this.#withConfig(reports);
+        reply(success({ list: encodeShardList({ ...found, status: wholeStatus(found) }) }));
+      }),
     );
     admin.serveAtStore('transitions', ({ params, reply }) =>
       reply(success(transitionsPage(host.replicas(), params.after))),

@@ -75,6 +75,7 @@ export function wholeStatus({
   const problems = findProblems(config, groups, reports, { ...start, clusterId, isDev }, proven?.(config));
   const standby = reportedStandby(config, groups, reports);
   const unsplit = unsplitShards(reports);
+  const split = config.extensions?.split;
   const writable = stores.filter(({ storeId, up }) => up && reports.get(storeId)?.vitals.diskRoom !== 'none');
   return {
     ...summarizeHealth({ config, groups, stores, problems, observer, standby }),
@@ -83,6 +84,8 @@ export function wholeStatus({
     shardCount: config.shards.length,
     ...(isDev === true && { isDev }),
     ...doublingProgress(config, reports),
+    ...(config.origins && { layout: 'range' }),
+    ...(split && { split: { shard: split.shard, cancelling: split.cancelling } }),
     tolerance: faultTolerance(groups, writable),
     ...lastRestorePoint(reports),
     ...(standby && { standby }),

@@ -14,7 +14,7 @@ import {
 import { isDataReplica } from '../../node/data-replicas.ts';
 import type { ServiceStats } from '../../rpc/service-stats.ts';
 
-/** Stats that only the console shows. A store collects them only when a survey asks for them. */
+/** Stats that only the console and the list of shards show. A store collects them only when a survey asks for them. */
 
 /** A deposed leader may still list a shard that another local group has received. */
 const SHARDS_MAX = 2 * limits.shardCountMax;
