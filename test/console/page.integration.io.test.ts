@@ -75,6 +75,30 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     }
   }
 
+  test('ranges are listed in key order, and their bounds stay text', async () => {
+    const ranged = new ConsoleFixture(ClusterFixture.start({ groups: TWO_GROUPS, layout: 'range' }));
+    await ranged.cluster.drive(async (cluster) => {
+      const db = await cluster.connect();
+      for (const key of [Uint8Array.of(0xff), 'k'.repeat(256), '<b>x</b>']) await db.admin.splitAt(key);
+      await db.admin.spread(Uint8Array.of(0xff), { shards: 2 });
+      await db.put('m', 'value');
+    });
+    await show(ranged.nextView());
+    expect(await texts('#ranges td:nth-child(2)')).toEqual([
+      'start',
+      '<b>x</b>',
+      'k'.repeat(256),
+      '\\xff',
+      '\\xff',
+    ]);
+    expect(await names('ranges')).toEqual(['0', '3', '2', '1', '4']);
+    expect(await texts('#shards .shard')).toEqual(await names('ranges'));
+    expect(await ranged.request('keys')).toMatchObject({ keys: [{ shard: 2 }] });
+    await expectToFit('ranges');
+    await show(small.nextView());
+    expect(await page.locator('#ranges').isHidden()).toBe(true);
+  });
+
   test('shows three healthy stores with a badge, and no empty cards', async () => {
     await show({ ...small.nextView(), events: [] });
     expect(await texts('#health')).toEqual(['healthy']);

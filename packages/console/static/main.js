@@ -7,8 +7,9 @@ import { showGroups } from './group-list.js';
 import { extendHistory, historyOf } from './history.js';
 import { showKeys } from './key-list.js';
 import { showOffline, showOnline } from './offline.js';
+import { showRanges } from './range-list.js';
 import { showScaling } from './scaling.js';
-import { showShards } from './shards.js';
+import { shardOrder, showShards } from './shards.js';
 import { showOmissions, showState } from './state.js';
 import { showStore } from './store.js';
 import { StoreList } from './store-list.js';
@@ -61,11 +62,12 @@ function draw() {
   const chosen = Number(fragment().get('group')) || undefined;
   charts.show(shown);
   showOmissions(view, shown);
-  showTime(shown, view.owners.length);
+  showTime(shown, shardOrder(view));
   showScaling(view, stores);
   firstStores.show(stores);
   showGroups(view, { chosen, choose });
   showShards(view, chosen);
+  showRanges(view);
   showUsers(view);
 }
 

@@ -10,7 +10,15 @@ const map = byId('shards');
 let view;
 /** @type {HTMLElement[]} */
 let cells = [];
+/** @type {readonly number[]} the shard of each cell */
+let order = [];
+/** The position of a cell. */
 let selected = -1;
+
+/** @param {ClusterView} view */
+export function shardOrder({ ranges, owners }) {
+  return ranges?.map(({ shard }) => shard) ?? [...owners.keys()];
+}
 
 /**
  * @param {ClusterView} next
@@ -19,11 +27,13 @@ let selected = -1;
 export function showShards(next, chosen) {
   view = next;
   const { owners, moves } = view;
-  if (cells.length !== owners.length) build(owners.length);
+  const shards = shardOrder(view);
+  if (shards.join() !== order.join()) build(shards);
   const moving = new Map(moves.map((move) => [move.shard, move]));
   setAttributes(map, { data: { chosen: chosen === undefined ? undefined : 'yes' } });
-  owners.forEach((owner, shard) => {
-    const cell = cells[shard];
+  order.forEach((shard, at) => {
+    const owner = owners[shard] ?? 0;
+    const cell = cells[at];
     if (cell === undefined) return;
     const move = moving.get(shard);
     const { data, style } = groupAttributes(owner);
@@ -65,11 +75,14 @@ export function shareOf(move) {
 /** Approximate height of a map of many shards, in pixels. */
 const HEIGHT = 460;
 
-/** @param {number} count */
-function build(count) {
+/** @param {readonly number[]} shards */
+function build(shards) {
+  const count = shards.length;
+  const position = shards.indexOf(order[selected] ?? -1);
+  order = shards;
   const size = Math.max(4, Math.min(34, Math.floor(Math.sqrt((HEIGHT * map.clientWidth) / count)) - 3));
   setAttributes(map, { style: { '--cell': `${size}px`, '--gap': size < 14 ? '1px' : '3px' } });
-  cells = Array.from({ length: count }, (_, shard) => {
+  cells = shards.map((shard) => {
     const cell = make('div', { class: 'shard' }, size >= 20 ? `${shard}` : '');
     cell.id = `shard-${shard}`;
     cell.role = 'option';
@@ -77,14 +90,14 @@ function build(count) {
     return cell;
   });
   map.replaceChildren(...cells);
-  select(selected < count ? selected : -1);
+  select(position);
 }
 
-/** @param {number} shard */
-function select(shard) {
+/** @param {number} position */
+function select(position) {
   cells[selected]?.removeAttribute('aria-selected');
-  selected = shard;
-  const cell = cells[shard];
+  selected = position;
+  const cell = cells[position];
   cell?.setAttribute('aria-selected', 'true');
   if (cell === undefined) map.removeAttribute('aria-activedescendant');
   else map.setAttribute('aria-activedescendant', cell.id);
@@ -93,20 +106,21 @@ function select(shard) {
 
 function describe() {
   const line = byId('shard');
-  if (view === undefined || selected < 0) {
+  const shard = order[selected];
+  if (view === undefined || shard === undefined) {
     line.textContent = 'Select a shard to see its size and load.';
     return;
   }
   const { owners, operations, bytes, keys, moves } = view;
-  const count = keys?.[selected] ?? null;
-  const owner = owners[selected] ?? 0;
-  const move = moves.find(({ shard }) => shard === selected);
+  const count = keys?.[shard] ?? null;
+  const owner = owners[shard] ?? 0;
+  const move = moves.find((each) => each.shard === shard);
   const details = [
-    `shard ${selected}`,
+    `shard ${shard}`,
     owner === 0 ? 'unassigned' : `group ${owner}`,
     ...(count === null ? [] : [pluralText(count, 'key')]),
-    sizeText(bytes[selected] ?? 0),
-    rateText(operations[selected] ?? 0),
+    sizeText(bytes[shard] ?? 0),
+    rateText(operations[shard] ?? 0),
   ];
   if (move !== undefined) details.push(`moving to group ${move.target}: ${move.state}, ${shareOf(move)} %`);
   line.textContent = details.join(' · ');

@@ -22,9 +22,10 @@ let drawn = '';
 
 /**
  * @param {History} history
- * @param {number} shardCount
+ * @param {readonly number[]} order the shards from top to bottom
  */
-export function showTime(history, shardCount) {
+export function showTime(history, order) {
+  const shardCount = order.length;
   shown = history;
   byId('load').hidden = !history.columns.some(({ bands }) => bands.some((load) => load > 0));
   const perRow = Math.round(shardCount / (history.columns.at(-1)?.bands.length || 1));
@@ -34,7 +35,7 @@ export function showTime(history, shardCount) {
   const next = `${history.columns.at(-1)?.atMs} ${history.spanMs}`;
   if (next !== drawn) draw(history);
   drawn = next;
-  const shards = [0, Math.floor(shardCount / 2), Math.max(0, shardCount - 1)];
+  const shards = [0, Math.floor(shardCount / 2), shardCount - 1].map((at) => order[at] ?? 0);
   renderIfChanged(byId('heat-shards'), shards, () =>
     shards.map((shard) => make('span', {}, `shard ${shard}`)),
   );
@@ -57,7 +58,7 @@ function draw(history) {
     const left = Math.round(WIDTH * shareOf(history, startOf(columns, at)));
     // The newest column lasts until the next one arrives.
     const right = at === columns.length - 1 ? WIDTH : Math.round(WIDTH * shareOf(history, column.atMs));
-    // A column from before a doubling has fewer bands.
+    // A column from before a split has fewer bands.
     const height = canvas.height / column.bands.length;
     column.bands.forEach((load, y) => {
       if (load === 0) return;

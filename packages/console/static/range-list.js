@@ -1,0 +1,80 @@
+/** @import { ClusterView } from '@flotilla/wire' */
+/** @import { Column } from './table.js' */
+import { bytesOfHex, keyText } from './bytes.js';
+import { byId, make } from './dom.js';
+import { groupAttributes } from './palette.js';
+import { numberColumn, SHORT_ROWS, Table } from './table.js';
+import { countText, rateText, sizeText } from './text.js';
+
+/** One row per shard of the range layout, in key order. */
+
+/** @typedef {ReturnType<typeof rangeRows>[number]} RangeRow */
+
+/**
+ * @param {string} name
+ * @param {'from' | 'to'} side
+ * @param {string} unbounded
+ * @returns {Column<RangeRow>}
+ */
+function boundColumn(name, side, unbounded) {
+  return {
+    name,
+    class: 'text',
+    value: ({ position }) => position,
+    inputs: (row) => row[side],
+    cell: (row) => [make('span', { class: row[side] === '' ? 'quiet' : 'key' }, row[side] || unbounded)],
+  };
+}
+
+/** @type {readonly Column<RangeRow>[]} */
+const columns = [
+  { name: 'Shard', class: 'text', value: ({ shard }) => shard },
+  boundColumn('From', 'from', 'start'),
+  boundColumn('To', 'to', 'end'),
+  { name: 'Hash', class: 'text medium', value: ({ hash }) => hash },
+  {
+    name: 'Group',
+    class: 'text',
+    value: ({ gid }) => gid,
+    cell: ({ gid }) =>
+      gid === 0 ? ['none'] : [make('i', { class: 'swatch', ...groupAttributes(gid) }), `${gid}`],
+  },
+  numberColumn('Keys', ({ usage }) => usage?.keys, countText, 'medium'),
+  numberColumn('Data', ({ usage }) => usage?.bytes, sizeText),
+  numberColumn('Load', ({ usage }) => usage?.operations, rateText),
+  { name: 'Note', class: 'text medium', value: ({ note }) => note },
+];
+
+const card = byId('ranges');
+const table = new Table(card, 'ranges', columns, SHORT_ROWS);
+
+/** @param {ClusterView} view */
+export function showRanges(view) {
+  card.hidden = view.ranges === undefined;
+  table.show(rangeRows(view));
+}
+
+/** @param {ClusterView} view */
+function rangeRows({ ranges = [], status, owners, keys, bytes, operations }) {
+  return ranges.map((range, position) => {
+    const { shard, modulus, residue } = range;
+    const obstacle = status.unsplit?.find((each) => each.shard === shard)?.reason;
+    const from = keyText(bytesOfHex(range.from));
+    const to = keyText(bytesOfHex(range.to ?? ''));
+    const count = keys?.[shard] ?? null;
+    const reason = obstacle === undefined ? '' : `not split: ${obstacle}`;
+    const note = status.split?.shard === shard && !status.split.cancelling ? 'splitting' : reason;
+    return {
+      id: `${shard}`,
+      words: [`${shard}`, from, to, note],
+      shard,
+      position,
+      from,
+      to,
+      hash: modulus === 1 ? '' : `${residue} mod ${modulus}`,
+      gid: owners[shard] ?? 0,
+      usage: count === null ? undefined : { keys: count, bytes: bytes[shard], operations: operations[shard] },
+      note,
+    };
+  });
+}
