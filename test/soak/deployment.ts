@@ -59,6 +59,7 @@ const STANDBY_PORT_OFFSET = HTTP_PORT_OFFSET + 1;
 export const EXAMPLES = ['bank', 'config-service', 'singleton-worker'] as const;
 
 export interface DeploymentSettings {
+  readonly layout?: 'hash' | 'range';
   /** Commands start on the pinned Node.js, which saves a process each. */
   readonly skipsOlderNode?: boolean;
   /** This and the environment apply to the servers. */
@@ -114,6 +115,7 @@ export class Deployment {
       stores: STORES.length,
       envOf: (id) => ({
         FLOTILLA_RANGE_CACHE: 'verify',
+        FLOTILLA_LAYOUT: settings.layout,
         ...settings.environment,
         // Each store has its own node, so that every placement of the activities is safe.
         FLOTILLA_NODE: `node-${id}`,
@@ -138,6 +140,10 @@ export class Deployment {
       onFailure,
     });
     return new Deployment(application, library, cluster, gateway, archiver, settings);
+  }
+
+  get layout(): 'hash' | 'range' {
+    return this.#settings.layout ?? 'hash';
   }
 
   get httpUrl(): string {
@@ -196,6 +202,7 @@ export class Deployment {
       port,
       stores: 1,
       shards: 1,
+      args: ['--layout', this.layout],
     });
     try {
       await using db = await this.clientModule.connect({ endpoints: cluster.endpoints });

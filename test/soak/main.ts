@@ -1,6 +1,6 @@
 // The soak test: runs the installed product in real time, mostly idle, with seeded bursts of ordinary use.
 //
-//   npm run test:long -- soak [--minutes 30] [--seed N] [--scale 1] [--only TEXT] [--steady [--plant-leak]]
+//   npm run test:long -- soak [--minutes 30] [--seed N] [--scale 1] [--only TEXT] [--layout range] [--steady [--plant-leak]]
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, writeFileSync } from 'node:fs';
@@ -29,6 +29,7 @@ import { summarizeLogs } from './logs.ts';
 import { Observers } from './observers.ts';
 import { audit, backupAndDoubling, load, operatorActivities } from './operator-activities.ts';
 import { placedPrefix } from './placed-prefix.ts';
+import { manualSplits, startSplitting } from './range-splits.ts';
 import { requestIds } from './request-ids.ts';
 import { ResourceSamples } from './resources.ts';
 import { scanningTransactions } from './scanning-transactions.ts';
@@ -61,6 +62,7 @@ const options = readOptions('Runs the installed product under light use, and fai
   },
   scale: { fallback: '1', help: 'multiplies the records that each burst writes' },
   only: { fallback: '', help: 'runs only the activities whose name contains this text' },
+  layout: { fallback: 'hash', help: 'the shard layout: hash or range' },
   steady: {
     fallback: false,
     help: 'repeats equal rounds, after which memory, descriptors and disk must be level',
@@ -68,6 +70,10 @@ const options = readOptions('Runs the installed product under light use, and fai
   'plant-leak': { fallback: false, help: 'makes store s2 leak 100 bytes per request, so --steady must fail' },
 });
 if (options['plant-leak'] && !options.steady) refuse('--plant-leak needs --steady');
+const layout = options.layout === 'range' ? 'range' : 'hash';
+if (options.layout !== layout) refuse('--layout must be hash or range');
+if (options.steady && layout === 'range')
+  refuse('--steady needs the hash layout, whose rounds end with equal shards');
 if (allActivities().length === 0) refuse(`no activity has "${options.only}" in its name`);
 const durationMs = 60_000 * positiveOption(options, 'minutes');
 const scale = Math.ceil(positiveOption(options, 'scale'));
@@ -113,6 +119,7 @@ function allActivities(): [string, Activity][] {
     'cached scans': cachedScans,
     'scanning transactions': scanningTransactions,
     'a placed prefix': placedPrefix,
+    ...(layout === 'range' && { 'manual splits': manualSplits }),
     'request IDs': requestIds,
     'a cluster of the Raft library': libraryCluster,
     'upgrade and recovery of the Raft library': libraryRecovery,
@@ -149,7 +156,7 @@ async function runRounds(context: Context, observers: Observers, standby: Standb
       if (elapsedMs() < durationMs / PERIODS) continue;
       await Promise.race([sleep(Math.max(0, Math.min(pauseMs, durationMs - elapsedMs()))), failure.promise]);
     }
-    if (round === 0) await run(context, 'backup and doubling', backupAndDoubling);
+    if (round === 0 && layout === 'hash') await run(context, 'backup and doubling', backupAndDoubling);
     await checkCluster(context, observers, standby);
   }
 }
@@ -223,10 +230,12 @@ async function soak(deployment: Deployment): Promise<void> {
     const dataset = openDataset(options.steady ? STEADY_RECORDS : undefined);
     const context = { deployment, db, dataset, random, scale, records: new Map() };
     const observers = await step('open a console, a mirror and a lock', () => Observers.open(context));
+    if (layout === 'range') await run(context, 'start splitting', startSplitting);
     await run(context, 'load', load);
     const standby = await step('start a standby', () => Standby.start(deployment, failure.reject));
     await run(context, 'start tiering', startTiering);
     await (options.steady ? runSteadyRounds : runRounds)(context, observers, standby);
+    printLine(`the cluster has ${(await db.admin.config()).shards.length} shards`);
     await observers.close();
     await step('switch to the standby', () => standby.promote(context));
   }
@@ -249,13 +258,16 @@ function saveLogs(deployment: Deployment): void {
 failure.promise.catch(() => {});
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => failure.reject(new Error(signal)));
 printLine(
-  `soak: --minutes ${options.minutes} --seed ${options.seed} --scale ${scale}${options.steady ? ' --steady' : ''}`,
+  `soak: --minutes ${options.minutes} --seed ${options.seed} --scale ${scale} --layout ${layout}${options.steady ? ' --steady' : ''}`,
 );
 let deployment: Deployment | undefined;
 try {
   const settings = options.steady ? steadySettings(options['plant-leak']) : {};
   // Not a step: building and downloading have no time limit.
-  deployment = await Promise.race([Deployment.install(settings, failure.reject), failure.promise]);
+  deployment = await Promise.race([
+    Deployment.install({ ...settings, layout }, failure.reject),
+    failure.promise,
+  ]);
   await soak(deployment);
   printLine(`soak: passed after ${(elapsedMs() / 60_000).toFixed(1)} minutes`);
 } catch (error) {

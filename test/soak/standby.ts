@@ -7,7 +7,7 @@ import type { Context } from './context.ts';
 import { ARCHIVE, type Deployment } from './deployment.ts';
 import { summarizeLogs } from './logs.ts';
 
-/** A standby of one store that follows the archiver for the whole run, through key rotations, pruning and the doubling. */
+/** A standby of one store that follows the archiver for the whole run, through key rotations, pruning and splits. */
 export class Standby {
   readonly #deployment: Deployment;
   readonly #cluster: Cluster;
@@ -21,7 +21,13 @@ export class Standby {
 
   static async start(deployment: Deployment, onFailure: (error: Error) => void): Promise<Standby> {
     const binary = deployment.binary();
-    const cluster = await Cluster.bootstrap({ binary, port: deployment.standbyPort, stores: 1, onFailure });
+    const cluster = await Cluster.bootstrap({
+      binary,
+      port: deployment.standbyPort,
+      stores: 1,
+      args: ['--layout', deployment.layout],
+      onFailure,
+    });
     const endpoints = ['--endpoints', cluster.endpoints.join()];
     await deployment.flotilla('join', '1', '--stores', 's1', '--wait', ...endpoints);
     const args = ['standby', 'follow', ...ARCHIVE, '--json', ...endpoints];
