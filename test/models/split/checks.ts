@@ -1,7 +1,8 @@
 import type { Fault } from '../search.ts';
 import type { Bounds, Call } from './bounds.ts';
 import type { Client } from './clients.ts';
-import { type ShardView, shardAt, type Version } from './group.ts';
+import type { ShardView, Version } from './group.ts';
+import type { Layout } from './layout.ts';
 import { violation } from './violations.ts';
 
 /** A change of a record that the request of a client caused. */
@@ -30,17 +31,17 @@ export function changesBetween(before: readonly ShardView[], after: readonly Sha
 /** Yields the violations in a state. The history is ordered by key, and then by time. */
 export function* violationsOf(
   bounds: Bounds,
+  layout: Layout,
   shards: readonly ShardView[],
   history: readonly Change[],
   clients: readonly Client[],
 ): Generator<Fault> {
-  for (const shard of shards) yield* checkShard(shard, history);
-  const doublings = bounds.stages.filter((stage) => 'split' in stage).length;
-  if (shards.some(({ depth }) => depth > doublings))
+  for (const shard of shards) yield* checkShard(layout, shard, history);
+  if (shards.some((shard) => !layout.has(shard)))
     yield violation('unordered split', 'a shard is deeper than any config');
   for (const [at, { key, client, version }] of history.entries()) {
     const earlier = history.slice(0, at).filter((each) => each.key === key);
-    if (!shards.some(({ shard, depth }) => shardAt(key, depth) === shard))
+    if (!shards.some((shard) => layout.holds(shard, key)))
       yield violation('wrong content', `no shard serves key ${key}`);
     if (earlier.some((each) => each.client === client))
       yield violation('executed twice', `client ${client} changed key ${key} twice`);
@@ -59,10 +60,11 @@ export function* violationsOf(
 }
 
 function* checkShard(
+  layout: Layout,
   { shard, depth, records, events, answersOutdated }: ShardView,
   history: readonly Change[],
 ): Generator<Fault> {
-  const own = history.filter(({ key }) => shardAt(key, depth) === shard);
+  const own = history.filter(({ key }) => layout.holds({ shard, depth }, key));
   const current = own.filter(({ key, version }, at) => version > 0 && own[at + 1]?.key !== key);
   if (formatVersions(records) !== formatVersions(current))
     yield violation(

@@ -5,19 +5,16 @@ import {
   Op,
   type Part,
   type Result,
+  type SplitPoint,
   Status,
   TransactionFailure,
   transactionFields,
 } from '@flotilla/wire';
 import type { Call, Key } from './bounds.ts';
-import { keyBytes, sessionOf, shardAt, upperHalfOf } from './group.ts';
+import { keyBytes, sessionOf } from './group.ts';
+import { type Layout, type Place, SHARD_COUNT } from './layout.ts';
 
 /** The client's side of the protocol, as pure functions of plain data. */
-
-interface Place {
-  readonly shard: number;
-  readonly depth: number;
-}
 
 interface PlannedPart extends Place {
   readonly keys: readonly Key[];
@@ -44,14 +41,17 @@ export interface Client {
   readonly seq: number;
   /** The count of a range delete. */
   readonly deleted: number;
-  /** The depth that a transaction assumes for each of its keys. */
-  readonly depths: readonly number[];
+  /** The place that a transaction assumes for each of its keys. */
+  readonly places: readonly Place[];
   /** Sent when all prepares have succeeded. */
   readonly commit?: Request;
 }
 
-/** Returns the group that serves a shard. */
-export type Routes = (shard: number) => number;
+export interface Routes {
+  readonly groupOf: (shard: number) => number;
+  /** A client consults it only for a split that a result has reported. */
+  readonly layout: Layout;
+}
 
 /** The value that a call writes. */
 function tokenOf(client: number): string {
@@ -110,22 +110,22 @@ export function startCall(call: Call, client: number, routes: Routes): Client {
       call.keys,
       client,
       0,
-      call.keys.map(() => 0),
+      call.keys.map((key) => routes.layout.placeOf(key, 0)),
       routes,
     );
-  const first = { client, seq: 0, depth: 0 };
+  const first = { client, seq: 0, ...routes.layout.placeOf(call.kind === 'append' ? call.key : 0, 0) };
   const request: Request =
     call.kind === 'append'
-      ? { op: 'append', ...first, shard: shardAt(call.key, 0), key: call.key }
-      : { op: 'deleteRange', ...first, shard: 0, from: '', countsAbove: 0 };
-  return { pending: [request], seq: 0, deleted: 0, depths: [] };
+      ? { op: 'append', ...first, key: call.key }
+      : { op: 'deleteRange', ...first, from: '', countsAbove: 0 };
+  return { pending: [request], seq: 0, deleted: 0, places: [] };
 }
 
 /** Returns the client after the result of a pending request. Any other result means that it will retry. */
 export function receive(call: Call, state: Client, request: Request, result: Result, routes: Routes): Client {
   const others = state.pending.filter((each) => each !== request);
   if (result.status === Status.split)
-    return { ...state, pending: [...others, ...fork(request, result.revision)] };
+    return { ...state, pending: [...others, ...fork(request, result, routes.layout)] };
   if (result.status === Status.ok) {
     const isPrepared = request.op === 'prepare' && others.length === 0;
     return { ...state, pending: isPrepared ? [must(state.commit, 'a commit')] : others };
@@ -142,22 +142,24 @@ export function receive(call: Call, state: Client, request: Request, result: Res
     };
   }
   if (result.status !== Status.transactionFailed || call.kind !== 'transaction') return state;
-  const depths = state.depths.map((depth, at) => {
-    const isNamed =
-      result.reason === TransactionFailure.replan && shardAt(call.keys[at] as Key, depth) === result.shard;
-    return isNamed && result.index > depth ? depth + 1 : depth;
+  const places = state.places.map((place, at) => {
+    const isNamed = result.reason === TransactionFailure.replan && place.shard === result.shard;
+    return isNamed && result.index > place.depth ? routes.layout.after(place, call.keys[at] as Key) : place;
   });
-  return planAttempt(call.keys, request.client, state.seq + 1, depths, routes);
+  return planAttempt(call.keys, request.client, state.seq + 1, places, routes);
 }
 
 /** The requests that replace one whose shard has split. They keep its sequence number. */
-function fork(request: Request, revision: number): Request[] {
+function fork(request: Request, { revision, division }: SplitPoint, layout: Layout): Request[] {
   const depth = request.depth + 1;
-  if (request.op === 'append') return [{ ...request, depth, shard: shardAt(request.key, depth) }];
+  if (request.op === 'append') return [{ ...request, ...layout.after(request, request.key) }];
   if (request.op !== 'deleteRange') return [request];
+  const upper = division
+    ? { shard: division.upper, depth: 0 }
+    : { shard: request.shard + (SHARD_COUNT << request.depth), depth };
   return [
     { ...request, depth },
-    { ...request, depth, shard: upperHalfOf(request.shard, request.depth), countsAbove: revision },
+    { ...request, ...upper, countsAbove: revision },
   ];
 }
 
@@ -165,18 +167,17 @@ function planAttempt(
   keys: readonly Key[],
   client: number,
   seq: number,
-  depths: readonly number[],
-  routes: Routes,
+  places: readonly Place[],
+  { groupOf }: Routes,
 ): Client {
   const byShard = new Map<number, PlannedPart>();
   for (const [at, key] of keys.entries()) {
-    const depth = depths[at] as number;
-    const shard = shardAt(key, depth);
+    const { shard, depth } = places[at] as Place;
     byShard.set(shard, { shard, depth, keys: [...(byShard.get(shard)?.keys ?? []), key] });
   }
   const all = [...byShard.values()];
   const { shard: home, depth } = must(all[0], 'a home');
-  const parts = all.filter(({ shard }) => routes(shard) === routes(home));
+  const parts = all.filter(({ shard }) => groupOf(shard) === groupOf(home));
   const prepares = all
     .filter((part) => !parts.includes(part))
     .map((part): Request => ({ op: 'prepare', client, seq, ...part, home }));
@@ -189,5 +190,5 @@ function planAttempt(
     parts,
     participants: prepares.map(({ shard }) => shard),
   };
-  return { pending: prepares.length > 0 ? prepares : [commit], seq, deleted: 0, depths, commit };
+  return { pending: prepares.length > 0 ? prepares : [commit], seq, deleted: 0, places, commit };
 }

@@ -28,28 +28,21 @@ import {
   writeBatchHead,
   writeCommand,
 } from '@flotilla/wire';
+import type { ShardLayout } from '@flotilla/wire/internal/shard-map';
 import { CellStore } from '../move/cell-store.ts';
 import type { Key } from './bounds.ts';
+import { SHARD_COUNT } from './layout.ts';
 
-const SHARD_COUNT = 2;
 const hasher = new Xxh64();
 
 export const ALL_KEYS: WatchFilter = { kind: FilterKind.prefix, key: EMPTY_BYTES };
 /** The revision of each shard when its feed has been opened. */
 const WATCH_START = 1;
 
-export function shardAt(key: number, depth: number): number {
-  return key % (SHARD_COUNT << depth);
-}
-
-export function upperHalfOf(shard: number, depth: number): number {
-  return shard + (SHARD_COUNT << depth);
-}
-
-/** Starts with the digit of the key, which is also its hash modulo 8. */
+/** Starts with the first shard of the key and its digit, which is also its hash modulo 8. */
 export function keyBytes(key: Key): Uint8Array {
   for (let suffix = 0; ; suffix++) {
-    const bytes = utf8Encode(`${key}-${suffix}`);
+    const bytes = utf8Encode(`${key % SHARD_COUNT}:${key}-${suffix}`);
     if (shardOf(bytes, 8, hasher) === key) return bytes;
   }
 }
@@ -69,6 +62,7 @@ export interface Version {
 export interface ShardView {
   readonly shard: number;
   readonly depth: number;
+  readonly fence: number;
   readonly records: readonly Version[];
   /** Undefined if the watch has lost its history. */
   readonly events: readonly Version[] | undefined;
@@ -79,7 +73,7 @@ export interface ShardView {
 
 function versionOf(key: Uint8Array, value: Uint8Array, version: number): Version {
   return {
-    key: Number.parseInt(utf8Decode(key), 10),
+    key: Number.parseInt(utf8Decode(key).slice(2), 10),
     value: utf8Decode(value),
     version: value.length > 0 ? version : 0,
   };
@@ -91,7 +85,7 @@ export class Group {
   readonly #store = new CellStore(false);
   readonly #machine: DataGroup;
 
-  constructor(gid: number, stored?: Uint8Array) {
+  constructor(gid: number, layout: ShardLayout, stored?: Uint8Array) {
     if (stored !== undefined) this.#store.thaw(stored);
     this.#gid = gid;
     this.#machine = new DataGroup({
@@ -99,7 +93,8 @@ export class Group {
       store: this.#store,
       prefix: EMPTY_BYTES,
       hasher,
-      shardCount: SHARD_COUNT,
+      layout,
+      shardCount: layout === 'range' ? 1 : SHARD_COUNT,
     });
     this.#machine.load();
   }
@@ -162,15 +157,16 @@ export class Group {
   view(): ShardView[] {
     const { intents } = this.#machine.transactions.open();
     const serving = [...this.#machine.shards()].filter(({ state }) => state === ShardState.serving);
-    return serving.map(({ shard, depth = 0, epoch }) => {
+    return serving.map(({ shard, depth = 0, epoch, fence }) => {
       const position = { shard, depth, epoch, revision: WATCH_START };
       const [page, poll] = [this.#scan(position), this.#poll(position)];
       const outdated = Array.from({ length: depth }, (_, lower) => ({ ...position, depth: lower })).filter(
-        (each) => shardAt(shard, each.depth) === shard,
+        (each) => this.#machine.layout === 'range' || shard < SHARD_COUNT << each.depth,
       );
       return {
         shard,
         depth,
+        fence,
         records:
           page.status === Status.page
             ? page.records.map(({ key, value, version }) => versionOf(key, value, version))

@@ -1,16 +1,20 @@
 import { assert, must } from '@flotilla/base';
 import { splitEntry, upgradeEntry } from '@flotilla/kv';
-import { encodeFilter, MoveStep, Op, type Result, Status } from '@flotilla/wire';
+import { encodeFilter, limits, MoveStep, Op, type Result, type SplitEntry, Status } from '@flotilla/wire';
+import { keyRule } from '@flotilla/wire/internal/extent';
 import { Interner } from '../interner.ts';
 import type { Bounds, Call } from './bounds.ts';
 import { type Change, changesBetween } from './checks.ts';
 import { type Client, commandOf, type Request, type Routes, receive, startCall } from './clients.ts';
-import { ALL_KEYS, Group, type ShardView } from './group.ts';
+import { ALL_KEYS, Group, keyBytes, type ShardView } from './group.ts';
+import { Layout } from './layout.ts';
 
 export interface State {
   /** The numbers of the stored states of groups 1 and 2. */
   readonly groups: readonly number[];
   readonly stage: number;
+  /** The stages that ended without a split. */
+  readonly cancelled: readonly number[];
   readonly clients: readonly Client[];
   /** Every request ever sent, as JSON in sorted order. Each may arrive at any time and any number of times. */
   readonly sent: readonly string[];
@@ -32,11 +36,13 @@ function idOf(stage: number): number {
 }
 
 /**
- * Splits in two real data groups (decision 83). Each split entry copies one item. A group restarts before every entry, and
+ * Splits in two real data groups (decisions 83 and 196). Each split entry copies one item. A group restarts before every entry, and
  * must look the same to clients before and after a restart.
  */
 export class SplitModel {
   readonly #bounds: Bounds;
+  /** By the cancelled stages. */
+  readonly #layouts = new Map<string, Layout>();
   readonly #stored = new Interner();
   readonly #views: (readonly ShardView[])[] = [];
   /** By stored state and entry. */
@@ -47,21 +53,28 @@ export class SplitModel {
   }
 
   initial(): State {
-    const groups = [0, 1].map((shard) => {
-      const group = new Group(shard + 1);
-      group.apply(upgradeEntry(2));
-      group.step({ step: MoveStep.activateEmpty, moveId: 1, shard, epoch: 1 });
-      group.command(LOADER, { op: Op.openFeed, shard, value: encodeFilter(ALL_KEYS) });
-      return this.#save(shard, group);
-    });
-    let state: State = { groups, stage: 0, clients: [], sent: [], history: [] };
+    const groups = firstGroups(this.#bounds).map((group, at) => this.#save(at, group));
+    let state: State = { groups, stage: 0, cancelled: [], clients: [], sent: [], history: [] };
     for (const [seq, key] of this.#bounds.keys.entries())
-      [state] = this.#deliver(state, { op: 'append', client: LOADER, seq, shard: key % 2, depth: 0, key });
+      [state] = this.#deliver(state, {
+        op: 'append',
+        client: LOADER,
+        seq,
+        ...this.layout(state).placeOf(key, 0),
+        key,
+      });
     const clients = this.#bounds.calls.map((call, at) => startCall(call, at, this.#routes(state)));
     return withSent(
       { ...state, clients },
       clients.flatMap(({ pending }) => pending),
     );
+  }
+
+  layout({ cancelled }: State): Layout {
+    const name = cancelled.join();
+    const layout = this.#layouts.get(name) ?? new Layout(this.#bounds, cancelled);
+    this.#layouts.set(name, layout);
+    return layout;
   }
 
   shards({ groups }: State): ShardView[] {
@@ -103,29 +116,40 @@ export class SplitModel {
           yield { words: `shard ${stage.move} moves`, next: () => this.#move(state, stage.move) };
         continue;
       }
-      for (const shard of stage.split) {
+      for (const entry of this.#entries(state, number)) {
         for (const at of state.groups.keys()) {
-          const words = `group ${at + 1}: split entry for shard ${shard} at depth ${stage.depth}`;
-          const entry = { id: idOf(number), shard, depth: stage.depth, bytesMax: 1 };
-          const apply = (group: Group): undefined => void group.apply(splitEntry(entry), entry.id + shard);
+          const words = `group ${at + 1}: split entry ${JSON.stringify(entry)}`;
+          const apply = (group: Group): undefined =>
+            void group.apply(splitEntry(entry), entry.id + entry.shard);
           yield { words, next: () => this.#endStage(this.#run(state, at, words, apply)[0]) };
         }
       }
     }
   }
 
+  #entries(state: State, number: number): SplitEntry[] {
+    const stage = this.#bounds.stages[number];
+    const common = { id: idOf(number), bytesMax: 1 };
+    if (stage === undefined || 'move' in stage) return [];
+    if ('split' in stage) return stage.split.map((shard) => ({ ...common, shard, depth: stage.depth }));
+    const { at, upper, ...parent } = must(this.layout(state).keySplits.get(number), 'a split');
+    const entry = { ...common, ...parent, division: { rule: keyRule(keyBytes(at)), upper } };
+    return stage.mayCancel ? [entry, { ...common, ...parent, cancel: true }] : [entry];
+  }
+
+  /** The fence tells that a split has ended, and the depth tells how. */
   #endStage(state: State): State {
-    const stage = this.#bounds.stages[state.stage];
-    if (stage === undefined || 'move' in stage) return state;
-    const isOpen = this.shards(state).some(
-      ({ shard, depth }) => stage.split.includes(shard) && depth <= stage.depth,
-    );
-    return isOpen ? state : { ...state, stage: state.stage + 1 };
+    const { stage, cancelled } = state;
+    const entries = this.#entries(state, stage);
+    const parents = this.shards(state).filter(({ shard }) => entries.some((entry) => entry.shard === shard));
+    if (parents.length === 0 || parents.some(({ fence }) => fence < idOf(stage))) return state;
+    const isCancelled = parents.some(({ depth }) => depth === entries[0]?.depth);
+    return { ...state, stage: stage + 1, cancelled: isCancelled ? [...cancelled, stage] : cancelled };
   }
 
   #move(state: State, shard: number): State {
     const groups = state.groups.map((stored, at) => this.#open(at, stored));
-    const from = this.#routes(state)(shard);
+    const from = this.#groupOf(state, shard);
     must(groups[from], 'a source').moveTo(must(groups[1 - from], 'a target'), shard, idOf(state.stage));
     return { ...state, groups: groups.map((group, at) => this.#save(at, group)), stage: state.stage + 1 };
   }
@@ -151,7 +175,7 @@ export class SplitModel {
 
   #deliver(state: State, request: Request): [State, Result] {
     const { client, shard } = request;
-    const [next, result] = this.#run(state, this.#routes(state)(shard), JSON.stringify(request), (group) =>
+    const [next, result] = this.#run(state, this.#groupOf(state, shard), JSON.stringify(request), (group) =>
       group.command(client, commandOf(request)),
     );
     const changes = next === state ? [] : changesBetween(this.shards(state), this.shards(next));
@@ -161,8 +185,12 @@ export class SplitModel {
     return [changes.length === 0 ? next : { ...next, history }, must(result, 'the result of a command')];
   }
 
-  #routes({ groups }: State): Routes {
-    return (shard) => groups.findIndex((stored) => this.#views[stored]?.some((each) => each.shard === shard));
+  #routes(state: State): Routes {
+    return { groupOf: (shard) => this.#groupOf(state, shard), layout: this.layout(state) };
+  }
+
+  #groupOf({ groups }: State, shard: number): number {
+    return groups.findIndex((stored) => this.#views[stored]?.some((each) => each.shard === shard));
   }
 
   #run(
@@ -186,7 +214,7 @@ export class SplitModel {
   }
 
   #open(at: number, stored: number): Group {
-    return new Group(at + 1, this.#stored.bytes(stored));
+    return new Group(at + 1, this.#bounds.layout, this.#stored.bytes(stored));
   }
 
   #save(at: number, group: Group): number {
@@ -197,6 +225,25 @@ export class SplitModel {
     this.#views[stored] = view;
     return stored;
   }
+}
+
+/** Group 1 serves shard 0, and group 2 shard 1. Both shards have a feed. */
+function firstGroups({ layout }: Bounds): Group[] {
+  const [first, second] = [new Group(1, layout), new Group(2, layout)];
+  const assign = (group: Group, shard: number): void => {
+    group.step({ step: MoveStep.activateEmpty, moveId: 1, shard, epoch: 1 });
+    group.command(LOADER, { op: Op.openFeed, shard, value: encodeFilter(ALL_KEYS) });
+  };
+  for (const group of [first, second]) group.apply(upgradeEntry(layout === 'range' ? 5 : 2));
+  assign(first, 0);
+  if (layout === 'range') {
+    const division = { rule: keyRule(keyBytes(1)), upper: 1 };
+    first.apply(splitEntry({ id: 2, shard: 0, depth: 0, bytesMax: limits.splitStepBytes, division }), 2);
+    first.moveTo(second, 1, 3);
+  } else {
+    assign(second, 1);
+  }
+  return [first, second];
 }
 
 function withSent(state: State, requests: readonly Request[]): State {

@@ -6,7 +6,7 @@ import { formatVersions, violationsOf } from './checks.ts';
 import { SplitModel, type State } from './split-model.ts';
 import { violation } from './violations.ts';
 
-const FIELDS = ['groups', 'stage', 'clients', 'sent', 'history'] as const;
+const FIELDS = ['groups', 'stage', 'cancelled', 'clients', 'sent', 'history'] as const;
 const NO_EVENT: Event = { kind: 0, left: 0, right: 0, fault: undefined };
 
 /** The split model as a state space. Each word of a row numbers the value of one field, and an event is an index into the transitions. */
@@ -39,7 +39,15 @@ export class SplitWorld implements World {
 
   fault(row: Uint32Array): Fault | undefined {
     const state = this.#read(row);
-    const faults = [...violationsOf(this.#bounds, this.#model.shards(state), state.history, state.clients)];
+    const faults = [
+      ...violationsOf(
+        this.#bounds,
+        this.#model.layout(state),
+        this.#model.shards(state),
+        state.history,
+        state.clients,
+      ),
+    ];
     return faults.find(({ harm }) => harm === this.#sought) ?? faults[0];
   }
 
@@ -81,10 +89,10 @@ export class SplitWorld implements World {
   }
 
   #read(row: Uint32Array): State {
-    const [groups, stage, clients, sent, history] = [...row].map((word) =>
+    const [groups, stage, cancelled, clients, sent, history] = [...row].map((word) =>
       JSON.parse(utf8Decode(this.#values.bytes(word))),
     );
-    return { groups, stage, clients, sent, history };
+    return { groups, stage, cancelled, clients, sent, history };
   }
 
   /** `before` is the state that the row holds now. */

@@ -71,13 +71,7 @@ export const variants: readonly (FaultyVariant & { readonly harm: ViolationKind 
     rule: 'both halves inherit the feeds',
     harm: 'wrong events',
     bounds: 'appends',
-    patches: [
-      patch(
-        split,
-        'name[0] === SystemItemType.intent',
-        'name[0] === SystemItemType.feed || name[0] === SystemItemType.intent',
-      ),
-    ],
+    patches: [patch(split, 'return this.#halvesOfFeed(name);', 'return [lower];')],
   },
   {
     name: 'events-in-both-halves',
@@ -191,5 +185,68 @@ export const variants: readonly (FaultyVariant & { readonly harm: ViolationKind 
     harm: 'unordered split',
     bounds: 'appends',
     patches: [patch(applier, 'if (shard.depth !== depth || id <= shard.fence) return;', ''), noDigest],
+  },
+  {
+    name: 'cancelled-split-continues',
+    rule: 'an entry of a cancelled split has no effect',
+    harm: 'wrong content',
+    bounds: 'reused-number',
+    patches: [patch(applier, '|| id <= shard.fence', '|| (cancel && id <= shard.fence)')],
+  },
+  {
+    name: 'cancellation-keeps-the-halves',
+    rule: 'a cancellation drops the halves',
+    harm: 'shard unavailable',
+    bounds: 'reused-number',
+    patches: [patch(shard, 'this.split = undefined; this.raiseFence(id);', 'this.raiseFence(id);')],
+  },
+  {
+    name: 'late-cancellation-purges',
+    rule: 'a repeated cancellation does not affect the split that reuses its number',
+    harm: 'wrong content',
+    bounds: 'reused-number',
+    patches: [
+      patch(
+        applier,
+        'if (shard.depth !== depth',
+        'if (cancel && shard.split) this.#options.purge.drop(shard.split.upper.number, shard.split.upper.generation, index); if (shard.depth !== depth',
+      ),
+    ],
+  },
+  {
+    name: 'rule-lost-at-restart',
+    rule: 'the shard record has the rule of an open split',
+    harm: 'shard unavailable',
+    bounds: 'reused-number',
+    patches: [patch('kv/src/shards/shard-record.ts', 'generation, range)', 'generation, undefined)')],
+  },
+  {
+    name: 'new-number-inherits-the-depth',
+    rule: 'a new number starts at depth 0',
+    harm: 'unordered split',
+    bounds: 'reused-number',
+    patches: [
+      patch('kv/src/split/split-points.ts', 'encode(extent, [])', 'encode(extent, shard.splitPoints)'),
+    ],
+  },
+  {
+    name: 'new-number-has-the-lower-extent',
+    rule: 'a new number stores the extent from the boundary on',
+    harm: 'shard unavailable',
+    bounds: 'reused-number',
+    patches: [patch(applier, 'halvesOf(extent, rule)[1]', 'halvesOf(extent, rule)[0]')],
+  },
+  {
+    name: 'last-split-reported',
+    rule: '`split` reports the split at the depth of the request',
+    harm: 'wrong content',
+    bounds: 'two-key-splits',
+    patches: [
+      patch(
+        'kv/src/shards/shard-lookup.ts',
+        'writeSplit(out, point)',
+        'writeSplit(out, shard.splitPoints.at(-1))',
+      ),
+    ],
   },
 ];

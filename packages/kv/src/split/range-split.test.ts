@@ -28,9 +28,10 @@ import { describe, expect, test } from 'vitest';
 import { prepareBatch } from '../commands/prepare.ts';
 import { journalEntry, splitEntry, timeEntry, upgradeEntry } from '../entries.ts';
 import { storedCopies } from '../offline/offline-shards.ts';
+import { RangeCachePool } from '../scans/range-cache-pool.ts';
 import { storedShards } from '../shards/stored-shards.ts';
 import { Move } from '../testing/move.ts';
-import { batchOf, bytes, command, Rig, sessionOf } from '../testing/rig.ts';
+import { batchOf, bytes, command, Rig, type RigOptions, sessionOf } from '../testing/rig.ts';
 import { scrub } from '../testing/scrub.ts';
 
 const hasher = new Xxh64();
@@ -42,8 +43,8 @@ const LOWER = { shard: 0, depth: 1 };
 const UPPER = { shard: 3, depth: 0 };
 const OPEN_JOURNALS = journalEntry({ step: JournalStep.open, archiver: 9 });
 
-function group(shards = [0], gid = 7): Rig {
-  const rig = Rig.serving(shards, { shardCount: 1, layout: 'range', gid });
+function group(shards = [0], gid = 7, options: RigOptions = {}): Rig {
+  const rig = Rig.serving(shards, { shardCount: 1, layout: 'range', gid, ...options });
   rig.apply(upgradeEntry(5));
   return rig;
 }
@@ -104,7 +105,8 @@ test.each([1, 2, 3, 4])(
   'splits, cancellations and late entries change no result, with or without restarts (seed %i)',
   (seed) => {
     const random = new Prng(seed);
-    const [whole, steady, restarted] = [group(), group(), group()];
+    const rangeCaches = new RangeCachePool({ bytesMax: 1 << 20, verifies: true });
+    const [whole, steady, restarted] = [group(), group([0], 7, { rangeCaches }), group()];
     const replicas = [steady, restarted];
     const map = new ShardMap({ shardCount: 1, origins: [] });
     const ended: SplitEntry[] = [];
@@ -135,11 +137,13 @@ test.each([1, 2, 3, 4])(
         ended.push(open);
         open = undefined;
       }
+      rangeCaches.filling?.continueFill();
       restarted.restart();
       if (round % 5 === 0) scrub(restarted);
       expect(contents(steady)).toEqual(contents(whole));
       if (round % 10 === 0) expect(replayed(restarted)).toEqual(contents(whole));
     }
+    expect(rangeCaches.stats.hits).toBeGreaterThan(50);
     expect(map.count).toBeGreaterThan(4);
     expect(ended.length).toBeGreaterThanOrEqual(map.count);
     expect(storedShards(restarted.store, restarted.prefix)).toMatchObject(
