@@ -198,7 +198,7 @@ export const variants: readonly (FaultyVariant & { readonly harm: ViolationKind 
     rule: 'a cancellation drops the halves',
     harm: 'shard unavailable',
     bounds: 'reused-number',
-    patches: [patch(shard, 'this.split = undefined; this.raiseFence(id);', 'this.raiseFence(id);')],
+    patches: [patch(shard, 'this.split?.range !== undefined', 'false')],
   },
   {
     name: 'late-cancellation-purges',

@@ -13,10 +13,7 @@ import type { Purge } from './purge.ts';
 import type { MoveSource } from './source.ts';
 import type { MoveTarget } from './target.ts';
 
-/**
- * Applies move steps. This is the only place that schedules a copy or change index for purging: any
- * generation that the shard referenced before the step and no longer references after it.
- */
+/** Applies move steps, and schedules the copies and change indexes that they drop for purging. */
 export class MoveApplier {
   readonly #shards: ShardTable;
   readonly #sessions: SessionTable;
@@ -45,13 +42,10 @@ export class MoveApplier {
   apply(index: number, step: MoveEntry, stamp: number, format: number, needsOutcome: boolean): MoveOutcome {
     if (step.shard >= this.#shards.countMax(format)) return { answer: unknownShardOutcome(step.step) };
     const shard = this.#shards.getOrCreate(step.shard);
-    const before = shard.named;
-    const outcome = this.#decide(shard, index, step, stamp, needsOutcome);
+    const outcome = this.#purge.dropAfter(shard, index, () =>
+      this.#decide(shard, index, step, stamp, needsOutcome),
+    );
     shard.check();
-    const after = shard.named;
-    for (const generation of before) {
-      if (!after.includes(generation)) this.#purge.drop(shard.number, generation, index);
-    }
     return outcome;
   }
 

@@ -2,6 +2,7 @@ import { assert } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
 import { getOrdered } from '../records/fields.ts';
 import { GROUP_SHARD, type KeySpace } from '../records/keys.ts';
+import type { Shard } from '../shards/shard.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
 
 /**
@@ -24,6 +25,19 @@ export class Purge {
   /** Records that the entry at `index` dropped the generation. */
   drop(shard: number, generation: number, index: number): void {
     this.#dropped.push({ shard, generation, index });
+  }
+
+  /** Runs a transition for the entry at `index`, and drops the generations that the shard no longer references after it. */
+  dropAfter<T>(shard: Shard, index: number, transition: () => T): T {
+    const { named: before, split } = shard;
+    const result = transition();
+    const after = shard.named;
+    for (const generation of before) {
+      if (!after.includes(generation)) this.drop(shard.number, generation, index);
+    }
+    if (split !== undefined && shard.split === undefined && !after.includes(split.lower.generation))
+      for (const half of [split.lower, split.upper]) this.drop(half.number, half.generation, index);
+    return result;
   }
 
   get isWaiting(): boolean {

@@ -258,12 +258,6 @@ export class Shard extends ShardCopy {
     return split;
   }
 
-  /** Abandons any halves. No entry of this split can open it again. */
-  cancelSplit(id: number): void {
-    this.split = undefined;
-    this.raiseFence(id);
-  }
-
   /** The commit point of a split: this shard serves the lower half from here on, and `upper` the other. */
   finishSplit(upper: Shard, id: number): void {
     const split = must(this.split, 'an open split');
@@ -383,10 +377,14 @@ export class Shard extends ShardCopy {
 
   /**
    * Closes all moves up to `moveId` and drops their staged copy or export. A frozen copy keeps its export.
+   *
+   * A higher fence also drops the halves of a split in the range layout, whose entries may no longer pass it. If they do, the
+   * copy starts again.
    */
   raiseFence(moveId: number): void {
     assert(moveId >= this.fence, () => `fence of shard ${this.number} would decrease to ${moveId}`);
     if (this.state === ShardState.importing && this.moveId <= moveId) this.becomeAbsent();
+    if (moveId > this.fence && this.split?.range !== undefined) this.split = undefined;
     this.#closeMove(moveId);
   }
 

@@ -37,13 +37,14 @@ export class SplitApplier {
   }
 
   apply(index: number, entry: SplitEntry): void {
-    const { shards } = this.#options;
+    const { shards, purge } = this.#options;
     const { id, depth, division, cancel } = entry;
     const shard = shards.get(entry.shard);
     if (shard?.state !== ShardState.serving) return;
     if (shard.depth !== depth || id <= shard.fence) return;
     if (shards.layout !== (cancel || division ? 'range' : 'hash')) return;
-    if (cancel) this.#cancel(shard, id, index);
+    // The new number has no shard record yet, and a later split has another generation, so the number can be reused.
+    if (cancel) purge.dropAfter(shard, index, () => shard.raiseFence(id));
     else this.#advance(shard, entry, index);
   }
 
@@ -87,17 +88,6 @@ export class SplitApplier {
     return isPossible && division.upper > shard.number ? division.upper : undefined;
   }
 
-  /** The new number has no shard record yet, and a later split copies under another generation, so the number can be reused. */
-  #cancel(shard: Shard, id: number, index: number): void {
-    const { purge } = this.#options;
-    const { split, openExport } = shard;
-    shard.cancelSplit(id);
-    for (const half of split ? [split.lower, split.upper] : [])
-      purge.drop(half.number, half.generation, index);
-    if (openExport !== undefined && shard.openExport === undefined)
-      purge.drop(shard.number, openExport.index, index);
-  }
-
   #switch(shard: Shard, split: Split, id: number, index: number): void {
     const { shards, items, journals, purge, activated } = this.#options;
     // Each replica has copied from its own disk. The others switch now, so this one must not continue without them.
@@ -107,9 +97,8 @@ export class SplitApplier {
       });
     }
     shard.feeds?.markAllChanged();
-    purge.drop(shard.number, shard.generation, index);
     const upper = shards.getOrCreate(split.upper.number);
-    shard.finishSplit(upper, id);
+    purge.dropAfter(shard, index, () => shard.finishSplit(upper, id));
     if (split.range === undefined) {
       for (const half of [shard, upper]) addSplitPoint(items, half);
     } else {

@@ -9,6 +9,7 @@ import {
   JournalStep,
   limits,
   MoveAnswer,
+  MoveStep,
   Op,
   type Part,
   ReadKind,
@@ -215,6 +216,18 @@ describe('a cancellation', () => {
     expect(storedCopies(rig.store, rig.prefix)).toHaveLength(3);
     rig.group.durable(rig.index);
     expect(storedCopies(rig.store, rig.prefix)).toEqual([{ shard: 0, generation: 1 }]);
+  });
+
+  test.each([
+    ['a later move ends the split', 6, false],
+    ['an earlier move restarts the split', 4, true],
+  ])('of %s', (_, moveId, hasSplit) => {
+    const rig = step(filled(), { bytesMax: 2_000 });
+    rig.step({ step: MoveStep.cancel, shard: 0, moveId });
+    step(rig).group.durable(rig.index);
+    expect(rig.group.shard(0)?.split).toBeUndefined();
+    expect(storedCopies(rig.store, rig.prefix).map(({ shard }) => shard)).toEqual(hasSplit ? [0, 3] : [0]);
+    expect(contents(rig)).toEqual(contents(filled()));
   });
 
   test('lets the shard move, and does not disturb the move if it is repeated', () => {

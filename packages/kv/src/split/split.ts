@@ -8,6 +8,7 @@ import {
   halvesOf,
   hashedExtent,
   holdsKey,
+  sameRule,
   spansOverlap,
 } from '@flotilla/wire/internal/extent';
 import type { Journal } from '../backup/journal.ts';
@@ -70,9 +71,7 @@ export class Split {
 
   /** Whether this is the split that a division describes. */
   follows({ rule, upper }: Division): boolean {
-    const own = this.range?.rule;
-    if (upper !== this.upper.number) return false;
-    return rule.kind === 'key' ? own?.kind === 'key' && own.key === rule.key : own?.kind === 'hash';
+    return this.range !== undefined && sameRule(this.range.rule, rule) && upper === this.upper.number;
   }
 
   get isCopied(): boolean {
