@@ -51,7 +51,7 @@ export const models: readonly Model[] = [
   },
   {
     name: 'key-split',
-    about: 'the proposed protocol for splits at a key, with cancellations, moves and a client',
+    about: 'the protocol for splits at a key, with cancellations, moves and a client',
     variantNoun: 'protocol',
     bounds: keySplitBounds,
     variants: keySplitVariants,
