@@ -37,6 +37,7 @@ import {
   rollBack,
 } from './operations.ts';
 import { REGIONS, usePlacedPrefixes } from './placed-prefixes.ts';
+import { expectRefusedByRanges } from './range-refusals.ts';
 
 const { values } = parseArgs({
   options: {
@@ -209,10 +210,17 @@ async function oldClientWithPlacement(cluster: Cluster, release: Checkout): Prom
   progress(`${await usePlacedPrefixes(cluster, release, seed)} requests, none failed, linearizable`);
 }
 
+async function oldVersionOnRanges(_: Cluster, release: Checkout): Promise<void> {
+  if (supports(describeRelease(release.name).format, 'rangeLayout')) return;
+  progress(`connect the client, CLI and store of ${release.name} to a cluster with key ranges`);
+  await expectRefusedByRanges(release);
+}
+
 const scenarios = [
   rollingUpgrade,
   oldClientOnNewCluster,
   oldClientWithPlacement,
+  oldVersionOnRanges,
   archiveThroughDoublings,
 ].filter(({ name }) => name === (values.scenario ?? name));
 assert(scenarios.length > 0, `there is no scenario ${values.scenario}`);

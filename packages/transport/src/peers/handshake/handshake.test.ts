@@ -530,7 +530,7 @@ describe('the handshake of a dialled socket', () => {
   test('does not link to a store of another cluster or with an incompatible protocol', () => {
     for (const [changes, code] of [
       [{ clusterId: 'c2' }, 'wrong-cluster'],
-      [{ protocol: { min: 3, max: 3 } }, 'wrong-protocol'],
+      [{ protocol: { min: 4, max: 5 } }, 'wrong-protocol'],
     ] as const) {
       const lab = new MeshLab();
       const s1 = lab.store('s1');
