@@ -37,3 +37,19 @@ test('a light or balanced load needs no advice', async () => {
   for (const found of [loaded(900, 0), loaded(9_000, 8_000)])
     expect(await hotShardAdvice(found, sample(90, 90))).toEqual([]);
 });
+
+test('the advice for a key range mentions no doubling, and does not repeat the status', async () => {
+  const advice = async (more: Partial<StatusInput>, keyCount = 10): Promise<string[]> => {
+    const found = await hotShardAdvice(
+      { ...loaded(9_000, 0), layout: 'range', ...more },
+      sample(keyCount, keyCount),
+    );
+    return found.map(({ next }) => next);
+  };
+  expect(await advice({})).toEqual([expect.stringContaining('split it now')]);
+  expect(await advice({ unsplit: [{ shard: 7, reason: 'hot-key' }] }, 90)).toEqual([
+    expect.stringContaining('a split cannot divide it'),
+  ]);
+  expect(await advice({ unsplit: [{ shard: 7, reason: 'ascending-keys' }] })).toEqual([]);
+  expect(await advice({ shardCount: 1 })).toEqual([]);
+});

@@ -65,6 +65,7 @@ export interface StatusInput {
     readonly shardsNotServing: readonly number[];
   }[];
   readonly moves: readonly unknown[];
+  readonly unsplit?: readonly { readonly shard: number; readonly reason: string }[] | undefined;
   readonly hottest: readonly {
     readonly shard: number;
     readonly gid: number;
