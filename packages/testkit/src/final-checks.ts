@@ -148,7 +148,8 @@ export class FinalChecks {
    * crashed backup to expire.
    */
   endSplits(): void {
-    if (this.#config.policy.autoSplit === true) this.#request('policy', { ...SAME_POLICY, autoSplit: false });
+    if (this.#config.policy.autoSplit === true)
+      this.#request('policy', { ...SAME_POLICY, auto: false, autoSplit: false });
     const openId = (): number | undefined =>
       (this.#config.extensions?.doubling ?? this.#config.extensions?.split)?.id;
     const moveId = openId();

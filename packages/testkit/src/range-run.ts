@@ -4,12 +4,15 @@ import { CheckFailure } from './checkers/failure.ts';
 import { noSplits } from './checkers/moves/split-tally.ts';
 import type { RangeShape } from './cluster-shape.ts';
 import { BOOTSTRAP_TIMEOUT_MS, type SimCluster } from './sim-cluster.ts';
-import { SAME_POLICY } from './workload/admin-requests.ts';
+import { openMoves, SAME_POLICY } from './workload/admin-requests.ts';
 import type { Decision } from './workload/operator.ts';
 import { disturbSplit, Splitter } from './workload/splitter.ts';
 
 /** A split of a small shard takes only a few round trips. */
-const DISTURBANCE_INTERVAL_MS = 10;
+const DISTURBANCE_INTERVAL_MS = 4;
+const CHAIN_CHANCE = 0.3;
+/** The last splits of a chain are left for the time under load. */
+const INITIAL_DEPTH = 13;
 
 /** The parts of a run that only key ranges have. Create it before the stores start. */
 export class RangeRun {
@@ -35,7 +38,7 @@ export class RangeRun {
     ];
   }
 
-  /** Splits the empty cluster and starts to distribute its shards, so that short runs have several too. */
+  /** Splits the empty cluster and distributes its shards, so that short runs have several too. */
   prepare(): void {
     const cluster = this.#cluster;
     const { world } = cluster;
@@ -47,19 +50,30 @@ export class RangeRun {
       const problem = cluster.ask(client, method, params, BOOTSTRAP_TIMEOUT_MS);
       if (problem !== undefined) throw new CheckFailure('liveness', `${method} did not succeed: ${problem}`);
     };
-    ask('policy', { ...SAME_POLICY, splitBytes: this.#shape.splitBytes });
-    for (let count = 0; count < this.#shape.initialSplits; count++) {
+    const split = (): void => {
       const request = this.#splitter.next(config(), random);
-      if (request === undefined) continue;
+      if (request === undefined) return;
       let isAnswered = false;
       const params = { requestId: core.requestId(), ...request.params };
       core.admin(request.method, params, core.deadlineMs(core.settings.timeoutMs), () => {
         isAnswered = true;
       });
-      if (!world.waitFor(() => isAnswered && config().extensions?.split === undefined, BOOTSTRAP_TIMEOUT_MS))
-        throw new CheckFailure('liveness', `the ${request.words} did not end`, cluster.describe());
+      this.#await(request.words, () => isAnswered && config().extensions?.split === undefined);
+    };
+    ask('policy', { ...SAME_POLICY, auto: false, splitBytes: this.#shape.splitBytes });
+    for (let count = 0; count < this.#shape.initialSplits; count++) split();
+    if (random.chance(CHAIN_CHANCE)) {
+      const shard = this.#splitter.startChain(config(), random);
+      for (let depth = world.moves.extents.depthOf(shard); depth < INITIAL_DEPTH; depth++) split();
     }
     ask('rebalance', { plan: false });
+    this.#await('first rebalance', () => openMoves(config()).length === 0);
+    ask('policy', { ...SAME_POLICY, auto: random.chance(0.5) });
     Object.assign(world.splits, noSplits());
+  }
+
+  #await(what: string, hasEnded: () => boolean): void {
+    if (!this.#cluster.world.waitFor(hasEnded, BOOTSTRAP_TIMEOUT_MS))
+      throw new CheckFailure('liveness', `the ${what} did not end`, this.#cluster.describe());
   }
 }

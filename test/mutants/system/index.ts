@@ -6,6 +6,7 @@ import { contention } from './contention.ts';
 import { doublings } from './doublings.ts';
 import { durability } from './durability.ts';
 import { expiry } from './expiry.ts';
+import { keyRanges } from './key-ranges.ts';
 import { leases } from './leases.ts';
 import { lineage } from './lineage.ts';
 import { locks } from './locks.ts';
@@ -34,6 +35,7 @@ export const sabotages: readonly Sabotage[] = [
   ...sessions,
   ...moves,
   ...doublings,
+  ...keyRanges,
   ...configs,
   ...members,
   ...repairs,

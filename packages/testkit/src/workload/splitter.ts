@@ -3,7 +3,6 @@ import type { ClusterConfig } from '@flotilla/wire';
 import {
   boundaryAtOrBefore,
   boundaryOf,
-  DEPTH_MAX,
   HASH_RULE,
   keyRule,
   type SplitRule,
@@ -15,6 +14,8 @@ import type { Decision, OperatorRequest } from './operator.ts';
 
 /** More shards only make a run slower. */
 const SHARDS_MAX = 48;
+/** Most requests should be accepted, so moving shards and existing boundaries are usually avoided. */
+const TRIES_MAX = 4;
 const SPREAD_SHARDS = [2, 2, 4] as const;
 /** Boundaries are text, so that the workloads can name a key of every range. */
 const LAST_CHARACTER = 0x7f;
@@ -44,11 +45,20 @@ export class Splitter {
     const { random, config } = situation;
     if (config.extensions?.split !== undefined && random.chance(0.9)) return undefined;
     if (config.shards.length >= SHARDS_MAX) return undefined;
-    const request = this.next(config, random);
-    // The shard of a goal may be moving for a long time.
-    if (random.chance(0.05)) this.#goal = undefined;
-    return request;
+    for (let tries = 1; ; tries++) {
+      const request = this.next(config, random);
+      const isMoving = request !== undefined && config.shards[request.params.shard]?.intent !== undefined;
+      if (tries === TRIES_MAX || (request !== undefined && !isMoving)) return request;
+      this.#goal = undefined;
+    }
   };
+
+  /** Makes the next splits those of one shard, up to the greatest depth. Returns the number of that shard. */
+  startChain(config: ClusterConfig, random: Prng): number {
+    const { shard } = shardMapOf(config).locate(utf8Encode(pick(random, [...this.#keys])), hasher);
+    this.#goal = chain(shard);
+    return shard;
+  }
 
   /** Chooses a split. A few are invalid, and must be refused. */
   next(config: ClusterConfig, random: Prng): SplitRequest | undefined {
@@ -64,11 +74,9 @@ export class Splitter {
     if (dice < 55) return splitAt(map, key.subarray(0, 1 + random.below(key.length)));
     // The key may continue after a hash tag, or lie in another shard.
     if (dice < 65) return splitOf(map, random.chance(0.8) ? shard : random.below(map.count), keyRule(key));
-    if (dice < 68) return splitOf(map, shard, HASH_RULE);
+    if (dice < 70) return splitOf(map, shard, HASH_RULE);
     if (dice < 83) this.#goal = emptyRangeAfter(text);
-    else if (dice < 92)
-      this.#goal = spread(text.slice(0, text.lastIndexOf('/') + 1) || text, pick(random, SPREAD_SHARDS));
-    else if (map.all().every(({ depth }) => depth < DEPTH_MAX)) this.#goal = chain(shard);
+    else this.#goal = spread(text.slice(0, text.lastIndexOf('/') + 1) || text, pick(random, SPREAD_SHARDS));
     return this.#goal?.(map);
   }
 }
@@ -77,8 +85,9 @@ export class Splitter {
 export const disturbSplit: Decision = (situation) => {
   const { random, config } = situation;
   const open = config.extensions?.split;
-  // Most splits are left alone, so that slow ones finish too.
-  if (open === undefined || open.id % 3 !== 0 || !random.chance(0.3)) return undefined;
+  // Most splits are left alone, so that slow ones finish too. The others are disturbed at once or after a while.
+  if (open === undefined || open.id % 3 !== 0 || !random.chance(open.id % 2 === 0 ? 1 : 0.1))
+    return undefined;
   if (random.chance(0.3)) return moveOf(open.shard)(situation);
   return { method: 'cancelSplit', params: { id: open.id }, words: `cancel of split ${open.id}` };
 };
