@@ -56,7 +56,7 @@ export interface Shape {
 export interface RangeShape {
   /** Splits that the operator tries before the load starts. */
   readonly initialSplits: number;
-  /** Mean interval between its later splits. */
+  /** Mean interval between the later splits of each operator. */
   readonly pauseMs: number;
   /** The threshold of automatic splits. */
   readonly splitBytes: number;
@@ -110,7 +110,7 @@ const CHECKPOINTS_MS = [4_000, 4_000, 700, 50, 'off', 'off'] as const;
 const REGION_ROUND_TRIPS_MS = [10, 40, 80, 80] as const;
 
 const INITIAL_SPLITS = [0, 6, 12, 20] as const;
-const SPLIT_PAUSES_MS = [15, 50, 150] as const;
+const SPLIT_PAUSES_MS = [40, 150, 400] as const;
 const SPLIT_BYTES = [1_024, 4_096, 65_536] as const;
 
 /** The layout for a suite that covers both. A third of the seeds have key ranges, and none of them would upgrade. */

@@ -25,6 +25,7 @@ export class RangeRun {
     this.#cluster = cluster;
     this.#shape = shape;
     this.#splitter = new Splitter(keys);
+    cluster.world.moves.checkRouting();
     cluster.world.recordListeners.push(({ shard, key }) => {
       cluster.world.moves.extents.expectRecord(shard, utf8Encode(key));
       this.#splitter.written(key);
@@ -33,7 +34,10 @@ export class RangeRun {
 
   get operators(): readonly (readonly [name: string, meanPauseMs: number, decide: Decision])[] {
     return [
-      ['splitter', this.#shape.pauseMs, this.#splitter.decide],
+      // A fault can keep an operator waiting for seconds.
+      ...[1, 2, 3].map(
+        (number) => [`splitter${number}`, this.#shape.pauseMs, this.#splitter.decide] as const,
+      ),
       ['canceller', DISTURBANCE_INTERVAL_MS, disturbSplit],
     ];
   }

@@ -20,14 +20,14 @@ const rows: readonly Row[] = [
   ],
   [
     'ranges-client-keeps-cancelled-rule',
-    'a client never uses the rule of a cancelled split',
-    ['liveness', 'scan', 'linearizability'],
+    'a client never uses the rule of an open split, which may be cancelled',
+    ['extents'],
     splitting,
     routes(
       'else this.#map.extend(describeMap(config));',
       `else this.#map.extend(describeMap(config));
       const open = config.extensions?.split;
-      if (open?.cancelling) this.#map.split(open, { rule: open.rule, upper: config.shards.length });`,
+      if (open) this.#map.split(open, { rule: open.rule, upper: config.shards.length });`,
     ),
   ],
 ];

@@ -53,7 +53,15 @@ export class ConfigChecker {
     for (const [shard, record] of shards.entries()) {
       const parent = shard < countBefore ? shard : (split?.shard ?? shard - countBefore);
       const hasSplit = hasGrown && parent === (split?.shard ?? parent);
-      this.#shard(config, shard, before?.shards[parent], record, hasSplit);
+      const was = before?.shards[parent];
+      // The intent of a move stays with the old number.
+      this.#shard(
+        config,
+        shard,
+        was && shard !== parent ? { ...was, intent: undefined } : was,
+        record,
+        hasSplit,
+      );
     }
     const hasEnded = split !== undefined && split.id !== config.extensions?.split?.id;
     if (hasEnded && (this.#moves.holder(split.shard)?.facts.fence ?? 0) < split.id)

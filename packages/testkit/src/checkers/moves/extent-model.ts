@@ -103,7 +103,7 @@ export class ExtentModel {
 
   expectRecord(shard: number, key: Uint8Array): void {
     if (!this.holds(shard, key))
-      fail(shard, `it has the key ${hexEncode(key)}, outside ${format(this.#extentOf(shard))}`);
+      fail(shard, `it received the key ${hexEncode(key)}, outside ${format(this.#extentOf(shard))}`);
   }
 
   #extentOf(shard: number): ModelExtent {

@@ -95,6 +95,11 @@ export class MoveChecker {
   /** Called for each client batch whose commands were all executed. */
   onExecuted: (entry: Uint8Array) => void = () => {};
 
+  /** Checks from now on that clients send each key to its shard. A shard would refuse another key without any change. */
+  checkRouting(): void {
+    this.#sessions.onRouted = (shard, key) => this.extents.expectRecord(shard, key);
+  }
+
   findStubsWith(stubOf: StubFinder): void {
     this.#sessions.cold.stubOf = stubOf;
   }

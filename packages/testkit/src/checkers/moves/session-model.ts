@@ -54,6 +54,8 @@ export class SessionModel {
   /** Shards that have received a step of a restore, which may raise their time floor. */
   readonly restored: Set<number> = new Set();
   readonly cold: ColdModel = new ColdModel();
+  /** Called for each write of one key that names its shard's depth and epoch. */
+  onRouted: (shard: number, key: Uint8Array) => void = () => {};
 
   /** Splits a shard of the model. Both halves inherit the rows. */
   split(lower: number, upper: number): void {
@@ -130,6 +132,7 @@ export class SessionModel {
           executed.set(shard, count + 1);
         continue;
       }
+      if (command.op !== Op.deleteRange) this.onRouted(shard, command.key);
       if (!this.#rows.has(`${shard} ${name}`) && this.#isCutOff(shard, session)) continue;
       const now = Math.max(stamp, timeFloor);
       if (seqOffset >= sessionLimits.window || openedAt > now + sessionLimits.skewMax) continue;
