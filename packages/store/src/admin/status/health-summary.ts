@@ -109,7 +109,8 @@ function describeServedShards(
   );
   // No thousands separator: scripts match the shard count in the headline.
   const all = shards.length === 1 ? '1 shard' : `${shards.length} shards`;
-  return unserved === 0 ? `all ${all} are served` : `${unserved} of ${all} ${are(unserved)} not served`;
+  if (unserved > 0) return `${unserved} of ${all} ${are(unserved)} not served`;
+  return shards.length === 1 ? `${all} is served` : `all ${all} are served`;
 }
 
 function are(count: number): string {
