@@ -75,6 +75,19 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     }
   }
 
+  test('shows three healthy stores with a badge, and no empty cards', async () => {
+    await show({ ...small.nextView(), events: [] });
+    expect(await texts('#health')).toEqual(['healthy']);
+    expect(await page.locator('#headline').boundingBox()).toMatchObject({ height: 1 });
+    expect(await names('stores')).toEqual(['s1', 's2', 's3']);
+    expect(
+      await texts(
+        ':is(#scaling, #load, [data-chart=latency], #moves-card, #events-card, #findings, .filter):visible',
+      ),
+    ).toEqual([]);
+    await expectToFit('three');
+  });
+
   test('ranges are listed in key order, and their bounds stay text', async () => {
     const ranged = new ConsoleFixture(ClusterFixture.start({ groups: TWO_GROUPS, layout: 'range' }));
     await ranged.cluster.drive(async (cluster) => {
@@ -83,7 +96,8 @@ describe.skipIf(executablePath === undefined)('the console', () => {
       await db.admin.spread(Uint8Array.of(0xff), { shards: 2 });
       await db.put('m', 'value');
     });
-    await show(ranged.nextView());
+    // The page keeps events and load, which other tests must not find.
+    await show({ ...ranged.nextView(), events: [], loads: [] });
     expect(await texts('#ranges td:nth-child(2)')).toEqual([
       'start',
       '<b>x</b>',
@@ -97,19 +111,6 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     await expectToFit('ranges');
     await show(small.nextView());
     expect(await page.locator('#ranges').isHidden()).toBe(true);
-  });
-
-  test('shows three healthy stores with a badge, and no empty cards', async () => {
-    await show({ ...small.nextView(), events: [] });
-    expect(await texts('#health')).toEqual(['healthy']);
-    expect(await page.locator('#headline').boundingBox()).toMatchObject({ height: 1 });
-    expect(await names('stores')).toEqual(['s1', 's2', 's3']);
-    expect(
-      await texts(
-        ':is(#scaling, #load, [data-chart=latency], #moves-card, #events-card, #findings, .filter):visible',
-      ),
-    ).toEqual([]);
-    await expectToFit('three');
   });
 
   test('tells a read replica from a lagging one, and names the region of a store that is down', async () => {

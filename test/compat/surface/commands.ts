@@ -13,7 +13,7 @@ export async function collectCommands(checkout: Checkout): Promise<Surface> {
   for (const command of commands.filter((name) => name !== 'help')) {
     const help = await helpOf(checkout, command);
     surface.set(`command flotilla ${command}`, [...optionsIn(help), ...globalsIn(help, overview)]);
-    if (/^Usage: .*<action>/.test(help)) {
+    if (/^Usage: .*[<[]action[>\]]/.test(help)) {
       surface.set(`actions of flotilla ${command}`, await actionsOf(checkout, command, help));
     }
   }
@@ -33,7 +33,7 @@ async function helpOf(checkout: Checkout, command: string): Promise<string> {
 
 /** The error for an unknown action lists the valid ones. */
 async function actionsOf(checkout: Checkout, command: string, help: string): Promise<string[]> {
-  const required = help.slice(0, help.indexOf('\n')).match(/<\w+>/g) ?? [];
+  const required = help.slice(0, help.indexOf('\n')).match(/<\w+>|\[action]/g) ?? [];
   const { err } = await checkout.run([command, ...required.map(() => 'unknown')]);
   const list = must(/unknown action "unknown": use (.*)/.exec(err)?.[1], `the actions of ${command}`);
   return list.split(/,? /).filter((word) => word !== command && word !== 'or');

@@ -36,7 +36,7 @@ const shardsFlags = {
   hex: ['--hex', 'keys are hexadecimal'],
   from: [
     '--from <n>',
-    'double only this shard count, which makes the command safe to repeat',
+    'only this shard count, which makes the command safe to repeat',
     { parse: integerIn(1, SHARD_COUNT_MAX) },
   ],
   plan: ['--plan', 'dry run: check the cluster and show the cost'],
