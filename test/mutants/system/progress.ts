@@ -30,8 +30,8 @@ export const progress: readonly Sabotage[] = sabotagesOf([
     ['progress'],
     { pairs: [['restore', 'double']] },
     changeOf('client/backup/restore-target.ts')(
-      'if (occupied.length === 0 && !isDoubling) return;',
-      'if (isDoubling) throw this.#doubling(); if (occupied.length === 0) return;',
+      'if (occupied.length === 0 && !isSplitting) return;',
+      'if (isSplitting) throw this.#splitting(); if (occupied.length === 0) return;',
     ),
   ],
   [

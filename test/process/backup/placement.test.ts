@@ -20,15 +20,16 @@ afterEach(async () => {
 });
 
 /** Starts a cluster whose group 2 can hold a prefix that is placed in eu. Group 1 has all shards. */
-async function start(): Promise<{ cluster: Cluster; db: Db }> {
-  const cluster = await Cluster.bootstrap({ stores: 1, shards: 2, regions: { s1: 'eu' } });
+async function start(layout: 'hash' | 'range' = 'hash'): Promise<{ cluster: Cluster; db: Db }> {
+  const shape = layout === 'hash' ? { shards: 2 } : { envOf: () => ({ FLOTILLA_LAYOUT: layout }) };
+  const cluster = await Cluster.bootstrap({ stores: 1, ...shape, regions: { s1: 'eu' } });
   const db = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
   onTestFinished(() => db.close());
   await until('the region', async () => (await db.admin.config()).stores[0]?.region);
   await db.admin.setPlacement(2, { regions: ['eu'] });
   await db.admin.join({ 1: ['s1'], 2: ['s1'] });
   await settled(db);
-  for (const shard of [0, 1]) await db.admin.move(shard, 1);
+  for (const shard of (await db.admin.config()).shards.keys()) await db.admin.move(shard, 1);
   await settled(db);
   return { cluster, db };
 }
@@ -132,4 +133,47 @@ test('points record a rule that is added or removed, and a standby waits until i
   await expect(promoteStandby(standby.admin, promotion)).rejects.toThrow(COMMAND);
   await promoteStandby(standby.admin, { ...promotion, skipPlacement: true });
   expect((await standby.get('{eu}/a'))?.text()).toBe('2');
+});
+
+test('a range cluster gets the boundaries of a rule before it is asked for the rule', async () => {
+  const [primary, target, standby] = await Promise.all([start('range'), start('range'), start('range')]);
+  const from = memoryStore(new Map());
+  const stop = new AbortController();
+  const { signal } = stop;
+  onTestFinished(() => stop.abort());
+  const [points, events]: [string[], string[]] = [[], []];
+  const archive = (ended: AbortSignal): Promise<void> =>
+    primary.db.admin.follow({
+      to: from,
+      every: 200,
+      signal: ended,
+      onEvent: (each) => each.event === 'point' && points.push(each.id),
+    });
+  const pause = new AbortController();
+  const first = archive(AbortSignal.any([signal, pause.signal]));
+  const following = followStandby(standby.db.admin, {
+    from,
+    temporaryFile,
+    signal,
+    firstPoint: async () => points[0],
+    onEvent: ({ event }) => events.push(event),
+  });
+  await until('the first point', () => primary.db.put('{eu}/a', '1').then(() => events[0]));
+  // One point brings both the splits and the rule.
+  pause.abort();
+  await first;
+  await primary.db.admin.splitAt('m');
+  await place(primary.db);
+  const second = archive(signal);
+  await until('the standby to stop', () => events.includes('stopped') || undefined);
+  await place(standby.db);
+  await until('the standby to continue', () => events.at(-1) === 'point' || undefined);
+  stop.abort();
+  await Promise.all([second, following]);
+
+  const { id } = await primary.db.admin.backup({ to: from });
+  await expect(target.db.admin.restore({ from, id })).rejects.toThrow(COMMAND);
+  await place(target.db);
+  await target.db.admin.restore({ from, id });
+  expect((await target.db.get('{eu}/a'))?.text()).toBe('1');
 });
