@@ -23,7 +23,7 @@ export async function expectRefusedByRanges(release: Checkout): Promise<void> {
     endpoints,
   ];
   const store = release.spawn(['store', ...args]);
-  await store.line(/peer-refused-us.*wrong-format/);
+  await store.line(/"code":"wrong-format"/);
   await store.stop();
   await using db = await clientOf(cluster, workingTree);
   assert.equal((await db.admin.config()).stores.length, 1);
