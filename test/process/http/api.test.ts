@@ -566,6 +566,21 @@ for (const [language, isInstalled, build] of [
   });
 }
 
+test('a scan and a watch cursor continue after key ranges have split', async () => {
+  const ranges = await Cluster.start({ stores: 1, args: ['--layout=range'] });
+  await using client = await connect({ endpoints: ranges.endpoints });
+  await using http = await another({ connect: async () => client });
+  const watch = { key: 'r/c', once: true };
+  const { cursor } = await http.call('watch', watch);
+  await client.putMany({ 'r/a': '', 'r/b': '', 'r/c': '' });
+  const { next } = await http.call('scan', { prefix: 'r/', limit: 1 });
+  for (const key of ['r/b', 'r/c']) await client.admin.splitAt(key);
+  const { records } = await http.call('scan', { prefix: 'r/', ...next });
+  expect(records).toMatchObject([{ key: 'r/b' }, { key: 'r/c' }]);
+  expect(await http.call('watch', { ...watch, cursor })).toMatchObject({ events: [{ key: 'r/c' }] });
+  await ranges.stop();
+});
+
 test('an expired cursor gets 410', async () => {
   const request = { key: 'expiring', once: true };
   const { cursor } = await api.call('watch', request);

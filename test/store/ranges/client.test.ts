@@ -1,5 +1,5 @@
 import { Prng } from '@flotilla/base';
-import { ConflictError, type Db, type Tx } from '@flotilla/client';
+import { ConflictError, type Db, type Tx, watchPolicyOf } from '@flotilla/client';
 import { ClientCore } from '@flotilla/client/core';
 import { DataGroup } from '@flotilla/kv';
 import { partsOf } from '@flotilla/wire';
@@ -108,6 +108,7 @@ test('among 256 ranges, a call uses only the shards that it needs', () =>
     expect(await requestsOf(() => db.watch({ prefix }).ready)).toBe(6);
     expect(await requestsOf(() => db.deleteRange({ prefix }))).toBe(6);
     expect(await db.count()).toBe(100);
+    expect(watchPolicyOf(rig.cluster.config).prefixFeeds).toBe(16_384);
   }));
 
 test.each([1, 2])('range calls match a sorted list while shards split (seed %i)', (seed) =>
@@ -253,6 +254,34 @@ test('a lock passes to its waiter at once after its key has changed shards', () 
     await held.release();
     expect((await waiting).token).toBeGreaterThan(held.token);
     expect(time.monoMs() - releasedAtMs).toBeLessThan(1_000);
+  }));
+
+test('a mirror follows splits while it loads and afterwards', () =>
+  withRanges(async (db, rig) => {
+    const keys = series(8);
+    await fill(db, keys);
+    const reader = await rig.staleClient();
+    const [mirror] = await Promise.all([reader.mirror({ prefix: 'a/' }), rig.split([keyAt(4)])]);
+    for (const key of keys) await Promise.all([db.increment(key), rig.split([key])]);
+    await db.delete(keyAt(7));
+    await new Promise<void>((resolve) => rig.cluster.time.set(100, resolve));
+    expect(keys.map((key) => mirror.get(key)?.text())).toEqual([...'2222222', undefined]);
+  }));
+
+test('an election keeps its candidates and its observer when its key changes shards', () =>
+  withRanges(async (db, rig) => {
+    const election = (await rig.staleClient()).election('boss');
+    const first = await db.election('boss').campaign('first', { ttl: 60_000 });
+    const second = election.campaign('second', { ttl: 60_000 });
+    const tokens: number[] = [];
+    for await (const leader of election.observe()) {
+      if (leader === undefined) continue;
+      if (tokens.push(leader.token) === 2) break;
+      await rig.split(['b', 'flotilla/election/boss']);
+      await first.release();
+    }
+    expect(tokens).toEqual([first.token, (await second).token]);
+    expect(tokens[1]).toBeGreaterThan(first.token);
   }));
 
 test('Redis commands and SCAN cursors span splits, also between keys with one tag', () =>

@@ -24,12 +24,18 @@ export const defaultWatchPolicy: WatchPolicy = {
   prefixFeeds: 16_384,
 };
 
-/** A prefix has a feed in every shard, and each takes memory. The default limit keeps those of one user to this number. */
+/** A prefix has a feed in every hashed shard, and each takes memory. The default limit keeps those of one user to this number. */
 const CLUSTER_PREFIX_FEEDS = 3 * 2 ** 20;
 
 /** Returns the limits on watches that a config of format 3 or later asks for, including the defaults. */
-export function watchPolicyOf({ policy, shards }: Pick<ClusterConfig, 'policy' | 'shards'>): WatchPolicy {
-  const affordable = Math.floor(CLUSTER_PREFIX_FEEDS / shards.length);
+export function watchPolicyOf({
+  policy,
+  shards,
+  origins = [],
+}: Pick<ClusterConfig, 'policy' | 'shards' | 'origins'>): WatchPolicy {
+  // A split at a key copies only the few prefixes of that key.
+  const hashed = shards.length - origins.filter(({ rule }) => rule.kind === 'key').length;
+  const affordable = Math.floor(CLUSTER_PREFIX_FEEDS / hashed);
   return {
     retentionMs: policy.watchRetentionMs ?? defaultWatchPolicy.retentionMs,
     retentionBytes: policy.watchRetentionBytes ?? defaultWatchPolicy.retentionBytes,
