@@ -17,7 +17,12 @@ export const prefixPlacer: Decision = ({ random, config }) => {
   const [bound] = missingBounds(config, prefix);
   if (bound !== undefined) {
     const params = { shard: bound.shard, depth: map.depthOf(bound.shard), rule: keyRule(bound.key) };
-    return { method: 'splitShard', params, words: `split shard ${bound.shard} at a bound of ${prefix}` };
+    return {
+      method: 'splitShard',
+      params,
+      words: `split shard ${bound.shard} at a bound of ${prefix}`,
+      soonThen: prefixPlacer,
+    };
   }
   const place = (regions: readonly string[] | undefined): OperatorRequest => ({
     method: 'placePrefix',
