@@ -134,6 +134,30 @@ test.each([
   expectValues(cluster, () => 'old');
 });
 
+test('a split that was never committed does not displace the shard that has reused its number', () => {
+  const cluster = start();
+  move(cluster, 0, 2);
+  cluster.lead(2, 's4');
+  cluster.block(/s[456]/, /s[456]/);
+  openSplit(cluster, 'i');
+  cluster.run(200);
+  cluster.store('s4').crash();
+  cluster.admin('cancelSplit', {
+    requestId: 'cancel',
+    id: must(cluster.config.extensions?.split, 'a split').id,
+  });
+  for (const id of ['s5', 's6']) cluster.store(id).crash();
+  cluster.unblock();
+  for (const id of ['s5', 's6']) cluster.store(id).start();
+  cluster.until(() => cluster.config.extensions?.split === undefined);
+  split(cluster, 'q');
+  move(cluster, 1, 1);
+  write(cluster, 'new');
+  const { shards } = recover(cluster, 's1', 's2', 's4');
+  expect(shards.map(({ source }) => source)).toEqual([0, undefined, 1]);
+  expectValues(cluster, (key) => (key >= 'q' ? 'new' : 'old'));
+});
+
 test('the splits that the config lacks keep their numbers, also beyond the greatest depth', () => {
   const cluster = start();
   move(cluster, 0, 2);

@@ -53,9 +53,9 @@ describe('collection', () => {
         });
         const { collection } = await run(cluster, db);
         await splitting;
-        expect(cluster.config.shards).toHaveLength(boundaries.length + 1);
         expect(collection).toMatchObject({ objectBytes: COLD_BYTES, unreferencedBytes: SIZE });
         await expectValues(db, KEYS.slice(1));
+        expect(cluster.config.shards).toHaveLength(boundaries.length + 1);
       },
       start({}, 'range'),
     ));
