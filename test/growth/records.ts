@@ -4,7 +4,7 @@ import type { Db } from '@flotilla/client';
 /** The records lie between the accounts of the bank, so that transfers cross shards. */
 export const PREFIX = 'bank/account/';
 export const ACCOUNTS = 100;
-const BATCH = 2_000;
+const BATCH = 500;
 const CALLERS = 4;
 const VALUE_BYTES = 100;
 
