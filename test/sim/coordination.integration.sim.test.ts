@@ -1,5 +1,6 @@
 import { report, type SimulationOptions, simulate } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
+import { layoutOfSeed } from '../../packages/testkit/src/cluster-shape.ts';
 import { uncovered } from './coverage.ts';
 
 // A few short runs of the transaction and watch workloads under all faults. The long suite runs fresh seeds.
@@ -12,7 +13,7 @@ function run(options: SimulationOptions) {
   return result;
 }
 
-test('transactions, watches and backups keep their guarantees through faults, moves and an upgrade', () => {
+test('transactions, watches and backups keep their guarantees through faults, moves, splits and an upgrade', () => {
   const names = [
     'distributed',
     'conflicts',
@@ -26,17 +27,19 @@ test('transactions, watches and backups keep their guarantees through faults, mo
     'clientCrashes',
     'clientPauses',
     'moves',
+    'splits',
   ] as const;
   const missing = uncovered(FIRST, names, (seed) => {
-    const { coordination, moves } = run({
+    const { coordination, moves, splits } = run({
       seed,
+      layout: layoutOfSeed(seed),
       workload: 'coordination',
       seconds: 4,
       stores: 4,
       movesMs: 400,
       thinkMs: 30,
     });
-    return { ...coordination, moves: moves.done };
+    return { ...coordination, moves: moves.done, splits: splits?.done ?? 0 };
   });
   expect(missing).toEqual([]);
 });

@@ -28,6 +28,16 @@ test('actions that do not conflict are not refused', async () => {
   expect(counts).toMatchObject({ pairs: 4, refusals: 0 });
 });
 
+test('key ranges split beside other actions, without a refusal', async () => {
+  const pairs = [
+    ['split', 'backup'],
+    ['spread', 'join'],
+  ] as const;
+  const { failure, counts } = await runProgress({ seed: 1, layout: 'range', pairs });
+  expect(failure?.report()).toBeUndefined();
+  expect(counts).toMatchObject({ pairs: 2, refusals: 0 });
+});
+
 test('a call that is stuck when the faults begin fails the run', () => {
   const cluster = new ApiCluster(1, 2);
   const traffic = new Traffic(cluster);

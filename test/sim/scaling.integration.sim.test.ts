@@ -2,6 +2,7 @@ import { DISK_RESERVE_BYTES, FlotillaError } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
+import { layoutOfSeed } from '../../packages/testkit/src/cluster-shape.ts';
 
 // A cluster grows and shrinks under faults. Each step is first tried by a scaler that dies, and may have another target.
 
@@ -10,6 +11,8 @@ const SEEDS = Number(process.env.FLOTILLA_SCALING_SEEDS ?? 2);
 const STORE_COUNTS = [4, 9, 5, 3];
 const ACCOUNTS = Array.from({ length: 6 }, (_, at) => `account/${at}`);
 const RECORDS = Array.from({ length: 40 }, (_, at) => [`record/${at}`, `${at}`.repeat(at ** 2)] as const);
+/** Fewer ranges than the largest cluster has groups. */
+const BOUNDARIES = ['account/2', 'account/4', 'record/2', 'record/3', 'register/4'];
 const NODES = 3;
 const STORM_MS = 1_200;
 const STEP_MS_MAX = 60_000;
@@ -85,11 +88,13 @@ test.each(Array.from({ length: SEEDS }, (_, at) => FIRST_SEED + at))(
   'scaling under faults, FLOTILLA_SEED=%i',
   async (seed) => {
     const nodes = seed % 3 === 0 ? 0 : NODES;
+    const layout = layoutOfSeed(seed);
     using cluster = testCluster({
       seed,
       stores: 9,
       groups: 1,
-      shards: 12,
+      layout,
+      ...(layout === 'hash' && { shards: 12 }),
       zones: seed % 2 === 0 ? 3 : 0,
       nodes,
     });
@@ -97,6 +102,7 @@ test.each(Array.from({ length: SEEDS }, (_, at) => FIRST_SEED + at))(
     const end = new AbortController();
     await cluster.run(
       async () => {
+        if (layout === 'range') for (const key of BOUNDARIES) await operator.admin.splitAt(key);
         await operator.putMany(RECORDS);
         expect((await operator.admin.config()).stores[2]?.zone).toBe(seed % 2 === 0 ? 'z3' : '');
         const workers = Promise.all([1, 2].map(() => work(cluster, cluster.client(), end.signal)));

@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { failpointDescriptions } from '@flotilla/ports';
 import { describe, expect, test } from 'vitest';
+import { layoutOfSeed } from './cluster-shape.ts';
 import { FIRST, MOVING, run } from './simulation.fixture.ts';
 import type { SimulationResult } from './simulation.ts';
 import { faultKinds } from './world/faults.ts';
@@ -30,6 +31,10 @@ const MEANS_MIN: Readonly<Record<string, readonly [Count, number]>> = {
   movesCancelled: [({ moves }) => moves.cancelled, 0.5],
   movesRestarted: [({ moves }) => moves.restarted, 0.1],
   movesHit: [({ moves }) => moves.hit, 2],
+  splits: [({ splits }) => splits?.done ?? 0, 2],
+  splitsCancelled: [({ splits }) => splits?.cancelled ?? 0, 0.2],
+  splitsCancelledLate: [({ splits }) => splits?.cancelledLate ?? 0, 0],
+  deepestSplits: [({ splits }) => splits?.deepest ?? 0, 0],
 };
 
 const results: SimulationResult[] = [];
@@ -54,7 +59,9 @@ function missingFailpoints(): string[] {
 
 describe(`${SEEDS} clusters, half of them with shard moves, tolerate faults`, () => {
   test.each(Array.from({ length: SEEDS }, (_, at) => FIRST + at))('seed %i', async (seed) => {
-    results.push(run({ seed, ...(seed % 2 === 0 ? MOVING : { seconds: SECONDS }) }));
+    results.push(
+      run({ seed, layout: layoutOfSeed(seed), ...(seed % 2 === 0 ? MOVING : { seconds: SECONDS }) }),
+    );
     // The buffers of the native compressor are freed only between turns of the event loop.
     await setImmediate();
   });

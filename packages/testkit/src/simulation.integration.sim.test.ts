@@ -1,6 +1,6 @@
 import { must } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
-import { shapeOf } from './cluster-shape.ts';
+import { layoutOfSeed, shapeOf } from './cluster-shape.ts';
 import { replayCommand, report } from './report.ts';
 import { drawSchedule } from './schedule.ts';
 import { SimCluster } from './sim-cluster.ts';
@@ -14,7 +14,12 @@ import { simulate } from './simulation.ts';
 test('the same seed produces the same events', () => {
   const hashes: string[] = [];
   for (let seed = 1; seed <= 6; seed++) {
-    const options = { seed, seconds: 5, ...(seed % 2 === 0 ? { movesMs: 500 } : {}) };
+    const options = {
+      seed,
+      layout: layoutOfSeed(seed),
+      seconds: 5,
+      ...(seed % 2 === 0 ? { movesMs: 500 } : {}),
+    };
     const [first, second] = [simulate(options), simulate(options)];
     expect(second.hash).toBe(first.hash);
     expect(second.events).toBe(first.events);
