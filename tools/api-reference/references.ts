@@ -59,7 +59,7 @@ const clientPages: readonly Page[] = [
     title: 'Administration',
     introduction: 'The methods of `db.admin`: status, shards, replicas, users and backups.',
     sections: {
-      'Cluster operations': /client\/src\/(admin|compact|evidence|scale|verify)/,
+      'Cluster operations': /client\/src\/(admin|compact|evidence|scale|spl|verify)/,
       'Users and roles': /client\/src\/auth\//,
       Backups: /client\/src\/backup\//,
       'Cluster state and results': /(base|wire)\/src\//,

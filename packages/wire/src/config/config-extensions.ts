@@ -62,7 +62,7 @@ export interface DoublingRecord {
 }
 
 /** The open split of a cluster with key ranges. Its new shard gets the next number. */
-export interface SplitRecord {
+interface SplitRecord {
   /** Number of the config that opened it. */
   readonly id: number;
   readonly shard: number;
