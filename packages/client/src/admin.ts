@@ -212,7 +212,7 @@ export class Admin {
 
   /**
    * Divides the keys under a prefix among several shards by hash, so that ascending keys do not all go to one shard. If the
-   * prefix already has several ranges, only the last one is hashed. Otherwise it behaves like {@link splitAt}.
+   * prefix already has several ranges, only the first and the last are hashed. Otherwise it behaves like {@link splitAt}.
    */
   async spread(prefix: Bytes, options: SpreadOptions): Promise<SplitResult> {
     checkOptions('admin.spread', options, spreadRules);
@@ -221,8 +221,8 @@ export class Admin {
   }
 
   /**
-   * Requests the cancellation of the open split of a range, which may be too late. A running `splitAt` or `spread` starts its
-   * split again, and so can the policy `autoSplit`.
+   * Requests the cancellation of the open split of a range, which may be too late. A running `splitAt` or `spread` then rejects
+   * with the reason `split-cancelled`, unless it is complete. The policy `autoSplit` can start the split again.
    */
   cancelSplit(options: CallOptions = {}): Promise<ChangeResult> {
     return cancelOpenSplit(this.#core, options);

@@ -70,6 +70,17 @@ test('a local cluster with ranges is split, listed and restored, and keeps its l
   expect(refused.err).toContain('belongs to a cluster with the range layout, which cannot change');
   cluster = await Cluster.start({ stores: 1, args: ['--restore', backups] });
   expect(await bounds()).toEqual(expected);
+
+  await command('shards split --at users/t');
+  const spread = await runInProcess([
+    'shards',
+    'spread',
+    'users/',
+    '--shards=2',
+    '--endpoints',
+    cluster.endpoints.join(),
+  ]);
+  expect(spread.err).toContain('the middle of the prefix keeps 1 ordered range,');
 });
 
 test.each([

@@ -61,17 +61,17 @@ scenario('small splits wait for no tick, and another cluster can repeat them', a
   });
 });
 
-scenario('spread hashes the last range of a prefix, beside other splits', async (cluster, db) => {
-  await db.admin.splitAt('e/5');
+scenario('spread hashes both ends of a prefix, beside other splits', async (cluster, db) => {
+  for (const key of ['e/3', 'e/5']) await db.admin.splitAt(key);
   const progress = new Set<string>();
   await Promise.all([
     db.admin.spread('e/', { shards: 4, onProgress: ({ done, total }) => progress.add(`${done}/${total}`) }),
     db.admin.splitAt('x'),
   ]);
-  expect(starts(cluster)).toEqual(['', 'e/', 'e/5', 'e/5', 'e/5', 'e/5', 'e0', 'x']);
-  expect([...progress]).toEqual(['0/5', '1/5', '2/5', '3/5', '4/5']);
+  expect(starts(cluster)).toEqual(['', 'e/', 'e/', 'e/', 'e/', 'e/3', 'e/5', 'e/5', 'e/5', 'e/5', 'e0', 'x']);
+  expect([...progress]).toEqual(Array.from({ length: 8 }, (_, done) => `${done}/8`));
   expect(await db.admin.spread('e/', { shards: 2 })).toMatchObject({ changed: false });
-  expect(await db.admin.spread('e/', { shards: 8 })).toMatchObject({ shardCount: 12 });
+  expect(await db.admin.spread('e/', { shards: 8 })).toMatchObject({ shardCount: 20 });
   await expect(db.admin.splitAt('e/7')).rejects.toThrow('its range is hashed');
 });
 
@@ -109,6 +109,37 @@ scenario('a cancelled split leaves its number to the next one', async (cluster, 
   await db.admin.splitAt('k20');
   expect(starts(cluster)).toEqual(['', 'k20']);
   expect([0, 1].map((shard) => cluster.shardOf(1, shard)?.recordCount)).toEqual([10, 30]);
+});
+
+/** Starts a slow `splitAt`, and disturbs its split. Returns its result or error. */
+async function disturbedSplit(db: Db, disturb: () => unknown): Promise<unknown> {
+  await db.putMany(KEYS.map((key) => [key, VALUE] as const));
+  await db.admin.policy({ moveBytesPerSecond: 50_000 });
+  let outcome: Promise<unknown> | undefined;
+  await new Promise((onProgress) => {
+    outcome = db.admin.splitAt('k30', { onProgress }).catch((error: unknown) => error);
+  });
+  await disturb();
+  return outcome;
+}
+
+scenario('a cancellation ends the call that waits for the split', async (cluster, db) => {
+  expect(await disturbedSplit(db, () => db.admin.cancelSplit())).toMatchObject({ reason: 'split-cancelled' });
+  expect([starts(cluster), cluster.config.extensions?.split]).toEqual([[''], undefined]);
+  expect(await db.admin.splitAt('k30')).toMatchObject({ shardCount: 2 });
+});
+
+scenario('a call repeats the split that a move has cancelled', async (cluster, db) => {
+  expect(await disturbedSplit(db, () => db.admin.move(0, 2))).toMatchObject({ shardCount: 2 });
+  expect(owners(cluster)).toEqual([2, 2]);
+});
+
+scenario('a call names the full disk that has cancelled its split', async (cluster, db) => {
+  await db.admin.policy({ autoSplit: true });
+  const fill = () => {
+    cluster.store('s4').freeBytes = hostTuning.diskFullBytes - 1;
+  };
+  expect(await disturbedSplit(db, fill)).toMatchObject({ reason: 'no-space' });
 });
 
 scenario('another shard moves during a split, which survives a restart', async (cluster, db) => {

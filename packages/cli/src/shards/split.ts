@@ -1,4 +1,4 @@
-import { plural } from '@flotilla/base';
+import { plural, startsWithBytes } from '@flotilla/base';
 import type { Db, SplitOptions, SplitResult } from '@flotilla/client';
 import type { Context } from '../command-spec.ts';
 import { interrupted, untilSignal } from '../signals/until-signal.ts';
@@ -42,7 +42,20 @@ export function splitAt(context: Context, key: Uint8Array, isHex: boolean): Prom
   return followSplits(context, state, (admin, options) => admin.splitAt(key, options));
 }
 
-export function spread(context: Context, prefix: Uint8Array, shards: number, isHex: boolean): Promise<void> {
+export async function spread(
+  context: Context,
+  prefix: Uint8Array,
+  shards: number,
+  isHex: boolean,
+): Promise<void> {
   const state = `${boundText(prefix, isHex)} is spread over at least ${plural(shards, 'shard')}`;
-  return followSplits(context, state, (admin, options) => admin.spread(prefix, { ...options, shards }));
+  await followSplits(context, state, (admin, options) => admin.spread(prefix, { ...options, shards }));
+  const { admin } = await context.database();
+  const ordered = (await admin.shards()).filter(
+    ({ from, modulus }) => modulus === 1 && startsWithBytes(from, prefix),
+  );
+  if (ordered.length > 0)
+    context.output.note(
+      `the middle of the prefix keeps ${plural(ordered.length, 'ordered range')}, which can still split at keys: see flotilla shards`,
+    );
 }

@@ -1,4 +1,11 @@
-import { type ChangeResult, type ClusterConfig, limits, readConfig } from '@flotilla/wire';
+import {
+  type ChangeResult,
+  type ClusterConfig,
+  CONFIG_SUMMARIES_MAX,
+  limits,
+  readConfig,
+} from '@flotilla/wire';
+import { cancellationCause } from '@flotilla/wire/internal/extent';
 import { type ShardOrigin, shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { adminCall } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
@@ -38,33 +45,67 @@ export interface SplitResult {
   readonly shardCount: number;
 }
 
-/** A waiting request is repeated this often. The controller's leader starts no automatic split meanwhile. */
+/** A refused request is repeated this often. The controller's leader starts no automatic split meanwhile. */
 const REPEAT_MS = 1_000;
 const TEMPORARY_REFUSALS: readonly string[] = ['split-open', 'moves-open'];
 
-/** Requests splits until the goal is reached. Each is derived from the latest config, so other splits may intervene. */
+/**
+ * Requests splits until the goal is reached. Each is derived from the latest config, so other splits may intervene. A split
+ * that a move has cancelled is requested again.
+ */
 export async function runSplits(
   core: ClientCore,
   goal: SplitGoal,
-  options: SplitOptions,
+  options: SplitOptions & { readonly ignoresCancellation?: boolean },
 ): Promise<SplitResult> {
-  const { onProgress, ...call } = options;
+  const { onProgress, ignoresCancellation, ...call } = options;
   let config = await fetchConfig(core, call);
   checkLayout(config);
   let total = 0;
-  for (let step = goal(config); step !== undefined; step = goal(config)) {
+  for (let step = goal(config); step !== undefined; ) {
     const { shard, rule, remaining } = step;
     checkLimit(config, remaining);
     total = Math.max(total, remaining);
     const params = { requestId: core.requestId(), shard, depth: shardMapOf(config).depthOf(shard), rule };
-    const { message } = await adminCall(core, 'splitShard', params, call).catch((error: unknown) => {
+    const answer = await adminCall(core, 'splitShard', params, call).catch((error: unknown) => {
       if (error instanceof RefusedError && TEMPORARY_REFUSALS.includes(error.reason)) return error;
       throw error;
     });
-    onProgress?.({ done: total - remaining, total, shard, message });
-    config = await nextConfig(core, config.number, call);
+    const acceptedAt = answer instanceof RefusedError ? undefined : answer.configNumber;
+    // An accepted request is not repeated, because it could arrive just after a cancellation.
+    do {
+      onProgress?.({ done: total - remaining, total, shard, message: answer.message });
+      config = await nextConfig(core, Math.max(config.number, (acceptedAt ?? 0) - 1), call);
+    } while (acceptedAt !== undefined && isStillOpen(config, shard, acceptedAt));
+    step = goal(config);
+    // A cancellation needs a config between the start and the end of the split.
+    if (step && !ignoresCancellation && acceptedAt !== undefined && config.number > acceptedAt + 1)
+      await checkNotCancelled(core, shard, acceptedAt, call);
   }
   return { changed: total > 0, configNumber: config.number, shardCount: config.shards.length };
+}
+
+function isStillOpen({ extensions }: ClusterConfig, shard: number, configNumber: number): boolean {
+  return extensions?.split?.shard === shard && extensions.split.id <= configNumber;
+}
+
+/** Only the history tells why a split has ended, because a client may miss configs. */
+async function checkNotCancelled(
+  core: ClientCore,
+  shard: number,
+  after: number,
+  call: CallOptions,
+): Promise<void> {
+  const params = { from: after + 1, limit: CONFIG_SUMMARIES_MAX };
+  const { configs, more } = await adminCall(core, 'configs', params, call);
+  if (configs.some(({ cause }) => cause === cancellationCause(shard))) {
+    throw new RefusedError(
+      `an operator has cancelled the split of shard ${shard}: finished splits remain, so repeat the request to continue`,
+      { outcome: 'not-applied', details: { reason: 'split-cancelled' } },
+    );
+  }
+  const last = configs.at(-1);
+  if (more && last !== undefined) await checkNotCancelled(core, shard, last.number, call);
 }
 
 /** Repeats the splits of another cluster. A standby's role must already allow the resulting shard count. */
@@ -73,7 +114,7 @@ export function repeatSplits(
   origins: readonly ShardOrigin[],
   options: SplitOptions = {},
 ): Promise<SplitResult> {
-  return runSplits(core, originsGoal(origins), options);
+  return runSplits(core, originsGoal(origins), { ...options, ignoresCancellation: true });
 }
 
 export async function cancelOpenSplit(core: ClientCore, options: CallOptions): Promise<ChangeResult> {

@@ -39,8 +39,8 @@ export function boundaryGoal(key: Uint8Array, hasher: Hasher): SplitGoal {
 }
 
 /**
- * The prefix has ranges of its own, and the last one is hashed into at least `count` shards. Only that range receives
- * ascending keys. Hashing the others would permanently multiply their shards.
+ * The prefix has ranges of its own, and the first and the last are each hashed into at least `count` shards. Only they
+ * receive descending and ascending keys. Hashing the others would permanently multiply their shards.
  */
 export function spreadGoal(prefix: Uint8Array, count: number, hasher: Hasher): SplitGoal {
   const countMax = limits.shardCountMax / 2;
@@ -56,9 +56,9 @@ export function spreadGoal(prefix: Uint8Array, count: number, hasher: Hasher): S
   return (config) => {
     const map = shardMapOf(config);
     const covering = map.coveringPrefix(prefix, hasher).map(({ shard }) => ({ shard, ...map.extent(shard) }));
-    const last = must(covering.at(-1), 'a shard covers every prefix');
+    const ends = [0, -1].map((at) => must(covering.at(at), 'a shard covers every prefix').from);
     const hashes = covering
-      .filter(({ from, modulus }) => modulus < count && compareBytes(from, last.from) === 0)
+      .filter(({ from, modulus }) => modulus < count && ends.some((start) => compareBytes(from, start) === 0))
       .map(({ shard, modulus }) => ({ shard, rule: HASH_RULE, remaining: count / modulus - 1 }));
     const steps = [...bounds.flatMap((goal) => goal(config) ?? []), ...hashes];
     return steps[0] && { ...steps[0], remaining: steps.reduce((sum, { remaining }) => sum + remaining, 0) };

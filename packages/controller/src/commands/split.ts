@@ -1,6 +1,7 @@
 import { must } from '@flotilla/base';
 import { type ClusterConfig, features, limits, type ShardRecord } from '@flotilla/wire';
 import {
+  cancellationCause,
   DEPTH_MAX,
   nextRule,
   readSplitRule,
@@ -29,6 +30,8 @@ export interface SplitShardCommand {
 export interface CancelSplitCommand {
   readonly kind: 'cancelSplit';
   readonly id: number;
+  /** Set by the controller's leader, never by an operator. */
+  readonly isDiskFull?: boolean | undefined;
 }
 
 /** Reports the outcome of a split, as decided in the log of the shard's group. */
@@ -51,8 +54,8 @@ export const splitCommands: CommandSpecs<SplitShardCommand | CancelSplitCommand 
   },
   cancelSplit: {
     since: features.rangeLayout,
-    read: field.all({ id: field.count }),
-    decide: ({ config }, { id }) => cancelSplit(config, id),
+    read: field.all({ id: field.count, isDiskFull: field.optional(field.flag) }),
+    decide: ({ config }, command) => cancelSplit(config, command),
   },
   splitEnded: {
     since: features.rangeLayout,
@@ -122,14 +125,14 @@ function shardProblem({ shards }: ClusterConfig, shard: number): Refused | undef
   return refused('no-group-left', `shard ${shard} belongs to no group yet: run flotilla join first`);
 }
 
-function cancelSplit({ extensions }: ClusterConfig, id: number): Decision {
+function cancelSplit({ extensions }: ClusterConfig, { id, isDiskFull }: CancelSplitCommand): Decision {
   const split = extensions?.split;
   if (split?.id !== id) return unchanged(`split ${id} is not open`);
   const message = `split ${id} of shard ${split.shard} is being cancelled, unless the shard has already split`;
   if (split.cancelling) return unchanged(message);
   return {
     kind: 'changed',
-    cause: `cancel the split of shard ${split.shard}`,
+    cause: cancellationCause(split.shard) + (isDiskFull ? ', because a disk is full' : ''),
     message,
     extensions: { split: { ...split, cancelling: true } },
   };

@@ -112,7 +112,7 @@ export class SplitCoordinator {
     if (config === undefined || split === undefined || split.cancelling) return;
     const group = groupOf(config, config.shards[split.shard]?.owner ?? 0);
     if (group?.replicas.some(({ storeId }) => reports.get(storeId)?.vitals.diskRoom === 'none'))
-      this.#options.changes.decided({ kind: 'cancelSplit', id: split.id });
+      this.#options.changes.decided({ kind: 'cancelSplit', id: split.id, isDiskFull: true });
   }
 
   #hasUnevenCounts(controller: ControllerGroup): boolean {

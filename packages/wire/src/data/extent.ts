@@ -138,3 +138,8 @@ export function splitObstacle(extent: Extent, depth: number, rule: SplitRule): s
   if (key.length > BOUNDARY_BYTES_MAX) return `the key is longer than ${BOUNDARY_BYTES_MAX} bytes`;
   return boundaryAtOrBefore(key).length < key.length ? 'the key continues after a hash tag' : undefined;
 }
+
+/** The cause of the config in which an operator cancels a split. A waiting client looks for it, so the text must not change. */
+export function cancellationCause(shard: number): string {
+  return `cancel the split of shard ${shard}`;
+}
