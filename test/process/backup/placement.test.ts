@@ -1,9 +1,17 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { connect, type Db, openBackup, openRestorePoint } from '@flotilla/client';
+import {
+  type ArchiveStore,
+  connect,
+  type Db,
+  type FollowOptions,
+  openBackup,
+  openRestorePoint,
+} from '@flotilla/client';
 import { followStandby, planPromotion, promoteStandby } from '@flotilla/client/internal/standby';
-import { afterEach, expect, onTestFinished, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { temporaryFile } from '../../../packages/cli/src/restore/temporary-file.ts';
+import { type PointFile, readPointFile } from '../../../packages/client/src/backup/points/point-file.ts';
 import { Cluster } from '../../support/process/cluster.ts';
 import { call } from '../../support/process/in-process.ts';
 import { removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
@@ -176,4 +184,63 @@ test('a range cluster gets the boundaries of a rule before it is asked for the r
   await place(target.db);
   await target.db.admin.restore({ from, id });
   expect((await target.db.get('{eu}/a'))?.text()).toBe('1');
+});
+
+/** Runs an archiver until the test ends. Returns its destination and its points after the first. */
+async function archived(db: Db): Promise<{ from: ArchiveStore; points: string[] }> {
+  const from = memoryStore(new Map());
+  const points: string[] = [];
+  const stop = new AbortController();
+  onTestFinished(() => stop.abort());
+  const onEvent: FollowOptions['onEvent'] = (each) => each.event === 'point' && points.push(each.id);
+  db.admin.follow({ to: from, every: 200, signal: stop.signal, onEvent }).catch(() => {});
+  await until('a point', () => db.put('{eu}/a', '1').then(() => points[0]));
+  return { from, points };
+}
+
+function firstPointWithRule(from: ArchiveStore, points: readonly string[]): Promise<PointFile> {
+  return until('a point with the rule', async () => {
+    const files = await Promise.all(points.map((id) => readPointFile(from, id)));
+    return files.find(({ prefixPlacements }) => prefixPlacements.length > 0);
+  });
+}
+
+test('a promotion without a follower makes the splits that a new rule needs', async () => {
+  const [{ db: primary }, { db: standby }] = await Promise.all([start('range'), start('range')]);
+  const { from, points } = await archived(primary);
+  const stop = new AbortController();
+  await followStandby(standby.admin, {
+    from,
+    temporaryFile,
+    signal: stop.signal,
+    firstPoint: async () => points[0],
+    onEvent: ({ event }) => event === 'point' && stop.abort(),
+  });
+  await place(primary);
+  await firstPointWithRule(from, points);
+  const promotion = { from, temporaryFile, acceptLoss: true };
+  await expect(promoteStandby(standby.admin, promotion)).rejects.toThrow(COMMAND);
+  await place(standby);
+  await promoteStandby(standby.admin, promotion);
+  expect((await standby.get('{eu}/a'))?.text()).toBe('1');
+});
+
+test('a point has the splits that a new rule needs, even if the archiver reads the rule late', async () => {
+  const { cluster, db } = await start('range');
+  const slow = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
+  onTestFinished(() => slow.close());
+  const { from, points } = await archived(slow);
+  // After a change of the config, the archiver reads the rules before and after the instant of its point.
+  vi.spyOn(slow.admin, 'config')
+    .mockImplementationOnce(async () => {
+      await db.admin.splitAt('n');
+      return db.admin.config();
+    })
+    .mockImplementationOnce(async () => {
+      await place(db);
+      return db.admin.config();
+    });
+  await db.admin.splitAt('m');
+  const { header } = await firstPointWithRule(from, points);
+  expect(header.shards).toHaveLength((await db.admin.config()).shards.length);
 });

@@ -11,7 +11,7 @@ import { type StandbyPoint, StandbyStep } from '@flotilla/wire/internal/standby'
 import { adminCall } from '../calls/admin-call.ts';
 import { UnavailableError } from '../errors.ts';
 import type { PointState, StandbyCluster } from './cluster.ts';
-import { checkPlaced } from './placement.ts';
+import { checkPlaced, checkPlacedBeforeSplits } from './placement.ts';
 import { haveSameData } from './positions.ts';
 import { StandbyStop } from './problems.ts';
 import { planSplits } from './splits.ts';
@@ -36,10 +36,7 @@ export async function applyPoint(
   file: SpooledPoint,
   options: StandbyOptions,
 ): Promise<void> {
-  // A new rule of a range cluster needs the boundaries that the primary made for it, which may arrive with the same point.
-  const needsBoundaries =
-    file.file.newOrigins !== undefined && cluster.shards.length < state.header.shards.length;
-  if (!needsBoundaries) await checkPlaced(cluster, file.file, options);
+  await checkPlacedBeforeSplits(cluster, file.file, options);
   const { onEvent } = options;
   const { id, time, sha256, header } = state;
   const last = must(cluster.marker?.point, 'a complete point');
@@ -51,8 +48,10 @@ export async function applyPoint(
     const split = await planSplits(cluster, file.file, options);
     const { begun } = await cluster.send(0, { step: StandbyStep.begin, ifPoint: last.id, point });
     if (begun?.id !== id) throw overtaken(id);
-    await split?.();
-    if (needsBoundaries) await checkPlaced(cluster, file.file, options);
+    if (split !== undefined) {
+      await split();
+      await checkPlaced(cluster, file.file, options);
+    }
     const map = shardMapOf(cluster.config);
     changes = await replayShards(cluster, state, last.replays, (shard) =>
       file.changes(shard, map, earlierCount, cluster.core.ports.hasher),

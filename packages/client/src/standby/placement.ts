@@ -1,5 +1,7 @@
 import { readConfig } from '@flotilla/wire';
+import { missingBounds } from '@flotilla/wire/internal/placed-ranges';
 import { checkPlacement } from '../backup/placement-rules.ts';
+import type { PointFile } from '../backup/points/point-file.ts';
 import type { RestoreSource } from '../backup/ports.ts';
 import { adminCall } from '../calls/admin-call.ts';
 import { RefusedError } from '../errors.ts';
@@ -20,4 +22,18 @@ export async function checkPlaced(
   } catch (error) {
     throw error instanceof RefusedError ? new StandbyStop('refused', error.message) : error;
   }
+}
+
+/** Like `checkPlaced`, but omits the rules that cannot be set until the standby has repeated the splits at their bounds. */
+export function checkPlacedBeforeSplits(
+  cluster: StandbyCluster,
+  { header, prefixPlacements }: PointFile,
+  options: StandbyOptions,
+): Promise<void> {
+  const { config } = cluster;
+  const hasAllSplits = config.shards.length >= header.shards.length;
+  const rules = prefixPlacements.filter(
+    ({ prefix }) => hasAllSplits || missingBounds(config, prefix).length === 0,
+  );
+  return checkPlaced(cluster, { prefixPlacements: rules }, options);
 }

@@ -7,7 +7,7 @@ import { InvalidArgumentError } from '../errors.ts';
 import { checkSecured } from './apply-point.ts';
 import type { PointState, StandbyCluster } from './cluster.ts';
 import { DemotionRecord } from './demotion-record.ts';
-import { checkPlaced } from './placement.ts';
+import { checkPlacedBeforeSplits } from './placement.ts';
 import { PointFeed, type TakePoint } from './point-feed.ts';
 import { haveSameData, mayPrecede, type Positions } from './positions.ts';
 import { problemOf } from './problems.ts';
@@ -62,7 +62,7 @@ export async function walkToLastPoint(
   const take: TakePoint = async (state, file) => {
     skipsChanges = wanted !== undefined && state.id !== begun?.id && !mayPrecede(state.header.shards, wanted);
     if (skipsChanges) return;
-    if (execution === undefined) await checkPlaced(cluster, file.file, options);
+    if (execution === undefined) await checkPlacedBeforeSplits(cluster, file.file, options);
     else await execution.take(state, file);
     last = state;
     plan.pendingPoints++;

@@ -1,4 +1,5 @@
 import { FlotillaError } from '@flotilla/base';
+import { samePrefixPlacements } from '@flotilla/wire/internal/prefix-placements';
 import {
   type ClientCore,
   type JournalPositions,
@@ -289,7 +290,10 @@ export class Archiver {
     const time = Math.max(confirmed.time, ...this.#chains.map(({ lastTime }) => lastTime + 1));
     const origins = await publishedOrigins(this.#core, confirmed.shards.length, this.#callOptions);
     const point = { ...confirmed, time, origins };
+    const earlierRules = this.#policies.prefixPlacements;
     const policies = await this.#policiesAt(point);
+    // A rule may be newer than the point, which would then lack the boundaries that a target needs to set it.
+    if (!samePrefixPlacements(earlierRules, policies.prefixPlacements)) return this.#takePoint();
     for (const chain of this.#chains) {
       // The next step starts a new backup.
       if (!journalsContinue(chain.positions, point.shards)) return;
