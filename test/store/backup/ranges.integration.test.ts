@@ -253,3 +253,34 @@ test('a standby repeats a split that precedes the journals of a new backup', asy
     expect(await standby.values()).toEqual({ a: '2', z: '2' });
   });
 });
+
+test('a standby divides its new shards among its groups', async () => {
+  const sites = new Sites();
+  const [primary, standby] = [sites.add(range), sites.add(range)];
+  await sites.run(async () => {
+    primary.archive();
+    standby.follow(primary);
+    await standby.reach(await primary.pointAfter(accounts('old')));
+    for (const at of [10, 20, 30]) await primary.db.admin.splitAt(account(at));
+    await standby.reach(await primary.pointAfter(accounts('new')));
+    await sites.sleep(5_000);
+    const { shards } = await standby.db.admin.config();
+    expect(shards.map(({ owner }) => owner).sort()).toEqual([1, 1, 2, 2]);
+    await standby.promote(primary, { acceptLoss: true });
+    expect(await standby.values()).toEqual(accounts('new'));
+  });
+});
+
+test('a demotion does not wait for the copy of an open split', async () => {
+  const sites = new Sites();
+  const site = sites.add(range);
+  await sites.run(async () => {
+    site.archive();
+    await site.pointAfter(accounts('x'.repeat(40_000)));
+    await site.db.admin.policy({ splitBytes: 1e6, moveBytesPerSecond: 100_000 });
+    await sites.until(() => site.cluster.newestConfig()?.extensions?.split);
+    await site.demote();
+    expect(site.cluster.newestConfig()?.extensions?.split).toBeUndefined();
+    expect(shardCount(site)).toBe(1);
+  });
+});

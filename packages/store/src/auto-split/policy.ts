@@ -20,10 +20,14 @@ export const unsplitReasons = [
 ] as const;
 export type UnsplitReason = (typeof unsplitReasons)[number];
 
+/** Whether the policy allows automatic splits, and the balancing that follows any split. */
+export function hasSplitPolicy({ origins, policy }: ClusterConfig): boolean {
+  return origins !== undefined && policy.autoSplit === true && policy.maintenance !== true;
+}
+
 /** A standby only repeats the splits of its primary. */
-export function splitsAutomatically({ origins, policy, extensions }: ClusterConfig): boolean {
-  const isPrimary = (extensions?.standby?.role ?? 'primary') === 'primary';
-  return origins !== undefined && policy.autoSplit === true && policy.maintenance !== true && isPrimary;
+export function splitsAutomatically(config: ClusterConfig): boolean {
+  return hasSplitPolicy(config) && (config.extensions?.standby?.role ?? 'primary') === 'primary';
 }
 
 /** The size above which a shard splits. */

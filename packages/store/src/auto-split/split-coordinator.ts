@@ -15,7 +15,7 @@ import { previewRebalance, REMAINING_SHARE_MAX, workLoads } from '../balancing/r
 import { splitProblem } from '../doubling/doubling-check.ts';
 import type { FeatureContext } from '../node/context.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
-import { splitCauses, splitsAutomatically } from './policy.ts';
+import { hasSplitPolicy, splitCauses } from './policy.ts';
 
 /** How often deferred moves and the disks of an open split are checked. */
 const CHECK_MS = 10_000;
@@ -156,11 +156,11 @@ export class SplitCoordinator {
     });
   }
 
-  /** Undefined unless this store leads the controller group, and shards split automatically. */
+  /** Undefined unless this store leads the controller group, and the policy allows splits. A standby needs balancing too. */
   #controller(): ControllerGroup | undefined {
     const replica = this.#context.host.replica(0);
     const controller = replica?.isServing === true ? (replica.machine as ControllerGroup) : undefined;
-    return controller && splitsAutomatically(controller.config) ? controller : undefined;
+    return controller && hasSplitPolicy(controller.config) ? controller : undefined;
   }
 }
 
