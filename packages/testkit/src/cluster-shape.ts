@@ -112,6 +112,8 @@ const REGION_ROUND_TRIPS_MS = [10, 40, 80, 80] as const;
 const INITIAL_SPLITS = [0, 6, 12, 20] as const;
 const SPLIT_PAUSES_MS = [40, 150, 400] as const;
 const SPLIT_BYTES = [1_024, 4_096, 65_536] as const;
+/** Automatic splits give way to those of operators, so some runs have few of these. */
+const MOSTLY_AUTOMATIC: RangeShape = { initialSplits: 0, pauseMs: 20_000, splitBytes: 1_024 };
 
 /** The layout for a suite that covers both. A third of the seeds have key ranges, and none of them would upgrade. */
 export function layoutOfSeed(seed: number): ShardLayout {
@@ -222,6 +224,7 @@ function drawDoubleAtMs({ seed, seconds, doublingsPercent = 0 }: ScheduleOptions
 
 function drawRanges({ seed, layout }: ScheduleOptions): RangeShape | undefined {
   if (layout !== 'range') return undefined;
+  if (new Prng(seed).fork('automatic splits').chance(0.2)) return MOSTLY_AUTOMATIC;
   const random = new Prng(seed).fork('ranges');
   const pick = (values: readonly number[]): number => values[random.below(values.length)] as number;
   return {

@@ -85,6 +85,8 @@ export interface SimulationResult {
   readonly doublings?: number;
   /** The splits since the load started. Absent unless the run has key ranges. */
   readonly splits?: Readonly<SplitCounts>;
+  /** Splits that the controller's leader proposed by itself. */
+  readonly automaticSplits?: number;
   /** Absent if the workload is `plain`. */
   readonly coordination?: Readonly<ReportedCounts>;
   /** Absent unless the run resizes groups and runs self-repair. */
@@ -562,6 +564,7 @@ class Simulation {
       snapshots: world.logged.get('snapshot-installed') ?? 0,
       learnerChanges: world.logged.get('learners-change') ?? 0,
       incrementalSnapshots: world.logged.get('snapshot-incremental') ?? 0,
+      automaticSplits: world.logged.get('automatic-split') ?? 0,
       crashes: stores.reduce((sum, store) => sum + store.crashes, 0),
       powerCuts: stores.reduce((sum, store) => sum + store.powerCuts, 0),
       faults: this.#faults,
