@@ -1,14 +1,23 @@
 import { hexEncode, must, Prng, utf8Encode, Writer } from '@flotilla/base';
 import { Db } from '@flotilla/client';
 import { ShardState } from '@flotilla/kv';
-import { planRecovery, type RecoveryPlan } from '@flotilla/store';
+import { planRecovery, type RecoveryPlan, rebuildStore } from '@flotilla/store';
 import { type ClusterConfig, writeConfig } from '@flotilla/wire';
 import { HASH_RULE, keyRule, splitObstacle } from '@flotilla/wire/internal/extent';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { openCut } from '../../../packages/client/src/backup/cut.ts';
 import { ClusterFixture } from '../../support/store/cluster.ts';
-import { dump, plan, rebuild, recover, stopAll, survey } from '../../support/store/recovery.ts';
+import {
+  dump,
+  offline,
+  plan,
+  rebuild,
+  recover,
+  reopen,
+  stopAll,
+  survey,
+} from '../../support/store/recovery.ts';
 import { hasher } from '../../support/store/store.ts';
 
 const KEYS = [...'abcdefghijklmnopqrstuvwx'];
@@ -110,7 +119,7 @@ test('a copy from before splits supplies only the ranges without a newer copy', 
   move(cluster, 0, 2);
   write(cluster, 'new');
   const { shards } = recover(cluster, 's1', 's4');
-  expect(shards.map(({ source }) => source)).toEqual([undefined, 0, 0, 0]);
+  expect(shards.map(({ sources }) => sources)).toEqual([undefined, [0], [0], [0]]);
   expectValues(cluster, (key) => (key < 'i' ? 'new' : 'old'));
 });
 
@@ -134,7 +143,8 @@ test.each([
   expectValues(cluster, () => 'old');
 });
 
-test('a split that was never committed does not displace the shard that has reused its number', () => {
+/** Returns a cluster in which s4 is down, and its log ends with a split at "i" that the others have cancelled. */
+function startWithUncommittedSplit(): ClusterFixture {
   const cluster = start();
   move(cluster, 0, 2);
   cluster.lead(2, 's4');
@@ -150,11 +160,25 @@ test('a split that was never committed does not displace the shard that has reus
   cluster.unblock();
   for (const id of ['s5', 's6']) cluster.store(id).start();
   cluster.until(() => cluster.config.extensions?.split === undefined);
+  return cluster;
+}
+
+test('a hashed range is filled from both halves of a split that was never committed', () => {
+  const cluster = startWithUncommittedSplit();
+  split(cluster, 'a', HASH_RULE);
+  const { shards } = recover(cluster, 's1', 's2', 's4');
+  expectValues(cluster, () => 'old');
+  expect(shards.map(({ condition }) => condition)).toEqual(['stale', 'stale']);
+  expect(shards.reduce((sum, { records }) => sum + records, 0)).toBe(KEYS.length);
+});
+
+test('a split that was never committed does not displace the shard that has reused its number', () => {
+  const cluster = startWithUncommittedSplit();
   split(cluster, 'q');
   move(cluster, 1, 1);
   write(cluster, 'new');
   const { shards } = recover(cluster, 's1', 's2', 's4');
-  expect(shards.map(({ source }) => source)).toEqual([0, undefined, 1]);
+  expect(shards.map(({ sources }) => sources)).toEqual([[0], undefined, [1]]);
   expectValues(cluster, (key) => (key >= 'q' ? 'new' : 'old'));
 });
 
@@ -187,7 +211,7 @@ test.each([1, 2])('ranges whose ancestors are lost get new numbers (seed %i)', (
   write(cluster, 'new');
   const kept = KEYS.filter((key) => moved.includes(shardOf(cluster, key)));
   const { shards } = recoverWith(cluster, outdated, 's4', ...(hasOldCopy ? ['s1'] : []));
-  expect(shards.some(({ owner, source }) => owner === 2 && source !== undefined)).toBe(true);
+  expect(shards.some(({ owner, sources }) => owner === 2 && sources !== undefined)).toBe(true);
   const others = hasOldCopy ? 'old' : undefined;
   expectValues(cluster, (key) => (kept.includes(key) ? 'new' : others));
 });
@@ -223,6 +247,53 @@ test('a committed intent is installed before its copy is divided', () => {
   split(cluster, 'q');
   expect(recoverWith(cluster, cluster.config, 's1', 's4').committed).toHaveLength(1);
   expectValues(cluster, (key) => ('anx'.includes(key) ? 'new' : 'old'));
+});
+
+test('a committed intent is installed although only one replica of its group has resolved it', () => {
+  const cluster = start();
+  split(cluster, 'm');
+  move(cluster, 1, 2);
+  cluster.run(2_000);
+  cluster.lead(1, 's1');
+  prepare(cluster, 'a', 'x');
+  cluster.block(/s[456]/, /s[456]/);
+  cluster.run(200);
+  for (const id of ['s1', ...SECOND]) cluster.store(id).crash();
+  cluster.unblock();
+  const { length } = cluster.config.shards;
+  openSplit(cluster, 'e');
+  cluster.until(() => cluster.config.shards.length > length);
+  const { groups } = recoverWith(cluster, cluster.config, 's1', ...SECOND);
+  expect(groups[2]?.intents).toBe(0);
+  // If the group continued as it is, the others would elect a leader that has the intent.
+  cluster.store('s4').crash();
+  cluster.run(5_000);
+  cluster.store('s4').start();
+  expectValues(cluster, (key) => ('ax'.includes(key) ? 'new' : 'old'));
+});
+
+test.each([1, 3])('a division that failed after %i commits can be repeated', (durable) => {
+  const cluster = start();
+  const store = cluster.store('s1');
+  store.crash();
+  for (const key of 'qi') split(cluster, key);
+  cluster.run(2_000);
+  const recovery = plan(cluster, 's1', 's4');
+  const { state } = store;
+  const commit = state.commit.bind(state);
+  const failure = new Error('no space left');
+  const results: (Error | undefined)[] = [];
+  let commits = 0;
+  vi.spyOn(state, 'pendingBytes', 'get').mockReturnValue(2 ** 30);
+  vi.spyOn(state, 'commit').mockImplementation((done) =>
+    commits++ === durable ? done(failure) : commit(done),
+  );
+  rebuildStore(offline(store), 's1', recovery, (result) => results.push(result));
+  cluster.until(() => results.length > 0);
+  expect(results).toEqual([failure]);
+  reopen(store);
+  rebuild(cluster, recovery);
+  expectValues(cluster, () => 'old');
 });
 
 test('an intent whose home has a lost number is aborted', () => {

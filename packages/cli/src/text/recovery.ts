@@ -50,7 +50,7 @@ function shardLines({ shards }: RecoveryPlan, condition: ShardCondition, what: s
 export function planLines(plan: RecoveryPlan): string[] {
   const titles = ['GROUP', 'REPLICAS LEFT', 'ACTION', 'RECORDS', 'MAY LOSE'];
   const intents = plan.groups.reduce((sum, group) => sum + group.intents, 0);
-  const divided = plan.shards.filter(({ source }) => source !== undefined).length;
+  const divided = plan.shards.filter(({ sources }) => sources !== undefined).length;
   const excluded = plan.excluded.map(({ storeId }) => storeId);
   return [
     `cluster ${plan.formerClusterId}, recovered from ${formatList(plan.survivors)}`,

@@ -58,10 +58,15 @@ export function ensureHistory({ store, items }: OfflineWriter, shard: Shard, his
   for (const division of history.divisions) addSplitPoint(items, shard, division);
 }
 
-/** Fills an empty shard with the records that another copy has in an extent. They keep their versions, expiry and stubs. */
-export function copyExtent(offline: OfflineWriter, source: Shard, target: Shard, extent: Extent): void {
-  const { store, hasher, writer, items } = offline;
-  target.timeFloor = source.timeFloor;
+/** Adds the records that another copy has in an extent, with their versions, expiry and stubs. Yields after each batch. */
+export function* copyRecords(
+  offline: OfflineWriter,
+  source: Shard,
+  target: Shard,
+  extent: Extent,
+): Generator<void> {
+  const { store, hasher, writer } = offline;
+  target.timeFloor = Math.max(target.timeFloor, source.timeFloor);
   for (let cursor = cursorAt(ItemKind.record, extent.from), bytes = BATCH_BYTES; bytes >= BATCH_BYTES; ) {
     bytes = 0;
     batch.clear();
@@ -75,7 +80,11 @@ export function copyExtent(offline: OfflineWriter, source: Shard, target: Shard,
     const next = scanItems(store, source, cursor, take) ?? cursorEnd(2);
     writer.insertUnobserved(target, batch.between(target, cursor, next));
     cursor = next;
+    yield;
   }
+}
+
+export function inheritItems({ items }: OfflineWriter, source: Shard, target: Shard): void {
   for (const type of INHERITED_ITEMS) {
     const found: [Uint8Array, Uint8Array][] = [];
     items.scan(

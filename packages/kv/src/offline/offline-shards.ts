@@ -13,8 +13,9 @@ import { SystemItemType } from '../system/system-format.ts';
 import { SystemItems } from '../system/system-items.ts';
 import { type ColdValue, coldValueOf } from '../tiering/stub.ts';
 import {
-  copyExtent,
+  copyRecords,
   ensureHistory,
+  inheritItems,
   latestExtent,
   type OfflineWriter,
   type RangeHistory,
@@ -25,8 +26,8 @@ import {
 const PAGE_BYTES = 1024 * 1024;
 
 interface AssignedRange extends RangeHistory {
-  /** The number of the copy from which the shard is filled. Undefined if it needs no new copy. */
-  readonly source: number | undefined;
+  /** The numbers of the copies from which the shard is filled. Empty if it needs no new copy. */
+  readonly sources: readonly number[];
   /** The shard starts empty. A copy with its number holds other keys. */
   readonly isEmpty: boolean;
 }
@@ -61,6 +62,18 @@ export function assignShards(
   known: readonly number[],
   assignment: ShardAssignment,
 ): void {
+  Array.from(assignShardsInSteps(group, known, assignment));
+}
+
+/**
+ * Like `assignShards`, but yields wherever the caller may commit. Until its last step, it writes only records that no shard
+ * refers to. A repetition overwrites them, so the store must not have `ingest`, which needs an empty range.
+ */
+export function* assignShardsInSteps(
+  group: StoredGroup,
+  known: readonly number[],
+  assignment: ShardAssignment,
+): Generator<void> {
   const { store, prefix, hasher } = group;
   const keys = new KeySpace(prefix);
   const writer = new ItemWriter(store, hasher, new ChangeIndex(store));
@@ -71,21 +84,25 @@ export function assignShards(
     if (stored !== undefined) readShard(stored, shard);
     return shard;
   };
+  // All are loaded first, because a number may be both a source and a target.
   const shards = [...new Set([...known, ...assignment.epochs.keys()])].map((number) => {
     const epoch = assignment.epochs.get(number);
     const range = assignment.ranges?.get(number);
-    const source = range?.source === undefined ? undefined : load(range.source);
-    const keepsCopy = epoch !== undefined && source === undefined && range?.isEmpty !== true;
-    const shard = keepsCopy ? load(number) : new Shard(number, keys);
-    const revision = Math.max(assignment.revision, (source ?? shard).revision);
+    const sources = range?.sources.map(load) ?? [];
+    const keepsCopy = epoch !== undefined && sources.length === 0 && range?.isEmpty !== true;
+    return { shard: keepsCopy ? load(number) : new Shard(number, keys), epoch, range, sources };
+  });
+  for (const { shard, epoch, range, sources } of shards) {
+    if (epoch === undefined || range === undefined || sources.length === 0) continue;
+    shard.activateEmpty(assignment.fence, epoch, assignment.index);
+    for (const source of sources) yield* copyRecords(offline, source, shard, latestExtent(range));
+  }
+  for (const { shard, epoch, range, sources } of shards) {
+    const revision = Math.max(...[assignment, shard, ...sources].map((each) => each.revision));
     if (epoch === undefined) shard.raiseFence(assignment.fence);
     else serve(offline, shard, epoch, { ...assignment, revision });
-    if (range && source) copyExtent(offline, source, shard, latestExtent(range));
+    if (sources[0]) inheritItems(offline, sources[0], shard);
     if (range) ensureHistory(offline, shard, range);
-    return shard;
-  });
-  // Only now, because a number may be both a source and a target.
-  for (const shard of shards) {
     const out = new Writer(128);
     writeShard(out, shard);
     store.put(shard.key, out.take());

@@ -2,6 +2,7 @@ import { compareBytes, hexDecode, hexEncode, must } from '@flotilla/base';
 import {
   type Extent,
   HASH_RULE,
+  halvesOf,
   keyRule,
   type SplitRule,
   spansOverlap,
@@ -39,4 +40,12 @@ export function ruleToSeparate(extent: Extent, wanted: Extent): SplitRule | unde
 
 export function contains(outer: Extent, inner: Extent): boolean {
   return overlaps(outer, inner) && ruleToSeparate(inner, outer) === undefined;
+}
+
+/** Whether every key of an extent is in one of the parts. */
+export function covers(parts: readonly Extent[], extent: Extent): boolean {
+  const part = parts.find((each) => overlaps(each, extent));
+  if (part === undefined) return false;
+  const rule = ruleToSeparate(extent, part);
+  return rule === undefined || halvesOf(extent, rule).every((half) => covers(parts, half));
 }

@@ -22,8 +22,8 @@ export interface ShardPlan {
   readonly records: number;
   /** Set if the shard is still part of a copy from before a doubling. */
   readonly splitsBehind?: number;
-  /** Set if a range is taken from a copy with other bounds or another number: the number of that copy. */
-  readonly source?: number;
+  /** Set if a range is taken from copies with other bounds or numbers: the numbers of those copies. */
+  readonly sources?: readonly number[];
 }
 
 interface HeldCopy {
@@ -51,7 +51,7 @@ export function planShards(config: ClusterConfig, groups: readonly GroupRemains[
     const { group, copy } = found;
     const condition = conditionOf(found, record, hasQuorum(record.intent?.target));
     // Only a staged copy at the target can have a higher epoch than a current one, and it never served.
-    const isUnchanged = group.hasQuorum && copy.state === ShardState.serving && copy.source === undefined;
+    const isUnchanged = group.hasQuorum && copy.state === ShardState.serving && copy.sources === undefined;
     const owner = group.record.gid;
     return {
       shard,
@@ -60,7 +60,7 @@ export function planShards(config: ClusterConfig, groups: readonly GroupRemains[
       condition,
       records: copy.recordCount,
       ...(copy.splitsBehind === undefined ? {} : { splitsBehind: copy.splitsBehind }),
-      ...(copy.source === undefined ? {} : { source: copy.source }),
+      ...(copy.sources && { sources: copy.sources }),
     };
   });
 }
@@ -71,7 +71,7 @@ function conditionOf(
   targetHasQuorum: boolean,
 ): ShardCondition {
   if (!copy.isComplete) return 'partial';
-  if (group.best?.content.restoring.includes(copy.source ?? copy.shard)) return 'restoring';
+  if (group.best?.content.restoring.includes(copy.sources?.[0] ?? copy.shard)) return 'restoring';
   if (!group.hasQuorum) return 'stale';
   if (copy.state === ShardState.serving) return 'current';
   // A frozen copy is current only if the target cannot have served the shard.

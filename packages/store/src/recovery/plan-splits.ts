@@ -3,7 +3,7 @@ import { latestExtent } from '@flotilla/kv/internal/offline-ranges';
 import type { ClusterConfig } from '@flotilla/wire';
 import { hashedExtent, isEmptySpan } from '@flotilla/wire/internal/extent';
 import { byRank, rank } from './copies.ts';
-import { parseExtent } from './extents.ts';
+import { contains, covers, overlaps, parseExtent } from './extents.ts';
 import { historyIn, type NumberedHistory, RecoveredMap } from './recovered-map.ts';
 import type { ShardCopy } from './report.ts';
 import type { AlignedRemains, GroupRemains } from './survivors.ts';
@@ -32,23 +32,22 @@ export function afterSplits(config: ClusterConfig, groups: readonly GroupRemains
   const certainCount = map.shards.length;
   const parts = [...chooseSources(map, held)].map(([shard, source]) => ({
     group: source.group,
-    part: partOf(map, shard, source),
+    part: partOf(map, shard, source, held),
   }));
   const open = groups.flatMap(({ best }) => best?.content.transactions ?? []);
   const settlesOffline =
-    parts.some(({ part }) => part.source !== undefined) ||
+    parts.some(({ part }) => part.sources !== undefined) ||
     open.some(({ lastShard }) => lastShard >= certainCount);
 
   const remains = groups.map((group): GroupRemains => {
     const { best } = group;
     if (best === undefined) return group;
-    const { shards: copies, transactions } = best.content;
     const chosen = parts.flatMap((each) => (each.group === group ? each.part : []));
-    const unused = copies.filter((copy) => !chosen.includes(copy));
+    const unused = best.content.shards.filter((copy) => !chosen.includes(copy));
     const mustChange =
-      chosen.some(({ source, isSplitting }) => source !== undefined || isSplitting === true) ||
+      chosen.some(({ sources, isSplitting }) => sources !== undefined || isSplitting === true) ||
       unused.some(({ shard, state }) => state === ShardState.serving || shard >= certainCount) ||
-      (settlesOffline && transactions !== undefined);
+      (settlesOffline && group.hasTransactions);
     // The epochs of unused copies still count.
     const shards = [...chosen, ...unused.map((copy) => ({ ...copy, state: ShardState.absent }))];
     return {
@@ -92,16 +91,29 @@ function chooseSources(map: RecoveredMap, held: readonly HeldRange[]): Map<numbe
   return sources;
 }
 
-/** The record count of a part is an estimate. */
-function partOf(map: RecoveredMap, shard: number, { copy, history }: HeldRange): ShardCopy {
+function partOf(map: RecoveredMap, shard: number, first: HeldRange, held: readonly HeldRange[]): ShardCopy {
+  const { group, copy, history } = first;
   if (map.isLatest(history)) return copy;
-  const extent = latestExtent(history);
-  const all = map.overlapping(extent);
+  const extent = map.extent(shard);
+  // No split can separate the keys of a hashed shard at a bound. The serving copies of one replica have no key in common.
+  const needsOthers = copy.state === ShardState.serving && !contains(latestExtent(history), extent);
+  const isSource = (other: HeldRange): boolean =>
+    other.group === group &&
+    other.copy.state === ShardState.serving &&
+    overlaps(latestExtent(other.history), extent);
+  const sources = needsOthers ? held.filter(isSource) : [first];
+  const extents = sources.map((source) => latestExtent(source.history));
   return {
     ...copy,
     shard,
-    source: copy.shard,
-    isComplete: copy.isComplete && map.isInside(shard, extent),
-    recordCount: Math.floor((copy.recordCount + all.indexOf(shard)) / all.length),
+    sources: sources.map((source) => source.copy.shard),
+    isComplete: copy.isComplete && covers(extents, extent),
+    recordCount: sources.reduce((sum, source) => sum + estimatedRecords(map, shard, source), 0),
   };
+}
+
+/** Divides the records of a copy equally among the shards that it overlaps. */
+function estimatedRecords(map: RecoveredMap, shard: number, { copy, history }: HeldRange): number {
+  const all = map.overlapping(latestExtent(history));
+  return Math.floor((copy.recordCount + all.indexOf(shard)) / all.length);
 }

@@ -1,4 +1,4 @@
-import { type StoreId, sameGroup } from '@flotilla/base';
+import { resultOf, runTask, type StoreId, sameGroup, type Task } from '@flotilla/base';
 import {
   forcedLogWrites,
   machinePrefix,
@@ -7,57 +7,88 @@ import {
   replayReplica,
   storedMeta,
 } from '@flotilla/host';
-import { assignShards, DataGroup, upgradeEntry } from '@flotilla/kv';
+import { DataGroup, upgradeEntry } from '@flotilla/kv';
+import { assignShardsInSteps } from '@flotilla/kv/internal/offline-shards';
 import { clusterFormat, sameReplicas } from '@flotilla/wire';
 import { saveConfig } from '../config/holder.ts';
-import { type OfflineStore, offlineMachine, type WritableOfflineStore } from './offline-store.ts';
+import {
+  type OfflineStore,
+  offlineMachine,
+  type WritableOfflineStore,
+  withoutRelease,
+} from './offline-store.ts';
 import { settleTransactions } from './offline-transactions.ts';
 import type { Rebuild, RecoveryPlan } from './plan.ts';
 import { historyIn } from './recovered-map.ts';
 
+/** Bounds the memory for the records of divided copies. */
+const COMMIT_BYTES = 32 * 1024 * 1024;
+
+type Done = (failure: Error | undefined) => void;
+
 /**
- * Carries out a plan on one stopped store: one state commit, then one log commit. Each step checks whether it has been
+ * Carries out a plan on one stopped store: first in the state, then in one log commit. Each step checks whether it has been
  * done, so the call can be repeated after a crash. The store must not start in between.
  */
 export function rebuildStore(
   store: WritableOfflineStore,
   storeId: StoreId,
   plan: RecoveryPlan,
-  done: (failure: Error | undefined) => void,
+  done: Done,
 ): void {
-  const { logStore, stateStore } = store;
-  const rebuilds = plan.groups.flatMap(({ rebuild }) => (rebuild?.storeId === storeId ? [rebuild] : []));
-  for (const rebuild of rebuilds) {
-    const meta = storedMeta(stateStore, rebuild.group, rebuild.generation);
-    if (meta === undefined || !sameReplicas(meta.members, rebuild.voters)) rewriteState(store, rebuild, plan);
+  function* attempt(): Task<Error | undefined> {
+    try {
+      yield* rewriteStore(store, storeId, plan);
+      return undefined;
+    } catch (error) {
+      return error as Error;
+    }
   }
-  saveConfig(stateStore, plan.config);
-  stateStore.commit((failure) => {
-    const isWritten = ({ group, raftId }: Rebuild): boolean =>
-      logStore.replicas().some((record) => sameGroup(record.group, group) && record.raftId === raftId);
-    const writes = rebuilds.flatMap((rebuild) =>
-      isWritten(rebuild) ? [] : forcedLogWrites(logStore, rebuild),
-    );
-    if (failure !== undefined || writes.length === 0) done(failure);
-    else logStore.commit(writes, done);
-  }, 'soon');
+  runTask(attempt(), { done });
 }
 
-function rewriteState(store: OfflineStore, rebuild: Rebuild, plan: RecoveryPlan): void {
+function* rewriteStore(store: WritableOfflineStore, storeId: StoreId, plan: RecoveryPlan): Task {
+  const { logStore, stateStore } = store;
+  const rebuilds = plan.groups.flatMap(({ rebuild }) => (rebuild?.storeId === storeId ? [rebuild] : []));
+  // The config belongs in the first commit, because it shows that the data has changed.
+  saveConfig(stateStore, plan.config);
+  for (const rebuild of rebuilds) {
+    const meta = storedMeta(stateStore, rebuild.group, rebuild.generation);
+    if (meta === undefined || !sameReplicas(meta.members, rebuild.voters))
+      yield* rewriteState(store, rebuild, plan);
+  }
+  yield* durable((done) => stateStore.commit(done, 'soon'));
+  const isWritten = ({ group, raftId }: Rebuild): boolean =>
+    logStore.replicas().some((record) => sameGroup(record.group, group) && record.raftId === raftId);
+  const writes = rebuilds.flatMap((rebuild) =>
+    isWritten(rebuild) ? [] : forcedLogWrites(logStore, rebuild),
+  );
+  if (writes.length > 0) yield* durable((done) => logStore.commit(writes, done));
+}
+
+function* durable(commit: (done: Done) => void): Task {
+  const failure = yield* resultOf(commit);
+  if (failure !== undefined) throw failure;
+}
+
+function* rewriteState(store: OfflineStore, rebuild: Rebuild, plan: RecoveryPlan): Task {
   const machine = offlineMachine(store, rebuild, plan.config);
   if (rebuild.isEmpty) machine.load();
   else replayReplica(store, recordOf(store.logStore, rebuild.group), machine);
-  if (machine instanceof DataGroup) rewriteShards(store, machine, rebuild, plan);
+  // A repetition must not replay the log again. Without voters, the replica still counts as unfinished.
+  putForcedMeta(store.stateStore, { ...rebuild, voters: [] });
+  if (machine instanceof DataGroup) yield* rewriteShards(store, machine, rebuild, plan);
   else machine.force(plan.clusterId, plan.config);
   putForcedMeta(store.stateStore, rebuild);
 }
 
-function rewriteShards(
+function* rewriteShards(
   store: OfflineStore,
   machine: DataGroup,
   { group, generation, index }: Rebuild,
   { config, shards, revisionFloor, committed }: RecoveryPlan,
-): void {
+): Task {
+  const { stateStore, hasher } = store;
   const prefix = machinePrefix(group, generation);
   const doublings = config.extensions?.doubling === undefined ? 0 : 1;
   const depth = (config.depth ?? 0) + doublings;
@@ -77,14 +108,16 @@ function rewriteShards(
   const ranges =
     config.origins &&
     new Map(
-      owned.map(({ shard, source, condition }) => [
+      owned.map(({ shard, sources = [], condition }) => [
         shard,
-        { ...historyIn(config, shard), source, isEmpty: condition === 'lost' },
+        { ...historyIn(config, shard), sources, isEmpty: condition === 'lost' },
       ]),
     );
-  assignShards(
-    { store: store.stateStore, prefix, hasher: store.hasher },
+  const steps = assignShardsInSteps(
+    { store: withoutRelease(stateStore), prefix, hasher },
     [...machine.shards()].map(({ shard }) => shard),
     { ...position, epochs, depth, ranges },
   );
+  while (steps.next().done !== true)
+    if (stateStore.pendingBytes >= COMMIT_BYTES) yield* durable((done) => stateStore.commit(done, 'soon'));
 }

@@ -72,8 +72,8 @@ export class RecoveredMap {
       .flatMap(({ shard }) => (overlaps(this.#map.extent(shard), extent) ? shard : []));
   }
 
-  isInside(shard: number, extent: Extent): boolean {
-    return contains(extent, this.#map.extent(shard));
+  extent(shard: number): Extent {
+    return this.#map.extent(shard);
   }
 
   /**

@@ -86,6 +86,6 @@ export interface ShardCopy extends Pick<ShardStatus, 'shard' | 'state' | 'epoch'
   readonly standby?: Pick<StandbyMarker, 'role' | 'claim'>;
   /** Set on a part of a copy: the number of splits that would separate it. */
   readonly splitsBehind?: number;
-  /** Set instead in the range layout: the number of the copy. */
-  readonly source?: number;
+  /** Set instead in the range layout: the numbers of the copies that have its records. */
+  readonly sources?: readonly number[];
 }

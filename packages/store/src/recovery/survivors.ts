@@ -25,6 +25,8 @@ export interface GroupRemains {
   readonly hasQuorum: boolean;
   /** The group can continue as it is, and no election can change its members or shards. */
   readonly isSettled: boolean;
+  /** Any intact replica reports open transactions. An election may discard the entries that ended them in `best`. */
+  readonly hasTransactions: boolean;
 }
 
 /** A config and the remains of its groups, in terms of the same shards. */
@@ -56,7 +58,8 @@ export function remainsOf(record: GroupRecord, reports: readonly SurvivorReport[
   const isMajority =
     voters.length * 2 > record.replicas.length && voters.some((place) => canLead(place, record, reports));
   // No survivor has created its replica yet, so a majority of them proves that nothing was committed.
-  if (best === undefined) return { record, best, voters, hasQuorum: isMajority, isSettled: false };
+  if (best === undefined)
+    return { record, best, voters, hasQuorum: isMajority, isSettled: false, hasTransactions: false };
   const { confStates, members } = best.content;
   const alive = [...members, ...record.replicas].filter(canVote).map(({ raftId }) => raftId);
   const hasQuorum = isMajority && confStates.every((confState) => isQuorum(confState, alive));
@@ -69,7 +72,8 @@ export function remainsOf(record: GroupRecord, reports: readonly SurvivorReport[
       allReplicas(record).toSorted((left, right) => left.raftId - right.raftId),
     ) &&
     intact.every(({ content }) => content.lastStepIndex <= commit);
-  return { record, best, voters, hasQuorum, isSettled };
+  const hasTransactions = intact.some(({ content }) => content.transactions !== undefined);
+  return { record, best, voters, hasQuorum, isSettled, hasTransactions };
 }
 
 /**
