@@ -31,6 +31,10 @@ test.each(ALL.flatMap((id) => conflicts.map((conflict) => [id, ...conflict] as c
       expect(store.node.readiness().reasons).toContainEqual(why);
       expect(cluster.lines('bootstrap-blocked', [store])).toEqual([{ why }]);
     }
+    const client = new RawClient(cluster, id);
+    client.hello();
+    cluster.run(20);
+    expect([client.isWelcome, client.refusal]).toEqual([false, 'no-cluster']);
     restart(cluster.store(id), { layout, formatMax });
     cluster.until(() => cluster.stores.every(({ node }) => node.readiness().ready));
     expect(cluster.config.format).toBe(formatMax);

@@ -290,7 +290,8 @@ export class ClientCore implements LinkOwner {
     }
     this.#configFailures = 0;
     this.#dispatcher.onRoutes();
-    this.#endRouteWaits(undefined);
+    // Before 0.6.0, a store without a config sent an empty one.
+    if (this.routes.shardCount > 0) this.#endRouteWaits(undefined);
   }
 
   onRequest(): void {

@@ -154,6 +154,7 @@ export class StoreComponents {
         encoded: holder.encoded,
         protocolMin: clientProtocolMin(holder.config),
       }),
+      bootstrapConflict: () => this.layouts.conflict(),
       relay: (storeId, client) => relay.open(storeId, client),
     });
     const context: FeatureContext = { ...store, admin, surveys, clients };

@@ -85,6 +85,7 @@ describe('client connections', () => {
     config: () => ({ number: 1, encoded: EMPTY_BYTES, protocolMin: 1 }),
     accessOf: openAccess,
     relay: () => undefined,
+    bootstrapConflict: () => undefined,
     onFrame: () => {},
     onReplies: () => {},
     onClosed: (closed: ClientConnection) => connections.delete(closed),

@@ -61,6 +61,8 @@ export interface ConnectionOwner {
     readonly encoded: Uint8Array;
     readonly protocolMin: number;
   };
+  /** Why the first config must wait, if it must. */
+  readonly bootstrapConflict: () => string | undefined;
   readonly onFrame: (connection: ClientConnection, kind: number, body: Uint8Array) => void;
   readonly onClosed: (connection: ClientConnection) => void;
   /** The connection has replies to send at the end of this turn. */
@@ -285,6 +287,10 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
         'wrong-cluster',
         `store ${this.#owner.storeId} belongs to cluster ${cluster}, the client to ${hello.clusterId}: check the endpoints`,
       );
+    } else if (this.#owner.config().number === 0) {
+      // Its answers would describe a healthy cluster without stores or keys.
+      const advice = this.#owner.bootstrapConflict() ?? 'try again in a moment';
+      this.#refuse('no-cluster', `store ${this.#owner.storeId} has no cluster config yet: ${advice}`);
     } else {
       // A client that knows the cluster ID is reconnecting. After a restart all do so at once, with full
       // batches.

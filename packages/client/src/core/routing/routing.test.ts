@@ -226,3 +226,17 @@ test('a search for a leader that ended long ago does not slow the next one', () 
   while (write.end === 'open') harness.time.runNext();
   expect(harness.time.monoMs() - begin).toBeLessThan(220);
 });
+
+test('scans and counts do not start with the empty config of an older store', () => {
+  const harness = new Harness({}, (cluster) => {
+    for (const store of cluster.stores.values()) store.knowsConfig = false;
+  }).connect();
+  const { core, cluster, time } = harness;
+  const shardCounts: number[] = [];
+  core.whenRouted(core.deadlineMs(5_000), () => shardCounts.push(core.routes.shardCount));
+  core.onConfig(cluster.configBytes({ ...cluster.config(), number: 0, shards: [] }));
+  expect(shardCounts).toEqual([]);
+  cluster.pushConfig();
+  time.advance(100);
+  expect(shardCounts).toEqual([cluster.shards.length]);
+});
