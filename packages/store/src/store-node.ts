@@ -13,6 +13,7 @@ import {
   type MoveProgress,
   type TrafficHistory,
 } from '@flotilla/wire';
+import { layoutOf } from '@flotilla/wire/internal/shard-map';
 import { configHistory } from './admin/configs.ts';
 import type { Access } from './auth/access.ts';
 import { ConfigHolder } from './config/holder.ts';
@@ -247,7 +248,7 @@ export class StoreNode {
           prefix,
           hasher,
           shardCount: this.#shardCount,
-          layout: this.#holder.config.origins === undefined ? 'hash' : 'range',
+          layout: layoutOf(this.#holder.config),
           transactionCounts: this.#components.transactions.counts,
           rangeCaches: this.#components.rangeCaches,
           ...(this.#options.pieceBytes === undefined ? {} : { pieceBytes: this.#options.pieceBytes }),

@@ -5,11 +5,10 @@ import {
   type ConfigSummary,
   RestorePhase,
   RestoreStep,
-  readConfig,
   recoveryCount,
 } from '@flotilla/wire';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
-import { adminCall } from '../calls/admin-call.ts';
+import { adminCall, fetchConfig } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
 import type { CallOptions } from '../promise-operations.ts';
 import { isBackupId } from './names.ts';
@@ -36,7 +35,7 @@ interface History {
 }
 
 async function readHistory(core: ClientCore, options: CallOptions): Promise<History> {
-  const config = readConfig((await adminCall(core, 'config', { number: undefined }, options)).config);
+  const config = await fetchConfig(core, options);
   const summaries: ConfigSummary[] = [];
   const first = Math.max(1, config.number - CONFIGS_MAX + 1);
   for (let [last, backups] = [config.number, 0]; last >= first && backups < ANCESTORS_MAX; ) {

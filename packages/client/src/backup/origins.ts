@@ -1,9 +1,9 @@
 import { sameRule } from '@flotilla/wire/internal/extent';
 import type { ShardOrigin } from '@flotilla/wire/internal/shard-map';
+import { fetchConfig } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
 import { UnavailableError } from '../errors.ts';
 import type { CallOptions } from '../promise-operations.ts';
-import { fetchConfig } from '../splits/run-splits.ts';
 
 /** The splits of a range cluster, as its backups and points record them (decision 198). */
 

@@ -10,7 +10,7 @@ import {
   supports,
 } from '@flotilla/wire';
 import { ShardMap } from '@flotilla/wire/internal/shard-map';
-import { adminCall } from '../calls/admin-call.ts';
+import { adminCall, fetchConfig } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
 import {
   AbortedError,
@@ -22,7 +22,6 @@ import {
   UnsupportedError,
 } from '../errors.ts';
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../promise-operations.ts';
-import { fetchConfig } from '../splits/run-splits.ts';
 import { BackupError } from './backup-error.ts';
 import { addDecisions, committedWrites } from './intents.ts';
 import { checkPlacement } from './placement-rules.ts';

@@ -1,9 +1,9 @@
 import { type ClusterConfig, RestorePhase, RestoreStep } from '@flotilla/wire';
-import { adminCall } from '../calls/admin-call.ts';
+import { adminCall, fetchConfig } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
 import { RefusedError } from '../errors.ts';
 import { type CallOptions, timeoutOf, watchSignal } from '../promise-operations.ts';
-import { fetchConfig, repeatSplits, type SplitOptions } from '../splits/run-splits.ts';
+import { repeatSplits, type SplitOptions } from '../splits/run-splits.ts';
 import { continuesOrigins } from './origins.ts';
 import type { RestoreSource } from './ports.ts';
 import { RestoreSteps, type ShardState } from './restore-steps.ts';

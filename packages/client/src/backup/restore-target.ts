@@ -1,5 +1,6 @@
 import { formatList } from '@flotilla/base';
 import { type ClusterConfig, clusterFormat, RestorePhase, RestoreStep, supports } from '@flotilla/wire';
+import { layoutOf } from '@flotilla/wire/internal/shard-map';
 import { RefusedError, UnsupportedError } from '../errors.ts';
 import type { RestoreSource } from './ports.ts';
 import type { RestoreSteps, ShardState } from './restore-steps.ts';
@@ -53,7 +54,7 @@ export function checkCluster(clusterId: string, config: ClusterConfig, source: R
       `backup ${source.backupId} was taken from this cluster: ${newCluster}. To bring back keys in this cluster, add --prefix`,
     );
   }
-  const [saved, own] = [source, config].map(({ origins }) => (origins === undefined ? 'hash' : 'range'));
+  const [saved, own] = [source, config].map(layoutOf);
   if (saved !== own) {
     throw refusal(
       'layout',

@@ -1,5 +1,11 @@
 import type { StoreId } from '@flotilla/base';
-import type { AdminMethod, AdminParams, AdminResults } from '@flotilla/wire';
+import {
+  type AdminMethod,
+  type AdminParams,
+  type AdminResults,
+  type ClusterConfig,
+  readConfig,
+} from '@flotilla/wire';
 import type { ClientCore } from '../core/index.ts';
 import { errorOf } from '../errors.ts';
 import { checkOptions } from '../options/check.ts';
@@ -55,4 +61,8 @@ export function adminAnswer<M extends AdminMethod>(
       if (!isDone) unwatch = watchSignal(options.signal, call);
     })
   );
+}
+
+export async function fetchConfig(core: ClientCore, call: CallOptions): Promise<ClusterConfig> {
+  return readConfig((await adminCall(core, 'config', { number: undefined }, call)).config);
 }

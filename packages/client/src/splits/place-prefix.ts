@@ -1,10 +1,10 @@
 import type { AdminParams, ChangeResult } from '@flotilla/wire';
 import { keyRule } from '@flotilla/wire/internal/extent';
 import { missingBounds } from '@flotilla/wire/internal/placed-ranges';
-import { adminCall } from '../calls/admin-call.ts';
+import { adminCall, fetchConfig } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
 import { RefusedError } from '../errors.ts';
-import { fetchConfig, runSplits, type SplitOptions } from './run-splits.ts';
+import { runSplits, type SplitOptions } from './run-splits.ts';
 import type { SplitGoal } from './split-goals.ts';
 
 /** Sets or removes a placement rule. Splits cannot be undone, so they start only once the controller has no other objection. */

@@ -1,13 +1,7 @@
-import {
-  type ChangeResult,
-  type ClusterConfig,
-  CONFIG_SUMMARIES_MAX,
-  limits,
-  readConfig,
-} from '@flotilla/wire';
+import { type ChangeResult, type ClusterConfig, CONFIG_SUMMARIES_MAX, limits } from '@flotilla/wire';
 import { cancellationCause } from '@flotilla/wire/internal/extent';
 import { type ShardOrigin, shardMapOf } from '@flotilla/wire/internal/shard-map';
-import { adminCall } from '../calls/admin-call.ts';
+import { adminCall, fetchConfig } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
 import { RefusedError } from '../errors.ts';
 import type { CallOptions } from '../promise-operations.ts';
@@ -153,8 +147,4 @@ async function nextConfig(core: ClientCore, after: number, call: CallOptions): P
     waitedMs += delayMs;
   }
   return fetchConfig(core, call);
-}
-
-export async function fetchConfig(core: ClientCore, call: CallOptions): Promise<ClusterConfig> {
-  return readConfig((await adminCall(core, 'config', { number: undefined }, call)).config);
 }

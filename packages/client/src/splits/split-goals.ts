@@ -1,10 +1,11 @@
 import { compareBytes, must, prefixEnd } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { type ClusterConfig, hashTag, limits } from '@flotilla/wire';
+import { type ClusterConfig, limits } from '@flotilla/wire';
 import {
   BOUNDARY_BYTES_MAX,
   boundaryAtOrBefore,
   HASH_RULE,
+  hasHashTag,
   keyRule,
   type SplitRule,
   sameRule,
@@ -46,7 +47,7 @@ export function spreadGoal(prefix: Uint8Array, count: number, hasher: Hasher): S
   const countMax = limits.shardCountMax / 2;
   if (wholeNumber(count, 'shards', 2) > countMax || !Number.isInteger(Math.log2(count)))
     throw new InvalidArgumentError(`shards must be a power of two from 2 to ${countMax}, not ${count}`);
-  if (hashTag(prefix).length < prefix.length) {
+  if (hasHashTag(prefix)) {
     throw new InvalidArgumentError(
       'a prefix that contains a hash tag cannot be spread, because all its keys have the same hash: use the part before the tag',
     );

@@ -14,11 +14,10 @@ import {
 } from '@flotilla/wire/internal/standby';
 import { RestoreSteps } from '../backup/restore-steps.ts';
 import { refusal, SMALL_STEPS_MAX } from '../backup/restore-target.ts';
-import { adminCall } from '../calls/admin-call.ts';
+import { adminCall, fetchConfig } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
 import { UnavailableError, UnsupportedError } from '../errors.ts';
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../promise-operations.ts';
-import { fetchConfig } from '../splits/run-splits.ts';
 import { isTransient, StandbyStop } from './problems.ts';
 
 /** The largest random part of a claim, which separates commands that start together. */

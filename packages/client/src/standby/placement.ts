@@ -1,9 +1,8 @@
-import { readConfig } from '@flotilla/wire';
 import { missingBounds } from '@flotilla/wire/internal/placed-ranges';
 import { checkPlacement } from '../backup/placement-rules.ts';
 import type { PointFile } from '../backup/points/point-file.ts';
 import type { RestoreSource } from '../backup/ports.ts';
-import { adminCall } from '../calls/admin-call.ts';
+import { fetchConfig } from '../calls/admin-call.ts';
 import { RefusedError } from '../errors.ts';
 import type { StandbyCluster } from './cluster.ts';
 import { StandbyStop } from './problems.ts';
@@ -16,7 +15,7 @@ export async function checkPlaced(
   { skipPlacement }: StandbyOptions,
 ): Promise<void> {
   if (skipPlacement === true || prefixPlacements.length === 0) return;
-  const config = readConfig((await adminCall(core, 'config', { number: undefined }, call)).config);
+  const config = await fetchConfig(core, call);
   try {
     checkPlacement(config, prefixPlacements);
   } catch (error) {

@@ -1,5 +1,6 @@
 import { must, utf8Encode } from '@flotilla/base';
-import { type ClusterConfig, features, hashTag, type JoinGroup, type PrefixPlacement } from '@flotilla/wire';
+import { type ClusterConfig, features, type JoinGroup, type PrefixPlacement } from '@flotilla/wire';
+import { hasHashTag } from '@flotilla/wire/internal/extent';
 import { isPlacedByTag, placedShards } from '@flotilla/wire/internal/placed-ranges';
 import { readRegions } from '@flotilla/wire/internal/placement-policies';
 import { poolGroups, poolsOf, prefixPlacementsOf, sameRegions } from '@flotilla/wire/internal/pools';
@@ -55,7 +56,7 @@ function removeRule(config: ClusterConfig, prefix: string): Decision {
 /** Sets a rule if its prefix has shards of its own. Otherwise checks it as if it had, so that no split is made in vain. */
 function place(config: ClusterConfig, rule: PrefixPlacement, group: JoinGroup | undefined): Decision {
   const bytes = utf8Encode(rule.prefix);
-  if (shardMapOf(config).layout === 'hash' && hashTag(bytes).length === bytes.length) {
+  if (shardMapOf(config).layout === 'hash' && !hasHashTag(bytes)) {
     const what = `prefix "${rule.prefix}" has no hash tag, so its keys are in all shards`;
     return refused('bad-request', `${what}: use a prefix such as "{${rule.regions[0]}}/"`);
   }

@@ -21,8 +21,8 @@ export const unsplitReasons = [
 export type UnsplitReason = (typeof unsplitReasons)[number];
 
 /** Whether the policy allows automatic splits, and the balancing that follows any split. */
-export function hasSplitPolicy({ origins, policy }: ClusterConfig): boolean {
-  return origins !== undefined && policy.autoSplit === true && policy.maintenance !== true;
+export function hasSplitPolicy({ policy }: ClusterConfig): boolean {
+  return policy.autoSplit === true && policy.maintenance !== true;
 }
 
 /** A standby only repeats the splits of its primary. */

@@ -16,6 +16,7 @@ import {
   readRead,
   shardOfField,
 } from '@flotilla/wire';
+import { hasHashTag } from '@flotilla/wire/internal/extent';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { failure, success } from '../admin/replies.ts';
 import type { FeatureContext } from '../node/context.ts';
@@ -112,7 +113,7 @@ function* readKeys(from: Reader, { isOrdered }: Sampling): Generator<Access> {
   while (from.remaining > 0) {
     readRead(from, read);
     // A scan of hashed keys goes to all their shards, unless it is within a hash tag.
-    if (isKeyRead(read.kind) || hashTag(read.key) !== read.key) yield read;
+    if (isKeyRead(read.kind) || hasHashTag(read.key)) yield read;
     else if (isOrdered) yield read.reverse && read.hasEnd ? { shard: read.shard, key: read.to } : read;
   }
 }

@@ -12,6 +12,7 @@ import type {
   StateStore,
 } from '@flotilla/ports';
 import { type ClusterConfig, initialShardCount, limits } from '@flotilla/wire';
+import { layoutOf } from '@flotilla/wire/internal/shard-map';
 import { CONFIG_KEY, ConfigHolder } from '../config/holder.ts';
 
 /** The storage of a stopped store. */
@@ -72,7 +73,7 @@ export function offlineMachine(
   const prefix = machinePrefix(group, generation);
   if (group.gid === 0) return new ControllerGroup({ store, prefix, codec });
   const shardCount = initialShardCount(config) || limits.shardCountMax;
-  const layout = config.origins === undefined ? 'hash' : 'range';
+  const layout = layoutOf(config);
   return new DataGroup({ gid: group.gid, store, prefix, hasher, shardCount, layout });
 }
 

@@ -1,5 +1,6 @@
 import type { Prng } from '@flotilla/base';
 import { type ClusterConfig, clusterFormat, entryFormats } from '@flotilla/wire';
+import { pick } from '../pick.ts';
 import type { Decision } from './operator.ts';
 
 /** Random admin requests for simulated operators. None has to succeed, and many are rejected. */
@@ -273,8 +274,4 @@ export function shuffler(groupsMin: number, groupsMax: number): Decision {
 function shuffle<T>(random: Prng, values: readonly T[]): T[] {
   const left = [...values];
   return values.map(() => left.splice(random.below(left.length), 1)[0] as T);
-}
-
-export function pick<T>(random: Prng, values: readonly T[]): T {
-  return values[random.below(values.length)] as T;
 }

@@ -9,7 +9,8 @@ import {
   splitObstacle,
 } from '@flotilla/wire/internal/extent';
 import { type ReadonlyShardMap, shardMapOf } from '@flotilla/wire/internal/shard-map';
-import { moveOf, pick } from './admin-requests.ts';
+import { pick } from '../pick.ts';
+import { moveOf } from './admin-requests.ts';
 import type { Decision, OperatorRequest } from './operator.ts';
 
 /** More shards only make a run slower. */

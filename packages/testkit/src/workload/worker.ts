@@ -4,6 +4,7 @@ import type { Timers } from '@flotilla/ports';
 import { ReadLevel } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
 import type { Call, Condition, Outcome, ScanObservation } from '../checkers/history.ts';
+import { pick } from '../pick.ts';
 import type { WorkerSabotage } from '../sabotage.ts';
 import { CLOCK_RATE_SPREAD } from '../sim-cluster.ts';
 import { padded } from '../tiering/padding.ts';
@@ -312,8 +313,4 @@ export class Worker {
 function pickKey(random: Prng, keys: readonly string[]): string {
   const hot = Math.ceil(keys.length / 4);
   return keys[random.below(random.chance(0.5) ? hot : keys.length)] as string;
-}
-
-function pick<T>(random: Prng, values: readonly T[]): T {
-  return values[random.below(values.length)] as T;
 }

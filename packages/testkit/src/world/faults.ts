@@ -1,5 +1,6 @@
 import type { Prng } from '@flotilla/base';
 import { MoveStep } from '@flotilla/wire';
+import { pick } from '../pick.ts';
 import { lossKinds, type MachineAction, machineFaultActions, machinePausesMs } from './machine-faults.ts';
 import { ioErrorKinds } from './state-disks/state-disk.ts';
 
@@ -403,8 +404,4 @@ function cutAndHeal(name: string, atMs: number, untilMs: number, cut: readonly s
 
 function directions(from: readonly string[], to: readonly string[]): string[] {
   return from.flatMap((each) => to.map((other) => `${each}>${other}`));
-}
-
-function pick<T>(random: Prng, values: readonly T[]): T {
-  return values[random.below(values.length)] as T;
 }

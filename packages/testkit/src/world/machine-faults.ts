@@ -1,4 +1,5 @@
 import type { Prng } from '@flotilla/base';
+import { pick } from '../pick.ts';
 import type { IoErrors } from './state-disks/state-disk.ts';
 
 /** Faults of individual machines, disks and links. */
@@ -166,8 +167,4 @@ export function describeMachineFault(action: MachineAction): string {
     case 'bit-flip':
       return `a bit flips on the disk of ${action.store}`;
   }
-}
-
-function pick<T>(random: Prng, values: readonly T[]): T {
-  return values[random.below(values.length)] as T;
 }

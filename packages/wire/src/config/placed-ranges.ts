@@ -1,7 +1,13 @@
 // The shards and the boundaries that the placement of a prefix concerns (decisions 189 and 199).
 import { concatBytes, equalBytes, prefixEnd, startsWithBytes, utf8Encode, Xxh64 } from '@flotilla/base';
-import { boundaryAtOrBefore, DEPTH_MAX, type Extent, holdsKey, spansOverlap } from '../data/extent.ts';
-import { hashTag } from '../data/placement.ts';
+import {
+  boundaryAtOrBefore,
+  DEPTH_MAX,
+  type Extent,
+  hasHashTag,
+  holdsKey,
+  spansOverlap,
+} from '../data/extent.ts';
 import { shardMapOf } from '../data/shard-map.ts';
 import type { ClusterConfig } from './config.ts';
 
@@ -23,12 +29,8 @@ function prefixesOf(prefix: string): Uint8Array[] {
   return [bytes, concatBytes(RECEIPT_PREFIX, bytes)];
 }
 
-function hasTag(prefix: Uint8Array): boolean {
-  return hashTag(prefix).length < prefix.length;
-}
-
 function canHold(extent: Extent, prefix: Uint8Array): boolean {
-  return hasTag(prefix)
+  return hasHashTag(prefix)
     ? holdsKey(extent, prefix, hasher)
     : spansOverlap(extent, { from: prefix, to: prefixEnd(prefix) });
 }
@@ -56,7 +58,7 @@ export function placedShards(config: ClusterConfig, prefix: string): number[] {
 /** Whether a placed shard can hold unrelated keys, because only a hash tag confines the prefix to it. */
 export function isPlacedByTag(config: ClusterConfig, prefix: string, shard: number): boolean {
   const map = shardMapOf(config);
-  return hasTag(utf8Encode(prefix)) && (map.layout === 'hash' || map.extent(shard).modulus > 1);
+  return hasHashTag(utf8Encode(prefix)) && (map.layout === 'hash' || map.extent(shard).modulus > 1);
 }
 
 /** The keys at which shards must split before a prefix can be placed. */

@@ -80,6 +80,11 @@ export function holdsKey({ from, to, modulus, residue }: Extent, key: Uint8Array
   return modulus === 1 || hasher.hash(hashTag(key)) % modulus === residue;
 }
 
+/** Whether a prefix contains a complete hash tag. One shard then holds all its keys. */
+export function hasHashTag(prefix: Uint8Array): boolean {
+  return hashTag(prefix).length < prefix.length;
+}
+
 export function isEmptySpan({ from, to }: KeySpan): boolean {
   return !isBefore(from, to);
 }

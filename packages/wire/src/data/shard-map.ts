@@ -10,6 +10,7 @@ import {
   type Extent,
   HASH_RULE,
   halvesOf,
+  hasHashTag,
   hashedExtent,
   isEmptySpan,
   type KeySpan,
@@ -46,6 +47,10 @@ export interface MapDescription {
   readonly origins?: readonly ShardOrigin[] | undefined;
 }
 
+export function layoutOf({ origins }: Pick<MapDescription, 'origins'>): ShardLayout {
+  return origins === undefined ? 'hash' : 'range';
+}
+
 /** A shard at one depth. */
 interface Node {
   readonly id: ShardId;
@@ -72,7 +77,7 @@ export class ShardMap {
   /** Throws `DecodeError` if no sequence of splits leads to the description. */
   constructor(description: MapDescription) {
     const { shardCount, depth = 0, origins } = description;
-    this.layout = origins === undefined ? 'hash' : 'range';
+    this.layout = layoutOf(description);
     const count = origins === undefined ? shardCount >> depth : 1;
     const roots = Array.from({ length: count }, (_, shard) => newNode(shard, 0, hashedExtent(shard, count)));
     this.#latest = [...roots];
@@ -169,7 +174,7 @@ export class ShardMap {
 
   /** Like `covering`. A prefix that contains a hash tag has one shard. */
   coveringPrefix(prefix: Uint8Array, hasher: Hasher): ShardId[] {
-    if (hashTag(prefix).length < prefix.length) return [this.locate(prefix, hasher)];
+    if (hasHashTag(prefix)) return [this.locate(prefix, hasher)];
     return this.covering({ from: prefix, to: prefixEnd(prefix) });
   }
 

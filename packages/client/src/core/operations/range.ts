@@ -1,6 +1,5 @@
 import { compareBytes, EMPTY_BYTES, prefixEnd } from '@flotilla/base';
-import { hashTag } from '@flotilla/wire';
-import type { KeySpan } from '@flotilla/wire/internal/extent';
+import { hasHashTag, type KeySpan } from '@flotilla/wire/internal/extent';
 
 /** A half-open key range. */
 export interface KeyRange {
@@ -34,5 +33,5 @@ export function intersection(left: KeySpan, right: KeySpan): KeySpan {
 
 /** Returns the range's prefix if it contains a complete hash tag. One shard then holds the whole range. */
 export function taggedPrefix({ prefix }: KeyRange): Uint8Array | undefined {
-  return prefix !== undefined && hashTag(prefix) !== prefix ? prefix : undefined;
+  return prefix !== undefined && hasHashTag(prefix) ? prefix : undefined;
 }
