@@ -135,7 +135,7 @@ test('a plan and a refusal change nothing', async () => {
   const { out } = await call(['recover', data(1), '--plan', '--json']);
   expect(JSON.parse(out)).toMatchObject({ needed: true, survivors: ['s1'], fenced: ['s2', 's3', 's4'] });
   expect((await call(['recover', data(1), data(2), '--accept-data-loss'])).out).toMatch(
-    /^nothing to recover/,
+    /^nothing to recover.*\n.*older copy.*disk-copies\.md/,
   );
   await expectRefusal([data(1)], 'start with --plan');
   await expectRefusal([data(1), data(1), '--accept-data-loss'], 'named twice');

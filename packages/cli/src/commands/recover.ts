@@ -48,10 +48,14 @@ async function refuseRunningStores(
 async function printPlan(plan: RecoveryPlan, { output }: Context): Promise<void> {
   if (output.json) await output.value(planJson(plan));
   else if (plan.isNeeded) for (const line of planLines(plan)) await output.line(line);
-  else
+  else {
     await output.line(
       `nothing to recover: every group has a quorum once you start ${formatList(plan.survivors)}`,
     );
+    await output.line(
+      'this assumes that no directory is an older copy: if one is, follow docs/operations/disk-copies.md',
+    );
+  }
   await output.flush();
 }
 
