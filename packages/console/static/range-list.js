@@ -12,25 +12,27 @@ import { countText, rateText, sizeText } from './text.js';
 
 /**
  * @param {string} name
- * @param {'from' | 'to'} side
+ * @param {(row: RangeRow) => string} boundOf
  * @param {string} unbounded
  * @returns {Column<RangeRow>}
  */
-function boundColumn(name, side, unbounded) {
+function boundColumn(name, boundOf, unbounded) {
   return {
     name,
     class: 'text',
     value: ({ position }) => position,
-    inputs: (row) => row[side],
-    cell: (row) => [make('span', { class: row[side] === '' ? 'quiet' : 'key' }, row[side] || unbounded)],
+    inputs: boundOf,
+    cell: (row) => [
+      make('span', { class: boundOf(row) === '' ? 'quiet' : 'key' }, boundOf(row) || unbounded),
+    ],
   };
 }
 
 /** @type {readonly Column<RangeRow>[]} */
 const columns = [
   { name: 'Shard', class: 'text', value: ({ shard }) => shard },
-  boundColumn('From', 'from', 'start'),
-  boundColumn('To', 'to', 'end'),
+  boundColumn('From', (row) => row.from, 'start'),
+  boundColumn('To', (row) => row.to, 'end'),
   { name: 'Hash', class: 'text medium', value: ({ hash }) => hash },
   {
     name: 'Group',
