@@ -32,7 +32,8 @@ class SplittingLevel extends FlotillaLevel {
   }
 }
 
-test.concurrent.each([
+// The suite keeps its database in module variables, so the layouts cannot run concurrently.
+test.each([
   ['hash', FlotillaLevel, () => db, 4],
   ['range', SplittingLevel, rangeClient, 100],
 ])('passes the test suite of abstract-level in the %s layout', async (_, Level, parent, shardsMin) => {

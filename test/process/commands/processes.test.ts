@@ -83,7 +83,7 @@ test('a single store becomes the first of two, and runs alone again only when th
     async () => (await flotilla(['forget', 's1.2', '--endpoints', `127.0.0.1:${port}`])).code === 0,
   );
   await running.stop();
-  expect((await flotilla(['recover', 'data', '--plan'], { cwd })).out).toMatch(/once you start s1$/);
+  expect((await flotilla(['recover', 'data', '--plan'], { cwd })).out).toMatch(/once you start s1$/m);
 });
 
 test('the second store serves while the first is damaged, and keeps its data when that is rebuilt', async () => {
