@@ -3,6 +3,7 @@ import type { AdminMethod } from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
 import { FinalChecks } from './final-checks.ts';
 import { SimCluster } from './sim-cluster.ts';
+import { run } from './simulation.fixture.ts';
 import { openMoves } from './workload/admin-requests.ts';
 import { keySpace } from './workload/keys.ts';
 import { Recorder } from './workload/recorder.ts';
@@ -61,4 +62,15 @@ test('a drain that is applied right after an undrain is reverted, and the last g
   finale.endReplacements();
   finale.balance();
   expect(draining()).toEqual([]);
+});
+
+test('a move that was paused during a split is resumed, even in a run without regular moves', () => {
+  let isResumed = false;
+  const trace = (_ms: number, words: string): void => {
+    isResumed ||= /^config \d+: resume move/.test(words);
+  };
+  // About one seed in seven pauses a move. Only the final checks resume it.
+  for (let seed = 2; seed < 40 && !isResumed; seed++)
+    run({ seed, layout: 'range', seconds: 2, clients: 1, workersPerClient: 1, faults: [], trace });
+  expect(isResumed).toBe(true);
 });

@@ -300,6 +300,8 @@ class Simulation {
     checks.endUpgrade();
     if (replaceAfterMs !== undefined) checks.selfRepair(replaceAfterMs, this.#random.fork('last outage'));
     if (isMoving) checks.balance();
+    // The operator who disturbs splits also starts and pauses moves.
+    else if (rangeRun !== undefined) checks.endMoves();
     if (this.#coordination !== undefined) checks.endCoordination(this.#coordination);
     checks.converge();
     checks.checkLeftovers();
