@@ -22,9 +22,12 @@ const NAMESPACE = ['--user', '--map-root-user', '--pid', '--kill-child', '--moun
 const hasNamespaces = spawnSync('unshare', [...NAMESPACE, 'true']).status === 0;
 
 let cluster: Cluster;
+/** A standby must be empty, and the killed commands leave their locks in the other cluster. */
+let standby: Cluster;
 
 beforeAll(async () => {
   cluster = await Cluster.start({ stores: 1, args: ['--shards=2'] });
+  standby = await Cluster.start({ stores: 1, args: ['--shards=2'] });
 });
 
 afterAll(async () => {
@@ -65,7 +68,7 @@ async function start(
       cwd,
       input,
       env: {
-        FLOTILLA_ENDPOINTS: cluster.endpoints.join(),
+        FLOTILLA_ENDPOINTS: (line.startsWith('standby follow') ? standby : cluster).endpoints.join(),
         NODE_OPTIONS: `--inspect-port=0 --import=${new URL('probe.mjs', import.meta.url)}`,
         ...env,
       },
