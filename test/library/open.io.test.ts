@@ -5,7 +5,9 @@ import { join } from 'node:path';
 import { openRaft, type State } from '@flotilla/library';
 import { type RunningStore, startStore } from '@flotilla/server';
 import { loadConfig } from '@flotilla/server/config';
+import { readLineage } from '@flotilla/wire';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
+import { decodeChecksummed } from '../../packages/server/src/datadir/checksummed.ts';
 import { Authority } from '../security/certificates.ts';
 import { freePorts, occupy, removeDirectories, temporaryDirectory } from '../support/process/resources.ts';
 
@@ -121,12 +123,16 @@ test('with TLS, only nodes with a certificate of the cluster are connected', asy
 
 test('a node on an older copy of its directory is refused, and learns the remedy', async () => {
   const peers = await peersOf('a', 'b');
-  const [original, copy] = [temporaryDirectory(), temporaryDirectory()];
-  await using a = await openRaft({ id: 'a', peers, dataDir: temporaryDirectory(), apply: book });
-  for (const seat of ['1A', '1B']) {
-    if (seat === '1B') cpSync(original, copy, { recursive: true });
+  const [dataDir, original, copy] = [temporaryDirectory(), temporaryDirectory(), temporaryDirectory()];
+  await using a = await openRaft({ id: 'a', peers, dataDir, apply: book });
+  const recordedStart = (): number | undefined =>
+    decodeChecksummed(readFileSync(join(dataDir, 'lineage')), 1, readLineage).peers[0]?.recorded?.start;
+  for (const start of [1, 2]) {
+    if (start === 2) cpSync(original, copy, { recursive: true });
     await using b = await openRaft({ id: 'b', peers, dataDir: original, apply: book });
-    await b.propose({ seat, user: 'u1' }, patient);
+    await b.propose({ seat: `${start}A`, user: 'u1' }, patient);
+    // A node can commit before it has saved and announced its start.
+    await expect.poll(recordedStart, eventually).toBe(start);
   }
   await using outdated = await openRaft({ id: 'b', peers, dataDir: copy, apply: book });
   await vi.waitFor(() => expect(outdated.status().problem).toContain('an older copy'), eventually);
