@@ -46,6 +46,7 @@ export const programs: readonly Program[] = [
   ['scale', 'scale/main.ts', 'Joins, doublings, repair, restore and loading'],
   ['scale-out', 'scale-out.ts', 'Throughput by store count'],
   ['slow-disk', 'slow-disk.ts', "Puts while one store's log writes are delayed"],
+  ['range-count', 'splits/range-count.ts', 'The cost of calls on 256 key ranges and on one'],
   ['splits', 'splits/main.ts', 'The relief of a hot key range, and puts during a split'],
   ['standby', 'standby.ts', "A standby's lag and promotion, and the memory of its follower"],
   ['sustained', 'sustained.ts', 'Stalls, memory, disk space and restarts with 5 million keys'],
