@@ -18,7 +18,7 @@ import {
 import type { TierContext } from './context.ts';
 import { succeeded } from './destination.ts';
 import { confirmOwnership } from './ownership.ts';
-import { runTierTask, sleep, TaskFailure } from './task.ts';
+import { runTierTask, sleep, TaskFailure, type TaskResult } from './task.ts';
 
 /** A listing is not atomic. It could miss both a marker that is being deleted and its successor. */
 const MARKERS_KEPT = 8;
@@ -30,6 +30,8 @@ const RENEWAL_SHARE = 1 / 2;
 const CONFIG_POLL_MS = 10;
 const CONFIG_WAIT_MS = 5_000;
 
+type Waiter = (result: TaskResult<void>) => void;
+
 /**
  * Compares the cluster's claim with the markers in the destination, and renews it. Of two histories that renew the same claim, at
  * least one finds the other's marker, because each writes before it lists. That one stops both with a conflict marker.
@@ -39,7 +41,9 @@ export class Claims {
   readonly #random: Random;
   #renewedAtMs = Number.NEGATIVE_INFINITY;
   #hasNewReferences = false;
-  #isRenewing = false;
+  #retryAtMs = Number.NEGATIVE_INFINITY;
+  /** The uploads that wait for the periodic renewal. Undefined unless that renewal is in progress. */
+  #waiters: Waiter[] | undefined;
 
   constructor(context: TierContext) {
     this.#context = context;
@@ -57,8 +61,15 @@ export class Claims {
    * Confirms the claim before an upload. A conflict does not prevent uploads, because its marker keeps the other
    * history from deleting them.
    */
-  beforeUpload(isFirstOfPass: boolean): Task {
-    return this.confirm(isFirstOfPass ? 0 : this.#uploadRenewalMs);
+  *beforeUpload(isFirstOfPass: boolean): Task {
+    if (isFirstOfPass) return yield* this.renew();
+    if (!this.#isDue) return yield* this.confirm(this.#uploadRenewalMs);
+    // A separate renewal would compete with the periodic one for the next sequence number.
+    const result = yield* resultOf<TaskResult<void>>((done) => {
+      if (this.#waiters === undefined) this.#startPeriodicRenewal([done]);
+      else this.#waiters.push(done);
+    });
+    if (!result.ok) throw new TaskFailure(result.problem);
   }
 
   /**
@@ -71,15 +82,8 @@ export class Claims {
 
   /** Starts the renewal that follows new references. It is called periodically. */
   advance(): void {
-    const isDue = this.#context.now() - this.#renewedAtMs >= this.#uploadRenewalMs;
-    if (!this.#hasNewReferences || this.#isRenewing || !isDue) return;
-    [this.#hasNewReferences, this.#isRenewing] = [false, true];
-    runTierTask(this.#context, this.renew(), ({ ok }) => {
-      this.#hasNewReferences ||= !ok;
-      this.#context.timers.set(ok ? 0 : this.#uploadRenewalMs, () => {
-        this.#isRenewing = false;
-      });
-    });
+    const mayStart = this.#waiters === undefined && this.#context.now() >= this.#retryAtMs;
+    if (mayStart && this.#hasNewReferences && this.#isDue) this.#startPeriodicRenewal([]);
   }
 
   /** Looks for a conflict. Also renews the claim, unless this process has done so within `ageMsMax`. */
@@ -108,6 +112,20 @@ export class Claims {
       if (hasWon) break;
     }
     this.#renewedAtMs = startedAtMs;
+  }
+
+  #startPeriodicRenewal(waiters: Waiter[]): void {
+    [this.#hasNewReferences, this.#waiters] = [false, waiters];
+    runTierTask(this.#context, this.renew(), (result) => {
+      this.#waiters = undefined;
+      this.#hasNewReferences ||= !result.ok;
+      if (!result.ok) this.#retryAtMs = this.#context.now() + this.#uploadRenewalMs;
+      for (const done of waiters) done(result);
+    });
+  }
+
+  get #isDue(): boolean {
+    return this.#context.now() - this.#renewedAtMs >= this.#uploadRenewalMs;
   }
 
   get #uploadRenewalMs(): number {
