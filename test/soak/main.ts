@@ -232,7 +232,7 @@ async function soak(deployment: Deployment): Promise<void> {
     const observers = await step('open a console, a mirror and a lock', () => Observers.open(context));
     if (layout === 'range') await run(context, 'start splitting', startSplitting);
     await run(context, 'load', load);
-    const standby = await step('start a standby', () => Standby.start(deployment, failure.reject));
+    const standby = await step('start a standby', () => Standby.start(context, failure.reject));
     await run(context, 'start tiering', startTiering);
     await (options.steady ? runSteadyRounds : runRounds)(context, observers, standby);
     printLine(`the cluster has ${(await db.admin.config()).shards.length} shards`);

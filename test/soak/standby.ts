@@ -19,13 +19,14 @@ export class Standby {
     this.#follower = follower;
   }
 
-  static async start(deployment: Deployment, onFailure: (error: Error) => void): Promise<Standby> {
+  static async start({ deployment, db }: Context, onFailure: (error: Error) => void): Promise<Standby> {
+    const shards = deployment.layout === 'hash' ? (await db.admin.config()).shards.length : 1;
     const binary = deployment.binary();
     const cluster = await Cluster.bootstrap({
       binary,
       port: deployment.standbyPort,
       stores: 1,
-      args: ['--layout', deployment.layout],
+      args: ['--layout', deployment.layout, '--shards', String(shards)],
       onFailure,
     });
     const endpoints = ['--endpoints', cluster.endpoints.join()];
