@@ -1,3 +1,4 @@
+import { resultOf } from '@flotilla/base';
 import { expect, test, vi } from 'vitest';
 import { Claims } from '../../../packages/store/src/tiering/claims.ts';
 import { TaskFailure } from '../../../packages/store/src/tiering/task.ts';
@@ -26,34 +27,40 @@ async function startSlowPass(cluster) {
 
 const startCluster = () => start({ objectBytes: SIZE, uploadLifeMs: 200 }, 'range');
 
-test('the uploads of a pass share the periodic renewal of the claim', async () => {
-  const cluster = startCluster();
-  await cluster.drive(async () => {
-    const { db, run } = await startSlowPass(cluster);
-    const { renew } = Claims.prototype;
-    const concurrency = [];
-    let running = 0;
-    using _ = vi.spyOn(Claims.prototype, 'renew').mockImplementation(function* (...args) {
-      concurrency.push(++running);
-      yield* renew.apply(this, args);
-      running--;
+test.each(['upload', 'timer'])(
+  'uploads and new stubs share a renewal that the %s starts',
+  async (starter) => {
+    const cluster = startCluster();
+    await cluster.drive(async () => {
+      const { db, run } = await startSlowPass(cluster);
+      const { renew, noteReferences } = Claims.prototype;
+      using _timer = vi.spyOn(Claims.prototype, 'noteReferences').mockImplementation(function () {
+        noteReferences.call(this);
+        if (starter === 'timer') this.advance();
+      });
+      const concurrency = [];
+      let running = 0;
+      using _ = vi.spyOn(Claims.prototype, 'renew').mockImplementation(function* (...args) {
+        concurrency.push(++running);
+        yield* renew.apply(this, args);
+        running--;
+      });
+      await statusWhen(cluster, db, (status) => coldBytes(status) === COLD_BYTES);
+      expect(concurrency.length).toBeGreaterThan(KEYS.length / 2);
+      expect(Math.max(...concurrency)).toBe(1);
+      await finished(cluster, db, run);
+      await expectValues(db);
     });
-    await statusWhen(cluster, db, (status) => coldBytes(status) === COLD_BYTES);
-    expect(concurrency.length).toBeGreaterThan(KEYS.length / 2);
-    expect(Math.max(...concurrency)).toBe(1);
-    await finished(cluster, db, run);
-    await expectValues(db);
-  });
-});
+  },
+);
 
-test('a pass uploads nothing after a renewal has failed, and continues when one succeeds', async () => {
+test('a pass uploads nothing after a renewal has failed, and starts again when one succeeds', async () => {
   const cluster = startCluster();
   await cluster.drive(async () => {
     const { db, run } = await startSlowPass(cluster);
-    const { renew } = Claims.prototype;
     let bytesAtFailure: number | undefined;
-    using failing = vi.spyOn(Claims.prototype, 'renew').mockImplementation(function* (...args) {
-      yield* renew.apply(this, args);
+    using failing = vi.spyOn(Claims.prototype, 'renew').mockImplementation(function* () {
+      yield* resultOf((done) => cluster.time.set(100, done));
       bytesAtFailure ??= storedBytes(cluster);
       throw new TaskFailure('the renewal failed');
     });

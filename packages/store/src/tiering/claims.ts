@@ -42,7 +42,7 @@ export class Claims {
   #renewedAtMs = Number.NEGATIVE_INFINITY;
   #hasNewReferences = false;
   #retryAtMs = Number.NEGATIVE_INFINITY;
-  /** The uploads that wait for the periodic renewal. Undefined unless that renewal is in progress. */
+  /** The uploads that wait for the shared renewal. Undefined unless that renewal is in progress. */
   #waiters: Waiter[] | undefined;
 
   constructor(context: TierContext) {
@@ -62,11 +62,12 @@ export class Claims {
    * history from deleting them.
    */
   *beforeUpload(isFirstOfPass: boolean): Task {
+    // A renewal that began before the pass does not outdate every earlier copy, so the first upload cannot share one.
     if (isFirstOfPass) return yield* this.renew();
     if (!this.#isDue) return yield* this.confirm(this.#uploadRenewalMs);
-    // A separate renewal would compete with the periodic one for the next sequence number.
+    // A separate renewal would compete for the next sequence number with the one that follows new references.
     const result = yield* resultOf<TaskResult<void>>((done) => {
-      if (this.#waiters === undefined) this.#startPeriodicRenewal([done]);
+      if (this.#waiters === undefined) this.#startSharedRenewal([done]);
       else this.#waiters.push(done);
     });
     if (!result.ok) throw new TaskFailure(result.problem);
@@ -83,7 +84,7 @@ export class Claims {
   /** Starts the renewal that follows new references. It is called periodically. */
   advance(): void {
     const mayStart = this.#waiters === undefined && this.#context.now() >= this.#retryAtMs;
-    if (mayStart && this.#hasNewReferences && this.#isDue) this.#startPeriodicRenewal([]);
+    if (mayStart && this.#hasNewReferences && this.#isDue) this.#startSharedRenewal([]);
   }
 
   /** Looks for a conflict. Also renews the claim, unless this process has done so within `ageMsMax`. */
@@ -114,7 +115,7 @@ export class Claims {
     this.#renewedAtMs = startedAtMs;
   }
 
-  #startPeriodicRenewal(waiters: Waiter[]): void {
+  #startSharedRenewal(waiters: Waiter[]): void {
     [this.#hasNewReferences, this.#waiters] = [false, waiters];
     runTierTask(this.#context, this.renew(), (result) => {
       this.#waiters = undefined;
