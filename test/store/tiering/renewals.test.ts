@@ -2,6 +2,7 @@ import { resultOf } from '@flotilla/base';
 import { expect, test, vi } from 'vitest';
 import { Claims } from '../../../packages/store/src/tiering/claims.ts';
 import { TaskFailure } from '../../../packages/store/src/tiering/task.ts';
+import type { ClusterFixture } from '../../support/store/cluster.ts';
 import {
   COLD_BYTES,
   coldBytes,
@@ -16,7 +17,7 @@ import {
 } from './cold-cluster.ts';
 
 /** Starts a pass over one shard, with one object per value. A renewal is due again when it ends. */
-async function startSlowPass(cluster) {
+async function startSlowPass(cluster: ClusterFixture) {
   const db = await configure(cluster);
   cluster.run(2_000);
   cluster.objectStore.delayMs = 25;
@@ -34,13 +35,13 @@ test.each(['upload', 'timer'])(
     await cluster.drive(async () => {
       const { db, run } = await startSlowPass(cluster);
       const { renew, noteReferences } = Claims.prototype;
-      using _timer = vi.spyOn(Claims.prototype, 'noteReferences').mockImplementation(function () {
+      using _timer = vi.spyOn(Claims.prototype, 'noteReferences').mockImplementation(function (this: Claims) {
         noteReferences.call(this);
         if (starter === 'timer') this.advance();
       });
-      const concurrency = [];
+      const concurrency: number[] = [];
       let running = 0;
-      using _ = vi.spyOn(Claims.prototype, 'renew').mockImplementation(function* (...args) {
+      using _ = vi.spyOn(Claims.prototype, 'renew').mockImplementation(function* (this: Claims, ...args) {
         concurrency.push(++running);
         yield* renew.apply(this, args);
         running--;
@@ -60,7 +61,7 @@ test('a pass uploads nothing after a renewal has failed, and starts again when o
     const { db, run } = await startSlowPass(cluster);
     let bytesAtFailure: number | undefined;
     using failing = vi.spyOn(Claims.prototype, 'renew').mockImplementation(function* () {
-      yield* resultOf((done) => cluster.time.set(100, done));
+      yield* resultOf<void>((done) => cluster.time.set(100, done));
       bytesAtFailure ??= storedBytes(cluster);
       throw new TaskFailure('the renewal failed');
     });
