@@ -16,6 +16,7 @@ import {
   supports,
 } from '@flotilla/wire';
 import { stepsToTarget } from '../membership/targets.ts';
+import { confiningRules } from './prefix-check.ts';
 
 /** Applies placement policies and, since format 5, the planners' rule for choosing stores to membership changes. */
 
@@ -47,20 +48,22 @@ export function placementProblem(
   );
 }
 
-/** Narrows the candidates for replacing the voter on `from` to the best ones, whatever their load. */
+/** Narrows the stores for replacing the voter on `from` to the best ones, whatever their load. */
 export function suitableStores(
   config: ClusterConfig,
   gid: number,
   voters: readonly StoreId[],
   from: StoreId,
-  candidates: readonly StoreRecord[],
+  stores: readonly StoreRecord[],
 ): StoreRecord[] {
+  const rules = confiningRules(config, gid);
+  const candidates = stores.filter(({ region = '' }) =>
+    rules.every(({ regions }) => regions.includes(region)),
+  );
   const policy = policyOf(config, gid);
   const current = recordsOf(config, voters);
   if (!supports(clusterFormat(config), 'storeChoice'))
-    return config.extensions?.placements
-      ? bestReplacements(policy, current, from, candidates)
-      : [...candidates];
+    return config.extensions?.placements ? bestReplacements(policy, current, from, candidates) : candidates;
   const avoided = new Set(config.extensions?.avoidedStores);
   const reports = candidates.map(({ storeId }) => ({ storeId, up: !avoided.has(storeId) }));
   const all = [config.controller, ...config.groups];

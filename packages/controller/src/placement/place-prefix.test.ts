@@ -152,6 +152,35 @@ test('the move into the pool cannot be cancelled, and its source can still chang
   harness.ok({ kind: 'drain', store: 's1' });
 });
 
+/** Group 3 is in eu without a policy, and has the shard of `{eu}/`. The stores in us have fewer replicas than s4. */
+function ownedWithinRegion(): ControllerHarness {
+  const harness = cluster();
+  harness.ok(joinCommand({ 3: 's5 s6 s7', 4: 's4 s5 s6', 5: 's4 s5 s6' }));
+  harness.settleAll();
+  harness.ok({ kind: 'move', shard: shardFor('{eu}/'), gid: 3 });
+  harness.settleAll();
+  return harness;
+}
+
+test.each<ControllerCommand>([
+  { kind: 'replace', gid: 3, from: 's7', to: 's1' },
+  { kind: 'setReplicas', gid: 3, stores: ['s1', 's5', 's6'], unavailable: [] },
+  { kind: 'setLearners', gid: 3, stores: ['s1'] },
+])('a former owner within the regions stays there until the shard has left: $kind', (command) => {
+  const harness = ownedWithinRegion();
+  harness.ok(place('{eu}/', 'eu'));
+  expect(refusal(harness, command)).toContain('group 3 with a replica elsewhere');
+  harness.settleAll();
+  expect(harness.ok(command).changed).toBe(true);
+});
+
+test('a drain keeps a former owner within the regions', () => {
+  const harness = ownedWithinRegion();
+  harness.ok(place('{eu}/', 'eu'));
+  harness.ok({ kind: 'drain', store: 's7' });
+  expect(harness.config.groups.find(({ gid }) => gid === 3)?.change?.add.storeId).toBe('s4');
+});
+
 test('the number of rules is limited', () => {
   const harness = cluster();
   for (let at = 0; at < prefixPlacementLimits.rules; at++)

@@ -78,13 +78,34 @@ export function prefixProblem(before: ClusterConfig, after: ClusterConfig): stri
   return undefined;
 }
 
-/** A pool's group that was recovered elsewhere must keep its policy, and may gain no further store outside its regions. */
+/**
+ * The rules that keep a group in their regions although it lacks their policy. It still holds one of their shards, and
+ * has no replica elsewhere.
+ */
+export function confiningRules(config: ClusterConfig, gid: number): PrefixPlacement[] {
+  const rules = prefixPlacementsOf(config).filter(
+    ({ regions }) => !hasPoolPolicy(config, gid, regions) && isWithin(config, gid, regions),
+  );
+  return prefixViolations(config, rules).filter((violation) => violation.gid === gid);
+}
+
+function isWithin(config: ClusterConfig, gid: number, regions: readonly string[]): boolean {
+  const group = groupOf(config, gid);
+  return group !== undefined && storesOutside(config, group, regions).length === 0;
+}
+
+/**
+ * A group that is within the regions must stay there until the shard has left it. A pool's group that was recovered
+ * elsewhere must keep its policy, and may gain no further store outside its regions.
+ */
 function worsened(
   before: ClusterConfig,
   after: ClusterConfig,
   violation: PrefixViolation,
 ): PrefixViolation | undefined {
   const { gid, regions, isHome } = violation;
+  if (isWithin(before, gid, regions) && !isWithin(after, gid, regions))
+    return { ...violation, obstacle: 'a replica elsewhere before it has moved to its pool' };
   if (!isHome || !hasPoolPolicy(before, gid, regions)) return undefined;
   const groupIn = (config: ClusterConfig) =>
     must(groupOf(config, gid), 'the group of a known violation exists');
