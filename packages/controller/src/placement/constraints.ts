@@ -16,7 +16,7 @@ import {
   supports,
 } from '@flotilla/wire';
 import { stepsToTarget } from '../membership/targets.ts';
-import { confiningRules } from './prefix-check.ts';
+import { permittedStores } from './prefix-check.ts';
 
 /** Applies placement policies and, since format 5, the planners' rule for choosing stores to membership changes. */
 
@@ -56,10 +56,7 @@ export function suitableStores(
   from: StoreId,
   stores: readonly StoreRecord[],
 ): StoreRecord[] {
-  const rules = confiningRules(config, gid);
-  const candidates = stores.filter(({ region = '' }) =>
-    rules.every(({ regions }) => regions.includes(region)),
-  );
+  const candidates = permittedStores(config, gid, stores);
   const policy = policyOf(config, gid);
   const current = recordsOf(config, voters);
   if (!supports(clusterFormat(config), 'storeChoice'))

@@ -163,7 +163,7 @@ function ownedWithinRegion(): ControllerHarness {
 }
 
 test.each<ControllerCommand>([
-  { kind: 'replace', gid: 3, from: 's7', to: 's1' },
+  { kind: 'replace', gid: 3, from: 's7', to: 's1', damaged: undefined },
   { kind: 'setReplicas', gid: 3, stores: ['s1', 's5', 's6'], unavailable: [] },
   { kind: 'setLearners', gid: 3, stores: ['s1'] },
 ])('a former owner within the regions stays there until the shard has left: $kind', (command) => {

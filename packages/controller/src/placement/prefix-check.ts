@@ -78,15 +78,15 @@ export function prefixProblem(before: ClusterConfig, after: ClusterConfig): stri
   return undefined;
 }
 
-/**
- * The rules that keep a group in their regions although it lacks their policy. It still holds one of their shards, and
- * has no replica elsewhere.
- */
-export function confiningRules(config: ClusterConfig, gid: number): PrefixPlacement[] {
-  const rules = prefixPlacementsOf(config).filter(
-    ({ regions }) => !hasPoolPolicy(config, gid, regions) && isWithin(config, gid, regions),
-  );
-  return prefixViolations(config, rules).filter((violation) => violation.gid === gid);
+/** Excludes the stores that would take a former owner of a placed shard out of its regions before the shard has left. */
+export function permittedStores<T extends { readonly region?: string | undefined }>(
+  config: ClusterConfig,
+  gid: number,
+  stores: readonly T[],
+): T[] {
+  const rules = prefixPlacementsOf(config).filter(({ regions }) => isWithin(config, gid, regions));
+  const held = prefixViolations(config, rules).filter((violation) => violation.gid === gid);
+  return stores.filter(({ region = '' }) => held.every(({ regions }) => regions.includes(region)));
 }
 
 function isWithin(config: ClusterConfig, gid: number, regions: readonly string[]): boolean {

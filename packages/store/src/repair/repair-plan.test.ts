@@ -92,6 +92,20 @@ test('a group without a quorum is left alone', () => {
   expect(plan(configOf('a1 b1 c1 c2', spread), {}, { healthOf })).toEqual(['1: quorum']);
 });
 
+test('a group that still holds a placed prefix is repaired within its regions', () => {
+  const placed = (stores: string): ClusterConfig => {
+    const config = configOf(stores, spread);
+    return {
+      ...config,
+      stores: config.stores.map((store) => ({ ...store, region: store.storeId === 'c2' ? 'us' : 'eu' })),
+      shards: [{ owner: 1, epoch: 1, pinned: false, intent: undefined }],
+      extensions: { prefixPlacements: [{ prefix: '{eu}/', regions: ['eu'] }] },
+    };
+  };
+  expect(plan(placed('a1 b1 c1 c2 c3'), { c2: { spareBytes: 9_000 } })).toEqual(['1 to c3']);
+  expect(plan(placed('a1 b1 c1 c2'))).toEqual(['1: policy']);
+});
+
 test('a draining store receives nothing', () => {
   const config = configOf('a1 b1 c1 c2', spread);
   const stores = config.stores.map((store) => ({ ...store, draining: store.storeId === 'c2' }));
