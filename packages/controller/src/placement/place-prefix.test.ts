@@ -169,7 +169,7 @@ test.each<ControllerCommand>([
 ])('a former owner within the regions stays there until the shard has left: $kind', (command) => {
   const harness = ownedWithinRegion();
   harness.ok(place('{eu}/', 'eu'));
-  expect(refusal(harness, command)).toContain('group 3 with a replica elsewhere');
+  expect(refusal(harness, command)).toMatch(/group 3 with a replica elsewhere.*wait for that move/);
   harness.settleAll();
   expect(harness.ok(command).changed).toBe(true);
 });
@@ -179,6 +179,30 @@ test('a drain keeps a former owner within the regions', () => {
   harness.ok(place('{eu}/', 'eu'));
   harness.ok({ kind: 'drain', store: 's7' });
   expect(harness.config.groups.find(({ gid }) => gid === 3)?.change?.add.storeId).toBe('s4');
+});
+
+test('a rule waits for an earlier change that will take the owner out of the regions', () => {
+  const harness = ownedWithinRegion();
+  harness.ok({ kind: 'setReplicas', gid: 3, stores: ['s4', 's5', 's6', 's7', 's1'], unavailable: [] });
+  expect(harness.config.groups.find(({ gid }) => gid === 3)?.change?.add.storeId).toBe('s4');
+  expect(refusal(harness, place('{eu}/', 'eu'))).toContain('group 3 is about to copy it to s1');
+  harness.ok({ kind: 'cancelReplace', gid: 3 });
+  expect(harness.ok(place('{eu}/', 'eu')).changed).toBe(true);
+});
+
+test('a drain that must wait for a prefix says so, and is accepted after the move', () => {
+  const harness = ownedWithinRegion();
+  harness.ok(confine(6, 'eu'));
+  harness.ok(joinCommand({ 6: 's5' }));
+  harness.ok({ kind: 'leave', gids: [2] });
+  harness.ok({ kind: 'move', shard: shardFor('{eu}/'), gid: 3 });
+  harness.settleAll();
+  harness.ok({ kind: 'drain', store: 's4' });
+  harness.settleAll();
+  harness.ok(place('{eu}/', 'eu'));
+  expect(refusal(harness, { kind: 'drain', store: 's7' })).toContain('prefix "{eu}/" must stay in eu');
+  harness.settleAll();
+  expect(harness.ok({ kind: 'drain', store: 's7' }).changed).toBe(true);
 });
 
 test('the number of rules is limited', () => {

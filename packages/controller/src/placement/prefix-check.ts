@@ -62,7 +62,8 @@ export function prefixProblem(before: ClusterConfig, after: ClusterConfig): stri
   const caused = added ?? violations.flatMap((each) => worsened(before, after, each) ?? [])[0];
   if (caused !== undefined) {
     const what = `its shard ${caused.shard} would be in group ${caused.gid} with ${caused.obstacle}`;
-    return `${ruleText(caused)}, but ${what}: stay within the rule, or remove it first; see flotilla placement`;
+    const advice = added || caused.isHome ? 'stay within the rule, or remove it first' : 'wait for that move';
+    return `${ruleText(caused)}, but ${what}: ${advice}; see flotilla placement`;
   }
   for (const rule of rules) {
     if (!hasLiveHome(after, rule) && hasLiveHome(before, rule)) {
@@ -84,9 +85,14 @@ export function permittedStores<T extends { readonly region?: string | undefined
   gid: number,
   stores: readonly T[],
 ): T[] {
+  const rules = confiningRules(config, gid);
+  return stores.filter(({ region = '' }) => rules.every(({ regions }) => regions.includes(region)));
+}
+
+/** The rules that keep a group in their regions until their shards have left it. */
+export function confiningRules(config: ClusterConfig, gid: number): PrefixPlacement[] {
   const rules = prefixPlacementsOf(config).filter(({ regions }) => isWithin(config, gid, regions));
-  const held = prefixViolations(config, rules).filter((violation) => violation.gid === gid);
-  return stores.filter(({ region = '' }) => held.every(({ regions }) => regions.includes(region)));
+  return prefixViolations(config, rules).filter((violation) => violation.gid === gid);
 }
 
 function isWithin(config: ClusterConfig, gid: number, regions: readonly string[]): boolean {

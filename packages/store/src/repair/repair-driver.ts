@@ -155,6 +155,10 @@ const obstacles: Readonly<Record<Obstacle, Pick<StatusProblem, 'evidence' | 'nex
   quorum: { evidence: 'a new replica needs a leader and a quorum', next: 'start the stores that are down' },
   stores: { evidence: 'every other running store has a replica already or is draining', next: 'add a store' },
   space: { evidence: 'no other store has enough free disk space', next: 'add disk space or a store' },
+  prefix: {
+    evidence: 'any other store would take a placed prefix out of its regions',
+    next: 'wait until the prefix has moved to its pool, or add a store there; see flotilla placement',
+  },
   policy: {
     evidence: 'the placement policy allows none of the running stores that have enough space',
     next: 'add a store where the policy allows it, or change the policy with flotilla placement',

@@ -103,7 +103,7 @@ test('a group that still holds a placed prefix is repaired within its regions', 
     };
   };
   expect(plan(placed('a1 b1 c1 c2 c3'), { c2: { spareBytes: 9_000 } })).toEqual(['1 to c3']);
-  expect(plan(placed('a1 b1 c1 c2'))).toEqual(['1: policy']);
+  expect(plan(placed('a1 b1 c1 c2'))).toEqual(['1: prefix']);
 });
 
 test('a draining store receives nothing', () => {

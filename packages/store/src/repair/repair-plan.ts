@@ -29,7 +29,7 @@ export interface RepairFacts {
   readonly healthOf: (group: GroupRecord) => GroupHealth;
 }
 
-export type Obstacle = 'quorum' | 'stores' | 'space' | 'domains' | 'policy';
+export type Obstacle = 'quorum' | 'stores' | 'space' | 'domains' | 'prefix' | 'policy';
 
 export interface RepairPlan {
   readonly repairs: readonly RepairCommand[];
@@ -145,5 +145,6 @@ function chooseTarget(
   safe.sort((left, right) => spareBytes(right) - spareBytes(left));
   if (safe.length === 0) return 'domains';
   const permitted = permittedStores(config, group.gid, safe);
+  if (permitted.length === 0) return 'prefix';
   return bestReceivers({ policy: policyOf(config, group.gid), voters }, from, permitted)[0] ?? 'policy';
 }
