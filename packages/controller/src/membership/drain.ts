@@ -11,7 +11,6 @@ import { type Decision, refused, unchanged } from '../commands/decision.ts';
 import * as field from '../commands/fields.ts';
 import type { CommandSpecs } from '../commands/spec.ts';
 import { blockedDrain } from '../placement/constraints.ts';
-import { confiningRules, ruleText } from '../placement/prefix-check.ts';
 import { formatList, plural } from '../text.ts';
 import { learnerStores } from './learners.ts';
 import { nameOf } from './members.ts';
@@ -68,14 +67,6 @@ function drain(config: ClusterConfig, { store: storeId, unavailable = [] }: Drai
   const extensions = { ...config.extensions, avoidedStores };
   const after = { ...config, number: config.number + 1, stores, extensions };
   const blocked = groupsOn(config, leaving).filter((group) => blockedDrain(after, group) !== undefined);
-  const [rule] = blocked.flatMap(({ gid }) => confiningRules(config, gid));
-  if (rule !== undefined) {
-    return refused(
-      'placement-violated',
-      `store ${storeId} cannot drain: ${ruleText(rule)}, where no other store can take the replica. ` +
-        'Wait until the prefix has moved to its pool; see flotilla placement',
-    );
-  }
   if (blocked.length > 0) {
     return refused(
       'placement-violated',

@@ -11,6 +11,7 @@ import {
   supports,
 } from '@flotilla/wire';
 import { suitableStores, votersOf } from '../placement/constraints.ts';
+import { wouldLeaveRegions } from '../placement/prefix-check.ts';
 import { avoidLearnerStores, learnerStores, placeLearners, withoutLearner } from './learners.ts';
 import { stepsToTarget, type TargetStep } from './targets.ts';
 
@@ -39,7 +40,7 @@ type Groups = Pick<ClusterConfig, 'groups' | 'controller'>;
 
 /**
  * Starts the required membership changes for which there is capacity, and cancels those whose target is lost
- * or draining.
+ * or draining. A change that would copy a placed prefix out of its regions waits until the prefix has left the group.
  */
 export function scheduleReplacements(config: ClusterConfig): Groups {
   const stores = storesOf(config);
@@ -56,19 +57,25 @@ export function scheduleReplacements(config: ClusterConfig): Groups {
   // The common case: most configs only record the progress of moves.
   if (!isDue(config.controller) && !config.groups.some(isDue)) return config;
   const replicaCounts = new ReplicaCounts(config, stores);
+  const begin = (
+    group: GroupRecord,
+    outgoing: ReplicaPlace | undefined,
+    target: StoreRecord | undefined,
+  ): GroupRecord => {
+    if (target !== undefined) {
+      if (wouldLeaveRegions(config, group.gid, target.storeId)) return group;
+      replicaCounts.addIncoming(target.storeId);
+    }
+    return beginReplacement(group, outgoing, target, config.number);
+  };
   const order = (group: GroupRecord): GroupRecord => {
     if (!isDue(group)) return group;
     if (group.change !== undefined) return { ...group, change: { ...group.change, cancelling: true } };
     const step = nextTargetStep(stores, group, targets.get(group.gid));
-    if (step !== undefined) {
-      if (step.add !== undefined) replicaCounts.addIncoming(step.add);
-      return beginReplacement(group, step.remove, stores.get(step.add ?? ''), config.number);
-    }
+    if (step !== undefined) return begin(group, step.remove, stores.get(step.add ?? ''));
     const outgoing = nextToReplace(stores, group);
     const target = outgoing === undefined ? undefined : chooseTarget(config, group, outgoing, replicaCounts);
-    if (outgoing === undefined || target === undefined) return group;
-    replicaCounts.addIncoming(target.storeId);
-    return beginReplacement(group, outgoing, target, config.number);
+    return target === undefined ? group : begin(group, outgoing, target);
   };
   const controller = order(config.controller);
   return { controller, groups: config.groups.map(order) };

@@ -16,7 +16,6 @@ import {
   supports,
 } from '@flotilla/wire';
 import { stepsToTarget } from '../membership/targets.ts';
-import { permittedStores } from './prefix-check.ts';
 
 /** Applies placement policies and, since format 5, the planners' rule for choosing stores to membership changes. */
 
@@ -48,19 +47,20 @@ export function placementProblem(
   );
 }
 
-/** Narrows the stores for replacing the voter on `from` to the best ones, whatever their load. */
+/** Narrows the candidates for replacing the voter on `from` to the best ones, whatever their load. */
 export function suitableStores(
   config: ClusterConfig,
   gid: number,
   voters: readonly StoreId[],
   from: StoreId,
-  stores: readonly StoreRecord[],
+  candidates: readonly StoreRecord[],
 ): StoreRecord[] {
-  const candidates = permittedStores(config, gid, stores);
   const policy = policyOf(config, gid);
   const current = recordsOf(config, voters);
   if (!supports(clusterFormat(config), 'storeChoice'))
-    return config.extensions?.placements ? bestReplacements(policy, current, from, candidates) : candidates;
+    return config.extensions?.placements
+      ? bestReplacements(policy, current, from, candidates)
+      : [...candidates];
   const avoided = new Set(config.extensions?.avoidedStores);
   const reports = candidates.map(({ storeId }) => ({ storeId, up: !avoided.has(storeId) }));
   const all = [config.controller, ...config.groups];

@@ -2,6 +2,7 @@ import { must, Prng, utf8Encode, Writer, Xxh64 } from '@flotilla/base';
 import {
   diffConfig,
   features,
+  type GroupRecord,
   MovePhase,
   namedReplicas,
   readConfig,
@@ -164,7 +165,6 @@ function ownedWithinRegion(): ControllerHarness {
 
 test.each<ControllerCommand>([
   { kind: 'replace', gid: 3, from: 's7', to: 's1', damaged: undefined },
-  { kind: 'setReplicas', gid: 3, stores: ['s1', 's5', 's6'], unavailable: [] },
   { kind: 'setLearners', gid: 3, stores: ['s1'] },
 ])('a former owner within the regions stays there until the shard has left: $kind', (command) => {
   const harness = ownedWithinRegion();
@@ -174,36 +174,46 @@ test.each<ControllerCommand>([
   expect(harness.ok(command).changed).toBe(true);
 });
 
-test('a drain keeps a former owner within the regions', () => {
-  const harness = ownedWithinRegion();
-  harness.ok(place('{eu}/', 'eu'));
-  harness.ok({ kind: 'drain', store: 's7' });
-  expect(harness.config.groups.find(({ gid }) => gid === 3)?.change?.add.storeId).toBe('s4');
+function changeOfOwner({ config }: ControllerHarness): GroupRecord['change'] {
+  return config.groups.find(({ gid }) => gid === 3)?.change;
+}
+
+test.each<ControllerCommand>([
+  { kind: 'drain', store: 's7' },
+  { kind: 'drain', store: 's7', unavailable: ['s4'] },
+  { kind: 'setReplicas', gid: 3, stores: ['s1', 's5', 's6'], unavailable: [] },
+])('a copy to another region starts when the shard has left or the rule is removed: %j', (command) => {
+  for (const isRemoved of [false, true]) {
+    const harness = ownedWithinRegion();
+    harness.ok(place('{eu}/', 'eu'));
+    harness.ok(command);
+    expect(changeOfOwner(harness)).toBeUndefined();
+    if (isRemoved) harness.ok(place('{eu}/'));
+    else harness.settleAll();
+    expect(changeOfOwner(harness)?.add.storeId).toBe('s1');
+  }
 });
 
-test('a rule waits for an earlier change that will take the owner out of the regions', () => {
-  const harness = ownedWithinRegion();
-  harness.ok({ kind: 'setReplicas', gid: 3, stores: ['s4', 's5', 's6', 's7', 's1'], unavailable: [] });
-  expect(harness.config.groups.find(({ gid }) => gid === 3)?.change?.add.storeId).toBe('s4');
-  expect(refusal(harness, place('{eu}/', 'eu'))).toContain('group 3 is about to copy it to s1');
-  harness.ok({ kind: 'cancelReplace', gid: 3 });
-  expect(harness.ok(place('{eu}/', 'eu')).changed).toBe(true);
-});
-
-test('a drain that must wait for a prefix says so, and is accepted after the move', () => {
-  const harness = ownedWithinRegion();
-  harness.ok(confine(6, 'eu'));
-  harness.ok(joinCommand({ 6: 's5' }));
-  harness.ok({ kind: 'leave', gids: [2] });
-  harness.ok({ kind: 'move', shard: shardFor('{eu}/'), gid: 3 });
-  harness.settleAll();
-  harness.ok({ kind: 'drain', store: 's4' });
-  harness.settleAll();
-  harness.ok(place('{eu}/', 'eu'));
-  expect(refusal(harness, { kind: 'drain', store: 's7' })).toContain('prefix "{eu}/" must stay in eu');
-  harness.settleAll();
-  expect(harness.ok({ kind: 'drain', store: 's7' }).changed).toBe(true);
-});
+test.each([[[]], [['s2']]])(
+  'a step that was ordered before the rule waits too, with read replicas on %j',
+  (stores) => {
+    const harness = ownedWithinRegion();
+    harness.ok({ kind: 'setLearners', gid: 3, stores });
+    harness.ok({ kind: 'setReplicas', gid: 3, stores: ['s4', 's5', 's6', 's7', 's1'], unavailable: [] });
+    harness.ok(place('{eu}/', 'eu'));
+    harness.ok({ kind: 'setLearners', gid: 3, stores: [] });
+    const first = must(changeOfOwner(harness), 'the first step is open');
+    expect(first.add.storeId).toBe('s4');
+    const { incarnation } = must(
+      harness.config.groups.find(({ gid }) => gid === 3),
+      'the owner exists',
+    );
+    harness.ok({ kind: 'membersChanged', gid: 3, incarnation, id: first.id });
+    expect(changeOfOwner(harness)).toBeUndefined();
+    harness.settleAll();
+    expect(changeOfOwner(harness)?.add.storeId).toBe('s1');
+  },
+);
 
 test('the number of rules is limited', () => {
   const harness = cluster();

@@ -1,21 +1,9 @@
 import { must, utf8Encode } from '@flotilla/base';
-import {
-  type ClusterConfig,
-  features,
-  type JoinGroup,
-  namedReplicas,
-  type PrefixPlacement,
-} from '@flotilla/wire';
+import { type ClusterConfig, features, type JoinGroup, type PrefixPlacement } from '@flotilla/wire';
 import { hasHashTag } from '@flotilla/wire/internal/extent';
 import { isPlacedByTag, placedShards } from '@flotilla/wire/internal/placed-ranges';
 import { readRegions } from '@flotilla/wire/internal/placement-policies';
-import {
-  poolGroups,
-  poolsOf,
-  prefixPlacementsOf,
-  sameRegions,
-  storesOutside,
-} from '@flotilla/wire/internal/pools';
+import { poolGroups, poolsOf, prefixPlacementsOf, sameRegions } from '@flotilla/wire/internal/pools';
 import { prefixPlacementLimits, samePrefixPlacements } from '@flotilla/wire/internal/prefix-placements';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { changedConfig, type Decision, type Refused, refused, unchanged } from '../commands/decision.ts';
@@ -28,7 +16,7 @@ import { planIntoPools } from '../planner/pools.ts';
 import { describeShardChanges } from '../planner/replan.ts';
 import { formatGroups, formatList, plural } from '../text.ts';
 import { withBounds } from './prefix-bounds.ts';
-import { prefixProblem, prefixViolations, ruleText } from './prefix-check.ts';
+import { prefixProblem, ruleText } from './prefix-check.ts';
 import { checkPolicy } from './set-placement.ts';
 
 /** Sets the placement rule of a prefix, or removes it if `regions` is undefined. */
@@ -110,8 +98,6 @@ function setRule(config: ClusterConfig, rule: PrefixPlacement, group: JoinGroup 
   const cause = ruleText(rule);
   if (!isJoining && moves.length === 0 && samePrefixPlacements(prefixPlacementsOf(config), prefixPlacements))
     return unchanged(`${cause}, as before`);
-  const pending = checkPendingReplicas(config, rule);
-  if (pending !== undefined) return pending;
   const shards = sendAll(sent, moves, config.number + 1);
   const shared = placed.filter((shard) => isPlacedByTag(config, prefix, shard));
   const lines = [
@@ -130,20 +116,6 @@ function setRule(config: ClusterConfig, rule: PrefixPlacement, group: JoinGroup 
     shards,
     extensions: { prefixPlacements },
   };
-}
-
-/** The remaining steps of a membership change start by themselves, so the rule could not refuse them later. */
-function checkPendingReplicas(config: ClusterConfig, rule: PrefixPlacement): Refused | undefined {
-  const holders = new Set(prefixViolations(config, [rule]).map(({ gid }) => gid));
-  for (const group of config.groups.filter(({ gid }) => holders.has(gid))) {
-    const outside = storesOutside(config, group, rule.regions).map(({ storeId }) => storeId);
-    if (outside.length === 0 || namedReplicas(group).some(({ storeId }) => outside.includes(storeId)))
-      continue;
-    const what = `group ${group.gid} is about to copy it to ${formatList(outside)}`;
-    const advice = `wait for that change, or end it with flotilla replace ${group.gid} --cancel`;
-    return refused('change-open', `${ruleText(rule)}, but ${what}: ${advice}`);
-  }
-  return undefined;
 }
 
 function outsideTheirPools(config: ClusterConfig): ReadonlySet<number> {

@@ -1,5 +1,5 @@
-import { must } from '@flotilla/base';
-import type { ClusterConfig, PrefixPlacement, TierRule } from '@flotilla/wire';
+import { must, type StoreId } from '@flotilla/base';
+import { type ClusterConfig, namedReplicas, type PrefixPlacement, type TierRule } from '@flotilla/wire';
 import { placedShards } from '@flotilla/wire/internal/placed-ranges';
 import {
   hasPoolPolicy,
@@ -79,25 +79,24 @@ export function prefixProblem(before: ClusterConfig, after: ClusterConfig): stri
   return undefined;
 }
 
-/** Excludes the stores that would take a former owner of a placed shard out of its regions before the shard has left. */
-export function permittedStores<T extends { readonly region?: string | undefined }>(
-  config: ClusterConfig,
-  gid: number,
-  stores: readonly T[],
-): T[] {
-  const rules = confiningRules(config, gid);
-  return stores.filter(({ region = '' }) => rules.every(({ regions }) => regions.includes(region)));
-}
-
-/** The rules that keep a group in their regions until their shards have left it. */
-export function confiningRules(config: ClusterConfig, gid: number): PrefixPlacement[] {
-  const rules = prefixPlacementsOf(config).filter(({ regions }) => isWithin(config, gid, regions));
-  return prefixViolations(config, rules).filter((violation) => violation.gid === gid);
+/** Whether a new replica on the store would copy a placed shard out of its regions, before the shard has left the group. */
+export function wouldLeaveRegions(config: ClusterConfig, gid: number, storeId: StoreId): boolean {
+  const rules = prefixPlacementsOf(config).filter(
+    ({ regions }) => !regions.includes(regionOf(config, storeId)) && isWithin(config, gid, regions),
+  );
+  return prefixViolations(config, rules).some((violation) => violation.gid === gid);
 }
 
 function isWithin(config: ClusterConfig, gid: number, regions: readonly string[]): boolean {
   const group = groupOf(config, gid);
-  return group !== undefined && storesOutside(config, group, regions).length === 0;
+  return (
+    group !== undefined &&
+    namedReplicas(group).every(({ storeId }) => regions.includes(regionOf(config, storeId)))
+  );
+}
+
+function regionOf({ stores }: ClusterConfig, storeId: StoreId): string {
+  return stores.find((store) => store.storeId === storeId)?.region ?? '';
 }
 
 /**

@@ -7,7 +7,7 @@ import {
   weakens,
 } from '@flotilla/base/internal/store-choice';
 import { INCOMING_PER_STORE_MAX, intendedStores, policyOf, type RepairCommand } from '@flotilla/controller';
-import { permittedStores } from '@flotilla/controller/internal/prefix-check';
+import { wouldLeaveRegions } from '@flotilla/controller/internal/prefix-check';
 import { type ClusterConfig, type GroupRecord, incomingReplica } from '@flotilla/wire';
 
 /** Decides which replicas self-repair replaces, and on which stores. */
@@ -144,7 +144,7 @@ function chooseTarget(
   const spareBytes = (store: Candidate): number => store.diskFreeBytes - data.bytesOf(store);
   safe.sort((left, right) => spareBytes(right) - spareBytes(left));
   if (safe.length === 0) return 'domains';
-  const permitted = permittedStores(config, group.gid, safe);
+  const permitted = safe.filter(({ storeId }) => !wouldLeaveRegions(config, group.gid, storeId));
   if (permitted.length === 0) return 'prefix';
   return bestReceivers({ policy: policyOf(config, group.gid), voters }, from, permitted)[0] ?? 'policy';
 }

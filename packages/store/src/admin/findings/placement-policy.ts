@@ -1,7 +1,6 @@
 import { formatPlacement, placementViolations, planPlacement, shell } from '@flotilla/base';
 import { isUsable, type KnownStore, receivers } from '@flotilla/base/internal/store-choice';
 import { blockedDrain, policyOf } from '@flotilla/controller';
-import { confiningRules, ruleText } from '@flotilla/controller/internal/prefix-check';
 import type { GroupRecord } from '@flotilla/wire';
 import { type FindingContext, formatGroup } from './context.ts';
 import { findInLeaderRegions } from './leader-regions.ts';
@@ -55,13 +54,10 @@ function misplacedVoters(
 function waitingDrain({ config, addProblem }: FindingContext, group: GroupRecord): void {
   const storeId = group.change === undefined ? blockedDrain(config, group) : undefined;
   if (storeId === undefined) return;
-  const [rule] = confiningRules(config, group.gid);
   addProblem({
     severity: 'warning',
     what: `${formatGroup(group.gid)} cannot leave the draining store ${storeId}`,
-    evidence: rule
-      ? `${ruleText(rule)}, and has not yet left the group`
-      : `no other store meets its placement policy: ${formatPlacement(policyOf(config, group.gid))}`,
+    evidence: `no other store meets its placement policy: ${formatPlacement(policyOf(config, group.gid))}`,
     next: `start another store in the region and zone of ${storeId}, or stop the drain`,
     command: shell`flotilla drain ${storeId} --undo`,
   });

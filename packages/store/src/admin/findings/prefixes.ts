@@ -25,7 +25,7 @@ export function findInPlacedPrefixes({ config, addProblem }: FindingContext): vo
         severity: 'advice',
         what: `prefix "${prefix}" is still moving to ${formatList(regions)}`,
         evidence,
-        next: 'wait for the move before you write data that must stay there',
+        next: 'wait for the move before you write data that must stay there; a drain or replica change of its former group may also wait for it',
         command: 'flotilla moves',
       });
     }
