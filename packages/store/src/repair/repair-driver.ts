@@ -157,7 +157,7 @@ const obstacles: Readonly<Record<Obstacle, Pick<StatusProblem, 'evidence' | 'nex
   space: { evidence: 'no other store has enough free disk space', next: 'add disk space or a store' },
   prefix: {
     evidence: 'any other store would take a placed prefix out of its regions',
-    next: 'wait until the prefix has moved to its pool, or add a store there; see flotilla placement',
+    next: 'add a store there, or place the prefix again with flotilla placement and wait for its move',
   },
   policy: {
     evidence: 'the placement policy allows none of the running stores that have enough space',
