@@ -1,4 +1,4 @@
-# From the repository root: docker build -f deploy/Dockerfile -t flotilla:0.6.0 .
+# From the repository root: docker build -f deploy/Dockerfile -t flotilla:0.7.0 .
 FROM node:24-trixie-slim AS build
 WORKDIR /source
 COPY . .
