@@ -5,7 +5,7 @@ export const protocol = { min: 1, max: 3 } as const;
 export const libraryProtocol = { min: 1_001, max: 1_001 } as const;
 
 /** Formats that this version can apply. `ClusterConfig.format` is the newest that it may write. */
-export const entryFormats = { min: 1, max: 5 } as const;
+export const entryFormats = { min: 1, max: 6 } as const;
 
 export function isSupportedFormat(format: number | undefined): format is number {
   return format !== undefined && format >= entryFormats.min && format <= entryFormats.max;
@@ -103,6 +103,8 @@ export const features = {
   storeChoice: 5,
   /** The range layout: the origins of shards, and splits that have a rule and can be cancelled. */
   rangeLayout: 5,
+  /** The steps that empty a standby or a demoted cluster, and load it again. */
+  resync: 6,
 } as const;
 export type Feature = keyof typeof features;
 

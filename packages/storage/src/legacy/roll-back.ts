@@ -37,6 +37,7 @@ const FIRST_VERSIONS: Readonly<Record<number, string>> = {
   3: '0.3.0',
   4: '0.4.0',
   5: '0.6.0',
+  6: '0.7.0',
 };
 
 /** The oldest version that opens the directory after {@link rollBackDirectory}. */
