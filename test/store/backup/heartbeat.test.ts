@@ -1,7 +1,6 @@
 import { listRestorePoints } from '@flotilla/client';
+import { periodsOf, readModel } from '@flotilla/client/internal/timelines';
 import { afterEach, expect, test, vi } from 'vitest';
-import { periodsOf } from '../../../packages/cli/src/backup/timelines/periods.ts';
-import { readModel } from '../../../packages/cli/src/backup/timelines/read.ts';
 import { heartbeatOf } from '../../../packages/client/src/backup/points/heartbeat.ts';
 import { EVERY_MS, Rig } from '../../support/store/archiver-rig.ts';
 import { choose, memoryDestination, prune } from '../../support/store/choose-source.ts';

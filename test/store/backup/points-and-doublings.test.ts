@@ -1,8 +1,7 @@
 import { must, utf8Decode, utf8Encode } from '@flotilla/base';
 import { countChanges, listRestorePoints, readBackupInfo, readBackupPrefix } from '@flotilla/client';
+import { periodsOf, readModel } from '@flotilla/client/internal/timelines';
 import { afterEach, expect, test, vi } from 'vitest';
-import { periodsOf } from '../../../packages/cli/src/backup/timelines/periods.ts';
-import { readModel } from '../../../packages/cli/src/backup/timelines/read.ts';
 import { decodeBlock, splitBlocks } from '../../../packages/client/src/backup/page-file.ts';
 import { Rig } from '../../support/store/archiver-rig.ts';
 import { choose, memoryDestination, prune } from '../../support/store/choose-source.ts';

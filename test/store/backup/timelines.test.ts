@@ -1,8 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto';
+import { LATEST, planRemoval, readModel, select } from '@flotilla/client/internal/timelines';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { readModel } from '../../../packages/cli/src/backup/timelines/read.ts';
-import { planRemoval } from '../../../packages/cli/src/backup/timelines/retention.ts';
-import { LATEST, select } from '../../../packages/cli/src/backup/timelines/select.ts';
 import { describeBackup, writeAncestry } from '../../../packages/client/src/backup/ancestry.ts';
 import { choose, prune } from '../../support/store/choose-source.ts';
 import { recover } from '../../support/store/recovery.ts';

@@ -1,9 +1,8 @@
 import { PassThrough } from 'node:stream';
 import { encryptedBackupStore } from '@flotilla/client';
+import { planPrune, readModel } from '@flotilla/client/internal/timelines';
 import type { Destination } from '../../../packages/cli/src/backup/destination.ts';
 import { removeBackup } from '../../../packages/cli/src/backup/prune.ts';
-import { readModel } from '../../../packages/cli/src/backup/timelines/read.ts';
-import { planPrune } from '../../../packages/cli/src/backup/timelines/retention.ts';
 import type { Options } from '../../../packages/cli/src/flags.ts';
 import { Output } from '../../../packages/cli/src/output.ts';
 import { chooseSource } from '../../../packages/cli/src/restore/choose-source.ts';

@@ -1,9 +1,9 @@
 import { formatBytes, formatDuration, plural } from '@flotilla/base';
+import { kindOf } from '@flotilla/client/internal/timelines';
 import type { Context } from '../command-spec.ts';
 import { history } from '../history/history.ts';
 import { openSource } from '../restore/open-source.ts';
 import { untilSignal } from '../signals/until-signal.ts';
-import { kindOf } from './catalog.ts';
 import { createBackup } from './create.ts';
 import type { BackupOptions } from './flags.ts';
 import { follow, unfollow } from './follow.ts';

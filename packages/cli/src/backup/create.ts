@@ -1,7 +1,7 @@
 import { BackupError, type BackupInfo, type BackupProgress, type Db, needsOldKey } from '@flotilla/client';
+import { chooseBase, listBackups } from '@flotilla/client/internal/timelines';
 import type { Output } from '../output.ts';
 import { LoggedProgress } from '../text/logged-progress.ts';
-import { chooseBase, listBackups } from './catalog.ts';
 import type { Destination } from './destination.ts';
 import { removeBackup } from './prune.ts';
 import { warn } from './warn.ts';

@@ -1,5 +1,7 @@
-import type { BackupStore } from '@flotilla/client';
+import type { Destination, NameRange, StoredFile } from '@flotilla/client/internal/timelines';
 import type { Output } from '../output.ts';
+
+export type { Destination, NameRange, StoredFile };
 
 /** The options of a destination in S3. */
 export interface StoreOptions {
@@ -11,32 +13,6 @@ export interface StoreOptions {
   readonly addressing?: string | undefined;
 }
 
-export interface StoredFile {
-  /** As passed to `read`: `DIRECTORY/FILE`. */
-  readonly name: string;
-  readonly bytes: number;
-  readonly modifiedAt: number;
-}
-
-/** The names from `from`, up to but excluding `to`. */
-export interface NameRange {
-  readonly from: string;
-  readonly to: string;
-}
-
 export function isInRange(name: string, range: NameRange | undefined): boolean {
   return range === undefined || (range.from <= name && name < range.to);
-}
-
-/** A backup store that can also be listed and pruned. It has one level of directories. */
-export interface Destination extends BackupStore {
-  /** The path or URL, for messages. */
-  readonly location: string;
-  directories(): Promise<string[]>;
-  /** Includes the temporary files of unfinished writes. */
-  files(directory: string, range?: NameRange): Promise<StoredFile[]>;
-  /** Deletes a file durably. An absent file is not an error. */
-  delete(name: string): Promise<void>;
-  /** Deletes the directory and its files, in any order. */
-  deleteDirectory(directory: string): Promise<void>;
 }

@@ -1,6 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { formatBytes, plural } from '@flotilla/base';
 import type { FollowEvent } from '@flotilla/client';
+import { timeText } from '@flotilla/client/internal/timelines';
 import type { Context } from '../command-spec.ts';
 import { serveReadiness } from '../kubernetes/readiness.ts';
 import { untilSignal } from '../signals/until-signal.ts';
@@ -8,7 +9,6 @@ import { LoggedProgress } from '../text/logged-progress.ts';
 import type { BackupOptions } from './flags.ts';
 import { readKeyFile } from './key-file.ts';
 import { openDestination } from './open-store.ts';
-import { timeText } from './timelines/model.ts';
 
 /** `backup follow` and `backup unfollow`. */
 

@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { BackupError, type BackupStore, encryptedBackupStore, readBackupInfo } from '@flotilla/client';
 import { isDenied } from '@flotilla/client/internal/backups';
-import { backupIds } from './catalog.ts';
+import { backupIds } from '@flotilla/client/internal/timelines';
 import type { Destination } from './destination.ts';
 import { readEncryptionKeys } from './encryption-keys.ts';
 

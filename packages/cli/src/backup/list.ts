@@ -1,22 +1,24 @@
 import { formatBytes, formatCount, formatDuration, plural } from '@flotilla/base';
 import { BackupError } from '@flotilla/client';
-import type { Context } from '../command-spec.ts';
-import type { Output } from '../output.ts';
-import { type Column, tableLines } from '../text/table.ts';
-import { kindOf, type Listed } from './catalog.ts';
-import type { BackupOptions } from './flags.ts';
-import { openDestination } from './open-store.ts';
 import {
   type Chain,
   isPoint,
+  kindOf,
+  type Listed,
   lastOf,
   type Model,
+  type Period,
   partsOf,
+  periodsOf,
+  readModel,
   type Timeline,
   timeText,
-} from './timelines/model.ts';
-import { type Period, periodsOf } from './timelines/periods.ts';
-import { readModel } from './timelines/read.ts';
+} from '@flotilla/client/internal/timelines';
+import type { Context } from '../command-spec.ts';
+import type { Output } from '../output.ts';
+import { type Column, tableLines } from '../text/table.ts';
+import type { BackupOptions } from './flags.ts';
+import { openDestination } from './open-store.ts';
 import { warn } from './warn.ts';
 
 /** `backup list`. */

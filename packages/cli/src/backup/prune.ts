@@ -1,6 +1,15 @@
 import { plural } from '@flotilla/base';
 import { BackupError, isBackupId } from '@flotilla/client';
 import { ancestryName } from '@flotilla/client/internal/backups';
+import {
+  lastOf,
+  type Model,
+  nothingPruned,
+  type PrunePlan,
+  planPrune,
+  planRemoval,
+  readModel,
+} from '@flotilla/client/internal/timelines';
 import type { Context } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
 import type { Output } from '../output.ts';
@@ -8,9 +17,6 @@ import { openInstant } from '../restore/open-instant.ts';
 import type { Destination } from './destination.ts';
 import type { BackupOptions } from './flags.ts';
 import { openDestination } from './open-store.ts';
-import { lastOf, type Model } from './timelines/model.ts';
-import { readModel } from './timelines/read.ts';
-import { nothingPruned, type PrunePlan, planPrune, planRemoval } from './timelines/retention.ts';
 import { warn } from './warn.ts';
 
 /** `backup prune`. */
@@ -51,7 +57,10 @@ async function verifySuccessor(store: Destination, id: string, output: Output): 
     await openInstant(output, store, id, {});
   } catch (error) {
     if (!(error instanceof BackupError) || error.reason === 'storage') throw error;
-    throw nothingPruned(`backup ${id} cannot be restored. Take a full backup first: ${error.message}`);
+    throw nothingPruned(
+      error.reason,
+      `backup ${id} cannot be restored. Take a full backup first: ${error.message}`,
+    );
   }
 }
 

@@ -1,5 +1,5 @@
 import { formatCount, plural } from '@flotilla/base';
-import { type Instant, isPoint, timeText } from '../backup/timelines/model.ts';
+import { type Instant, isPoint, timeText } from '@flotilla/client/internal/timelines';
 import type { Output } from '../output.ts';
 import type { Deletion } from './largest-deletion.ts';
 import type { Change, Unseen } from './read-history.ts';

@@ -1,6 +1,4 @@
 import { BackupError } from '@flotilla/client';
-import type { BackupOptions } from '../backup/flags.ts';
-import { openDestination } from '../backup/open-store.ts';
 import {
   type Instant,
   instantsOf,
@@ -8,10 +6,13 @@ import {
   lastOf,
   type Model,
   partsOf,
+  readModel,
+  select,
+  timelinesNamed,
   timeText,
-} from '../backup/timelines/model.ts';
-import { readModel } from '../backup/timelines/read.ts';
-import { select, timelinesNamed } from '../backup/timelines/select.ts';
+} from '@flotilla/client/internal/timelines';
+import type { BackupOptions } from '../backup/flags.ts';
+import { openDestination } from '../backup/open-store.ts';
 import type { Context } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { bytesOfArgument } from '../text/bytes.ts';

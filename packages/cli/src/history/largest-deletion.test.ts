@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
+import type { Instant } from '@flotilla/client/internal/timelines';
 import { expect, test } from 'vitest';
-import type { Instant } from '../backup/timelines/model.ts';
 import { Output } from '../output.ts';
 import { printDeletion } from './history-report.ts';
 import { type Deletion, LargestDeletion } from './largest-deletion.ts';

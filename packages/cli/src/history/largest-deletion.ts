@@ -1,4 +1,4 @@
-import type { Instant } from '../backup/timelines/model.ts';
+import type { Instant } from '@flotilla/client/internal/timelines';
 import type { Change } from './read-history.ts';
 
 /** Deletes that are further apart count as unrelated. */

@@ -1,7 +1,7 @@
 import { must, plural } from '@flotilla/base';
 import { BackupError, backupStartTime, countChanges } from '@flotilla/client';
+import type { Instant, Unplaced } from '@flotilla/client/internal/timelines';
 import type { Destination } from '../backup/destination.ts';
-import type { Instant, Unplaced } from '../backup/timelines/model.ts';
 
 /** Joins the restore points of all backups into the history of one prefix (decision 142). */
 

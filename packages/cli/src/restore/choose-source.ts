@@ -1,10 +1,18 @@
 import { formatDuration } from '@flotilla/base';
 import { BackupError, listRestorePoints, readBackupInfo, readBackupPosition } from '@flotilla/client';
 import { describeBackup } from '@flotilla/client/internal/backups';
+import {
+  checkInTimeline,
+  endOf,
+  type Instant,
+  instantText,
+  isPoint,
+  LATEST,
+  readModel,
+  select,
+  timeText,
+} from '@flotilla/client/internal/timelines';
 import type { Destination } from '../backup/destination.ts';
-import { endOf, type Instant, instantText, isPoint, timeText } from '../backup/timelines/model.ts';
-import { readModel } from '../backup/timelines/read.ts';
-import { checkInTimeline, LATEST, select } from '../backup/timelines/select.ts';
 import { CommandFailure } from '../failure.ts';
 import type { Output } from '../output.ts';
 import { parseTime } from './parse-time.ts';

@@ -1,5 +1,5 @@
 import { demoteCluster, undoDemotion } from '@flotilla/client/internal/standby';
-import { timeText } from '../backup/timelines/model.ts';
+import { timeText } from '@flotilla/client/internal/timelines';
 import type { StandbyCommandOptions } from './flags.ts';
 import type { Session } from './session.ts';
 import { warningText } from './text.ts';

@@ -1,5 +1,4 @@
-import { isPoint, type Model } from '../backup/timelines/model.ts';
-import { LATEST, select } from '../backup/timelines/select.ts';
+import { isPoint, LATEST, type Model, select } from '@flotilla/client/internal/timelines';
 
 interface FirstPoint {
   /** Undefined while the archiver has yet to write one. */

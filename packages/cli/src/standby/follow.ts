@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { followStandby, type StandbyEvent } from '@flotilla/client/internal/standby';
-import { readModel } from '../backup/timelines/read.ts';
+import { readModel } from '@flotilla/client/internal/timelines';
 import { serveReadiness } from '../kubernetes/readiness.ts';
 import type { Output } from '../output.ts';
 import { PointProgress } from '../restore/point-progress.ts';

@@ -1,6 +1,6 @@
 import { formatDuration } from '@flotilla/base';
 import { planPromotion, promoteStandby } from '@flotilla/client/internal/standby';
-import { timeText } from '../backup/timelines/model.ts';
+import { timeText } from '@flotilla/client/internal/timelines';
 import type { StandbyCommandOptions } from './flags.ts';
 import type { Session } from './session.ts';
 import { eventText, planLines, warningText } from './text.ts';

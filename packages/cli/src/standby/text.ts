@@ -1,6 +1,6 @@
 import { formatRoundedDuration, plural } from '@flotilla/base';
 import type { PromotionPlan, StandbyEvent } from '@flotilla/client/internal/standby';
-import { timeText } from '../backup/timelines/model.ts';
+import { timeText } from '@flotilla/client/internal/timelines';
 
 /** Log time can be this far ahead of correct clocks. */
 const SKEW_MS_MAX = 2_000;

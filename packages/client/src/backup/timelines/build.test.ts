@@ -1,5 +1,5 @@
-import type { Ancestry } from '@flotilla/client/internal/backups';
 import { expect, test } from 'vitest';
+import type { Ancestry } from '../ports.ts';
 import { chain, modelOf } from './model.fixture.ts';
 import type { Chain, Model } from './model.ts';
 import { planPrune } from './retention.ts';

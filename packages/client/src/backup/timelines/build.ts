@@ -1,4 +1,4 @@
-import { LOG_TIME_SKEW_MS } from '@flotilla/client';
+import { LOG_TIME_SKEW_MS } from '../../core/index.ts';
 import { Continuity, continuityWith, hasSameRecords, isAhead } from './continuity.ts';
 import {
   ancestryOf,

@@ -1,13 +1,10 @@
-import {
-  BACKUP_INCREMENTS_MAX,
-  BackupError,
-  type BackupErrorReason,
-  type BackupInfo,
-  backupStartTime,
-  isBackupId,
-  readBackupBase,
-} from '@flotilla/client';
-import { type Ancestry, describeBackup, readAhead, type ShardMark } from '@flotilla/client/internal/backups';
+import { describeBackup } from '../ancestry.ts';
+import { BackupError, type BackupErrorReason } from '../backup-error.ts';
+import { type BackupInfo, readBackupBase } from '../backup-info.ts';
+import { BACKUP_INCREMENTS_MAX } from '../chain.ts';
+import { backupStartTime, isBackupId } from '../names.ts';
+import { readAhead } from '../points/read-ahead.ts';
+import type { Ancestry, ShardMark } from '../ports.ts';
 import type { Destination } from './destination.ts';
 
 /** Finds the backups in a destination, from their manifests. */

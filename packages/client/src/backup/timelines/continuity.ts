@@ -1,5 +1,6 @@
-import { BackupError, LOG_TIME_SKEW_MS } from '@flotilla/client';
-import { lacksAncestor } from '@flotilla/client/internal/backups';
+import { LOG_TIME_SKEW_MS } from '../../core/index.ts';
+import { lacksAncestor } from '../ancestry.ts';
+import { BackupError } from '../backup-error.ts';
 import { type Chain, type Instant, lastOf } from './model.ts';
 
 /** Decides whether a backup continues earlier backups of its cluster, and their points (decision 155). */

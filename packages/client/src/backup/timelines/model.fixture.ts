@@ -1,5 +1,5 @@
-import type { Listed } from '../catalog.ts';
 import { buildTimelines } from './build.ts';
+import type { Listed } from './catalog.ts';
 import type { Chain, Instant, Model } from './model.ts';
 
 /** Models of backups without an ancestry, for tests. */

@@ -1,7 +1,7 @@
 import { must } from '@flotilla/base';
-import { BackupError } from '@flotilla/client';
-import type { Ancestry } from '@flotilla/client/internal/backups';
-import type { Listed } from '../catalog.ts';
+import { BackupError } from '../backup-error.ts';
+import type { Ancestry } from '../ports.ts';
+import type { Listed } from './catalog.ts';
 
 /** The model of a backup destination, from which every command decides (decision 156). */
 

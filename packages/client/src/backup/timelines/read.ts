@@ -1,17 +1,14 @@
-import { BackupError } from '@flotilla/client';
-import {
-  ancestryName,
-  callStore,
-  correctedTime,
-  DigestSum,
-  type LinkedPoint,
-  linkPoints,
-  readPointFile,
-  type ShardMark,
-} from '@flotilla/client/internal/backups';
-import { type CatalogOptions, type Entry, readCatalog, readEach } from '../catalog.ts';
-import type { Destination, StoredFile } from '../destination.ts';
+import { DigestSum } from '@flotilla/wire';
+import { correctedTime } from '../../core/index.ts';
+import { BackupError } from '../backup-error.ts';
+import { ancestryName } from '../names.ts';
+import { type LinkedPoint, linkPoints } from '../points/catalog.ts';
+import { readPointFile } from '../points/point-file.ts';
+import type { ShardMark } from '../ports.ts';
+import { callStore } from '../store-io.ts';
 import { buildTimelines } from './build.ts';
+import { type CatalogOptions, type Entry, readCatalog, readEach } from './catalog.ts';
+import type { Destination, StoredFile } from './destination.ts';
 import type { Chain, Instant, Model, Position, Unplaced } from './model.ts';
 
 /** Reads a destination into its model. No other file of this folder does any I/O. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { chooseBase, type Listed } from '../catalog.ts';
+import { chooseBase, type Listed } from './catalog.ts';
 import { chainOfBackup, modelOf } from './model.fixture.ts';
 import type { Chain } from './model.ts';
 import { ABANDONED_AFTER_MS, planPrune } from './retention.ts';

@@ -1,7 +1,8 @@
-import { BackupError, backupStartTime } from '@flotilla/client';
-import { CommandFailure, ExitCode } from '../../failure.ts';
-import { chainOf, type Listed } from '../catalog.ts';
+import type { BackupErrorReason } from '../backup-error.ts';
+import { BackupError } from '../backup-error.ts';
+import { backupStartTime } from '../names.ts';
 import { chainsAfter, sourceIn } from './build.ts';
+import { chainOf, type Listed } from './catalog.ts';
 import { Continuity, continuityWith, hasRevisions, hasSameRecords } from './continuity.ts';
 import {
   ancestryOf,
@@ -37,14 +38,15 @@ interface Retention {
   readonly now: number;
 }
 
-export function nothingPruned(why: string): CommandFailure {
-  return new CommandFailure(`nothing was pruned, because ${why}`, ExitCode.refused, 'FLOTILLA_BACKUP');
+export function nothingPruned(reason: BackupErrorReason, why: string): BackupError {
+  return new BackupError(reason, `nothing was pruned, because ${why}`);
 }
 
 function checkReadable({ backups, timelines }: Model): void {
   for (const backup of backups) {
     if (backup.state === 'unreadable')
       throw nothingPruned(
+        backup.reason,
         `backup ${backup.id} may depend on any other. Repair or delete its directory first: ${backup.problem}`,
       );
   }
@@ -172,11 +174,12 @@ export function planRemoval(model: Model, name: string): PrunePlan {
   const timeline = parts.find((each) => each.name === name);
   if (timeline === undefined)
     throw nothingPruned(
+      'not-found',
       `no timeline is named ${JSON.stringify(name)}. A name changes with each backup: see flotilla backup list`,
     );
   const others = parts.filter((each) => each !== timeline);
   if (others.length === 0)
-    throw nothingPruned(`${name} is the only timeline. To remove its old backups, use --keep`);
+    throw nothingPruned('not-found', `${name} is the only timeline. To remove its old backups, use --keep`);
   const shared = new Set(others.flatMap(({ chains }) => instantsOf(chains).map(({ id }) => id)));
   const own = instantsOf(timeline.chains).filter(({ id }) => !shared.has(id));
   const ownIds = new Set(own.map(({ id }) => id));
@@ -185,6 +188,7 @@ export function planRemoval(model: Model, name: string): PrunePlan {
   );
   if (dependent !== undefined)
     throw nothingPruned(
+      'unusable-base',
       `the ${dependent.state} backup ${dependent.id} has its base in that timeline. Try again when a prune with --keep has removed that backup`,
     );
   const branch = own.filter(({ backupId }) => shared.has(backupId)).map(({ id }) => id);

@@ -1,6 +1,7 @@
 import { plural } from '@flotilla/base';
-import { BackupError, backupStartTime, isLongBefore } from '@flotilla/client';
-import { lacksAncestor } from '@flotilla/client/internal/backups';
+import { lacksAncestor } from '../ancestry.ts';
+import { BackupError } from '../backup-error.ts';
+import { backupStartTime, isLongBefore } from '../names.ts';
 import { sourceIn } from './build.ts';
 import { isAhead } from './continuity.ts';
 import {

@@ -1,0 +1,22 @@
+/** What the commands need to read a destination into timelines, and to decide from them. */
+
+export { backupIds, chooseBase, kindOf, type Listed, listBackups } from './catalog.ts';
+export type { Destination, NameRange, StoredFile } from './destination.ts';
+export {
+  type Chain,
+  endOf,
+  type Instant,
+  instantsOf,
+  instantText,
+  isPoint,
+  lastOf,
+  type Model,
+  partsOf,
+  type Timeline,
+  timeText,
+  type Unplaced,
+} from './model.ts';
+export { type Period, periodsOf } from './periods.ts';
+export { readModel } from './read.ts';
+export { nothingPruned, type PrunePlan, planPrune, planRemoval } from './retention.ts';
+export { checkInTimeline, LATEST, select, timelinesNamed } from './select.ts';
