@@ -67,8 +67,9 @@ test('a standby continues after the loss of a backup file under writes', () =>
     await expectNoGap(pair);
   }));
 
-test('a standby reports the gap after a failed replacement backup, and stays promotable', () =>
-  withPair(async ({ sites, primary, standby, archiver }) => {
+test.for(['fails', 'is interrupted'])('a standby continues after a replacement backup that %s', (what) =>
+  withPair(async (pair) => {
+    const { sites, primary, archiver } = pair;
     await archiver.stop();
     await primary.db.put('a', '2');
     let hasFailed = false;
@@ -78,14 +79,14 @@ test('a standby reports the gap after a failed replacement backup, and stays pro
       await sites.sleep(2_000);
       throw new Error('the disk is full');
     };
-    primary.archive({ signKey, to: { ...primary.store, write } });
-    await sites.until(() => standby.marker?.problem?.reason === 'missing-point', standby.events);
-    const { unreachable } = await standby.promote(primary, { acceptLoss: true });
-    expect(await standby.values()).toEqual({ a: '1' });
-    expect(await (await primary.restored(must(unreachable, 'a later point').id)).values()).toEqual({
-      a: '2',
-    });
-  }));
+    const second = primary.archive({ signKey, to: { ...primary.store, write } });
+    await sites.until(() => hasFailed);
+    await primary.db.put('b', '3');
+    await sites.sleep(1_000);
+    if (what === 'is interrupted') await second.stop().then(() => primary.archive({ signKey }));
+    await expectNoGap(pair);
+  }),
+);
 
 test('a new chain does not continue a point of another history', () =>
   withPair(async ({ sites, primary, standby, archiver, first }) => {

@@ -23,7 +23,7 @@ function textOf(event: FollowEvent): string {
     case 'point':
       return `restore point ${timeText(event.time)}: ${formatBytes(event.fileBytes)} written`;
     case 'retrying':
-      return `warning: will retry: ${event.message}`;
+      return event.isStandby === true ? event.message : `warning: will retry: ${event.message}`;
   }
 }
 
@@ -37,10 +37,10 @@ export async function follow(context: Context, location: string, options: Backup
   const to = await openDestination(output, location, options, stop.signal);
   const database = await context.database();
   let progress: LoggedProgress | undefined;
-  let hasBackup = false;
-  const stopServing = await serveReadiness(context.io.environment, () => hasBackup);
+  let isReady = false;
+  const stopServing = await serveReadiness(context.io.environment, () => isReady);
   const print = async (event: FollowEvent): Promise<void> => {
-    hasBackup ||= event.event === 'created' || event.event === 'resumed';
+    isReady ||= event.event === 'created' || event.event === 'resumed' || 'isStandby' in event;
     progress?.clear();
     if (event.event === 'full-backup') progress = new LoggedProgress(output, 'copying');
     if (event.event === 'retrying') return output.note(output.json ? JSON.stringify(event) : textOf(event));

@@ -39,13 +39,46 @@ export function isNotFound(error: unknown): boolean {
   return error instanceof BackupError && error.reason === 'not-found';
 }
 
+/** The fields of the errors of a file system, a socket and S3. */
+interface StoreFailure {
+  readonly name?: string;
+  readonly code?: string;
+  readonly $metadata?: { readonly httpStatusCode?: number };
+}
+
+const NETWORK_CODES: ReadonlySet<unknown> = new Set([
+  'EAI_AGAIN',
+  'ECONNABORTED',
+  'ECONNREFUSED',
+  'ECONNRESET',
+  'EHOSTDOWN',
+  'EHOSTUNREACH',
+  'ENETDOWN',
+  'ENETUNREACH',
+  'ENOTCONN',
+  'ENOTFOUND',
+  'EPIPE',
+  'ESTALE',
+  'ETIMEDOUT',
+]);
+
+function failureOf(error: unknown): StoreFailure {
+  return (error instanceof BackupError ? error.cause : error) ?? {};
+}
+
 /** Whether a file system or S3 refused a call for lack of permission. */
 export function isDenied(error: unknown): boolean {
-  const { code, $metadata } = ((error instanceof BackupError ? error.cause : error) ?? {}) as {
-    readonly code?: string;
-    readonly $metadata?: { readonly httpStatusCode?: number };
-  };
+  const { code, $metadata } = failureOf(error);
   return code === 'EACCES' || code === 'EPERM' || $metadata?.httpStatusCode === 403;
+}
+
+/** Whether a store did not answer or is overloaded, as opposed to rejecting a call. */
+export function isUnreachable(error: unknown): boolean {
+  const { name, code, $metadata } = failureOf(error);
+  const status = $metadata?.httpStatusCode ?? 0;
+  return (
+    NETWORK_CODES.has(code) || name === 'TimeoutError' || [408, 429, 500, 502, 503, 504].includes(status)
+  );
 }
 
 /** Returns the error for the corrupt file `name`. */

@@ -27,11 +27,15 @@ const INSPECT_MS = 5_000;
 const RECORDED = /^backup (\S+) completed$/;
 /** Recorded in place of a backup's ID, with the time of the last acknowledged point. */
 const POINTS_END = /^points-until-(\d{1,15})$/;
+/** A standby has none of the data that the cluster had before, so the ancestry ends at such a config. */
+const STANDBY = 'set the role of the cluster to standby';
 
 interface History {
   readonly config: ClusterConfig;
   /** Newest first. */
   readonly summaries: readonly ConfigSummary[];
+  /** The time of the last config that made the cluster a standby. The summaries follow it. */
+  readonly standbyAt?: number;
 }
 
 async function readHistory(core: ClientCore, options: CallOptions): Promise<History> {
@@ -41,14 +45,17 @@ async function readHistory(core: ClientCore, options: CallOptions): Promise<Hist
   for (let [last, backups] = [config.number, 0]; last >= first && backups < ANCESTORS_MAX; ) {
     const from = Math.max(first, last - CONFIG_SUMMARIES_MAX + 1);
     const { configs } = await adminCall(core, 'configs', { from, limit: last - from + 1 }, options);
-    summaries.push(...configs.toReversed());
+    for (const summary of configs.toReversed()) {
+      if (summary.cause === STANDBY) return { config, summaries, standbyAt: summary.atMs };
+      summaries.push(summary);
+    }
     backups += configs.filter(({ cause }) => RECORDED.test(cause)).length;
     last = from - 1;
   }
   return { config, summaries };
 }
 
-function ancestryOf({ summaries }: History, archivedAt: number): Ancestry {
+function ancestryOf({ summaries, standbyAt }: History, archivedAt: number): Ancestry {
   const ancestors = new Map<string, Ancestor>();
   let end: number | undefined;
   for (const { cause, atMs } of summaries) {
@@ -60,7 +67,8 @@ function ancestryOf({ summaries }: History, archivedAt: number): Ancestry {
     ancestors.set(id, { id, pointsUntil: Math.max(end ?? archivedAt, atMs), isClosed: end !== undefined });
   }
   const oldest = summaries.at(-1);
-  return { ancestors: [...ancestors.values()], since: oldest?.number === 1 ? 0 : (oldest?.atMs ?? 0) };
+  const isComplete = standbyAt !== undefined || oldest?.number === 1;
+  return { ancestors: [...ancestors.values()], since: isComplete ? 0 : (oldest?.atMs ?? 0) };
 }
 
 async function restoreSourceOf(core: ClientCore, { config }: History): Promise<string | undefined> {
@@ -85,6 +93,11 @@ export async function readClusterAncestry(
 ): Promise<Ancestry> {
   const history = await readHistory(core, options);
   return { ...ancestryOf(history, archivedAt), restoredFrom: await restoreSourceOf(core, history) };
+}
+
+/** Returns when the cluster last became a standby, or 0. It continues none of its earlier backups. */
+export async function readStandbyTime(core: ClientCore, options: CallOptions): Promise<number> {
+  return (await readHistory(core, options)).standbyAt ?? 0;
 }
 
 /** Records where the points of all earlier backups end. It must precede whatever replaces `archivedAt` without continuing them. */

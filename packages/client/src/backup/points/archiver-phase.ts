@@ -1,9 +1,12 @@
-import type { JournalPositions } from '../../core/index.ts';
+import { type JournalPositions, type JournalSurvey, journalsContinue } from '../../core/index.ts';
 import type { BackupInfo } from '../backup-info.ts';
 import type { BaseBackup } from './base-backup.ts';
 import type { PointChain } from './point-chain.ts';
 
 /** The phases of an archiver, and the pure functions that decide what it does in each. */
+
+/** More could reach the limit of a group's journals, which would make a gap certain. */
+const KEPT_BYTES_MAX = 256 * 1024 * 1024;
 
 /** The chain of the last complete backup, or why there is none. */
 type Current = PointChain | string;
@@ -41,6 +44,20 @@ export function baseOf(phase: Phase): BaseBackup | undefined {
 /** The chains that get the next point, the older first. */
 export function chainsOf(phase: Phase): PointChain[] {
   return [currentOf(phase) ?? [], phase.kind === 'copying' ? phase.next : []].flat();
+}
+
+/**
+ * Whether the journals up to a point must stay although all chains have it. A backup that replaces an ended chain can fail, and
+ * its points are then removed. The next attempt must start at `ended` again, or a standby has a gap.
+ */
+export function keepsJournals(
+  phase: Phase,
+  ended: JournalPositions | undefined,
+  { shards }: JournalSurvey,
+): boolean {
+  if (phase.kind === 'cutting') return true;
+  if (currentOf(phase) !== undefined || ended === undefined || !journalsContinue(ended, shards)) return false;
+  return shards.reduce((bytes, { floor, position }) => bytes + position - floor, 0) <= KEPT_BYTES_MAX;
 }
 
 export function afterJournalLoss(phase: Phase, why: string): Phase {

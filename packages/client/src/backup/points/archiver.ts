@@ -1,5 +1,6 @@
 import { FlotillaError } from '@flotilla/base';
 import { samePrefixPlacements } from '@flotilla/wire/internal/prefix-placements';
+import { fetchConfig } from '../../calls/admin-call.ts';
 import {
   type ClientCore,
   type JournalPositions,
@@ -10,8 +11,8 @@ import {
 import { InvalidArgumentError, RefusedError } from '../../errors.ts';
 import type { CallOptions } from '../../promise-operations.ts';
 import { lacksAncestor } from '../ancestry.ts';
-import { BackupError } from '../backup-error.ts';
-import { closePoints, readClusterAncestry } from '../cluster-ancestry.ts';
+import { BackupError, isUnreachable } from '../backup-error.ts';
+import { closePoints, readClusterAncestry, readStandbyTime } from '../cluster-ancestry.ts';
 import type { BackupCluster } from '../create-backup.ts';
 import { publishedOrigins } from '../origins.ts';
 import { signerOf } from '../signature.ts';
@@ -21,6 +22,7 @@ import {
   baseOf,
   chainsOf,
   currentOf,
+  keepsJournals,
   nextStep,
   type Phase,
 } from './archiver-phase.ts';
@@ -44,6 +46,7 @@ const BASE_PAUSE_MS_MIN = 1_000;
 const BASE_PAUSE_MS_MAX = 300_000;
 /** How long points give way to the start of a full backup. */
 const CUT_WAIT_MS = 1_000;
+const STANDBY_POLL_MS = 1_000;
 /** The other refusals and failures of the store can end while the archiver runs. */
 const FINAL_REASONS: ReadonlySet<unknown> = new Set([
   'archiver-replaced',
@@ -70,8 +73,10 @@ export class Archiver {
   /** The last chain that was given up because of its files or its key, and not because of the journals. */
   #endedChain: PointChain | undefined;
   #wasFollowed = true;
-  /** Until the store has worked once, its failure is taken for a wrong setting and ends the archiver. */
+  /** Until the store has worked once, a call that it rejects is taken for a wrong setting and ends the archiver. */
   #hasStoreWorked = false;
+  #isStoreListed = false;
+  #isStandby = false;
   #basePause = { untilMs: 0, nextMs: BASE_PAUSE_MS_MIN };
   #policies: PointPolicies & { readonly configNumber: number } = {
     configNumber: 0,
@@ -156,17 +161,21 @@ export class Archiver {
   }
 
   async #loop(): Promise<never> {
-    // A wrong destination or key must not go unnoticed while the archiver waits for the cluster.
-    await backupsOf(this.#options.to);
     for (let retryMs = RETRY_MS_MIN; ; ) {
       let dueMs = this.#nowMs + this.#everyMs;
       try {
         await this.#step();
         retryMs = RETRY_MS_MIN;
         if (baseOf(this.#phase)?.outcome !== undefined) dueMs = 0;
+        if (this.#isStandby) dueMs = this.#nowMs + STANDBY_POLL_MS;
       } catch (error) {
         if (!this.#canRetry(error)) throw error;
         if (error.details.reason === 'journal-lost') this.#abandon(error.message);
+        else if (error instanceof BackupError && isUnreachable(error))
+          this.#options.onEvent?.({
+            event: 'retrying',
+            message: `waiting for the destination: ${error.message}`,
+          });
         // A single failed attempt is normal under load.
         else if (retryMs > RETRY_MS_MIN)
           this.#options.onEvent?.({ event: 'retrying', message: error.message });
@@ -180,11 +189,18 @@ export class Archiver {
   #canRetry(error: unknown): error is FlotillaError {
     if (!(error instanceof FlotillaError) || this.#isEnded) return false;
     if (FINAL_REASONS.has(error.details.reason)) return false;
-    if (error instanceof BackupError) return this.#hasStoreWorked;
+    if (error instanceof BackupError) return this.#hasStoreWorked || isUnreachable(error);
     return error instanceof RefusedError || error.retry !== 'never';
   }
 
   async #step(): Promise<void> {
+    // A wrong destination or key must not go unnoticed while the archiver waits for the cluster.
+    if (!this.#isStoreListed) await backupsOf(this.#options.to);
+    this.#isStoreListed = true;
+    // Reading the role at every step would keep the controller awake.
+    const mayBeStandby =
+      this.#phase.kind === 'starting' || this.#core.routes.config?.extensions?.standby?.role === 'standby';
+    if (mayBeStandby && (await this.#pauseIfStandby())) return;
     if (this.#phase.kind === 'starting') await this.#resume();
     await this.#settleBase();
     const continues = ({ shards }: JournalSurvey): boolean =>
@@ -192,6 +208,7 @@ export class Archiver {
     let survey = await answerOf(this.#journals.survey(this.#current?.currentAt));
     // A deposed leader may have answered, so only a linearizable report ends a chain.
     if (!continues(survey)) {
+      if (await this.#pauseIfStandby()) return;
       await this.#checkRecorded();
       survey = await answerOf(this.#journals.open());
     }
@@ -219,15 +236,31 @@ export class Archiver {
     }
   }
 
+  /** Returns whether the cluster is a standby. Its data is then replaced, so the archiver starts again after its promotion. */
+  async #pauseIfStandby(): Promise<boolean> {
+    const { extensions } = await fetchConfig(this.#core, this.#callOptions);
+    const wasStandby = this.#isStandby;
+    this.#isStandby = extensions?.standby?.role === 'standby';
+    if (!this.#isStandby || wasStandby) return this.#isStandby;
+    await baseOf(this.#phase)?.discard();
+    this.#phase = { kind: 'starting' };
+    this.#endedChain = undefined;
+    const message = 'the cluster is a standby: waiting for its promotion';
+    this.#options.onEvent?.({ event: 'retrying', message, isStandby: true });
+    return true;
+  }
+
   async #resume(): Promise<void> {
     const { to, signKey, onEvent } = this.#options;
     const before = await answerOf(this.#journals.survey());
-    await checkStart(to, this.#core.clusterId, before, () => answerOf(this.#journals.survey()));
+    const standbyAt = await readStandbyTime(this.#core, this.#callOptions);
+    const cluster = { clusterId: this.#core.clusterId, standbyAt };
+    await checkStart(to, cluster, before, () => answerOf(this.#journals.survey()));
     this.#wasFollowed &&= before.archivedAt > 0 || before.shards.some(({ isOpen }) => isOpen);
     // The files are listed afterwards, when an earlier archiver can no longer acknowledge any.
     const opened = await answerOf(this.#journals.open());
     const ancestry = await readClusterAncestry(this.#core, opened.archivedAt, this.#callOptions);
-    const chain = await PointChain.resume(this.#chainOptions, this.#core.clusterId, ancestry, signKey);
+    const chain = await PointChain.resume(this.#chainOptions, cluster, ancestry, signKey);
     const current =
       typeof chain === 'string' || journalsContinue(chain.positions, opened.shards)
         ? chain
@@ -265,7 +298,7 @@ export class Archiver {
 
   /** Records the time of the current chain's last point. The journals stay while another chain still needs them. */
   async #acknowledge(point: JournalSurvey, isInAllChains = true): Promise<void> {
-    const isNeeded = !isInAllChains || this.#phase.kind === 'cutting';
+    const isNeeded = !isInAllChains || keepsJournals(this.#phase, this.#endedChain?.positions, point);
     const shards = isNeeded ? point.shards.map((each) => ({ ...each, position: 0 })) : point.shards;
     await finished(this.#journals.acknowledge({ ...point, shards }, this.#current?.currentAt ?? 0));
   }

@@ -1,7 +1,7 @@
 import { clusterTimeOf, type JournalSurvey, LOG_TIME_SKEW_MS } from '../../core/index.ts';
 import { RefusedError, UnavailableError } from '../../errors.ts';
 import type { ArchiveStore } from '../ports.ts';
-import { backupsOf, lastPointOf } from './point-chain.ts';
+import { type ArchivedCluster, backupsOf, lastPointOf } from './point-chain.ts';
 
 /** An archiver whose last point is more recent counts as running. */
 const RUNNING_MS = 300_000;
@@ -12,18 +12,18 @@ const RUNNING_MS = 300_000;
  */
 export async function checkStart(
   store: ArchiveStore,
-  clusterId: string,
+  { clusterId, standbyAt }: ArchivedCluster,
   { shards, time, archivedAt }: JournalSurvey,
   survey: () => Promise<JournalSurvey>,
 ): Promise<void> {
-  const last = await lastPointOf(store, clusterId);
+  const last = await lastPointOf(store, clusterId, standbyAt);
   const stored = last?.file?.header.shards ?? [];
   const ageMs = time - (stored.length > 0 ? clusterTimeOf(stored) : (last?.name.time ?? 0));
   const isBehind =
     last === undefined ||
     (ageMs > time - archivedAt + LOG_TIME_SKEW_MS &&
       shards.some(({ shard, isOpen, floor }) => isOpen && (stored[shard]?.position ?? 0) < floor));
-  if (isBehind && archivedAt > 0 && time - archivedAt < RUNNING_MS) {
+  if (isBehind && archivedAt > standbyAt && time - archivedAt < RUNNING_MS) {
     throw new RefusedError(
       'this cluster is being followed to another destination: check the location, or run `flotilla backup unfollow` first',
       { details: { reason: 'already-followed' } },
@@ -36,8 +36,12 @@ export async function checkStart(
         'the last restore point has writes that this cluster lacks: waiting until it is five minutes old. If this cluster is a clone, use another destination',
       );
   }
-  // The empty backup of a replacement cluster would become the latest, which a restore chooses by default.
-  if (shards.every(({ records }) => records === 0) && (await hasOnlyOthers(store, clusterId)))
+  // The empty backup of a replacement cluster would add a timeline, so that its restore would need a choice.
+  if (
+    standbyAt === 0 &&
+    shards.every(({ records }) => records === 0) &&
+    (await hasOnlyOthers(store, clusterId))
+  )
     throw new UnavailableError(
       'the cluster is empty and the destination has backups of another: waiting for a restore or a write',
     );

@@ -2,13 +2,13 @@ import type { BackupInfo } from '../backup-info.ts';
 import type { BackupProgress } from '../each-shard.ts';
 import type { ArchiveStore } from '../ports.ts';
 
-/** What an archiver reports. After `retrying` it continues by itself. */
+/** What an archiver reports. After `retrying` it continues by itself; with `isStandby`, once its cluster is promoted. */
 export type FollowEvent =
   | { readonly event: 'resumed'; readonly id: string }
   | { readonly event: 'full-backup'; readonly message: string }
   | ({ readonly event: 'created' } & BackupInfo)
   | { readonly event: 'point'; readonly id: string; readonly time: number; readonly fileBytes: number }
-  | { readonly event: 'retrying'; readonly message: string };
+  | { readonly event: 'retrying'; readonly message: string; readonly isStandby?: boolean };
 
 /** The options of `follow`. */
 export interface FollowOptions {

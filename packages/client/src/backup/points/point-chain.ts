@@ -73,9 +73,22 @@ interface LastPoint {
   readonly backups: readonly BackupInfo[];
 }
 
-/** Finds the end of a cluster's newest chain. */
-export async function lastPointOf(store: ArchiveStore, clusterId: string): Promise<LastPoint | undefined> {
-  const backups = (await backupsOf(store)).filter((backup) => backup.clusterId === clusterId);
+/** Selects the backups that an archiver may continue. */
+export interface ArchivedCluster {
+  readonly clusterId: string;
+  /** When the cluster last became a standby, or 0. */
+  readonly standbyAt: number;
+}
+
+/** Finds the end of a cluster's newest chain among its backups from `since` on. */
+export async function lastPointOf(
+  store: ArchiveStore,
+  clusterId: string,
+  since = 0,
+): Promise<LastPoint | undefined> {
+  const backups = (await backupsOf(store)).filter(
+    (backup) => backup.clusterId === clusterId && backup.time >= since,
+  );
   for (const [at, backup] of backups.entries()) {
     const files = await listFiles(store, backup.id);
     const name = linkPoints(files).at(-1);
@@ -120,12 +133,13 @@ export class PointChain {
   /** Returns the cluster's newest chain, or why there is none to continue. */
   static async resume(
     options: ChainOptions,
-    clusterId: string,
+    { clusterId, standbyAt }: ArchivedCluster,
     ancestry: Ancestry,
     signKey: string | Uint8Array | undefined,
   ): Promise<PointChain | string> {
-    const last = await lastPointOf(options.store, clusterId);
-    if (last === undefined) return 'there are no restore points of this cluster';
+    const last = await lastPointOf(options.store, clusterId, standbyAt);
+    if (last === undefined)
+      return `there are no restore points of this cluster${standbyAt > 0 ? ' since its promotion' : ''}`;
     const { manifest, name, file, backups } = last;
     const damaged = `a restore point of backup ${manifest.id} is corrupt or missing`;
     if (file === undefined) return damaged;
