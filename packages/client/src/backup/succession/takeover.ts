@@ -1,0 +1,129 @@
+import type { BackupInfo } from '../backup-info.ts';
+import { readManifest, signatureError } from '../manifest.ts';
+import { parsePointId } from '../points/catalog.ts';
+import { backupsOf } from '../points/point-chain.ts';
+import type { ArchiveStore } from '../ports.ts';
+import { refusal } from '../restore-target.ts';
+import { signerOf } from '../signature.ts';
+import { storesPoints, type Waiting } from './activity.ts';
+import { lastPeriodOf } from './period.ts';
+import type { Entry, Period, PointRef } from './record.ts';
+import type { RecordKeys } from './record-file.ts';
+import { SuccessionRecords } from './records.ts';
+import { fencingTakeover, mayBeReplaced, replacementText, stateOf } from './state.ts';
+
+/** An explicit takeover, which makes the archiver of the former primary demote its cluster (decision 206). */
+
+export interface TakeoverRequest extends Pick<RecordKeys, 'signKey' | 'verifyKey'>, Waiting {
+  readonly store: ArchiveStore;
+  /** The cluster to replace. If it has a recorded successor, the last successor is replaced. */
+  readonly sourceId: string;
+  readonly successorId: string;
+  /** Takes over although the former primary still stores points, or its state is unknown. */
+  readonly force?: boolean | undefined;
+}
+
+export interface PlannedTakeover {
+  readonly formerId: string;
+  /** Stores the record unless it exists, and returns whether it did. Rejects if another command was faster. */
+  record(point: PointRef | undefined): Promise<boolean>;
+}
+
+interface Primary {
+  readonly records: SuccessionRecords;
+  readonly entries: readonly Entry[];
+  readonly period: Period;
+  /** Those of the period, newest first. */
+  readonly backups: readonly BackupInfo[];
+}
+
+/** Follows the recorded takeovers from the source to the cluster that is, or was, the primary before the successor. */
+async function findPrimary(request: TakeoverRequest): Promise<Primary> {
+  const { store, sourceId, successorId, signKey, verifyKey } = request;
+  const all = await backupsOf(store);
+  const visited = new Set<string>();
+  for (let [clusterId, start] = [sourceId, 0]; ; ) {
+    const own = all.filter((backup) => backup.clusterId === clusterId);
+    const period = { since: Math.max(start, (await lastPeriodOf(store, own)).since) };
+    const records = new SuccessionRecords(store, clusterId, { signKey, verifyKey });
+    const entries = await records.read();
+    const state = stateOf(entries, period);
+    const isRepeated = visited.has(`${clusterId} ${period.since}`);
+    if (state.kind !== 'replaced' || state.takeover.successorId === successorId || isRepeated)
+      return { records, entries, period, backups: own.filter(({ time }) => time >= period.since) };
+    visited.add(`${clusterId} ${period.since}`);
+    const { takeover } = state;
+    [clusterId, start] = [takeover.successorId, parsePointId(takeover.point?.id ?? '')?.time ?? 0];
+  }
+}
+
+/** An archiver that signs its backups obeys only records with the same key. */
+async function checkSignKey({ store, signKey }: TakeoverRequest, { id }: BackupInfo): Promise<void> {
+  const manifest = await readManifest(store, id);
+  if (manifest.signature === undefined) return;
+  if (signKey !== undefined && signatureError(manifest, signKey) === undefined) return;
+  throw refusal(
+    'sign-key-needed',
+    `the former primary signs its backups, so its archiver would ignore this takeover: add --sign-key with the key of backup ${id}`,
+  );
+}
+
+async function checkStopped(request: TakeoverRequest, { records, period, backups }: Primary): Promise<void> {
+  const { store, sourceId, successorId, signKey, verifyKey } = request;
+  const { clusterId } = records;
+  // An earlier takeover of the successor may lack its signature.
+  const keys = { signKey, verifyKey, ownId: successorId };
+  const state = stateOf(await new SuccessionRecords(store, clusterId, keys).read(), period);
+  if (state.kind === 'demoted') return;
+  if (state.kind === 'replaced' && state.takeover.successorId === successorId) return;
+  if (mayBeReplaced(state))
+    throw refusal(
+      'succession-unknown',
+      `${replacementText(clusterId, state)}: make sure that no other cluster serves, and add --force`,
+    );
+  if (backups.length === 0)
+    throw refusal(
+      'succession-unknown',
+      `cluster ${clusterId} has already taken over from cluster ${sourceId}, and does not archive to this destination: stop it, and add --force`,
+    );
+  const listBackups = async (): Promise<BackupInfo[]> =>
+    (await backupsOf(store)).filter((backup) => backup.clusterId === clusterId);
+  if (await storesPoints(store, listBackups, request))
+    throw refusal(
+      'primary-running',
+      `cluster ${clusterId} still stores restore points, so it may be serving clients: demote it with \`flotilla standby demote\`, or add --force to close it and give up its later writes`,
+    );
+}
+
+/** Checks a takeover, and changes nothing. */
+export async function planTakeover(request: TakeoverRequest): Promise<PlannedTakeover> {
+  const { sourceId, successorId, signKey, force } = request;
+  if (signKey !== undefined) signerOf(signKey);
+  const primary = await findPrimary(request);
+  const { records, entries, period, backups } = primary;
+  const formerId = records.clusterId;
+  const isRecorded = (found: readonly Entry[]): boolean =>
+    fencingTakeover(stateOf(found, period))?.successorId === successorId;
+  if (isRecorded(entries)) return { formerId, record: async () => false };
+  if (formerId === successorId)
+    throw refusal('same-cluster', `cluster ${formerId} cannot take over from itself: check the endpoints`);
+  if (backups[0] !== undefined) await checkSignKey(request, backups[0]);
+  else if (formerId === sourceId)
+    throw refusal(
+      'not-followed',
+      `the destination has no backup of cluster ${sourceId}: name the destination of its archiver`,
+    );
+  if (force !== true) await checkStopped(request, primary);
+  return {
+    formerId,
+    async record(point) {
+      const time = Math.min(backups.at(-1)?.time ?? 0, point?.time ?? Number.POSITIVE_INFINITY);
+      await records.add({ kind: 'takeover', successorId, point, isExplicit: true }, entries, period, time);
+      if (isRecorded(await records.read())) return true;
+      throw refusal(
+        'succession-conflict',
+        `another command has added a record about cluster ${formerId} meanwhile, so that cluster is not fenced: see \`flotilla backup list\`, make sure that no other cluster serves, and repeat the takeover with --force`,
+      );
+    },
+  };
+}
