@@ -137,6 +137,7 @@ const suites = {
   ],
   'model-move': [bootstrap(model, 'move', '--minutes', '20')],
   'model-split': [bootstrap(model, 'split', '--minutes', '10')],
+  'model-succession': [bootstrap(model, 'succession', '--minutes', '10')],
   'model-key-split': [bootstrap(model, 'key-split', '--minutes', '10')],
   'model-tier': [bootstrap(model, 'tier', '--minutes', '10')],
   'model-raft': [bootstrap(model, 'raft', '--minutes', '10')],

@@ -72,6 +72,13 @@ test('the model of splits at a key finds violations only in its faulty variants'
   expect(code).toBe(0);
 });
 
+test('the model of succession finds violations only in its faulty variants', async () => {
+  const { code, output } = await model('succession');
+  expect(output).not.toMatch(/then:|not empty/);
+  expect(output).toMatch(/^(\d+) of \1 faulty/m);
+  expect(code).toBe(0);
+});
+
 test('the default model is move', async () => {
   const [unnamed, moves] = await Promise.all([model('--list'), model('move', '--list')]);
   expect(unnamed).toEqual(moves);

@@ -7,6 +7,8 @@ import { variants as raftVariants } from './raft/variants.ts';
 import type { FaultyVariant, SearchBounds } from './search-spec.ts';
 import { allBounds as splitBounds } from './split/bounds.ts';
 import { variants as splitVariants } from './split/variants.ts';
+import { allBounds as successionBounds } from './succession/bounds.ts';
+import { variants as successionVariants } from './succession/variants.ts';
 import { allBounds as tierBounds } from './tier/bounds.ts';
 import { variants as tierVariants } from './tier/variants.ts';
 
@@ -55,6 +57,14 @@ export const models: readonly Model[] = [
     variantNoun: 'protocol',
     bounds: keySplitBounds,
     variants: keySplitVariants,
+    sharesTime: false,
+  },
+  {
+    name: 'succession',
+    about: 'demotions, undos and takeovers, with crashes and a delayed copy of the destination',
+    variantNoun: 'protocol',
+    bounds: successionBounds,
+    variants: successionVariants,
     sharesTime: false,
   },
   {

@@ -8,6 +8,7 @@ import { opened } from './raft/opened-source.ts';
 import type { SearchLimits, SearchResult } from './search.ts';
 import type { FaultyVariant, SearchBounds } from './search-spec.ts';
 import { allBounds as splitBounds } from './split/bounds.ts';
+import { allBounds as successionBounds } from './succession/bounds.ts';
 import { allBounds as tierBounds } from './tier/bounds.ts';
 
 /** Runs the searches that its argument names and prints one line of JSON for each; see `jobs.ts`. */
@@ -45,9 +46,14 @@ const [{ Search }, { CoveringSearch }, { Walks }] = await Promise.all([
   import('./walk.ts'),
 ]);
 const explore = await found(
-  { move: moveSearch, raft: raftSearch, split: splitSearch, 'key-split': keySplitSearch, tier: tierSearch }[
-    model.name
-  ],
+  {
+    move: moveSearch,
+    raft: raftSearch,
+    split: splitSearch,
+    'key-split': keySplitSearch,
+    succession: successionSearch,
+    tier: tierSearch,
+  }[model.name],
   'search',
 )();
 for (const patch of unused()) throw new Error(`${patch.file} was loaded without its patch, or not at all`);
@@ -71,6 +77,13 @@ async function keySplitSearch(): Promise<(name: string, limits: SearchLimits) =>
   const { TransitionWorld } = await import('./transition-world.ts');
   return (name, limits) =>
     new Search(new TransitionWorld(new KeySplitModel(named(keySplitBounds, name))), limits).run();
+}
+
+async function successionSearch(): Promise<(name: string, limits: SearchLimits) => SearchResult> {
+  const { SuccessionModel } = await import('./succession/succession-model.ts');
+  const { TransitionWorld } = await import('./transition-world.ts');
+  return (name, limits) =>
+    new Search(new TransitionWorld(new SuccessionModel(named(successionBounds, name))), limits).run();
 }
 
 async function tierSearch(): Promise<(name: string, limits: SearchLimits) => SearchResult> {
