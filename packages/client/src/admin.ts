@@ -66,6 +66,7 @@ import {
   type SpreadOptions,
 } from './splits/run-splits.ts';
 import { boundaryGoal, spreadGoal } from './splits/split-goals.ts';
+import { withFence } from './standby/fence.ts';
 import { forNewestStore } from './upgrade-status.ts';
 import { type Bytes, keyOf, textOf, wholeNumber } from './values.ts';
 import { type VerifyOptions, type VerifyReport, verifyGroups } from './verify.ts';
@@ -557,7 +558,9 @@ export class Admin {
    */
   async follow(options: FollowOptions): Promise<void> {
     checkOptions('admin.follow', options, followRules);
-    return new Archiver(this.#core, (signal) => this.#backupCluster(signal), options).run();
+    return withFence(this.#core, options, (fenced) =>
+      new Archiver(this.#core, (signal) => this.#backupCluster(signal), fenced).run(),
+    );
   }
 
   /** Ends any `follow`, and makes the cluster discard the changes that it keeps for restore points. No backup is affected. */

@@ -78,7 +78,7 @@ export { backupStartTime, isBackupId, isLongBefore } from './backup/names.ts';
 export { type OpenBackupOptions, openBackup } from './backup/open-backup.ts';
 export { listRestorePoints, type RestorePoint } from './backup/points/catalog.ts';
 export { countChanges } from './backup/points/count-changes.ts';
-export type { FollowEvent, FollowOptions } from './backup/points/follow-options.ts';
+export type { FollowEvent, FollowOptions, SuccessionEvent } from './backup/points/follow-options.ts';
 export { type OpenPointOptions, openRestorePoint } from './backup/points/open-point.ts';
 export { ChangeSorter } from './backup/points/sort-changes.ts';
 export { Spool, type TemporaryFile } from './backup/points/spool.ts';

@@ -28,7 +28,7 @@ async function addUser(site: Site, name: string): Promise<string> {
 
 async function switchOver({ step, archiver, follower }: Pair): Promise<void> {
   await outputOf(step('A planned switch', 0));
-  expect(await outputOf(step('A planned switch', 1))).toMatch(/^loss: none.*^promoted at/ms);
+  expect(await outputOf(step('A planned switch', 1))).toMatch(/^contains: all writes.*^promoted at/ms);
   await outputOf(follower);
   await archiver.stop();
 }

@@ -65,7 +65,8 @@ test.for(Object.entries(damages))(
         site.follow(primary, { firstPoint: async () => first });
         await expectStop({ ...pair, standby: site }, reason);
       }
-      await other.promote(primary, { acceptLoss: true });
+      // A restore could load the other history.
+      await other.promote(primary, { acceptLoss: true, id: reason === 'forked-point' ? first : undefined });
       expect(await other.values()).toEqual({ a: '1' });
       primary.files.clear();
       for (const [name, bytes] of intact) primary.files.set(name, bytes);

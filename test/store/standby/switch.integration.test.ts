@@ -102,10 +102,9 @@ test('a promotion that may lose writes needs consent, and its refusal leaves the
     await undoDemotion(primary.db.admin, { to: primary.store });
     expect(await standby.plan(primary)).toMatchObject({ isLossless: false });
     await standby.reach(await primary.pointAfter({ a: '2' }));
-    for (const options of [{ id: first }, { notBefore: Date.now() + 5_000 }])
-      await expect(standby.promote(primary, { ...options, acceptLoss: true })).rejects.toMatchObject({
-        reason: 'point-unreachable',
-      });
+    await expect(standby.promote(primary, { id: first, acceptLoss: true })).rejects.toMatchObject({
+      reason: 'point-unreachable',
+    });
     await expect(standby.promote(primary, { revisionFloor: 1, acceptLoss: true })).rejects.toThrow(
       'revision floor',
     );
@@ -318,7 +317,8 @@ test('an undo and a lossless promotion never both succeed', async () => {
       isRefused = undone.status === 'rejected';
       // The undo is refused from a step before the commit point.
       expect(standby.marker?.role).toBe('promoting');
-      await expect(standby.promote(primary)).rejects.toMatchObject({ reason: 'loss-not-accepted' });
+      if (isRefused) expect(await standby.promote(primary)).toMatchObject({ isLossless: true });
+      else await expect(standby.promote(primary)).rejects.toMatchObject({ reason: 'loss-not-accepted' });
     });
   }
 });

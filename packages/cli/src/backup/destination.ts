@@ -9,6 +9,8 @@ export interface StoreOptions {
   readonly output?: Output;
   /** Ends downloads and retries. */
   readonly signal?: AbortSignal | undefined;
+  /** How long a request may fail or be silent. Default: one minute. */
+  readonly patienceMs?: number | undefined;
   /** The value of `--s3-addressing`. */
   readonly addressing?: string | undefined;
 }

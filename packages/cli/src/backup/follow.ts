@@ -9,6 +9,7 @@ import { LoggedProgress } from '../text/logged-progress.ts';
 import type { BackupOptions } from './flags.ts';
 import { readKeyFile } from './key-file.ts';
 import { openDestination } from './open-store.ts';
+import { successionText } from './succession-text.ts';
 
 /** `backup follow` and `backup unfollow`. */
 
@@ -58,6 +59,8 @@ export async function follow(context: Context, location: string, options: Backup
         signal,
         // A failure of the log must not end the archiving.
         onEvent: (event) => void print(event).catch(() => {}),
+        onSuccession: (event) =>
+          output.note(output.json ? JSON.stringify(event) : successionText(event, location, options)),
         onProgress: ({ records, totalRecords }) => progress?.update(records, totalRecords, records),
       }),
     stop,

@@ -17,11 +17,11 @@ export async function openBackupStore(location: string, options: StoreOptions = 
 export async function openDestination(
   output: Output,
   location: string,
-  options: DestinationOptions,
+  options: DestinationOptions & Pick<StoreOptions, 'patienceMs'>,
   signal?: AbortSignal,
 ): Promise<Destination> {
-  const addressing = options.s3Addressing;
-  const plain = await openBackupStore(location, { output, signal, addressing });
+  const { s3Addressing: addressing, patienceMs } = options;
+  const plain = await openBackupStore(location, { output, signal, addressing, patienceMs });
   // Loaded lazily, because it imports the client.
   const { withKeyFile } = await import('./keyed-destination.ts');
   return withKeyFile(plain, options.encryptionKey);

@@ -21,13 +21,27 @@ const actions = {
     'open a standby to clients',
     'plan',
     'acceptLoss',
+    'takeOver',
+    'force',
+    'signKey',
     'id',
     'revisionFloor',
     'verifyKey',
     'skipAuth',
     'skipPlacement',
   ),
-  demote: actionSpec('close a primary to clients, and wait for its last restore point', 'undo', 'force'),
+  demote: actionSpec(
+    'close a primary to clients, and wait for its last restore point',
+    'undo',
+    'force',
+    'signKey',
+  ),
+  'take-over': actionSpec(
+    'record that this cluster, which already serves, replaces another',
+    'replaces',
+    'force',
+    'signKey',
+  ),
 } satisfies Record<string, ActionSpec>;
 
 export const standbyCommand = defineCommand({
@@ -39,9 +53,12 @@ export const standbyCommand = defineCommand({
   flags: standbyFlags,
   check([action], options) {
     if (!Object.hasOwn(actions, action))
-      throw new CommandFailure(`unknown action "${action}": use standby follow, promote or demote`);
+      throw new CommandFailure(
+        `unknown action "${action}": use standby follow, promote, demote or take-over`,
+      );
     rejectOtherOptions('standby', actions, action, options);
-    if (options.force && !options.undo) throw new CommandFailure('--force needs --undo');
+    if (options.force && !options.undo && !options.takeOver && action !== 'take-over')
+      throw new CommandFailure(`--force needs ${action === 'demote' ? '--undo' : '--take-over'}`);
   },
   async run(context, [action, location], options) {
     // Loaded lazily, because it imports the client.

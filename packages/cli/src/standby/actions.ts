@@ -3,11 +3,13 @@ import type { StandbyCommandOptions } from './flags.ts';
 import { follow } from './follow.ts';
 import { promote } from './promote.ts';
 import type { Session } from './session.ts';
+import { takeOver } from './take-over.ts';
 
 type Action = (session: Session, options: StandbyCommandOptions) => Promise<void>;
 
-export const standbyActions: Readonly<Record<'follow' | 'promote' | 'demote', Action>> = {
+export const standbyActions: Readonly<Record<'follow' | 'promote' | 'demote' | 'take-over', Action>> = {
   follow,
   promote,
   demote,
+  'take-over': takeOver,
 };

@@ -13,7 +13,7 @@ export async function demote(
   { output, admin, call }: Session,
   { undo, force }: StandbyCommandOptions,
 ): Promise<void> {
-  const request = { to: call.from, signal: call.signal, timeout: call.timeout };
+  const request = { to: call.from, signKey: call.signKey, signal: call.signal, timeout: call.timeout };
   if (undo) {
     const { changed } = await undoDemotion(admin, {
       ...request,
@@ -30,5 +30,10 @@ export async function demote(
   if (output.json) return output.value({ event: 'demoted', ...result });
   const { id, time } = result.point;
   await output.line(`demoted: restore point ${id} (${timeText(time)}) has all writes of this cluster`);
-  await output.line('The standby can now be promoted without loss.');
+  const { replacement } = result;
+  await output.line(
+    replacement === undefined
+      ? 'The standby can now be promoted without loss.'
+      : warningText(replacement, false),
+  );
 }

@@ -7,6 +7,9 @@ export const standbyFlags = {
   timeline: sourceFlags.timeline,
   plan: ['--plan', 'dry run; show the restore point, and what would be lost'],
   acceptLoss: ['--accept-loss', 'promote although the primary may have later writes'],
+  takeOver: ['--take-over', 'record a takeover, so that the archiver of the former primary demotes it'],
+  replaces: ['--replaces <cluster-id>', 'the former primary (default: the cluster that the data came from)'],
+  signKey: ['--sign-key <file>', 'sign the succession record with the private key of the backups'],
   id: ['--id <id>', 'promote at this restore point (default: the last that can be applied)'],
   revisionFloor: clusterFlags.revisionFloor,
   verifyKey: sourceFlags.verifyKey,
@@ -15,7 +18,7 @@ export const standbyFlags = {
   undo: ['--undo', 'open a demoted cluster again; safe only if no standby has been promoted'],
   force: [
     '--force',
-    'with --undo: open the cluster even if the destination is unreachable or records a promotion',
+    'take over from a primary that may be running, or undo although the destination is unreachable or records a takeover',
   ],
   ...destinationFlags,
 } as const satisfies Flags;

@@ -8,11 +8,15 @@ import { RESTORE_TIMEOUT_MS } from '../restore/run-restore.ts';
 import { temporaryFile } from '../restore/temporary-file.ts';
 import type { StandbyCommandOptions } from './flags.ts';
 
+/** A plan and a promotion at a named point work without the destination, so they wait only this long for it. */
+const LOST_DESTINATION_MS = 15_000;
+
 /** What every action of `flotilla standby` works with. */
 export interface Session extends Pick<Context, 'output' | 'io'>, Pick<Db, 'admin' | 'clusterId'> {
   readonly call: StandbyOptions & {
     readonly from: Destination;
     readonly verifyKey: Uint8Array | undefined;
+    readonly signKey: Uint8Array | undefined;
     readonly signal: AbortSignal;
     readonly timeout: number;
   };
@@ -26,7 +30,9 @@ export async function openSession(
 ): Promise<Session> {
   const { output, io, globals } = context;
   const verifyKey = readKeyFile('--verify-key', options.verifyKey);
-  const from = await openDestination(output, location, options, signal);
+  const signKey = readKeyFile('--sign-key', options.signKey);
+  const patienceMs = options.plan || options.id !== undefined ? LOST_DESTINATION_MS : undefined;
+  const from = await openDestination(output, location, { ...options, patienceMs }, signal);
   const { admin, clusterId } = await context.database();
   const timeout = globals.timeoutGiven ? globals.timeoutMs : RESTORE_TIMEOUT_MS;
   return {
@@ -37,6 +43,7 @@ export async function openSession(
     call: {
       from,
       verifyKey,
+      signKey,
       skipAuth: options.skipAuth,
       skipPlacement: options.skipPlacement,
       temporaryFile,

@@ -28,6 +28,15 @@ export function warningText(message: string, json: boolean): string {
   return json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`;
 }
 
+export function waitText(ms: number, json: boolean): string {
+  const message = `waiting up to ${formatRoundedDuration(ms)} to see whether the former primary stores another restore point`;
+  return json ? JSON.stringify({ event: 'waiting', message }) : message;
+}
+
+export function fencedText(formerClusterId: string): string {
+  return `The takeover from cluster ${formerClusterId} is recorded. If that cluster runs, it serves until its archiver reads the record and demotes it.`;
+}
+
 /** Says at which point a promotion opens the cluster, and what it loses. */
 export function planLines(plan: PromotionPlan, nowMs: number): string[] {
   const { sourceClusterId, point, pendingPoints, isLossless, unreachable, problem, state } = plan;
@@ -44,11 +53,15 @@ export function planLines(plan: PromotionPlan, nowMs: number): string[] {
   ];
   if (state === 'promoted') return [...lines, 'the cluster has already been promoted; nothing changed'];
   if (pendingPoints > 0) lines.push(`still to apply: ${plural(pendingPoints, 'restore point')}`);
-  lines.push(
-    isLossless
-      ? 'loss: none, because the primary was demoted with exactly this data'
-      : `loss: every write that the primary accepted after ${time}`,
-  );
+  if (isLossless)
+    lines.push(
+      `contains: all writes up to the demotion at ${timeText(plan.demotedAt ?? point.time)}`,
+      'loss: only if the primary was reopened by an undo that has not reached this destination',
+    );
+  else lines.push(`loss: every write that the primary accepted after ${time}`);
+  if (plan.isRecent === true)
+    lines.push('warning: the primary has just stored a restore point, so it may still be running');
+  if (plan.finding !== undefined) lines.push(`warning: ${plan.finding}`);
   if (plan.successorClusterId !== undefined)
     lines.push(
       `warning: cluster ${plan.successorClusterId} has already taken over from the primary, and this standby has none of its writes`,
@@ -56,7 +69,7 @@ export function planLines(plan: PromotionPlan, nowMs: number): string[] {
   if (problem !== undefined) lines.push(`warning: later points cannot be applied: ${problem.message}`);
   if (unreachable !== undefined)
     lines.push(
-      `warning: the destination has later data, at least up to ${unreachable.id} (${timeText(unreachable.time)}). To keep it, make the later points readable, or run \`flotilla restore\` with \`--at latest\` on an empty cluster instead`,
+      `warning: the destination has later data, at least up to ${unreachable.id} (${timeText(unreachable.time)}). To keep it, make the later points readable, or first load it with \`flotilla standby follow --resync\``,
     );
   if (state === 'committed') lines.push('an unfinished promotion has fixed this restore point');
   return lines;

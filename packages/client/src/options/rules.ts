@@ -337,7 +337,17 @@ export const openPointRules: OptionRules = {
 };
 
 export const followRules: OptionRules = {
-  names: ['to', 'every', 'fullEvery', 'heartbeat', 'signKey', 'onEvent', 'onProgress', 'signal'],
+  names: [
+    'to',
+    'every',
+    'fullEvery',
+    'heartbeat',
+    'signKey',
+    'onEvent',
+    'onSuccession',
+    'onProgress',
+    'signal',
+  ],
   essential: ['to', 'every', 'fullEvery', 'signKey'],
   harmful: adviceByName({
     'an archiver has no dry run, and would be started': PREVIEWS,

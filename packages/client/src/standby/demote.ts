@@ -1,19 +1,20 @@
-import { RestorePhase, RestoreStep } from '@flotilla/wire';
-import { BackupError } from '../backup/backup-error.ts';
 import type { PointName } from '../backup/points/catalog.ts';
 import { answerOf } from '../backup/points/journal-calls.ts';
-import { backupsOf, lastPointOf } from '../backup/points/point-chain.ts';
+import { lastPointOf } from '../backup/points/point-chain.ts';
 import { readPointFile } from '../backup/points/point-file.ts';
-import type { ArchiveStore } from '../backup/ports.ts';
 import { refusal } from '../backup/restore-target.ts';
+import { signerOf } from '../backup/signature.ts';
+import { sha256Of } from '../backup/succession/record-file.ts';
+import { SuccessionRecords } from '../backup/succession/records.ts';
+import { isDemotedAt, mayBeReplaced, replacementText, stateOf } from '../backup/succession/state.ts';
 import { adminCall } from '../calls/admin-call.ts';
 import { Journals } from '../core/index.ts';
-import { DeadlineError, RefusedError } from '../errors.ts';
+import { DeadlineError } from '../errors.ts';
 import { replaced, type StandbyCluster } from './cluster.ts';
-import { DemotionRecord, sha256Of } from './demotion-record.ts';
 import { Destination } from './destination.ts';
-import { haveSameData, type Positions } from './positions.ts';
-import type { DemoteOptions, DemotionResult, UndoDemotionOptions } from './types.ts';
+import { checksumOf, haveSameData, type Positions } from './positions.ts';
+import { closeShards, inspectPrimary, ownPeriod } from './primary.ts';
+import type { DemoteOptions, DemotionResult } from './types.ts';
 
 const WAIT_MS = 120_000;
 const POLL_MS = 100;
@@ -22,98 +23,42 @@ const STOPPED_MS = 300_000;
 
 /** Closes a primary, and waits until its archiver has stored all its writes (decision 191). */
 export async function demote(cluster: StandbyCluster, options: DemoteOptions): Promise<DemotionResult> {
+  const { to, signKey, onProgress } = options;
+  const { clusterId } = cluster.core;
+  if (signKey !== undefined) signerOf(signKey);
   await inspectPrimary(cluster);
   const changed = cluster.marker?.role !== 'demoted';
-  const start = await checkFollowed(cluster, options, changed);
-  const record = new DemotionRecord(options.to, cluster.core.clusterId);
-  // If this demotion failed, a record that an earlier one has left would pass for its own.
-  if (changed) await record.remove();
-  options.onProgress?.('closing');
-  cluster.chooseClaim();
-  await cluster.recordRole('demoted');
-  // The role ends the splits of a range cluster, so only now are its shards known.
-  if (cluster.config.origins !== undefined) await cluster.inspect();
-  if (!(await cluster.claimFirst('demoted'))) throw replaced();
-  const shards = await cluster.claimOthers('demoted');
-  options.onProgress?.('waiting');
+  const [records, period] = [new SuccessionRecords(to, clusterId, { signKey }), ownPeriod(cluster)];
+  const earlier = await records.read();
+  const before = stateOf(earlier, period);
+  // A replaced cluster must close even without an archiver.
+  const isSwitch = changed && before.kind !== 'replaced';
+  const start = await checkFollowed(cluster, options, isSwitch);
+  // A forced undo may have left no record. If this demotion failed, the earlier one would pass for it.
+  if (isSwitch)
+    await (before.kind === 'demoted'
+      ? records.add({ kind: 'undo' }, earlier, period)
+      : records.checkWritable());
+  onProgress?.('closing');
+  const shards = await closeShards(cluster);
+  onProgress?.('waiting');
   const { id, time } = await awaitLastPoint(cluster, start, shards, options);
+  const point = { id, time };
+  // An undo claims shard 0 before it adds its record, so the record of a replaced demotion cannot follow it.
+  const seen = await records.read();
+  await checkClaim(cluster);
+  const state = stateOf(seen, period);
+  if (mayBeReplaced(state)) return { point, changed, replacement: replacementText(clusterId, state) };
+  const positionsSha256 = checksumOf(shards);
+  if (!isDemotedAt(state, time, positionsSha256))
+    await records.add({ kind: 'demotion', point, positionsSha256 }, seen, period, time);
+  await checkClaim(cluster);
+  return { point, changed };
+}
+
+async function checkClaim(cluster: StandbyCluster): Promise<void> {
   await cluster.inspect();
   if (cluster.marker?.claim !== cluster.claim) throw replaced();
-  await record.write(time, shards);
-  // An undo claims shard 0 before it removes the record, so one of the two commands removes it.
-  await cluster.inspect();
-  if (cluster.marker?.claim === cluster.claim) return { point: { id, time }, changed };
-  await record.remove();
-  throw replaced();
-}
-
-const PROMOTED = 'a standby is or was being promoted in place of this cluster, so both would accept writes';
-
-/** Reopens a demoted cluster, and returns whether it was demoted. It also removes a record that an open cluster has left. */
-export async function undo(cluster: StandbyCluster, options: UndoDemotionOptions): Promise<boolean> {
-  const { to, force } = options;
-  await inspectPrimary(cluster);
-  const isDemoted = cluster.marker?.role === 'demoted';
-  const role = cluster.config.extensions?.standby?.role;
-  if (!isDemoted && role === undefined) return false;
-  const { clusterId } = cluster.core;
-  const record = new DemotionRecord(to, clusterId);
-  if (force !== true) await checkHasBackup(to, clusterId);
-  if (isDemoted) {
-    cluster.chooseClaim();
-    if (!(await cluster.claimFirst('demoted'))) throw replaced();
-  }
-  await (force === true ? discard(record, clusterId, options) : record.remove());
-  if (force !== true && (await record.hasPromotion()))
-    throw refusal(
-      'already-promoted',
-      `${PROMOTED}: ${isDemoted ? 'keep this one demoted' : 'stop this one, which is open'}, or stop the other and add --force`,
-    );
-  if (!isDemoted && role !== 'demoted') return false;
-  if (isDemoted) await cluster.claimOthers('primary');
-  // Shard 0 opens last, because status reports the demotion for as long as it is closed.
-  cluster.chooseClaim();
-  if (!(await cluster.claimFirst('primary'))) throw replaced();
-  await cluster.recordRole('primary');
-  return true;
-}
-
-async function checkHasBackup(to: ArchiveStore, clusterId: string): Promise<void> {
-  if ((await backupsOf(to)).some((backup) => backup.clusterId === clusterId)) return;
-  throw refusal(
-    'not-followed',
-    'the destination has no backup of this cluster: name the one that the demotion used, and check that the endpoints are those of the demoted cluster',
-  );
-}
-
-/** A deletion also succeeds in a wrong or unmounted destination, which does not have the record. */
-async function discard(
-  record: DemotionRecord,
-  clusterId: string,
-  { to, onWarning }: UndoDemotionOptions,
-): Promise<void> {
-  try {
-    await record.remove();
-    // An unreadable note must be removable too.
-    if (await record.hasPromotion().catch(() => true))
-      onWarning?.(`${PROMOTED}: make sure that one of them is stopped`);
-    await record.removePromotion();
-    await checkHasBackup(to, clusterId);
-  } catch (error) {
-    if (!(error instanceof BackupError || error instanceof RefusedError)) throw error;
-    const cause =
-      error instanceof BackupError ? error.message : 'this destination has no backup of the cluster';
-    onWarning?.(
-      `the record of the demotion may remain, so a promotion can wrongly report no loss until the archiver has stored a later write: run this command again when the destination is available. Cause: ${cause}`,
-    );
-  }
-}
-
-async function inspectPrimary(cluster: StandbyCluster): Promise<void> {
-  await cluster.inspect();
-  const { phase } = await cluster.steps.send(0, { step: RestoreStep.inspect });
-  if (phase === RestorePhase.loading || phase === RestorePhase.sealed)
-    throw refusal('not-primary', 'this cluster is a standby or is being restored: check the endpoints');
 }
 
 /** Returns the newest point. Closing a cluster that no archiver copies to the destination would only cause an outage. */
@@ -137,7 +82,8 @@ async function checkFollowed(
   );
 }
 
-async function awaitLastPoint(
+/** Waits for a point, from `start` on, that has the positions and the users of a closed cluster. */
+export async function awaitLastPoint(
   cluster: StandbyCluster,
   start: PointName,
   shards: Positions,

@@ -7,6 +7,7 @@ import { type PointState, type Report, replaced, type StandbyCluster } from './c
 import { loadFirstPoint, pointBeingLoaded } from './first-point.ts';
 import { nameOf, PointFeed, type TakePoint } from './point-feed.ts';
 import { isTransient, problemOf } from './problems.ts';
+import { SourceSuccession } from './source-succession.ts';
 import { SpooledPoint } from './spooled-point.ts';
 import type { FollowStandbyOptions } from './types.ts';
 
@@ -15,6 +16,7 @@ const POLL_MS_MIN = 50;
 const POLL_MS_MAX = 1_000;
 const RETRY_MS_MIN = 100;
 const RETRY_MS_MAX = 5_000;
+/** How often the heartbeat and the succession records are read. */
 const HEARTBEAT_POLL_MS = 5_000;
 /** A promotion that has sent no step for this long, and has not committed, counts as abandoned. */
 const ABANDONED_MS = 30_000;
@@ -129,6 +131,7 @@ export class Follower {
     if (claim !== cluster.claim) throw replaced();
     this.#feed ??= new PointFeed(options, sourceClusterId);
     const feed = this.#feed;
+    const succession = new SourceSuccession(options, sourceClusterId, cluster.core.clusterId);
     let [pollMs, heartbeatDueMs] = [POLL_MS_MAX / 4, 0];
     const take: TakePoint = async (state, file) => {
       const { auth, time } = cluster.loadedPoint;
@@ -142,9 +145,11 @@ export class Follower {
     };
     if (begun !== undefined) await feed.resume(cluster.loadedPoint, begun, take);
     for (;;) {
+      const isDue = this.#nowMs >= heartbeatDueMs;
+      if (isDue) await succession.checkNotReplaced(cluster.loadedPoint);
       const hasAdvanced = await feed.next(cluster.loadedPoint, take);
       const { heartbeatMs, problem: former } = this.#report;
-      if (this.#nowMs >= heartbeatDueMs) {
+      if (isDue) {
         this.#heartbeatMs = await feed.destination.heartbeatMs(nameOf(cluster.loadedPoint.id).backupId);
         heartbeatDueMs = this.#nowMs + HEARTBEAT_POLL_MS;
       }
@@ -173,7 +178,7 @@ export class Follower {
     if (reason === 'replaced') return;
     const isPaused =
       reason === 'doubling-open' && this.#cluster.config.extensions?.standby?.role === 'standby';
-    if (!isPaused && !isTransient(error)) throw error;
+    if (!isPaused && problem?.reason !== 'storage' && !isTransient(error)) throw error;
     onEvent?.({ event: 'retrying', message: error.message.split('; ')[0] ?? '' });
   }
 

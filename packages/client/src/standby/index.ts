@@ -1,10 +1,11 @@
 import type { Admin } from '../admin.ts';
 import { withResumeAdvice } from '../backup/restore-cluster.ts';
 import { StandbyCluster } from './cluster.ts';
-import { demote, undo } from './demote.ts';
+import { demote } from './demote.ts';
 import { Follower } from './follower.ts';
-import { promote } from './promote.ts';
-import { walkToLastPoint } from './promotion-plan.ts';
+import { PointCache } from './point-cache.ts';
+import { checkTakeover, promote, readPlan } from './promote.ts';
+import { takeOver } from './take-over.ts';
 import type {
   DemoteOptions,
   DemotionResult,
@@ -12,11 +13,15 @@ import type {
   PromoteOptions,
   PromotionPlan,
   PromotionResult,
+  TakeOverOptions,
+  TakeOverResult,
   UndoDemotionOptions,
 } from './types.ts';
+import { undo } from './undo.ts';
 
 /** The commands of a standby. All their progress is replicated, so each can be interrupted and repeated. */
 
+export { avoidableLoss } from './promotion-loss.ts';
 export type * from './types.ts';
 
 /** Makes an empty cluster a standby, or continues one. Resolves when the signal fires or the cluster is promoted. */
@@ -33,16 +38,23 @@ export function followStandby(
 /** Reads the points that a promotion would apply, and changes nothing. */
 export function planPromotion({ core }: Admin, options: PromoteOptions): Promise<PromotionPlan> {
   return StandbyCluster.use(core, options, async (cluster) => {
-    await cluster.inspect();
-    return walkToLastPoint(cluster, options);
+    const plan = await readPlan(cluster, options);
+    await checkTakeover(cluster, plan, options);
+    return plan;
   });
 }
 
 /** Applies the remaining points, and opens the cluster to clients. */
 export function promoteStandby({ core }: Admin, options: PromoteOptions): Promise<PromotionResult> {
+  const cache = new PointCache(options);
   return StandbyCluster.use(core, options, (cluster) =>
-    promote(cluster, options).catch(unfinished(cluster, 'the promotion')),
-  );
+    promote(cluster, { ...options, ...cache.options }).catch(unfinished(cluster, 'the promotion')),
+  ).finally(() => cache.close());
+}
+
+/** Records that this cluster, which already serves, has replaced another. */
+export function takeOverFrom({ core }: Admin, options: TakeOverOptions): Promise<TakeOverResult> {
+  return StandbyCluster.use(core, options, (cluster) => takeOver(cluster, options));
 }
 
 /** Closes a primary to clients, and returns the point that has all its writes. */

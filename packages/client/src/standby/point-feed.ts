@@ -218,7 +218,7 @@ export class PointFeed {
       return undefined;
     return new StandbyStop(
       'foreign-point',
-      `the newest backup, ${last.id}, is of cluster ${last.clusterId}, but this standby follows cluster ${this.#clusterId}: check the destination, or follow it with an empty cluster`,
+      `the newest backup, ${last.id}, is of cluster ${last.clusterId}, but this standby follows cluster ${this.#clusterId}: check the destination. If that cluster is the new primary, run \`flotilla standby take-over\` on it, and follow with --resync`,
     );
   }
 
@@ -240,13 +240,13 @@ function unlessLocal(error: unknown): void {
 function gap(from: string, to: string): Error {
   return new StandbyStop(
     'missing-point',
-    `the changes between restore points ${from} and ${to} are missing, because points were removed or the primary lost its journal: put the files back, or follow with an empty cluster`,
+    `the changes between restore points ${from} and ${to} are missing, because points were removed or the primary lost its journal: put the files back, or follow with --resync`,
   );
 }
 
 function fork(one: string, other: string): Error {
   return new StandbyStop(
     'forked-point',
-    `restore points ${one} and ${other} belong to different histories, because the primary was cloned or lost writes: move the files of the unwanted history away, or follow with an empty cluster`,
+    `restore points ${one} and ${other} belong to different histories, because the primary was cloned or lost writes: move the files of the unwanted history away, or follow with --resync`,
   );
 }

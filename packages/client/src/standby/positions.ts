@@ -1,4 +1,5 @@
 import type { PointHeader } from '@flotilla/wire';
+import { sha256Of } from '../backup/succession/record-file.ts';
 
 /** Compares the journal positions of points. A shard that a split has yet to create is at position 0. */
 
@@ -19,6 +20,11 @@ export function mayPrecede(earlier: Positions, later: Positions): boolean {
 
 export function haveSameData(left: Positions, right: Positions): boolean {
   return mayPrecede(left, right) && mayPrecede(right, left);
+}
+
+/** The record of a demotion stores it. */
+export function checksumOf(shards: Positions): string {
+  return sha256Of(shards.map(({ position, recordDigest: { hi, lo } }) => `${position} ${hi} ${lo}`).join());
 }
 
 /** Whether a point lacks changes that follow `current`. */

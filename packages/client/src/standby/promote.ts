@@ -3,42 +3,70 @@ import { StandbyStep } from '@flotilla/wire/internal/standby';
 import { BackupError } from '../backup/backup-error.ts';
 import { floorsOf, restoreAuth } from '../backup/restore-cluster.ts';
 import { refusal, SMALL_STEPS_MAX } from '../backup/restore-target.ts';
+import type { PlannedTakeover } from '../backup/succession/takeover.ts';
+import { RefusedError } from '../errors.ts';
 import { applyPoint } from './apply-point.ts';
 import { lostState, replaced, type StandbyCluster } from './cluster.ts';
-import { DemotionRecord } from './demotion-record.ts';
+import { avoidableLoss, checkLoss } from './promotion-loss.ts';
 import { walkToLastPoint } from './promotion-plan.ts';
+import { SourceSuccession } from './source-succession.ts';
+import { planTakeoverBy, takeOver } from './take-over.ts';
 import type { PromoteOptions, PromotionPlan, PromotionResult } from './types.ts';
 
-/** The problems of a destination that can be read. */
-const BROKEN_CHAIN: ReadonlySet<string> = new Set([
-  'missing-point',
-  'corrupt-point',
-  'forked-point',
-  'foreign-point',
-]);
+/** Reads the points that a promotion would apply, and changes nothing. */
+export async function readPlan(cluster: StandbyCluster, options: PromoteOptions): Promise<PromotionPlan> {
+  await cluster.inspect();
+  const planned = await walkToLastPoint(cluster, options);
+  await options.onPlan?.(planned);
+  return planned;
+}
+
+/** Checks the takeover of a promotion, if it has one. An unusable destination must not prevent the promotion. */
+export async function checkTakeover(
+  cluster: StandbyCluster,
+  { state, sourceClusterId, problem }: PromotionPlan,
+  options: PromoteOptions,
+): Promise<PlannedTakeover | undefined> {
+  if (options.takeOver !== true || state !== 'standby' || problem?.reason === 'storage') return undefined;
+  return planTakeoverBy(cluster, sourceClusterId, options).catch((error: unknown) => {
+    const isEmpty = error instanceof RefusedError && error.reason === 'not-followed';
+    if (!isEmpty && !(error instanceof BackupError)) throw error;
+    options.onWarning?.(`the takeover cannot be recorded now: ${error.message}`);
+    return undefined;
+  });
+}
 
 /** Opens a standby at its last point (decision 191). */
 export async function promote(cluster: StandbyCluster, options: PromoteOptions): Promise<PromotionResult> {
-  await cluster.inspect();
-  let plan = await walkToLastPoint(cluster, options);
-  if (plan.state === 'standby') plan = await commit(cluster, plan, options);
+  let planned: Omit<PromotionResult, 'changed'> = await readPlan(cluster, options);
+  if (planned.state === 'standby') planned = await commit(cluster, planned, options);
   // No claim can follow the commit point, so every run finishes under the same one.
   cluster.claim = must(cluster.marker, 'a standby').claim;
-  const changed = plan.state !== 'promoted';
+  const changed = planned.state !== 'promoted';
   if (changed) await open(cluster, options);
   // The promotion may have used its claim to allow splits.
   cluster.claim++;
   if (cluster.config.extensions?.standby?.role === 'standby') await cluster.recordRole('primary');
-  return { ...plan, changed };
+  if (options.takeOver !== true || planned.formerClusterId !== undefined) return { ...planned, changed };
+  const { formerClusterId } = await takeOver(cluster, options).catch((cause: unknown) => {
+    if (!(cause instanceof BackupError || cause instanceof RefusedError)) throw cause;
+    throw refusal(
+      'takeover-not-recorded',
+      `this cluster is promoted and serves clients, but the former primary is not fenced: keep it stopped until \`flotilla standby take-over\` succeeds here. Cause: ${cause.message}`,
+    );
+  });
+  return { ...planned, changed, formerClusterId };
 }
 
 async function commit(
   cluster: StandbyCluster,
   plan: PromotionPlan,
   options: PromoteOptions,
-): Promise<PromotionPlan> {
+): Promise<Omit<PromotionResult, 'changed'>> {
   checkLoss(plan, options);
-  checkDestination(plan, options);
+  const avoidable = options.id === undefined && avoidableLoss(plan);
+  if (avoidable) throw avoidable;
+  const takeover = await checkTakeover(cluster, plan, options);
   do {
     await cluster.inspect();
     if (cluster.marker?.promotion !== undefined) throw replaced();
@@ -55,19 +83,8 @@ async function commit(
     take: (state, file) => applyPoint(cluster, state, file, options),
   });
   const { point } = reached;
-  const { clusterId } = cluster.core;
   await checkShards(cluster);
-  // An undo removes the record and then looks for the note, so one of the two commands sees the other.
-  const record = new DemotionRecord(options.from, plan.sourceClusterId);
-  if (plan.isLossless && reached.isLossless) await notePromotion(record, clusterId, options);
-  const { isLossless: isRecorded, successorClusterId } = await record.assess(
-    clusterId,
-    point.time,
-    cluster.loadedPoint.header.shards,
-  );
-  const isLossless = isRecorded && plan.isLossless && reached.isLossless;
-  const result = { ...(point.id === plan.point.id ? plan : reached), isLossless, successorClusterId };
-  checkLoss(result, options);
+  const result = await recordSuccession(cluster, { ...plan, point }, takeover, options);
   const floors = floorsOf(
     cluster.loadedPoint.header,
     options.revisionFloor,
@@ -76,56 +93,46 @@ async function commit(
   const { role } = await cluster.send(0, {
     step: StandbyStep.promote,
     ifPoint: point.id,
-    promotion: { ...floors, isLossless },
+    promotion: {
+      ...floors,
+      // The periods of succession records must start in order, even while the clock is behind the log time.
+      timeFloor: Math.max(floors.timeFloor, point.time + 1),
+      isLossless: result.isLossless,
+    },
   });
   if (role === 'promoting') throw lostState(0);
   return result;
 }
 
-/** A standby may lack the right to write, which must not prevent its promotion. */
-async function notePromotion(
-  record: DemotionRecord,
-  clusterId: string,
-  { onWarning }: PromoteOptions,
-): Promise<void> {
+/** Adds the record of an explicit or a lossless takeover, and returns the plan as the records then prove it. */
+async function recordSuccession(
+  cluster: StandbyCluster,
+  plan: PromotionPlan,
+  takeover: PlannedTakeover | undefined,
+  options: PromoteOptions,
+): Promise<Omit<PromotionResult, 'changed'>> {
+  const { loadedPoint, core } = cluster;
+  const succession = new SourceSuccession(options, plan.sourceClusterId, core.clusterId);
+  const confirm = async (former: PromotionPlan): Promise<PromotionPlan> => {
+    const current = former.isLossless ? { ...former, ...(await succession.assess(loadedPoint)) } : former;
+    checkLoss(current, options);
+    return current;
+  };
+  const before = await confirm(plan);
+  let formerClusterId: string | undefined;
   try {
-    await record.notePromotion(clusterId);
+    if (takeover !== undefined) await takeover.record(plan.point);
+    else if (before.isLossless) await succession.recordPromotion(loadedPoint);
+    formerClusterId = takeover?.formerId;
   } catch (error) {
+    // A standby may lack the right to write, which must not prevent its promotion.
     if (!(error instanceof BackupError)) throw error;
-    onWarning?.(
-      `the destination does not record this promotion, so \`standby demote --undo\` could reopen the old primary: stop its stores. Cause: ${error.message}`,
+    options.onWarning?.(
+      `the destination does not record this promotion, so the old primary could be reopened: stop its stores, and run \`flotilla standby take-over\` with write access. Cause: ${error.message}`,
     );
   }
-}
-
-function checkLoss(
-  { isLossless, point, problem, successorClusterId }: PromotionPlan,
-  { acceptLoss }: PromoteOptions,
-): void {
-  if (isLossless || acceptLoss === true) return;
-  if (successorClusterId !== undefined)
-    throw refusal(
-      'loss-not-accepted',
-      `cluster ${successorClusterId} has already taken over from this standby's primary, and a promotion would lose all its writes: follow its destination with an empty cluster, or stop it and add --accept-loss`,
-    );
-  const advice =
-    problem === undefined
-      ? 'demote the primary first. If it is demoted, check the access to the destination and try again. Otherwise stop it'
-      : `first make the later points readable (${problem.reason}). If that is impossible, stop the primary`;
-  throw refusal(
-    'loss-not-accepted',
-    `a promotion would lose all writes after ${new Date(point.time).toISOString()}: ${advice} and add --accept-loss`,
-  );
-}
-
-/** A wrong location, key or credential hides intact points, and a promotion cannot be reversed. */
-function checkDestination({ problem, unreachable, point }: PromotionPlan, { id }: PromoteOptions): void {
-  if (problem === undefined || id !== undefined) return;
-  if (unreachable !== undefined && BROKEN_CHAIN.has(problem.reason)) return;
-  throw refusal(
-    'destination-unread',
-    `the destination may have later points: ${problem.message}. To promote without them, add --id ${point.id}`,
-  );
+  // An undo also writes and then reads, so one of the two commands sees the other.
+  return { ...(await confirm(before)), formerClusterId };
 }
 
 /** Every shard must be able to open, because the commit point cannot be reversed. */

@@ -3,14 +3,16 @@ import { parsePointId } from '../backup/points/catalog.ts';
 import { readPointFile } from '../backup/points/point-file.ts';
 import { floorsOf } from '../backup/restore-cluster.ts';
 import { refusal } from '../backup/restore-target.ts';
+import { silenceMsMax } from '../backup/succession/activity.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { checkSecured } from './apply-point.ts';
 import type { PointState, StandbyCluster } from './cluster.ts';
-import { DemotionRecord } from './demotion-record.ts';
 import { checkPlacedBeforeSplits } from './placement.ts';
 import { PointFeed, type TakePoint } from './point-feed.ts';
 import { haveSameData, mayPrecede, type Positions } from './positions.ts';
 import { problemOf } from './problems.ts';
+import { findLaterBackup } from './promotion-loss.ts';
+import { SourceSuccession } from './source-succession.ts';
 import type { PromoteOptions, PromotionPlan } from './types.ts';
 import { checkImport } from './users.ts';
 
@@ -87,7 +89,7 @@ export async function walkToLastPoint(
 
   const { id, time, header } = last;
   const isWanted = wanted === undefined || haveSameData(wanted, header.shards);
-  if (!isWanted || time < Math.max(options.notBefore ?? 0, execution?.until ?? 0)) {
+  if (!isWanted || time < (execution?.until ?? 0)) {
     const why =
       problem?.message ??
       'a standby cannot go back or change its history; run the command with --plan and without --id';
@@ -101,23 +103,21 @@ export async function walkToLastPoint(
   if (options.skipAuth !== true) await checkImport(cluster, last.auth);
   // An invalid floor must be refused before anything changes.
   floorsOf(header, options.revisionFloor, cluster.core.ports.clock.wallMs());
-  const record = new DemotionRecord(options.from, sourceClusterId);
-  const { isLossless: isRecorded, successorClusterId } = await record.assess(
-    cluster.core.clusterId,
-    time,
-    header.shards,
-  );
-  const isLossless = isRecorded && problem === undefined && !skipsChanges;
-  const unreachable = !isLossless && (feed.newest?.time ?? 0) > time ? feed.newest : undefined;
-  return {
-    ...plan,
-    state: 'standby',
-    point: { id, time },
-    isLossless,
-    successorClusterId,
-    unreachable,
-    problem,
+  const reached = { ...plan, state: 'standby', point: { id, time }, isLossless: false, problem } as const;
+  // Each further call would wait for a destination that is lost.
+  if (execution !== undefined || problem?.reason === 'storage') return reached;
+  const assessed = await new SourceSuccession(options, sourceClusterId, cluster.core.clusterId).assess(last);
+  if (assessed.isLossless && problem === undefined && !skipsChanges) return { ...reached, ...assessed };
+  const ageMs = cluster.core.ports.clock.wallMs() - feed.newestPointTime;
+  const lossy = {
+    ...reached,
+    ...assessed,
+    isLossless: false,
+    isRecent: assessed.demotedAt === undefined && ageMs < silenceMsMax(marker.heartbeatMs),
+    unreachable: (feed.newest?.time ?? 0) > time ? feed.newest : undefined,
   };
+  if (options.id !== undefined) return lossy;
+  return { ...lossy, laterBackup: await findLaterBackup(options.from, feed, last, lossy) };
 }
 
 async function checkPromotedAt(pointId: string, { from, id }: PromoteOptions): Promise<void> {

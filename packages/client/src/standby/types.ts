@@ -1,14 +1,11 @@
 import type { StandbyProblem } from '@flotilla/wire/internal/standby';
 import type { OpenPointOptions } from '../backup/points/open-point.ts';
 import type { ArchiveStore } from '../backup/ports.ts';
+import type { PointRef } from '../backup/succession/record.ts';
+import type { RecordKeys } from '../backup/succession/record-file.ts';
 import type { CallOptions } from '../promise-operations.ts';
 
-/** A restore point or a backup. */
-export interface PointRef {
-  readonly id: string;
-  /** In ms since 1970, by the primary's clock. */
-  readonly time: number;
-}
+export type { PointRef };
 
 /** After `stopped` and `retrying`, a follower keeps trying. */
 export type StandbyEvent =
@@ -41,11 +38,30 @@ export interface FollowStandbyOptions extends StandbyOptions {
     | undefined;
 }
 
-export interface PromoteOptions extends StandbyOptions {
+type Signing = Pick<RecordKeys, 'signKey'>;
+
+export interface TakeOverOptions extends CallOptions, Signing, Pick<StandbyOptions, 'from' | 'verifyKey'> {
+  /** The ID of the former primary. Default: the cluster from which this one has its data. */
+  readonly replaces?: string | undefined;
+  /** Takes over although the former primary still stores points, or its state is unknown. */
+  readonly force?: boolean | undefined;
+  /** Called before the command waits to see whether the former primary stores another point. */
+  readonly onWait?: ((ms: number) => void) | undefined;
+}
+
+export interface TakeOverResult {
+  readonly formerClusterId: string;
+  /** False if the takeover had already been recorded. */
+  readonly changed: boolean;
+}
+
+export interface PromoteOptions extends StandbyOptions, Omit<TakeOverOptions, 'replaces'> {
   /** The promoted data must be that of this point. Default: the last point that can be reached. */
   readonly id?: string | undefined;
-  /** The time of the point in an earlier plan. An older point is refused. */
-  readonly notBefore?: number | undefined;
+  /** Makes the archiver of the former primary demote it. */
+  readonly takeOver?: boolean | undefined;
+  /** Called before anything changes. The promotion may lose less than its plan, but never more. */
+  readonly onPlan?: ((plan: PromotionPlan) => Promise<void>) | undefined;
   readonly acceptLoss?: boolean | undefined;
   readonly revisionFloor?: number | undefined;
   /** Called if the destination cannot record the promotion. */
@@ -62,6 +78,14 @@ export interface PromotionPlan {
   readonly pendingPoints: number;
   /** Whether the primary was demoted with exactly this data, and no other standby has taken over. */
   readonly isLossless: boolean;
+  /** The time of the primary's last point, if the records end with its demotion. */
+  readonly demotedAt?: number | undefined;
+  /** Why the succession records prove nothing. */
+  readonly finding?: string | undefined;
+  /** Whether the last point is so recent that the primary may still be running. */
+  readonly isRecent?: boolean | undefined;
+  /** A backup with later data, which the standby can reach only by loading again. */
+  readonly laterBackup?: PointRef | undefined;
   /** Another standby that has taken over from the primary. This one lacks its writes. */
   readonly successorClusterId?: string | undefined;
   /** The newest point or backup in the destination, if it is later than `point`. */
@@ -73,9 +97,11 @@ export interface PromotionPlan {
 export interface PromotionResult extends PromotionPlan {
   /** False if the cluster had already been promoted. */
   readonly changed: boolean;
+  /** The cluster whose archiver will demote it, after `takeOver`. */
+  readonly formerClusterId?: string | undefined;
 }
 
-export interface DemoteOptions extends CallOptions {
+export interface DemoteOptions extends CallOptions, Signing {
   /** The destination of the cluster's archiver. */
   readonly to: ArchiveStore;
   /** How long to wait for the archiver's last point, in ms. Default: 2 minutes. */
@@ -88,12 +114,14 @@ export interface DemotionResult {
   readonly point: PointRef;
   /** False if the cluster had already been demoted. */
   readonly changed: boolean;
+  /** Says that another cluster has, or may have, taken over. The demotion then adds no record. */
+  readonly replacement?: string | undefined;
 }
 
-export interface UndoDemotionOptions extends CallOptions {
+export interface UndoDemotionOptions extends CallOptions, Signing {
   readonly to: ArchiveStore;
   /** Reopens the cluster even if the destination is unreachable, or records a promotion. */
   readonly force?: boolean | undefined;
-  /** Called if `force` may have left the record of the demotion. */
+  /** Called if `force` overrides a takeover, or the undo cannot be recorded. */
   readonly onWarning?: ((message: string) => void) | undefined;
 }

@@ -31,6 +31,8 @@ interface Failure {
 export interface RetryOptions {
   /** Ends the retries. Later requests, which clean up, get one attempt. */
   readonly signal?: AbortSignal | undefined;
+  /** How long a request is retried once the server has answered. */
+  readonly retryMs?: number | undefined;
   /** Called from time to time while requests keep failing. */
   readonly onRetry?: ((error: Error, attempts: number) => void) | undefined;
 }
@@ -93,7 +95,7 @@ export class Retries {
 
   #isExhausted(attempts: number, failingMs: number): boolean {
     if (this.#attemptsMax !== undefined) return attempts >= this.#attemptsMax;
-    return failingMs >= (this.#hasAnswered ? RETRY_MS : FIRST_CONTACT_RETRY_MS);
+    return failingMs >= (this.#hasAnswered ? (this.#options.retryMs ?? RETRY_MS) : FIRST_CONTACT_RETRY_MS);
   }
 }
 

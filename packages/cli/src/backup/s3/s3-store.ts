@@ -35,7 +35,7 @@ export class S3Store implements Destination {
   readonly #prefix: string;
 
   /** Opens a prefix of a bucket. The prefix is empty or ends with a slash. */
-  constructor(bucket: string, prefix: string, { output, signal, addressing }: StoreOptions) {
+  constructor(bucket: string, prefix: string, { output, signal, addressing, patienceMs }: StoreOptions) {
     this.location = `s3://${bucket}/${prefix}`;
     this.#bucket = bucket;
     this.#prefix = prefix;
@@ -47,8 +47,8 @@ export class S3Store implements Destination {
         output.json ? JSON.stringify({ event: 'retrying', attempts, message }) : `warning: ${message}`,
       );
     };
-    const retryStrategy = new Retries({ signal, onRetry });
-    const requestHandler = { connectionTimeout: 10_000, socketTimeout: 60_000 };
+    const retryStrategy = new Retries({ signal, onRetry, retryMs: patienceMs });
+    const requestHandler = { connectionTimeout: 10_000, socketTimeout: patienceMs ?? 60_000 };
     this.#client = newS3Client({ retryStrategy, requestHandler }, addressing);
     this.#downloads = new Downloads(this.#client, signal);
   }

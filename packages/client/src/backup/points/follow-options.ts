@@ -10,6 +10,15 @@ export type FollowEvent =
   | { readonly event: 'point'; readonly id: string; readonly time: number; readonly fileBytes: number }
   | { readonly event: 'retrying'; readonly message: string; readonly isStandby?: boolean };
 
+/**
+ * What an archiver reports about a takeover. After `replaced`, its cluster is demoted. `last-point` then names the restore point
+ * with all its writes, and the one with which the successor started.
+ */
+export type SuccessionEvent =
+  | { readonly event: 'replaced'; readonly successorClusterId: string }
+  | { readonly event: 'last-point'; readonly id: string; readonly takeoverPointId: string | undefined }
+  | { readonly event: 'warning'; readonly message: string };
+
 /** The options of `follow`. */
 export interface FollowOptions {
   readonly to: ArchiveStore;
@@ -27,6 +36,8 @@ export interface FollowOptions {
   /** Ends the call. The cluster keeps its changes for the next one. */
   readonly signal?: AbortSignal | undefined;
   readonly onEvent?: ((event: FollowEvent) => void) | undefined;
+  /** Called if the store records that another cluster has taken over, or if that cannot be checked. */
+  readonly onSuccession?: ((event: SuccessionEvent) => void) | undefined;
   /** Reports the progress of each full backup. */
   readonly onProgress?: ((progress: BackupProgress) => void) | undefined;
 }

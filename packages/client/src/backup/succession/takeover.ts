@@ -104,11 +104,11 @@ export async function planTakeover(request: TakeoverRequest): Promise<PlannedTak
   const formerId = records.clusterId;
   const isRecorded = (found: readonly Entry[]): boolean =>
     fencingTakeover(stateOf(found, period))?.successorId === successorId;
+  if (backups[0] !== undefined) await checkSignKey(request, backups[0]);
   if (isRecorded(entries)) return { formerId, record: async () => false };
   if (formerId === successorId)
     throw refusal('same-cluster', `cluster ${formerId} cannot take over from itself: check the endpoints`);
-  if (backups[0] !== undefined) await checkSignKey(request, backups[0]);
-  else if (formerId === sourceId)
+  if (backups.length === 0 && formerId === sourceId)
     throw refusal(
       'not-followed',
       `the destination has no backup of cluster ${sourceId}: name the destination of its archiver`,

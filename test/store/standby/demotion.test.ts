@@ -20,7 +20,7 @@ test('a promotion warns if the destination cannot record it', () =>
     expect(await standby.values()).toEqual({ a: '1' });
   }));
 
-test('a forced undo warns whenever it leaves the record of the demotion', () =>
+test('a forced undo warns whenever it cannot add its record', () =>
   withPair(async ({ primary, standby }) => {
     for (const to of [readOnly(primary.store), memoryStore(), primary.store]) {
       const onWarning = vi.fn();
@@ -57,19 +57,20 @@ test('a standby does not report a lossless promotion after another has taken ove
 test('a promotion is not lossless if it cannot read whether another standby has taken over', () =>
   withPair(async ({ primary, standby }) => {
     await primary.demote();
-    const read: ArchiveStore['read'] = (name) => {
-      if (name.endsWith('-promoted.json')) throw new Error('timed out');
-      return primary.store.read(name);
+    const files: ArchiveStore['files'] = (directory, range) => {
+      if (directory === 'succession') throw new Error('timed out');
+      return primary.store.files(directory, range);
     };
-    const from = { ...primary.store, read };
+    const from = { ...primary.store, files };
     await expect(standby.promote(primary, { from })).rejects.toMatchObject({ reason: 'loss-not-accepted' });
     expect(await standby.promote(primary)).toMatchObject({ isLossless: true });
   }));
 
-test('a repeated undo removes a record that a killed demotion wrote after the first', () =>
+test('the record that a killed demotion adds after an undo proves nothing', () =>
   withPair(async ({ primary, standby, archiver }) => {
     const { store: to, db } = primary;
     const write: ArchiveStore['write'] = async (name, data) => {
+      if (!name.includes('-demotion-')) return to.write(name, data);
       await undoDemotion(db.admin, { to });
       await to.write(name, data);
       throw new Error('killed');
@@ -77,8 +78,12 @@ test('a repeated undo removes a record that a killed demotion wrote after the fi
     await expect(demoteCluster(db.admin, { to: { ...to, write } })).rejects.toThrow('killed');
     await archiver.stop();
     await db.put('a', '2');
+    expect(await standby.plan(primary)).toMatchObject({
+      isLossless: false,
+      finding: expect.stringContaining('conflict'),
+    });
     expect(await undoDemotion(db.admin, { to })).toEqual({ changed: false });
-    expect(await standby.plan(primary)).toMatchObject({ isLossless: false });
+    expect(await standby.plan(primary)).toMatchObject({ isLossless: false, finding: undefined });
   }));
 
 test.for(['an undo', 'a failed demotion', 'a later point'])(

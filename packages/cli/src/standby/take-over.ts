@@ -1,0 +1,14 @@
+import { takeOverFrom } from '@flotilla/client/internal/standby';
+import type { StandbyCommandOptions } from './flags.ts';
+import type { Session } from './session.ts';
+import { fencedText, waitText } from './text.ts';
+
+export async function takeOver(
+  { output, admin, clusterId, call }: Session,
+  { replaces, force }: StandbyCommandOptions,
+): Promise<void> {
+  const onWait = (ms: number): void => output.note(waitText(ms, output.json));
+  const result = await takeOverFrom(admin, { ...call, replaces, force, onWait });
+  if (output.json) return output.value({ event: 'took-over', clusterId, ...result });
+  await output.line(fencedText(result.formerClusterId));
+}

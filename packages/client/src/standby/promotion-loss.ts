@@ -1,0 +1,84 @@
+import { DigestSum } from '@flotilla/wire';
+import { BackupError } from '../backup/backup-error.ts';
+import { readManifest } from '../backup/manifest.ts';
+import type { ArchiveStore, ShardMark } from '../backup/ports.ts';
+import { refusal } from '../backup/restore-target.ts';
+import type { PointState } from './cluster.ts';
+import { nameOf, type PointFeed } from './point-feed.ts';
+import type { PointRef, PromoteOptions, PromotionPlan } from './types.ts';
+
+/** Decides whether the operator has accepted what a promotion would lose. */
+
+/** A restore could not pass these either. */
+const BROKEN_CHAIN: ReadonlySet<string> = new Set(['missing-point', 'corrupt-point']);
+
+/** A split does not change the sum. */
+function digestOf(shards: readonly Pick<ShardMark, 'recordDigest'>[]): string {
+  const sum = new DigestSum();
+  for (const { recordDigest } of shards) sum.add(recordDigest.hi, recordDigest.lo);
+  return `${sum.hi}:${sum.lo}`;
+}
+
+/** Returns a backup of the primary or its successor from which data after `point` can be loaded. */
+export async function findLaterBackup(
+  store: ArchiveStore,
+  { destination }: PointFeed,
+  point: PointState,
+  { sourceClusterId, successorClusterId, problem }: PromotionPlan,
+): Promise<PointRef | undefined> {
+  try {
+    const { backups } = await destination.backupsAfter(nameOf(point.id).backupId);
+    const last = backups.findLast(
+      ({ clusterId, time }) =>
+        clusterId === successorClusterId || (clusterId === sourceClusterId && time > point.time),
+    );
+    if (last === undefined) return undefined;
+    const found = { id: last.id, time: last.time };
+    if (problem !== undefined || last.clusterId !== sourceClusterId) return found;
+    const marks = (await readManifest(store, last.id)).shards.map(({ mark }) => mark);
+    return digestOf(marks) === digestOf(point.header.shards) ? undefined : found;
+  } catch (error) {
+    // Such a problem needs `--id` in any case.
+    if (error instanceof BackupError && problem !== undefined && !BROKEN_CHAIN.has(problem.reason)) return;
+    throw error;
+  }
+}
+
+export function checkLoss(
+  { isLossless, point, problem, successorClusterId, finding }: PromotionPlan,
+  { acceptLoss }: PromoteOptions,
+): void {
+  if (isLossless || acceptLoss === true) return;
+  if (successorClusterId !== undefined)
+    throw refusal(
+      'loss-not-accepted',
+      `cluster ${successorClusterId} has already taken over from this standby's primary, and a promotion would lose all its writes: follow its destination with --resync, or stop it and add --accept-loss`,
+    );
+  const advice =
+    problem === undefined
+      ? 'demote the primary first. If it is demoted, check the access to the destination and repeat the demotion. Otherwise stop it'
+      : `first make the later points readable (${problem.reason}). If that is impossible, stop the primary`;
+  throw refusal(
+    'loss-not-accepted',
+    `a promotion would lose all writes after ${new Date(point.time).toISOString()}${finding === undefined ? '' : ` (${finding})`}: ${advice} and add --accept-loss`,
+  );
+}
+
+/** A promotion cannot be reversed, so a loss that the destination may be able to avoid needs `--id`. */
+export function avoidableLoss({
+  problem,
+  unreachable,
+  laterBackup,
+  point,
+}: PromotionPlan): Error | undefined {
+  if (laterBackup !== undefined)
+    return refusal(
+      'avoidable-loss',
+      `the destination has later data than this standby can reach, in backup ${laterBackup.id}. To keep it, run \`flotilla standby follow --resync\` first, or \`flotilla restore\` on an empty cluster if that backup has no restore points. To promote without it, add --id ${point.id}`,
+    );
+  if (problem === undefined || (unreachable !== undefined && BROKEN_CHAIN.has(problem.reason))) return;
+  return refusal(
+    'destination-unread',
+    `the destination may have later points: ${problem.message}. To promote without them, add --id ${point.id}`,
+  );
+}

@@ -1,0 +1,68 @@
+import { isRecoveredFrom } from '@flotilla/wire';
+import type { BackupInfo } from '../backup/backup-info.ts';
+import { parsePointId } from '../backup/points/catalog.ts';
+import { backupsOf } from '../backup/points/point-chain.ts';
+import { refusal } from '../backup/restore-target.ts';
+import { SuccessionRecords } from '../backup/succession/records.ts';
+import { mayBeReplaced, replacementText, stateOf } from '../backup/succession/state.ts';
+import { type PlannedTakeover, planTakeover } from '../backup/succession/takeover.ts';
+import type { StandbyCluster } from './cluster.ts';
+import { inspectPrimary, ownPeriod } from './primary.ts';
+import type { PointRef, TakeOverOptions, TakeOverResult } from './types.ts';
+
+interface Origin {
+  readonly sourceId: string | undefined;
+  readonly point: PointRef | undefined;
+}
+
+export function planTakeoverBy(
+  cluster: StandbyCluster,
+  sourceId: string,
+  { from, signKey, verifyKey, force, onWait }: TakeOverOptions,
+): Promise<PlannedTakeover> {
+  const { clusterId: successorId, ports } = cluster.core;
+  const waiting = { wallMs: () => ports.clock.wallMs(), sleep: (ms: number) => cluster.sleep(ms), onWait };
+  return planTakeover({ store: from, sourceId, successorId, signKey, verifyKey, force, ...waiting });
+}
+
+/** Returns the cluster from which this one was promoted, restored or recovered. `backups` are newest first. */
+function originOf({ core, marker }: StandbyCluster, backups: readonly BackupInfo[], id = ''): Origin {
+  const { clusterId } = core;
+  const recovered = backups.find((backup) => isRecoveredFrom(clusterId, backup.clusterId));
+  const point = parsePointId(id);
+  // A recovery keeps the record of an earlier restore or promotion.
+  if (recovered !== undefined && recovered.time >= (point?.time ?? 0))
+    return { sourceId: recovered.clusterId, point: undefined };
+  const backup = backups.find((each) => each.id === (point?.backupId ?? id));
+  const time = (point ?? backup)?.time;
+  return {
+    sourceId: marker?.sourceClusterId || backup?.clusterId,
+    point: time === undefined ? undefined : { id, time },
+  };
+}
+
+/** Records that a cluster which already serves has replaced another. */
+export async function takeOver(cluster: StandbyCluster, options: TakeOverOptions): Promise<TakeOverResult> {
+  const { from, signKey, verifyKey, replaces } = options;
+  const { clusterId } = cluster.core;
+  const restoredFrom = await inspectPrimary(cluster);
+  if (cluster.marker?.role === 'demoted')
+    throw refusal('not-primary', 'this cluster is demoted: use the endpoints of the cluster that serves');
+  const entries = await new SuccessionRecords(from, clusterId, { signKey, verifyKey }).read();
+  const own = stateOf(entries, ownPeriod(cluster));
+  if (mayBeReplaced(own))
+    throw refusal(
+      'already-promoted',
+      `${replacementText(clusterId, own)}, which is this cluster: check the endpoints, or first run \`flotilla standby demote --undo --force\` here`,
+    );
+  const origin = originOf(cluster, await backupsOf(from), restoredFrom);
+  const sourceId = replaces ?? origin.sourceId;
+  if (sourceId === undefined)
+    throw refusal(
+      'no-origin',
+      'this cluster was not promoted, restored or recovered from a cluster in the destination: check the endpoints and the location, or name the former primary with --replaces',
+    );
+  const planned = await planTakeoverBy(cluster, sourceId, options);
+  const changed = await planned.record(sourceId === origin.sourceId ? origin.point : undefined);
+  return { formerClusterId: planned.formerId, changed };
+}

@@ -1,0 +1,68 @@
+import { BackupError } from '../backup/backup-error.ts';
+import { backupsOf } from '../backup/points/point-chain.ts';
+import { refusal } from '../backup/restore-target.ts';
+import { SuccessionRecords } from '../backup/succession/records.ts';
+import { mayBeReplaced, replacementText, type SuccessionState, stateOf } from '../backup/succession/state.ts';
+import { RefusedError } from '../errors.ts';
+import { replaced, type StandbyCluster } from './cluster.ts';
+import { inspectPrimary, ownPeriod } from './primary.ts';
+import type { UndoDemotionOptions } from './types.ts';
+
+/** Reopens a demoted cluster, and returns whether it was demoted. For an open cluster, it only corrects the records. */
+export async function undo(cluster: StandbyCluster, options: UndoDemotionOptions): Promise<boolean> {
+  await inspectPrimary(cluster);
+  const isDemoted = cluster.marker?.role === 'demoted';
+  const role = cluster.config.extensions?.standby?.role;
+  if (!isDemoted && role === undefined && options.force !== true) return false;
+  if (isDemoted) {
+    // It fences a demotion that has yet to add its record.
+    cluster.chooseClaim();
+    if (!(await cluster.claimFirst('demoted'))) throw replaced();
+  }
+  await recordUndo(cluster, options, isDemoted).catch((error: unknown) => {
+    if (options.force !== true || !(error instanceof BackupError || error instanceof RefusedError))
+      throw error;
+    options.onWarning?.(
+      `the destination does not record this undo, so a promotion may omit later writes without --accept-loss, and a recorded takeover closes this cluster again: run this command again when the destination is available. Cause: ${error.message}`,
+    );
+  });
+  if (!isDemoted && role !== 'demoted') return false;
+  if (isDemoted) await cluster.claimOthers('primary');
+  // Shard 0 opens last, because status reports the demotion for as long as it is closed.
+  cluster.chooseClaim();
+  if (!(await cluster.claimFirst('primary'))) throw replaced();
+  await cluster.recordRole('primary');
+  return true;
+}
+
+async function recordUndo(
+  cluster: StandbyCluster,
+  { to, signKey, force, onWarning }: UndoDemotionOptions,
+  isDemoted: boolean,
+): Promise<void> {
+  const { clusterId } = cluster.core;
+  // A write also succeeds in a wrong or unmounted destination.
+  if (!(await backupsOf(to)).some((backup) => backup.clusterId === clusterId))
+    throw refusal(
+      'not-followed',
+      'the destination has no backup of this cluster: name the one that the demotion used, and check that the endpoints are those of the demoted cluster',
+    );
+  const checkNotReplaced = (state: SuccessionState): void => {
+    if (!mayBeReplaced(state)) return;
+    const danger = `${replacementText(clusterId, state)}, so both would accept writes`;
+    if (force !== true)
+      throw refusal(
+        'already-promoted',
+        `${danger}: ${isDemoted ? 'keep this one demoted' : 'stop this one, which is open'}, or stop the other and add --force`,
+      );
+    onWarning?.(`${danger}: make sure that one of them is stopped`);
+  };
+  const [records, period] = [new SuccessionRecords(to, clusterId, { signKey }), ownPeriod(cluster)];
+  const seen = await records.read();
+  const state = stateOf(seen, period);
+  checkNotReplaced(state);
+  if (!isDemoted && state.kind === 'primary') return;
+  await records.add({ kind: 'undo' }, seen, period);
+  // A promotion also writes and then reads, so one of the two commands sees the other.
+  checkNotReplaced(stateOf(await records.read(), period));
+}

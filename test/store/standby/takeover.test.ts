@@ -1,0 +1,234 @@
+import { createHash, generateKeyPairSync, randomBytes } from 'node:crypto';
+import { must } from '@flotilla/base';
+import { encryptedBackupStore, type SuccessionEvent } from '@flotilla/client';
+import { demoteCluster, takeOverFrom, undoDemotion } from '@flotilla/client/internal/standby';
+import { afterEach, expect, test, vi } from 'vitest';
+import { memoryStore } from '../../support/store/memory-backup-store.ts';
+import { type Site, Sites, withPair } from '../../support/store/standby-rig.ts';
+
+afterEach(() => vi.restoreAllMocks());
+
+/** Longer than the interval at which archivers and followers read the records. */
+const POLL_MS = 6_000;
+const disaster = { acceptLoss: true, takeOver: true };
+const signKey = generateKeyPairSync('ml-dsa-44').privateKey.export({ type: 'pkcs8', format: 'pem' });
+const deny = (): Promise<never> => Promise.reject(new Error('access denied'));
+
+function recordsOf({ files }: Site): string[] {
+  return [...files.keys()].filter((name) => name.startsWith('succession/'));
+}
+
+function archive(site: Site): SuccessionEvent[] {
+  const events: SuccessionEvent[] = [];
+  site.archive({ onSuccession: (event) => events.push(event) });
+  return events;
+}
+
+test('a primary that returns after a takeover is demoted, keeps its last writes, and can be reopened', () =>
+  withPair(async ({ sites, primary, standby, archiver, first }) => {
+    await archiver.stop();
+    await primary.db.put('a', 'lost');
+    expect(await standby.promote(primary, disaster)).toMatchObject({ formerClusterId: primary.db.clusterId });
+    await standby.promote(primary, disaster);
+    expect(recordsOf(primary)).toHaveLength(1);
+    const events = archive(primary);
+    await sites.until(() => events.length === 2, events);
+    const id = must(primary.points.at(-1), 'a point');
+    expect(events).toEqual([
+      { event: 'replaced', successorClusterId: standby.db.clusterId },
+      { event: 'last-point', id, takeoverPointId: first },
+    ]);
+    await expect(primary.db.put('a', '3', { timeout: 500 })).rejects.toThrow('demoted');
+    expect(await (await primary.restored(id)).values()).toEqual({ a: 'lost' });
+    const undo = (force: boolean) => undoDemotion(primary.db.admin, { to: primary.store, force });
+    await expect(undo(false)).rejects.toMatchObject({ reason: 'already-promoted' });
+    await undo(true);
+    await sites.sleep(POLL_MS);
+    expect(await primary.values()).toEqual({ a: 'lost' });
+  }));
+
+test('an archiver finishes a demotion that was interrupted', () =>
+  withPair(async ({ sites, primary, standby, archiver }) => {
+    await archiver.stop();
+    await standby.promote(primary, disaster);
+    const to = primary.store;
+    for (let step = 1; primary.marker?.role !== 'demoted'; step++)
+      await primary.killedAt(step, ({ admin }) => demoteCluster(admin, { to }));
+    const events = archive(primary);
+    await sites.until(() => events.length === 2, events);
+    for (const key of 'abcdefgh')
+      await expect(primary.db.put(key, '', { timeout: 200 })).rejects.toThrow('demoted');
+  }));
+
+test('a drill warns of the running primary, and changes neither it nor the destination', () =>
+  withPair(async ({ sites, primary, standby }) => {
+    expect(await standby.promote(primary, { acceptLoss: true })).toMatchObject({ isRecent: true });
+    await sites.sleep(POLL_MS);
+    expect(recordsOf(primary)).toEqual([]);
+    expect(await primary.values()).toEqual({ a: '1' });
+  }));
+
+test('a drill after an undo without a record does not close the primary', () =>
+  withPair(async ({ sites, primary, standby, archiver }) => {
+    await primary.demote();
+    await archiver.stop();
+    await undoDemotion(primary.db.admin, { to: memoryStore(), force: true });
+    await standby.promote(primary, { acceptLoss: true });
+    const events = archive(primary);
+    await sites.sleep(POLL_MS);
+    expect(events).toEqual([{ event: 'warning', message: expect.stringContaining('still accepts writes') }]);
+    expect(await primary.values()).toEqual({ a: '1' });
+  }));
+
+test('a takeover from a primary that still stores points needs force', () =>
+  withPair(async ({ sites, primary, standby, archiver }) => {
+    await archiver.stop();
+    primary.archive({ heartbeat: 1_000 });
+    for (const command of ['plan', 'promote'] as const)
+      await expect(standby[command](primary, disaster)).rejects.toMatchObject({ reason: 'primary-running' });
+    expect(standby.marker?.role).toBe('following');
+    await standby.promote(primary, { ...disaster, force: true });
+    await sites.until(() => primary.marker?.role === 'demoted');
+  }));
+
+test('a promotion that cannot record its takeover opens the cluster and fails, and a later command records it', () =>
+  withPair(async ({ sites, primary, standby, archiver }) => {
+    await archiver.stop();
+    await expect(
+      standby.promote(primary, { ...disaster, from: { ...primary.store, write: deny } }),
+    ).rejects.toMatchObject({ reason: 'takeover-not-recorded' });
+    expect(await standby.values()).toEqual({ a: '1' });
+    for (const changed of [true, false])
+      expect(await takeOverFrom(standby.db.admin, primary.source)).toMatchObject({ changed });
+    primary.archive();
+    await sites.until(() => primary.marker?.role === 'demoted');
+  }));
+
+test('a restored cluster takes over from the last successor of its source', () =>
+  withPair(async ({ sites, primary, standby, first }) => {
+    await primary.demote();
+    await standby.promote(primary);
+    const { admin } = (await primary.restored(first)).db;
+    await expect(takeOverFrom(admin, primary.source)).rejects.toMatchObject({ reason: 'succession-unknown' });
+    standby.archive({ to: primary.store });
+    await sites.until(() => standby.backups.length > 0);
+    expect(await takeOverFrom(admin, primary.source)).toMatchObject({
+      formerClusterId: standby.db.clusterId,
+    });
+    await sites.until(() => standby.marker?.role === 'demoted');
+  }));
+
+test('a takeover with the wrong endpoints or destination records nothing', () =>
+  withPair(async ({ sites, primary, standby }) => {
+    const { source } = primary;
+    const replaces = primary.db.clusterId;
+    for (const [{ db }, options, reason] of [
+      [standby, source, 'not-primary'],
+      [primary, source, 'no-origin'],
+      [primary, { ...source, replaces }, 'same-cluster'],
+      [sites.add(), { from: memoryStore(), replaces, force: true }, 'not-followed'],
+    ] as const)
+      await expect(takeOverFrom(db.admin, options)).rejects.toMatchObject({ reason });
+    expect(recordsOf(primary)).toEqual([]);
+  }));
+
+test('a follower of a replaced primary is not healthy, and names the successor', () =>
+  withPair(async ({ sites, primary, standby }) => {
+    const other = sites.add();
+    other.follow(primary);
+    await other.reach((await primary.demote()).point.id);
+    await standby.promote(primary);
+    await sites.sleep(POLL_MS);
+    expect((await other.db.admin.status()).standby).toMatchObject({
+      state: 'stopped',
+      problem: { message: expect.stringContaining(standby.db.clusterId) },
+    });
+  }));
+
+test('a copy of the destination that receives no deletions shows an undo', () =>
+  withPair(async ({ primary, standby }) => {
+    await primary.demote();
+    const earlier = [...primary.files];
+    await undoDemotion(primary.db.admin, { to: primary.store });
+    const from = memoryStore(new Map([...earlier, ...primary.files]));
+    await expect(standby.promote(primary, { from })).rejects.toMatchObject({ reason: 'loss-not-accepted' });
+  }));
+
+test.for(['conflict', 'corrupt'])('a takeover closes nothing, and is reported, if it is %s', (word) =>
+  withPair(async ({ sites, primary, standby, archiver, first }) => {
+    await archiver.stop();
+    const copy = new Map(primary.files);
+    await standby.promote(primary, { ...disaster, force: true });
+    if (word === 'corrupt') primary.files.set(must(recordsOf(primary)[0], 'a record'), Buffer.from('{}'));
+    else
+      await takeOverFrom((await primary.restored(first)).db.admin, { from: memoryStore(copy), force: true });
+    for (const [name, bytes] of copy) primary.files.set(name, bytes);
+    const events = archive(primary);
+    await primary.pointAfter({ a: '2' });
+    expect(events).toEqual([{ event: 'warning', message: expect.stringContaining(word) }]);
+    const repeat = (force: boolean) => takeOverFrom(standby.db.admin, { ...primary.source, force });
+    await expect(repeat(false)).rejects.toMatchObject({ reason: 'succession-unknown' });
+    await repeat(true);
+    await sites.until(() => primary.marker?.role === 'demoted');
+  }),
+);
+
+test('an archiver that may not read the records warns, and continues', () =>
+  withPair(async ({ primary, standby, archiver }) => {
+    await archiver.stop();
+    const { store } = primary;
+    primary.store = { ...store, files: (name) => (name === 'succession' ? deny() : store.files(name)) };
+    const events = archive(primary);
+    await standby.reach(await primary.pointAfter({ a: '2' }));
+    expect(events).toEqual([{ event: 'warning', message: expect.stringContaining('access denied') }]);
+  }));
+
+test('an archiver that signs obeys only a signed takeover', () =>
+  withPair(async ({ sites, primary, standby, archiver }) => {
+    await archiver.stop();
+    const copy = new Map(primary.files);
+    await standby.promote(primary, { ...disaster, force: true, from: memoryStore(copy) });
+    for (const [name, bytes] of copy) primary.files.set(name, bytes);
+    primary.archive({ signKey });
+    await sites.sleep(POLL_MS);
+    expect(await primary.values()).toEqual({ a: '1' });
+    await expect(takeOverFrom(standby.db.admin, primary.source)).rejects.toMatchObject({
+      reason: 'sign-key-needed',
+    });
+    await takeOverFrom(standby.db.admin, { ...primary.source, signKey });
+    await sites.until(() => primary.marker?.role === 'demoted');
+  }));
+
+test('a switch needs neither a signing key, nor the encryption key of an earlier cancelled switch', () => {
+  const sites = new Sites();
+  const [primary, standby] = [sites.add(), sites.add()];
+  const [plain, oldKey, newKey] = [primary.store, randomBytes(32), randomBytes(32)];
+  return sites.run(async () => {
+    primary.store = encryptedBackupStore(plain, [newKey]);
+    primary.archive({ signKey });
+    standby.follow(primary, { verifyKey: signKey });
+    await standby.reach(await primary.pointAfter({ a: '1' }));
+    const to = encryptedBackupStore(plain, [oldKey, newKey]);
+    await demoteCluster(primary.db.admin, { to });
+    await undoDemotion(primary.db.admin, { to });
+    await sites.sleep(POLL_MS);
+    await standby.reach(await primary.pointAfter({ a: '2' }));
+    await primary.demote();
+    expect(await standby.promote(primary, { verifyKey: signKey })).toMatchObject({ isLossless: true });
+  });
+});
+
+test('a promotion after a demotion by version 0.6.0 adds the note that its undo reads', () =>
+  withPair(async ({ primary, standby }) => {
+    const { files, db, store: to } = primary;
+    await primary.demote();
+    const name = must(recordsOf(primary)[0], 'a record');
+    const { point, positionsSha256 } = JSON.parse(Buffer.from(must(files.get(name), name)).toString()).record;
+    const note = `demotions/${createHash('sha256').update(db.clusterId).digest('hex').slice(0, 32)}`;
+    files.delete(name);
+    files.set(`${note}.json`, Buffer.from(JSON.stringify({ time: point.time, sha256: positionsSha256 })));
+    expect(await standby.promote(primary)).toMatchObject({ isLossless: true });
+    expect(files.has(`${note}-promoted.json`)).toBe(true);
+    for (const each of recordsOf(primary)) files.delete(each);
+    await expect(undoDemotion(db.admin, { to })).rejects.toThrow(standby.db.clusterId);
+  }));
