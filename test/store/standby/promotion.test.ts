@@ -78,7 +78,8 @@ test('a new follower waits for an unreachable destination', () =>
   withPair(async ({ sites, primary, first }) => {
     const late = sites.add();
     const read: ArchiveStore['read'] = (name) => {
-      if (late.events.length < 3) throw new Error('connection refused');
+      if (late.events.length < 3)
+        throw Object.assign(new Error('connection refused'), { code: 'ECONNREFUSED' });
       return primary.store.read(name);
     };
     late.follow(primary, { from: { ...primary.store, read } });

@@ -48,8 +48,15 @@ export async function promote(
     await output.line(
       `promoted at restore point ${point.id} (${timeText(point.time)}) in ${formatDuration(elapsedMs)}`,
     );
-    await output.line(`Applications must now connect to this cluster, whose ID is ${clusterId}.`);
-    await output.line('It has no backup yet: unless this is a drill, check that its archiver runs.');
+    await output.line(
+      `Applications and gateways that list both sites connect to this cluster. Restart the others with its endpoints, and its ID ${clusterId}.`,
+    );
+    await output.line(
+      'Watch cursors of the former primary are not valid here. While it is demoted, it still delivers their remaining events.',
+    );
+    await output.line(
+      'This cluster has no backup yet: unless this is a drill, check that its archiver runs.',
+    );
   }
   if (formerClusterId !== undefined) await output.line(fencedText(formerClusterId));
   else if (changed && !isLossless)

@@ -1,5 +1,6 @@
 import { FlotillaError, must } from '@flotilla/base';
 import type { StandbyProblem } from '@flotilla/wire/internal/standby';
+import { isUnreachable } from '../backup/backup-error.ts';
 import { RefusedError } from '../errors.ts';
 import { checkSignal, watchSignal } from '../promise-operations.ts';
 import { applyPoint, checkSecured } from './apply-point.ts';
@@ -178,7 +179,7 @@ export class Follower {
     if (reason === 'replaced') return;
     const isPaused =
       reason === 'doubling-open' && this.#cluster.config.extensions?.standby?.role === 'standby';
-    if (!isPaused && problem?.reason !== 'storage' && !isTransient(error)) throw error;
+    if (!isPaused && !isUnreachable(error) && !isTransient(error)) throw error;
     onEvent?.({ event: 'retrying', message: error.message.split('; ')[0] ?? '' });
   }
 
