@@ -34,10 +34,19 @@ async function open(
   access?: Access,
   region?: string,
   clusterId = '',
+  waitForTransfers = false,
 ): Promise<Db> {
   const { connect } = await import('@flotilla/client');
   const credentials = access === undefined ? {} : readCredentials(access);
-  return connect({ endpoints, clusterId, region, timeoutMs, connectTimeoutMs: timeoutMs, ...credentials });
+  return connect({
+    endpoints,
+    clusterId,
+    region,
+    timeoutMs,
+    connectTimeoutMs: timeoutMs,
+    waitForTransfers,
+    ...credentials,
+  });
 }
 
 /** Whether a store of this cluster accepts a connection at the address. */

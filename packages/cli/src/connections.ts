@@ -11,7 +11,7 @@ export interface Connections {
 
 /** Connections that last for one command. */
 export const ownConnections: Connections = {
-  open: ({ endpoints, access, region, clusterId }, timeoutMs) =>
-    connector.open(endpoints, timeoutMs, access, region, clusterId),
+  open: ({ endpoints, access, region, clusterId, timeoutGiven }, timeoutMs) =>
+    connector.open(endpoints, timeoutMs, access, region, clusterId, !timeoutGiven),
   release: (database) => database.close(),
 };

@@ -178,7 +178,8 @@ export function connectOver(ports: ClientPorts, options: ClientOptions): Promise
 function checkSettings(options: ClientOptions): void {
   try {
     for (const [name, value] of Object.entries(settingsOf(options))) {
-      const isNumeric = name !== 'endpoints' && name !== 'clusterId' && name !== 'region';
+      const isNumeric =
+        name !== 'endpoints' && name !== 'clusterId' && name !== 'region' && name !== 'waitForTransfers';
       assert(!isNumeric || (typeof value === 'number' && value > 0), `${name} must be a positive number`);
     }
   } catch (cause) {

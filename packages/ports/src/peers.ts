@@ -78,6 +78,8 @@ export interface PeerLinks {
    * method and `ping`, only the election timeout detects a silent leader.
    */
   receivedAtMs?(storeId: StoreId): number | undefined;
+  /** A counter that grows while a frame on the bulk lane is arriving in parts. It restarts with the connection. */
+  partialBulkBytes?(storeId: StoreId): number;
   /** Makes a live peer send a frame on the consensus lane. */
   ping?(storeId: StoreId): void;
   /** The cluster ID that a peer reports: empty if it is uninitialized, undefined if it is not connected. */

@@ -3,8 +3,11 @@ import type { Db } from '@flotilla/client';
 import { type Connections, ownConnections } from '../connections.ts';
 import type { Globals } from '../globals.ts';
 
-function settingsOf({ endpoints, clusterId, access, region }: Globals, timeoutMs: number): unknown {
-  return { endpoints, clusterId, access, region, timeoutMs };
+function settingsOf(
+  { endpoints, clusterId, access, region, timeoutGiven }: Globals,
+  timeoutMs: number,
+): unknown {
+  return { endpoints, clusterId, access, region, timeoutMs, timeoutGiven };
 }
 
 /** Lends one connection to successive commands. A command that needs other settings, or a second one, gets its own. */

@@ -41,6 +41,11 @@ type Depths = Pick<ReadonlyShardMap, 'depthOf'>;
 
 class Step extends WriteOperation {
   onSettled!: () => void;
+  hasOwnTimeout = false;
+
+  override waitsForTransfers(): boolean {
+    return !this.hasOwnTimeout;
+  }
 
   settled(): void {
     this.onSettled();
@@ -90,6 +95,7 @@ export class RestoreSteps {
     step.shard = shard;
     step.depth = this.#map.depthOf(shard);
     step.value = body;
+    step.hasOwnTimeout = this.#timeoutMs !== undefined;
     step.deadlineMs = this.#core.deadlineMs(this.#timeoutMs);
     this.#open.add(step);
     await new Promise<void>((resolve) => {

@@ -87,10 +87,11 @@ async function readKeys(
   checkOptions('a read', options, readRules);
   const stored = names.map((name) => keys.stored(name));
   const deadlineMs = core.deadlineMs(timeoutOf(options));
-  const { results } = await runToEnd(
-    options.signal,
-    (done) => new GetMany(core, stored, levelOf(options), deadlineMs, done, kind),
-  );
+  const { results } = await runToEnd(options.signal, (done: (all: GetMany) => void) => {
+    const all = new GetMany(core, stored, levelOf(options), deadlineMs, done, kind);
+    all.waitsForTransfers = timeoutOf(options) === undefined;
+    return all;
+  });
   return results.map((result, at) => {
     if (result?.status !== Status.record && result?.status !== Status.coldRecord) return undefined;
     const key = keys.visible(stored[at] as Uint8Array);

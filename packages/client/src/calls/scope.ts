@@ -6,3 +6,9 @@ export interface Scope {
   readonly core: ClientCore;
   readonly keys: KeySpace;
 }
+
+/** Returns the scope itself, unless its requests would wait behind a transfer. */
+export function uncongested(scope: Scope): Scope {
+  const core = scope.core.uncongested();
+  return core === scope.core ? scope : { core, keys: scope.keys };
+}

@@ -53,6 +53,9 @@ export class ClientCore implements LinkOwner {
   readonly #calls = new Set<AdminCall>();
   readonly #closeListeners = new Set<() => void>();
   readonly #routeWaits = new Set<RouteWait>();
+  /** See {@link uncongested}. */
+  #secondary: ClientCore | undefined;
+  #secondaryUsedMs = 0;
   #clusterId: string;
   #initialConnection: InitialConnection | undefined;
   #keepaliveTimer: TimerId | undefined;
@@ -118,6 +121,27 @@ export class ClientCore implements LinkOwner {
     );
     this.#initialConnection.begin();
     this.#keepalive();
+  }
+
+  /**
+   * Returns a client for a small request that must not wait behind a transfer. While a connection is congested, that is
+   * a secondary client with its own connections and queues. Otherwise it is this one.
+   */
+  uncongested(): ClientCore {
+    const links = this.links.all();
+    if (!links.some((link) => link.isCongested)) return this;
+    this.#secondaryUsedMs = this.ports.clock.monoMs();
+    if (this.#secondary !== undefined) return this.#secondary;
+    // The configured endpoints may have left the cluster.
+    const direct = links.flatMap((link) => link.directAddress ?? []);
+    const secondary = new ClientCore(
+      { ...this.ports, onForeignEndpoint: () => {} },
+      { ...this.settings, clusterId: this.#clusterId, endpoints: [...direct, ...this.settings.endpoints] },
+    );
+    this.#secondary = secondary;
+    // If this fails, its operations dial again.
+    secondary.start(() => {});
+    return secondary;
   }
 
   /** The deadline of an operation that begins now. */
@@ -218,6 +242,7 @@ export class ClientCore implements LinkOwner {
     this.#closed = true;
     this.#initialConnection?.stop();
     this.#silentLeaders.stop();
+    this.#secondary?.close();
     this.#foreignEndpoints.stop();
     for (const timer of [this.#keepaliveTimer, this.#configTimer]) {
       if (timer !== undefined) this.ports.timers.clear(timer);
@@ -324,6 +349,11 @@ export class ClientCore implements LinkOwner {
     // After a stall of this process, read pending input before declaring a store silent.
     if (isLate) return;
     for (const link of this.links.all()) link.pulse(now);
+    this.#dispatcher.pauseTimeouts(tuning.keepalive);
+    if (this.#secondary?.openOperations === 0 && now - this.#secondaryUsedMs > tuning.secondaryIdle) {
+      this.#secondary.close();
+      this.#secondary = undefined;
+    }
   }
 
   /** Schedules a config fetch, backing off while fetches return nothing newer. */

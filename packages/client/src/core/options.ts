@@ -45,6 +45,11 @@ export interface ClientOptions {
   readonly region?: string | undefined;
   /** The timeout of a call without its own `timeout`, in ms. It includes all retries. Default: 10,000. */
   readonly timeoutMs?: number;
+  /**
+   * Pauses the timeout of every read and write while it waits for a slow network that is transferring this client's data.
+   * By default, only scans and calls for many keys do so, unless they have their own `timeout`.
+   */
+  readonly waitForTransfers?: boolean | undefined;
   /** How long `connect` waits for the first connection, in ms. Default: 5,000. */
   readonly connectTimeoutMs?: number;
   /**
@@ -71,6 +76,7 @@ export interface Settings {
   readonly clusterId: string;
   readonly region?: string | undefined;
   readonly timeoutMs: number;
+  readonly waitForTransfers?: boolean | undefined;
   readonly connectTimeoutMs: number;
   readonly batchBytesMax: number;
   readonly batchCommandsMax: number;
@@ -89,6 +95,7 @@ export function settingsOf(options: ClientOptions): Settings {
     clusterId: options.clusterId ?? '',
     region: options.region,
     timeoutMs: options.timeoutMs ?? 10_000,
+    waitForTransfers: options.waitForTransfers ?? false,
     connectTimeoutMs: options.connectTimeoutMs ?? 5_000,
     batchBytesMax: options.batchBytesMax ?? 1_048_576,
     batchCommandsMax: options.batchCommandsMax ?? limits.batchCommands,
@@ -97,6 +104,7 @@ export function settingsOf(options: ClientOptions): Settings {
     operationsMax: options.operationsMax ?? 65_536,
     operationBytesMax: options.operationBytesMax ?? 268_435_456,
   };
+  assert(typeof settings.waitForTransfers === 'boolean', 'waitForTransfers must be true or false');
   assert(settings.endpoints.length > 0, 'a client needs an endpoint');
   assert(
     settings.region === undefined || isRegionName(settings.region),
@@ -139,6 +147,8 @@ export const tuning = {
   pingIdle: 5_000,
   deadIdle: 15_000,
   keepalive: 500,
+  /** An unused secondary client is closed after this time. */
+  secondaryIdle: 30_000,
   /** After a pause of the process this long, a connection must answer a ping within `pongWait` and two round trips. */
   frozen: 5_000,
   pongWait: 400,
@@ -176,6 +186,8 @@ export const tuning = {
   sweepMin: 5,
   /** Maximum commands in a batch to an unconfirmed leader. */
   probeCommands: 64,
+  /** Larger writes wait until an empty batch has found the leader. */
+  probeBytes: 32_768,
   /** Maximum consecutive redirects followed without backoff. */
   redirectsMax: 3,
   /** Fraction of a session's period of use after which it is renewed in the background. */

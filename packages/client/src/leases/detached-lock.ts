@@ -1,7 +1,7 @@
 import { EMPTY_BYTES } from '@flotilla/base';
 import { Op } from '@flotilla/wire';
 import { expiryOf } from '../calls/ranges.ts';
-import type { Scope } from '../calls/scope.ts';
+import { type Scope, uncongested } from '../calls/scope.ts';
 import { write } from '../calls/single-key.ts';
 import { TimeLimit } from '../calls/time-limit.ts';
 import { hasLockQueues } from '../core/index.ts';
@@ -48,19 +48,19 @@ export class DetachedLock {
     const { key } = this.#lock;
     const { clock } = this.#scope.core.ports;
     const validUntilMs = clock.monoMs() + LOST_AT * ttl;
-    const isHeld = await this.#changeIfHeld(token, async (ifVersion, limit) => {
-      const left = (await expiryOf(this.#scope, key, limit.next()))?.ttl ?? 0;
+    const isHeld = await this.#changeIfHeld(token, async (scope, ifVersion, limit) => {
+      const left = (await expiryOf(scope, key, limit.next()))?.ttl ?? 0;
       const longest = Number.isFinite(left) ? Math.max(ttl, left) : ttl;
-      await write(this.#scope, Op.expire, key, EMPTY_BYTES, { ...limit.next(), ifVersion, ttl: longest });
+      await write(scope, Op.expire, key, EMPTY_BYTES, { ...limit.next(), ifVersion, ttl: longest });
     });
     return isHeld ? { token, validUntilMs } : undefined;
   }
 
   /** Returns false if the token no longer held the lock. */
   release(token: number): Promise<boolean> {
-    return this.#changeIfHeld(token, (ifVersion, limit) => {
+    return this.#changeIfHeld(token, (scope, ifVersion, limit) => {
       const op = hasLockQueues(this.#scope.core) ? Op.release : Op.delete;
-      return write(this.#scope, op, this.#lock.key, EMPTY_BYTES, { ...limit.next(), ifVersion });
+      return write(scope, op, this.#lock.key, EMPTY_BYTES, { ...limit.next(), ifVersion });
     });
   }
 
@@ -76,7 +76,7 @@ export class DetachedLock {
 
   async #changeIfHeld(
     token: number,
-    change: (version: number, limit: TimeLimit) => Promise<unknown>,
+    change: (scope: Scope, version: number, limit: TimeLimit) => Promise<unknown>,
   ): Promise<boolean> {
     const limit = new TimeLimit(
       this.#scope.core,
@@ -84,10 +84,11 @@ export class DetachedLock {
       () => 'the deadline passed before the lock was changed: try again',
     );
     for (;;) {
-      const record = await this.#lock.read(limit.next());
+      const scope = uncongested(this.#scope);
+      const record = await this.#lock.read(limit.next(), scope);
       if (record?.createVersion !== token) return false;
       try {
-        await change(record.version, limit);
+        await change(scope, record.version, limit);
         return true;
       } catch (error) {
         if (!(error instanceof ConflictError)) throw error;

@@ -2,7 +2,7 @@ import { FlotillaError } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
 import { NO_WAITER, Op, withWaiter } from '@flotilla/wire';
 import { tracked } from '../calls/pending.ts';
-import type { Scope } from '../calls/scope.ts';
+import { type Scope, uncongested } from '../calls/scope.ts';
 import { get, write } from '../calls/single-key.ts';
 import { type FailureCode, failure, hasLockQueues } from '../core/index.ts';
 import {
@@ -165,29 +165,54 @@ export class HeldLease implements Lease {
   async #renew(mustRead: boolean): Promise<void> {
     const { key, value, ttl } = this.#terms;
     const options = { signal: this.#cancelRenewal.signal, timeout: ttl };
+    const scope = uncongested(this.#scope);
+    const validUntilMs = this.#validUntilMs;
+    const stopChecking = scope === this.#scope ? this.#renewOnceCongested(mustRead) : undefined;
     try {
-      if (mustRead && !(await this.#isOwn(options)))
+      if (mustRead && !(await this.#isOwn(options, scope)))
         return this.#end('its record has expired or was removed');
       if (this.signal.aborted) return;
       const sentAtMs = this.#now();
-      this.#version = (
-        await write(this.#scope, Op.put, key, value, { ...options, ttl, ifVersion: this.#version })
-      ).version;
+      const { version } = await write(scope, Op.put, key, value, {
+        ...options,
+        ttl,
+        ifVersion: this.#version,
+      });
+      // A later renewal has overtaken the reply.
+      if (version < this.#version) return;
+      this.#version = version;
       if (!this.signal.aborted) this.#extend(sentAtMs);
     } catch (error) {
-      if (this.signal.aborted) return;
+      if (this.signal.aborted || this.#validUntilMs !== validUntilMs) return;
       const isConflict = error instanceof ConflictError;
       if (!isConflict && !(error instanceof FlotillaError)) return this.#end(String(error));
       this.#at(this.#now() + (isConflict && !mustRead ? 0 : RETRY_MS), () => void this.#renew(true));
+    } finally {
+      stopChecking?.();
     }
+  }
+
+  /**
+   * Starts a second renewal if the first turns out to wait behind a transfer. Both are conditional on the version, so their
+   * order does not matter. Returns a function that ends the checks.
+   */
+  #renewOnceCongested(mustRead: boolean): () => void {
+    const { timers } = this.#scope.core.ports;
+    const check = (): void => {
+      if (this.signal.aborted) return;
+      if (uncongested(this.#scope) === this.#scope) timer = timers.set(RETRY_MS, check);
+      else void this.#renew(mustRead);
+    };
+    let timer = timers.set(RETRY_MS, check);
+    return () => timers.clear(timer);
   }
 
   /**
    * Whether the stored record still belongs to this lease. A record of a successor has another `createVersion`, and
    * must be neither renewed nor deleted.
    */
-  async #isOwn(options: CallOptions): Promise<boolean> {
-    const record = await get(this.#scope, this.#terms.key, options);
+  async #isOwn(options: CallOptions, scope: Scope = this.#scope): Promise<boolean> {
+    const record = await get(scope, this.#terms.key, options);
     if (record?.createVersion !== this.token) return false;
     this.#version = record.version;
     return true;

@@ -48,9 +48,9 @@ export class NamedLock {
     }
   }
 
-  async read(options: CallOptions | undefined): Promise<KeyRecord | undefined> {
+  async read(options: CallOptions | undefined, scope: Scope = this.#scope): Promise<KeyRecord | undefined> {
     try {
-      return await get(this.#scope, this.key, options);
+      return await get(scope, this.key, options);
     } catch (error) {
       throw this.#explain(error, 'read');
     }

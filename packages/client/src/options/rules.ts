@@ -300,6 +300,7 @@ export const connectRules: OptionRules = {
     'timeout',
     'timeoutMs',
     'connectTimeoutMs',
+    'waitForTransfers',
     'batchBytesMax',
     'batchCommandsMax',
     'batchesInFlightMax',

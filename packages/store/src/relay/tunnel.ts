@@ -51,6 +51,11 @@ export abstract class Tunnel {
   /** Called once, whichever end closed the tunnel. */
   protected abstract onClosed(): void;
 
+  /** Grows while a large frame from the other store is arriving. Whichever stream it belongs to, it delays this one. */
+  get receivedBytes(): number {
+    return this.owner.links.partialBulkBytes?.(this.name.peer) ?? 0;
+  }
+
   tick(): void {
     this.#flush();
   }

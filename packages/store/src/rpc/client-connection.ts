@@ -25,6 +25,7 @@ import {
   writeRefusal,
 } from '@flotilla/wire';
 import { ALL_CAPABILITIES } from '@flotilla/wire/internal/capabilities';
+import { PongTag } from '@flotilla/wire/internal/pongs';
 import type { Access } from '../auth/access.ts';
 import { assignSession } from '../auth/session-owner.ts';
 import type { ConfigChange } from '../config/holder.ts';
@@ -95,6 +96,10 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
   #sentBytes = 0;
   /** Bytes that the client had read at the last sample. */
   #readBytes = 0;
+  /** The state at the last call of `reportProgress`, and whether a whole message has arrived since. */
+  #receivedBytes = 0;
+  #tunnelBytes = 0;
+  #hasMessage = false;
   idleSamples = 0;
   /** Requests that await a reply. */
   inFlight = 0;
@@ -127,6 +132,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
 
   onMessage(message: Uint8Array): void {
     if (this.#state === 'closed') return;
+    this.#hasMessage = true;
     try {
       const { kind, body } = openFrame(
         message,
@@ -182,6 +188,22 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
     const readBytes = this.#sentBytes - waitingBytes;
     this.idleSamples = waitingBytes === 0 || readBytes > this.#readBytes ? 0 : this.idleSamples + 1;
     this.#readBytes = readBytes;
+  }
+
+  /**
+   * Sends a pong if a large message has been arriving since the last call, from the client or through its tunnel. The
+   * client's ping or its answer waits behind that message, so the client would take this store for dead.
+   */
+  reportProgress(): void {
+    const receivedBytes = this.#socket.receivedBytes ?? 0;
+    const tunnelBytes = this.#tunnel?.receivedBytes ?? 0;
+    const isArriving =
+      (receivedBytes > this.#receivedBytes && !this.#hasMessage) || tunnelBytes > this.#tunnelBytes;
+    this.#receivedBytes = receivedBytes;
+    this.#tunnelBytes = tunnelBytes;
+    this.#hasMessage = false;
+    const hasWelcome = this.isOpen || (this.#state === 'relaying' && this.#sentBytes > 0);
+    if (isArriving && hasWelcome) this.#sendFrame(FrameKind.pong, Uint8Array.of(PongTag.progress));
   }
 
   /** Records that one batch's reply has been written to {@link replies}. */
@@ -247,7 +269,10 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
   }
 
   sendFrame(kind: number, body: Uint8Array): void {
-    if (this.#state !== 'open') return;
+    if (this.#state === 'open') this.#sendFrame(kind, body);
+  }
+
+  #sendFrame(kind: number, body: Uint8Array): void {
     const out = new Writer(FRAME_HEADER_BYTES + body.length);
     beginFrame(out);
     out.raw(body);

@@ -15,15 +15,19 @@ import { frameRules } from '../auth/rules.ts';
 import type { ConfigChange } from '../config/holder.ts';
 import { type DataReplica, isDataReplica } from '../node/data-replicas.ts';
 import { HandlerTable } from '../node/handler-table.ts';
+import { PeriodicTask } from '../node/periodic-task.ts';
 import { Backlog } from './backlog.ts';
 import { ClientConnection, type ConnectionOwner } from './client-connection.ts';
 import type { EarlyRejection } from './service-stats.ts';
 
 const OLD_CLIENTS_LISTED = 10;
+/** Well below the silence after which a client no longer takes its connection for slow. */
+const PROGRESS_MS = 250;
 
 export interface ClientRouterOptions
   extends Omit<ConnectionOwner, 'onFrame' | 'onClosed' | 'onReplies' | 'backlog'> {
   readonly host: Host;
+  readonly now: () => number;
   readonly links: PeerLinks;
 }
 
@@ -38,10 +42,12 @@ export class ClientRouter {
   readonly #connections = new Set<ClientConnection>();
   readonly #withReplies = new Set<ClientConnection>();
   readonly #backlog = new Backlog(this.#connections);
+  readonly #progress: PeriodicTask;
   #draining = false;
 
   constructor(options: ClientRouterOptions) {
     this.#options = options;
+    this.#progress = new PeriodicTask(options.now, PROGRESS_MS);
     this.serve(FrameKind.ping, onPing);
   }
 
@@ -92,6 +98,10 @@ export class ClientRouter {
     );
     this.#connections.add(connection);
     return connection;
+  }
+
+  tick(): void {
+    if (this.#progress.takeIfDue()) for (const connection of this.#connections) connection.reportProgress();
   }
 
   endTurn(): void {

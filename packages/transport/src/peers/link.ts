@@ -76,6 +76,8 @@ export class Link implements SocketHandler {
   #drain: TimerId | undefined;
   /** The socket's received byte count at `lastReceivedAtMs`. */
   #receivedBytes = 0;
+  /** The total that `checkPartialFrame` has found. */
+  partialBytes = 0;
 
   constructor(owner: LinkOwner, lane: number, dialled: boolean) {
     this.#owner = owner;
@@ -131,7 +133,10 @@ export class Link implements SocketHandler {
    * delay all pings.
    */
   checkPartialFrame(): void {
-    if ((this.#socket?.receivedBytes ?? 0) > this.#receivedBytes) this.#recordActivity();
+    const bytes = (this.#socket?.receivedBytes ?? 0) - this.#receivedBytes;
+    if (bytes <= 0) return;
+    this.partialBytes += bytes;
+    this.#recordActivity();
   }
 
   #recordActivity(): void {

@@ -302,6 +302,12 @@ export class PeerMesh implements PeerLinks {
     return link?.lastReceivedAtMs;
   }
 
+  partialBulkBytes(storeId: StoreId): number {
+    const link = this.#peers.get(storeId)?.slots[Lane.bulk].link;
+    link?.checkPartialFrame();
+    return link?.partialBytes ?? 0;
+  }
+
   ping(storeId: StoreId): void {
     const link = this.#peers.get(storeId)?.slots[Lane.consensus].link;
     if (link !== undefined) this.#keepalive.ping(link);

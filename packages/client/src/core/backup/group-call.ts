@@ -62,6 +62,7 @@ export class GroupCalls {
 
 /** One step, repeated on the group's replicas until one answers or the time is up. */
 class GroupCall<T> extends UnbatchedCall {
+  protected override readonly waitsForTransfers: boolean = true;
   readonly #core: ClientCore;
   readonly #targets: Map<number, StoreId>;
   readonly #options: GroupCallOptions<T>;

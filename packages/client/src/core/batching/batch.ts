@@ -84,10 +84,11 @@ export class Batch implements Pending {
     this.lane = lane;
     this.link = link;
     this.list = list;
-    this.operations = list.length;
+    // An empty batch counts too, so that a silent store is noticed.
+    this.operations = Math.max(1, list.length);
     this.isLargeRead = !lane.isWrite && list.length >= largeReadCount(list.at(-1) as ReadOperation);
     this.#count(1);
-    this.timeLeftMs = Math.floor((list.at(-1) as Operation).deadlineMs - sentAtMs);
+    this.timeLeftMs = Math.floor(((list.at(-1) ?? lane.peek()) as Operation).deadlineMs - sentAtMs);
     this.operationsInFlight = lane.operationsInFlight;
   }
 

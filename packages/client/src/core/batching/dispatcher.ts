@@ -15,6 +15,7 @@ import { type ClientPorts, type Settings, tuning } from '../options.ts';
 import { RetryBudget } from '../retry/backoff.ts';
 import type { Session } from '../retry/session.ts';
 import { Group, type Lane } from '../routing/group.ts';
+import { encodeLeaderProbe } from '../routing/leader-probe.ts';
 import { chooseFallbacks } from '../routing/move-fallback.ts';
 import type { Routes } from '../routing/routes.ts';
 import { chooseTarget } from '../routing/targets.ts';
@@ -26,6 +27,7 @@ import { FinalCommands } from './final-commands.ts';
 import { goesFirst, readLaneOf, writeLaneOf } from './lane-choice.ts';
 import { OperationQueue } from './operation-queue.ts';
 import { beginNextScan, longestRangeBacklogMs, shedLoad, shortestBacklogMs } from './overload.ts';
+import { extendDeadlines } from './paused-timeouts.ts';
 import { ReplyHandler } from './reply-handler.ts';
 
 function endFallback(operation: Operation): void {
@@ -38,6 +40,12 @@ function endFallback(operation: Operation): void {
  */
 function isWorthWaiting(lane: Lane, link: Link): boolean {
   return lane.isWrite && link.writeBatches >= tuning.busyWriteBatches && lane.length < tuning.smallWrites;
+}
+
+/** Whether the first writes of a lane are too large to send to a store that may not lead. */
+function needsEmptyProbe(lane: Lane, link: Link): boolean {
+  const bytes = lane.bytes * Math.min(1, tuning.probeCommands / lane.length);
+  return bytes > tuning.probeBytes && lane.probedLink !== link && lane.group.replicas.length > 1;
 }
 
 export interface DispatcherOptions {
@@ -157,6 +165,11 @@ export class Dispatcher implements DispatchContext {
       // Reserve half of the window, so that the rest of the turn need not wait for a reply.
       if (this.#hasCapacity(lane, 2 * lane.batchesInFlight + 1)) this.#pump(lane, this.ports.clock.monoMs());
     }
+  }
+
+  /** Called periodically, with the time since the last call. */
+  pauseTimeouts(elapsedMs: number): void {
+    extendDeadlines(this, this.#batches, this.#backlog, elapsedMs);
   }
 
   /** Cancels an operation. A command that was already sent may still execute. */
@@ -418,11 +431,13 @@ export class Dispatcher implements DispatchContext {
     if (!lane.needsLeader && this.#failpoints.take('other-replica')) lane.replicaCursor++;
     const choice = chooseTarget(lane, this.links, this.settings.region, now);
     if ('link' in choice) {
+      lane.link = choice.link;
       if (inFlight > 0 && isWorthWaiting(lane, choice.link)) return false;
       const linkRoom = choice.link.isCrowded ? 0 : this.settings.inFlightMax - choice.link.inFlight;
       const capacity = Math.min(linkRoom, lane.congestion.room(lane.operationsInFlight));
       return capacity > 0 && this.#send(lane, choice.link, capacity, now);
     }
+    lane.link = undefined;
     group.search.miss(now);
     let { waitMs } = choice;
     if (choice.allDead) {
@@ -475,6 +490,12 @@ export class Dispatcher implements DispatchContext {
     );
     const request = link.nextRequest();
     if (lane.isWrite) {
+      lane.probedLink = isProbe && needsEmptyProbe(lane, link) ? link : undefined;
+      if (lane.probedLink !== undefined) {
+        const probe = new Batch(this.#replyHandler, lane, link, [], 0, now);
+        link.request(encodeLeaderProbe(request, lane.group.gid), FrameKind.read, request, probe);
+        return true;
+      }
       const writes = collectWrites(this, lane, link, maxOperations, now);
       if (writes === undefined) return false;
       const { list, session, bytes } = writes;

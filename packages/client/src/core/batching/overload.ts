@@ -5,6 +5,7 @@ import { advisedDelayMs } from '../retry/backoff.ts';
 import type { Group, Lane } from '../routing/group.ts';
 import type { Batch } from './batch.ts';
 import type { DispatchContext } from './dispatch-context.ts';
+import { isTimeoutPaused } from './paused-timeouts.ts';
 
 /** Decides which operations a lane still sends when it has more than its group can serve in time. */
 
@@ -88,6 +89,7 @@ export function shedLoad(dispatcher: DispatchContext, lane: Lane, nowMs: number)
   const takeIfLate = (operation: Operation | undefined, waitMs: number): boolean => {
     if (operation === undefined || operation.isContinuation) return false;
     if (!isTooLate(waitMs + latencyMs, operation.deadlineMs - nowMs)) return false;
+    if (isTimeoutPaused(dispatcher, lane, operation)) return false;
     fresh.remove(operation);
     late.push(operation);
     return true;

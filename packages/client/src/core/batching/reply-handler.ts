@@ -172,6 +172,7 @@ export class ReplyHandler implements BatchOwner {
     const { lane, link } = batch;
     this.#dispatcher.batchEnded(batch);
     lane.drain.reset();
+    lane.probedLink = undefined;
     if (lane.needsLeader && (lane.group.leader === link.storeId || lane.group.leader === undefined)) {
       lane.group.forgetLeader();
       lane.group.replicaCursor++;
@@ -390,6 +391,7 @@ export class ReplyHandler implements BatchOwner {
    * that point to each other cannot cause a busy loop.
    */
   #notServing(batch: Batch, leader: string, address: string): void {
+    batch.lane.probedLink = undefined;
     const { lane, link } = batch;
     const { links, ports } = this.#dispatcher;
     lane.drain.reset();

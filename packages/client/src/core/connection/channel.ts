@@ -16,7 +16,9 @@ import {
   sealFrame,
   writeHello,
 } from '@flotilla/wire';
+import { PongTag } from '@flotilla/wire/internal/pongs';
 import { type ClientPorts, tuning } from '../options.ts';
+import { TransferMonitor } from './transfer-monitor.ts';
 
 /**
  * Why a channel ended. A channel is one socket to a store: it dials, performs the handshake and delivers
@@ -53,6 +55,7 @@ export class Channel implements SocketHandler {
   readonly #clusterId: string;
   readonly #events: ChannelEvents;
   readonly #socket: Socket;
+  readonly #transfers = new TransferMonitor();
   #state: 'dialling' | 'greeting' | 'open' | 'closed' = 'dialling';
   #handshake: TimerId;
   /** Why the channel ended; may be set before the socket reports the close. */
@@ -84,9 +87,25 @@ export class Channel implements SocketHandler {
     return this.#socket.bufferedBytes;
   }
 
+  /** Counts a partial frame as activity, because on a slow network one frame can outlast every timeout. */
+  checkPartialFrame(nowMs: number): void {
+    if (this.#transfers.sample(this.#socket.receivedBytes ?? 0)) this.heardMs = nowMs;
+  }
+
+  /** Measures the queues of a connection that carries much data, if its network reports partial frames. */
+  measure(nowMs: number): void {
+    if (this.#socket.receivedBytes !== undefined && this.#transfers.beginPing(nowMs))
+      this.sendBare(FrameKind.ping, Uint8Array.of(PongTag.measurement));
+  }
+
+  isCongested(roundTripMs: number): boolean {
+    return this.#transfers.isCongested(this.#ports.clock.monoMs(), this.heardMs, roundTripMs);
+  }
+
   /** Sends one sealed frame; ignored unless open. With `isLast`, it does not wait for further frames of this turn. */
   send(frame: Uint8Array, isLast = false): void {
     if (this.#state !== 'open') return;
+    this.#transfers.sentBytes += frame.length;
     if (!isLast || this.#socket.trySendNow?.(frame) !== true) this.#socket.send(frame);
   }
 
@@ -141,6 +160,7 @@ export class Channel implements SocketHandler {
   onMessage(message: Uint8Array): void {
     if (this.#state !== 'greeting' && this.#state !== 'open') return;
     this.heardMs = this.#ports.clock.monoMs();
+    this.#transfers.hasMessage = true;
     try {
       const { kind, body } = openFrame(message, this.#ports.hasher, limits.peerFrameBytes);
       if (this.#state === 'open') this.#frame(kind, body);
@@ -159,7 +179,8 @@ export class Channel implements SocketHandler {
 
   #frame(kind: number, body: Uint8Array): void {
     if (kind === FrameKind.ping) this.sendBare(FrameKind.pong, body);
-    else this.#events.onFrame(kind, body);
+    else if (kind !== FrameKind.pong || body.length !== 1) this.#events.onFrame(kind, body);
+    else if (body[0] === PongTag.measurement) this.#transfers.onPong(this.heardMs);
   }
 
   #onHandshakeReply(kind: number, body: Uint8Array): void {

@@ -128,6 +128,11 @@ export class Link implements ChannelEvents, StandbyOwner {
     return this.#channel?.heardMs;
   }
 
+  /** Whether the connection moves bytes, but so slowly that requests wait behind a transfer. */
+  get isCongested(): boolean {
+    return this.#channel?.isCongested(this.roundTripMs) === true;
+  }
+
   /** When a new attempt is allowed. */
   get retryAtMs(): number {
     return this.#retryAtMs;
@@ -199,6 +204,8 @@ export class Link implements ChannelEvents, StandbyOwner {
       return;
     }
     if (channel.relayTo !== '') this.#tryDirect(nowMs);
+    channel.checkPartialFrame(nowMs);
+    channel.measure(nowMs);
     const silent = nowMs - channel.heardMs;
     const isBusy = this.pending.size > 0;
     const isDead = silent >= (isBusy ? tuning.deadBusy : tuning.deadIdle);
@@ -216,6 +223,10 @@ export class Link implements ChannelEvents, StandbyOwner {
   verify(nowMs: number): void {
     this.#pongDueMs = nowMs + tuning.pongWait + 2 * this.roundTripMs;
     this.ping();
+  }
+
+  checkPartialFrame(nowMs: number): void {
+    this.#channel?.checkPartialFrame(nowMs);
   }
 
   ping(): void {

@@ -18,6 +18,8 @@ export abstract class UnbatchedCall implements Pending {
   /** A call that waits at a store must not use up the connection's capacity for reads and writes. */
   readonly operations = 0;
   protected readonly ports: ClientPorts;
+  /** Whether the deadline only detects an unresponsive store, so that it can wait for a slow network. */
+  protected readonly waitsForTransfers: boolean = false;
   readonly #deadlineMs: number;
   #timer: TimerId | undefined;
   #inFlight: Pending | undefined;
@@ -96,10 +98,17 @@ export abstract class UnbatchedCall implements Pending {
     this.#abandon();
     const { timeLeftMs } = this;
     if (Math.min(delayMs, timeLeftMs) === Number.POSITIVE_INFINITY) return;
-    this.#timer =
-      delayMs < timeLeftMs
-        ? this.ports.timers.set(delayMs, next)
-        : this.ports.timers.set(Math.max(1, timeLeftMs), () => this.onDeadline());
+    if (delayMs < timeLeftMs) this.#setTimer(delayMs, next);
+    else this.#setTimer(Math.max(1, timeLeftMs), () => this.onDeadline());
+  }
+
+  /** Another attempt on a congested connection would only queue behind the first. */
+  #setTimer(delayMs: number, action: () => void): void {
+    this.#timer = this.ports.timers.set(delayMs, () => {
+      if (this.waitsForTransfers && this.isInFlight && this.#link?.isCongested === true)
+        this.#setTimer(tuning.keepalive, action);
+      else action();
+    });
   }
 
   protected finish(): void {

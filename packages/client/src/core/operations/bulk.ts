@@ -13,6 +13,8 @@ const SHARE = 1 / 4;
  */
 export abstract class Bulk<Item extends WriteOperation | ReadOperation> {
   failure: ClientFailure | undefined;
+  /** Set if the call has no timeout of its own. */
+  waitsForTransfers = false;
   readonly #core: ClientCore;
   readonly #count: number;
   readonly #timeoutMs: number;

@@ -14,6 +14,9 @@ class Item extends ReadOperation {
     this.index = index;
     this.#owner = owner;
   }
+  override waitsForTransfers(): boolean {
+    return this.#owner.waitsForTransfers;
+  }
   settled(): void {
     this.#owner.itemSettled(this);
   }

@@ -58,6 +58,11 @@ export abstract class Operation {
 
   abstract settled(): void;
 
+  /** Whether the timeout pauses while the connection is congested, whatever the settings of the client. */
+  waitsForTransfers(): boolean {
+    return false;
+  }
+
   /** @deprecated Use `fallback`. */
   get detour(): MoveFallback | undefined {
     return this.fallback;

@@ -78,6 +78,9 @@ class Page extends ReadOperation {
     this.#owner = owner;
     this.stream = stream;
   }
+  override waitsForTransfers(): boolean {
+    return this.#owner.waitsForTransfers;
+  }
   settled(): void {
     this.#owner.pageSettled(this);
   }
@@ -132,6 +135,10 @@ export class ScanCursor {
     this.#heap = new MergeHeap(options.reverse);
     this.#remaining = options.limit;
     if (isEmptyRange(range)) this.#remaining = 0;
+  }
+
+  get waitsForTransfers(): boolean {
+    return this.#options.timeoutMs === undefined;
   }
 
   /** No more records will be returned. Check `failure` for the reason. */

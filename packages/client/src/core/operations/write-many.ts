@@ -14,6 +14,9 @@ class Item extends WriteOperation {
     super();
     this.#owner = owner;
   }
+  override waitsForTransfers(): boolean {
+    return this.#owner.waitsForTransfers;
+  }
   settled(): void {
     this.#owner.itemSettled(this);
   }
@@ -34,6 +37,7 @@ export class WriteMany extends Bulk<Item> {
     done: (all: WriteMany) => void,
   ) {
     super(core, writes.length, timeoutMs ?? core.settings.timeoutMs);
+    this.waitsForTransfers = timeoutMs === undefined;
     this.#writes = writes;
     this.#done = done;
   }

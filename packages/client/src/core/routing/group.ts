@@ -4,6 +4,7 @@ import { allReplicas, type GroupRecord, ReadLevel } from '@flotilla/wire';
 import { CongestionWindow } from '../batching/congestion-window.ts';
 import { DrainRate } from '../batching/drain-rate.ts';
 import { OperationQueue } from '../batching/operation-queue.ts';
+import type { Link } from '../connection/link.ts';
 import type { RetryReason } from '../failure.ts';
 import type { Operation } from '../operations/operation.ts';
 import { tuning } from '../options.ts';
@@ -54,6 +55,10 @@ export class Lane {
   /** Sent first: retries, which keep their session's floor from advancing, and later steps of calls that have begun. */
   readonly retries: OperationQueue = new OperationQueue();
   readonly fresh: OperationQueue = new OperationQueue();
+  /** The connection that was last chosen for the lane; undefined if no store was available. */
+  link: Link | undefined;
+  /** The store that an empty batch has just asked whether it leads, unless it does not. It is not asked twice. */
+  probedLink: Link | undefined;
   batchesInFlight = 0;
   operationsInFlight = 0;
   /** The number of large read batches among `batchesInFlight`. */

@@ -10,6 +10,14 @@ import {
 import type { Link, Pending } from '../connection/link.ts';
 import { tuning } from '../options.ts';
 
+export function encodeLeaderProbe(request: number, gid: number): Writer {
+  const out = new Writer(64);
+  beginFrame(out);
+  const level = ReadLevel.linearizable;
+  writeReadHead(out, { request, gid, level, maxAgeMs: 0, timeLeftMs: tuning.deadBusy, count: 0 });
+  return out;
+}
+
 /** An empty batch of linearizable reads. Only the group's leader serves it, and it wakes a quiesced follower. */
 export class LeaderProbe implements Pending {
   readonly operations = 0;
@@ -21,11 +29,7 @@ export class LeaderProbe implements Pending {
 
   send(link: Link, gid: number): void {
     const request = link.nextRequest();
-    const out = new Writer(64);
-    beginFrame(out);
-    const level = ReadLevel.linearizable;
-    writeReadHead(out, { request, gid, level, maxAgeMs: 0, timeLeftMs: tuning.deadBusy, count: 0 });
-    link.request(out, FrameKind.read, request, this);
+    link.request(encodeLeaderProbe(request, gid), FrameKind.read, request, this);
   }
 
   onReply(reply: BatchReply): void {

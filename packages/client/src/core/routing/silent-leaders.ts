@@ -46,9 +46,10 @@ export class SilentLeaders {
     this.#silences = new Map();
     for (const link of this.#links.all()) {
       if (link.inFlight === 0) continue;
+      link.checkPartialFrame(this.#ports.clock.monoMs());
       const { heardMs } = link;
       let silence = previous.get(link);
-      if (silence === undefined || silence.heardMs !== heardMs)
+      if (silence === undefined || silence.heardMs !== heardMs || link.isCongested)
         silence = { heardMs, checks: 0, probed: new Set() };
       this.#silences.set(link, silence);
       const patience = Math.round((tuning.replyWait + link.roundTripMs) / tuning.silenceCheck);

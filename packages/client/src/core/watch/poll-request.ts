@@ -40,6 +40,7 @@ export class PollRequest extends UnbatchedCall {
    * heartbeat itself.
    */
   readonly isStanding: boolean;
+  protected override readonly waitsForTransfers: boolean = true;
   readonly #link: Link;
   readonly #count: number;
   readonly #isHeartbeat: boolean;

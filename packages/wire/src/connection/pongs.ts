@@ -1,0 +1,7 @@
+/** One-byte bodies of the pongs that a client receives. Clients before 0.7.0 ignore the body. */
+export const PongTag = {
+  /** The echo of a ping that measures the queues of the connection. */
+  measurement: 1,
+  /** Sent without a ping, while a large message is on its way. */
+  progress: 2,
+} as const;

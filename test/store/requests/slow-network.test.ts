@@ -1,0 +1,107 @@
+import type { Db } from '@flotilla/client';
+import { ANONYMOUS } from '@flotilla/ports';
+import { describe, expect, test } from 'vitest';
+import { ClusterFixture } from '../../support/store/cluster.ts';
+import { memoryStore } from '../../support/store/memory-backup-store.ts';
+import { SlowNetwork } from '../../support/store/slow-network.ts';
+
+const MIB = 1_048_576;
+/** 2 Mbit/s. */
+const BYTES_PER_MS = 250;
+const LARGE = new Uint8Array(MIB).fill(7);
+
+/** The data is on s2 to s4. A relayed client reaches only s1. */
+const routes = {
+  'a direct connection': { slow: [/^app/, /^s/], isRelayed: false },
+  'a slow link to a relay': { slow: [/^app/, /^s/], isRelayed: true },
+  'a slow link behind a relay': { slow: [/^s1/, /^s[234]/], isRelayed: true },
+} as const;
+
+interface Scene {
+  readonly db: Db;
+  readonly network: SlowNetwork;
+  readonly cluster: ClusterFixture;
+  /** The times at which the client gave up a silent connection. */
+  readonly cuts: readonly number[];
+  sleep(ms: number): Promise<void>;
+}
+
+async function over(route: keyof typeof routes, program: (scene: Scene) => Promise<void>): Promise<void> {
+  const { slow, isRelayed } = routes[route];
+  const cluster = new ClusterFixture({ count: 4 });
+  const network = new SlowNetwork(cluster, slow[0], slow[1]);
+  cluster.bootstrap().until(() => cluster.config.stores.length === 4);
+  cluster.join([1, 's2', 's3', 's4'], [2, 's2', 's3', 's4']);
+  cluster.settled();
+  if (isRelayed) cluster.block(/^app/, /^s[234]/);
+  await cluster.drive(async () => {
+    const cuts: number[] = [];
+    const db = await cluster.connectWith(
+      () => ANONYMOUS,
+      (event) => {
+        if (event.event === 'disconnected' && event.reason.includes('silent'))
+          cuts.push(cluster.time.monoMs());
+      },
+    );
+    network.bytesPerMs = BYTES_PER_MS;
+    network.bytes = 0;
+    const sleep = (ms: number): Promise<void> => new Promise((resolve) => cluster.time.set(ms, resolve));
+    await program({ db, network, cluster, cuts, sleep });
+  });
+}
+
+describe.each(Object.keys(routes) as (keyof typeof routes)[])('%s', (route) => {
+  test('a put, a get and a backup each transfer a large value once', () =>
+    over(route, async ({ db, network, cuts }) => {
+      await db.put('large', LARGE);
+      expect((await db.get('large'))?.value.length).toBe(MIB);
+      expect(await db.admin.backup({ to: memoryStore() })).toMatchObject({ records: 1 });
+      expect(cuts).toEqual([]);
+      expect(network.bytes).toBeLessThan(3.5 * MIB);
+    }));
+
+  test.each(['put', 'get'])('a store that stops answering after part of a %s is given up', (call) =>
+    over(route, async ({ db, cluster, cuts, sleep }) => {
+      await db.put('large', LARGE);
+      const failed = expect(call === 'put' ? db.put('large', LARGE) : db.get('large')).rejects.toThrow();
+      await sleep(2_000);
+      cluster.block(routes[route].slow[0], routes[route].slow[1]);
+      const blockedAtMs = cluster.time.monoMs();
+      await failed;
+      expect((cuts[0] as number) - blockedAtMs).toBeLessThan(3_750);
+    }),
+  );
+});
+
+test.each([
+  ['a direct connection', 4_000, 1_000],
+  ['a direct connection', 4, MIB],
+  ['a slow link to a relay', 100, 40_000],
+] as const)('over %s, bulk calls for %i values of %i bytes finish and keep a lock', (route, count, bytes) =>
+  over(route, async ({ db, network, cuts }) => {
+    const lock = await db.lock('job', { ttl: 5_000 });
+    const keys = Array.from({ length: count }, (_, at) => `record/${at}`);
+    await db.putMany(keys.map((key) => [key, LARGE.subarray(0, bytes)]));
+    expect((await db.getMany(keys)).filter((record) => record?.value.length === bytes).length).toBe(count);
+    expect((await Array.fromAsync(db.scan({ prefix: 'record/' }))).length).toBe(count);
+    expect(lock.signal.reason).toBeUndefined();
+    expect(cuts).toEqual([]);
+    expect(network.bytes).toBeLessThan(3.5 * count * bytes);
+    await lock.release();
+    expect(await db.tryLock('job', { ttl: 5_000 })).toBeDefined();
+  }),
+);
+
+test('the own timeout of a bulk call does not pause', () =>
+  over('a direct connection', async ({ db }) => {
+    await expect(db.putMany({ large: LARGE }, { timeout: 3_000 })).rejects.toThrow('the deadline passed');
+  }));
+
+test('the connections for renewals are closed after the transfer', () =>
+  over('a direct connection', async ({ db, cluster, sleep }) => {
+    await db.lease('{a}lease', '', { ttl: 5_000 });
+    await db.put('{a}large', LARGE);
+    const during = cluster.hub.connections;
+    await sleep(35_000);
+    expect(cluster.hub.connections).toBeLessThan(during);
+  }));
