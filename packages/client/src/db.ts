@@ -12,7 +12,7 @@ import {
   peekMany,
   putMany,
 } from './calls/many-keys.ts';
-import { admitted, refusal } from './calls/pending.ts';
+import { admitted, delayDrain, refusal } from './calls/pending.ts';
 import { count, type Expiry, expiryOf, type ScanRange, scan, scanKeys } from './calls/ranges.ts';
 import { asScan, type Scan } from './calls/scan.ts';
 import type { Scope } from './calls/scope.ts';
@@ -92,6 +92,14 @@ export class Db implements AsyncDisposable {
     const view = new Db(core);
     view.#scope = { core, keys: keys.nested(prefix) };
     return view;
+  }
+
+  /**
+   * Returns the length of the prefix that this view adds to each key.
+   * @internal
+   */
+  namespaceBytes(): number {
+    return this.#scope.keys.prefixBytes;
   }
 
   /** Returns a typed view of the keys that start with `prefix`, whose values are JSON. The schema determines the types. */
@@ -379,6 +387,14 @@ export class Db implements AsyncDisposable {
    */
   close(options: CloseOptions = {}): Promise<void> {
     return this.#scope.keys === KeySpace.root ? close(this.#scope.core, options) : Promise.resolve();
+  }
+
+  /**
+   * Makes a later drain accept calls until `work` has settled.
+   * @internal
+   */
+  delayDrain(work: Promise<unknown>): void {
+    delayDrain(this.#scope.core, work);
   }
 
   /** Calls `close` at the end of an `await using` block. */

@@ -13,6 +13,10 @@ export class KeySpace {
     this.#prefix = prefix;
   }
 
+  get prefixBytes(): number {
+    return this.#prefix.length;
+  }
+
   nested(prefix: Bytes): KeySpace {
     const whole = concatBytes(this.#prefix, bytesOf(prefix, 'a namespace'));
     if (whole.length < limits.keyBytes) return new KeySpace(whole);

@@ -127,6 +127,8 @@ describe('client calls', () => {
       'constructor',
       'retries',
       'namespace',
+      'namespaceBytes',
+      'delayDrain',
       'json',
       'election',
       'detachedLock',

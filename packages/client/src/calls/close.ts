@@ -3,6 +3,7 @@ import type { ClientCore } from '../core/index.ts';
 import { checkOptions, typeName } from '../options/check.ts';
 import { closeRules } from '../options/rules.ts';
 import { timeoutOf, watchSignal } from '../promise-operations.ts';
+import { afterDrainDelays } from './pending.ts';
 
 /** The options of `close`. */
 export interface CloseOptions {
@@ -36,7 +37,9 @@ function drain(
 ): Promise<void> {
   const { work, ports } = core;
   return new Promise((resolve) => {
+    let hasEnded = false;
     const end = (): void => {
+      hasEnded = true;
       unwatch();
       ignoreClose();
       ports.timers.clear(limit);
@@ -53,7 +56,10 @@ function drain(
     const ignoreClose = core.onClosed(end);
     const limit = ports.timers.set(timeoutMs ?? core.settings.timeoutMs, end);
     if (signal?.aborted === true) return end();
-    work.startDrain();
-    advance();
+    afterDrainDelays(core, () => {
+      if (hasEnded) return;
+      work.startDrain();
+      advance();
+    });
   });
 }

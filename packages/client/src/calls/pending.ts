@@ -24,3 +24,20 @@ export async function tracked<T>(core: ClientCore, work: Promise<T>): Promise<T>
 export function admitted<T>(core: ClientCore, start: () => Promise<T>): Promise<T> {
   return refusal(core) ?? tracked(core, start());
 }
+
+const delays = new WeakMap<ClientCore, Set<Promise<unknown>>>();
+
+/** Records a call of an adapter that will make further calls of the client, which a drain must not refuse. */
+export function delayDrain(core: ClientCore, work: Promise<unknown>): void {
+  const pending = delays.get(core) ?? new Set();
+  delays.set(core, pending.add(work));
+  const forget = (): boolean => pending.delete(work);
+  work.then(forget, forget);
+}
+
+/** Calls `start` when the work that now delays a drain has settled, or at once if there is none. */
+export function afterDrainDelays(core: ClientCore, start: () => void): void {
+  const pending = delays.get(core);
+  if (pending === undefined || pending.size === 0) start();
+  else void Promise.allSettled(pending).then(start);
+}
