@@ -3,15 +3,23 @@ import { mkdirSync } from 'node:fs';
 import type { Checkout } from '../support/process/checkout.ts';
 import { removeDirectories } from '../support/process/resources.ts';
 import { endAll } from '../support/process/running.ts';
+import { ADAPTERS_SINCE } from './fixture/adapters.ts';
 import { ARCHIVED_SINCE } from './fixture/archived.ts';
 import { generateFixture } from './fixture/generate.ts';
+import { generateAdapters } from './fixture/generate-adapters.ts';
 import { generateArchived } from './fixture/generate-archived.ts';
 import { generateLibrary } from './fixture/generate-library.ts';
+import { generateLibraryVersions } from './fixture/generate-library-versions.ts';
+import { generatePlaced } from './fixture/generate-placed.ts';
 import { generateProcesses } from './fixture/generate-processes.ts';
+import { generateStandby } from './fixture/generate-standby.ts';
 import { generateTiered } from './fixture/generate-tiered.ts';
 import { generateUnfinished } from './fixture/generate-unfinished.ts';
 import { LIBRARY_SINCE } from './fixture/library.ts';
+import { LIBRARY_VERSIONS_SINCE } from './fixture/library-versions.ts';
+import { PLACED_SINCE } from './fixture/placed.ts';
 import { PROCESSES_SINCE } from './fixture/processes.ts';
+import { STANDBY_SINCE } from './fixture/standby.ts';
 import { TIERED_SINCE } from './fixture/tiered.ts';
 import { UNFINISHED_SINCE } from './fixture/unfinished.ts';
 import { compareVersions, installRelease, recordingOf } from './releases.ts';
@@ -36,6 +44,10 @@ const recorders: readonly Recorder[] = [
   ['archived', ARCHIVED_SINCE, generateArchived],
   ['processes', PROCESSES_SINCE, generateProcesses],
   ['library', LIBRARY_SINCE, generateLibrary],
+  ['library-versions', LIBRARY_VERSIONS_SINCE, generateLibraryVersions],
+  ['adapters', ADAPTERS_SINCE, generateAdapters],
+  ['placed', PLACED_SINCE, generatePlaced],
+  ['standby', STANDBY_SINCE, generateStandby],
 ];
 
 const parts = recorders.map(([part]) => part);

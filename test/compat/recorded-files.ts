@@ -3,6 +3,7 @@ import { hostname } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import type { Checkout } from '../support/process/checkout.ts';
+import { temporaryDirectory } from '../support/process/resources.ts';
 import { recordingOf } from './releases.ts';
 
 /** Stores the files of a directory, compressed, as a part of the release's recording. */
@@ -30,6 +31,13 @@ export function unpackFiles(release: string, part: string, directory: string): s
     write(join(directory, name), brotliDecompressSync(readFileSync(join(source, file))));
     return name;
   });
+}
+
+/** Returns a temporary directory with a part of a recording. */
+export function unpacked(release: string, part: string): string {
+  const directory = temporaryDirectory();
+  unpackFiles(release, part, directory);
+  return directory;
 }
 
 export function saveExpected<T>(release: Checkout, part: string, expected: T): void {

@@ -3,12 +3,14 @@ import { join } from 'node:path';
 import { Readable, Writable } from 'node:stream';
 import { pathToFileURL } from 'node:url';
 import type { Io } from '@flotilla/cli';
-import { type Binary, type Environment, Running, root } from './running.ts';
+import { type Binary, type Environment, Running, root, testedEntry } from './running.ts';
 
 /** A release is typed as the working tree, so callers may use only what both have. */
 interface Modules {
   '@flotilla/cli': typeof import('@flotilla/cli');
   '@flotilla/client': typeof import('@flotilla/client');
+  '@flotilla/client/keyv': typeof import('@flotilla/client/keyv');
+  '@flotilla/client/level': typeof import('@flotilla/client/level');
   '@flotilla/server/config': typeof import('@flotilla/server/config');
 }
 
@@ -44,7 +46,7 @@ export class Checkout implements Binary {
 
   /** Starts `flotilla` as a child process, on the Node version that this checkout pins. */
   spawn(args: readonly string[], env: Environment = {}): Running {
-    const main = join(this.root, 'packages/cli/src/main.ts');
+    const main = this.root === root ? testedEntry('main') : join(this.root, 'packages/cli/src/main.ts');
     const file = join(this.root, 'node_modules/node/bin/node');
     return new Running(['--conditions=flotilla-source', main, ...args], { file, env });
   }

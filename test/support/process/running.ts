@@ -10,8 +10,18 @@ const pinned = join(root, 'node_modules', 'node', 'bin', 'node');
 const node = existsSync(pinned) ? pinned : process.execPath;
 /** Set where `bundle.ts` has built the package. */
 const bundled = process.env.FLOTILLA_TEST_PACKAGE;
-const main =
-  bundled === undefined ? join(root, 'packages/cli/src/main.ts') : join(bundled, 'dist/bundle/esm/main.js');
+const SOURCES = {
+  main: 'packages/cli/src/main.ts',
+  client: 'packages/client/src/index.ts',
+  raft: 'packages/library/src/index.ts',
+};
+
+/** The path of an entry point of the working tree: in the bundle if the test run has built one, and otherwise its source. */
+export function testedEntry(name: keyof typeof SOURCES): string {
+  return bundled === undefined ? join(root, SOURCES[name]) : join(bundled, `dist/bundle/esm/${name}.js`);
+}
+
+const main = testedEntry('main');
 
 export interface Exit {
   readonly code: number | undefined;

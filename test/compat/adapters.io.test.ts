@@ -1,0 +1,58 @@
+import { KeyvFlotilla } from '@flotilla/client/keyv';
+import { FlotillaLevel } from '@flotilla/client/level';
+import { afterEach, describe, expect, test, vi } from 'vitest';
+import { removeDirectories } from '../support/process/resources.ts';
+import {
+  ADAPTERS_SINCE,
+  type AdapterData,
+  KEYV_ENTRIES,
+  LEVEL_ENTRIES,
+  NAMES,
+  openCaches,
+} from './fixture/adapters.ts';
+import { type OpenedCluster, openCluster } from './fixture/opened-cluster.ts';
+import { setClock } from './fixture/stores.ts';
+import { readExpected, unpacked } from './recorded-files.ts';
+import { recordedReleases } from './releases.ts';
+
+afterEach(() => {
+  vi.restoreAllMocks();
+  removeDirectories();
+});
+
+describe.each(recordedReleases(ADAPTERS_SINCE))('the entries that the adapters of %s stored', (release) => {
+  function open(): Promise<OpenedCluster> {
+    setClock(readExpected<AdapterData>(release, 'adapters').killedAtMs + 10_000);
+    return openCluster(unpacked(release, 'adapters'));
+  }
+
+  test('Keyv reads, lists, replaces and clears them', async () => {
+    await using cluster = await open();
+    for (const cache of openCaches(() => new KeyvFlotilla(cluster.db))) {
+      for (const [key, value] of Object.entries(KEYV_ENTRIES)) expect(await cache.get(key)).toEqual(value);
+      await cache.set('empty', 'replaced');
+      const entries = await Array.fromAsync(cache.iterator());
+      expect(entries).toHaveLength(Object.keys(KEYV_ENTRIES).length);
+      expect(Object.fromEntries(entries)).toEqual({ ...KEYV_ENTRIES, empty: 'replaced' });
+      await cache.clear();
+    }
+    expect(await cluster.db.keys({ prefix: 'keyv/' }).toArray()).toEqual([]);
+  });
+
+  test('Level reads, lists, replaces and clears them', async () => {
+    await using cluster = await open();
+    const keys = LEVEL_ENTRIES.map(([key]) => key);
+    for (const name of NAMES) {
+      await using level = new FlotillaLevel<Buffer, Buffer>(cluster.db, name, {
+        keyEncoding: 'buffer',
+        valueEncoding: 'buffer',
+      });
+      expect(await level.iterator().all()).toEqual(LEVEL_ENTRIES);
+      expect(await level.getMany(keys)).toEqual(LEVEL_ENTRIES.map(([, value]) => value));
+      await level.batch(keys.map((key) => ({ type: 'put', key, value: key })));
+      expect(await level.values({ reverse: true }).all()).toEqual(keys.toReversed());
+      await level.clear();
+    }
+    expect(await cluster.db.keys({ prefix: 'level/' }).toArray()).toEqual([]);
+  });
+});
