@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import * as current from '@flotilla/library';
+import { FORMAT } from '../../../packages/library/src/core/formats.ts';
 import { freePorts, temporaryDirectory } from '../../support/process/resources.ts';
 import { releasedPackage } from '../released-package.ts';
 
@@ -35,9 +36,9 @@ const machines: readonly object[] = [
   },
 ];
 
-/** Nodes of the package 0.5.0 run beside new ones in format 1, and are refused in format 2. */
-export async function upgradeLibraryFormat(): Promise<void> {
-  const released: Library = await import(join(releasedPackage('0.5.0'), 'dist/bundle/esm/raft.js'));
+/** Nodes of a released package run beside new ones in the release's format, and are refused in a later one. */
+export async function upgradeLibraryFormat(release: string): Promise<void> {
+  const released: Library = await import(join(releasedPackage(release), 'dist/bundle/esm/raft.js'));
   for (const machine of machines) await upgrade(released, machine);
 }
 
@@ -60,12 +61,19 @@ async function upgrade(released: Library, machine: object): Promise<void> {
   };
   try {
     for (const id of IDS) await open(id, released);
+    await nodes.get('a')?.propose(0, CALL);
+    // Version 0.5.0 does not report its format.
+    const format = nodes.get('a')?.status().format ?? 1;
     for (const id of IDS) {
-      await expectResults(IN_FORMAT_1);
+      await expectResults(format === 1 ? IN_FORMAT_1 : sample());
       await open(id, current);
     }
-    while ([...nodes.values()].some((node) => node.status().format !== 2)) await sleep(50);
+    while ([...nodes.values()].some((node) => node.status().format !== FORMAT)) await sleep(50);
     await expectResults(sample());
+    if (format === FORMAT) {
+      await open('c', released);
+      return await expectResults(sample());
+    }
     for (const name of ['c', 'empty']) {
       await assert.rejects(async () => (await open('c', released, name)).closed, /upgrade Flotilla$/);
       await (await open('c', current, name)).ready(CALL);

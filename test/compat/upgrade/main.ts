@@ -9,6 +9,7 @@ import { type Checkout, workingTree } from '../../support/process/checkout.ts';
 import { Cluster } from '../../support/process/cluster.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll } from '../../support/process/running.ts';
+import { LIBRARY_SINCE } from '../fixture/library.ts';
 import { describeRelease, installRelease, recordedReleases } from '../releases.ts';
 import { CheckedLoad } from './checked-load.ts';
 import { CheckedLocks } from './checked-locks.ts';
@@ -28,6 +29,7 @@ import {
   storeBinary,
   untilHealthy,
 } from './mixed-versions.ts';
+import { useRanges } from './old-client-on-ranges.ts';
 import {
   changeGroups,
   exerciseCommands,
@@ -211,9 +213,15 @@ async function oldClientWithPlacement(cluster: Cluster, release: Checkout): Prom
 }
 
 async function oldVersionOnRanges(_: Cluster, release: Checkout): Promise<void> {
-  if (supports(describeRelease(release.name).format, 'rangeLayout')) return;
-  progress(`connect the client, CLI and store of ${release.name} to a cluster with key ranges`);
-  await expectRefusedByRanges(release);
+  progress(`connect ${release.name} to a cluster with key ranges`);
+  if (supports(describeRelease(release.name).format, 'rangeLayout')) await useRanges(release);
+  else await expectRefusedByRanges(release);
+}
+
+async function libraryUpgrade(_: Cluster, { name }: Checkout): Promise<void> {
+  if (!recordedReleases(LIBRARY_SINCE).includes(name)) return;
+  progress(`upgrade a library cluster of ${name}`);
+  await upgradeLibraryFormat(name);
 }
 
 const scenarios = [
@@ -222,6 +230,7 @@ const scenarios = [
   oldClientWithPlacement,
   oldVersionOnRanges,
   archiveThroughDoublings,
+  libraryUpgrade,
 ].filter(({ name }) => name === (values.scenario ?? name));
 assert(scenarios.length > 0, `there is no scenario ${values.scenario}`);
 
@@ -256,10 +265,6 @@ try {
     } finally {
       await endAll();
     }
-  }
-  if (values.scenario === undefined && (values.from?.includes('0.5.0') ?? true)) {
-    progress('raise the format of a library cluster of 0.5.0');
-    await Promise.race([upgradeLibraryFormat(), timeout()]);
   }
 } finally {
   removeDirectories();

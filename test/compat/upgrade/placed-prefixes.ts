@@ -4,7 +4,8 @@ import type { Cluster } from '../../support/process/cluster.ts';
 import { temporaryDirectory } from '../../support/process/resources.ts';
 import { settled, shardsOf, tagOf } from '../../support/process/shards.ts';
 import { until } from '../../support/process/waits.ts';
-import { describeRelease } from '../releases.ts';
+import { PLACED_SINCE } from '../fixture/placed.ts';
+import { compareVersions, describeRelease } from '../releases.ts';
 import { CheckedLoad } from './checked-load.ts';
 import { CheckedLocks } from './checked-locks.ts';
 import { CheckedTransfers } from './checked-transfers.ts';
@@ -51,13 +52,15 @@ export async function usePlacedPrefixes(cluster: Cluster, release: Checkout, see
   return await load.verify(oldClient);
 }
 
-/** The release still takes backups. It refuses one with rules, which it would restore into any region. */
+/** The release still takes backups. If it knows no rules, it refuses a backup with rules, which it would restore into any region. */
 async function exchangeBackups(cluster: Cluster, release: Checkout): Promise<void> {
   const [plain, withRules] = [temporaryDirectory(), temporaryDirectory()];
   await release.output([...command(cluster, 'backup create'), plain]);
   await workingTree.output(['backup', 'verify', plain]);
   await workingTree.output([...command(cluster, 'backup create'), withRules]);
-  await expectRefusal(release, ['backup', 'verify', withRules], /upgrade Flotilla/);
+  const verify = ['backup', 'verify', withRules];
+  if (compareVersions(release.name, PLACED_SINCE) >= 0) await release.output(verify);
+  else await expectRefusal(release, verify, /upgrade Flotilla/);
 }
 
 async function expectRefusal(cli: Checkout, args: readonly string[], reason: RegExp): Promise<void> {
