@@ -94,11 +94,12 @@ function projectsOf(
   stem: string,
   exclude: readonly string[],
   options: Options,
+  ioOptions: Options = {},
 ): TestProjectInlineConfiguration[] {
   const files = `{examples,packages,test,tools}/**/${stem}`;
   const others = [...exclude, long, 'test/process/**'];
   return [
-    ...projectsWithIo(`${suite}:io`, `${files}.io.test.ts`, others, options),
+    ...projectsWithIo(`${suite}:io`, `${files}.io.test.ts`, others, { ...options, ...ioOptions }),
     project(
       `${suite}:virtual`,
       [`${files}.test.ts`, `${files}.sim.test.ts`],
@@ -119,7 +120,7 @@ export default defineConfig({
     projects: [
       ...projectsOf('quick', '*', ['**/*.integration.*'], { ...parallel, ...quick }),
       project('quick:smoke', [smoke], [], { ...parallel, ...slow }),
-      ...projectsOf('integration', '*.integration', [], { ...parallel, ...slow }),
+      ...projectsOf('integration', '*.integration', [], { ...parallel, ...slow }, bundled),
       ...projectsWithIo('integration:process', 'test/process/**/*.test.ts', [smoke, timed, long], {
         ...clusters,
         ...slow,

@@ -7,7 +7,7 @@ import type { NodeStatus } from '@flotilla/library';
 import { type Call, checkHistory, type Operation, type Outcome } from '@flotilla/testkit';
 import type { Proxies } from './proxies.ts';
 import { freePorts, temporaryDirectory } from './resources.ts';
-import { Running, root } from './running.ts';
+import { Running, root, testedEntry } from './running.ts';
 import { pause, until } from './waits.ts';
 
 const HOST = '127.0.0.1';
@@ -15,7 +15,7 @@ const IDS = ['a', 'b', 'c', 'd', 'e'];
 const FOUNDERS = IDS.slice(0, 3);
 
 export interface SeatOptions {
-  /** The arguments with which Node.js runs a node's server. Default: the sources. */
+  /** The arguments with which Node.js runs a node's server. Default: `SEAT_SERVER`. */
   readonly program?: (id: string) => readonly string[];
   readonly proxies?: Proxies;
   /** The first of ten ports. */
@@ -24,6 +24,7 @@ export interface SeatOptions {
 
 export const SEAT_SERVER: readonly string[] = [
   '--conditions=flotilla-source',
+  `--import=${import.meta.resolve('./bundled-library.ts')}?${encodeURIComponent(testedEntry('raft'))}`,
   join(root, 'examples/seats/server.ts'),
 ];
 

@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { temporaryDirectory } from './resources.ts';
-import { commandLine, Running, root } from './running.ts';
+import { commandLine, Running, testedEntry } from './running.ts';
 
 /** A working directory and an environment with `flotilla` on PATH and the cluster's endpoints set. */
 export interface ShellContext {
@@ -25,7 +25,7 @@ export function makeShellContext(endpoints: readonly string[]): ShellContext {
 
 /** Runs a documentation example that imports `flotilla/client`. Returns its output lines. */
 export async function runProgram({ cwd, env }: ShellContext, text: string): Promise<readonly string[]> {
-  const client = join(root, 'packages', 'client', 'src', 'index.ts');
+  const client = testedEntry('client');
   writeFileSync(join(cwd, 'program.ts'), text.replaceAll("'flotilla/client'", `'${client}'`));
   const running = new Running(['--conditions=flotilla-source', 'program.ts'], {
     file: process.execPath,
