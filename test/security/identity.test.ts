@@ -17,6 +17,18 @@ describe('TlsIdentity', () => {
     expect(Math.round((expiresAtMs - Date.now()) / 86_400_000)).toBe(10);
   });
 
+  test.each<[string, (pem: string) => string]>([
+    ['indented', (pem) => pem.replace(/^/gm, '    ')],
+    ['on one line', (pem) => pem.replaceAll('\n', '')],
+    ['folded by YAML', (pem) => pem.replaceAll('\n', ' ')],
+    ['a JSON string', (pem) => JSON.stringify(pem.replaceAll('\n', '\r\n'))],
+    ['UTF-16', (pem) => Buffer.from(`\uFEFF${pem}`, 'utf16le').toString()],
+  ])('reads PEM text that is %s', (_, change) => {
+    const { ca, cert } = new TlsIdentity({ ca: authority.ca, ...issued }).options;
+    const changed = { ca: change(authority.ca), cert: change(issued.cert), key: change(issued.key) };
+    expect(new TlsIdentity(changed).options).toMatchObject({ ca, cert });
+  });
+
   test('trusts several CAs during a CA rotation', async () => {
     const next = await Authority.make('the next authority');
     const renewed = await next.issue(['flotilla://c1/store/s1']);

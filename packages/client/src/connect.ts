@@ -1,4 +1,5 @@
 import { assert, InvariantError, UsageError } from '@flotilla/base';
+import { firstToken } from '@flotilla/base/internal/secret-text';
 import {
   MsgpackControlCodec,
   NodeClock,
@@ -46,7 +47,10 @@ export interface ConnectOptions extends Omit<ClientOptions, 'endpoints'> {
   readonly timeout?: number;
   /** Enables TLS. A function is called for each new connection and after a denial, which allows rotation. */
   readonly tls?: TlsOptions | (() => TlsOptions);
-  /** The authentication token. A function is called for each new connection and after a denial, which allows rotation. */
+  /**
+   * The authentication token, or the text of a token file, whose first token is used. A function is called for each new
+   * connection and after a denial, which allows rotation.
+   */
   readonly token?: string | (() => string);
 }
 
@@ -135,11 +139,11 @@ function identityProvider(tls: TlsOptions | (() => TlsOptions)): () => TlsIdenti
   return latest;
 }
 
-/** Returns a token provider. Trims whitespace, because token files usually end with a newline. */
+/** Returns a token provider. It accepts the text of a token file. */
 function tokenProvider(token: string | (() => string)): () => string {
   const latest = (): string => {
     const given: unknown = typeof token === 'function' ? token() : token;
-    if (typeof given === 'string') return given.trim();
+    if (typeof given === 'string') return firstToken(given);
     if (given instanceof Promise) throw new InvalidArgumentError(`token: ${NOT_ASYNC}`);
     throw new InvalidArgumentError(
       `token: must be a string, not ${typeName(given)}: to read a file, use readFileSync(path, 'utf8')`,

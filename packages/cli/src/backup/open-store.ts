@@ -1,3 +1,5 @@
+import { resolve } from 'node:path';
+import { checkPath, warnOfPath } from '@flotilla/server/internal/path-mistakes';
 import { parseS3Location } from '@flotilla/server/objects';
 import type { Output } from '../output.ts';
 import type { Destination, StoreOptions } from './destination.ts';
@@ -7,7 +9,11 @@ import { DirectoryStore } from './directory-store.ts';
 /** Opens a directory or an `s3://` URL. Nothing is read or created yet. */
 export async function openBackupStore(location: string, options: StoreOptions = {}): Promise<Destination> {
   const s3 = parseS3Location(location, 'backup location');
-  if (s3 === undefined) return new DirectoryStore(location);
+  if (s3 === undefined) {
+    checkPath(location, resolve);
+    return new DirectoryStore(location);
+  }
+  warnOfPath(location, (message) => options.output?.warn(message));
   // Loaded lazily, because the S3 client is large.
   const { S3Store } = await import('./s3/s3-store.ts');
   return new S3Store(s3.bucket, s3.prefix, options);

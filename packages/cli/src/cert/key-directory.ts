@@ -2,6 +2,7 @@ import { createPrivateKey, createPublicKey, type KeyObject, randomUUID, X509Cert
 import { existsSync, linkSync, lstatSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { usingFile } from '@flotilla/base';
+import { certificateBlocks, normalizePem } from '@flotilla/base/internal/secret-text';
 import { readTextFile } from '@flotilla/server/texts';
 import { CommandFailure } from '../failure.ts';
 
@@ -86,7 +87,7 @@ export class KeyDirectory {
 
   #parse<T>(name: string, suffix: Suffix, parse: (pem: string) => T): T {
     const path = this.pathOf(name, suffix);
-    const pem = readTextFile(path);
+    const pem = normalizePem(readTextFile(path));
     try {
       return parse(pem);
     } catch (cause) {
@@ -98,6 +99,5 @@ export class KeyDirectory {
 }
 
 function certificatesIn(pem: string): X509Certificate[] {
-  const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
-  return blocks.map((block) => new X509Certificate(block));
+  return certificateBlocks(pem).map((block) => new X509Certificate(block));
 }

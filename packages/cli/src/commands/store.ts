@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers';
 import { isDeepStrictEqual } from 'node:util';
 import { usingFile } from '@flotilla/base';
 import type { StoreConfig } from '@flotilla/server/config';
+import { warnOfPath } from '@flotilla/server/internal/path-mistakes';
 import { processDirectories, resolvePath, VARIABLE } from '@flotilla/server/texts';
 import { Option } from 'commander';
 import { defineCommand } from '../command-spec.ts';
@@ -113,6 +114,7 @@ export const storeCommand = defineCommand({
       );
     }
     const isSupervised = options.exitWithParent;
+    if (!isSupervised) warnOfPath(config.data, warn);
     const count = isSupervised ? 1 : await checkedCount(config, warn);
     if (count > 1) {
       const { launchesOf } = await import('../supervisor/launches.ts');

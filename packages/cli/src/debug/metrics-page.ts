@@ -1,6 +1,7 @@
 import { get, type IncomingMessage, type RequestOptions } from 'node:http';
 import { get as getSecurely } from 'node:https';
 import { text } from 'node:stream/consumers';
+import { normalizePem } from '@flotilla/base/internal/secret-text';
 import type { PostQuantum } from '@flotilla/server/texts';
 import { readTextFile } from '@flotilla/server/texts';
 
@@ -16,7 +17,7 @@ export async function metricsPage(
     const options: RequestOptions = { signal };
     const secure = {
       ...options,
-      ca: tlsCa && readTextFile(tlsCa),
+      ca: tlsCa && normalizePem(readTextFile(tlsCa)),
       ...(postQuantum === 'require' ? { ecdhCurve: 'X25519MLKEM768', minVersion: 'TLSv1.3' as const } : {}),
       // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable verification.
       rejectUnauthorized: true,

@@ -1,4 +1,5 @@
 import { createSecureContext } from 'node:tls';
+import { normalizePem } from '@flotilla/base/internal/secret-text';
 import type { ConnectOptions } from '@flotilla/client';
 import { checkHandshake, NodeClock, NodeTimers, SecretWatcher, TlsIdentity } from '@flotilla/server/endpoint';
 import { parseTokens } from '@flotilla/server/texts';
@@ -31,7 +32,8 @@ export class GatewaySecrets implements Disposable {
   listener(certPath: string, keyPath: string): () => { readonly cert: string; readonly key: string } {
     const files = this.#watcher.watch<{ cert: string; key: string }>({
       paths: [certPath, keyPath],
-      make([cert = '', key = '']) {
+      make(texts) {
+        const [cert = '', key = ''] = texts.map(normalizePem);
         parseOption('--listen-cert and --listen-key are not a PEM certificate and its key', () => {
           // OpenSSL ignores an empty text, such as that of a file which is being written.
           if (cert === '' || key === '') throw new Error('a file is empty');

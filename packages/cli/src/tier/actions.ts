@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import type { ChangeResult, Db } from '@flotilla/client';
+import { warnOfPath } from '@flotilla/server/internal/path-mistakes';
 import { parseS3Location } from '@flotilla/server/objects';
 import { resolvePath } from '@flotilla/server/texts';
 import type { Context } from '../command-spec.ts';
@@ -43,6 +44,7 @@ async function change(
 
 const init: Action = (context, text, options) => {
   const destination = destinationOf(text);
+  warnOfPath(destination, (message) => context.output.warn(message));
   const send: Change = (admin, planned) => admin.tierInit(destination, planned);
   return change(context, options, send, { timeoutMs: CHECK_TIMEOUT_MS });
 };

@@ -1,4 +1,5 @@
 import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
+import { normalizePem } from '@flotilla/base/internal/secret-text';
 import { InvalidArgumentError } from '../errors.ts';
 
 /**
@@ -11,10 +12,10 @@ type Pem = string | Uint8Array;
 /** Keeps a signature from being valid for any other use of the key. */
 const PREFIX = 'flotilla backup manifest\n';
 
-function readKey(pem: Pem, what: string, parse: (pem: Buffer) => KeyObject): KeyObject {
+function readKey(pem: Pem, what: string, parse: (pem: string) => KeyObject): KeyObject {
   let cause: unknown;
   try {
-    const key = parse(Buffer.from(pem));
+    const key = parse(normalizePem(Buffer.from(pem).toString()));
     if (key.asymmetricKeyType?.startsWith('ml-dsa-') === true) return key;
   } catch (error) {
     cause = error;

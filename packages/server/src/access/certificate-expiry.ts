@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { formatRoundedDuration } from '@flotilla/base';
+import { certificateBlocks } from '@flotilla/base/internal/secret-text';
 import type { StatusProblem } from '@flotilla/wire';
 
 export const DAY_MS = 86_400_000;
@@ -18,7 +19,7 @@ export interface CertificatePeriod {
 
 /** Skips whatever is not a readable certificate. */
 export function certificatePeriods(path: string, pem: string): CertificatePeriod[] {
-  const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  const blocks = certificateBlocks(pem);
   return blocks.flatMap((block) => {
     try {
       const { subject, subjectAltName, ca, validFrom, validTo } = new X509Certificate(block);

@@ -33,6 +33,29 @@ test('~ is expanded in flags, variables and the config file', () => {
   });
 });
 
+test.each([
+  ['"/volume"', 'includes quotes'],
+  ["'/volume'/s1", 'includes quotes'],
+  ['volume\r', 'contains a carriage return'],
+  ['volume\r/s1', 'contains a carriage return'],
+  ['volume\n', 'contains a line break'],
+  ['volume ', 'begins or ends with whitespace'],
+  [' /volume', 'begins or ends with whitespace'],
+  ['volume # the disk', 'includes a comment'],
+])('the path %j is refused unless it exists', (text, cause) => {
+  const folder = mkdtempSync(join(tmpdir(), 'flotilla-paths-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  vi.stubEnv('FLOTILLA_CALLER_DIRECTORY', folder);
+  const sources = { flags: { id: 's1' }, environment: { FLOTILLA_DATA: text }, file: undefined };
+  expect(() => loadConfig(sources)).toThrow(`FLOTILLA_DATA: the path ${JSON.stringify(text)} ${cause}`);
+  mkdirSync(join(folder, text), { recursive: true });
+  expect(loadConfig(sources).config.data).toBe(join(folder, text));
+});
+
+test.each(['/my data/s1', "/ada's/s1", '/c#/s1', '/disk #2/s1'])('the path %j is no mistake', (text) => {
+  expect(resolveDataPath(text)).toBe(text);
+});
+
 test('data stored under a literal ~ stays in use', () => {
   const before = process.cwd();
   const folder = mkdtempSync(join(tmpdir(), 'flotilla-paths-'));

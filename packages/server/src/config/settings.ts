@@ -15,6 +15,7 @@ import {
   parsePostQuantum,
   parseSecretPath,
   resolveDataPath,
+  resolvePath,
   sizeText,
 } from './texts.ts';
 
@@ -268,7 +269,7 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     help: 'Kubernetes API server from which to read the labels of --node, unless --zone and --region are set',
   },
   kubernetesCredentials: {
-    schema: nonEmptyText,
+    schema: parsed(resolvePath, nonEmptyText),
     fallback: '/var/run/secrets/kubernetes.io/serviceaccount',
     placeholder: 'DIR',
     help: 'directory with the files token and ca.crt for --kubernetes-api',

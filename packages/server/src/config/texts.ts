@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { UsageError } from '@flotilla/base';
-import { resolvePath } from './paths.ts';
+import { tokenLines } from '@flotilla/base/internal/secret-text';
+import { expandPath, resolvePath } from './paths.ts';
 
 export { durationText, parseDuration } from '@flotilla/base';
 export { mkdirCause } from './mkdir-cause.ts';
@@ -130,14 +131,12 @@ const TOKENS_MAX = 64;
  * restart.
  */
 export function parseTokens(text: string): string[] {
-  const lines = text.split(/\r\n?|\n/).map((line) => line.trim());
-  const tokens = lines.filter((line, at) => {
-    if (line === '' || line.startsWith('#')) return false;
-    const isRight = /^[\x21-\x7e]+$/.test(line) && line.length >= TOKEN_CHARACTERS_MIN;
-    if (isRight && line.length <= TOKEN_CHARACTERS_MAX) return true;
+  const tokens = tokenLines(text).map(({ token, line }) => {
+    const isRight = /^[\x21-\x7e]+$/.test(token) && token.length >= TOKEN_CHARACTERS_MIN;
+    if (isRight && token.length <= TOKEN_CHARACTERS_MAX) return token;
     // Never quote the line, which would leak a secret into the log.
     throw new UsageError(
-      `line ${at + 1} is not a valid token: use ${TOKEN_CHARACTERS_MIN} to ${TOKEN_CHARACTERS_MAX} printable ASCII ` +
+      `line ${line} is not a valid token: use ${TOKEN_CHARACTERS_MIN} to ${TOKEN_CHARACTERS_MAX} printable ASCII ` +
         'characters without spaces, like the output of "openssl rand -hex 32"',
     );
   });
@@ -155,11 +154,10 @@ export function parsePostQuantum(text: string): PostQuantum {
 /** Rejects a secret passed in place of its path, because file errors would print it. */
 export function parseSecretPath(text: string): string {
   const advice = 'write it to a file and pass the path';
-  if (text.includes('\n') || text.includes('-----BEGIN')) {
+  if (text.trimEnd().includes('\n') || text.includes('-----BEGIN')) {
     throw new UsageError(`this looks like file contents rather than a path: ${advice}`);
   }
-  const path = resolvePath(text);
-  if (!mayBeToken(text) || existsSync(path)) return path;
+  if (!mayBeToken(text) || existsSync(expandPath(text))) return resolvePath(text);
   throw new UsageError(
     `there is no such file, and the name is hidden because it may be a token: if so, ${advice}`,
   );
@@ -170,7 +168,7 @@ export function parseSecretPath(text: string): string {
  * contain slashes too, but usually ends in `=`.
  */
 function mayBeToken(text: string): boolean {
-  return text.length >= TOKEN_CHARACTERS_MIN && (!/[./\\]/.test(text) || text.endsWith('='));
+  return text.length >= TOKEN_CHARACTERS_MIN && (!/[./\\]/.test(text) || /=["'\s]*$/.test(text));
 }
 
 export { editDistance, nearest } from '@flotilla/base';

@@ -1,6 +1,7 @@
 import { constants, createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext, type SecureVersion } from 'node:tls';
 import { UsageError } from '@flotilla/base';
+import { certificateBlocks, normalizePem } from '@flotilla/base/internal/secret-text';
 import { type CertificateName, certificateNameIn, certificateNameText } from './certificate-name.ts';
 
 /** PEM-encoded material. `ca` and `cert` may each hold several certificates. */
@@ -36,7 +37,8 @@ export class TlsIdentity {
   readonly context: SecureContext;
 
   /** Throws a `UsageError` that names the invalid input and the reason. `details.inputs` lists the members at fault. */
-  constructor({ ca, cert, key, postQuantum = 'prefer' }: TlsMaterial) {
+  constructor({ ca, cert, key: keyText, postQuantum = 'prefer' }: TlsMaterial) {
+    const key = keyText && normalizePem(keyText);
     const authorities = certificatesIn(ca, 'ca');
     const own = cert === undefined ? [] : certificatesIn(cert, 'cert');
     if ((cert === undefined) !== (key === undefined)) {
@@ -123,7 +125,7 @@ function checkKey(pem: string): void {
 function certificatesIn(pem: string, input: 'ca' | 'cert'): X509Certificate[] {
   const what = input === 'ca' ? 'the CA certificate' : 'the certificate';
   const details = { inputs: [input] };
-  const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  const blocks = certificateBlocks(pem);
   if (blocks.length === 0) {
     throw new UsageError(
       `${what} is not in PEM form: it must hold a line "-----BEGIN CERTIFICATE-----"`,
@@ -133,7 +135,11 @@ function certificatesIn(pem: string, input: 'ca' | 'cert'): X509Certificate[] {
   try {
     return blocks.map((block) => new X509Certificate(block));
   } catch (cause) {
-    throw new UsageError(`${what} cannot be read: ${(cause as Error).message}`, details, { cause });
+    throw new UsageError(
+      `${what} cannot be read, because the text between BEGIN and END is incomplete or has other characters: copy it again (${(cause as Error).message})`,
+      details,
+      { cause },
+    );
   }
 }
 
