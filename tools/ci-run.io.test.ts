@@ -12,6 +12,7 @@ const phases: string[] = workflow.jobs.test.strategy.matrix.phase;
 
 interface Run {
   readonly status: number | null;
+  readonly stdout: string;
   readonly stderr: string;
   readonly lastLine: string | undefined;
   readonly commands: readonly string[];
@@ -36,7 +37,7 @@ function run(args: readonly string[], fault = ''): Run {
   const { status, stdout, stderr } = spawnSync(join(directory, '.ci/run'), args, { env, encoding: 'utf8' });
   const commands =
     readFileSync(join(directory, 'commands'), 'utf8').replaceAll(directory, '').match(/.+/g) ?? [];
-  return { status, stderr, lastLine: stdout.trimEnd().split('\n').at(-1), commands };
+  return { status, stdout, stderr, lastLine: stdout.trimEnd().split('\n').at(-1), commands };
 }
 
 describe.runIf(process.platform === 'linux')('.ci/run', () => {
@@ -50,6 +51,13 @@ describe.runIf(process.platform === 'linux')('.ci/run', () => {
     expect(new Set(all.commands)).toEqual(
       new Set(['npm run -s pack', ...jobs.flatMap((job) => job.commands)]),
     );
+  });
+
+  test('ends with the slowest files and the time of each phase', () => {
+    const { stdout } = run([], '*=integration:virtual*) echo "slow: 9 s a.test.ts";;');
+    const [files, times = ''] = stdout.slice(stdout.indexOf('== slowest')).split('== elapsed time');
+    expect(files).toBe('== slowest files of simulation\nslow: 9 s a.test.ts\n\n');
+    expect(times.match(/^\w+(?= +-?\d+ s)/gm)).toEqual([...phases, 'total']);
   });
 
   test.each([['quik'], [''], ['quick', 'guard'], ['quick guard']])(

@@ -1,4 +1,5 @@
-// Turns vitest's JSON report into the counts of the summary line.
+// Turns vitest's JSON report into the counts of the summary line, and a list of the slowest files.
+import { relative } from 'node:path';
 
 export interface Counts {
   passed: number;
@@ -48,4 +49,22 @@ export function countTests(
   // An unhandled error fails the run but no file.
   if (exitCode !== 0 && counts.failed === 0) fail('an unhandled error');
   return counts;
+}
+
+interface FileTimes extends Pick<FileResult, 'name'> {
+  /** The start of the file's first test and the end of its last, in ms. */
+  readonly startTime: number;
+  readonly endTime: number;
+}
+
+const SLOW_FILES = { count: 20, secondsMin: 5 };
+
+/** Returns a line for each of the slowest files. `.ci/run` repeats these lines at its end. */
+export function slowestFiles(files: readonly FileTimes[], root: string): string[] {
+  return files
+    .map(({ name, startTime, endTime }) => ({ name, seconds: (endTime - startTime) / 1000 }))
+    .filter(({ seconds }) => seconds >= SLOW_FILES.secondsMin)
+    .sort((left, right) => right.seconds - left.seconds)
+    .slice(0, SLOW_FILES.count)
+    .map(({ name, seconds }) => `slow: ${seconds.toFixed(0).padStart(4)} s  ${relative(root, name)}`);
 }

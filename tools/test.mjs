@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { finish, step } from './steps.mjs';
-import { countTests } from './test-report.ts';
+import { countTests, slowestFiles } from './test-report.ts';
 
 const modules = join(import.meta.dirname, '..', 'node_modules');
 const report = join(modules, '.cache', 'flotilla', `vitest-${process.pid}.json`);
@@ -21,6 +21,7 @@ const vitest = join(modules, 'vitest', 'vitest.mjs');
 function count(exitCode) {
   if (!existsSync(report)) return { passed: 0, failed: 1, skipped: 0 };
   const { testResults } = JSON.parse(readFileSync(report, 'utf8'));
+  for (const line of slowestFiles(testResults, dirname(modules))) console.log(line);
   const allowedSkips = process.env.FLOTILLA_ALLOWED_SKIPS?.split(' ').filter((path) => path !== '');
   return countTests(testResults, exitCode, allowedSkips, console.log);
 }
