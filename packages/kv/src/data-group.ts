@@ -48,7 +48,8 @@ import { SplitApplier } from './split/applier.ts';
 import { scanRecordSizes } from './split/record-sizes.ts';
 import { loadSplitPoints } from './split/split-points.ts';
 import { StandbyApplier } from './standby/applier.ts';
-import { loadStandbyMarker } from './standby/marker.ts';
+import { loadStandbyMarker, standbyItems } from './standby/marker.ts';
+import { SystemItemType } from './system/system-format.ts';
 import { SystemItems } from './system/system-items.ts';
 import { TierApplier } from './tiering/applier.ts';
 import { TierReader } from './tiering/tier-reader.ts';
@@ -384,6 +385,12 @@ export class DataGroup {
   /** Returns the standby marker of a serving shard. That of shard 0 describes the cluster. */
   standby(number: number): StandbyMarker | undefined {
     return this.#shards.get(number)?.standby;
+  }
+
+  /** Reads the encoded users and roles of a standby's last complete point, if this group serves shard 0. */
+  standbyAuth(): Uint8Array | undefined {
+    const shard = this.#shards.get(0);
+    return shard?.standby && this.#systemItems.get(shard, SystemItemType.standby, standbyItems.auth);
   }
 
   /** Returns false while a restore or a demotion delays the split of a shard. */

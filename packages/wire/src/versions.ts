@@ -105,6 +105,8 @@ export const features = {
   rangeLayout: 5,
   /** The steps that empty a standby or a demoted cluster, and load it again. */
   resync: 6,
+  /** The policy records the users, roles and credentials that it no longer has. */
+  revocations: 6,
 } as const;
 export type Feature = keyof typeof features;
 

@@ -337,14 +337,6 @@ test('a replaced demotion leaves the record of its successor', () =>
     expect(await standby.plan(primary)).toMatchObject({ isLossless: true });
   }));
 
-test('a plan refuses users that share a credential with a user of the standby', () =>
-  withPair(async ({ primary, standby }) => {
-    await primary.db.admin.auth.addUser('ada', { certificates: ['admin'] });
-    await standby.db.admin.auth.addUser('root', { certificates: ['admin'] });
-    await primary.demote();
-    await expect(standby.plan(primary)).rejects.toMatchObject({ reason: 'credential-in-use' });
-  }));
-
 test('a follower with a wrong destination replaces only a follower that has stopped', () =>
   withPair(async ({ sites, primary, standby, follower }) => {
     standby.follow(primary, { from: memoryStore() });

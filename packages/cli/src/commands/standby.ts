@@ -26,6 +26,7 @@ const actions = {
     'signKey',
     'id',
     'revisionFloor',
+    'keepUsers',
     'verifyKey',
     'skipAuth',
     'skipPlacement',

@@ -24,4 +24,8 @@ export async function runRestore(database: Db, output: Output, options: RestoreO
   const { elapsedMs } = progress;
   if (output.json) await output.value({ event: 'restored', ...result, seconds: elapsedMs / 1000 });
   else await output.line(resultText(result, elapsedMs));
+  if (result.authConflicts !== undefined && !output.json)
+    output.note(
+      `warning: this cluster keeps its own ${result.authConflicts.join(', ')}, which the backup defines differently: check \`flotilla user list\` and \`flotilla role list\``,
+    );
 }

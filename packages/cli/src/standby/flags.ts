@@ -14,6 +14,7 @@ export const standbyFlags = {
   revisionFloor: clusterFlags.revisionFloor,
   verifyKey: sourceFlags.verifyKey,
   skipAuth: ['--skip-auth', "omit the primary's users and roles, and do not require access control"],
+  keepUsers: ['--keep-users', "keep the standby's own users although the primary may have revoked them"],
   ...placementFlags,
   undo: ['--undo', 'open a demoted cluster again; safe only if no standby has been promoted'],
   force: [

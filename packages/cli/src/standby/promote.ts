@@ -7,6 +7,7 @@ import {
 } from '@flotilla/client/internal/standby';
 import { timeText } from '@flotilla/client/internal/timelines';
 import type { StandbyCommandOptions } from './flags.ts';
+import { noteObstacles } from './obstacles.ts';
 import type { Session } from './session.ts';
 import { eventText, fencedText, planLines, waitText, warningText } from './text.ts';
 

@@ -1,6 +1,7 @@
 import { formatRoundedDuration, plural } from '@flotilla/base';
 import type { PromotionPlan, StandbyEvent } from '@flotilla/client/internal/standby';
 import { timeText } from '@flotilla/client/internal/timelines';
+import { userLines } from './user-text.ts';
 
 /** Log time can be this far ahead of correct clocks. */
 const SKEW_MS_MAX = 2_000;
@@ -72,5 +73,5 @@ export function planLines(plan: PromotionPlan, nowMs: number): string[] {
       `warning: the destination has later data, at least up to ${unreachable.id} (${timeText(unreachable.time)}). To keep it, make the later points readable, or first load it with \`flotilla standby follow --resync\``,
     );
   if (state === 'committed') lines.push('an unfinished promotion has fixed this restore point');
-  return lines;
+  return [...lines, ...userLines(plan)];
 }

@@ -109,9 +109,12 @@ export function statusLines(status: StatusInput, nowMs: number = Date.now()): st
 
 export function standbyLines({ standby }: StatusInput): string[] {
   if (standby?.point === undefined) return [];
-  const { sourceClusterId, point, lagMs = 0 } = standby;
+  const { sourceClusterId, point, lagMs = 0, promotionRefusal } = standby;
   const time = new Date(point.time).toISOString();
-  return [`standby: has cluster ${sourceClusterId} as of ${time}, a lag of ${formatRoundedDuration(lagMs)}`];
+  return [
+    `standby: has cluster ${sourceClusterId} as of ${time}, a lag of ${formatRoundedDuration(lagMs)}`,
+    ...(promotionRefusal ? [`a promotion would be refused: ${promotionRefusal.message}`] : []),
+  ];
 }
 
 function toleranceText({ stores, nodes, zones, regions }: FaultTolerance): string {

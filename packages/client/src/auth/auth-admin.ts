@@ -15,8 +15,7 @@ import { InvalidArgumentError } from '../errors.ts';
 import { typeName } from '../options/check.ts';
 import type { CallOptions } from '../promise-operations.ts';
 import { type Bytes, bytesOf, wholeNumber } from '../values.ts';
-
-const TOKEN_ID_LENGTH = 12;
+import { tokenId } from './credential-text.ts';
 
 /** Key prefixes. The empty prefix covers all keys. */
 export interface RoleGrants {
@@ -223,8 +222,4 @@ function hashOf(token: string): string {
       'a token must have 16 to 1,024 printable ASCII characters, without spaces',
     );
   return createHash('sha256').update(token.trim()).digest('hex');
-}
-
-function tokenId(hash: string): string {
-  return hash.slice(0, TOKEN_ID_LENGTH);
 }

@@ -10,14 +10,13 @@ import {
   supports,
 } from '@flotilla/wire';
 import { ShardMap } from '@flotilla/wire/internal/shard-map';
-import { adminCall, fetchConfig } from '../calls/admin-call.ts';
+import { fetchConfig } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
 import {
   AbortedError,
   DeadlineError,
   InvalidArgumentError,
   OverloadedError,
-  RefusedError,
   UnavailableError,
   UnsupportedError,
 } from '../errors.ts';
@@ -27,6 +26,7 @@ import { addDecisions, committedWrites } from './intents.ts';
 import { checkPlacement } from './placement-rules.ts';
 import { parsePointId } from './points/catalog.ts';
 import type { RestoreSource } from './ports.ts';
+import { authConflicts, restoreAuth } from './restore-auth.ts';
 import { restoreShard, type ShardCopy } from './restore-shard.ts';
 import { prepareShards } from './restore-splits.ts';
 import { RestoreSteps, type ShardState } from './restore-steps.ts';
@@ -79,6 +79,8 @@ export interface RestoreResult {
   /** The size of the backup, before its unfinished transactions are applied. */
   readonly records: number;
   readonly bytes: number;
+  /** The users and roles, such as `user shop`, that the cluster keeps although the backup defines them differently. Absent if there are none. */
+  readonly authConflicts?: readonly string[] | undefined;
 }
 
 /**
@@ -141,9 +143,10 @@ export async function restoreCluster(
     const committed = new Set<string>();
     await steps.each(shards, SHARDS_AT_ONCE, ({ shard }) => addDecisions(source, shard, committed));
     if (!supports(clusterFormat(config), 'sharedCounters')) await refusePendingIncrements(source, committed);
+    const auth = options.skipAuth === true ? undefined : source.auth;
     // Before the data, so that it is never unprotected. A resumed restore has already passed this step.
-    if (source.auth !== undefined && options.skipAuth !== true && !result.resumed)
-      await restoreAuth(core, source.auth, call);
+    if (auth !== undefined && !result.resumed) await restoreAuth(core, auth, call);
+    const conflicts = auth === undefined ? [] : await authConflicts(core, auth, call);
     const onLoaded = (records: number, bytes: number): void => {
       progress.records += records;
       progress.bytes += bytes;
@@ -162,7 +165,7 @@ export async function restoreCluster(
     } catch (error) {
       unfinished(error);
     }
-    return result;
+    return conflicts.length === 0 ? result : { ...result, authConflicts: conflicts };
   } finally {
     unwatch();
   }
@@ -190,22 +193,6 @@ export function floorsOf(
     );
   }
   return { revisionFloor, timeFloor };
-}
-
-export async function restoreAuth(core: ClientCore, policy: string, options: CallOptions): Promise<void> {
-  try {
-    await adminCall(
-      core,
-      'changeAuth',
-      { requestId: core.requestId(), change: { action: 'import', policy } },
-      options,
-    );
-  } catch (error) {
-    if (!(error instanceof RefusedError)) throw error;
-    const { message, outcome, details } = error;
-    const advice = 'To restore only the data, use --skip-auth';
-    throw new RefusedError(`cannot restore the users and roles: ${message}. ${advice}`, { outcome, details });
-  }
 }
 
 /** A cluster of an older format would reject such an intent only after the restore has closed its shards. */

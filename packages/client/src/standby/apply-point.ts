@@ -6,6 +6,7 @@ import {
   pointHeader,
   writeJournalChange,
 } from '@flotilla/wire';
+import { UNSECURED } from '@flotilla/wire/internal/promoted-policy';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { type StandbyPoint, StandbyStep } from '@flotilla/wire/internal/standby';
 import { adminCall } from '../calls/admin-call.ts';
@@ -133,10 +134,7 @@ export async function checkSecured(
 ): Promise<void> {
   if (skipAuth === true || auth === '' || !decodeAuthPolicy(auth).enabled) return;
   if (decodeAuthPolicy((await adminCall(core, 'authPolicy', {}, call)).policy).enabled) return;
-  throw new StandbyStop(
-    'unsecured',
-    'the primary has access control, but this cluster has none: add an admin and run `flotilla auth enable`, or use --skip-auth',
-  );
+  throw new StandbyStop('unsecured', UNSECURED.message);
 }
 
 function overtaken(id: string): Error {

@@ -1,7 +1,7 @@
 import { must } from '@flotilla/base';
 import { StandbyStep } from '@flotilla/wire/internal/standby';
 import { BackupError } from '../backup/backup-error.ts';
-import { floorsOf, restoreAuth } from '../backup/restore-cluster.ts';
+import { floorsOf } from '../backup/restore-cluster.ts';
 import { refusal, SMALL_STEPS_MAX } from '../backup/restore-target.ts';
 import type { PlannedTakeover } from '../backup/succession/takeover.ts';
 import { RefusedError } from '../errors.ts';
@@ -12,6 +12,7 @@ import { walkToLastPoint } from './promotion-plan.ts';
 import { SourceSuccession } from './source-succession.ts';
 import { planTakeoverBy, takeOver } from './take-over.ts';
 import type { PromoteOptions, PromotionPlan, PromotionResult } from './types.ts';
+import { importUsers } from './users.ts';
 
 /** Reads the points that a promotion would apply, and changes nothing. */
 export async function readPlan(cluster: StandbyCluster, options: PromoteOptions): Promise<PromotionPlan> {
@@ -145,8 +146,9 @@ async function checkShards(cluster: StandbyCluster): Promise<void> {
   }
 }
 
-async function open(cluster: StandbyCluster, { skipAuth, revisionFloor }: PromoteOptions): Promise<void> {
-  const { core, shards, loadedPoint } = cluster;
+async function open(cluster: StandbyCluster, options: PromoteOptions): Promise<void> {
+  const { revisionFloor } = options;
+  const { shards } = cluster;
   const marker = must(cluster.marker, 'a standby');
   const point = must(marker.point, 'a complete point');
   const promotion = must(marker.promotion, 'a committed promotion');
@@ -155,8 +157,7 @@ async function open(cluster: StandbyCluster, { skipAuth, revisionFloor }: Promot
       'floor-fixed',
       `an earlier run has fixed the revision floor at ${promotion.revisionFloor}: finish the promotion without --revision-floor`,
     );
-  // An import only adds, so an earlier one would have kept users whom the primary revoked later.
-  if (loadedPoint.auth !== '' && skipAuth !== true) await restoreAuth(core, loadedPoint.auth, cluster.call);
+  await importUsers(cluster, options);
   // Shard 0 opens last, because status reports the promotion for as long as it is closed.
   for (const part of [shards.slice(1), shards.slice(0, 1)]) {
     await cluster.steps.each(part, SMALL_STEPS_MAX, async (shard) => {

@@ -5,7 +5,6 @@ import { floorsOf } from '../backup/restore-cluster.ts';
 import { refusal } from '../backup/restore-target.ts';
 import { silenceMsMax } from '../backup/succession/activity.ts';
 import { InvalidArgumentError } from '../errors.ts';
-import { checkSecured } from './apply-point.ts';
 import type { PointState, StandbyCluster } from './cluster.ts';
 import { checkPlacedBeforeSplits } from './placement.ts';
 import { PointFeed, type TakePoint } from './point-feed.ts';
@@ -14,7 +13,7 @@ import { problemOf } from './problems.ts';
 import { findLaterBackup } from './promotion-loss.ts';
 import { SourceSuccession } from './source-succession.ts';
 import type { PromoteOptions, PromotionPlan } from './types.ts';
-import { checkImport } from './users.ts';
+import { planUsers } from './users.ts';
 
 /** What a promotion does with the points that its plan has only read. */
 interface Execution {
@@ -53,6 +52,7 @@ export async function walkToLastPoint(
     return {
       ...plan,
       state: role === 'opening' ? 'committed' : 'promoted',
+      users: await planUsers(cluster, cluster.point?.auth ?? '', options),
       isLossless: promotion.isLossless,
     };
   if (marker.problem?.reason === 'digest-mismatch') throw refusal('digest-mismatch', marker.problem.message);
@@ -98,9 +98,7 @@ export async function walkToLastPoint(
       `the standby would open at restore point ${id}, not at ${options.id ?? 'the planned one'}: ${why}`,
     );
   }
-  // An import that has to enable access control could be refused after the commit point.
-  await checkSecured(cluster, last.auth, options);
-  if (options.skipAuth !== true) await checkImport(cluster, last.auth);
+  const users = await planUsers(cluster, last.auth, options);
   // An invalid floor must be refused before anything changes.
   floorsOf(header, options.revisionFloor, cluster.core.ports.clock.wallMs());
   const reached = { ...plan, state: 'standby', point: { id, time }, isLossless: false, problem } as const;

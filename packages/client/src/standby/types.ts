@@ -64,9 +64,16 @@ export interface PromoteOptions extends StandbyOptions, Omit<TakeOverOptions, 'r
   readonly onPlan?: ((plan: PromotionPlan) => Promise<void>) | undefined;
   readonly acceptLoss?: boolean | undefined;
   readonly revisionFloor?: number | undefined;
+  /** Keeps the standby's own users even if the primary has no complete record of its revocations. */
+  readonly keepUsers?: boolean | undefined;
   /** Called if the destination cannot record the promotion. */
   readonly onWarning?: ((message: string) => void) | undefined;
 }
+
+/** What a promotion does to the standby's users, roles and credentials. Each item is a text such as `user shop`. */
+export type UserPlan = Readonly<
+  Record<'added' | 'replaced' | 'removed' | 'kept' | 'warnings', readonly string[]>
+>;
 
 export interface PromotionPlan {
   /** `committed`: an earlier promotion has fixed the point, and can only be finished. */
@@ -76,6 +83,8 @@ export interface PromotionPlan {
   readonly point: PointRef;
   /** How many points must be applied first. */
   readonly pendingPoints: number;
+  /** Absent if no users are imported. */
+  readonly users?: UserPlan | undefined;
   /** Whether the primary was demoted with exactly this data, and no other standby has taken over. */
   readonly isLossless: boolean;
   /** The time of the primary's last point, if the records end with its demotion. */

@@ -12,11 +12,13 @@ import {
   limitChangeFields,
   MONITOR_ROLE,
   readAuthChange,
+  supports,
 } from '@flotilla/wire';
+import { credentialsOf, withRevocations } from '@flotilla/wire/internal/revocations';
 import { type Decision, type Refused, refused, unchanged } from '../commands/decision.ts';
 import * as field from '../commands/fields.ts';
 import type { CommandSpecs } from '../commands/spec.ts';
-import { credentialsOf, editLimits, editPolicy } from './edit-policy.ts';
+import { editLimits, editPolicy } from './edit-policy.ts';
 
 /** Changes users or roles. */
 export interface ChangeAuthCommand {
@@ -51,7 +53,8 @@ export function changeAuth(config: ClusterConfig, change: AuthChange): Decision 
   const before = decodeAuthPolicy(config.extensions?.auth);
   const after = editPolicy(before, change, clusterFormat(config));
   if ('kind' in after) return after;
-  const auth = encodeAuthPolicy(after);
+  const imported = change.action === 'import' ? [decodeAuthPolicy(change.policy)] : [];
+  const auth = encodeChanged(config, after, before, ...imported);
   const problem =
     sizeProblem(after, auth) ??
     roleProblem(after, change) ??
@@ -64,12 +67,18 @@ export function changeAuth(config: ClusterConfig, change: AuthChange): Decision 
 }
 
 function limitUser(config: ClusterConfig, change: LimitChange): Decision {
-  const after = editLimits(decodeAuthPolicy(config.extensions?.auth), change);
+  const before = decodeAuthPolicy(config.extensions?.auth);
+  const after = editLimits(before, change);
   if ('kind' in after) return after;
-  const auth = encodeAuthPolicy(after);
+  const auth = encodeChanged(config, after, before);
   if (auth === config.extensions?.auth) return unchanged(`user ${change.name} already has these rate limits`);
   const cause = `rate limits of user ${change.name} changed`;
   return sizeProblem(after, auth) ?? { kind: 'changed', cause, message: cause, extensions: { auth } };
+}
+
+function encodeChanged(config: ClusterConfig, policy: AuthPolicy, ...sources: AuthPolicy[]): string {
+  const hasRecord = supports(clusterFormat(config), 'revocations');
+  return encodeAuthPolicy(hasRecord ? withRevocations(policy, ...sources) : policy);
 }
 
 /**

@@ -67,10 +67,6 @@ export function editLimits(policy: AuthPolicy, change: LimitChange): AuthPolicy 
   return { ...policy, users: policy.users.map((each) => (each === user ? { ...user, limits } : each)) };
 }
 
-export function credentialsOf({ certificates, tokens }: UserFields): string[] {
-  return [...certificates.map((name) => `certificate ${name}`), ...tokens.map((hash) => `token ${hash}`)];
-}
-
 function has(records: readonly Named[], { name }: Named): boolean {
   return records.some((record) => record.name === name);
 }

@@ -43,9 +43,10 @@ export function serveAuth(options: AuthAdminOptions): void {
     const roles = access.credential.kind === 'operator' ? [ADMIN_ROLE] : (user?.roles ?? []);
     reply(success({ user: user?.name, roles, authEnabled: authorizer.table.isEnabled }));
   });
-  admin.serveAtCaller('authPolicy', ({ reply }) =>
-    latestConfig(admin, reply, ({ extensions }) => reply(success({ policy: extensions?.auth }))),
-  );
+  admin.serveAtCaller('authPolicy', ({ reply }, { access }) => {
+    const credential = `${access.credential.kind} ${access.credential.id}`;
+    latestConfig(admin, reply, ({ extensions }) => reply(success({ policy: extensions?.auth, credential })));
+  });
   admin.serve('changeAuth', ({ request, caller, author, hops, reply }) => {
     // The client's store has checked a forwarded change.
     if (caller === undefined) changes.request(request, author, hops, reply);

@@ -15,7 +15,7 @@ import { CopyLimits, snapshotLimit } from '../admin/status/copy-limits.ts';
 import { backlogConditions, diskConditions } from '../admin/status/disk-conditions.ts';
 import { LoadMeter } from '../admin/status/load-meter.ts';
 import { makeReport } from '../admin/status/report.ts';
-import { standbyStats } from '../admin/status/standby.ts';
+import { standbyReport, standbyStats } from '../admin/status/standby.ts';
 import { StatusAdmin } from '../admin/status/status-admin.ts';
 import { collectCounters, collectUsage } from '../admin/status/usage.ts';
 import { VitalsCollector } from '../admin/status/vitals-collector.ts';
@@ -395,7 +395,7 @@ export class StoreComponents {
         users: admission.accounts.loads,
         unsplit: splitFinder.unsplit(),
         ...nodes.report(),
-        standby: standbyStats(context, this.logClock).status,
+        standby: standbyReport(context, this.logClock),
         lastPointMs: journals.storeStats().journals.lastPointMs,
         ...makeReport({
           storeId,

@@ -204,8 +204,8 @@ export interface AdminResults {
   readonly tierStatus: TierStatus;
   readonly verifyCold: ColdCheck;
   readonly whoami: Identity;
-  /** Includes the hashes of tokens. */
-  readonly authPolicy: { readonly policy: string | undefined };
+  /** Includes the hashes of tokens. `credential` is the caller's kind and ID, since version 0.7.0. */
+  readonly authPolicy: { readonly policy: string | undefined; readonly credential?: string | undefined };
   readonly limitUser: ChangeResult;
   readonly changeAuth: ChangeResult;
   readonly upgradeStatus: UpgradeStatus;
@@ -380,7 +380,11 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
 
   // Access control
   whoami: { access: 'user', params: {}, result: readIdentity },
-  authPolicy: { access: 'admin', params: {}, result: resultOf({ policy: optionalOf(readEncodedPolicy) }) },
+  authPolicy: {
+    access: 'admin',
+    params: {},
+    result: resultOf({ policy: optionalOf(readEncodedPolicy), credential: optionalOf(text) }),
+  },
   limitUser: { access: 'change', params: { ...change, ...limitChangeFields }, result: changeResult },
   changeAuth: { access: 'change', params: { ...change, change: readAuthChange }, result: changeResult },
 };

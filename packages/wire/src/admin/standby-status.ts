@@ -26,6 +26,8 @@ export type StandbyStatus = {
   readonly heartbeatMs?: number | undefined;
   /** Why the follower cannot continue. */
   readonly problem?: { readonly reason: string; readonly message: string } | undefined;
+  /** Why the users and roles of `point` would prevent a promotion without `--skip-auth`. */
+  readonly promotionRefusal?: { readonly reason: string; readonly message: string } | undefined;
 };
 
 const standbyStatus = record<StandbyStatus>({
@@ -46,6 +48,7 @@ const standbyStatus = record<StandbyStatus>({
   hasPartialPoint: optionalOf(flag),
   heartbeatMs: optionalOf(finiteNumber),
   problem: optionalOf(record({ reason: text, message: text })),
+  promotionRefusal: optionalOf(record({ reason: text, message: text })),
 });
 
 export function readStandbyStatus(value: ControlValue, name = 'standby'): StandbyStatus {

@@ -44,11 +44,20 @@ export type UserRecord = UserFields & {
   readonly limits?: UserLimits | undefined;
 };
 
+/** The users, roles and credentials that a policy once had, oldest first. */
+export type Revocations = {
+  /** False if the policy had users before format 6, or if old items were dropped. */
+  readonly isComplete: boolean;
+  readonly items: readonly string[];
+};
+
 export type AuthPolicy = {
   readonly enabled: boolean;
   readonly lastUserId: number;
   readonly users: readonly UserRecord[];
   readonly roles: readonly RoleRecord[];
+  /** Since format 6. */
+  readonly revocations?: Revocations | undefined;
 };
 
 const EMPTY_POLICY: AuthPolicy = { enabled: false, lastUserId: 0, users: [], roles: [] };
@@ -100,6 +109,15 @@ function limitsOf(value: ControlValue): Pick<UserRecord, 'limits'> {
     : {};
 }
 
+/** Never throws, for the same reason. */
+function readRevocations(value: ControlValue): Pick<AuthPolicy, 'revocations'> {
+  const { isComplete, items } = (value ?? {}) as Partial<Revocations>;
+  const isItem = (item: unknown): boolean => typeof item === 'string' && /^[a-z]+ [\w.-]+$/.test(item);
+  return typeof isComplete === 'boolean' && Array.isArray(items) && items.every(isItem)
+    ? { revocations: { isComplete, items } }
+    : {};
+}
+
 function userRecord(value: ControlValue, where: string): UserRecord {
   const user = fields(value, where);
   return {
@@ -125,6 +143,9 @@ export function encodeAuthPolicy(policy: AuthPolicy): string {
     'limits',
     'operationsPerSecond',
     'bytesPerSecond',
+    'revocations',
+    'isComplete',
+    'items',
   ];
   return JSON.stringify(policy, names);
 }
@@ -148,5 +169,6 @@ export function decodeAuthPolicy(encoded: string | undefined): AuthPolicy {
     lastUserId: count(policy.lastUserId, 'lastUserId', USER_ID_MAX),
     users: list(policy.users, 'users', authLimits.policyBytes, userRecord),
     roles: list(policy.roles, 'roles', authLimits.policyBytes, readRoleRecord),
+    ...readRevocations(policy.revocations),
   };
 }

@@ -90,9 +90,19 @@ const findings: Record<Exclude<StandbyStatus['state'], 'following'>, (status: St
   }),
 };
 
-/** Reports a demoted cluster, and a standby that does not follow. */
+/** Reports a demoted cluster, and a standby that does not follow or cannot be promoted. */
 export function findInStandby({ config, groups, reports, addProblem }: FindingContext): void {
   const status = reportedStandby(config, groups, reports);
-  if (status === undefined || status.state === 'following') return;
-  addProblem({ severity: 'warning', command: '', ...findings[status.state](status) });
+  if (status === undefined) return;
+  const { state, promotionRefusal } = status;
+  if (state !== 'following') addProblem({ severity: 'warning', command: '', ...findings[state](status) });
+  if (promotionRefusal === undefined) return;
+  addProblem({
+    // A follower accepts a standby without access control only with --skip-auth, which the promotion also takes.
+    severity: promotionRefusal.reason === 'unsecured' ? 'advice' : 'warning',
+    what: `a promotion of this standby would be refused (${promotionRefusal.reason})`,
+    evidence: promotionRefusal.message,
+    next: 'correct this before you demote the primary, and check the result with `flotilla standby promote --plan`',
+    command: 'flotilla user list',
+  });
 }

@@ -1,5 +1,6 @@
-import type { StoreId } from '@flotilla/base';
-import type { ClusterConfig, StandbyStatus } from '@flotilla/wire';
+import { DecodeError, EMPTY_BYTES, type StoreId, utf8Decode } from '@flotilla/base';
+import { type ClusterConfig, decodeAuthPolicy, type StandbyStatus } from '@flotilla/wire';
+import { promotionRefusal } from '@flotilla/wire/internal/promoted-policy';
 import type { StandbyMarker } from '@flotilla/wire/internal/standby';
 import type { LogClock } from '../../log-clock.ts';
 import type { StoreContext } from '../../node/context.ts';
@@ -76,6 +77,30 @@ export function standbyStats({ host, config, ports }: StoreContext, logClock: Lo
   const marker = replica.machine.standby(0);
   const status = marker && standbyStatusOf(marker, { wallMs: ports.clock.wallMs(), logMs: logClock.nowMs() });
   return { isClosed: isClosed(config()), status: status ?? unreported(config()) };
+}
+
+/** Adds what would refuse a promotion. That needs a read of the point's users, which the metrics avoid. */
+export function standbyReport(context: StoreContext, logClock: LogClock): StandbyStatus | undefined {
+  const { status } = standbyStats(context, logClock);
+  const { shards, extensions } = context.config();
+  const replica = context.host.replica(shards[0]?.owner ?? 0);
+  if (status?.point === undefined || !isDataReplica(replica)) return status;
+  let auth = '';
+  context.host.attempt(replica, () => {
+    auth = utf8Decode(replica.machine.standbyAuth() ?? EMPTY_BYTES);
+  });
+  return auth === '' ? status : { ...status, promotionRefusal: refusalOf(extensions?.auth, auth) };
+}
+
+/** Apply stores a point's policy without decoding it, and an invalid one must not stop the store. */
+function refusalOf(own: string | undefined, primary: string): StandbyStatus['promotionRefusal'] {
+  try {
+    return promotionRefusal(decodeAuthPolicy(own), decodeAuthPolicy(primary));
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error;
+    const message = `the primary's users and roles cannot be read (${error.message}): upgrade the standby, or use --skip-auth`;
+    return { reason: 'unreadable-users', message };
+  }
 }
 
 function unreported(config: ClusterConfig): StandbyStatus | undefined {

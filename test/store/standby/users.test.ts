@@ -1,0 +1,199 @@
+import type { Db } from '@flotilla/client';
+import { type PromoteOptions, planPromotion, promoteStandby } from '@flotilla/client/internal/standby';
+import type { Credential } from '@flotilla/ports';
+import { afterEach, expect, test, vi } from 'vitest';
+import { credentialOf, OPERATOR, tokenOf } from '../../support/store/auth.ts';
+import { type Site, Sites } from '../../support/store/standby-rig.ts';
+
+afterEach(() => vi.restoreAllMocks());
+
+/** A site whose clients have a store's rights, unless `as` gives them a token. */
+class SecuredSite {
+  readonly site: Site;
+  readonly admin: Db['admin'];
+  credential: Credential = OPERATOR;
+
+  constructor(site: Site) {
+    this.site = site;
+    const { cluster } = site;
+    const addClient = cluster.addClient.bind(cluster);
+    vi.spyOn(cluster, 'addClient').mockImplementation((id, ...rest) => {
+      cluster.world.hub.credentials.set(id, this.credential);
+      return addClient(id, ...rest);
+    });
+    this.admin = site.connect().admin;
+  }
+
+  as(token: string): Db {
+    this.credential = credentialOf(token);
+    const db = this.site.connect();
+    this.credential = OPERATOR;
+    return db;
+  }
+
+  async add(name: string, role: string, token = name): Promise<void> {
+    await this.admin.auth.addUser(name, { roles: [role], tokens: [tokenOf(token)] });
+  }
+
+  async rotate(name: string): Promise<void> {
+    await this.admin.auth.grantUser(name, { tokens: [tokenOf(`new-${name}`)] });
+    await this.admin.auth.revokeUser(name, { tokens: [tokenOf(name)] });
+  }
+
+  /** Returns those of the tokens that can write the key. */
+  async writers(key: string, ...tokens: string[]): Promise<string[]> {
+    const results = await Promise.allSettled(
+      tokens.map((token) => this.as(token).put(key, '', { timeout: 2_000 })),
+    );
+    return tokens.filter((_, at) => results[at]?.status === 'fulfilled');
+  }
+}
+
+interface Scene {
+  readonly sites: Sites;
+  readonly primary: SecuredSite;
+  readonly standby: SecuredSite;
+  /** Starts the archiver and the follower, so all earlier revocations precede the first point. */
+  readonly follow: () => Promise<PromoteOptions>;
+}
+
+/** Provisions the same users at both sites. */
+function withSites(
+  [first, second]: readonly [number, number],
+  program: (scene: Scene) => Promise<void>,
+): Promise<void> {
+  const sites = new Sites();
+  const primary = new SecuredSite(sites.add({ formatMax: first, groups: 1, shards: 2 }));
+  const standby = new SecuredSite(sites.add({ formatMax: second, groups: 1, shards: 2 }));
+  const follow = async (): Promise<PromoteOptions> => {
+    primary.site.archive();
+    const follower = standby.site.follow(primary.site);
+    await sites.until(() => standby.site.marker?.point);
+    await follower.stop();
+    return { ...primary.site.source, acceptLoss: true };
+  };
+  return sites.run(async () => {
+    for (const site of [primary, standby]) {
+      await site.admin.auth.addRole('app', { write: ['a/', 'b/'] });
+      await site.add('root', 'admin');
+      await site.add('former', 'admin');
+      await site.add('shop', 'app');
+      await site.admin.auth.enable();
+    }
+    await program({ sites, primary, standby, follow });
+  });
+}
+
+async function diverge({ primary, standby }: Scene): Promise<void> {
+  await primary.rotate('shop');
+  await primary.add('ada', 'admin');
+  await standby.add('alias', 'admin', 'ada');
+  for (const name of ['former', 'ada']) await primary.admin.auth.removeUser(name);
+  await primary.admin.auth.revokeRole('app', { write: ['b/'] });
+  await standby.add('local', 'admin');
+  await standby.add('colleague', 'admin');
+}
+
+const TOKENS = ['root', 'former', 'ada', 'shop', 'new-shop', 'local', 'colleague'];
+
+test.each([
+  [6, 6, ['colleague']],
+  [6, 5, ['colleague']],
+  [5, 6, []],
+  [5, 5, []],
+])('no revoked credential works after a promotion from format %i to %i', (first, second, others) =>
+  withSites([first, second], async (scene) => {
+    const { standby, follow } = scene;
+    await diverge(scene);
+    const options = await follow();
+    const { admin } = standby.as('local');
+    expect((await admin.status()).standby).toMatchObject({ state: 'following', promotionRefusal: undefined });
+    expect((await planPromotion(admin, options)).users).toMatchObject({
+      replaced: ['user shop', 'role app'],
+      removed: expect.arrayContaining([
+        'user former',
+        'user alias',
+        `token ${credentialOf('shop').id.slice(0, 12)} of user shop`,
+      ]),
+      kept: expect.arrayContaining(['user local']),
+      warnings:
+        first === 6
+          ? []
+          : [expect.stringContaining('--keep-users'), expect.stringContaining('of user local')],
+    });
+    const { users } = await planPromotion(admin, { ...options, keepUsers: true });
+    expect(users?.kept).toContain('user colleague');
+    expect(users?.kept.includes('user former')).toBe(first === 5);
+    await promoteStandby(admin, options);
+    expect(await standby.writers('a/1', ...TOKENS)).toEqual(['root', 'new-shop', 'local', ...others]);
+    expect(await standby.writers('b/1', 'new-shop')).toEqual([]);
+  }),
+);
+
+test('a promotion that is interrupted at ever later steps has the same result', () =>
+  withSites([6, 6], async (scene) => {
+    const { standby, follow } = scene;
+    await diverge(scene);
+    const options = await follow();
+    standby.credential = credentialOf('local');
+    let step = 1;
+    while (!(await standby.site.killedAt(step, ({ admin }) => promoteStandby(admin, options)))) step++;
+    expect(await standby.writers('a/1', ...TOKENS)).toEqual(['root', 'new-shop', 'local', 'colleague']);
+  }));
+
+test('the status and the plan refuse a standby whose admins the primary has revoked', () =>
+  withSites([6, 6], async ({ primary, standby, follow }) => {
+    await primary.rotate('root');
+    await primary.admin.auth.revokeUser('former', { roles: ['admin'] });
+    const options = await follow();
+    const { admin } = standby.as('root');
+    expect((await admin.status()).headline).toMatch(
+      /^Degraded: a promotion .* would be refused \(last-admin\)/,
+    );
+    await expect(planPromotion(admin, options)).rejects.toMatchObject({ reason: 'last-admin' });
+
+    await admin.auth.grantUser('root', { tokens: [tokenOf('new-root')] });
+    expect((await admin.status()).health).toBe('healthy');
+    for (const token of ['root', 'former'])
+      await expect(promoteStandby(standby.as(token).admin, options)).rejects.toMatchObject({
+        reason: 'caller-not-admin',
+      });
+    expect(standby.site.marker?.role).toBe('following');
+    await promoteStandby(standby.as('new-root').admin, options);
+    expect(await standby.writers('a/1', 'root', 'former', 'new-root')).toEqual(['new-root']);
+  }));
+
+test('the status reports a standby whose access control was disabled', () =>
+  withSites([6, 6], async ({ standby, follow }) => {
+    await follow();
+    await standby.admin.auth.disable();
+    const status = await standby.admin.status();
+    expect(status.standby?.promotionRefusal?.reason).toBe('unsecured');
+    expect(JSON.stringify(status.problems)).toContain('would be refused (unsecured)');
+  }));
+
+test("a credential moves to the primary's user, unless it runs the promotion", () =>
+  withSites([6, 6], async ({ primary, standby, follow }) => {
+    await primary.add('ops', 'admin');
+    await primary.add('web', 'app');
+    for (const token of ['ops', 'web']) await standby.add(`local-${token}`, 'admin', token);
+    const options = await follow();
+    await promoteStandby(standby.as('ops').admin, options);
+    expect(await standby.as('ops').whoami()).toMatchObject({ user: 'local-ops', roles: ['admin'] });
+    expect(await standby.as('web').whoami()).toMatchObject({ user: 'web', roles: ['app'] });
+  }));
+
+test('a restore refuses a revoked credential, and names the users that it keeps', () =>
+  withSites([6, 6], async ({ primary, standby: target }) => {
+    await primary.rotate('shop');
+    const from = primary.site.store;
+    const { id } = await primary.admin.backup({ to: from });
+    await expect(target.admin.restore({ from, id })).rejects.toMatchObject({
+      reason: 'credential-revoked',
+      message: expect.stringContaining('of user shop'),
+    });
+    await target.admin.auth.removeUser('shop');
+    await target.add('shop', 'app', 'newest-shop');
+    expect(await target.admin.restore({ from, id })).toMatchObject({ authConflicts: ['user shop'] });
+    expect(await target.writers('a/1', 'shop', 'new-shop', 'newest-shop')).toEqual(['newest-shop']);
+  }));
