@@ -6,6 +6,7 @@ import { pause } from '../support/process/waits.ts';
 import type { Context } from './context.ts';
 import { ARCHIVE, type Deployment } from './deployment.ts';
 import { summarizeLogs } from './logs.ts';
+import { rotateSharedUser } from './standby-users.ts';
 
 /** A standby of one store that follows the archiver for the whole run, through key rotations, pruning and splits. */
 export class Standby {
@@ -49,10 +50,12 @@ export class Standby {
   }
 
   /** Makes a planned switch, and compares the clusters. The primary stays demoted. */
-  async promote({ deployment, db }: Context): Promise<void> {
+  async promote(context: Context): Promise<void> {
+    const { deployment, db } = context;
     const { endpoints, processes } = this.#cluster;
     await this.#follower.stop('SIGKILL');
     await db.put('soak/standby', 'written after the follower was killed');
+    const checkUsers = await rotateSharedUser(context, endpoints);
     const expected = await lastingContents(db);
     await deployment.flotilla('standby', 'demote', ...ARCHIVE);
     await deployment.flotilla('standby', 'promote', ...ARCHIVE, '--endpoints', endpoints.join());
@@ -60,6 +63,7 @@ export class Standby {
       await using promoted = await deployment.clientModule.connect({ endpoints });
       assert(expected.has('soak/standby'));
       assert.deepEqual(await lastingContents(promoted), expected);
+      await checkUsers(promoted);
     }
     await deployment.flotilla('verify', '--endpoints', endpoints.join());
     await this.#cluster.stop();

@@ -349,6 +349,24 @@ describe('users and roles', () => {
     });
   });
 
+  test('that enable access control need every store, also when the restore is repeated', async () => {
+    const to = memoryStore();
+    let id = '';
+    await startCluster().drive(async (cluster) => {
+      ({ id } = await (await secure(cluster)).admin.backup({ to }));
+    });
+    const backup = { from: { ...(await openBackup(to, id)), clusterId: 'lost' }, timeout: 5_000 };
+    await startCluster({ count: 4 }).drive(async (cluster) => {
+      const { admin } = await addUsers(cluster);
+      const isEnabled = () => decodeAuthPolicy(cluster.leader(0).node.config.extensions?.auth).enabled;
+      cluster.onApplied = () => isEnabled() && cluster.block(/^s4/, /^s/);
+      for (let run = 0; run < 2; run++) await expect(admin.restore(backup)).rejects.toThrow('not yet confirmed by s4');
+      cluster.onApplied = undefined;
+      cluster.unblock();
+      expect(await admin.restore(backup)).toMatchObject({ changed: true, resumed: false });
+    });
+  });
+
   test('survive a recovery from the loss of every controller replica', () =>
     startCluster({ count: 4, groups: [['s4']] }).drive(async (cluster) => {
       await (await secure(cluster)).put('a/k', '1');
