@@ -119,7 +119,8 @@ const procedures: Record<string, () => Promise<void>> = {
   async 'the restore of key ranges'() {
     const source = await startDegraded(RANGES);
     await addShop(source, 'shop');
-    for (const line of ['put orders/1 ranges', 'shards split --at orders/2', 'backup create ./ranges']) await run(source, line);
+    for (const line of ['put orders/1 ranges', 'shards split --at orders/2', 'backup create ./ranges'])
+      await run(source, line);
     await source.kill('s1', 's2');
     await expectRestores(RANGES, './ranges', 'ranges');
   },
@@ -128,7 +129,7 @@ const procedures: Record<string, () => Promise<void>> = {
     await spawn(primary, 'backup follow ./points --every 1s').line(/^created full backup/);
     await run(primary, 'put orders/1 point');
     await run(primary, 'standby demote ./points');
-    await expect(run(primary, 'status')).rejects.toThrow('this cluster is demoted');
+    await expect(run(primary, 'status')).rejects.toThrow('This cluster is demoted');
   },
 
   async 'the undo of a demotion'() {

@@ -358,9 +358,9 @@ describe('users and roles', () => {
     const backup = { from: { ...(await openBackup(to, id)), clusterId: 'lost' }, timeout: 5_000 };
     await startCluster({ count: 4 }).drive(async (cluster) => {
       const { admin } = await addUsers(cluster);
-      const isEnabled = () => decodeAuthPolicy(cluster.leader(0).node.config.extensions?.auth).enabled;
-      cluster.onApplied = () => isEnabled() && cluster.block(/^s4/, /^s/);
-      for (let run = 0; run < 2; run++) await expect(admin.restore(backup)).rejects.toThrow('not yet confirmed by s4');
+      cluster.onApplied = (_, { group }) => group.gid === 0 && cluster.block(/^s4/, /^s/);
+      for (let run = 0; run < 2; run++)
+        await expect(admin.restore(backup)).rejects.toThrow('not yet confirmed by s4');
       cluster.onApplied = undefined;
       cluster.unblock();
       expect(await admin.restore(backup)).toMatchObject({ changed: true, resumed: false });

@@ -1,12 +1,20 @@
 import { EMPTY_CONFIG } from '@flotilla/controller';
-import { type AuthChange, type AuthPolicy, authLimits, type ClusterConfig, decodeAuthPolicy, encodeAuthPolicy, type UserFields } from '@flotilla/wire';
+import {
+  type AuthChange,
+  type AuthPolicy,
+  authLimits,
+  type ClusterConfig,
+  decodeAuthPolicy,
+  encodeAuthPolicy,
+  type UserFields,
+} from '@flotilla/wire';
 import { promotedPolicy, promotionRefusal } from '@flotilla/wire/internal/promoted-policy';
 import { credentialsOf, revocationsOf, revokedBy } from '@flotilla/wire/internal/revocations';
 import { expect, test } from 'vitest';
+import { type RandomInt, seededRandom } from '../../../packages/cli/src/bench/random.ts';
 import { type PolicyStep, policySteps } from '../../../packages/client/src/auth/policy-steps.ts';
 import { authCommands, changeAuth } from '../../../packages/controller/src/auth/change-auth.ts';
 import type { ControllerView } from '../../../packages/controller/src/commands/decision.ts';
-RANDOM
 
 /** The users and roles of one cluster, changed by the controller's code. */
 class Users {
@@ -54,13 +62,17 @@ function user(name: string, fields: Partial<UserFields>): UserFields {
 }
 
 const hashOf = (number: number): string => `${number}`.padEnd(64, 'f');
-const hashes = (first: number, length: number): string[] => Array.from({ length }, (_, at) => hashOf(first + at));
+const hashes = (first: number, length: number): string[] =>
+  Array.from({ length }, (_, at) => hashOf(first + at));
 
-function randomStep(random: Random): PolicyStep {
-  const pick = <const T>(...items: T[]): T => items[random.below(items.length)] as T;
+function randomStep(random: RandomInt): PolicyStep {
+  const pick = <const T>(...items: T[]): T => items[random(items.length)] as T;
   const name = pick('root', 'ops', 'shop', 'web');
   const roles = [pick('admin', 'admin', 'monitor', 'r1', 'r2')];
-  const credential = pick<Partial<UserFields>>({ certificates: [`c${random.below(4)}`] }, { tokens: [hashOf(random.below(6))] });
+  const credential = pick<Partial<UserFields>>(
+    { certificates: [`c${random(4)}`] },
+    { tokens: [hashOf(random(6))] },
+  );
   const role = { name: pick('r1', 'r2'), read: [pick('61', '62')], write: [] };
   return pick<PolicyStep>(
     { action: 'addUser', user: user(name, { roles, ...credential }) },
@@ -76,7 +88,7 @@ function randomStep(random: Random): PolicyStep {
 }
 
 /** Decides again after every step, as a repeated promotion does. Returns false if it is refused. */
-function promote(standby: Users, primary: Users, caller: string[], random: Random): boolean {
+function promote(standby: Users, primary: Users, caller: string[], random: RandomInt): boolean {
   const decide = () => promotedPolicy(standby.policy, primary.policy, { caller, keepUsers: false });
   const planned = decide();
   if ('reason' in planned) return false;
@@ -87,40 +99,45 @@ function promote(standby: Users, primary: Users, caller: string[], random: Rando
     const phase = phases.find((steps, at) => steps.length > 0 && !(isImported && at === 2));
     if (phase === undefined) break;
     isImported ||= phase === phases[2];
-    expect(standby.apply(phase[random.below(phase.length)] as PolicyStep)).toBeUndefined();
+    expect(standby.apply(phase[random(phase.length)] as PolicyStep)).toBeUndefined();
     for (const credential of caller) expect(standby.rightsOf(credential)).toBe('admin');
   }
   expect(standby.credentials.sort()).toEqual(planned.policy.users.flatMap(credentialsOf).sort());
   return true;
 }
 
-test.each([5, 6])("switches there and back give the primary's credentials their rights, and revoked ones none, in format %i", (format) => {
-  let promotions = 0;
-  for (let seed = 1; seed <= 100; seed++) {
-    const random = NEWRANDOM;
-    let [primary, standby] = [new Users(format), new Users(format)];
-    for (let round = 0; round < 4; round++) {
-      for (let count = 0; count < 30; count++) {
-        const step = randomStep(random);
-        for (const site of [[primary], [standby], [primary, standby]][random.below(3)] ?? []) site.apply(step);
+test.each([5, 6])(
+  "switches there and back give the primary's credentials their rights, and revoked ones none, in format %i",
+  (format) => {
+    let promotions = 0;
+    for (let seed = 1; seed <= 100; seed++) {
+      const random = seededRandom(seed);
+      let [primary, standby] = [new Users(format), new Users(format)];
+      for (let round = 0; round < 4; round++) {
+        for (let count = 0; count < 30; count++) {
+          const step = randomStep(random);
+          for (const site of [[primary], [standby], [primary, standby]][random(3)] ?? []) site.apply(step);
+        }
+        const isHealthy = promotionRefusal(standby.policy, primary.policy) === undefined;
+        const admins = standby.credentials.filter((each) => standby.rightsOf(each) === 'admin');
+        const callers = [...(seed % 2 === 0 ? [[]] : []), ...admins.map((each) => [each])];
+        const caller = callers.find((each) => promote(standby, primary, each, random));
+        expect(caller !== undefined, `seed ${seed}`).toBe(isHealthy);
+        if (caller === undefined) continue;
+        for (const credential of primary.seen) {
+          standby.seen.add(credential);
+          if (format === 5 && caller[0] === credential) continue;
+          expect(standby.rightsOf(credential), `seed ${seed}: ${credential}`).toEqual(
+            primary.rightsOf(credential),
+          );
+        }
+        [primary, standby] = [standby, primary];
+        promotions++;
       }
-      const isHealthy = promotionRefusal(standby.policy, primary.policy) === undefined;
-      const admins = standby.credentials.filter((each) => standby.rightsOf(each) === 'admin');
-      const callers = [...(seed % 2 === 0 ? [[]] : []), ...admins.map((each) => [each])];
-      const caller = callers.find((each) => promote(standby, primary, each, random));
-      expect(caller !== undefined, `seed ${seed}`).toBe(isHealthy);
-      if (caller === undefined) continue;
-      for (const credential of primary.seen) {
-        standby.seen.add(credential);
-        if (format === 5 && caller[0] === credential) continue;
-        expect(standby.rightsOf(credential), `seed ${seed}: ${credential}`).toEqual(primary.rightsOf(credential));
-      }
-      [primary, standby] = [standby, primary];
-      promotions++;
     }
-  }
-  expect(promotions).toBeGreaterThan(200);
-});
+    expect(promotions).toBeGreaterThan(200);
+  },
+);
 
 test("the standby's own credential does not gain the admin role of a user of the same name", () => {
   const [primary, standby] = [new Users(6), new Users(6)];
@@ -144,7 +161,8 @@ test('format 5 stores no record, and the record of an upgraded cluster is incomp
 });
 
 function revoke(site: Users, tokens: string[]): void {
-  for (const action of ['grantUser', 'revokeUser'] as const) site.apply({ action, user: user('root', { tokens }) });
+  for (const action of ['grantUser', 'revokeUser'] as const)
+    site.apply({ action, user: user('root', { tokens }) });
 }
 
 function largeRole(name: string, length: number): AuthChange {
@@ -170,7 +188,10 @@ test('the status reports policies that exceed a limit only together', () => {
     expect([primary.apply(first), standby.apply(second)]).toEqual([undefined, undefined]);
     return promotionRefusal(standby.policy, primary.policy)?.reason;
   };
-  const grant = (first: number, count: number): AuthChange => ({ action: 'grantUser', user: user('root', { tokens: hashes(first, count) }) });
+  const grant = (first: number, count: number): AuthChange => ({
+    action: 'grantUser',
+    user: user('root', { tokens: hashes(first, count) }),
+  });
   expect(refusalOf(grant(0, 1), grant(1, authLimits.listItems - 1))).toBeUndefined();
   expect(refusalOf(grant(0, 1), grant(1, authLimits.listItems))).toBe('limit-reached');
   expect(refusalOf(largeRole('a', 128), largeRole('b', 127))).toBeUndefined();

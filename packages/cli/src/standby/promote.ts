@@ -24,6 +24,7 @@ export async function promote(
     revisionFloor,
     takeOver,
     force,
+    keepUsers: options.keepUsers,
     async onPlan(plan) {
       if (output.json) await output.value({ event: 'planned', ...plan });
       else for (const line of planLines(plan, Date.now())) await output.line(line);
@@ -37,7 +38,7 @@ export async function promote(
     const refusal = avoidableLoss(await planPromotion(admin, request));
     if (refusal !== undefined && id === undefined)
       onWarning(`a promotion would be refused, because ${refusal.message}`);
-    return;
+    return noteObstacles({ output, admin, call });
   }
   const startedAt = performance.now();
   const result = await promoteStandby(admin, request);

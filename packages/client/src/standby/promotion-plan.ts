@@ -101,7 +101,14 @@ export async function walkToLastPoint(
   const users = await planUsers(cluster, last.auth, options);
   // An invalid floor must be refused before anything changes.
   floorsOf(header, options.revisionFloor, cluster.core.ports.clock.wallMs());
-  const reached = { ...plan, state: 'standby', point: { id, time }, isLossless: false, problem } as const;
+  const reached = {
+    ...plan,
+    state: 'standby',
+    point: { id, time },
+    isLossless: false,
+    problem,
+    users,
+  } as const;
   // Each further call would wait for a destination that is lost.
   if (execution !== undefined || problem?.reason === 'storage') return reached;
   const assessed = await new SourceSuccession(options, sourceClusterId, cluster.core.clusterId).assess(last);
