@@ -24,6 +24,7 @@ import { rotatedAuthority } from './rotated-authority.ts';
 import { rotatedToken } from './rotated-token.ts';
 import { scalerAndSlowFollower } from './scaled-cluster.ts';
 import { signals } from './signals.ts';
+import { slowNetwork } from './slow-network.ts';
 import { supervisedStores } from './supervised-stores.ts';
 import { throttledBackup } from './throttled-backup.ts';
 import { timelines } from './timelines.ts';
@@ -198,6 +199,7 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   'moves under load': busyMove,
   'hot spot': hotSpot,
   'endpoint of another cluster': foreignEndpoint,
+  'slow network': slowNetwork,
   restart,
   'lasting findings': lastingFindings,
   'several processes': supervisedStores,
