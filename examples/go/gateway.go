@@ -38,8 +38,7 @@ func hasCode(err error, code string) bool {
 
 // gateway calls the first of several gateways. It is not safe for concurrent use.
 type gateway struct {
-	urls  []string
-	token string
+	urls []string
 }
 
 func newGateway() *gateway {
@@ -47,7 +46,22 @@ func newGateway() *gateway {
 	if urls == "" {
 		urls = "http://127.0.0.1:7400"
 	}
-	return &gateway{strings.Split(urls, ","), os.Getenv("GATEWAY_TOKEN")}
+	return &gateway{strings.Split(urls, ",")}
+}
+
+// currentToken reads the token file for each request, so that a rotation needs no restart.
+func currentToken() (string, error) {
+	path := os.Getenv("GATEWAY_TOKEN_FILE")
+	if path == "" {
+		return os.Getenv("GATEWAY_TOKEN"), nil
+	}
+	text, err := os.ReadFile(path)
+	for _, line := range strings.Split(strings.TrimPrefix(string(text), "\uFEFF"), "\n") {
+		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+			return line, nil
+		}
+	}
+	return "", err
 }
 
 // post sends one request, and returns the open body of its reply.
@@ -61,8 +75,12 @@ func (g *gateway) post(ctx context.Context, name string, body object) (io.ReadCl
 		return nil, err
 	}
 	request.Header.Set("Content-Type", "application/json")
-	if g.token != "" {
-		request.Header.Set("Authorization", "Bearer "+g.token)
+	token, err := currentToken()
+	if err != nil {
+		return nil, err
+	}
+	if token != "" {
+		request.Header.Set("Authorization", "Bearer "+token)
 	}
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {

@@ -9,7 +9,6 @@ import urllib.error
 import urllib.request
 
 URLS = os.environ.get("GATEWAY_URLS", "http://127.0.0.1:7400").split(",")
-TOKEN = os.environ.get("GATEWAY_TOKEN")
 # Longer than the gateway's timeout, and than the 10 s between two lines of an idle watch.
 TIMEOUT = 30
 
@@ -26,11 +25,20 @@ class ApiError(Exception):
 FAILURES = (ApiError, OSError, http.client.HTTPException, json.JSONDecodeError)
 
 
+def current_token():
+    """Reads the token file for each request, so that a rotation needs no restart."""
+    path = os.environ.get("GATEWAY_TOKEN_FILE")
+    if not path:
+        return os.environ.get("GATEWAY_TOKEN")
+    with open(path, encoding="utf-8-sig") as file:
+        return next((line for line in map(str.strip, file) if line and line[0] != "#"), None)
+
+
 def post(name, body):
     """Sends one request, and returns the open response."""
     headers = {"Content-Type": "application/json"}
-    if TOKEN:
-        headers["Authorization"] = f"Bearer {TOKEN}"
+    if token := current_token():
+        headers["Authorization"] = f"Bearer {token}"
     request = urllib.request.Request(f"{URLS[0]}/v1/{name}", json.dumps(body).encode(), headers)
     try:
         return urllib.request.urlopen(request, timeout=TIMEOUT)

@@ -12,7 +12,12 @@ export const hasGo: boolean = spawnSync('go', ['version']).status === 0;
 export const hasPython: boolean = spawnSync('python3', ['--version']).status === 0;
 
 function environmentOf(urls: readonly string[]): Environment {
-  return { GATEWAY_URLS: urls.join(), GATEWAY_TOKEN: undefined, no_proxy: '127.0.0.1' };
+  return {
+    GATEWAY_URLS: urls.join(),
+    GATEWAY_TOKEN: undefined,
+    GATEWAY_TOKEN_FILE: undefined,
+    no_proxy: '127.0.0.1',
+  };
 }
 
 /** `environment` can give the examples a token or a CA. */
