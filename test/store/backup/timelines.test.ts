@@ -1,6 +1,9 @@
 import { generateKeyPairSync } from 'node:crypto';
+import { readBackupPosition } from '@flotilla/client';
+import { planTakeover } from '@flotilla/client/internal/backups';
 import { LATEST, planRemoval, readModel, select } from '@flotilla/client/internal/timelines';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { chooseFirstPoint } from '../../../packages/cli/src/standby/first-point.ts';
 import { describeBackup, writeAncestry } from '../../../packages/client/src/backup/ancestry.ts';
 import { choose, prune } from '../../support/store/choose-source.ts';
 import { recover } from '../../support/store/recovery.ts';
@@ -28,6 +31,21 @@ async function restored(id: string): Promise<Site> {
   const from = await openById(world.store, id);
   const target = world.addSite(from.shardCount);
   await target.use((db) => db.admin.restore({ from }));
+  return target;
+}
+
+async function takenOver(id: string): Promise<Site> {
+  const { store } = world;
+  const target = await restored(id);
+  const { record } = await planTakeover({
+    store,
+    sourceId: (await openById(store, id)).clusterId,
+    successorId: await target.use(async (db) => db.clusterId),
+    force: true,
+    wallMs: Date.now,
+    sleep: (ms) => world.sleep(ms),
+  });
+  await record({ id, time: (await readBackupPosition(store, id)).time });
   return target;
 }
 
@@ -130,23 +148,65 @@ test('a busy cluster keeps its timeline whenever its archiver ends, and through 
     expect(await timelines()).toEqual([[expect.any(String), id]]);
   }));
 
-test('a cluster continues the timeline from whose end it was restored', () =>
+test('a restore follows recorded takeovers', () =>
   world.run(async () => {
     await site.follow();
     await world.sleep(1_000);
     await site.write('a');
     await world.sleep(1_000);
     await site.stopArchiver();
-    const second = await restored((await choose(world.store, { at: 'latest' })).id);
-    const third = await restored(await backUpAfter('b', second));
+    const second = await takenOver((await choose(world.store, { at: 'latest' })).id);
+    expect(chooseFirstPoint(await readModel(world.store), undefined)).toEqual({
+      id: undefined,
+      notes: [expect.stringContaining('waiting for a backup of the new primary')],
+    });
+    const third = await takenOver(await backUpAfter('b', second));
     await third.use((db) => db.admin.doubleShards({ from: 2 }));
     const id = await backUpAfter('c', third);
     expect((await choose(world.store, {})).id).toBe(id);
     expect(await prune(world.store)).toEqual([]);
-    expect(await timelines()).toEqual([[expect.any(String), expect.any(String), id]]);
+    expect(await timelines()).toEqual([[expect.any(String)], [expect.any(String)], [id]]);
   }));
 
-test('each cluster of a timeline is selected, pruned and removed separately', () =>
+test('a copy does not replace its source, even if the backup of the source is unreadable', () =>
+  world.run(async () => {
+    const source = await backUpAfter('a');
+    world.skip(1_000);
+    await backUpAfter('b', await restored(source));
+    await expect(choose(world.store, {})).rejects.toThrow('2 timelines');
+    world.files.set(`${source}/manifest.json`, Uint8Array.of(0));
+    await expect(choose(world.store, {})).rejects.toThrow('is unreadable');
+  }));
+
+test('backups and restores work without the right to read succession records', () =>
+  world.run(async () => {
+    const { files } = world.store;
+    const denied = Object.assign(new Error('denied'), { code: 'EACCES' });
+    world.store.files = (name) => (name === 'succession' ? Promise.reject(denied) : files(name));
+    await site.follow();
+    await world.sleep(2_000);
+    const id = await backUpAfter('a');
+    expect(await choose(world.store, {})).toEqual({
+      id,
+      notes: expect.stringContaining('cannot list the succession records'),
+    });
+  }));
+
+test('a new follower waits for a backup that lacks only its manifest', () =>
+  world.run(async () => {
+    await site.follow();
+    await world.sleep(2_000);
+    const id = await backUpAfter('a');
+    world.files.delete(`${id}/manifest.json`);
+    const model = await readModel(world.store);
+    expect(chooseFirstPoint(model, undefined)).toEqual({
+      id: undefined,
+      notes: [expect.stringContaining(`${id} to complete`)],
+    });
+    expect(() => chooseFirstPoint(model, 'none')).toThrow('there is no timeline');
+  }));
+
+test('a copy is selected, pruned and removed separately', () =>
   world.run(async () => {
     const [old, source] = [await backUpAfter('a'), await backUpAfter('b')];
     const staging = await restored(source);
@@ -182,13 +242,13 @@ test('a prune does not make a copy continue an idle cluster that was backed up a
   world.run(async () => {
     const source = await backUpAfter('a');
     const staging = await restored(source);
-    const [first, proof] = [await backUpAfter('b', staging), await backUpAfter('c', staging)];
+    const [first, second] = [await backUpAfter('b', staging), await backUpAfter('c', staging)];
     await site.use((db) => db.admin.backup({ to: world.store, base: source }));
     await backUpAfter('d', staging);
-    expect(await prune(world.store)).toEqual([first]);
+    expect(await prune(world.store)).toEqual([first, second]);
     await expect(choose(world.store, {})).rejects.toThrow('2 timelines');
     await backUpAfter('e');
-    expect(await prune(world.store)).toContain(proof);
+    expect(await prune(world.store)).toContain(source);
     expect(await timelines()).toHaveLength(2);
   }));
 

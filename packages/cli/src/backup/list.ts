@@ -2,16 +2,18 @@ import { formatBytes, formatCount, formatDuration, plural } from '@flotilla/base
 import { BackupError } from '@flotilla/client';
 import {
   type Chain,
+  currentAmong,
+  endOf,
   isPoint,
   kindOf,
   type Listed,
-  lastOf,
   type Model,
   type Period,
-  partsOf,
   periodsOf,
   readModel,
   type Timeline,
+  takeoverBefore,
+  takeoverText,
   timeText,
 } from '@flotilla/client/internal/timelines';
 import type { Context } from '../command-spec.ts';
@@ -85,21 +87,26 @@ function periodCells({ period, from, to, points, fileBytes, clusterId, timeline 
   return [period, timeText(from), timeText(to), formatDuration(to - from), ...size, clusterId, timeline];
 }
 
-function periodRows(whole: Timeline): PeriodRow[] {
-  const names = new Map(partsOf(whole).map(({ name, chains }) => [lastOf(chains).backup.clusterId, name]));
-  return periodsOf(whole.chains).flatMap((each, at, periods): PeriodRow[] => {
-    const row: PeriodRow = {
-      period: 'recoverable',
-      ...each,
-      timeline: names.get(each.clusterId) ?? whole.name,
-    };
+function periodRows({ name, chains }: Timeline): PeriodRow[] {
+  return periodsOf(chains).flatMap((each, at, periods): PeriodRow[] => {
+    const row: PeriodRow = { period: 'recoverable', ...each, timeline: name };
     const before = periods[at - 1];
     if (before === undefined) return [row];
     return [{ ...row, period: 'gap', from: before.to, to: each.from, points: 0, fileBytes: 0 }, row];
   });
 }
 
-function printWarnings(output: Output, { backups, timelines }: Model): void {
+function takeoverLines({ takeovers, timelines }: Model): string[] {
+  const later = timelines.flatMap((timeline) => {
+    const point = takeoverBefore(timeline, endOf(timeline.chains));
+    if (point === undefined) return [];
+    return `timeline ${timeline.name} continues after ${timeText(point.time)}, and may have writes that its successor lacks`;
+  });
+  return takeovers.length === 0 ? [] : ['', ...takeovers.map(takeoverText), ...later];
+}
+
+function printWarnings(output: Output, { backups, timelines, findings }: Model): void {
+  for (const message of findings) warn(output, { event: 'succession-unknown', message });
   for (const {
     backup: { id },
     ancestry,
@@ -113,10 +120,12 @@ function printWarnings(output: Output, { backups, timelines }: Model): void {
   }
   if (output.json) return;
   for (const backup of backups) if (backup.state === 'unreadable') output.note(`warning: ${backup.problem}`);
-  if (timelines.length > 1)
+  const { length } = currentAmong(timelines);
+  if (length > 1)
     output.note(
-      `warning: the destination has ${timelines.length} timelines, so a restore needs --timeline or --id. ` +
-        'If one is no longer needed, remove it with flotilla backup prune --remove-timeline',
+      `warning: the destination has ${length} timelines, so a restore needs --timeline or --id. ` +
+        'If one cluster has replaced another, record that with flotilla standby take-over. ' +
+        'If a timeline is no longer needed, remove it with flotilla backup prune --remove-timeline',
     );
 }
 
@@ -124,7 +133,7 @@ export async function list({ output }: Context, location: string, options: Backu
   const model = await readModel(await openDestination(output, location, options));
   const { timelines } = model;
   const names = new Map(
-    timelines.flatMap(partsOf).flatMap(({ name, chains }) => chains.map(({ backup }) => [backup.id, name])),
+    timelines.flatMap(({ name, chains }) => chains.map(({ backup }) => [backup.id, name])),
   );
   const counts = new Map(
     timelines.flatMap(({ chains }) => chains.map((chain) => [chain.backup.id, lastPointShardCountOf(chain)])),
@@ -138,11 +147,17 @@ export async function list({ output }: Context, location: string, options: Backu
   const periods = hasPoints ? timelines.flatMap(periodRows) : [];
   if (output.json) {
     for (const row of [...backups, ...periods]) await output.value(row);
+    // Programs take every line of the standard output for a backup or a period.
+    for (const each of model.takeovers) output.note(JSON.stringify({ event: 'takeover', ...each }));
   } else if (backups.length === 0) {
     output.note(`there are no backups in ${model.location}`);
   } else {
     const periodLines = hasPoints ? ['', ...tableLines(periodColumns, periods.map(periodCells))] : [];
-    for (const line of [...tableLines(backupColumns, backups.map(backupCells)), ...periodLines])
+    for (const line of [
+      ...tableLines(backupColumns, backups.map(backupCells)),
+      ...periodLines,
+      ...takeoverLines(model),
+    ])
       await output.line(line);
   }
   await output.flush();

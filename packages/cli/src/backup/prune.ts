@@ -2,6 +2,7 @@ import { plural } from '@flotilla/base';
 import { BackupError, isBackupId } from '@flotilla/client';
 import { ancestryName } from '@flotilla/client/internal/backups';
 import {
+  endOf,
   lastOf,
   type Model,
   nothingPruned,
@@ -9,6 +10,7 @@ import {
   planPrune,
   planRemoval,
   readModel,
+  takeoverBefore,
 } from '@flotilla/client/internal/timelines';
 import type { Context } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
@@ -38,15 +40,19 @@ function plannerOf(options: BackupOptions): (model: Model) => PrunePlan {
   return (model) => planPrune(model, { keep, keepForMs, now: Date.now() });
 }
 
-/** Reports the last backup of each timeline whose cluster also has a later one. */
-function warnOfForks(output: Output, { timelines }: Model): void {
-  for (const [at, { name, chains }] of timelines.entries()) {
+/** Reports the last backup of each timeline that may have writes which its cluster or its successor lacks. */
+function warnOfForks(output: Output, { timelines, findings }: Model): void {
+  for (const message of findings) warn(output, { event: 'succession-unknown', message });
+  for (const [at, timeline] of timelines.entries()) {
+    const { name, chains, replacement } = timeline;
     const { id, clusterId } = lastOf(chains).backup;
     const later = timelines.slice(at + 1).flatMap((each) => each.chains);
-    if (!later.some(({ backup }) => backup.clusterId === clusterId)) continue;
-    const message =
-      `backup ${id} is kept, because its timeline ${name} may have writes that later backups lack. ` +
-      'Check for a clone of the cluster or restored disks, and see flotilla backup list';
+    const isForked = replacement === undefined && later.some(({ backup }) => backup.clusterId === clusterId);
+    if (!isForked && takeoverBefore(timeline, endOf(chains)) === undefined) continue;
+    const advice = isForked
+      ? 'Check for a clone of the cluster or restored disks, and see flotilla backup list'
+      : 'Another cluster has taken over. When you no longer need those writes, use --remove-timeline';
+    const message = `backup ${id} is kept, because its timeline ${name} may have writes that later backups lack. ${advice}`;
     warn(output, { event: 'diverged', id, message });
   }
 }

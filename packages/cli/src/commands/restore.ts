@@ -1,9 +1,17 @@
+import { shellWord } from '@flotilla/base';
 import { defineCommand } from '../command-spec.ts';
 import { rejectFlags } from '../flags.ts';
-import { clusterFlags, prefixFlags, restoreFlags } from '../restore/flags.ts';
-import { openSource } from '../restore/open-source.ts';
+import { clusterFlags, prefixFlags, recordFlags, restoreFlags, takeOverFlags } from '../restore/flags.ts';
+import { openLocation, openSource } from '../restore/open-source.ts';
 import { RESTORE_TIMEOUT_MS, runRestore } from '../restore/run-restore.ts';
 import { untilSignal } from '../signals/until-signal.ts';
+
+function unfencedText(formerId: string, dest: string): string {
+  return (
+    `note: this restore has not fenced the former primary, cluster ${formerId}. If this cluster replaces it and is not a copy, ` +
+    `run flotilla standby take-over ${shellWord(dest)} with the same endpoints and keys`
+  );
+}
 
 export const restoreCommand = defineCommand({
   usage: 'restore <dest>',
@@ -16,8 +24,13 @@ export const restoreCommand = defineCommand({
   async run(context, args, options) {
     const { output, globals } = context;
     const timeout = globals.timeoutGiven ? globals.timeoutMs : RESTORE_TIMEOUT_MS;
+    if (!options.takeOver) rejectFlags(options, recordFlags, 'needs --take-over');
     if (options.prefix !== undefined) {
-      rejectFlags(options, clusterFlags, 'applies to the restore of a whole cluster: omit it with --prefix');
+      rejectFlags(
+        options,
+        { ...clusterFlags, ...takeOverFlags },
+        'applies to the restore of a whole cluster: omit it with --prefix',
+      );
       // Loaded lazily, because it imports the client.
       const { restorePrefix } = await import('../restore/restore-prefix.ts');
       return restorePrefix(context, args[0], { ...options, prefix: options.prefix }, timeout);
@@ -26,7 +39,11 @@ export const restoreCommand = defineCommand({
     // Connect first, because verifying the backup can take long.
     const database = await context.database();
     await untilSignal(async (signal) => {
-      const from = await openSource(output, args[0], options, signal);
+      const { prepareTakeover } = await import('../restore/take-over.ts');
+      const location = await openLocation(output, args[0], options, signal);
+      const from = await openSource(output, location, options, signal);
+      const task = { ...location, output, from, clusterId: database.clusterId, signal };
+      const recordTakeover = options.takeOver ? await prepareTakeover(task, options) : undefined;
       await runRestore(database, output, {
         from,
         revisionFloor: options.revisionFloor,
@@ -35,6 +52,9 @@ export const restoreCommand = defineCommand({
         timeout,
         signal,
       });
+      await output.flush();
+      if (recordTakeover !== undefined) await recordTakeover();
+      else if (!output.json) output.note(unfencedText(from.clusterId, args[0]));
     });
   },
 });

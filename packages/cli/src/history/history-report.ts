@@ -6,18 +6,26 @@ import type { Change, Unseen } from './read-history.ts';
 
 /** The output of `backup history`. Rows are printed as they are read, so the columns have fixed widths. */
 
+interface Section {
+  readonly clusterId: string;
+  readonly timeline: string;
+  /** Says which cluster has taken over. */
+  readonly replaced: string | undefined;
+}
+
 function row(point: string, writes: string, deletes: string, before: string): string {
   return `${point.padEnd(24)}  ${writes.padStart(10)}  ${deletes.padStart(10)}  ${before}`;
 }
 
 export async function printHeader(
   output: Output,
-  { clusterId, timeline }: Readonly<Record<'clusterId' | 'timeline', string>>,
+  { clusterId, timeline, replaced }: Section,
   from: number,
   to: number,
 ): Promise<void> {
   if (output.json) return output.value({ event: 'cluster', clusterId, timeline, from, to });
   await output.line(`Cluster ${clusterId}, timeline ${timeline}`);
+  if (replaced !== undefined) await output.line(`This is a former primary: ${replaced}.`);
   await output.line(`Changes before ${timeText(from)} and after ${timeText(to)} are not listed.`);
   await output.line(row('POINT', 'WRITES', 'DELETES', 'STATE BEFORE (--at)'));
 }

@@ -1,13 +1,13 @@
 import { BackupError } from '@flotilla/client';
 import {
+  clusterOf,
   type Instant,
   instantsOf,
   isPoint,
-  lastOf,
   type Model,
-  partsOf,
   readModel,
   select,
+  successorText,
   timelinesNamed,
   timeText,
 } from '@flotilla/client/internal/timelines';
@@ -58,13 +58,12 @@ export async function history({ output }: Context, location: string, options: Ba
       'not-found',
       `there is no complete backup in ${store.location}: check the location`,
     );
-  const sections = timelinesNamed(model.timelines, options.timeline)
-    .flatMap(partsOf)
-    .map(({ name, chains }) => ({
-      timeline: name,
-      clusterId: lastOf(chains).backup.clusterId,
-      own: instantsOf(chains),
-    }));
+  const sections = timelinesNamed(model.timelines, options.timeline).map((each) => ({
+    timeline: each.name,
+    clusterId: clusterOf(each),
+    replaced: successorText(each),
+    own: instantsOf(each.chains),
+  }));
   const instants = sections.flatMap(({ own }) => own);
   const progress = new LoggedProgress(output, 'reading', 'points');
   using _ = { [Symbol.dispose]: () => progress.clear() };

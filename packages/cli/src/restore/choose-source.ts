@@ -8,8 +8,10 @@ import {
   instantText,
   isPoint,
   LATEST,
+  type RecordedTakeover,
   readModel,
   select,
+  takeoverText,
   timeText,
 } from '@flotilla/client/internal/timelines';
 import type { Destination } from '../backup/destination.ts';
@@ -31,6 +33,8 @@ interface Choice {
   /** The value of `--at`. */
   readonly time?: number | undefined;
   readonly warnings: readonly string[];
+  /** The last takeover by its cluster. */
+  readonly takeover?: RecordedTakeover | undefined;
 }
 
 /** Returns the ID of the backup or the restore point that `--id`, `--at` and `--timeline` select, and prints its time. */
@@ -93,23 +97,30 @@ async function selected(
   const lastTime = Math.max(0, ...model.timelines.map(({ chains }) => endOf(chains).time));
   const time = at === undefined ? undefined : parseTime(at, Date.now(), lastTime);
   const { chosen, pointsUntil, warnings } = select(model, { time, backupId: id, timeline, liveId });
+  const takeover = model.takeovers.findLast(
+    ({ clusterId, point }) => clusterId === chosen.clusterId && (point?.time ?? 0) <= chosen.time,
+  );
   if (time === undefined)
-    return { chosen, warnings: [...warnings, ...laterPointsWarning(pointsUntil, chosen.time, liveId)] };
+    return {
+      chosen,
+      takeover,
+      warnings: [...warnings, ...laterPointsWarning(pointsUntil, chosen.time, liveId)],
+    };
   // The model has only the name of most points, which version 0.4.0 took from the archiver's clock.
   const actual = chosen.position === undefined ? await readBackupPosition(store, chosen.id) : chosen;
-  if (actual.time === chosen.time) return { chosen, time, warnings };
+  if (actual.time === chosen.time) return { chosen, time, takeover, warnings };
   throw new BackupError(
     'not-found',
     `a wrong clock has named ${instantText(chosen)}, which was taken at ${timeText(actual.time)}. To use it, replace --at with --id ${chosen.id}`,
   );
 }
 
-function report(output: Output, { chosen, time, warnings }: Choice): void {
+function report(output: Output, { chosen, time, takeover, warnings }: Choice): void {
   const { id, clusterId } = chosen;
   if (output.json) {
     // Without `--at`, only a warning is reported, because earlier releases left standard error empty.
     if (time !== undefined || warnings.length > 0)
-      output.note(JSON.stringify({ event: 'chosen', id, time: chosen.time, clusterId, warnings }));
+      output.note(JSON.stringify({ event: 'chosen', id, time: chosen.time, clusterId, takeover, warnings }));
     return;
   }
   const age =
@@ -117,5 +128,6 @@ function report(output: Output, { chosen, time, warnings }: Choice): void {
       ? `${formatDuration(Math.max(0, Date.now() - chosen.time))} ago`
       : `${formatDuration(time - chosen.time)} before the given time`;
   output.note(`using ${instantText(chosen)}, ${age}, from cluster ${clusterId}`);
+  if (takeover !== undefined) output.note(takeoverText(takeover));
   for (const warning of warnings) output.note(`warning: ${warning}`);
 }

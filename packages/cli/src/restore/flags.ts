@@ -15,6 +15,18 @@ export const clusterFlags = {
   ],
 } as const satisfies Flags;
 
+export const takeOverFlags = {
+  takeOver: [
+    '--take-over',
+    'record that this cluster replaces the former primary, whose archiver then demotes it',
+  ],
+} as const satisfies Flags;
+
+export const recordFlags = {
+  force: ['--force', 'take over although the former primary may be running'],
+  signKey: ['--sign-key <file>', 'sign the succession record with the private key of the backups'],
+} as const satisfies Flags;
+
 export const prefixFlags = {
   toPrefix: ['--to-prefix <prefix>', 'write the keys under this prefix instead'],
   overwrite: ['--overwrite', 'also reset the keys whose value or expiry differs from the backup'],
@@ -33,8 +45,10 @@ export const restoreFlags = {
   ...sourceFlags,
   ...clusterFlags,
   ...placementFlags,
+  ...takeOverFlags,
   prefix: ['--prefix <prefix>', 'create the missing keys with this prefix in a cluster that is in use'],
   ...needing('--prefix', prefixFlags),
+  ...needing('--take-over', recordFlags),
 } as const satisfies Flags;
 
 /** The options of `restore --prefix`. */

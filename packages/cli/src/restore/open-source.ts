@@ -1,14 +1,31 @@
 import type { OpenBackupOptions, RestoreSource } from '@flotilla/client';
+import type { Destination } from '../backup/destination.ts';
 import { readKeyFile } from '../backup/key-file.ts';
 import { openDestination } from '../backup/open-store.ts';
 import type { Output } from '../output.ts';
 import type { SourceOptions } from './choose-source.ts';
 import type { SourceSelection } from './source-flags.ts';
 
+export interface SourceLocation {
+  readonly store: Destination;
+  readonly verifyKey: Uint8Array | undefined;
+}
+
+/** A key file may be a pipe, so a command opens its destination only once. */
+export async function openLocation(
+  output: Output,
+  dest: string,
+  options: SourceSelection,
+  signal?: AbortSignal,
+): Promise<SourceLocation> {
+  const verifyKey = readKeyFile('--verify-key', options.verifyKey);
+  return { store: await openDestination(output, dest, options, signal), verifyKey };
+}
+
 /** Verifies the backup or the restore point that `sourceFlags` select, and returns its contents. */
 export async function openSource(
   output: Output,
-  dest: string,
+  dest: string | SourceLocation,
   options: SourceSelection,
   signal?: AbortSignal,
   { deferChecks, ...choice }: Pick<OpenBackupOptions, 'deferChecks'> & Omit<SourceOptions, 'verifyKey'> = {},
@@ -17,8 +34,8 @@ export async function openSource(
   const { isBackupId } = await import('@flotilla/client');
   const { chooseSource } = await import('./choose-source.ts');
   const { openInstant } = await import('./open-instant.ts');
-  const verifyKey = readKeyFile('--verify-key', options.verifyKey);
-  const store = await openDestination(output, dest, options, signal);
+  const { store, verifyKey } =
+    typeof dest === 'string' ? await openLocation(output, dest, options, signal) : dest;
   const id = await chooseSource(output, store, options, { ...choice, verifyKey });
   if (!output.json && isBackupId(id)) output.note(`verifying backup ${id}`);
   const source = await openInstant(output, store, id, { signal, verifyKey, deferChecks });

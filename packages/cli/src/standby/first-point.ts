@@ -1,4 +1,12 @@
-import { isPoint, LATEST, type Model, select } from '@flotilla/client/internal/timelines';
+import { BackupError } from '@flotilla/client';
+import {
+  currentAmong,
+  isPoint,
+  LATEST,
+  type Model,
+  select,
+  successorText,
+} from '@flotilla/client/internal/timelines';
 
 interface FirstPoint {
   /** Undefined while the archiver has yet to write one. */
@@ -6,13 +14,40 @@ interface FirstPoint {
   readonly notes: readonly string[];
 }
 
-/** Chooses what an empty standby loads, as `restore --at latest` does. A destination without any backup is an error. */
-export function chooseFirstPoint(model: Model, timeline: string | undefined): FirstPoint {
-  const { backups, location } = model;
-  if (backups.length > 0 && backups.every(({ state }) => state === 'incomplete'))
-    return { id: undefined, notes: [`waiting for the first backup in ${location} to complete`] };
+function waitingFor(what: string): FirstPoint {
+  return { id: undefined, notes: [`waiting for ${what}`] };
+}
+
+function latestPoint(model: Model, timeline: string | undefined): FirstPoint {
   const { chosen, warnings } = select(model, { time: LATEST, timeline });
   if (isPoint(chosen)) return { id: chosen.id, notes: warnings };
-  const note = `waiting for a restore point after backup ${chosen.id}: the primary's archiver must run with --heartbeat`;
-  return { id: undefined, notes: [note] };
+  return waitingFor(
+    `a restore point after backup ${chosen.id}: the primary's archiver must run with --heartbeat`,
+  );
+}
+
+/** Chooses what an empty standby loads, as `restore --at latest` does. A destination without any backup is an error. */
+export function chooseFirstPoint(model: Model, timeline: string | undefined): FirstPoint {
+  const { backups, location, timelines } = model;
+  const incomplete = backups.filter(({ state }) => state === 'incomplete').map(({ id }) => id);
+  if (backups.length > 0 && incomplete.length === backups.length)
+    return waitingFor(`the first backup in ${location} to complete`);
+  const [replaced, ...others] = currentAmong(timelines).map(successorText);
+  if (timeline === undefined && replaced !== undefined && others.length === 0)
+    return waitingFor(
+      `a backup of the new primary: ${replaced}. Start its archiver, or follow the destination that it uses`,
+    );
+  try {
+    return latestPoint(model, timeline);
+  } catch (error) {
+    if (!(error instanceof BackupError)) throw error;
+    // Throws again unless an incomplete backup was the cause.
+    latestPoint(
+      { ...model, unplaced: model.unplaced.filter(({ backup }) => backup.state !== 'incomplete') },
+      timeline,
+    );
+    return waitingFor(
+      `backup ${incomplete.join(' or ')} to complete. If it has failed, move its directory away`,
+    );
+  }
 }

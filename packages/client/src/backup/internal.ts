@@ -1,6 +1,8 @@
-/** What the commands need to manage the files of backups, and to restore a prefix. */
+/** What the commands need to manage the files of backups, and to restore them. */
 
 export { describeBackup } from './ancestry.ts';
 export { isDenied } from './backup-error.ts';
 export { ancestryName } from './names.ts';
 export { checkPrefixPlacement } from './placement-rules.ts';
+export { SuccessionRecords } from './succession/records.ts';
+export { planTakeover } from './succession/takeover.ts';

@@ -12,13 +12,13 @@ function idsOf({ timelines }: Model): string[] {
   return timelines.map(({ chains }) => chains.map(({ backup }) => backup.id).join(''));
 }
 
-test('a backup that two timelines share stays after a restored cluster has continued one of them', () => {
+test('a backup that two timelines share stays after a restored cluster has started from one of them', () => {
   const model = modelOf([
     { ...chain('a', '10 11 20 30'), branch: 'original' },
     { ...chain('a', '10 11 21 31'), branch: 'clone' },
     withAncestry(chain('b', '40', 'two'), { restoredFrom: 'a/30' }),
   ]);
-  expect(idsOf(model)).toEqual(['a', 'ab']);
+  expect(idsOf(model)).toEqual(['a', 'a', 'b']);
   expect(planPrune(model, { keep: 1, now: 50 }).removed).toEqual([]);
 });
 

@@ -1,7 +1,6 @@
 import { LOG_TIME_SKEW_MS } from '../../core/index.ts';
-import { Continuity, continuityWith, hasSameRecords, isAhead } from './continuity.ts';
+import { Continuity, continuityWith, isAhead } from './continuity.ts';
 import {
-  ancestryOf,
   type Chain,
   endOf,
   hasAncestor,
@@ -9,6 +8,7 @@ import {
   instantsOf,
   lastOf,
   nameOf,
+  originOf,
   type Timeline,
 } from './model.ts';
 
@@ -64,34 +64,14 @@ function timelinesOfCluster(chains: readonly Chain[]): Chain[][] {
 
 /** Returns the instant of `parent` from which the cluster of `child` was restored. */
 export function sourceIn(parent: readonly Chain[], child: readonly Chain[]): Instant | undefined {
-  const source = child.map((chain) => ancestryOf(chain)?.restoredFrom).find((id) => id !== undefined);
+  const source = originOf(child);
   return source === undefined ? undefined : instantsOf(parent).find(({ id }) => id === source);
-}
-
-function isRestoredFromEnd(child: readonly Chain[], parent: readonly Chain[]): boolean {
-  const [source, end] = [sourceIn(parent, child), endOf(parent)];
-  if (source === undefined || source.clusterId === lastOf(child).backup.clusterId) return false;
-  if (source.time === end.time) return true;
-  // An idle cluster has several instants with its last state. One after the restore shows that the cluster lives on.
-  return hasSameRecords(source, end) && child.every(({ backup }) => backup.time > end.time);
-}
-
-/** A cluster continues the timeline from whose end it was restored, unless another was restored from there too. */
-function joinRestored(parts: readonly Chain[][]): Chain[][] {
-  const wholeOf = new Map(parts.map((part) => [part, part]));
-  for (const parent of parts) {
-    const [child, ...others] = parts.filter((part) => isRestoredFromEnd(part, parent));
-    if (child === undefined || others.length > 0) continue;
-    const halves = new Set([wholeOf.get(parent), wholeOf.get(child)]);
-    const joined = [...halves].flatMap((half) => half ?? []);
-    for (const [part, whole] of wholeOf) if (halves.has(whole)) wholeOf.set(part, joined);
-  }
-  return [...new Set(wholeOf.values())];
 }
 
 export function buildTimelines(chains: readonly Chain[]): Timeline[] {
   const clusters = Map.groupBy(chains, ({ backup }) => backup.clusterId);
-  return joinRestored([...clusters.values()].flatMap(timelinesOfCluster))
+  return [...clusters.values()]
+    .flatMap(timelinesOfCluster)
     .sort((left, right) => endOf(left).time - endOf(right).time)
     .map((own) => ({ name: nameOf(lastOf(own)), chains: own }));
 }

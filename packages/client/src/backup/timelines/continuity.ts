@@ -1,7 +1,7 @@
 import { LOG_TIME_SKEW_MS } from '../../core/index.ts';
 import { lacksAncestor } from '../ancestry.ts';
 import { BackupError } from '../backup-error.ts';
-import { type Chain, type Instant, lastOf } from './model.ts';
+import { ancestryOf, type Chain, type Instant, lastOf } from './model.ts';
 
 /** Decides whether a backup continues earlier backups of its cluster, and their points (decision 155). */
 
@@ -52,6 +52,12 @@ function haveOneArchiver(later: Chain, earlier: Chain): boolean {
   return later.instants.slice(2).every(({ time }) => time >= end || times.has(time));
 }
 
+/** Whether the cluster was loaded again between two backups, as a former primary that became a standby. */
+function hasOtherOrigin(later: Chain, earlier: Chain): boolean {
+  const [origin, before] = [ancestryOf(later)?.restoredFrom, ancestryOf(earlier)];
+  return origin !== undefined && before !== undefined && before.restoredFrom !== origin;
+}
+
 function continuityOf(later: Chain, earlier: Chain): Continuity {
   if (
     earlier.branch !== undefined ||
@@ -63,7 +69,8 @@ function continuityOf(later: Chain, earlier: Chain): Continuity {
   if (ancestry === undefined) return Continuity.assumed;
   if (ancestry instanceof BackupError || lacksAncestor(ancestry, earlier.backup)) return Continuity.unproven;
   const ancestor = ancestry.ancestors.find(({ id }) => id === earlier.backup.id);
-  if (ancestor === undefined) return Continuity.assumed;
+  if (ancestor === undefined)
+    return hasOtherOrigin(later, earlier) ? Continuity.unproven : Continuity.assumed;
 
   const [start] = later.instants;
   const beyond = earlier.instants.slice(1).filter(({ time }) => time > ancestor.pointsUntil);

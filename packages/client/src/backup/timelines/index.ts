@@ -4,6 +4,8 @@ export { backupIds, chooseBase, kindOf, type Listed, listBackups } from './catal
 export type { Destination, NameRange, StoredFile } from './destination.ts';
 export {
   type Chain,
+  clusterOf,
+  currentAmong,
   endOf,
   type Instant,
   instantsOf,
@@ -11,12 +13,16 @@ export {
   isPoint,
   lastOf,
   type Model,
-  partsOf,
+  type RecordedTakeover,
+  successorText,
   type Timeline,
+  takeoverBefore,
+  takeoverText,
   timeText,
   type Unplaced,
 } from './model.ts';
 export { type Period, periodsOf } from './periods.ts';
 export { readModel } from './read.ts';
 export { nothingPruned, type PrunePlan, planPrune, planRemoval } from './retention.ts';
-export { checkInTimeline, LATEST, select, timelinesNamed } from './select.ts';
+export { select } from './select.ts';
+export { checkInTimeline, LATEST, timelinesNamed } from './select-timeline.ts';

@@ -1,6 +1,7 @@
 import { buildTimelines } from './build.ts';
 import type { Listed } from './catalog.ts';
 import type { Chain, Instant, Model } from './model.ts';
+import { linkTimelines, type RecordsByCluster } from './successors.ts';
 
 /** Models of backups without an ancestry, for tests. */
 
@@ -40,7 +41,7 @@ export function chain(id: string, times: string, clusterId = 'one'): Chain {
   return { ...alone, instants: [start, ...points] };
 }
 
-export function modelOf(items: readonly (Chain | Listed)[]): Model {
+export function modelOf(items: readonly (Chain | Listed)[], records: RecordsByCluster = new Map()): Model {
   const backups = items.map((item) => ('backup' in item ? item.backup : item));
   const chains = items.flatMap((item) =>
     'backup' in item ? item : 'clusterId' in item ? chainOfBackup(item) : [],
@@ -48,5 +49,5 @@ export function modelOf(items: readonly (Chain | Listed)[]): Model {
   const unplaced = backups.flatMap((backup) =>
     'clusterId' in backup ? [] : { backup, pointTimes: [], isCopied: false },
   );
-  return { location: 'memory', backups, timelines: buildTimelines(chains), unplaced };
+  return { location: 'memory', backups, ...linkTimelines(buildTimelines(chains), records), unplaced };
 }

@@ -1,6 +1,7 @@
 import { must } from '@flotilla/base';
 import { BackupError } from '../backup-error.ts';
 import type { Ancestry } from '../ports.ts';
+import type { PointRef, Takeover } from '../succession/record.ts';
 import type { Listed } from './catalog.ts';
 
 /** The model of a backup destination, from which every command decides (decision 156). */
@@ -42,12 +43,30 @@ export interface Chain {
   readonly branch?: string;
 }
 
-/** One history of the data: each of its backups continues the earlier ones. */
+/** How the cluster of a timeline was replaced. */
+interface Replacement {
+  readonly takeover: Takeover;
+  /** The clusters that were the primary afterwards, in order. */
+  readonly clusterIds: readonly string[];
+  /** The names of their timelines. Empty if they have no backup in this destination. */
+  readonly names: readonly string[];
+}
+
+export interface RecordedTakeover {
+  readonly formerClusterId: string;
+  readonly clusterId: string;
+  readonly point: PointRef | undefined;
+}
+
+/** One history of a cluster's data: each of its backups continues the earlier ones. */
 export interface Timeline {
   /** The end of the ID of its last backup. */
   readonly name: string;
   /** Oldest first; at least one. */
   readonly chains: readonly Chain[];
+  readonly replacement?: Replacement;
+  /** Why it is unknown whether another cluster has taken over. */
+  readonly doubt?: string;
 }
 
 /** A backup without a readable manifest, whose timeline is unknown. */
@@ -66,6 +85,9 @@ export interface Model {
   /** In the order in which they end. */
   readonly timelines: readonly Timeline[];
   readonly unplaced: readonly Unplaced[];
+  readonly takeovers: readonly RecordedTakeover[];
+  /** Describes the succession records that conflict or cannot be read. */
+  readonly findings: readonly string[];
 }
 
 export function isPoint({ id, backupId }: Pick<Instant, 'id' | 'backupId'>): boolean {
@@ -103,10 +125,29 @@ export function nameOf({ backup, branch }: Chain): string {
   return branch ?? lastOf(backup.id.split('-'));
 }
 
-/** Divides a timeline by cluster. Nothing shows whether a restored cluster replaces its source or is a copy, so each part has a name. */
-export function partsOf({ chains }: Timeline): Timeline[] {
-  const clusters = Map.groupBy(chains, ({ backup }) => backup.clusterId);
-  return Array.from(clusters.values(), (own) => ({ name: nameOf(lastOf(own)), chains: own }));
+export function clusterOf({ chains }: Timeline): string {
+  return lastOf(chains).backup.clusterId;
+}
+
+/** Returns the ID of the backup or the point from which the cluster was restored or promoted. Not every backup names it. */
+export function originOf(chains: readonly Chain[]): string | undefined {
+  return chains.map((chain) => ancestryOf(chain)?.restoredFrom).find((id) => id !== undefined);
+}
+
+/** Whether recorded takeovers lead from one timeline to another. */
+export function leadsTo(former: Timeline, later: Timeline): boolean {
+  return former.replacement?.names.includes(later.name) === true;
+}
+
+/** Returns the timelines that have no successor among them. */
+export function currentAmong(timelines: readonly Timeline[]): Timeline[] {
+  return timelines.filter((each) => !timelines.some((later) => leadsTo(each, later)));
+}
+
+/** Returns the point of the timeline's takeover if `instant` may have later writes. A lossless promotion leaves none. */
+export function takeoverBefore({ replacement }: Timeline, instant: Instant): PointRef | undefined {
+  const { point, isExplicit } = replacement?.takeover ?? {};
+  return isExplicit === true && point !== undefined && instant.time > point.time ? point : undefined;
 }
 
 export function timeText(time: number): string {
@@ -115,4 +156,21 @@ export function timeText(time: number): string {
 
 export function instantText(instant: Pick<Instant, 'id' | 'backupId' | 'time'>): string {
   return `the ${isPoint(instant) ? 'restore point' : 'backup'} of ${timeText(instant.time)}`;
+}
+
+export function takeoverText({ formerClusterId, clusterId, point }: RecordedTakeover): string {
+  const data = point === undefined ? '' : ` with the data of ${timeText(point.time)}`;
+  return `cluster ${clusterId} has taken over from cluster ${formerClusterId}${data}`;
+}
+
+/** Says which cluster has replaced that of a timeline, if any, and where its writes are. */
+export function successorText(timeline: Timeline): string | undefined {
+  if (timeline.replacement === undefined) return undefined;
+  const {
+    takeover: { successorId: clusterId, point },
+    names,
+  } = timeline.replacement;
+  const where =
+    names.length === 0 ? 'has no backup in this destination' : `the current timeline is ${lastOf(names)}`;
+  return `${takeoverText({ formerClusterId: clusterOf(timeline), clusterId, point })}, and ${where}`;
 }

@@ -3,7 +3,7 @@ import { BackupError } from '../backup-error.ts';
 import { backupStartTime } from '../names.ts';
 import { chainsAfter, sourceIn } from './build.ts';
 import { chainOf, type Listed } from './catalog.ts';
-import { Continuity, continuityWith, hasRevisions, hasSameRecords } from './continuity.ts';
+import { Continuity, continuityWith, hasRevisions } from './continuity.ts';
 import {
   ancestryOf,
   type Chain,
@@ -13,8 +13,8 @@ import {
   isIntact,
   isPoint,
   lastOf,
+  leadsTo,
   type Model,
-  partsOf,
   type Timeline,
 } from './model.ts';
 
@@ -31,7 +31,7 @@ export interface PrunePlan {
 }
 
 interface Retention {
-  /** The number of complete backups of each cluster in each timeline. */
+  /** The number of complete backups in each timeline. */
   readonly keep: number;
   readonly keepForMs?: number | undefined;
   /** This machine's time. */
@@ -56,20 +56,13 @@ function checkReadable({ backups, timelines }: Model): void {
   }
 }
 
-/** Returns the last backup of a copy that shows that its idle source lived on. Without it, the copy looks like a replacement. */
-function proofOfCopy(copy: readonly Chain[], original: readonly Chain[]): Chain | undefined {
-  const [source, end] = [sourceIn(original, copy), endOf(original)];
-  if (source === undefined || !hasSameRecords(source, end)) return undefined;
-  return copy.findLast(({ backup }) => backup.time <= end.time);
-}
-
 /** Returns the IDs of the backups that stay whatever `keep` is. */
 function retainedIn(
-  part: Timeline,
-  parts: readonly Timeline[],
+  timeline: Timeline,
+  timelines: readonly Timeline[],
   since: number | undefined,
 ): Set<string | undefined> {
-  const { chains } = part;
+  const { chains } = timeline;
   const ordered = instantsOf(chains)
     .filter(isIntact)
     .sort((left, right) => left.time - right.time);
@@ -77,16 +70,16 @@ function retainedIn(
   // An archiver may still append to it.
   const newestPoint = ordered.findLast(isPoint);
   // Revisions catch up, so without such a backup the timeline would seem to continue its rival.
-  const forks = parts
-    .filter((rival) => rival !== part)
-    .flatMap((rival) => [
+  const forks = timelines
+    .filter((rival) => rival !== timeline)
+    .map((rival) =>
       chainsAfter(chains, rival.chains).findLast(
         (each) => continuityWith(each, rival.chains) < Continuity.assumed,
       ),
-      proofOfCopy(chains, rival.chains),
-    ]);
+    );
   const instants = [
     newestPoint,
+    lastOf(chains).instants[0],
     ...ordered.slice(Math.max(0, first)),
     ...forks.map((each) => each?.instants[0]),
   ];
@@ -101,9 +94,9 @@ function successorIn(later: Chain, chain: Chain): Instant | undefined {
   );
 }
 
-/** Returns the backups of a timeline that `keep` later ones replace, each with the ID of its newest successor. */
+/** Returns the backups that `keep` later ones replace, each with the ID of its newest successor. */
 function replacedIn(
-  { chains }: Timeline,
+  chains: readonly Chain[],
   keep: number,
   retained: ReadonlySet<string | undefined>,
 ): Map<string, string> {
@@ -118,6 +111,30 @@ function replacedIn(
   return replaced;
 }
 
+/** Returns the backups of a timeline that later ones replace. Those of a successor count only for the writes that it started with. */
+function replacedOf(
+  timeline: Timeline,
+  { timelines, takeovers }: Model,
+  keep: number,
+  since: number | undefined,
+): [string, string][] {
+  const { chains } = timeline;
+  const retained = retainedIn(timeline, timelines, since);
+  // The former primary's later writes are found by a comparison with this point.
+  for (const { point } of takeovers) retained.add(point?.id.split('/')[0]);
+  const bySuccessors = timelines.flatMap((later) => {
+    const source = leadsTo(timeline, later) ? sourceIn(chains, later.chains) : undefined;
+    if (source === undefined) return [];
+    retained.add(source.backupId);
+    const shared = chains.filter(
+      ({ backup, instants }) => backup.id === source.backupId || lastOf(instants).time <= source.time,
+    );
+    const others = later.chains.map(({ backup }) => backup.id);
+    return [...replacedIn([...shared, ...later.chains], keep, new Set([...retained, ...others]))];
+  });
+  return [...bySuccessors, ...replacedIn(chains, keep, retained)].filter(([id]) => !retained.has(id));
+}
+
 /** Returns the IDs of the unwanted backups that no other backup depends on, each before its base. */
 function removable(backups: readonly Listed[], isUnwanted: (id: string) => boolean): string[] {
   const needed = new Set(
@@ -130,7 +147,7 @@ function removable(backups: readonly Listed[], isUnwanted: (id: string) => boole
     .map(({ id }) => id);
 }
 
-/** Removes the backups that later ones of their own cluster and timeline replace, and abandoned ones. */
+/** Removes the backups that later ones of their timeline or of its successor replace, and abandoned ones. */
 export function planPrune(model: Model, { keep, keepForMs, now: localNow }: Retention): PrunePlan {
   checkReadable(model);
   const { backups, timelines, unplaced } = model;
@@ -138,15 +155,7 @@ export function planPrune(model: Model, { keep, keepForMs, now: localNow }: Rete
   // Time has passed only if both this machine and the cluster say so.
   const now = chains.length === 0 ? 0 : Math.min(localNow, endOf(chains).time);
   const since = keepForMs === undefined ? undefined : now - keepForMs;
-  const parts = timelines.flatMap(partsOf);
-  const successorOf = new Map(
-    parts.flatMap((part) => [...replacedIn(part, keep, retainedIn(part, parts, since))]),
-  );
-  // The source of a restore connects two parts of a timeline.
-  for (const timeline of timelines) {
-    const sources = partsOf(timeline).flatMap((part) => sourceIn(timeline.chains, part.chains) ?? []);
-    for (const { backupId } of sources) successorOf.delete(backupId);
-  }
+  const successorOf = new Map(timelines.flatMap((timeline) => replacedOf(timeline, model, keep, since)));
   for (const { backup, isCopied, pointTimes } of unplaced) {
     if (backup.state !== 'incomplete') continue;
     const { id, modifiedAt } = backup;
@@ -167,17 +176,16 @@ export function planPrune(model: Model, { keep, keepForMs, now: localNow }: Rete
   return { removed, successors: new Set(removed.flatMap((id) => successorOf.get(id) ?? [])) };
 }
 
-/** Removes one cluster's part of a timeline. It needs the current name, so that no backup is removed that the operator has not seen. */
+/** Removes a timeline. It needs the current name, so that no backup is removed that the operator has not seen. */
 export function planRemoval(model: Model, name: string): PrunePlan {
   checkReadable(model);
-  const parts = model.timelines.flatMap(partsOf);
-  const timeline = parts.find((each) => each.name === name);
+  const timeline = model.timelines.find((each) => each.name === name);
   if (timeline === undefined)
     throw nothingPruned(
       'not-found',
       `no timeline is named ${JSON.stringify(name)}. A name changes with each backup: see flotilla backup list`,
     );
-  const others = parts.filter((each) => each !== timeline);
+  const others = model.timelines.filter((each) => each !== timeline);
   if (others.length === 0)
     throw nothingPruned('not-found', `${name} is the only timeline. To remove its old backups, use --keep`);
   const shared = new Set(others.flatMap(({ chains }) => instantsOf(chains).map(({ id }) => id)));

@@ -3,7 +3,8 @@ import { chain, modelOf } from './model.fixture.ts';
 import type { Chain } from './model.ts';
 import { periodsOf } from './periods.ts';
 import { planPrune } from './retention.ts';
-import { LATEST, select } from './select.ts';
+import { select } from './select.ts';
+import { LATEST } from './select-timeline.ts';
 
 const chains = [
   chain('a', '10 11 20 31'),

@@ -1,0 +1,61 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { FlotillaError } from '@flotilla/base';
+import { AbortedError, type RestoreSource, readBackupPosition } from '@flotilla/client';
+import { planTakeover, SuccessionRecords } from '@flotilla/client/internal/backups';
+import { readKeyFile } from '../backup/key-file.ts';
+import { CommandFailure, ExitCode } from '../failure.ts';
+import type { OptionsOf } from '../flags.ts';
+import type { Output } from '../output.ts';
+import { fencedText, waitText } from '../standby/text.ts';
+import type { recordFlags } from './flags.ts';
+import type { SourceLocation } from './open-source.ts';
+
+/** `restore --take-over`. */
+
+interface Task extends SourceLocation {
+  readonly output: Output;
+  readonly from: RestoreSource;
+  /** The cluster that is being restored. */
+  readonly clusterId: string;
+  readonly signal: AbortSignal;
+}
+
+function unrecorded(error: unknown): never {
+  if (!(error instanceof FlotillaError)) throw error;
+  throw new CommandFailure(
+    `the data is restored, but the takeover failed: ${error.message}. To record it, run flotilla standby take-over with the same destination and keys`,
+    ExitCode.refused,
+    error.code,
+    { retry: 'never', outcome: 'unknown' },
+  );
+}
+
+/** Checks the takeover before the restore changes anything. The returned function records it afterwards. */
+export async function prepareTakeover(
+  { output, store, verifyKey, from, clusterId, signal }: Task,
+  { force, signKey }: OptionsOf<typeof recordFlags>,
+): Promise<() => Promise<void>> {
+  const { time } = await readBackupPosition(store, from.backupId);
+  const planned = await planTakeover({
+    store,
+    sourceId: from.clusterId,
+    successorId: clusterId,
+    force,
+    signKey: readKeyFile('--sign-key', signKey),
+    verifyKey,
+    wallMs: Date.now,
+    sleep: (ms) =>
+      sleep(ms, undefined, { signal }).catch(() => {
+        throw new AbortedError('stopped by a signal before the restore began', { outcome: 'not-applied' });
+      }),
+    onWait: (ms) => output.note(waitText(ms, output.json)),
+  });
+  const formerClusterId = planned.formerId;
+  await new SuccessionRecords(store, formerClusterId).checkWritable();
+  return async () => {
+    const changed = await planned.record({ id: from.backupId, time }).catch(unrecorded);
+    await (output.json
+      ? output.value({ event: 'took-over', clusterId, formerClusterId, changed })
+      : output.line(fencedText(formerClusterId)));
+  };
+}
