@@ -50,6 +50,7 @@ export async function restore(workspace: Workspace): Promise<void> {
   await workspace.follow('If only the encryption key is left', initValues());
   await workspace.follow('Restoring a lost cluster');
   await assert.rejects(workspace.follow('Restoring a lost cluster'), /it has \d+ keys/);
+  assert.match(await workspace.follow('Recording the takeover'), /is recorded/);
 
   await expectRecords();
   assert.equal(await digest(), before);

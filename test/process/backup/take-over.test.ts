@@ -27,7 +27,7 @@ test('restore --take-over fences the former primary, whose later writes stay in 
   };
 
   await former.json(['put', 'before', '1']);
-  const follow = ['backup', 'follow', dest, '--every', '500ms', '--heartbeat', '2s', ...sign];
+  const follow = ['backup', 'follow', dest, '--every', '500ms', '--heartbeat', '10m', ...sign];
   const archiver = new Running([...follow, '--endpoints', former.endpoints.join()]);
   await archiver.line(/created full backup/);
   const [id = ''] = readdirSync(dest);
