@@ -19,6 +19,7 @@ import { type Globals, readGlobals } from './globals.ts';
 import { invokedAs } from './invoked-as.ts';
 import { Output } from './output.ts';
 import { processKindOf } from './signals/process-kind.ts';
+import { connectToSite } from './sites.ts';
 import { usageMessage } from './suggestions.ts';
 
 /** Command dispatch and error reporting. */
@@ -102,11 +103,12 @@ async function runSpec(spec: CommandSpec, command: Command, surroundings: Surrou
   const context: Context = {
     ...base,
     globals,
-    async database(timeoutMs = globals.timeoutMs) {
-      const database = await connections.open(globals, timeoutMs);
-      open.push(database);
-      return database;
-    },
+    database: (timeoutMs = globals.timeoutMs) =>
+      connectToSite(command.name(), globals, async () => {
+        const database = await connections.open(globals, timeoutMs);
+        open.push(database);
+        return database;
+      }),
   };
   try {
     // A variadic argument (`<gids...>`) arrives as an array.

@@ -91,6 +91,7 @@ const unavailableCodes: readonly string[] = [
   'FLOTILLA_DEADLINE',
   'FLOTILLA_OVERLOADED',
   'FLOTILLA_CLOSED',
+  'FLOTILLA_CLUSTER_CLOSED',
 ];
 
 function exitCodeOf(error: Coded): ExitCode {

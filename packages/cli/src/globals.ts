@@ -40,7 +40,10 @@ const globalFlags = {
     '--endpoints <addresses>',
     `comma-separated store addresses (FLOTILLA_ENDPOINTS; default ${DEFAULT_ENDPOINTS})`,
   ],
-  clusterId: ['--cluster-id <id>', 'connect only to stores of this cluster (FLOTILLA_CLUSTER_ID)'],
+  clusterId: [
+    '--cluster-id <id>',
+    'connect only to this cluster, or to the open one of ID,ID (FLOTILLA_CLUSTER_ID)',
+  ],
   json: ['--json', 'print one JSON value per line'],
   timeout: [
     '--timeout <time>',

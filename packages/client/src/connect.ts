@@ -9,16 +9,16 @@ import {
   TlsIdentity,
   WsNetwork,
 } from '@flotilla/transport';
-import { ClientCore, type ClientOptions, type ClientPorts, settingsOf } from './core/index.ts';
+import { type ClientOptions, type ClientPorts, settingsOf } from './core/index.ts';
 import { Credentials } from './credentials.ts';
 import { Db } from './db.ts';
-import { portsOfClients, warnOfForeignEndpoint } from './endpoints.ts';
+import { coresOfClients, warnOfForeignEndpoint } from './endpoints.ts';
 import { errorOf, InvalidArgumentError } from './errors.ts';
 import { checkOptions, typeName } from './options/check.ts';
 import { connectRules, tlsRules } from './options/rules.ts';
 import { timeoutOf } from './promise-operations.ts';
-import { rejection } from './rejection.ts';
 import { sharedHasher } from './shared-hasher.ts';
+import { awaitCluster, findCluster } from './sites/find-cluster.ts';
 import { publishEvent } from './telemetry.ts';
 
 /** The contents, not the paths, of PEM files. */
@@ -45,6 +45,11 @@ export interface ConnectOptions extends Omit<ClientOptions, 'endpoints'> {
    * it for one of the two.
    */
   readonly timeout?: number;
+  /**
+   * Keeps trying until a cluster is reachable and open, or until the timeout of `connect`. A wrong cluster ID, or credentials that
+   * an open cluster refuses, still fail at once. By default, `connect` fails as soon as every endpoint has failed.
+   */
+  readonly wait?: boolean | undefined;
   /** Enables TLS. A function is called for each new connection and after a denial, which allows rotation. */
   readonly tls?: TlsOptions | (() => TlsOptions);
   /**
@@ -109,7 +114,7 @@ export async function connect(target: string | ConnectOptions): Promise<Db> {
     coldCodec: new MsgpackControlCodec(),
     onForeignEndpoint: warnOfForeignEndpoint,
   };
-  return connectOver(ports, { ...options, ...timeouts, endpoints });
+  return await connectOver(ports, { ...options, ...timeouts, endpoints });
 }
 
 const NOT_ASYNC =
@@ -162,21 +167,17 @@ function pemText(pem: string | Uint8Array | undefined): string | undefined {
  *
  * @internal
  */
-export function connectOver(ports: ClientPorts, options: ClientOptions): Promise<Db> {
-  return new Promise((resolve) => {
-    checkSettings(options);
-    const core = new ClientCore({ observe: publishEvent, ...ports }, options);
-    core.start((failed) => {
-      if (failed === undefined) {
-        const db = new Db(core);
-        portsOfClients.set(db, ports);
-        resolve(db);
-        return;
-      }
-      core.close();
-      resolve(rejection(errorOf(failed)));
-    });
-  });
+export async function connectOver(
+  ports: ClientPorts,
+  options: ClientOptions & Pick<ConnectOptions, 'wait'>,
+): Promise<Db> {
+  checkSettings(options);
+  const find = options.wait === true ? awaitCluster : findCluster;
+  const found = await find({ observe: publishEvent, ...ports }, options);
+  if ('code' in found) throw errorOf(found);
+  const db = new Db(found);
+  coresOfClients.set(db, found);
+  return db;
 }
 
 function checkSettings(options: ClientOptions): void {

@@ -30,6 +30,7 @@ import { Registration } from './leases/registration.ts';
 import type { IncrementBounds, UpdateOptions } from './options/update.ts';
 import { checkWriteOptions, type WriteOptions } from './options/write.ts';
 import type { CallOptions, IncrementResult, ReadOptions, WriteResult } from './promise-operations.ts';
+import { signalOf } from './sites/signal.ts';
 import { type OperationMessage, traced, tracedScan } from './telemetry.ts';
 import { settle } from './transactions/receipt.ts';
 import { OpenTransaction, runAtomic, runTransaction } from './transactions/run.ts';
@@ -76,6 +77,14 @@ export class Db implements AsyncDisposable {
    */
   get clusterId(): string {
     return this.#scope.core.clusterId;
+  }
+
+  /**
+   * Aborts when the application should connect again, because this client's cluster is no longer the primary. Its reason is then a
+   * `ClusterClosedError`. It also aborts when the client is closed, with a `ClosedError`.
+   */
+  get signal(): AbortSignal {
+    return signalOf(this.#scope.core);
   }
 
   /** The number of automatic retries since `connect`. */

@@ -226,11 +226,28 @@ export class UnsupportedError extends ClientError {
 
 /**
  * The endpoints belong to another cluster than `clusterId`, or than the one that the client first reached. Correct the
- * endpoints. If the cluster was replaced, connect again.
+ * endpoints. If the cluster was replaced, connect again. With several IDs, it also reports that more than one cluster is open.
  */
 export class ClusterMismatchError extends ClientError {
   override readonly code = 'FLOTILLA_CLUSTER_MISMATCH';
   override readonly retry = 'never';
+}
+
+/**
+ * The client's cluster is demoted, is a standby, or was replaced by another. Check `outcome` if a write was pending, and
+ * connect again to reach the primary.
+ */
+export class ClusterClosedError extends ClientError {
+  override readonly code = 'FLOTILLA_CLUSTER_CLOSED';
+  override readonly retry = 'never';
+  /** The role that the cluster has reported, or else `replaced`. */
+  readonly reason: 'demoted' | 'standby' | 'replaced';
+  constructor(message: string, options: ClientErrorOptions = {}) {
+    const role = options.details?.reason;
+    const reason = role === 'demoted' || role === 'standby' ? role : 'replaced';
+    super(message, { ...options, details: { ...options.details, reason } });
+    this.reason = reason;
+  }
 }
 
 /**
@@ -286,6 +303,7 @@ const classOf = {
   protocol: ProtocolError,
   unsupported: UnsupportedError,
   'cluster-mismatch': ClusterMismatchError,
+  'cluster-closed': ClusterClosedError,
   'cursor-expired': CursorExpiredError,
   aborted: AbortedError,
   closed: ClosedError,

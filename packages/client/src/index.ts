@@ -99,6 +99,7 @@ export { Db, type DeletedRange, type ExpireOptions } from './db.ts';
 export {
   AbortedError,
   ClosedError,
+  ClusterClosedError,
   ClusterMismatchError,
   ConflictError,
   CursorExpiredError,

@@ -16,8 +16,9 @@ import {
   ZstdCompressor,
 } from '@flotilla/transport';
 import { type ClusterConfig, entryFormats } from '@flotilla/wire';
+import type { ClusterRole } from '@flotilla/wire/internal/cluster-role';
 import { accessFlagsOf } from './access/access-flags.ts';
-import { Authenticator, type AuthenticatorOptions } from './access/authenticator.ts';
+import { Authenticator, type AuthenticatorOptions, withRole } from './access/authenticator.ts';
 import { PlaintextCallers } from './access/plaintext-callers.ts';
 import { readRecoveryTokens } from './access/recovery-tokens.ts';
 import { Secrets } from './access/secrets.ts';
@@ -138,6 +139,7 @@ async function compose(
     accessOf: () => undefined,
     http: undefined,
     storeCount: () => 0,
+    role: () => undefined,
   };
   const secrets = new Secrets({ config, timers, clock, log });
   await secrets.start(clusterId !== undefined);
@@ -162,7 +164,8 @@ async function compose(
     allowsPlaintext: plaintext !== undefined,
     origins: config.origins,
     refuseClient: (request, openClients) =>
-      authenticator.refusal(request) ?? descriptors.refusal(openClients, handlers.storeCount()),
+      withRole(authenticator.refusal(request), handlers.role()) ??
+      descriptors.refusal(openClients, handlers.storeCount()),
     credentialOf: (request) => {
       plaintext?.record(request);
       return authenticator.credentialOf(request);
@@ -334,6 +337,7 @@ async function compose(
     coldCodec: new MsgpackControlCodec(),
   });
   handlers.accessOf = (client) => node.accessOf(client);
+  handlers.role = () => node.config.extensions?.standby?.role;
   handlers.storeCount = () => node.config.stores.length;
   handlers.accept = (socket, path) => {
     if (path === '/peer') return mesh.acceptPeer(socket);
@@ -410,4 +414,5 @@ interface ListenerHandlers {
   accessOf: AuthenticatorOptions['accessOf'];
   http: HttpHandlers | undefined;
   storeCount: () => number;
+  role: () => ClusterRole['role'] | undefined;
 }

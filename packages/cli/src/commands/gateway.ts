@@ -236,7 +236,8 @@ export const gatewayCommand = defineCommand({
         readiness.http = `${tls === undefined ? 'http' : 'https'}://${address}`;
         readiness.needsAuth = !(await server.allowsAnonymous());
       }
-      if (shares && readiness.needsAuth)
+      // A standby learns the credentials when it is promoted.
+      if (shares && readiness.needsAuth && !(await monitor.isClusterClosed()))
         throw new CommandFailure(
           'the cluster refused the shared credentials: check --token-file and --tls-cert',
         );

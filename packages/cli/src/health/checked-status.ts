@@ -29,7 +29,9 @@ export async function checkedStatus({ globals, output }: Context, database: Db):
   if (unknown.length > 0 && !output.json)
     output.note(`could not check the cluster of ${formatList(unknown)}: no response`);
 
-  const clusterIds = new Set([status.clusterId, ...stores.map(({ clusterId }) => clusterId).sort()]);
+  // No client chooses a standby or a demoted cluster while it reaches an open one.
+  const open = stores.filter(({ role = 'primary' }) => role === 'primary');
+  const clusterIds = new Set([status.clusterId, ...open.map(({ clusterId }) => clusterId).sort()]);
   if (clusterIds.size === 1) return status;
   const what = `the endpoints belong to ${clusterIds.size} different clusters`;
   const evidence = [...clusterIds].map((clusterId) => clusterText(clusterId, stores)).join('; ');

@@ -11,6 +11,7 @@ export interface EndpointStore {
   readonly address: string;
   readonly storeId: string;
   readonly clusterId: string;
+  readonly role?: string | undefined;
 }
 
 export interface EndpointSurvey {

@@ -22,6 +22,7 @@ export class SharedConnection implements Connections {
   }
 
   async open(globals: Globals, timeoutMs: number): Promise<Db> {
+    this.#dropIfClosed();
     const mayShare = isDeepStrictEqual(settingsOf(globals, timeoutMs), this.#settings);
     const idle = this.#shared !== undefined && !this.#lent.has(this.#shared) ? this.#shared : undefined;
     const database = (mayShare ? idle : undefined) ?? (await this.#connect(globals, timeoutMs));
@@ -41,6 +42,13 @@ export class SharedConnection implements Connections {
     this.#shared = undefined;
     this.#closing.abort(reason);
     this.#closing = new AbortController();
+  }
+
+  /** After a switch of sites, the next command looks for the open cluster. */
+  #dropIfClosed(): void {
+    if (this.#shared?.signal.aborted !== true) return;
+    if (!this.#lent.has(this.#shared)) void this.#shared.close();
+    this.#shared = undefined;
   }
 
   #connect(globals: Globals, timeoutMs: number): Promise<Db> {

@@ -3,6 +3,7 @@ import type { TimerId } from '@flotilla/ports';
 import type { AdminMethod, AdminParams, ClientWelcome } from '@flotilla/wire';
 import { Dispatcher } from './batching/dispatcher.ts';
 import type { ChannelEnd } from './connection/channel.ts';
+import { Closure } from './connection/closure.ts';
 import { ForeignEndpoints } from './connection/foreign-endpoints.ts';
 import { InitialConnection } from './connection/initial-connection.ts';
 import type { Link, LinkOwner } from './connection/link.ts';
@@ -26,7 +27,7 @@ interface RouteWait {
   timer: TimerId | undefined;
 }
 
-const CLOSED = 'the client was closed';
+const CLOSED = failure('closed', 'the client was closed');
 
 /**
  * The synchronous, callback-based core of the client. It uses only injected ports, so it also runs in the
@@ -47,11 +48,12 @@ export class ClientCore implements LinkOwner {
   /** The running watches, which end with the client. */
   readonly watches: Set<{ giveUp(code: FailureCode, message: string): void }> = new Set();
   readonly work: OpenWork = new OpenWork();
+  readonly closure: Closure = new Closure();
   readonly #dispatcher: Dispatcher;
   readonly #silentLeaders: SilentLeaders;
   readonly #foreignEndpoints: ForeignEndpoints;
   readonly #calls = new Set<AdminCall>();
-  readonly #closeListeners = new Set<() => void>();
+  readonly #closeListeners = new Set<(reason: ClientFailure) => void>();
   readonly #routeWaits = new Set<RouteWait>();
   /** See {@link uncongested}. */
   #secondary: ClientCore | undefined;
@@ -66,7 +68,8 @@ export class ClientCore implements LinkOwner {
   #configFailures = 0;
   /** The last config request failed. */
   #lastFetchFailed = false;
-  #closed = false;
+  /** Why the client has ended. */
+  #ended: ClientFailure | undefined;
 
   constructor(given: ClientPorts, options: ClientOptions) {
     const ports = given.rare === undefined ? given : { ...given, failpoints: given.failpoints ?? given.rare };
@@ -84,12 +87,17 @@ export class ClientCore implements LinkOwner {
       settings: this.settings,
       links: this.links,
       routes: this.routes,
+      closure: this.closure,
       needConfig: () => this.#needConfig(),
     });
   }
 
   get clusterId(): string {
     return this.#clusterId;
+  }
+
+  get isEnded(): boolean {
+    return this.#ended !== undefined;
   }
 
   get openOperations(): number {
@@ -112,7 +120,7 @@ export class ClientCore implements LinkOwner {
 
   /** Opens the first connection. Operations may be submitted before it is established. */
   start(done: (failure: ClientFailure | undefined) => void): void {
-    assert(this.#initialConnection === undefined && !this.#closed, 'a client is started once');
+    assert(this.#initialConnection === undefined && this.#ended === undefined, 'a client is started once');
     this.#initialConnection = new InitialConnection(
       this.ports,
       this.links,
@@ -164,8 +172,8 @@ export class ClientCore implements LinkOwner {
 
   /** Calls `done`, possibly synchronously, once the shard count is known. */
   whenRouted(deadlineMs: number, done: (failure: ClientFailure | undefined) => void): void {
-    if (this.#closed) {
-      done(failure('closed', CLOSED));
+    if (this.#ended !== undefined) {
+      done(this.#ended);
     } else if (this.routes.shardCount > 0) {
       done(undefined);
     } else {
@@ -195,7 +203,7 @@ export class ClientCore implements LinkOwner {
   }
 
   /** Calls the listener when the client closes. Returns a function that removes it. */
-  onClosed(listener: () => void): () => void {
+  onClosed(listener: (reason: ClientFailure) => void): () => void {
     this.#closeListeners.add(listener);
     return () => this.#closeListeners.delete(listener);
   }
@@ -224,7 +232,7 @@ export class ClientCore implements LinkOwner {
       store,
     );
     this.#calls.add(call as unknown as AdminCall);
-    if (this.#closed) call.giveUp('closed', CLOSED);
+    if (this.#ended !== undefined) call.giveUp(this.#ended.code, this.#ended.message);
     else call.attempt();
     return call;
   }
@@ -238,8 +246,15 @@ export class ClientCore implements LinkOwner {
 
   /** Closes all connections and fails all pending operations with `closed`. */
   close(): void {
-    if (this.#closed) return;
-    this.#closed = true;
+    this.end(CLOSED);
+  }
+
+  /** Like {@link close}, with the reason that pending and later operations report. */
+  end(reason: ClientFailure): void {
+    if (this.isEnded) return;
+    const { code, message } = reason;
+    this.#ended = reason;
+    this.closure.report(reason);
     this.#initialConnection?.stop();
     this.#silentLeaders.stop();
     this.#secondary?.close();
@@ -247,13 +262,13 @@ export class ClientCore implements LinkOwner {
     for (const timer of [this.#keepaliveTimer, this.#configTimer]) {
       if (timer !== undefined) this.ports.timers.clear(timer);
     }
-    for (const watch of [...this.watches]) watch.giveUp('closed', CLOSED);
-    this.#dispatcher.close(CLOSED);
-    for (const call of [...this.#calls]) call.giveUp('closed', CLOSED);
-    this.#endRouteWaits(failure('closed', CLOSED));
-    for (const listener of [...this.#closeListeners]) listener();
+    for (const watch of [...this.watches]) watch.giveUp(code, message);
+    this.#dispatcher.close(reason);
+    for (const call of [...this.#calls]) call.giveUp(code, message);
+    this.#endRouteWaits(reason);
+    for (const listener of [...this.#closeListeners]) listener(reason);
     this.#dispatcher.sendFinalCommands();
-    for (const link of this.links.all()) link.close(CLOSED);
+    for (const link of this.links.all()) link.close(CLOSED.message);
   }
 
   onWelcome(link: Link, welcome: ClientWelcome): { refusal: string; reason: string } | undefined {
@@ -266,7 +281,7 @@ export class ClientCore implements LinkOwner {
     }
     this.#clusterId = welcome.clusterId;
     if (welcome.config.length > 0) this.onConfig(welcome.config);
-    return undefined;
+    return this.#ended && { refusal: 'ended', reason: this.#ended.message };
   }
 
   onUp(_link: Link): void {
@@ -309,6 +324,11 @@ export class ClientCore implements LinkOwner {
   #onRoutes(): void {
     const config = this.routes.config;
     if (config !== undefined) {
+      const reason = this.closure.onConfig(config);
+      if (reason !== undefined) {
+        this.end(reason);
+        return;
+      }
       this.links.take(config);
       this.#foreignEndpoints.onConfig(this.#clusterId, config);
       this.ports.observe?.({ event: 'config', number: config.number });
@@ -358,7 +378,7 @@ export class ClientCore implements LinkOwner {
 
   /** Schedules a config fetch, backing off while fetches return nothing newer. */
   #needConfig(): void {
-    if (this.#isFetchingConfig || this.#configTimer !== undefined || this.#closed) return;
+    if (this.#isFetchingConfig || this.#configTimer !== undefined || this.isEnded) return;
     const jitter = fullJitterMs(this.ports.random, this.#configFailures);
     const delay = Math.min(
       tuning.configFetchMax,

@@ -13,6 +13,7 @@ export type FailureCode =
   | 'protocol'
   | 'unsupported'
   | 'cluster-mismatch'
+  | 'cluster-closed'
   | 'cursor-expired'
   | 'aborted'
   | 'closed';
@@ -39,6 +40,7 @@ const retryOf: { readonly [code in FailureCode]: Retry } = {
   protocol: 'never',
   unsupported: 'never',
   'cluster-mismatch': 'never',
+  'cluster-closed': 'never',
   'cursor-expired': 'never',
   aborted: 'never',
   closed: 'never',

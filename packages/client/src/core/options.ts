@@ -39,6 +39,7 @@ export interface ClientOptions {
   /**
    * The only cluster to use, as `flotilla status` prints its ID. Set it in production. Defaults to the cluster of the first
    * store that responds. An endpoint of another cluster causes the process warning `FLOTILLA_CLUSTER_MISMATCH`.
+   * `connect` also accepts the IDs of a primary and its standby, separated by a comma, and chooses the open cluster.
    */
   readonly clusterId?: string;
   /** The client's region. `follower` and `stale` reads prefer replicas on stores with this `--region`. */
@@ -50,7 +51,7 @@ export interface ClientOptions {
    * By default, only scans and calls for many keys do so, unless they have their own `timeout`.
    */
   readonly waitForTransfers?: boolean | undefined;
-  /** How long `connect` waits for the first connection, in ms. Default: 5,000. */
+  /** The time limit of `connect`, in ms. Without `wait`, it fails sooner if every endpoint has failed. Default: 5,000. */
   readonly connectTimeoutMs?: number;
   /**
    * The maximum size of a batch of writes, in bytes. A larger write is sent alone. Default: 1 MiB; at most 4,095 KiB.

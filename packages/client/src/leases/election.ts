@@ -1,6 +1,7 @@
 import { FlotillaError } from '@flotilla/base';
 import { admitted } from '../calls/pending.ts';
 import type { Scope } from '../calls/scope.ts';
+import { errorOf } from '../errors.ts';
 import type { Bytes } from '../values.ts';
 import { KeyChanges } from './key-changes.ts';
 import type { Lease, LeaseOptions } from './lease.ts';
@@ -38,6 +39,8 @@ export class Election {
       yield last;
       for (;;) {
         await changes.next('any', Number.POSITIVE_INFINITY);
+        const closed = this.#scope.core.closure.current;
+        if (closed !== undefined) throw errorOf(closed);
         const leader = await this.#read(signal).catch((error) => {
           if (error instanceof FlotillaError && error.retry === 'backoff') return last;
           throw error;

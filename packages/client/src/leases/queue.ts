@@ -73,9 +73,8 @@ export async function waitInQueue(
       );
     const timer = timeoutMs > TIMER_MS_MAX ? undefined : timers.set(timeoutMs, late);
     const unwatch = watchSignal(signal, { giveUp });
-    const onClose = (): void => giveUp('closed', 'the client was closed');
-    const ignoreClose = core.onClosed(onClose);
-    const ignoreDrain = core.work.onDrain(onClose);
+    const ignoreClose = core.onClosed(({ code, message }) => giveUp(code, message));
+    const ignoreDrain = core.work.onDrain(() => giveUp('closed', 'the client was closed'));
     waiter.start();
   });
   return hold(scope, terms, token, sentAtMs);

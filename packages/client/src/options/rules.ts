@@ -301,6 +301,7 @@ export const connectRules: OptionRules = {
     'timeoutMs',
     'connectTimeoutMs',
     'waitForTransfers',
+    'wait',
     'batchBytesMax',
     'batchCommandsMax',
     'batchesInFlightMax',
@@ -308,6 +309,7 @@ export const connectRules: OptionRules = {
     'operationsMax',
     'operationBytesMax',
   ],
+  booleans: ['wait'],
   essential: ['tls', 'clusterId'],
   harmful: adviceByName({
     'call db.namespace(prefix)': 'prefix keyPrefix namespace',

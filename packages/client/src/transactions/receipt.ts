@@ -47,7 +47,7 @@ export function digestOf({ checks, writes }: Footprint): string {
 /** Whether the effects of an earlier call can have caused an error. Other errors would also fail a read of the receipt. */
 function mayBeRepeat(error: unknown): boolean {
   if (!(error instanceof FlotillaError)) return true;
-  const isOver = error.code === 'FLOTILLA_ABORTED' || error.code === 'FLOTILLA_CLOSED';
+  const isOver = ['FLOTILLA_ABORTED', 'FLOTILLA_CLOSED', 'FLOTILLA_CLUSTER_CLOSED'].includes(error.code);
   return error.retry === 'never' && error.outcome === 'not-applied' && !isOver;
 }
 

@@ -3,7 +3,13 @@ import type { WatchFilter } from '@flotilla/wire';
 import { scan } from '../calls/ranges.ts';
 import type { Scope } from '../calls/scope.ts';
 import { failure, type StreamEvent, WatchStream } from '../core/index.ts';
-import { ClosedError, CursorExpiredError, errorOf, InvalidArgumentError } from '../errors.ts';
+import {
+  ClosedError,
+  ClusterClosedError,
+  CursorExpiredError,
+  errorOf,
+  InvalidArgumentError,
+} from '../errors.ts';
 import { checkOptions } from '../options/check.ts';
 import { mirrorRules } from '../options/rules.ts';
 import { printable } from '../printable.ts';
@@ -112,7 +118,7 @@ export class Mirror extends Emitter<MirrorEvents> implements Iterable<KeyRecord>
 
   /**
    * How far the mirror may be behind, in ms: it has every older change. It stays below about 10 seconds while the
-   * cluster is reachable, and grows while any of the mirror's shards is not.
+   * cluster is reachable, and grows while any of the mirror's shards is not, or while the cluster is closed.
    */
   get age(): number {
     return Math.max(0, this.#scope.core.ports.clock.monoMs() - this.#confirmedAtMs);
@@ -158,14 +164,18 @@ export class Mirror extends Emitter<MirrorEvents> implements Iterable<KeyRecord>
   }
 
   async #run(first: WatchStream): Promise<void> {
+    const { core } = this.#scope;
     for (let stream: WatchStream | undefined = first; ; stream = undefined) {
       try {
         // The first change must wait until the caller of `open` has had a chance to listen.
-        await this.#sleep(stream === undefined ? this.#scope.core.ports.random.below(RELOAD_JITTER_MS) : 0);
+        await this.#sleep(stream === undefined ? core.ports.random.below(RELOAD_JITTER_MS) : 0);
+        // The mirror keeps its records while the cluster is closed, because the demotion may be undone.
+        if (stream === undefined && core.closure.current !== undefined && !core.isEnded) continue;
         await this.#follow(stream ?? (await this.#load()));
       } catch (error) {
         const canReload =
           error instanceof CursorExpiredError ||
+          (error instanceof ClusterClosedError && !core.isEnded) ||
           (error instanceof FlotillaError && error.retry === 'backoff');
         if (canReload && this.#error === undefined) continue;
         this.#end(error as Error);

@@ -24,8 +24,16 @@ export function isServiceFailure(reply: Reply): boolean {
   return reply instanceof ReplyError && /^(?:TRYAGAIN|UNAVAILABLE|UNKNOWN) /.test(reply.message);
 }
 
+/** Returns why the cluster is closed, if that caused the error. The gateway connects again, so its callers may retry. */
+export function closureOf(error: unknown): 'demoted' | 'standby' | 'replaced' | undefined {
+  if (!(error instanceof FlotillaError)) return undefined;
+  const reason = error.details.role ?? error.details.reason;
+  return reason === 'demoted' || reason === 'standby' || reason === 'replaced' ? reason : undefined;
+}
+
 /** Whether some operations of a failed commit may succeed without the others. */
 export function isIndividual(error: unknown): boolean {
+  if (closureOf(error) !== undefined) return false;
   if (error instanceof FlotillaError) return error.outcome === 'not-applied' && error.retry === 'never';
   return error instanceof ReplyError;
 }
@@ -51,5 +59,6 @@ export function failureReply(error: unknown, writes: boolean): ReplyError {
   if (writes && known?.outcome !== 'not-applied')
     return new UnknownOutcome(`UNKNOWN the write may have been applied, or may still be: ${message}`);
   if (isDenial(error)) return new ReplyError(`NOPERM ${message}`);
-  return new ReplyError(`${known?.retry === 'backoff' ? 'TRYAGAIN' : 'ERR'} ${message}`);
+  const mayRetry = known?.retry === 'backoff' || closureOf(error) !== undefined;
+  return new ReplyError(`${mayRetry ? 'TRYAGAIN' : 'ERR'} ${message}`);
 }

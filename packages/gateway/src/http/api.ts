@@ -44,8 +44,12 @@ export class Api {
     this.#maxRunningBytes = maxRunningBytes;
   }
 
+  allowsAnonymous(): Promise<boolean> {
+    return this.#pool.allowsAnonymous();
+  }
+
   /** Asks the cluster whether it accepts a token. */
-  async accepts(token: string | undefined): Promise<boolean> {
+  async #accepts(token: string | undefined): Promise<boolean> {
     const login = await this.#pool.logIn(token);
     login?.release();
     return login !== undefined;
@@ -67,12 +71,14 @@ export class Api {
     // Comes before the body, so that a caller without a valid token cannot fill the buffers.
     const { db, quota, release } = this.#pool.resume(token) ?? (await this.#logIn(token));
     try {
+      // A demoted cluster still has the remaining events of watches.
+      if (!route.isStream) db.signal.throwIfAborted();
       const reply = await this.#run(route, await exchange.readBody(), { db, quota, exchange });
       if (route.isStream) exchange.response.end();
       else exchange.reply(200, reply);
     } catch (error) {
       const mayBeRevoked = isDenial(error) && (error as FlotillaError).outcome === 'not-applied';
-      throw mayBeRevoked && !(await this.accepts(token).catch(() => true)) ? unauthenticated() : error;
+      throw mayBeRevoked && !(await this.#accepts(token).catch(() => true)) ? unauthenticated() : error;
     } finally {
       release();
     }

@@ -1,4 +1,5 @@
 import { FlotillaError, type Outcome, UnavailableError } from '@flotilla/client';
+import { closureOf } from '../execution/failures.ts';
 
 /** An error that only the HTTP API has. */
 export class HttpError extends FlotillaError {
@@ -79,6 +80,8 @@ export function reportOf(error: unknown): ErrorReport {
   }
   const { code, message, outcome, details } = error;
   // Final for this gateway's client, but not for the caller.
+  const reason = closureOf(error);
+  if (reason !== undefined) return { code, message, retry: 'backoff', outcome, reason };
   if (code === 'FLOTILLA_CLUSTER_MISMATCH')
     return {
       code,

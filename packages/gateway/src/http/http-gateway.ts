@@ -84,7 +84,7 @@ export class HttpGateway {
 
   /** Asks the cluster whether it serves requests without a token. Rejects if it is unreachable. */
   async allowsAnonymous(): Promise<boolean> {
-    return (await this.#load()).accepts(undefined);
+    return (await this.#load()).allowsAnonymous();
   }
 
   /**

@@ -65,6 +65,7 @@ export const errorSchema: z.ZodType = z.object({
     outcome: z
       .enum(['not-applied', 'unknown'])
       .describe('Whether this copy of the request may have been applied.'),
+    reason: z.string().optional().describe('If the cluster is closed: `demoted`, `standby` or `replaced`.'),
     key: z.string().optional().describe('The key whose condition or bound did not hold.'),
     actual: version.optional().describe('After a conflict: the version of that key, or 0 if it is absent.'),
     current: counter.optional().describe('After a failed bound: the value of that key.'),

@@ -1,6 +1,7 @@
 import type { OutgoingHttpHeaders } from 'node:http';
 import { expose } from '@flotilla/base';
 import { OverloadedError } from '@flotilla/client';
+import { closureOf } from '../execution/failures.ts';
 import { HttpTotals } from './http-totals.ts';
 import { gatewayMetrics, type Monitored } from './metrics.ts';
 
@@ -58,6 +59,12 @@ export class Monitor {
       certificateExpiresAtMs: this.#certificateExpiresAtMs(),
     });
     return page(200, text, 'text/plain; version=0.0.4');
+  }
+
+  /** Whether the gateway reaches only a standby or a demoted cluster. */
+  async isClusterClosed(): Promise<boolean> {
+    const closures = await Promise.all(this.#servers.map((server) => server.probe().catch(closureOf)));
+    return closures.some((closure) => closure !== undefined);
   }
 
   /** Returns why the gateway is not ready. */

@@ -9,7 +9,11 @@ import { redisPool } from './redis-pool.ts';
 test('a full pool shares its clients and replaces only an unused one', async () => {
   const closed: unknown[] = [];
   const connect = async (user: string | undefined): Promise<Db> =>
-    ({ whoami: async () => ({ user }), close: async () => void closed.push(user) }) as Db;
+    ({
+      signal: new AbortController().signal,
+      whoami: async () => ({ user }),
+      close: async () => void closed.push(user),
+    }) as Db;
   const pool = redisPool(connect, 1000, new ValueBudget(limits.runningBytes));
   const logins = await Promise.all(
     Array.from({ length: limits.credentials }, (_, at) => pool.logIn(`t${at}`)),
@@ -32,7 +36,11 @@ test('invalid tokens neither displace clients nor lock out a valid token', async
     await setImmediate();
     connecting--;
     if (user?.startsWith('wrong')) throw new RefusedError('no', { details: { reason: 'unauthenticated' } });
-    return { whoami: async () => ({ user }), close: async () => void closed.push(user) } as Db;
+    return {
+      signal: new AbortController().signal,
+      whoami: async () => ({ user }),
+      close: async () => void closed.push(user),
+    } as Db;
   };
   const pool = redisPool(connect, 1000, new ValueBudget(limits.runningBytes));
   (await pool.logIn('idle'))?.release();

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
-import { type Db, OverloadedError, UnavailableError } from '@flotilla/client';
-import { isDenial } from '../execution/failures.ts';
+import { type Db, FlotillaError, OverloadedError, UnavailableError } from '@flotilla/client';
+import { closureOf, isDenial } from '../execution/failures.ts';
 import { limits } from '../limits.ts';
 
 export type Connect = (token: string | undefined) => Promise<Db>;
@@ -10,6 +10,8 @@ export type Login<State> = State & {
   /** Identifies the credential. */
   readonly id: string;
   readonly user: string;
+  /** Aborts when the client's cluster is no longer the primary. A new login looks for the open cluster. */
+  readonly signal: AbortSignal;
   release(): void;
 };
 
@@ -22,9 +24,38 @@ interface Client<State> {
 
 /** Stores audit each refused client, so a probe without a credential is not repeated sooner. */
 const REFUSED_PROBE_MS = 60_000;
+/** The same for a refusal by a closed cluster, whose promotion the callers are waiting for. */
+const CLOSED_PROBE_MS = 5_000;
+
+/** The result of the last probe without a credential, if a cluster refused it. */
+interface RefusedProbe {
+  repeatAtMs: number;
+  /** Set if that cluster was closed. */
+  readonly error?: unknown;
+}
+
+/** Whether only closed clusters have refused a credential. The primary may accept it. */
+function isRefusedWhileClosed(error: unknown): error is FlotillaError {
+  return error instanceof FlotillaError && error.details.role !== undefined;
+}
+
+/** Neither a closed cluster nor a second primary is a fault of the request, and the gateway outlasts both. */
+function asOutage(error: unknown): unknown {
+  if (!(error instanceof FlotillaError)) return error;
+  const reason = error.details.role ?? error.details.reason;
+  if (reason !== 'several-primaries' && error.details.role === undefined) return error;
+  return new UnavailableError(error.message, { details: { ...error.details, reason } });
+}
 
 function idOf(token: string | undefined): string {
   return token === undefined ? '' : hash('sha256', token);
+}
+
+/** Releases the login of a probe, and throws if its cluster is closed. */
+function checkOpen(login: Login<unknown> | undefined): void {
+  const closure: unknown = login?.signal.reason;
+  login?.release();
+  if (closure !== undefined) throw closure;
 }
 
 function close(client: Client<unknown>): Promise<void> {
@@ -46,7 +77,7 @@ export class ClientPool<State extends object> {
   readonly #lanes: Promise<unknown>[] = Array.from({ length: limits.connecting }, () => Promise.resolve());
   #pending = 0;
   #isClosed = false;
-  #refusedAtMs = Number.NEGATIVE_INFINITY;
+  #refusedProbe: RefusedProbe | undefined;
 
   constructor(connect: Connect, stateOf: (db: Db) => State) {
     this.#connect = connect;
@@ -67,13 +98,47 @@ export class ClientPool<State extends object> {
     return await this.#check(id, this.#clients.get(id) ?? this.#open(id, token));
   }
 
-  /** Rejects unless a store answers; a denial is an answer. It prefers a client in use, which notices a replaced cluster too. */
+  /** Whether callers need no token. Rejects if no cluster responds, but not if all are closed. */
+  async allowsAnonymous(): Promise<boolean> {
+    try {
+      const login = await this.logIn(undefined);
+      login?.release();
+      return login !== undefined;
+    } catch (error) {
+      if (closureOf(error) === undefined) throw error;
+      return !isRefusedWhileClosed(error);
+    }
+  }
+
+  /**
+   * Rejects unless a store of an open cluster answers; a denial is an answer. It prefers a client in use, which notices a
+   * replaced cluster too.
+   */
   async probe(): Promise<void> {
-    const [id, client] = [...this.#clients].find(([, { admitted }]) => admitted !== undefined) ?? [''];
-    if (client === undefined && performance.now() - this.#refusedAtMs < REFUSED_PROBE_MS) return;
-    const login = await this.#check(id, client ?? this.#clients.get(id) ?? this.#open(id, undefined));
-    login?.release();
-    if (login === undefined && client === undefined) this.#refusedAtMs = performance.now();
+    const used = [...this.#clients].find(([, { admitted }]) => admitted !== undefined);
+    if (used !== undefined) return checkOpen(await this.#check(...used));
+    const refused = this.#refusedProbe;
+    if (refused === undefined) return this.#probeAnonymously();
+    if (performance.now() >= refused.repeatAtMs) {
+      refused.repeatAtMs = Number.POSITIVE_INFINITY;
+      // A silent site delays a refusal beyond the time limit of a probe, so the last result applies meanwhile.
+      this.#probeAnonymously().catch(() => {});
+    }
+    if (refused.error !== undefined) throw refused.error;
+  }
+
+  async #probeAnonymously(): Promise<void> {
+    let refused: RefusedProbe | undefined;
+    try {
+      const login = await this.logIn(undefined);
+      if (login === undefined) refused = { repeatAtMs: performance.now() + REFUSED_PROBE_MS };
+      checkOpen(login);
+    } catch (error) {
+      if (isRefusedWhileClosed(error)) refused = { repeatAtMs: performance.now() + CLOSED_PROBE_MS, error };
+      throw error;
+    } finally {
+      this.#refusedProbe = refused;
+    }
   }
 
   async close(): Promise<void> {
@@ -90,9 +155,14 @@ export class ClientPool<State extends object> {
     try {
       const db = await client.db;
       const { user = 'default' } = await db.whoami();
-      if (client.admitted === undefined) this.#makeRoom();
+      const { signal } = db;
+      if (client.admitted === undefined) {
+        this.#makeRoom();
+        signal.addEventListener('abort', () => this.#retire(id, client));
+      }
+      if (signal.aborted) this.#retire(id, client);
       const state = client.admitted?.state ?? this.#stateOf(db);
-      client.admitted = { state, login: { ...state, id, user, release } };
+      client.admitted = { state, login: { ...state, id, user, signal, release } };
       return client.admitted.login;
     } catch (error) {
       if (isPooled() && (client.admitted === undefined || isDenial(error))) this.#clients.delete(id);
@@ -100,6 +170,14 @@ export class ClientPool<State extends object> {
       if (isDenial(error)) return undefined;
       throw error;
     }
+  }
+
+  /** Removes the client of a closed cluster. It stays connected until its requests have ended. */
+  #retire(id: string, client: Client<State>): void {
+    if (this.#clients.get(id) !== client) return;
+    this.#clients.delete(id);
+    this.#refusedProbe = undefined;
+    if (client.logins === 0) void close(client);
   }
 
   #open(id: string, token: string | undefined): Client<State> {
@@ -110,7 +188,7 @@ export class ClientPool<State extends object> {
     this.#pending++;
     const db = (this.#lanes.shift() as Promise<unknown>).then(() => {
       if (this.#isClosed) throw new UnavailableError('this gateway is shutting down');
-      return this.#connect(token);
+      return this.#connect(token).catch((error) => Promise.reject(asOutage(error)));
     });
     this.#lanes.push(db.catch(() => {}).then(() => this.#pending--));
     const client = { db, logins: 0, admitted: undefined };

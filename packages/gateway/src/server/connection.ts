@@ -23,7 +23,9 @@ export class Connection implements Holder {
   constructor(socket: Socket, shared: Shared) {
     const closed = new AbortController();
     this.#socket = socket;
-    this.#session = new Session(shared, closed.signal, `${socket.remoteAddress}:${socket.remotePort}`);
+    this.#session = new Session(shared, closed.signal, `${socket.remoteAddress}:${socket.remotePort}`, () =>
+      this.end(),
+    );
     this.#pipeline = new Pipeline(this.#session, this.#parser);
     socket.allowHalfOpen = true;
     socket.on('data', (chunk: Buffer) => this.#receive(chunk));

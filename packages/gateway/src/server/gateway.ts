@@ -86,9 +86,7 @@ export class Gateway {
     const gateway = new Gateway(options);
     const { pool, budget, totals } = gateway.#shared;
     try {
-      const login = await pool.logIn(undefined);
-      login?.release();
-      gateway.#allowsAnonymous = login !== undefined;
+      gateway.#allowsAnonymous = await pool.allowsAnonymous();
       await gateway.#listener.listen();
     } catch (error) {
       await pool.close();

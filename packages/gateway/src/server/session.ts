@@ -48,8 +48,11 @@ export class Session {
   isEnding = false;
   #login: Login<RedisState> | undefined;
   #needsToken = false;
+  readonly #end: () => void;
 
-  constructor(shared: Shared, signal: AbortSignal, address: string) {
+  /** `end` closes the connection when its cluster closes, because its watched keys belong to that cluster. */
+  constructor(shared: Shared, signal: AbortSignal, address: string, end: () => void) {
+    this.#end = end;
     this.address = address;
     this.shared = shared;
     this.signal = signal;
@@ -86,13 +89,12 @@ export class Session {
       login?.release();
       throw new ReplyError('WRONGPASS invalid username-password pair or user is disabled.');
     }
-    this.#login?.release();
-    this.#login = login;
+    this.#replaceLogin(login);
   }
 
   /** Logs in without a token, if that is necessary and the cluster allows it. */
   async requireLogin(): Promise<void> {
-    if (!this.#needsToken) this.#login ??= await this.shared.pool.logIn(undefined);
+    if (!this.#needsToken && !this.isLoggedIn) this.#replaceLogin(await this.shared.pool.logIn(undefined));
     if (this.isLoggedIn) return;
     this.#needsToken = true;
     throw new ReplyError(NO_AUTH);
@@ -103,12 +105,22 @@ export class Session {
   }
 
   reset(): void {
-    this.#login?.release();
-    this.#login = undefined;
+    this.#replaceLogin(undefined);
     this.#needsToken = false;
     this.protocol = 2;
     this.name = '';
     this.database = 0;
     this.endTransaction();
+  }
+
+  #replaceLogin(login: Login<RedisState> | undefined): void {
+    if (login?.signal.aborted === true) {
+      login.release();
+      throw login.signal.reason;
+    }
+    this.#login?.signal.removeEventListener('abort', this.#end);
+    this.#login?.release();
+    this.#login = login;
+    login?.signal.addEventListener('abort', this.#end);
   }
 }

@@ -23,4 +23,6 @@ export function writeStandbyMarker(items: SystemItems, shard: Shard, marker: Sta
   shard.advanceRevision();
   items.put(shard, SystemItemType.standby, standbyItems.marker, payload);
   shard.standby = standbyMarker.decode(payload);
+  // Waiting polls must report the closure.
+  if (shard.isClosed) shard.feeds?.markAllChanged();
 }

@@ -10,6 +10,7 @@ import {
   type WatchFilter,
   type WatchPolicy,
   writeEvent,
+  writeNotReady,
   writeStatus,
 } from '@flotilla/wire';
 import type { Shard } from '../shards/shard.ts';
@@ -78,7 +79,8 @@ export class PollReader {
     return positions.every((position) => {
       const shard = this.#lookup.find(position.shard, position.depth, position.epoch, undefined);
       const feed = shard && coveringFeed(shard, filter, owner, position);
-      return feed !== undefined && (ignoresEvents || feed.nextAfter(position.revision) === undefined);
+      if (shard === undefined || feed === undefined) return false;
+      return ignoresEvents || (!shard.isClosed && feed.nextAfter(position.revision) === undefined);
     });
   }
 
@@ -89,7 +91,8 @@ export class PollReader {
       const shard = this.#lookup.find(position.shard, position.depth, position.epoch, out);
       if (shard === undefined) continue;
       const feed = coveringFeed(shard, filter, owner, position);
-      if (feed === undefined) writeStatus(out, Status.cursorExpired);
+      if (isExhausted(shard, feed, position)) writeNotReady(out, 'restoring');
+      else if (feed === undefined) writeStatus(out, Status.cursorExpired);
       else writeEvents(shard, feed, position, progress, out);
     }
     return progress.events;
@@ -110,6 +113,12 @@ function coveringFeed(
     ?.all(filter)
     .filter((feed) => feed.floor <= revision && revision <= shard.revision);
   return feeds?.find((feed) => feed.owner === owner) ?? feeds?.[0];
+}
+
+/** Whether a shard is closed and has no further events. A demoted shard without the feed reports their loss instead. */
+function isExhausted(shard: Shard, feed: Feed | undefined, { revision }: PollPosition): boolean {
+  if (!shard.isClosed) return false;
+  return feed === undefined ? shard.standby?.role !== 'demoted' : feed.nextAfter(revision) === undefined;
 }
 
 function writeEvents(
@@ -141,5 +150,7 @@ function writeEvents(
     });
   }
   progress.events += count;
-  endEvents(out, at, count, next === undefined ? shard.revision : next - 1, next !== undefined);
+  // A closed shard never confirms that a watch is current, because another cluster may have later changes.
+  const hasMore = next !== undefined || shard.isClosed;
+  endEvents(out, at, count, next === undefined ? shard.revision : next - 1, hasMore);
 }

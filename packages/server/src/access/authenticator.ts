@@ -3,6 +3,7 @@ import { TLSSocket } from 'node:tls';
 import type { Clock, Credential, LogSink, Socket } from '@flotilla/ports';
 import type { Access } from '@flotilla/store';
 import { provenName, type Refusal, senderOf, type TlsIdentity } from '@flotilla/transport';
+import { type ClusterRole, closedRoleNotes } from '@flotilla/wire/internal/cluster-role';
 import { FailedAttempts } from './failed-attempts.ts';
 import { routeOf } from './route-rules.ts';
 import { type TokenList, tokenHash } from './tokens.ts';
@@ -106,6 +107,15 @@ export class Authenticator {
     log.log('warn', 'token-wrong', { from: remote });
     return { status: 401, text: 'the token is not valid or has been revoked' };
   }
+}
+
+/** Tells a refused client that the cluster is closed, so that it does not take its credential for invalid. */
+export function withRole(
+  refusal: Refusal | undefined,
+  role: ClusterRole['role'] = 'primary',
+): Refusal | undefined {
+  if (refusal === undefined || role === 'primary') return refusal;
+  return { ...refusal, text: `${refusal.text} ${closedRoleNotes[role]}` };
 }
 
 /** Extracts a bearer token or a Basic auth password. The user name is ignored. */

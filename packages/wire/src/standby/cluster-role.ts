@@ -24,3 +24,14 @@ export const clusterRoleFields: Schema<ClusterRole> = {
   claim: count,
   shardCount: countUpTo(limits.shardCountMax),
 };
+
+export type ClosedRole = Exclude<ClusterRole['role'], 'primary'>;
+
+/**
+ * A closed cluster appends one of these to its refusal of a credential, because only the primary knows the current users.
+ * Clients search for the texts, so they must not change.
+ */
+export const closedRoleNotes: Readonly<Record<ClosedRole, string>> = {
+  standby: '(this cluster is a standby)',
+  demoted: '(this cluster is demoted)',
+};

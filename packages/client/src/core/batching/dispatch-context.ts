@@ -1,3 +1,4 @@
+import type { Closure } from '../connection/closure.ts';
 import type { Link } from '../connection/link.ts';
 import type { Links } from '../connection/links.ts';
 import type { FailureCode, RetryReason } from '../failure.ts';
@@ -15,6 +16,7 @@ export interface DispatchContext {
   readonly settings: Settings;
   readonly links: Links;
   readonly routes: Routes;
+  readonly closure: Closure;
   readonly budget: RetryBudget;
   needConfig(): void;
 

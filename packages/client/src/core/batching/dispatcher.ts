@@ -1,5 +1,6 @@
 import { type Failpoints, noFailpoints, type TimerId } from '@flotilla/ports';
 import { FrameKind, overtakes, urgencyOf } from '@flotilla/wire';
+import type { Closure } from '../connection/closure.ts';
 import type { Link } from '../connection/link.ts';
 import type { Links } from '../connection/links.ts';
 import { type ClientFailure, type FailureCode, failure, type RetryReason, retryReasons } from '../failure.ts';
@@ -53,6 +54,7 @@ export interface DispatcherOptions {
   readonly settings: Settings;
   readonly links: Links;
   readonly routes: Routes;
+  readonly closure: Closure;
   /** Requests a config refresh. */
   readonly needConfig: () => void;
 }
@@ -71,6 +73,7 @@ export class Dispatcher implements DispatchContext {
   readonly routes: Routes;
   readonly settings: Settings;
   readonly needConfig: () => void;
+  readonly closure: Closure;
   readonly budget: RetryBudget = new RetryBudget();
   /** Total number of operation retries. */
   retries = 0;
@@ -103,6 +106,7 @@ export class Dispatcher implements DispatchContext {
     this.settings = options.settings;
     this.links = options.links;
     this.routes = options.routes;
+    this.closure = options.closure;
     this.needConfig = options.needConfig;
     this.#replyHandler = new ReplyHandler(this);
   }
@@ -180,7 +184,8 @@ export class Dispatcher implements DispatchContext {
 
   fail(operation: Operation, code: FailureCode, message: string, cause?: unknown): void {
     this.#finalCommands?.offer(operation);
-    const reason = code === 'deadline' ? operation.retryReason?.reason : undefined;
+    const namesReason = code === 'deadline' || (code === 'cluster-closed' && this.#closed === undefined);
+    const reason = namesReason ? operation.retryReason?.reason : undefined;
     const details = { shard: operation.shard, ...(reason === undefined ? {} : { reason }) };
     operation.failure = failure(code, message, outcomeOf(operation), details, cause);
     this.settle(operation);
@@ -315,11 +320,11 @@ export class Dispatcher implements DispatchContext {
   }
 
   /** Fails all pending operations and accepts no more. */
-  close(message: string): void {
+  close(reason: ClientFailure): void {
     if (this.#closed !== undefined) return;
-    this.#closed = failure('closed', message);
+    this.#closed = reason;
     this.#finalCommands = new FinalCommands(this);
-    this.failAll('closed', message);
+    this.failAll(reason.code, reason.message);
     for (const timer of [this.#sweepTimer, this.#waitTimer]) {
       if (timer !== undefined) this.ports.timers.clear(timer);
     }

@@ -7,6 +7,7 @@ import {
   TransactionFailure,
   waitReasonOf,
 } from '@flotilla/wire';
+import { closedRoleOf } from '../connection/closure.ts';
 import { type RetryReason, retryReasons, roleReasons } from '../failure.ts';
 import { BY_KEY, type Operation, Phase, WriteOperation } from '../operations/operation.ts';
 import { tuning } from '../options.ts';
@@ -227,12 +228,9 @@ export class ReplyHandler implements BatchOwner {
         operation.retryReason = retryReasons.crowded;
         dispatcher.route(operation);
         return;
-      case 'restoring': {
-        const role = dispatcher.routes.config?.extensions?.standby?.role ?? 'primary';
-        const why = role === 'primary' ? retryReasons.restoring : roleReasons[role];
-        dispatcher.pause(operation, retryAfterMs + this.#jitter(operation), why);
+      case 'restoring':
+        this.#shardClosed(operation, retryAfterMs);
         return;
-      }
       case 'locked':
         this.#locked(operation, retryAfterMs);
         return;
@@ -256,6 +254,19 @@ export class ReplyHandler implements BatchOwner {
       default:
         reason satisfies never;
     }
+  }
+
+  #shardClosed(operation: Operation, retryAfterMs: number): void {
+    const dispatcher = this.#dispatcher;
+    const role = closedRoleOf(dispatcher.routes.config);
+    const why = role === undefined ? retryReasons.restoring : roleReasons[role];
+    if (role === undefined || (operation.waitsWhileClosed && !dispatcher.closure.isFinal)) {
+      dispatcher.pause(operation, retryAfterMs + this.#jitter(operation), why);
+      return;
+    }
+    operation.phase = Phase.waiting;
+    operation.retryReason = why;
+    dispatcher.fail(operation, 'cluster-closed', why.text);
   }
 
   /** Delays an operation for which the replica lacks a shard or a value. */

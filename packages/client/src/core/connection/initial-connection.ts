@@ -1,4 +1,5 @@
 import type { TimerId } from '@flotilla/ports';
+import { closedRoleNotes } from '@flotilla/wire/internal/cluster-role';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
 import { type ClientPorts, tuning } from '../options.ts';
 import type { Link } from './link.ts';
@@ -133,7 +134,18 @@ export class InitialConnection {
     return failure(code, `no store could be used (${reasons.join('; ')}): ${advice}`, 'not-applied', {
       reasons,
       ...(decisive === '' ? {} : { reason: decisive }),
+      ...this.#refusingRole(),
     });
+  }
+
+  /** Names a role if only closed clusters have refused the credentials. */
+  #refusingRole(): { readonly role?: string } {
+    const roles = this.#tried
+      .flatMap(({ link }) => link.lastEnd ?? [])
+      .filter(({ refusal }) => refusal === RATE_LIMITED || permanentRefusals[refusal]?.code === 'refused')
+      .map(({ reason }) => Object.entries(closedRoleNotes).find(([, note]) => reason.includes(note))?.[0]);
+    const [role] = roles;
+    return role === undefined || roles.includes(undefined) ? {} : { role };
   }
 
   #finish(result: ClientFailure | undefined): void {

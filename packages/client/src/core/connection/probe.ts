@@ -1,10 +1,14 @@
 import type { StoreId } from '@flotilla/base';
+import { readConfig } from '@flotilla/wire';
+import type { ClusterRole } from '@flotilla/wire/internal/cluster-role';
 import type { ClientPorts } from '../options.ts';
 import { Channel } from './channel.ts';
 
 export interface ProbedStore {
   readonly storeId: StoreId;
   readonly clusterId: string;
+  /** Undefined if the cluster was never a standby or demoted. */
+  readonly role: ClusterRole['role'] | undefined;
 }
 
 /**
@@ -17,9 +21,10 @@ export function probe(
   done: (store: ProbedStore | undefined) => void,
 ): Channel {
   return new Channel(ports, address, '', {
-    onWelcome: ({ storeId, clusterId }, channel) => {
+    onWelcome: ({ storeId, clusterId, config }, channel) => {
+      const role = config.length === 0 ? undefined : readConfig(config).extensions?.standby?.role;
       channel.close('only the cluster ID was needed');
-      done({ storeId, clusterId });
+      done({ storeId, clusterId, role });
     },
     onFrame: () => {},
     onEnd: () => done(undefined),

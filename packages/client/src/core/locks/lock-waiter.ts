@@ -31,6 +31,7 @@ class LockCommand extends WriteOperation {
     super();
     this.op = op;
     this.key = key;
+    this.waitsWhileClosed = op !== Op.acquire;
     this.#done = done;
   }
 

@@ -108,7 +108,7 @@ export class RangeCount {
   #wait(delayMs: number, then: () => void): void {
     const { timers } = this.#core.ports;
     const timer = timers.set(delayMs, then);
-    const unsubscribe = this.#core.onClosed(() => this.giveUp('closed', 'the client was closed'));
+    const unsubscribe = this.#core.onClosed(({ code, message }) => this.giveUp(code, message));
     this.#cancelWait = (): void => {
       this.#cancelWait = undefined;
       timers.clear(timer);

@@ -30,6 +30,8 @@ export abstract class Operation {
   isKeyed = false;
   /** Its call has already received results, so the client does not refuse it. A read of a range also goes first. */
   isContinuation = false;
+  /** Whether it waits until its deadline for a standby or a demoted cluster to open. */
+  waitsWhileClosed = true;
   epoch = 0;
   key: Uint8Array = EMPTY_BYTES;
   /** Monotonic time; covers all attempts. */

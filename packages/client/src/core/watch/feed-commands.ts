@@ -62,6 +62,7 @@ class Item extends WriteOperation {
   readonly #owner: FeedCommands;
   constructor(owner: FeedCommands) {
     super();
+    this.waitsWhileClosed = false;
     this.#owner = owner;
   }
   settled(): void {

@@ -39,8 +39,10 @@ export class LeaderSearches {
     this.#waiting.set(shardField(id), waiting);
     const probe = new ShardProbe(id, (failure) => {
       this.#waiting.delete(shardField(id));
-      for (const done of waiting) done(failure);
+      // The leader of a closed shard has responded, and may have further events.
+      for (const done of waiting) done(failure?.code === 'cluster-closed' ? undefined : failure);
     });
+    probe.waitsWhileClosed = false;
     probe.deadlineMs = this.#core.deadlineMs(TIMEOUT_MS);
     this.#core.submit(probe);
   }

@@ -1,4 +1,4 @@
-import { type ShardEvent, Status, type WatchFilter, type WatchPosition } from '@flotilla/wire';
+import { type ShardEvent, Status, type WatchFilter, type WatchPosition, waitReasonOf } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, failure } from '../failure.ts';
 import { FAILURES_MAX, retryDelayMs } from '../retry/backoff.ts';
@@ -39,6 +39,8 @@ interface Source {
   confirmedAtMs: number;
   /** Whether the last poll found the end of the events, so that the next may wait for more. */
   isCurrent: boolean;
+  /** Whether the last poll found the shard closed, and without further events. */
+  isExhausted: boolean;
   /** Consecutive attempts without a result. */
   failures: number;
 }
@@ -86,6 +88,7 @@ export class Poller {
         revision,
         confirmedAtMs: Number.NEGATIVE_INFINITY,
         isCurrent: false,
+        isExhausted: false,
         failures: 0,
       };
     });
@@ -198,6 +201,8 @@ export class Poller {
     const served: Source[] = [];
     for (const [at, result] of results.entries()) {
       const source = sources[at] as Source;
+      source.isExhausted =
+        result.status === Status.notReady && waitReasonOf(result.retryAfterMs) === 'restoring';
       if (result.status === Status.cursorExpired) {
         this.#owner.onFailure(historyLost(source.shard));
         return;
@@ -225,6 +230,11 @@ export class Poller {
       source.failures = 0;
       source.isCurrent = !result.more && !isHold;
       if (source.isCurrent) source.confirmedAtMs = confirmedAtMs;
+    }
+    const closed = this.#core.closure.current;
+    if (closed !== undefined && this.#sources.every(({ isExhausted }) => isExhausted)) {
+      this.#owner.onFailure(closed);
+      return;
     }
     this.#idle.push(...served);
     this.wake();

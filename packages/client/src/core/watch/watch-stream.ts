@@ -99,7 +99,10 @@ export class WatchStream implements Consumer {
         return;
       }
       const { cursor } = this.#options;
-      if (cursor === undefined) this.#send(Op.openFeed, (positions) => this.#begin(positions));
+      if (cursor === undefined)
+        this.#send(Op.openFeed, (outcome) =>
+          'code' in outcome ? this.onFailure(outcome) : this.#begin(outcome),
+        );
       else this.#resume(cursor);
     });
   }
@@ -176,7 +179,10 @@ export class WatchStream implements Consumer {
       this.onFailure(cursorFailures[positions]);
       return;
     }
-    this.#send(Op.renewFeed, (results) => {
+    this.#send(Op.renewFeed, (outcome) => {
+      // A demoted cluster renews no feed, but its polls return the remaining events or report their loss.
+      if ('code' in outcome && outcome.details.reason !== 'demoted') return this.onFailure(outcome);
+      const results = 'code' in outcome ? [] : outcome;
       const floors = new Map(results.map(({ shard, revision }) => [shard, revision]));
       // The renewals have revealed every split before the cursor, even if the config is older.
       const { map } = this.#core.routes;
@@ -195,11 +201,8 @@ export class WatchStream implements Consumer {
     this.#onChange();
   }
 
-  #send(op: FeedRequest['op'], done: (results: readonly WatchPosition[]) => void): void {
+  #send(op: FeedRequest['op'], done: (outcome: readonly WatchPosition[] | ClientFailure) => void): void {
     const { filter, timeoutMs = this.#core.settings.timeoutMs } = this.#options;
-    this.#opening = sharedFeedsOf(this.#core).queue.add({ op, filter, timeoutMs }, (outcome) => {
-      if ('code' in outcome) this.onFailure(outcome);
-      else done(outcome);
-    });
+    this.#opening = sharedFeedsOf(this.#core).queue.add({ op, filter, timeoutMs }, done);
   }
 }

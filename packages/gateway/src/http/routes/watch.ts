@@ -35,6 +35,15 @@ function eventReply(event: WatchEvent): z.output<typeof eventSchema> {
   };
 }
 
+/** The events before a failure are sent first. The next `take` throws again. */
+function takeUnlessFailed(watch: Watch): WatchEvent | undefined {
+  try {
+    return watch.take();
+  } catch {
+    return undefined;
+  }
+}
+
 /**
  * Sends the events of a watch as lines. A watch of the client holds a megabyte or more while its reader accepts nothing. If
  * many do, some are ended, and are started again from their cursors when their readers continue.
@@ -132,7 +141,7 @@ class EventStream {
   #sendBatch(watch: Watch): boolean {
     const events: WatchEvent[] = [];
     for (let bytes = 0; bytes < httpLimits.lineBytes; ) {
-      const event = watch.take();
+      const event = events.length === 0 ? watch.take() : takeUnlessFailed(watch);
       if (event === undefined) break;
       events.push(event);
       bytes +=

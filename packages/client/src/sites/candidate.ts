@@ -1,0 +1,43 @@
+import { ClientCore, type ClientFailure, type ClientOptions, type ClientPorts } from '../core/index.ts';
+import { ShardProbe } from '../core/routing/shard-probe.ts';
+
+/** How long a silent site can delay a connection to the other one. */
+export const SILENT_SITE_MS = 1_500;
+const READ_MS = 2_000;
+
+/** A connected client, or the reason why there is none. */
+export type Connected = ClientCore | ClientFailure;
+
+/** Opens the first connection of a client. Closes the client if that fails. */
+export function start(core: ClientCore): Promise<Connected> {
+  return new Promise((resolve) => {
+    const ignoreClose = core.onClosed((reason) => resolve(reason));
+    core.start((failed) => {
+      ignoreClose();
+      if (failed !== undefined) core.close();
+      resolve(failed ?? core);
+    });
+  });
+}
+
+/** Creates a client for one of several sites. It expects the endpoints of the others. */
+export function candidate(ports: ClientPorts, options: ClientOptions, clusterId: string): ClientCore {
+  const { onForeignEndpoint: _, ...withoutWarning } = ports;
+  const core = new ClientCore(withoutWarning, { ...options, clusterId });
+  core.closure.isFinal = true;
+  return core;
+}
+
+/**
+ * Reads shard 0, which closes first and opens last, and returns the failure. The config alone proves nothing: the last store of a
+ * lost site still reports the role of a primary.
+ */
+export function readFirstShard(core: ClientCore): Promise<ClientFailure | undefined> {
+  return new Promise((resolve) => {
+    const read = new ShardProbe({ shard: 0, depth: core.routes.depthOf(0) }, (failed) =>
+      resolve(failed?.code === 'denied' ? undefined : failed),
+    );
+    read.deadlineMs = core.deadlineMs(READ_MS);
+    core.submit(read);
+  });
+}

@@ -1,0 +1,185 @@
+import { type ConnectOptions, connectOver, type Db, type Watch } from '@flotilla/client';
+import { undoDemotion } from '@flotilla/client/internal/standby';
+import type { Network } from '@flotilla/ports';
+import { afterEach, expect, test, vi } from 'vitest';
+import { type Site, Sites, withPair } from '../../support/store/standby-rig.ts';
+
+afterEach(() => vi.restoreAllMocks());
+
+const closed = (reason: string) => ({ code: 'FLOTILLA_CLUSTER_CLOSED', reason, details: { reason } });
+const errorOf = (call: Promise<unknown>): Promise<unknown> =>
+  call.then(
+    () => 'no error',
+    (error) => error,
+  );
+
+async function drain(watch: Watch): Promise<{ keys: string[]; error: unknown }> {
+  const keys: string[] = [];
+  const read = async (): Promise<void> => {
+    for await (const { key } of watch) keys.push(key);
+  };
+  return { error: await errorOf(read()), keys: keys.sort() };
+}
+
+/**
+ * Connects with the endpoints and IDs of all sites. The client uses the clock of the last one. The sites advertise the same
+ * addresses, so only the endpoints lead anywhere.
+ */
+function connectTo(all: readonly Site[], options: Omit<ConnectOptions, 'endpoints'> = {}): Promise<Db> {
+  const clients = all.map(({ cluster }) => cluster.addClient(`c${cluster.clients.length}`, 20_000).core);
+  const { ports } = clients.at(-1) as (typeof clients)[number];
+  const network: Network = {
+    listen: (...parameters) => ports.network.listen(...parameters),
+    dial(address, ...rest) {
+      const [site, store = 'nowhere:1'] = address.split('/');
+      return (clients[Number(site)]?.ports ?? ports).network.dial(store, ...rest);
+    },
+  };
+  const endpoints = clients.flatMap(({ settings }, site) =>
+    settings.endpoints.map((each) => `${site}/${each}`),
+  );
+  const clusterId = all.map(({ db }) => db.clusterId).join();
+  return connectOver({ ...ports, network }, { endpoints, clusterId, ...options });
+}
+
+test('a demoted cluster delivers the remaining events, and then reports its closure everywhere', () =>
+  withPair(async ({ sites, primary, standby }) => {
+    const db = primary.connect();
+    const unread = db.watch({ prefix: 'o/' });
+    const cursor = await unread.ready;
+    const idle = drain(db.watch({ prefix: 'none/' }));
+    const mirror = await db.mirror({ prefix: 'a' });
+    const election = db.election('e');
+    await Promise.all([db.lock('l', { ttl: 9_000 }), election.campaign('x', { ttl: 9_000 })]);
+    const waiters = [
+      db.lock('l', { ttl: 9_000 }),
+      election.campaign('y', { ttl: 9_000 }),
+      Array.fromAsync(election.observe()),
+    ].map(errorOf);
+    const keys = Array.from({ length: 40 }, (_, at) => `o/${at}`).sort();
+    await db.putMany(keys.map((key) => [key, 'x'.repeat(500)] as const));
+    expect(db.signal.aborted).toBe(false);
+    await primary.demote();
+
+    const error = closed('demoted');
+    expect(db.namespace('n/').signal.reason).toMatchObject(error);
+    expect(await idle).toMatchObject({ keys: [], error });
+    expect(await drain(unread)).toMatchObject({ keys, error });
+    // The small buffer needs many polls.
+    const resumed = primary.connect().polledWatch({ prefix: 'o/', cursor }, 1_000);
+    expect(await drain(resumed)).toMatchObject({ keys, error });
+    expect(await Promise.all(waiters)).toMatchObject([error, error, error]);
+    await expect(db.mirror({ prefix: 'b' })).rejects.toMatchObject(error);
+    await expect(standby.db.watch({ prefix: '' }).ready).rejects.toMatchObject(closed('standby'));
+    await expect(standby.db.lock('l', { ttl: 9_000 })).rejects.toMatchObject(closed('standby'));
+    const timeout = 1_500;
+    for (const call of [
+      () => db.get('a', { timeout }),
+      () => db.get('a', { timeout, read: 'stale' }),
+      () => db.count({ prefix: '', timeout }),
+      () => db.transaction((tx) => tx.get('a'), { timeout }),
+      () => db.atomic({ writes: keys.map((key) => ({ type: 'delete', key })) }, { timeout }),
+    ])
+      expect.soft(await errorOf(call()), String(call)).toMatchObject({ details: { reason: 'demoted' } });
+
+    await sites.sleep(25_000);
+    expect(mirror.age).toBeGreaterThan(25_000);
+    const waiting = db.put('a', '2');
+    await undoDemotion(primary.db.admin, { to: primary.store });
+    await waiting;
+    await sites.until(() => mirror.get('a')?.text() === '2' && mirror.age < 11_000);
+  }));
+
+test('the same settings reach the primary before, during and after a planned switch', () =>
+  withPair(async ({ sites, primary, standby }) => {
+    const both = [primary, standby];
+    const expectChoice = async ({ db }: Site): Promise<void> => {
+      for (let left = 6; left > 0; left--) {
+        await using chosen = await connectTo(both, left === 1 ? {} : { clusterId: '' });
+        expect(chosen.clusterId).toBe(db.clusterId);
+      }
+    };
+    await expectChoice(primary);
+    const db = await connectTo(both);
+    const watch = db.watch({ prefix: '' });
+    await watch.ready;
+    await db.put('b', '2');
+    await primary.demote();
+    const refused = { ...closed('demoted'), outcome: 'not-applied' };
+    await expect(db.put('b', '3')).rejects.toMatchObject(refused);
+    await expect(db.transaction(async (tx) => tx.put('b', '3'))).rejects.toMatchObject(refused);
+    const noneOpen = { code: 'FLOTILLA_UNAVAILABLE', details: { reason: 'demoted' } };
+    await expect(connectTo(both)).rejects.toMatchObject(noneOpen);
+    await expect(connectTo([primary], { wait: true })).rejects.toMatchObject(noneOpen);
+    const operator = await connectTo(both, { clusterId: standby.db.clusterId });
+    expect(operator.signal.reason).toMatchObject(closed('standby'));
+
+    const next = connectTo(both, { wait: true, connectTimeoutMs: Number.POSITIVE_INFINITY });
+    await sites.sleep(3_000);
+    await standby.promote(primary);
+    expect((await (await next).get('b'))?.text()).toBe('2');
+    await expectChoice(standby);
+    await sites.sleep(10_000);
+    expect(await drain(watch)).toMatchObject({ keys: ['b'], error: closed('demoted') });
+  }));
+
+test('a client of a silent site ends only when the other site is open', () =>
+  withPair(async ({ sites, primary, standby }) => {
+    const db = await connectTo([primary, standby]);
+    const mirror = await db.mirror({ prefix: '' });
+    await db.lock('l', { ttl: 9_000 });
+    const waiter = errorOf(db.lock('l', { ttl: 9_000 }));
+    const watch = drain(db.watch({ prefix: 'none/' }));
+    await sites.sleep(500);
+    sites.destroy(primary);
+    const write = errorOf(db.put('a', 'lost', { timeout: 80_000 }));
+    await sites.sleep(20_000);
+    expect(db.signal.aborted).toBe(false);
+    await standby.promote(primary, { acceptLoss: true });
+    await sites.until(() => db.signal.aborted);
+    const error = closed('replaced');
+    const results = await Promise.all([db.signal.reason, waiter, watch, write, errorOf(db.get('a'))]);
+    expect(results).toMatchObject([error, error, { error }, { ...error, outcome: 'unknown' }, error]);
+    expect(() => mirror.get('a')).toThrow('connect again');
+    expect((await (await connectTo([primary, standby])).get('a'))?.text()).toBe('1');
+  }));
+
+test('two open clusters are refused, but a store without a quorum is not an open cluster', () => {
+  const sites = new Sites();
+  const [first, second] = [sites.add({ stores: 3 }), sites.add()];
+  return sites.run(async () => {
+    await Promise.all([first.db.get('a'), second.db.get('a')]);
+    await expect(connectTo([first, second])).rejects.toMatchObject({
+      code: 'FLOTILLA_CLUSTER_MISMATCH',
+      details: { reason: 'several-primaries' },
+    });
+    for (const store of first.cluster.stores.slice(1)) store.crash();
+    await sites.sleep(3_000);
+    expect((await connectTo([first, second])).clusterId).toBe(second.db.clusterId);
+  });
+});
+
+test('`wait` outlasts a stopped cluster, but not wrong settings', () => {
+  const sites = new Sites();
+  const site = sites.add();
+  const patient = { wait: true, connectTimeoutMs: Number.POSITIVE_INFINITY };
+  return sites.run(async () => {
+    await site.db.put('a', '1');
+    for (const clusterId of ['x', '1,2,3,4,5,6,7,8'])
+      await expect(connectTo([site], { ...patient, clusterId })).rejects.toMatchObject({
+        code: 'FLOTILLA_CLUSTER_MISMATCH',
+      });
+    for (const clusterId of ['x,', '1,2,3,4,5,6,7,8,9', ['x', 'y'] as never])
+      await expect(connectTo([site], { ...patient, clusterId })).rejects.toThrow('separated by commas');
+    for (const store of site.cluster.stores) store.crash();
+    const waiting = connectTo([site], patient);
+    await expect(connectTo([site])).rejects.toThrow(/^no store could be used/);
+    const startMs = Date.now();
+    await expect(connectTo([site], { wait: true, connectTimeoutMs: 15_000 })).rejects.toThrow(
+      /^after 15000 ms, no store/,
+    );
+    expect(Math.round((Date.now() - startMs) / 1000)).toBe(15);
+    for (const store of site.cluster.stores) store.start();
+    expect((await (await waiting).get('a'))?.text()).toBe('1');
+  });
+});
