@@ -104,7 +104,14 @@ describe('a script', () => {
     put.mockReset().mockResolvedValue({ version: 1 });
     close.mockReset().mockResolvedValue();
     vi.spyOn(connector, 'open').mockImplementation(
-      async () => ({ put, close, get: async () => undefined, scan: () => [] }) as unknown as Db,
+      async () =>
+        ({
+          signal: new AbortController().signal,
+          put,
+          close,
+          get: async () => undefined,
+          scan: () => [],
+        }) as unknown as Db,
     );
   });
 
