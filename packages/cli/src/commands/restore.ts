@@ -1,4 +1,5 @@
 import { shellWord } from '@flotilla/base';
+import { readKeyFile } from '../backup/key-file.ts';
 import { defineCommand } from '../command-spec.ts';
 import { rejectFlags } from '../flags.ts';
 import { clusterFlags, prefixFlags, recordFlags, restoreFlags, takeOverFlags } from '../restore/flags.ts';
@@ -36,14 +37,23 @@ export const restoreCommand = defineCommand({
       return restorePrefix(context, args[0], { ...options, prefix: options.prefix }, timeout);
     }
     rejectFlags(options, prefixFlags, 'needs --prefix');
+    const signKey = readKeyFile('--sign-key', options.signKey);
     // Connect first, because verifying the backup can take long.
     const database = await context.database();
     await untilSignal(async (signal) => {
       const { prepareTakeover } = await import('../restore/take-over.ts');
       const location = await openLocation(output, args[0], options, signal);
       const from = await openSource(output, location, options, signal);
-      const task = { ...location, output, from, clusterId: database.clusterId, signal };
-      const recordTakeover = options.takeOver ? await prepareTakeover(task, options) : undefined;
+      const task = {
+        ...location,
+        output,
+        from,
+        clusterId: database.clusterId,
+        force: options.force,
+        signKey,
+        signal,
+      };
+      const recordTakeover = options.takeOver ? await prepareTakeover(task) : undefined;
       await runRestore(database, output, {
         from,
         revisionFloor: options.revisionFloor,

@@ -2,12 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { FlotillaError } from '@flotilla/base';
 import { AbortedError, type RestoreSource, readBackupPosition } from '@flotilla/client';
 import { planTakeover, SuccessionRecords } from '@flotilla/client/internal/backups';
-import { readKeyFile } from '../backup/key-file.ts';
 import { CommandFailure, ExitCode } from '../failure.ts';
-import type { OptionsOf } from '../flags.ts';
 import type { Output } from '../output.ts';
 import { fencedText, waitText } from '../standby/text.ts';
-import type { recordFlags } from './flags.ts';
 import type { SourceLocation } from './open-source.ts';
 
 /** `restore --take-over`. */
@@ -17,6 +14,8 @@ interface Task extends SourceLocation {
   readonly from: RestoreSource;
   /** The cluster that is being restored. */
   readonly clusterId: string;
+  readonly force: boolean;
+  readonly signKey: Uint8Array | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -31,17 +30,15 @@ function unrecorded(error: unknown): never {
 }
 
 /** Checks the takeover before the restore changes anything. The returned function records it afterwards. */
-export async function prepareTakeover(
-  { output, store, verifyKey, from, clusterId, signal }: Task,
-  { force, signKey }: OptionsOf<typeof recordFlags>,
-): Promise<() => Promise<void>> {
+export async function prepareTakeover(task: Task): Promise<() => Promise<void>> {
+  const { output, store, from, clusterId, force, signKey, verifyKey, signal } = task;
   const { time } = await readBackupPosition(store, from.backupId);
   const planned = await planTakeover({
     store,
     sourceId: from.clusterId,
     successorId: clusterId,
     force,
-    signKey: readKeyFile('--sign-key', signKey),
+    signKey,
     verifyKey,
     wallMs: Date.now,
     sleep: (ms) =>
