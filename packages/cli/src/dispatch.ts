@@ -17,6 +17,7 @@ import {
 import { parseFlags } from './flags.ts';
 import { type Globals, readGlobals } from './globals.ts';
 import { invokedAs } from './invoked-as.ts';
+import { misspeltVariables } from './misspelt-variables.ts';
 import { Output } from './output.ts';
 import { processKindOf } from './signals/process-kind.ts';
 import { connectToSite } from './sites.ts';
@@ -98,6 +99,10 @@ async function withTlsAdvice(error: unknown, globals: Globals): Promise<unknown>
 async function runSpec(spec: CommandSpec, command: Command, surroundings: Surroundings): Promise<void> {
   const { connections, ...base } = surroundings;
   const texts = command.optsWithGlobals();
+  // A shell or a supervisor has already warned.
+  if (base.inShell !== true && texts.exitWithParent !== true)
+    for (const warning of await misspeltVariables(command.name(), base.io.environment))
+      base.output.warn(warning);
   const globals = readGlobals(texts, base.io.environment);
   const open: Db[] = [];
   const context: Context = {
