@@ -26,7 +26,7 @@ const rows: readonly Row[] = [
     'a renewal is conditional on the version of the record',
     ['whose record was replaced'],
     cluster,
-    lease(', ifVersion: this.#version })\n      ).version', ' })\n      ).version'),
+    lease('ifVersion: this.#version,', ''),
   ],
   [
     'lock-released-by-a-former-holder',
