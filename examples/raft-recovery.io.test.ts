@@ -1,6 +1,13 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { type NodeOptions, openRaft, type RaftService, recoverRaft, type State } from 'flotilla/raft';
+import {
+  type NodeOptions,
+  openRaft,
+  type RaftService,
+  recoverRaft,
+  restoreRaft,
+  type State,
+} from 'flotilla/raft';
 import { expect, onTestFinished, test, vi } from 'vitest';
 
 // The examples of docs/guide/raft-recovery.md.
@@ -18,7 +25,7 @@ const machine = {
 };
 
 function verifyBackup(file: string) {
-  return recoverRaft({ ...machine, dataDir: 'unused', from: file, dryRun: true });
+  return restoreRaft({ ...machine, dataDir: 'unused', from: file, dryRun: true });
 }
 
 async function describeSurvivor(options: NodeOptions) {
@@ -31,7 +38,7 @@ function recover(options: NodeOptions) {
 }
 
 function restore(options: NodeOptions, file: string) {
-  return recoverRaft({
+  return restoreRaft({
     ...machine,
     ...options,
     from: file,

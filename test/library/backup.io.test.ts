@@ -66,7 +66,7 @@ test('a backup during proposals holds the state after one command, and restores 
   const abandoned = { ...machine, dataDir: newPath() };
   await expect(recoverRaft({ ...abandoned, from, onProgress })).rejects.toThrow('interrupted');
   for (const use of [() => openRaft(abandoned), () => recoverRaft(abandoned)])
-    await expect(use()).rejects.toThrow('Call recoverRaft again, with from');
+    await expect(use()).rejects.toThrow('Call restoreRaft again');
   expect(await restoredKeys(await backupOf(1), abandoned.dataDir)).toEqual(['a', 'k1', 'z']);
 
   const { newClusterId } = await recoverRaft({ ...options, from });

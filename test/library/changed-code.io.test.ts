@@ -1,7 +1,8 @@
 import { join } from 'node:path';
-import { openRaft, recoverRaft } from '@flotilla/library';
+import { openRaft, recoverRaft, restoreRaft } from '@flotilla/library';
 import { afterEach, expect, test } from 'vitest';
-import { removeDirectories, temporaryDirectory } from '../support/process/resources.ts';
+import { filesOf } from '../../packages/storage/src/datadir/test-harness.ts';
+import { freePorts, removeDirectories, temporaryDirectory } from '../support/process/resources.ts';
 import { TestCluster } from './cluster.ts';
 
 const patient = { timeoutMs: 120_000 };
@@ -36,10 +37,60 @@ test('a leader with changed code does not pass its object in memory on to a rebu
   const cluster = await TestCluster.start({ machine: adding(1) });
   const [correct, changed, rebuilt] = cluster.byRole();
   for (let count = 0; count < 5; count++) await cluster.finish(correct.node.propose(null));
-  await cluster.run(500);
-  changed.settings = { ...changed.settings, machine: adding(100) };
+  await cluster.run(15_000);
+  changed.settings = { ...changed.settings, machine: { ...adding(100), acceptReplayAt: 5 } };
   await cluster.finish(changed.crash().start().node.transferLeadership(changed.id));
-  await cluster.finish(rebuilt.crash().wipe().start().node.ready());
+  expect((await cluster.failure(rebuilt.crash().wipe().start().node.closed)).message).toContain(
+    'would change',
+  );
   expect(await cluster.finish(changed.node.read(sumOf))).toBe(401);
+  await cluster.finish(changed.node.transferLeadership(correct.id));
+  await cluster.finish(rebuilt.wipe().start().node.ready({ timeoutMs: 50_000 }));
   expect(await cluster.finish(rebuilt.node.read(sumOf))).toBe(5);
+});
+
+test('a recovery refuses changed code and keeps the files, until the change is accepted', async () => {
+  const port = await freePorts(2);
+  const peers = { a: `127.0.0.1:${port}`, b: `127.0.0.1:${port + 1}` };
+  const options = { id: 'a', peers, dataDir: temporaryDirectory(), ...adding(1) };
+  await using a = await openRaft(options);
+  await using b = await openRaft({ ...options, id: 'b', dataDir: temporaryDirectory() });
+  for (let count = 0; count < 5; count++) await a.propose(null, patient);
+  await Promise.all([a.close(), b.close()]);
+
+  const changed = { ...options, ...adding(100) };
+  await expect(openRaft(changed)).rejects.toThrow('acceptReplayAt: 5');
+  const files = filesOf(options.dataDir);
+  await expect(recoverRaft(changed)).rejects.toMatchObject({ code: 'FLOTILLA_USAGE', details: { index: 5 } });
+  expect(filesOf(options.dataDir)).toEqual(files);
+  await using former = await openRaft(options);
+  expect(await former.read(sumOf, { ...patient, stale: true })).toBe(5);
+  await former.close();
+
+  await recoverRaft({ ...changed, acceptReplayAt: 5 });
+  for (const acceptReplayAt of [5, undefined]) {
+    await using node = await openRaft({ ...changed, acceptReplayAt });
+    expect(await node.read(sumOf, patient)).toBe(401);
+  }
+});
+
+test('a backup and a directory below oldestApplyVersion are refused', async () => {
+  const options = { dataDir: temporaryDirectory(), applyVersion: 1, apply: (): void => {} };
+  const target = { dataDir: temporaryDirectory(), from: join(temporaryDirectory(), 'backup') };
+  await using node = await openRaft(options);
+  await node.propose(null, patient);
+  await node.backup(target.from, patient);
+  await node.close();
+  const later = { ...options, applyVersion: 2, oldestApplyVersion: 2 };
+  await expect(recoverRaft(later)).rejects.toThrow('needs version 1');
+  await expect(restoreRaft({ ...later, ...target })).rejects.toThrow('needs version 1');
+  expect(await restoreRaft({ ...later, ...target, oldestApplyVersion: 1 })).toMatchObject({
+    appliedIndex: 1,
+    warnings: [],
+  });
+  for (const oldestApplyVersion of [0, 1.5, 3, '1' as never])
+    await expect(openRaft({ ...later, oldestApplyVersion })).rejects.toThrow('from 1 to applyVersion');
+  await expect(openRaft({ ...options, ...adding(1), acceptReplayAt: true as never })).rejects.toThrow(
+    'a whole number',
+  );
 });

@@ -1,6 +1,6 @@
 import { cpSync, existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { openRaft, recoverRaft, type State } from '@flotilla/library';
+import { openRaft, recoverRaft, restoreRaft, type State } from '@flotilla/library';
 import { SegmentedLogStore } from '@flotilla/storage';
 import { afterEach, expect, test, vi } from 'vitest';
 import { filesOf } from '../../packages/storage/src/datadir/test-harness.ts';
@@ -73,6 +73,26 @@ test('dry runs rank the survivors, and recovery keeps an uncommitted command and
   expect((await recoverRaft(fenced)).warnings).toContainEqual(expect.stringContaining('already recovered'));
   await using alone = await openRaft(fenced);
   expect(await alone.propose(0, patient)).toBe(11);
+});
+
+test('a recovered copy dials its new peers, and not the former members', async () => {
+  const production = await threeNodes();
+  const peers = { a: production.peers.a, b: production.peers.b };
+  await using a = await openRaft({ ...production.a, peers });
+  await using b = await openRaft({ ...production.b, peers });
+  await b.ready(patient);
+  await a.propose(1, patient);
+  await a.close();
+  const staging = await threeNodes();
+  const options = { ...staging.a, dataDir: copyOf(production.a.dataDir) };
+  await recoverRaft(options);
+  // This node has no peers, so only a dial of the copy can connect the two.
+  await using other = await openRaft({ ...staging.b, peers: undefined, listen: staging.peers.b });
+  await other.ready(patient);
+  await using copy = await openRaft(options);
+  expect(
+    await vi.waitUntil(() => /node b \((.*?)\)/.exec(copy.status().problem ?? '')?.[1], patient.timeoutMs),
+  ).toBe(staging.peers.b);
 });
 
 test('the replay follows changes of the members', async () => {
@@ -154,6 +174,12 @@ test('mistakes are refused and change nothing, and an interrupted recovery can o
   ];
   for (const [mistake, reason] of mistakes)
     await expect(recoverRaft({ ...options, ...mistake })).rejects.toThrow(reason);
+  await expect(restoreRaft({ ...options, from: undefined as never })).rejects.toThrow('from is missing');
+  await expect(restoreRaft({ ...options, from })).rejects.toThrow('is not empty');
+  const emitted = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const { warnings } = await recoverRaft({ ...options, from: undefined, dryRun: true });
+  expect(warnings.at(-1)).toContain('from is undefined');
+  expect(emitted).toHaveBeenCalledWith(warnings.at(-1), expect.anything());
   expect([filesOf(options.dataDir), existsSync(missing)]).toEqual([files, false]);
 
   vi.spyOn(SegmentedLogStore.prototype, 'commit').mockImplementationOnce((_writes, done) =>

@@ -19,7 +19,7 @@ function restart(each: TestNode, machine: object): TestNode {
   return each.crash().start();
 }
 
-test('the first command of a cluster has the lowest version of its founders, and format 2', async () => {
+test('the first command of a cluster has the lowest version of its founders, and the newest format', async () => {
   const cluster = new TestCluster();
   const apply = (_state: State, command: unknown, { version }: VersionedContext): unknown => [
     version,
@@ -60,7 +60,7 @@ test('a raise waits for every member, and the status names those that are old or
   expect(await versionLater()).toBe(2);
   for (const each of cluster.nodes) {
     expect(await cluster.lines(each)).toEqual([1, 1, 1, 2]);
-    expect(statusOf(each)).toMatchObject({ applyVersion: 2, format: 2, warnings: [] });
+    expect(statusOf(each)).toMatchObject({ applyVersion: 2, format: 3, warnings: [] });
   }
 });
 

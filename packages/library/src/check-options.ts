@@ -1,9 +1,10 @@
-import { parseStoreId, UsageError } from '@flotilla/base';
+import { isCount, parseStoreId, UsageError } from '@flotilla/base';
 import { isLoopback, isWildcard } from '@flotilla/server/texts';
 import { parseAddress, realTimers } from '@flotilla/transport';
 import type { NodeOptions } from './api.ts';
 import { MEMBERS_MAX } from './core/limits.ts';
 import type { AnyMachine } from './core/node-core.ts';
+import type { Versioning } from './core/state/program.ts';
 
 const ELECTION_MS = { min: 600, max: 60_000 };
 const IMMEDIATE_WAIT_MS = 500;
@@ -36,6 +37,7 @@ export function checkOptions(options: NodeOptions & AnyMachine): { id: string; l
   if (typeof options?.dataDir !== 'string' || options.dataDir === '')
     throw new UsageError('dataDir is missing: name a directory for this node');
   checkMachine(options);
+  checkReplayOptions(options as Versioning);
   checkTypes(options);
   const { peers } = options;
   if (peers !== undefined && options.id === undefined)
@@ -102,6 +104,14 @@ function checkMachine(machine: AnyMachine): void {
     (typeof validate !== 'function' || validate.constructor.name === 'AsyncFunction')
   )
     throw new UsageError('validate must be a synchronous function');
+}
+
+function checkReplayOptions(machine: Versioning & { readonly acceptReplayAt?: number }): void {
+  const { applyVersion = 1, oldestApplyVersion = 1, acceptReplayAt = 0 } = machine;
+  if (!isCount(oldestApplyVersion) || oldestApplyVersion < 1 || oldestApplyVersion > applyVersion)
+    throw new UsageError('oldestApplyVersion must be a whole number from 1 to applyVersion');
+  if (!isCount(acceptReplayAt))
+    throw new UsageError('acceptReplayAt must be a whole number: pass the index that the refusal names');
 }
 
 function checkPeers(id: string, peers: Readonly<Record<string, string>>): void {

@@ -49,7 +49,7 @@ export interface VersionedContext extends ApplyContext {
  * A state machine whose state is an ordered map on disk.
  *
  * Commands and values are stored as MessagePack. They may consist of null, booleans, numbers, strings, `Uint8Array`,
- * `Buffer`, `Date`, arrays and plain objects. Nodes compare the stored bytes, so the order of an object's keys matters.
+ * `Buffer`, `Date`, arrays and plain objects. Nodes ignore the order of an object's keys when they compare their data.
  */
 export interface MapMachine<Command, Result, Value = unknown> {
   /**
@@ -63,8 +63,8 @@ export interface MapMachine<Command, Result, Value = unknown> {
  * A state machine whose state is an object in memory. Its snapshot should stay below 16 MiB, because taking one blocks
  * the event loop. Results and the answers of reads are copied, except for functions and instances of your own classes.
  *
- * A restart repeats the commands since the last snapshot, however old they are. To change what a command does, use a
- * {@link VersionedMemoryMachine}.
+ * A restart repeats the commands since the last snapshot, however old they are. The node refuses to open if it finds
+ * that their effect has changed. To change what a command does, use a {@link VersionedMemoryMachine}.
  */
 export interface MemoryMachine<Command, Result, Memory, Snapshot = Memory> {
   /** Returns a new, empty state. */
@@ -81,6 +81,11 @@ export interface MemoryMachine<Command, Result, Memory, Snapshot = Memory> {
   snapshot?(state: Memory): Snapshot;
   /** Builds a state that has the same snapshot. It also runs after each snapshot, and the node continues with its result. */
   restore?(snapshot: Snapshot): Memory;
+  /**
+   * Lets the node open although this code changes the acknowledged state. Pass the index that the refusal names, and
+   * remove the option afterwards.
+   */
+  readonly acceptReplayAt?: number | undefined;
 }
 
 /** A {@link MapMachine} whose behaviour can change during a rolling upgrade. */
@@ -90,6 +95,11 @@ export interface VersionedMapMachine<Command, Result, Value = unknown> {
    * refuses older code from then on.
    */
   readonly applyVersion: number;
+  /**
+   * The lowest version that this code implements. Raise it when you delete an old branch. A directory, backup or cluster
+   * that needs a lower version is then refused. Default: 1.
+   */
+  readonly oldestApplyVersion?: number | undefined;
   /** Runs before `apply`, under the same rules. It rejects the command by throwing, or by returning false. */
   validate?(state: ReadonlyState<Value>, command: Command, context: VersionedContext): void;
   /** Like {@link MapMachine.apply}. It must behave as the version in the context did. */
@@ -106,6 +116,8 @@ export interface SnapshotContext {
 export interface VersionedMemoryMachine<Command, Result, Memory, Snapshot = Memory> {
   /** See {@link VersionedMapMachine.applyVersion}. */
   readonly applyVersion: number;
+  /** See {@link VersionedMapMachine.oldestApplyVersion}. */
+  readonly oldestApplyVersion?: number | undefined;
   /** Returns a new, empty state. An existing cluster gets new fields from `restore` instead. */
   initial(): Memory;
   /**
@@ -119,4 +131,6 @@ export interface VersionedMemoryMachine<Command, Result, Memory, Snapshot = Memo
   snapshot?(state: Memory, context: SnapshotContext): Snapshot;
   /** Builds the state of this code from a snapshot of the version in the context. */
   restore?(snapshot: Snapshot, context: SnapshotContext): Memory;
+  /** See {@link MemoryMachine.acceptReplayAt}. */
+  readonly acceptReplayAt?: number | undefined;
 }

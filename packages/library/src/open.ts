@@ -51,6 +51,10 @@ export async function openRaft(
   checkRuntime(process.versions);
   const { id, listen } = checkOptions(options);
   const warnings = [...checkUnknownOptions(options)];
+  if ('acceptReplayAt' in options && options.acceptReplayAt !== undefined)
+    warnings.push(
+      'the option acceptReplayAt can hide a further change of the state: remove it for the next start',
+    );
   await checkTimers();
   const log = sinkOf(options.log);
   const certificate = options.tls && new NodeCertificate(id, options.tls);

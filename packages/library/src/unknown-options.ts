@@ -17,6 +17,8 @@ const NAMES: readonly string[] = Object.keys({
   onApplied: 0,
   onLeader: 0,
   applyVersion: 0,
+  oldestApplyVersion: 0,
+  acceptReplayAt: 0,
   validate: 0,
   apply: 0,
   initial: 0,
@@ -41,10 +43,14 @@ export function checkUnknownOptions(options: NodeOptions): readonly string[] {
     const meant = isPeers ? 'peers' : missing.find((each) => resembles(name, each));
     if (meant !== undefined)
       throw new UsageError(`the option ${name} is unknown, but resembles ${meant}: rename it, or remove it`);
-    const hint = /version$/i.test(name) ? ', or rename it to applyVersion if it is the version of apply' : '';
-    warnings.push(`the option ${name} is unknown and has no effect: remove it${hint}`);
+    warnings.push(`the option ${name} is unknown and has no effect: remove it${versionHint(name)}`);
   }
   return warnings;
+}
+
+function versionHint(name: string): string {
+  if (/^(old|min|low).*version$/i.test(name)) return ', or rename it to oldestApplyVersion';
+  return /version$/i.test(name) ? ', or rename it to applyVersion if it is the version of apply' : '';
 }
 
 /**

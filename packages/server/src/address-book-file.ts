@@ -1,5 +1,5 @@
 import { closeSync, fsyncSync, openSync, renameSync, writeSync } from 'node:fs';
-import { open, rename } from 'node:fs/promises';
+import { open, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { DecodeError } from '@flotilla/base';
 import { decodeFile } from '@flotilla/storage';
@@ -23,6 +23,11 @@ function encodeAddressBook(entries: readonly AddressEntry[]): Uint8Array {
 /** Throws `DecodeError` for corrupt or truncated input. */
 export function decodeAddressBook(bytes: Uint8Array): AddressEntry[] {
   return decodeChecksummed(bytes, FORMAT, readAddressBook);
+}
+
+/** The deletion is durable after the next sync of the directory. */
+export function deleteAddressBook(directory: string): Promise<void> {
+  return rm(join(directory, FILE), { force: true });
 }
 
 export class AddressBookFile {

@@ -36,7 +36,7 @@ export const library: readonly Mutant[] = mutantsOf('library', [
     'library-throw-keeps-memory',
     'an object in memory is rebuilt after a throw',
     OWN,
-    machine('    else if (isValid || format === 1) this.load();\n', ''),
+    machine('    else if (isValid || format === 1) this.#loadProgram(false);\n', ''),
   ],
   [
     'library-storage-error-caught',
@@ -48,7 +48,7 @@ export const library: readonly Mutant[] = mutantsOf('library', [
     'library-digest-without-values',
     'the digest covers the written values',
     OWN,
-    transaction('        digest.bytes32(value);\n', ''),
+    transaction('        describeValue(digest, value, this.#hashes?.get(key));\n', ''),
   ],
   [
     'library-majority-stops',

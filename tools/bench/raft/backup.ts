@@ -4,7 +4,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { randomValue } from '../../../packages/cli/src/bench/random.ts';
-import { openRaft, recoverRaft, type State } from '../../../packages/library/src/index.ts';
+import { openRaft, restoreRaft, type State } from '../../../packages/library/src/index.ts';
 import { temporaryDirectory } from '../../../test/support/process/resources.ts';
 import { withCleanUp } from '../lib/clean-up.ts';
 import { warmUp } from '../lib/closed-loop.ts';
@@ -72,7 +72,7 @@ await withCleanUp(async () => {
   );
   await node.close();
   const startMs = performance.now();
-  const { bytes } = await recoverRaft({ ...machine, dataDir: temporaryDirectory(), from });
+  const { bytes } = await restoreRaft({ ...machine, dataDir: temporaryDirectory(), from });
   printLine(
     `Verified and restored ${rounded(bytes / 1e6)} MB in ${rounded((performance.now() - startMs) / 1_000)} s.`,
   );

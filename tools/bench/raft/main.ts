@@ -30,6 +30,7 @@ const options = readOptions('Measures three nodes of flotilla/raft beside the st
     help: 'a release, whose package is then the only baseline of the current package',
   },
   'in-memory': { fallback: false, help: 'keeps the state in a Map of 1,000 keys, with snapshot and restore' },
+  objects: { fallback: false, help: 'wraps each value of the library in an object with five keys' },
   state: { fallback: '1GB', help: 'state that the new node receives; 0 omits that part' },
 });
 const rounds = positiveOption(options, 'rounds');
@@ -65,6 +66,7 @@ function startNode(id: string, peers: NodeTask['peers'], more: Partial<NodeTask>
     warmupOperations,
     entry: SOURCES,
     isInMemory: false,
+    hasObjects: options.objects,
     ...more,
   };
   const args = ['--conditions=flotilla-source', join(import.meta.dirname, 'node.ts'), JSON.stringify(task)];

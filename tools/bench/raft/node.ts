@@ -14,6 +14,7 @@ export interface NodeTask {
   /** The file that exports `openRaft`. */
   readonly entry: string;
   readonly isInMemory: boolean;
+  readonly hasObjects: boolean;
   readonly load: Load;
   readonly timing: Timing;
   readonly warmupOperations: number;
@@ -21,33 +22,35 @@ export interface NodeTask {
   readonly catchUp?: { readonly id: string; readonly address: string; readonly bytes: number };
 }
 
-type Put = [key: string, value: Uint8Array];
+type Put = [key: string, value: unknown];
 
 const FILL = { callers: 256, valueBytes: 16_000 };
 const CATCH_UP_CALLERS = 16;
 const TIMEOUT = { timeoutMs: 120_000 };
 
-const { entry, isInMemory, load, timing, warmupOperations, catchUp, ...place }: NodeTask = JSON.parse(
-  process.argv[2] ?? '',
-);
+const { entry, isInMemory, hasObjects, load, timing, warmupOperations, catchUp, ...place }: NodeTask =
+  JSON.parse(process.argv[2] ?? '');
 const { openRaft }: typeof Library = await import(entry);
 const node = isInMemory
   ? await openRaft({
       ...place,
-      initial: () => new Map<string, Uint8Array>(),
+      initial: () => new Map<string, unknown>(),
       apply: (state, [key, value]: Put): void => void state.set(key, value),
       snapshot: (state) => [...state],
       restore: (entries) => new Map(entries),
     })
   : await openRaft({
       ...place,
-      apply: (state: Library.State<Uint8Array>, [key, value]: Put) => state.put(key, value),
+      apply: (state: Library.State, [key, value]: Put) => state.put(key, value),
     });
 process.on('SIGTERM', () => process.exit());
 
 const keyOf = (prefix: string, number: number): string => `${prefix}-${String(number).padStart(10, '0')}`;
-const put: Step = (random) =>
-  node.propose([keyOf('bench', random(load.keys)), randomValue(load.valueBytes)], TIMEOUT);
+const newValue = (): unknown => {
+  const data = randomValue(load.valueBytes);
+  return hasObjects ? { user: 'ada', seat: '12F', cents: 12_900, tags: ['paid'], data } : data;
+};
+const put: Step = (random) => node.propose([keyOf('bench', random(load.keys)), newValue()], TIMEOUT);
 const report = (event: string, fields: object = {}): void => printLine(JSON.stringify({ event, ...fields }));
 
 async function measureRates(): Promise<void> {

@@ -39,7 +39,7 @@ export function effectOf(outcome: Outcome): string {
 
 export const REBUILD_NODE: string =
   'If the other nodes serve without this one, move the data directory away and open the node with join: true. It then ' +
-  'copies the state from them. If they cannot serve, keep all directories, and use recoverRaft with the best one or a backup';
+  'copies the state from them. If they cannot serve, keep all directories, and use recoverRaft with the best one, or restoreRaft';
 
 export const FENCED: string =
   'its cluster was recovered from another data directory. Check that the recovered cluster has the data that you ' +

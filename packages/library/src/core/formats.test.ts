@@ -82,7 +82,7 @@ test('an object in memory keeps its stored form and its digest', () => {
 });
 
 test('an entry of a newer format is not mistaken for corruption', () => {
-  expect(() => entryMessage.decode(Uint8Array.of(3))).toThrow('upgrade Flotilla');
+  expect(() => entryMessage.decode(Uint8Array.of(4))).toThrow('upgrade Flotilla');
 });
 
 test('format 1 changes values and ignores wrong ranges, as the package of 0.5.0 does', () => {
@@ -110,4 +110,29 @@ test('format 2 keeps its tags, its raise and its stored form', () => {
     '01733030303030303030': 'c40101',
     '0176': '9192ff03',
   });
+});
+
+test('format 3 keeps its digests and its stored hash, and format 2 has no hash', () => {
+  const logIn = (format: number): Uint8Array[] => [
+    ...entries.slice(0, 1),
+    entryMessage.encode({
+      timeMs: 5,
+      raftId: 1,
+      body: { kind: 'raise', versions: { format, applyVersion: 1 } },
+    }),
+    ...entries.slice(1),
+  ];
+  const inMemory = (): Program =>
+    new MemoryProgram({ initial: () => ({ a: 1 }), apply: () => {} }, { log: () => {} });
+  const onDisk = mapProgram({ apply: (state, command) => state.put('k', command) });
+  const stored = storedBy(inMemory(), logIn(3));
+  const digests = [stored, storedBy(onDisk, logIn(3))].map((each) => each['00']?.slice(36, 52));
+  expect([...digests, stored['0168']]).toMatchInlineSnapshot(`
+    [
+      "16bcf8aa177b2fa9",
+      "c8777097d89a7e83",
+      "0000000000000000020000000000000001000000000000005afd2076",
+    ]
+  `);
+  expect(storedBy(inMemory(), logIn(2))).not.toHaveProperty('0168');
 });

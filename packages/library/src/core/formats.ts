@@ -23,7 +23,9 @@ import { BATCH_COMMANDS_MAX, COMMAND_BYTES_MAX, MEMBERS_MAX } from './limits.ts'
 /** The library's log entries, stored record and frames (docs/internals/formats.md). */
 
 /** The newest format that this version supports. */
-export const FORMAT = 2;
+export const FORMAT = 3;
+/** From this format on, digests ignore the order of keys, and an object in memory is stored with a hash. */
+export const DATA_HASH_FORMAT = 3;
 /** A replacement has one member more, until it completes. */
 const PLACES_MAX = MEMBERS_MAX + 1;
 

@@ -13,6 +13,9 @@ export const MEMBERS_MAX = 7;
 /** The format of the data directory, and of the host's snapshots. */
 export const STORAGE_FORMAT = 4;
 
+/** Encoding a larger object in memory blocks the event loop for too long. */
+export const ADVISED_SNAPSHOT_BYTES: number = 16 * MIB;
+
 export const DEFAULT_TIMEOUT_MS = 10_000;
 
 /** The differences from a store, whose process runs no application code. */

@@ -24,6 +24,7 @@ import { type ExportedState, LibraryMachine, type MachineOptions } from './state
 import { mapProgram } from './state/map-program.ts';
 import { MemoryProgram } from './state/memory-program.ts';
 import { isRemoved, placesOf } from './state/roster.ts';
+import { StateSaver } from './state-saver.ts';
 import { encodeCommand } from './value-codec.ts';
 import { supportedBy } from './versions.ts';
 
@@ -70,6 +71,7 @@ export class NodeCore {
   readonly #changes: MemberChanges;
   readonly #transfers: Transfers;
   readonly #health: Health;
+  readonly #saver: StateSaver;
   readonly #counts = { proposalsTotal: 0, readsTotal: 0, timeoutsTotal: 0 };
   #clusterId: string;
   #ticks = 0;
@@ -122,6 +124,7 @@ export class NodeCore {
       new Promotion(this.#reports, this.#divergence),
     );
     this.#transfers = new Transfers(context, this.#reads);
+    this.#saver = new StateSaver(context);
     this.#health = new Health(context, {
       reports: this.#reports,
       bootstrap: this.#bootstrap,
@@ -307,7 +310,7 @@ export class NodeCore {
     const failure = this.#checkReplica();
     const isDrained = this.#closeAtMs !== undefined && host.drain() && this.#calls.size === 0;
     if (failure !== undefined || isDrained || now() >= (this.#closeAtMs ?? Number.POSITIVE_INFINITY)) {
-      if (failure === undefined) this.#storeState();
+      if (failure === undefined) this.#saver.close();
       this.#stop(failure);
       return;
     }
@@ -319,19 +322,12 @@ export class NodeCore {
     this.#changes.tick();
     this.#transfers.tick();
     this.#reads.tick();
+    this.#saver.tick();
     this.#session.advance();
     if (++this.#ticks % REPORT_TICKS === 0) this.#reports.sendToAll();
     if (this.#ticks % PROBLEM_TICKS === 0) this.#health.logProblem();
     // Unlike a problem, a warning is not expected during the first seconds.
     if (this.#ticks % PROBLEM_TICKS === 1) this.#health.logWarnings();
-  }
-
-  /** The next start may run other code, which must not apply recent commands again. Closing the storage awaits the flush. */
-  #storeState(): void {
-    const replica = this.#context.replica();
-    if (replica === undefined) return;
-    if (replica.members.length === 1 && replica.isLeader) machineOf(replica).checkpoint();
-    this.#context.host.flushState();
   }
 
   /** Returns the reason why the node must stop, if there is one. */

@@ -39,9 +39,16 @@ export interface BackupSummary extends StateSummary {
 }
 
 export interface RecoveryOptions extends ProgressOptions {
-  /** A backup file to load into the empty `dataDir`. Without it, the state in `dataDir` is recovered. */
+  /** Restores this backup file instead. Prefer `restoreRaft`, because an undefined value here selects a recovery. */
   readonly from?: string | undefined;
   /** Verifies and describes the state, and changes no data. */
+  readonly dryRun?: boolean | undefined;
+}
+
+export interface RestoreOptions extends ProgressOptions {
+  /** The backup file to load into the empty `dataDir`. */
+  readonly from: string;
+  /** Verifies and describes the backup, and writes nothing. */
   readonly dryRun?: boolean | undefined;
 }
 

@@ -11,7 +11,7 @@ export function unlessDiskFull(
   const full = Promise.withResolvers<void>();
   const timer = setInterval(() => {
     if (disk.isExhausted?.() === true)
-      full.reject(new FileError(`the disk of ${path} is full: add space, and call recoverRaft again`));
+      full.reject(new FileError(`the disk of ${path} is full: add space, and repeat the call`));
   }, CHECK_MS);
   return Promise.race([commit, full.promise]).finally(() => clearInterval(timer));
 }

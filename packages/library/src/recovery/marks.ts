@@ -10,7 +10,7 @@ export type Mark = 'recovering' | 'restoring' | 'fenced';
 
 const REFUSALS: Readonly<Record<Mark, string>> = {
   recovering: 'its recovery was interrupted. Call recoverRaft again, without from',
-  restoring: 'the restore of a backup was interrupted. Call recoverRaft again, with from',
+  restoring: 'the restore of a backup was interrupted. Call restoreRaft again',
   fenced: `it is fenced, because ${FENCED}`,
 };
 

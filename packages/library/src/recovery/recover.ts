@@ -10,41 +10,85 @@ import { withFileRemedy } from '../backup/errors.ts';
 import { reporterOf } from '../backup/progress.ts';
 import { checkOptions, checkRuntime, checkTimers } from '../check-options.ts';
 import type { AnyMachine } from '../core/node-core.ts';
+import type { Versioning } from '../core/state/program.ts';
 import { supportedBy } from '../core/versions.ts';
 import { sinkOf } from '../open.ts';
 import { checkUnknownOptions } from '../unknown-options.ts';
-import type { RecoveryOptions, RecoverySummary } from './api.ts';
+import type { RecoveryOptions, RecoverySummary, RestoreOptions } from './api.ts';
 import { restoreBackup } from './restore.ts';
 import { OTHER_SOURCE, recoverSurvivor } from './survivor.ts';
 
+const UNDEFINED_FROM: string =
+  'from is undefined, so recoverRaft restores no backup, but recovers the state in dataDir. Opening the recovered node ' +
+  'stops the other members of its cluster. If you meant a restore, move this directory away and use restoreRaft';
+
 /**
- * Makes the directory of a stopped node a new cluster of one, or loads the backup `from` into an empty directory. It
- * takes the options of `openRaft`. Commands that the directory or the backup lacks are lost. If the call is interrupted,
- * repeat it. The other nodes then return empty, with `join` and `addMember`.
+ * Makes the directory of a stopped node a new cluster of one, which fences the former members. It takes the options of
+ * `openRaft`. Commands that the directory lacks are lost. If the call is interrupted, repeat it. The other nodes then
+ * return empty, with `join` and `addMember`.
  */
 export function recoverRaft<Command, Result, Memory, Snapshot = Memory>(
   options: VersionedMemoryMachine<Command, Result, Memory, Snapshot> &
     NodeOptions<Command, Result> &
     RecoveryOptions,
 ): Promise<RecoverySummary>;
-/** Recovers or restores a state that is an ordered map on disk. */
+/** Recovers a state that is an ordered map on disk. */
 export function recoverRaft<Command, Result, Value = unknown>(
   options: VersionedMapMachine<Command, Result, Value> & NodeOptions<Command, Result> & RecoveryOptions,
 ): Promise<RecoverySummary>;
-/** Recovers or restores a state in memory whose machine has no `applyVersion`. */
+/** Recovers a state in memory whose machine has no `applyVersion`. */
 export function recoverRaft<Command, Result, Memory, Snapshot = Memory>(
   options: MemoryMachine<Command, Result, Memory, Snapshot> & NodeOptions<Command, Result> & RecoveryOptions,
 ): Promise<RecoverySummary>;
-/** Recovers or restores an ordered map whose machine has no `applyVersion`. */
+/** Recovers an ordered map whose machine has no `applyVersion`. */
 export function recoverRaft<Command, Result, Value = unknown>(
   options: MapMachine<Command, Result, Value> & NodeOptions<Command, Result> & RecoveryOptions,
 ): Promise<RecoverySummary>;
 export async function recoverRaft(
   options: AnyMachine & NodeOptions & RecoveryOptions,
 ): Promise<RecoverySummary> {
+  const summary = await recoverOrRestore('recoverRaft', options);
+  if (!('from' in options) || options.from !== undefined) return summary;
+  // A script may ignore the result.
+  process.emitWarning(UNDEFINED_FROM, { type: 'FlotillaWarning', code: 'FLOTILLA_RECOVERY_WITHOUT_FILE' });
+  return { ...summary, warnings: [...summary.warnings, UNDEFINED_FROM] };
+}
+
+/**
+ * Loads the backup `from` into an empty directory, as a new cluster of one. It takes the options of `openRaft`, and
+ * affects no existing cluster. If the call is interrupted, repeat it.
+ */
+export function restoreRaft<Command, Result, Memory, Snapshot = Memory>(
+  options: VersionedMemoryMachine<Command, Result, Memory, Snapshot> &
+    NodeOptions<Command, Result> &
+    RestoreOptions,
+): Promise<RecoverySummary>;
+/** Restores a state that is an ordered map on disk. */
+export function restoreRaft<Command, Result, Value = unknown>(
+  options: VersionedMapMachine<Command, Result, Value> & NodeOptions<Command, Result> & RestoreOptions,
+): Promise<RecoverySummary>;
+/** Restores a state in memory whose machine has no `applyVersion`. */
+export function restoreRaft<Command, Result, Memory, Snapshot = Memory>(
+  options: MemoryMachine<Command, Result, Memory, Snapshot> & NodeOptions<Command, Result> & RestoreOptions,
+): Promise<RecoverySummary>;
+/** Restores an ordered map whose machine has no `applyVersion`. */
+export function restoreRaft<Command, Result, Value = unknown>(
+  options: MapMachine<Command, Result, Value> & NodeOptions<Command, Result> & RestoreOptions,
+): Promise<RecoverySummary>;
+export async function restoreRaft(
+  options: AnyMachine & NodeOptions & RestoreOptions,
+): Promise<RecoverySummary> {
+  if (options?.from === undefined) throw new UsageError('from is missing: pass the path of a backup file');
+  return await recoverOrRestore('restoreRaft', options);
+}
+
+async function recoverOrRestore(
+  caller: string,
+  options: AnyMachine & NodeOptions & RecoveryOptions,
+): Promise<RecoverySummary> {
   checkRuntime(process.versions);
   const { id } = checkOptions(options);
-  checkRecoveryOptions(options);
+  checkRecoveryOptions(caller, options);
   const { dataDir, from, dryRun: isDryRun = false } = options;
   const recovery = {
     dataDir,
@@ -69,10 +113,11 @@ export async function recoverRaft(
   }
 }
 
-/** Nothing shows whether the code still has its old branches, and no other node is left to compare the result with. */
+/** Only `oldestApplyVersion` shows whether the code still has its old branches. */
 function withVersionWarning(summary: RecoverySummary, machine: AnyMachine): RecoverySummary {
   const { applyVersion, warnings } = summary;
-  if (applyVersion === supportedBy(machine).applyVersion) return summary;
+  const isDeclared = (machine as Versioning).oldestApplyVersion !== undefined;
+  if (isDeclared || applyVersion === supportedBy(machine).applyVersion) return summary;
   const warning =
     'the state has a lower applyVersion than this code: recover it and first open it with code that still ' +
     `implements version ${applyVersion}, because other code can compute a wrong state without an error`;
@@ -80,7 +125,7 @@ function withVersionWarning(summary: RecoverySummary, machine: AnyMachine): Reco
 }
 
 /** Stricter than `openRaft`, because an ignored option could turn a dry run into a real one. */
-function checkRecoveryOptions(options: NodeOptions & RecoveryOptions): void {
+function checkRecoveryOptions(caller: string, options: NodeOptions & RecoveryOptions): void {
   const { from, dryRun, join: _join, insecure: _insecure, ...others } = options;
   if (dryRun !== undefined && typeof dryRun !== 'boolean') throw new UsageError('dryRun must be a boolean');
   if (from !== undefined && (typeof from !== 'string' || from === ''))
@@ -92,7 +137,7 @@ function checkRecoveryOptions(options: NodeOptions & RecoveryOptions): void {
       nearest(name, ['dryRun', 'from']) !== undefined
     )
       throw new UsageError(
-        `recoverRaft has no option ${name}: use dryRun for a dry run, and from for a backup file`,
+        `${caller} has no option ${name}: use dryRun for a dry run, and from for a backup file`,
       );
   }
   checkUnknownOptions(options);

@@ -15,7 +15,7 @@ import { parseMark } from './marks.ts';
 
 /** The steps that are common to a recovery and a restore. */
 
-/** The checked options of `recoverRaft`. */
+/** The checked options of `recoverRaft` or `restoreRaft`. */
 export interface Recovery {
   readonly dataDir: string;
   readonly id: string;

@@ -8,7 +8,11 @@ import {
 } from '@flotilla/host';
 import { brokenKey } from '@flotilla/host/internal/layout';
 import type { LogReader, StateStore } from '@flotilla/ports';
-import { storedIdentity, withOfflineDirectory } from '@flotilla/server/internal/library-files';
+import {
+  deleteAddressBook,
+  storedIdentity,
+  withOfflineDirectory,
+} from '@flotilla/server/internal/library-files';
 import { NodeRandom } from '@flotilla/transport';
 import { recoveredClusterId } from '@flotilla/wire';
 import { pagesOf, positionOf } from '../backup/stored-state.ts';
@@ -19,7 +23,7 @@ import type { RecoverySummary } from './api.ts';
 import { checkNotMarked, parseMark, withMark } from './marks.ts';
 import { foundCluster, offlineMachine, type Recovery, withDirectory } from './rewrite.ts';
 
-export const OTHER_SOURCE = 'Use the directory of another node, or restore a backup with the option from';
+export const OTHER_SOURCE = 'Use the directory of another node, or restore a backup with restoreRaft';
 
 interface Replayed {
   readonly record: MachineRecord;
@@ -50,6 +54,8 @@ export async function recoverSurvivor(recovery: Recovery): Promise<RecoverySumma
   await withDirectory(recovery, storedId, async (directory) => {
     const { record, generation, log } = replay(recovery, directory);
     await directory.changeCluster(withMark('recovering', newClusterId));
+    // The stored addresses of the former members would take precedence over `peers`.
+    await deleteAddressBook(directory.path);
     directory.stateStore.delete(brokenKey(GROUP, generation));
     await foundCluster(directory, record, generation, log.lastIndex + 1);
   });

@@ -24,8 +24,8 @@ export class ApplyChecker {
 
   /** Returns a machine that behaves like the given one, and is checked. */
   watch(node: string, machine: Machine): Machine {
-    const { applyVersion } = machine;
-    const versioning: Partial<Machine> = { applyVersion };
+    const { applyVersion, oldestApplyVersion } = machine;
+    const versioning: Partial<Machine> = { applyVersion, oldestApplyVersion };
     if (applyVersion !== undefined && machine.validate !== undefined)
       versioning.validate = (state, command, context) =>
         this.#validate(node, machine, state, command, context);

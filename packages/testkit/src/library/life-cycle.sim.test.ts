@@ -110,7 +110,12 @@ describe('snapshot and restore', () => {
 
   test('fail at the first snapshot if restore ignores a part of it', async () => {
     using cluster = testRaft({ ...second, restore: ({ sum }) => ({ sum, steps: [] }) } as typeof second);
-    await expect(storm(cluster)).rejects.toThrow('restored: {"sum":2,"steps":[]}');
+    await expect(storm(cluster)).rejects.toThrow('restored: {"steps":[],"sum":2}');
+  });
+
+  test('may change the order of keys', async () => {
+    using cluster = testRaft({ ...second, restore: ({ sum, steps = [] }) => ({ steps, sum }) });
+    await expect(storm(cluster)).resolves.toBeUndefined();
   });
 
   test('may drop a cache in a machine without versions', async () => {

@@ -18,6 +18,7 @@ export type Context = ApplyContext & { readonly version?: number };
 /** The members of every kind of machine. */
 export interface Machine {
   readonly applyVersion?: number | undefined;
+  readonly oldestApplyVersion?: number | undefined;
   initial?(): unknown;
   validate?(state: unknown, command: unknown, context: Context): unknown;
   apply(state: unknown, command: unknown, context: Context): unknown;

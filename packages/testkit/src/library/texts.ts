@@ -37,7 +37,9 @@ export function textWithoutBytes(value: unknown): string {
 
 export function textOf(value: unknown, replacer: Replacer = plain): string {
   try {
-    return JSON.stringify(value, replacer) ?? 'undefined';
+    const text = JSON.stringify(value, replacer);
+    // Sorting copies the objects, so it would hide a cycle from the first pass.
+    return text?.includes('{') ? JSON.stringify(JSON.parse(text), withSortedKeys) : (text ?? 'undefined');
   } catch {
     return 'a value with a cycle';
   }
@@ -49,4 +51,10 @@ function plain(this: Record<string, unknown>, key: string, value: unknown): unkn
   if (original instanceof Uint8Array || original instanceof Map || original instanceof Set)
     return [...original];
   return typeof value === 'bigint' ? `${value}n` : value;
+}
+
+/** The nodes ignore the order of an object's keys. */
+function withSortedKeys(_key: string, value: unknown): unknown {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).sort(([left], [right]) => (left < right ? -1 : 1)));
 }

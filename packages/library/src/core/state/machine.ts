@@ -6,6 +6,7 @@ import type { ApplyContext } from '../../api.ts';
 import type { Call, Settled } from '../calls.ts';
 import { messageOf, RaftError } from '../errors.ts';
 import {
+  DATA_HASH_FORMAT,
   entryMessage,
   FIRST_VERSIONS,
   type MachineRecord,
@@ -19,6 +20,7 @@ import { decodeValue } from '../value-codec.ts';
 import { isAbove, supportedBy, upgradeAdvice } from '../versions.ts';
 import { DigestHistory } from './digest-history.ts';
 import { contextOf, type Program, synchronous } from './program.ts';
+import { checkImplemented, restoreFailure } from './refusals.ts';
 import { decideRequest, initialRoster } from './roster.ts';
 import { Transaction } from './transaction.ts';
 
@@ -79,7 +81,7 @@ export class LibraryMachine implements GroupMachine {
     return this.#record ?? this.#emptyRecord();
   }
 
-  get program(): Pick<Program, 'kind' | 'warning'> {
+  get program(): Pick<Program, 'kind' | 'warning' | 'snapshotBytes'> {
     return this.#options.program;
   }
 
@@ -96,8 +98,8 @@ export class LibraryMachine implements GroupMachine {
         `the cluster keeps another kind of state: open the node ${how} the option initial`,
       );
     }
-    const loaded = this.#attempt(this.#begin(), (transaction) => program.load(transaction));
-    if (!loaded.isOk) throw restoreFailure(loaded.cause);
+    if (this.history.lastIndex > 0) checkImplemented(program.machine, this.versions.applyVersion);
+    this.#loadProgram(true);
   }
 
   apply(logIndex: number, data: Uint8Array): void {
@@ -108,6 +110,8 @@ export class LibraryMachine implements GroupMachine {
       this.#raise(record, body.versions);
       return;
     }
+    if (body.kind === 'commands' && body.commands.length > 0)
+      checkImplemented(this.#options.program.machine, this.versions.applyVersion);
     record.timeMs = Math.max(record.timeMs, timeMs);
     if (body.kind === 'open') {
       this.#openSession(record, { raftId, nonce: body.nonce, id: logIndex, sequence: 0 });
@@ -146,12 +150,26 @@ export class LibraryMachine implements GroupMachine {
     transaction.commit(new Writer());
   }
 
+  /** Lets the next `load` check its replay up to here. It affects no command and no digest, so any node may do it. */
+  storeHash(): void {
+    if (this.versions.format < DATA_HASH_FORMAT) return;
+    const transaction = this.#begin();
+    this.#options.program.storeHash?.(transaction, this.history.lastIndex);
+    transaction.commit(new Writer());
+  }
+
   /** Returns a state in memory as it would be stored after a checkpoint. */
   export(): ExportedState | undefined {
     const rows = this.#options.program.export?.(this.versions);
     if (rows === undefined) return undefined;
     const data = rows.map(([key, value]): StoredRow => [concatBytes(DATA, utf8Encode(key)), value]);
     return { record: { ...this.record }, rows: [[RECORD, recordMessage.encode(this.record)], ...data] };
+  }
+
+  #loadProgram(isChecked: boolean): void {
+    const { program } = this.#options;
+    const loaded = this.#attempt(this.#begin(), (transaction) => program.load(transaction, isChecked));
+    if (!loaded.isOk) throw restoreFailure(loaded.cause);
   }
 
   #emptyRecord(): MachineRecord {
@@ -202,6 +220,8 @@ export class LibraryMachine implements GroupMachine {
   ): void {
     const view = { logIndex, members: this.#options.members(), roster: record.roster };
     const { answer, roster = record.roster } = decideRequest(view, request);
+    // The new member copies the journal, and replays it with its own code.
+    if (request.kind === 'add' && roster !== record.roster) this.storeHash();
     record.roster = roster;
     call?.resolve(answer);
   }
@@ -226,7 +246,7 @@ export class LibraryMachine implements GroupMachine {
     digest.bool(attempt.isOk);
     if (attempt.isOk) transaction.commit(digest);
     // A node of 0.5.0 reloads after every failure, which can change its state.
-    else if (isValid || format === 1) this.load();
+    else if (isValid || format === 1) this.#loadProgram(false);
     record.digestLow = hasher.hash(digest.bytes.subarray(0, digest.length));
     record.digestHigh = hasher.high;
     this.history.push(record.digestLow);
@@ -272,11 +292,6 @@ export function recordKey(prefix: Uint8Array): Uint8Array {
 export function storedRecord(view: StateView, prefix: Uint8Array): MachineRecord | undefined {
   const stored = view.get(recordKey(prefix));
   return stored && recordMessage.decode(stored);
-}
-
-function restoreFailure(cause: unknown): UsageError {
-  const advice = 'correct initial, restore or apply, and open the node again';
-  return new UsageError(`the state could not be restored (${messageOf(cause)}): ${advice}`, {}, { cause });
 }
 
 function commandFailure(cause: unknown, index: number): RaftError {

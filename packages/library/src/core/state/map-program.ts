@@ -1,6 +1,8 @@
 import { isCount, UsageError, utf8Encode } from '@flotilla/base';
 import type { MapMachine, ScanRange, State } from '../../api.ts';
+import { dataHash, isContainer } from '../data-hash.ts';
 import { checkSize } from '../errors.ts';
+import { DATA_HASH_FORMAT } from '../formats.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX, WRITE_BYTES_MAX } from '../limits.ts';
 import { decodeValue, encodeValue } from '../value-codec.ts';
 import { type Program, synchronous, type Versioning } from './program.ts';
@@ -47,22 +49,27 @@ class MapState implements State {
 
   put(key: string, value: unknown): void {
     if (value === undefined) throw new UsageError('undefined cannot be stored: use null, or delete the key');
-    const encoded = encodeValue(value, this.#transaction.versions.format);
+    const { format } = this.#transaction.versions;
+    const encoded = encodeValue(value, format);
     checkSize('a value', encoded.length, VALUE_BYTES_MAX);
-    this.#write(key, encoded);
+    this.#write(
+      key,
+      encoded,
+      format >= DATA_HASH_FORMAT && isContainer(encoded) ? dataHash(encoded) : undefined,
+    );
   }
 
   delete(key: string): void {
     this.#write(key, undefined);
   }
 
-  #write(key: string, value: Uint8Array | undefined): void {
+  #write(key: string, value: Uint8Array | undefined, hash?: number): void {
     if (!this.#isWritable)
       throw new UsageError('a read cannot change the state, and neither can validate: write in apply');
     checkKey(key);
     this.#writtenBytes += key.length + (value?.length ?? 0);
     checkSize("a command's write", this.#writtenBytes, WRITE_BYTES_MAX);
-    this.#transaction.set(key, value);
+    this.#transaction.set(key, value, hash);
   }
 }
 

@@ -1,26 +1,31 @@
 import { compareBytes, concatBytes } from '@flotilla/base';
 import type { LogSink } from '@flotilla/ports';
-import { message, remainingBytes, struct, u53 } from '@flotilla/wire/layout';
+import { message, remainingBytes, struct, u32, u53, type ValueOf } from '@flotilla/wire/layout';
 import type { ApplyContext, MemoryMachine } from '../../api.ts';
+import { dataHash } from '../data-hash.ts';
 import { messageOf } from '../errors.ts';
-import type { Versions } from '../formats.ts';
-import { VALUE_BYTES_MAX } from '../limits.ts';
+import { DATA_HASH_FORMAT, type Versions } from '../formats.ts';
+import { ADVISED_SNAPSHOT_BYTES, VALUE_BYTES_MAX } from '../limits.ts';
 import { decodeValue, encodeSnapshot, encodeValue } from '../value-codec.ts';
 import { copyData } from './copy.ts';
 import { contextOf, type Program, synchronous, type Versioning } from './program.ts';
+import { changedReplay, checkImplemented } from './refusals.ts';
 import type { Transaction } from './transaction.ts';
 
 const SNAPSHOT = 's';
 const JOURNAL = 'j';
 const VERSIONS = 'v';
+const HASH = 'h';
 /** Added to the size of each command, which bounds the number of commands between two snapshots. */
 const COMMAND_OVERHEAD_BYTES = 256;
-const ADVISED_SNAPSHOT_BYTES = 16_777_216;
 const INEXACT_RESTORE: string =
   'restore changes the state, so a node that restarts will differ from the others: correct it, so that the snapshot ' +
-  'of its result has the same data in the same order';
+  'of its result has the same data';
 
 const journalRecord = message(struct({ index: u53, timeMs: u53, command: remainingBytes }));
+/** The hash of the object after the first `position` commands of the journal. */
+const hashRecord = message(struct({ position: u53, index: u53, applyVersion: u53, hash: u32 }));
+type StoredHash = ValueOf<typeof hashRecord>;
 
 type Machine = MemoryMachine<unknown, unknown, unknown, unknown> & Versioning;
 
@@ -37,6 +42,11 @@ function partsOf(snapshot: Uint8Array): [string, Uint8Array][] {
   for (let at = 0; at < snapshot.length; at += VALUE_BYTES_MAX)
     parts.push([keyOf(SNAPSHOT, parts.length), snapshot.subarray(at, at + VALUE_BYTES_MAX)]);
   return parts;
+}
+
+/** Only some nodes may have a hash. All delete it, because the digest covers the deletion. */
+function deleteHash(transaction: Transaction): void {
+  if (transaction.versions.format >= DATA_HASH_FORMAT) transaction.set(HASH, undefined);
 }
 
 /**
@@ -72,20 +82,41 @@ export class MemoryProgram implements Program {
     );
   }
 
-  load(transaction: Transaction): void {
+  get snapshotBytes(): number {
+    return this.#snapshotBytes;
+  }
+
+  load(transaction: Transaction, isChecked: boolean): void {
+    const stored = isChecked ? transaction.get(HASH) : undefined;
+    const expected = stored && hashRecord.decode(stored);
     const changes = transaction.get(VERSIONS);
     this.#versionChanges = changes === undefined ? [] : (decodeValue(changes) as VersionChange[]);
     const snapshot = concatBytes(...transaction.scan({ prefix: SNAPSHOT }).map(({ value }) => value));
+    if (snapshot.length > 0) checkImplemented(this.machine, this.#versionAt(SNAPSHOT_POSITION));
     this.#state =
       snapshot.length === 0
         ? synchronous('initial', this.machine.initial())
         : this.#decode(snapshot, this.#versionAt(SNAPSHOT_POSITION));
     this.#startJournal(snapshot.length);
+    this.#checkReplay(transaction, expected);
     for (const { value } of transaction.scan({ prefix: JOURNAL })) {
       const { command, index, timeMs } = journalRecord.decode(value);
       const context = contextOf(this.machine, index, timeMs, this.#versionAt(this.#journalLength));
       this.machine.apply(this.#state, decodeValue(command), context);
       this.#count(command);
+      this.#checkReplay(transaction, expected);
+    }
+  }
+
+  storeHash(transaction: Transaction, index: number): void {
+    if (this.#snapshotBytes === 0) return;
+    const { applyVersion } = transaction.versions;
+    try {
+      const hash = dataHash(this.#encode(this.#state, transaction.versions));
+      transaction.set(HASH, hashRecord.encode({ position: this.#journalLength, index, applyVersion, hash }));
+    } catch (error) {
+      // The former hash remains valid for its position.
+      if (messageOf(error) !== this.#snapshotFailure) this.#snapshotFailed(error);
     }
   }
 
@@ -122,14 +153,14 @@ export class MemoryProgram implements Program {
     } catch (error) {
       // The raise stands, because the new version may be the one that repairs the state.
       this.#snapshotFailed(error);
-      this.load(transaction);
+      this.load(transaction, false);
     }
   }
 
   checkpoint(transaction: Transaction): void {
-    if (this.#journalLength === 0) return;
     try {
-      this.#writeSnapshot(transaction, this.#state);
+      if (this.#journalLength === 0) deleteHash(transaction);
+      else this.#writeSnapshot(transaction, this.#state);
     } catch (error) {
       this.#snapshotFailed(error);
     }
@@ -154,6 +185,14 @@ export class MemoryProgram implements Program {
     return this.#state;
   }
 
+  #checkReplay({ versions }: Transaction, expected: StoredHash | undefined): void {
+    if (expected?.position !== this.#journalLength) return;
+    const { index, applyVersion, hash } = expected;
+    if (dataHash(this.#encode(this.#state, { ...versions, applyVersion })) === hash) return;
+    if (this.machine.acceptReplayAt !== index) throw changedReplay(index, applyVersion);
+    this.#log.log('warn', 'changed-replay-accepted', { index });
+  }
+
   /** Whether the command takes the journal to the size of the snapshot or, after failed attempts, to the next doubling. */
   #isSnapshotDue(command: Uint8Array): boolean {
     let dueBytes = Math.max(this.#snapshotBytes, 1);
@@ -171,7 +210,9 @@ export class MemoryProgram implements Program {
     for (let at = 0; at < this.#journalLength; at++) transaction.set(keyOf(JOURNAL, at), undefined);
     for (let at = 0; at * VALUE_BYTES_MAX < this.#snapshotBytes; at++)
       transaction.set(keyOf(SNAPSHOT, at), undefined);
-    for (const [key, part] of partsOf(snapshot)) transaction.set(key, part);
+    deleteHash(transaction);
+    const hash = format >= DATA_HASH_FORMAT ? dataHash(snapshot) : undefined;
+    for (const [key, part] of partsOf(snapshot)) transaction.set(key, part, hash);
     if (snapshot.length > ADVISED_SNAPSHOT_BYTES) {
       const advice = 'snapshots of this size block the event loop: keep the state in the map on disk';
       this.#log.log('warn', 'memory-state-large', { bytes: snapshot.length, advice });
@@ -185,7 +226,10 @@ export class MemoryProgram implements Program {
    */
   #restored(original: unknown, snapshot: Uint8Array, versions: Versions): unknown {
     const restored = this.#decode(snapshot, versions.applyVersion);
-    this.#isRestoreExact = compareBytes(this.#encode(restored, versions), snapshot) === 0;
+    const again = this.#encode(restored, versions);
+    this.#isRestoreExact =
+      compareBytes(again, snapshot) === 0 ||
+      (versions.format >= DATA_HASH_FORMAT && dataHash(again) === dataHash(snapshot));
     return this.#isRestoreExact ? restored : original;
   }
 

@@ -6,6 +6,7 @@ import type { Transaction } from './transaction.ts';
 /** The members of a versioned machine. Without `applyVersion`, a `validate` is the application's own helper. */
 export interface Versioning {
   readonly applyVersion?: number | undefined;
+  readonly oldestApplyVersion?: number | undefined;
   validate?(state: unknown, command: unknown, context: ApplyContext): unknown;
 }
 
@@ -15,8 +16,15 @@ export interface Program {
   readonly machine: Versioning;
   /** A fault that stops no command, but needs attention. */
   readonly warning?: string | undefined;
-  /** Rebuilds what is held in memory from the stored state: after opening, and after `apply` has thrown. */
-  load(transaction: Transaction): void;
+  /** The size of the stored snapshot of an object in memory. */
+  readonly snapshotBytes?: number;
+  /**
+   * Rebuilds what is held in memory from the stored state: after opening, and after `apply` has thrown. If `isChecked`,
+   * it throws unless the result agrees with the stored hash.
+   */
+  load(transaction: Transaction, isChecked: boolean): void;
+  /** Stores a hash of what is held in memory. `index` is that of the last command. */
+  storeHash?(transaction: Transaction, index: number): void;
   /** `encoded` is the command as it is stored in the log. */
   apply(transaction: Transaction, command: unknown, context: ApplyContext, encoded: Uint8Array): unknown;
   /** Called when the cluster begins to use the versions of the transaction. */

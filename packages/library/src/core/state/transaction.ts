@@ -44,6 +44,8 @@ export class Transaction {
   readonly #prefix: Uint8Array;
   /** Undefined stands for a deletion. */
   readonly #writes = new Map<string, Uint8Array | undefined>();
+  /** The hashes that represent written values in the digest. */
+  #hashes: Map<string, number> | undefined;
   /** Created by the first scan that follows a write. */
   #index: WriteIndex | undefined;
   #fault: { readonly cause: unknown } | undefined;
@@ -63,11 +65,13 @@ export class Transaction {
     return this.#read(() => this.#store.get(this.#storedKey(key)));
   }
 
-  /** Deletes the key if the value is undefined. */
-  set(key: string, value: Uint8Array | undefined): void {
+  /** Deletes the key if the value is undefined. If a hash is given, the digest covers that instead of the bytes. */
+  set(key: string, value: Uint8Array | undefined, hash?: number): void {
     this.#checkOpen();
     this.#writes.set(key, value);
     this.#index?.changed.push(key);
+    if (hash === undefined) this.#hashes?.delete(key);
+    else this.#hashes = (this.#hashes ?? new Map<string, number>()).set(key, hash);
   }
 
   scan(range: ScanRange): readonly Pick<Row, 'key' | 'value'>[] {
@@ -110,7 +114,7 @@ export class Transaction {
       if (value === undefined) {
         this.#store.delete(stored);
       } else {
-        digest.bytes32(value);
+        describeValue(digest, value, this.#hashes?.get(key));
         this.#store.put(stored, value);
       }
     }
@@ -178,6 +182,15 @@ export class Transaction {
   #checkOpen(): void {
     if (this.#isOpen) return;
     throw new UsageError('the state was used after its function had returned: use it only synchronously');
+  }
+}
+
+function describeValue(digest: Writer, value: Uint8Array, hash: number | undefined): void {
+  if (hash === undefined) {
+    digest.bytes32(value);
+  } else {
+    digest.u32(value.length);
+    digest.u32(hash);
   }
 }
 
