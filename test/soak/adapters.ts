@@ -8,14 +8,18 @@ type Adapters = typeof import('@flotilla/client/keyv') & typeof import('@flotill
 
 const ENTRIES = 300;
 
-/** Copies a Level database into a Keyv cache of the same name, and clears one after the other. */
+/** Copies a Level database into a Keyv cache of the same name, and clears one after the other. Then stores a large value in each. */
 export async function keyvAndLevel({ db, deployment, random }: Context): Promise<void> {
   const module = deployment.pathOf('adapters.mjs');
   writeFileSync(module, "export * from 'flotilla/keyv'; export * from 'flotilla/level';");
   const adapters: Adapters = await import(pathToFileURL(module).href);
   const view = db.namespace(`soak/adapters/${random.below(1e9)}/`);
   await using level = new adapters.FlotillaLevel(view, 'items');
-  const cache = new Keyv({ store: new adapters.KeyvFlotilla(view), namespace: 'items', ttl: 3_600_000 });
+  const cache = new Keyv({
+    store: new adapters.KeyvFlotilla(Promise.resolve(view)),
+    namespace: 'items',
+    ttl: 3_600_000,
+  });
 
   const keys = Array.from({ length: ENTRIES }, (_, at) => at.toString(16).padStart(4, '0'));
   await level.batch(keys.map((key) => ({ type: 'put', key, value: key })));
@@ -28,5 +32,14 @@ export async function keyvAndLevel({ db, deployment, random }: Context): Promise
   await level.clear();
   assert.deepEqual(await Array.fromAsync(cache.iterator()), entries);
   await cache.clear();
+  assert.equal(await view.count(), 0);
+
+  const [longKey, large] = ['key'.repeat(500), keys.join().repeat(800)];
+  const calls = [level.put('key', large), level.get('key'), level.del('key'), level.get('key')];
+  const [, before, , after] = await Promise.all(calls);
+  assert.ok(before === large && after === undefined, 'calls on one key took effect out of order');
+  await cache.set(longKey, large);
+  assert.ok((await cache.get(longKey)) === large, 'a large value with a long key has changed');
+  await Promise.all([level.clear(), cache.clear()]);
   assert.equal(await view.count(), 0);
 }

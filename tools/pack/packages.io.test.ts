@@ -22,7 +22,9 @@ test("the adapters change no byte of the client's bundle, and contain neither th
   const added = new Map([...complete].filter(([name]) => !without.has(name)));
   expect([...added.keys()]).toEqual(['keyv.js', 'level.js']);
   expect(complete.get('client.js')?.match(/KeyvFlotilla|FlotillaLevel|abstract-level/)).toBeNull();
-  expect([...added.values()].join('').length).toBeLessThan(15_000);
+  const code = [...added.values()].join('');
+  expect(code.match(/ClientCore|FlotillaError|LEVEL_DATABASE_NOT_OPEN/)).toBeNull();
+  expect(code.length).toBeLessThan(85_000);
 });
 
 test('the packages export only their public entry points, and no subpath below ./internal', () => {

@@ -17,6 +17,7 @@ import { count, type Expiry, expiryOf, type ScanRange, scan, scanKeys } from './
 import { asScan, type Scan } from './calls/scan.ts';
 import type { Scope } from './calls/scope.ts';
 import { exists, get, peek, valueSize, write } from './calls/single-key.ts';
+import { setTimer } from './calls/timer.ts';
 import type { ClientCore } from './core/index.ts';
 import type { JsonOptions } from './json/types.ts';
 import { JsonView } from './json/view.ts';
@@ -404,6 +405,14 @@ export class Db implements AsyncDisposable {
    */
   delayDrain(work: Promise<unknown>): void {
     delayDrain(this.#scope.core, work);
+  }
+
+  /**
+   * Calls back after a delay by the client's clock, unless the client closes first. The result cancels the timer.
+   * @internal
+   */
+  setTimer(delayMs: number, callback: () => void): () => void {
+    return setTimer(this.#scope.core, delayMs, callback);
   }
 
   /** Calls `close` at the end of an `await using` block. */

@@ -98,7 +98,8 @@ describe.each(Object.entries(versions))('Keyv %s', (_, create) => {
   });
 
   test('reports the errors of the client', async () => {
-    await expect(open().set('x'.repeat(1_024), 1)).rejects.toMatchObject({
+    const keyv = create(new KeyvFlotilla(db), { namespace: 'x'.repeat(1_024) });
+    await expect(keyv.set('key', 1)).rejects.toMatchObject({
       code: 'FLOTILLA_INVALID_ARGUMENT',
     });
   });
@@ -137,7 +138,8 @@ test('calls accept any number of keys', async () => {
 });
 
 test('wrong arguments get advice', async () => {
-  expect(() => new KeyvFlotilla(Promise.resolve(db) as never)).toThrow('await connect()');
+  expect(() => new KeyvFlotilla('127.0.0.1:7401' as never)).toThrow('await connect()');
+  await expect(new KeyvFlotilla(Promise.resolve({} as Db)).get('key')).rejects.toThrow('must be a client');
   const keyv = new Keyv6({ store: new KeyvFlotilla(db), serialization: false });
   await expect(keyv.set('key', 1)).rejects.toThrow('a serializer that returns a string');
 });

@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import type { Db } from '@flotilla/client';
@@ -97,6 +97,16 @@ test('without atomic batches, calls accept any number of keys', async () => {
   expect((await level.values().all()).join()).toBe(keys.slice(0, -2_001).join());
   expect((await level.hasMany(keys)).indexOf(false)).toBe(keys.length - 2_001);
   await level.clear();
+  expect(await db.count()).toBe(0);
+});
+
+test('a value can have 32 MiB', async () => {
+  const level = new FlotillaLevel<string, Buffer>(db, 'a', { valueEncoding: 'buffer' });
+  const value = randomBytes(32 * 1_048_576);
+  await level.put('key', value);
+  expect((await level.get('key'))?.equals(value)).toBe(true);
+  await level.del('key');
+  await level.close();
   expect(await db.count()).toBe(0);
 });
 

@@ -328,7 +328,7 @@ describe('with a cluster from the tarball', () => {
       full.write('guide.mjs', code.replace('7401', String(port)));
       outputs.push(await full.run('node', 'guide.mjs'));
     }
-    expect(outputs).toEqual(["{ theme: 'dark' }", "[ 'Ulysses' ]"]);
+    expect(outputs).toEqual(["{ theme: 'dark' }", "[ 'Ulysses' ]", 'false']);
   });
 
   test('the stack of a failed call names the caller on every supported Node', async () => {

@@ -129,10 +129,12 @@ describe('client calls', () => {
       'namespace',
       'namespaceBytes',
       'delayDrain',
+      'setTimer',
       'json',
       'election',
       'detachedLock',
       'clusterId',
+      'signal',
       'close',
     ];
     expect([...names.filter((name) => !name.includes(' ')), ...sendNothing].sort()).toEqual(

@@ -1,5 +1,10 @@
 import type { Db } from '../db.ts';
-import { checkClient, mapInSteps, prefixOf } from './shared.ts';
+import { Connection } from './connection.ts';
+import { Cursor } from './cursor.ts';
+import { Entries } from './entries.ts';
+import { adapterError } from './errors.ts';
+import { KeyvEncoding } from './keyv-encoding.ts';
+import { type Change, lastOfEachKey, prefixOf } from './shared.ts';
 
 /**
  * The entry point `flotilla/keyv`. It implements the interface of Keyv 5, which Keyv 6 also accepts. Keyv 6 leaves
@@ -20,12 +25,13 @@ export class KeyvFlotilla {
   readonly opts: Readonly<Record<string, string>> = { dialect: 'etcd' };
   /** Set by Keyv. */
   namespace: string | undefined = undefined;
-  readonly #db: Db;
+  readonly #connection: Connection;
+  readonly #namespaces = new Map<string, Entries<string>>();
   #instances = 0;
 
-  constructor(db: Db) {
-    checkClient('KeyvFlotilla', db);
-    this.#db = db;
+  /** `db` is a client, or the promise that `connect` returns. Calls wait for that promise. */
+  constructor(db: Db | PromiseLike<Db>) {
+    this.#connection = new Connection('KeyvFlotilla', db);
   }
 
   /** For Keyv only. The adapter emits no events, but each instance subscribes once, which reveals a shared adapter. */
@@ -36,71 +42,91 @@ export class KeyvFlotilla {
     return this;
   }
 
-  get #prefix(): string {
-    return prefixOf('keyv', this.namespace ?? '');
-  }
-
-  async get(key: string): Promise<string | undefined> {
-    return (await this.#db.get(this.#prefix + key))?.text();
+  get(key: string): Promise<string | undefined> {
+    return this.#entries.get(this.#prefixed(key));
   }
 
   async getMany(keys: readonly string[]): Promise<(string | undefined)[]> {
-    const prefix = this.#prefix;
-    const records = await this.#db.getMany(keys.map((key) => prefix + key));
-    return records.map((record) => record?.text());
+    return await this.#entries.getMany(keys.map((key) => this.#prefixed(key)));
   }
 
-  async has(key: string): Promise<boolean> {
-    return await this.#db.exists(this.#prefix + key);
+  has(key: string): Promise<boolean> {
+    return this.#entries.has(this.#prefixed(key));
   }
 
   async hasMany(keys: readonly string[]): Promise<boolean[]> {
-    return await mapInSteps(keys, (key) => this.has(key));
+    return await this.#entries.hasMany(keys.map((key) => this.#prefixed(key)));
   }
 
   /** `ttl` is in milliseconds. 0 means no expiry, and an entry with a negative one has already expired. */
   async set(key: string, value: string, ttl?: number): Promise<boolean> {
-    if (typeof value !== 'string')
-      throw new TypeError('KeyvFlotilla stores only text: give Keyv a serializer that returns a string');
-    const ms = Math.ceil(ttl ?? 0);
-    const isPermanent = !ttl || ms > Number.MAX_SAFE_INTEGER;
-    if (!isPermanent && ms <= 0) await this.delete(key);
-    else await this.#db.put(this.#prefix + key, value, isPermanent ? {} : { ttl: ms });
+    await this.#entries.write(this.#changeOf(key, value, ttl));
     return true;
   }
 
   async setMany(entries: readonly { key: string; value: string; ttl?: number }[]): Promise<boolean[]> {
-    // Concurrent writes of one key could apply in any order.
-    const last = new Map(entries.map((entry) => [entry.key, entry]));
-    await mapInSteps([...last.values()], ({ key, value, ttl }) => this.set(key, value, ttl));
+    const changes = entries.map(({ key, value, ttl }) => this.#changeOf(key, value, ttl));
+    await this.#entries.writeEach(lastOfEachKey(changes));
     return entries.map(() => true);
   }
 
   /** Returns whether the key existed. */
-  async delete(key: string): Promise<boolean> {
-    return (await this.#db.delete(this.#prefix + key)).version !== 0;
+  delete(key: string): Promise<boolean> {
+    return this.#entries.write({ key: this.#prefixed(key), value: undefined });
   }
 
   /** Returns whether the keys existed: one result if it holds for all, as Keyv 5 expects, and otherwise one for each. */
   async deleteMany(keys: readonly string[]): Promise<boolean | boolean[]> {
-    const results = await mapInSteps(keys, (key) => this.delete(key));
+    const changes = keys.map((key) => ({ key: this.#prefixed(key), value: undefined }));
+    const results = await this.#entries.writeEach(changes);
     return new Set(results).size > 1 ? results : results.includes(true);
   }
 
   /** Deletes the entries of this namespace. A shared adapter refuses, because it cannot tell which instance calls. */
   async clear(): Promise<void> {
-    if (this.#instances > 1)
-      throw Object.assign(new Error(SHARED_MESSAGE), {
-        code: SHARED_CODE,
-        retry: 'never',
-        outcome: 'not-applied',
-      });
-    await this.#db.deleteRange({ prefix: this.#prefix });
+    if (this.#instances > 1) throw adapterError(SHARED_CODE, 'never', SHARED_MESSAGE);
+    await this.#entries.clear(this.#entries.range);
   }
 
   async *iterator(): AsyncGenerator<[key: string, value: string], void> {
-    const prefix = this.#prefix;
-    for await (const record of this.#db.scan({ prefix }))
-      yield [record.key.slice(prefix.length), record.text()];
+    const { prefix, range } = this.#entries;
+    const encoding = new KeyvEncoding(prefix);
+    const options = { reverse: false, limit: -1, values: true };
+    const cursor = new Cursor(this.#entries.afterWrites(range), range, options, (record, value) =>
+      encoding.entry(record, value as Uint8Array),
+    );
+    try {
+      for (let entry = await cursor.next(); entry !== undefined; entry = await cursor.next()) yield entry;
+    } finally {
+      await cursor.close();
+    }
+  }
+
+  /** Waits for the pending calls, and deletes the unused parts of large values. It leaves the client open. */
+  async disconnect(): Promise<void> {
+    for (const entries of this.#namespaces.values()) await entries.close();
+  }
+
+  get #entries(): Entries<string> {
+    const namespace = this.namespace ?? '';
+    let entries = this.#namespaces.get(namespace);
+    if (entries === undefined) {
+      const prefix = prefixOf('keyv', namespace);
+      entries = new Entries(this.#connection, prefix, new KeyvEncoding(prefix));
+      this.#namespaces.set(namespace, entries);
+    }
+    return entries;
+  }
+
+  #prefixed(key: string): string {
+    return this.#entries.prefix + key;
+  }
+
+  #changeOf(key: string, value: string, ttl: number | undefined): Change<string> {
+    if (typeof value !== 'string')
+      throw new TypeError('KeyvFlotilla stores only text: give Keyv a serializer that returns a string');
+    const ms = Math.ceil(ttl ?? 0);
+    if (!ttl || ms > Number.MAX_SAFE_INTEGER) return { key: this.#prefixed(key), value };
+    return { key: this.#prefixed(key), value: ms <= 0 ? undefined : value, ttl: ms };
   }
 }

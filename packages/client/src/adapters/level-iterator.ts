@@ -1,53 +1,63 @@
 import { AbstractIterator } from 'abstract-level';
-import type { Db } from '../db.ts';
-import type { LevelKeys, LevelRange, StoredRange } from './level-keys.ts';
+import { Cursor } from './cursor.ts';
+import type { Entries } from './entries.ts';
+import type { LevelKeys, LevelRange } from './level-keys.ts';
+import { PART_BYTES } from './parts.ts';
+import type { StoredRange } from './shared.ts';
 
 export interface IteratorOptions extends LevelRange {
   readonly keys: boolean;
   readonly values: boolean;
 }
 
-/** Reads a scan, and starts another after each seek. */
+type Entry = [key: Uint8Array | undefined, value: Uint8Array | undefined];
+
+/** Reads a cursor, and starts another after each seek. */
 export class LevelIterator extends AbstractIterator<object, Uint8Array, Uint8Array> {
-  readonly #client: Db;
+  readonly #entries: Entries<Uint8Array>;
   readonly #keys: LevelKeys;
   readonly #options: IteratorOptions;
-  #scan: AsyncGenerator<{ keyBytes: Uint8Array; value?: Uint8Array }, void, undefined> | undefined;
-  /** A scan ends when it fails, which a caller that tries again must not take for the end of the range. */
-  #failure: Error | undefined;
+  #cursor: Cursor<Entry> | undefined;
 
-  constructor(level: object, client: Db, keys: LevelKeys, options: IteratorOptions) {
+  constructor(level: object, entries: Entries<Uint8Array>, keys: LevelKeys, options: IteratorOptions) {
     super(level, options);
-    this.#client = client;
+    this.#entries = entries;
     this.#keys = keys;
     this.#options = options;
     this.#start(keys.range(options));
   }
 
-  async _next(): Promise<[key: Uint8Array | undefined, value: Uint8Array | undefined] | undefined> {
-    if (this.#failure !== undefined) throw this.#failure;
-    const next = await this.#scan?.next().catch((error: Error) => {
-      this.#failure = error;
-      throw error;
-    });
-    if (next === undefined || next.done === true) return undefined;
-    const { keyBytes, value } = next.value;
-    return [this.#options.keys ? this.#keys.visible(keyBytes) : undefined, value];
+  _next(): Promise<Entry | undefined> {
+    return this.#cursor?.next() ?? Promise.resolve(undefined);
+  }
+
+  /** Stops after a large value, because streams ask for 1,000 entries at once. */
+  async _nextv(size: number): Promise<Entry[]> {
+    const entries: Entry[] = [];
+    while (entries.length < size) {
+      const entry = await this._next();
+      if (entry === undefined) break;
+      entries.push(entry);
+      if ((entry[1]?.length ?? 0) > PART_BYTES) break;
+    }
+    return entries;
   }
 
   _seek(target: Uint8Array): void {
     void this._close();
-    this.#failure = undefined;
     this.#start(this.#keys.rangeFrom(target, this.#options));
   }
 
   async _close(): Promise<void> {
-    await this.#scan?.return();
+    await this.#cursor?.close();
   }
 
   #start(range: StoredRange | undefined): void {
-    const { reverse, limit, values } = this.#options;
-    const options = range && { ...range, reverse, ...(limit >= 0 && { limit }) };
-    this.#scan = options && (values ? this.#client.scan(options) : this.#client.keys(options));
+    this.#cursor =
+      range &&
+      new Cursor<Entry>(this.#entries.afterWrites(range), range, this.#options, ({ keyBytes }, value) => [
+        this.#options.keys ? this.#keys.visible(keyBytes) : undefined,
+        value,
+      ]);
   }
 }

@@ -1,4 +1,6 @@
-import { prefixOf } from './shared.ts';
+import { limitError } from './errors.ts';
+import { MARKER } from './parts.ts';
+import { type StoredRange, startsWith } from './shared.ts';
 
 /** The options of an iterator or of `clear`, as abstract-level passes them. */
 export interface LevelRange {
@@ -11,24 +13,25 @@ export interface LevelRange {
   readonly limit: number;
 }
 
-export interface StoredRange {
-  readonly from: Uint8Array;
-  readonly to: Uint8Array;
-}
-
 /** Maps the keys of one Level database to stored keys. Unlike a namespace of the client, it allows the empty key. */
 export class LevelKeys {
-  readonly #prefix: Uint8Array;
-  readonly #end: Uint8Array;
+  readonly #prefix: Buffer;
+  readonly #end: Buffer;
 
-  constructor(location: string) {
-    const prefix = prefixOf('level', location);
-    this.#prefix = Buffer.from(prefix);
-    // The byte after `/` is `0`.
-    this.#end = Buffer.from(`${prefix.slice(0, -1)}0`);
+  constructor({ from, to }: StoredRange) {
+    this.#prefix = from;
+    this.#end = to;
   }
 
-  stored(key: Uint8Array): Uint8Array {
+  /** Like `stored`, but refuses the keys of parts. */
+  writable(key: Uint8Array): Buffer {
+    if (!startsWith(key, MARKER)) return this.stored(key);
+    const message =
+      'a key starts with the bytes that are reserved for the parts of large values: use another key';
+    throw limitError('FLOTILLA_INVALID_ARGUMENT', 'never', message);
+  }
+
+  stored(key: Uint8Array): Buffer {
     return Buffer.concat([this.#prefix, key]);
   }
 
@@ -52,7 +55,7 @@ export class LevelKeys {
     return options.reverse ? { ...whole, to: this.#after(target) } : { ...whole, from: key };
   }
 
-  #after(key: Uint8Array): Uint8Array {
+  #after(key: Uint8Array): Buffer {
     return Buffer.concat([this.#prefix, key, Uint8Array.of(0)]);
   }
 }

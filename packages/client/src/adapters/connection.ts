@@ -1,0 +1,54 @@
+import type { Db } from '../db.ts';
+import { warnOnce } from '../warnings.ts';
+
+/** The client can come from an older package than the adapter, and then lacks these methods. */
+export type Hooks = Partial<Pick<Db, 'delayDrain' | 'namespaceBytes' | 'setTimer'>>;
+
+export function namespaceBytesOf(db: Hooks): number {
+  return db.namespaceBytes?.() ?? 0;
+}
+
+/** The client of an adapter, which may still be connecting. */
+export class Connection {
+  /** Set until the attempt to connect has ended. It never rejects. */
+  pending: Promise<void> | undefined;
+  #db: Db | undefined;
+  #failure: unknown;
+  readonly #earlyCalls: Promise<unknown>[] = [];
+
+  constructor(adapter: string, given: Db | PromiseLike<Db>) {
+    const accept = (db: Db): void => {
+      if (typeof db?.deleteRange !== 'function')
+        throw new TypeError(
+          `the first argument of ${adapter} must be a client: pass the result of connect() or await connect()`,
+        );
+      this.#db = db;
+      this.pending = undefined;
+      for (const call of this.#earlyCalls.splice(0)) this.delayDrain(call);
+    };
+    const fail = (error: unknown): void => {
+      this.#failure = error;
+      this.pending = undefined;
+      this.#earlyCalls.length = 0;
+      warnOnce(
+        'FLOTILLA_ADAPTER_NOT_CONNECTED',
+        `${adapter} has no client, so all its calls fail: connect again and create a new adapter (${String(error)})`,
+      );
+    };
+    if (typeof (given as PromiseLike<Db>)?.then !== 'function') accept(given as Db);
+    else this.pending = Promise.resolve(given).then(accept).catch(fail);
+  }
+
+  /** Throws the error of a failed attempt to connect. */
+  client(): Db {
+    if (this.#db === undefined) throw this.#failure;
+    return this.#db;
+  }
+
+  /** Lets `close({ drain: true })` complete a call that has not yet made all its requests. */
+  delayDrain(call: Promise<unknown>): void {
+    const hooks: Hooks | undefined = this.#db;
+    if (this.pending === undefined) hooks?.delayDrain?.(call);
+    else this.#earlyCalls.push(call);
+  }
+}

@@ -1,0 +1,79 @@
+import { type Db, UnavailableError } from '@flotilla/client';
+import { KeyvFlotilla } from '@flotilla/client/keyv';
+import { describe, expect, test, vi } from 'vitest';
+import { adapters, digest, large, MIB, withScene } from './fixture.ts';
+
+describe.each(adapters)('%s', (_, open) => {
+  test('reports a failed connection with each call and one warning', () =>
+    withScene(async ({ cluster, warnings }) => {
+      const error = new UnavailableError('no store');
+      const unused = await open(Promise.reject(error));
+      const subject = await open(cluster.advance(100).then(() => Promise.reject(error)));
+      const calls = [subject.set('a', ''), subject.get('a'), subject.clear(), subject.list()];
+      await Promise.all(calls.map((call) => expect(call).rejects.toThrow('no store')));
+      await expect(unused.get('a')).rejects.toBe(error);
+      await subject.close();
+      expect(warnings).toEqual([expect.stringContaining('create a new adapter')]);
+    }));
+
+  test.each([true, false])('completes its calls during a drain (connected: %s)', (isConnected) =>
+    withScene(async ({ db, cluster }) => {
+      const given = isConnected ? db : cluster.advance(100).then(() => db);
+      const subject = await open(given);
+      const changes = [
+        ['a', '1'],
+        ['a', '2'],
+        ['b', large('b')],
+      ] as const;
+      const calls = Promise.all(changes.map(([key, value]) => subject.set(key, value)));
+      await (await given).close({ drain: true });
+      await calls;
+      expect(digest(await (await open(cluster.client())).list())).toBe(digest(changes.slice(1)));
+    }),
+  );
+
+  test('combines the waiting calls on a busy key', () =>
+    withScene(async ({ db }) => {
+      const subject = await open(db);
+      const put = vi.spyOn(db, 'put');
+      const values = Array.from({ length: 500 }, (_, at) => `${at}`);
+      const results = await Promise.all(
+        values.map((value) => Promise.all([subject.set('a', value), subject.get('a')])),
+      );
+      expect(results.map(([, value]) => value)).toEqual(values);
+      expect(put).toHaveBeenCalledTimes(2);
+    }));
+
+  test('fails a long queue within a few timeouts of an outage, and recovers', () =>
+    withScene(async ({ db, cluster }) => {
+      const subject = await open(db);
+      await subject.set('a', 'kept');
+      cluster.kill('s1');
+      const startMs = cluster.now();
+      const calls = Array.from({ length: 200 }, (_, at) =>
+        at % 2 === 0 ? subject.get('a') : subject.delete('a'),
+      );
+      await Promise.all(calls.map((call) => expect(call).rejects.toMatchObject({ retry: 'backoff' })));
+      expect(cluster.now() - startMs).toBeLessThan(30_000);
+      cluster.recover();
+      expect(await subject.get('a')).toBe('kept');
+    }));
+});
+
+test('the number and the size of waiting calls are limited', () =>
+  withScene(async ({ db, warnings }) => {
+    for (const [count, bytes] of [
+      [65_536, 0],
+      [1_024, MIB / 4 - 'keyv//a'.length],
+    ] as const) {
+      const { promise, resolve } = Promise.withResolvers<Db>();
+      const store = new KeyvFlotilla(promise);
+      const value = 'x'.repeat(bytes);
+      const calls = Array.from({ length: count }, () => store.set('a', value));
+      await expect(store.set('a', '')).rejects.toMatchObject({ code: 'FLOTILLA_OVERLOADED' });
+      resolve(db);
+      await Promise.all(calls);
+      expect(await store.delete('a')).toBe(true);
+    }
+    expect(warnings).toEqual([expect.stringContaining('await calls')]);
+  }));
