@@ -2,6 +2,7 @@ type Program = readonly [name: string, file: string, measures: string];
 
 /** Every benchmark program. The files are relative to this directory. */
 export const programs: readonly Program[] = [
+  ['adapters', 'adapters.ts', 'The Keyv and Level adapters with small values, against another version'],
   ['backup', 'backup.ts', 'Backup and restore, and client latency during a backup'],
   [
     'balancing',
