@@ -238,6 +238,7 @@ async function soak(deployment: Deployment): Promise<void> {
     printLine(`the cluster has ${(await db.admin.config()).shards.length} shards`);
     await observers.close();
     await step('switch to the standby', () => standby.promote(context));
+    await step('resync and switch back', () => standby.switchBack(failure.reject));
   }
   report(deployment, samples);
   await step('stop', async () => {

@@ -6,6 +6,7 @@ import { pause } from '../support/process/waits.ts';
 import type { Context } from './context.ts';
 import { ARCHIVE, type Deployment } from './deployment.ts';
 import { summarizeLogs } from './logs.ts';
+import { switchBack } from './resync.ts';
 import { rotateSharedUser } from './standby-users.ts';
 
 /** A standby of one store that follows the archiver for the whole run, through key rotations, pruning and splits. */
@@ -52,7 +53,7 @@ export class Standby {
   /** Makes a planned switch, and compares the clusters. The primary stays demoted. */
   async promote(context: Context): Promise<void> {
     const { deployment, db } = context;
-    const { endpoints, processes } = this.#cluster;
+    const { endpoints } = this.#cluster;
     await this.#follower.stop('SIGKILL');
     await db.put('soak/standby', 'written after the follower was killed');
     const checkUsers = await rotateSharedUser(context, endpoints);
@@ -66,6 +67,12 @@ export class Standby {
       await checkUsers(promoted);
     }
     await deployment.flotilla('verify', '--endpoints', endpoints.join());
+  }
+
+  /** Returns to the first cluster after `promote`, and stops this one. */
+  async switchBack(onFailure: (error: Error) => void): Promise<void> {
+    const { endpoints, processes } = this.#cluster;
+    await switchBack(this.#deployment, endpoints, onFailure);
     await this.#cluster.stop();
     const logs = processes.map(({ running }) => ({ name: 'standby', lines: running.err }));
     assert.deepEqual(summarizeLogs({ logs: () => logs }).errors, []);

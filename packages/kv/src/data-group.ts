@@ -120,6 +120,7 @@ export class DataGroup {
   readonly #entries: EntryApplier;
   readonly #reader: GroupReader;
   readonly #recentWrites: RecentWrites;
+  #entryIndex = 0;
 
   constructor(options: DataGroupOptions) {
     assert(
@@ -161,8 +162,13 @@ export class DataGroup {
       writer,
       items,
       transactions,
+      sessions,
+      journals,
+      purge,
+      activated,
       format,
       timeOf,
+      entryIndex: () => this.#entryIndex,
     });
     const wanted = new WantedValues(records);
     const counts = options.transactionCounts;
@@ -319,6 +325,7 @@ export class DataGroup {
     if (this.transactions.committed.length > 0) this.transactions.committed = [];
     this.#reader.invalidate();
     this.#recentWrites.beginEntry(index);
+    this.#entryIndex = index;
     this.#entries.apply(index, entry, out);
   }
 

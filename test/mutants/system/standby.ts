@@ -5,6 +5,8 @@ const applier = changeOf('kv/standby/applier.ts');
 
 const shard: Script = { test: 'packages/kv/src/standby/applier.test.ts' };
 
+const resync: Script = { test: 'test/store/standby/resync.integration.test.ts' };
+
 const rows: readonly Row[] = [
   [
     'standby-indexes-intents',
@@ -54,6 +56,44 @@ const rows: readonly Row[] = [
     ['earlier claim'],
     shard,
     applier('if (request.claim !== marker.claim) return undefined;', ''),
+  ],
+  [
+    'resync-empties-an-open-shard',
+    'a resync empties only closed shards',
+    ['never empties'],
+    shard,
+    applier('!isClosed || ', ''),
+  ],
+  [
+    'resync-ignores-claims',
+    'a claim fences a delayed resync',
+    ['fenced by a later claim'],
+    shard,
+    applier(' || marker.claim !== ifClaim', ''),
+  ],
+  [
+    'resync-empties-twice',
+    'a resumed resync keeps what it has loaded',
+    ['only once'],
+    shard,
+    applier('resync.id <= (', 'resync.id < ('),
+  ],
+  [
+    'resync-accepts-earlier-sessions',
+    'a command executes at most once across a resync',
+    ['earlier sessions'],
+    shard,
+    applier('{ ...resync, sessionCutoff }', '{ ...resync, sessionCutoff: 0 }'),
+  ],
+  [
+    'resync-deletes-unarchived-writes',
+    'a demoted cluster is emptied only if a copy has its writes',
+    ['last writes'],
+    resync,
+    changeOf('client/standby/resync/last-writes.ts')(
+      'recordDigest.hi === hi && recordDigest.lo === lo && ',
+      '',
+    ),
   ],
 ];
 

@@ -54,6 +54,42 @@ class Pair {
     );
   }
 
+  /** Makes `site` load the point `id` of `source` or a later one, with a killed command and a power cut. */
+  async resync(site: Site, source: Site, id: string): Promise<Running<string>> {
+    const { sites, random } = this;
+    const before = site.marker?.resync?.id;
+    const options = { resync: { former: site.store } };
+    await site.killedAt(1 + random.below(50), ({ admin }) =>
+      followStandby(admin, { ...source.source, ...options }),
+    );
+    const follower = site.follow(source, {
+      ...(site.marker?.resync?.id === before && options),
+      onEvent() {},
+    });
+    await sites.sleep(random.below(400));
+    const victims = random.below(2) === 0 ? site.cluster.stores : [pick(random, site.cluster.stores)];
+    for (const store of victims) store.powerCut();
+    for (const store of victims) store.start();
+    await Promise.race([site.reach(id), follower.ended]);
+    expect(site.marker?.resync?.id).not.toBe(before);
+    return follower;
+  }
+
+  /** Removes points that the standby lacks, and loads it again during a move. */
+  async recoverFromGap(): Promise<void> {
+    const { sites, random, primary, standby } = this;
+    await this.follower.stop();
+    await primary.pointAfter({ gap: '1' });
+    const count = primary.backups.length + 1;
+    await sites.until(() => primary.backups.length > count);
+    for (const id of await primary.store.directories())
+      if (id < must(primary.backups[count], 'a backup')) await primary.store.deleteDirectory(id);
+    const { groups } = must(standby.cluster.newestConfig(), 'a config');
+    await standby.db.admin.move(random.below(2), pick(random, groups).gid).catch(unlessOfFlotilla);
+    await (await this.resync(standby, primary, must(primary.points.at(-1), 'a point'))).stop();
+    this.follower = standby.follow(primary);
+  }
+
   async act(): Promise<void> {
     const { sites, random, primary, standby } = this;
     const site = pick(random, [primary, standby]);
@@ -111,7 +147,11 @@ test.for(seeds)('a promoted standby equals a restore of its point, seed %i', asy
   await sites.run(async () => {
     const stop = bank.start(primary);
     await standby.reach(await primary.pointAfter({ first: '1' }));
-    for (let left = ACTIONS; left > 0; left--) await pair.act();
+    const gapAt = random.below(2 * ACTIONS);
+    for (let left = ACTIONS; left > 0; left--) {
+      await pair.act();
+      if (left === gapAt) await pair.recoverFromGap();
+    }
     if (random.below(2) === 0) await pair.killFollower();
     if (isPlanned) {
       await pair.settle(primary);
@@ -119,7 +159,7 @@ test.for(seeds)('a promoted standby equals a restore of its point, seed %i', asy
     }
     await pair.archiver.stop();
     await stop();
-    sites.destroy(primary);
+    if (!isPlanned) sites.destroy(primary);
     await pair.settle(standby);
     const options = { ...primary.source, acceptLoss: !isPlanned };
     await standby.killedAt(1 + random.below(40), ({ admin }) => promoteStandby(admin, options));
@@ -141,5 +181,15 @@ test.for(seeds)('a promoted standby equals a restore of its point, seed %i', asy
       ]);
     expect(await sessionsOf(standby)).toEqual(await sessionsOf(restored));
     await bank.check(standby, isPlanned);
+    if (!isPlanned) return;
+
+    sites.destroy(restored);
+    standby.archive();
+    const stopAgain = bank.start(standby);
+    await pair.resync(primary, standby, await standby.pointAfter({ back: '1' }));
+    await standby.demote();
+    await stopAgain();
+    await primary.promote(standby);
+    await bank.check(primary, true);
   });
 });

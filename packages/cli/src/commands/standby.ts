@@ -13,6 +13,9 @@ const actions = {
   follow: actionSpec(
     "apply another cluster's restore points until stopped",
     'timeline',
+    'resync',
+    'former',
+    'primary',
     'verifyKey',
     'skipAuth',
     'skipPlacement',
@@ -58,6 +61,8 @@ export const standbyCommand = defineCommand({
         `unknown action "${action}": use standby follow, promote, demote or take-over`,
       );
     rejectOtherOptions('standby', actions, action, options);
+    if (!options.resync && (options.former ?? options.primary) !== undefined)
+      throw new CommandFailure('--former and --primary need --resync');
     if (options.force && !options.undo && !options.takeOver && action !== 'take-over')
       throw new CommandFailure(`--force needs ${action === 'demote' ? '--undo' : '--take-over'}`);
   },

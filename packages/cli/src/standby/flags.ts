@@ -5,6 +5,12 @@ import { sourceFlags } from '../restore/source-flags.ts';
 
 export const standbyFlags = {
   timeline: sourceFlags.timeline,
+  resync: [
+    '--resync',
+    'empty a demoted cluster, or a standby that cannot continue, and load the latest restore point',
+  ],
+  former: ['--former <dest>', "with --resync: the former primary's destination, if it is another one"],
+  primary: ['--primary <cluster-id>', 'with --resync: the cluster to follow, if it is no recorded successor'],
   plan: ['--plan', 'dry run; show the restore point, and what would be lost'],
   acceptLoss: ['--accept-loss', 'promote although the primary may have later writes'],
   takeOver: ['--take-over', 'record a takeover, so that the archiver of the former primary demotes it'],

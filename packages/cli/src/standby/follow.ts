@@ -1,6 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { followStandby, type StandbyEvent } from '@flotilla/client/internal/standby';
 import { readModel } from '@flotilla/client/internal/timelines';
+import { openDestination } from '../backup/open-store.ts';
 import { serveReadiness } from '../kubernetes/readiness.ts';
 import type { Output } from '../output.ts';
 import { PointProgress } from '../restore/point-progress.ts';
@@ -23,8 +24,13 @@ async function print(output: Output, event: StandbyEvent): Promise<void> {
 
 export async function follow(
   { output, io, admin, call }: Session,
-  { timeline }: StandbyCommandOptions,
+  options: StandbyCommandOptions,
 ): Promise<void> {
+  const { timeline, primary: primaryId } = options;
+  const former =
+    options.former === undefined
+      ? undefined
+      : await openDestination(output, options.former, options, call.signal);
   // Otherwise V8 runs a full collection after every 64 MiB of buffers (decision 42).
   setFlagsFromString('--external-memory-accounted-in-global-limit');
   const progress = new PointProgress(output);
@@ -33,6 +39,7 @@ export async function follow(
   const stopServing = await serveReadiness(io.environment, () => hasPoint);
   const reason = await followStandby(admin, {
     ...call,
+    resync: options.resync ? { former, primaryId } : undefined,
     async firstPoint() {
       const model = await readModel(call.from, { storageErrors: 'unreadable', verifyKey: call.verifyKey });
       const { id, notes } = chooseFirstPoint(model, timeline);
@@ -43,6 +50,7 @@ export async function follow(
     },
     onEvent(event) {
       hasPoint ||= event.event === 'point' || event.event === 'resumed';
+      hasPoint &&= event.event !== 'emptying';
       progress.clear();
       // A failure of the log must not end the following.
       print(output, event).catch(() => {});

@@ -10,6 +10,8 @@ export function eventText(event: StandbyEvent): string {
   switch (event.event) {
     case 'loading':
       return `loading restore point ${timeText(event.time)}`;
+    case 'emptying':
+      return `emptying this cluster to follow cluster ${event.sourceClusterId}${event.archivedId === undefined ? '' : `. Its last writes are in ${event.archivedId}`}`;
     case 'resumed':
       return `continuing from restore point ${timeText(event.time)}`;
     case 'point':

@@ -40,13 +40,17 @@ export async function prepareShards(
   if (states.some(isOccupied)) throw notEmpty(states.filter(isOccupied));
   if (!continuesOrigins(origins, config.origins ?? [])) throw otherSplits(source);
   await repeatSplits({ core }, origins, options);
-  // A new shard starts in the group of its parent. The restore also works if the shards stay there.
+  await spreadShards(core, call);
+  return fetchConfig(core, call);
+}
+
+/** A new shard starts in the group of its parent. A load also works if the shards stay there. */
+export async function spreadShards(core: ClientCore, call: CallOptions): Promise<void> {
   await adminCall(core, 'rebalance', { requestId: core.requestId(), plan: false }, call).catch(
     (error: unknown) => {
       if (!(error instanceof RefusedError)) throw error;
     },
   );
-  return fetchConfig(core, call);
 }
 
 /** Also finds the shards that splits create meanwhile. */

@@ -3,6 +3,7 @@ import { type ClusterConfig, clusterFormat, type PointHeader, pointHeader, suppo
 import type { ClusterRole } from '@flotilla/wire/internal/cluster-role';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import {
+  type Resync,
   type StandbyMarker,
   type StandbyPoint,
   type StandbyRequest,
@@ -46,6 +47,8 @@ export class StandbyCluster {
   marker: StandbyMarker | undefined;
   /** The last complete point. */
   point: PointState | undefined;
+  /** The last resync, which has at least emptied shard 0. */
+  resync: Resync | undefined;
   /** 0 until this command chooses one. */
   claim = 0;
   #unwatch = (): void => {};
@@ -84,8 +87,9 @@ export class StandbyCluster {
       this.startSteps('any');
       const result = await this.steps.submit(0, standbyRequest.encode({ step: StandbyStep.inspect }));
       if (result === undefined) continue;
-      const { marker, header, auth } = standbyState.decode(result.value);
+      const { marker, header, auth, resync } = standbyState.decode(result.value);
       this.marker = marker;
+      this.resync = resync;
       this.point = marker?.point &&
         header &&
         auth && { ...marker.point, header: pointHeader.decode(header), auth: utf8Decode(auth) };
@@ -141,19 +145,41 @@ export class StandbyCluster {
     return this.marker?.claim === claim;
   }
 
-  /** Claims the shards that lack this command's claim, after `claimFirst`. Returns the states of all shards. */
-  async claimOthers(role: StandbyRole): Promise<StandbyState[]> {
+  /** The commit point of a resync. It empties shard 0, unless that has lost this command's claim. */
+  async resetFirst(sourceClusterId: string, point: Omit<Resync, 'id'>): Promise<void> {
+    const ifClaim = this.claim;
+    this.chooseClaim();
+    // A concurrent demotion records its role before it claims a shard. That must not outrank the role of the standby.
+    this.claim += CLAIM_SPREAD;
     const { claim } = this;
+    const resync = { ...point, id: claim };
+    await this.#send(0, { step: StandbyStep.reset, claim, ifClaim, sourceClusterId, resync });
+    if (this.marker?.claim !== claim) throw replaced();
+  }
+
+  /** Returns the states of all shards. */
+  async inspectShards(): Promise<StandbyState[]> {
+    const states: StandbyState[] = [];
+    await this.steps.each(this.shards, SMALL_STEPS_MAX, async (shard) => {
+      states[shard] = await this.#send(shard, { step: StandbyStep.inspect });
+    });
+    return states;
+  }
+
+  /**
+   * Claims the shards that lack this command's claim, after `claimFirst`. Returns the states of all shards. A follower also empties
+   * those that an unfinished resync has not reached.
+   */
+  async claimOthers(role: StandbyRole): Promise<StandbyState[]> {
+    const { claim, resync } = this;
+    const step =
+      role === 'following' && resync !== undefined && this.marker?.point === undefined
+        ? { step: StandbyStep.reset, resync }
+        : { step: StandbyStep.claim, role };
     const states: StandbyState[] = [];
     await this.steps.each(this.shards, SMALL_STEPS_MAX, async (shard) => {
       for (let ifClaim = 0; ; ) {
-        const state = await this.#send(shard, {
-          step: StandbyStep.claim,
-          claim,
-          ifClaim,
-          role,
-          sourceClusterId: '',
-        });
+        const state = await this.#send(shard, { ...step, claim, ifClaim, sourceClusterId: '' });
         const found = state.marker?.claim ?? 0;
         states[shard] = state;
         if (found === claim) return;
@@ -225,7 +251,7 @@ export class StandbyCluster {
     const result = await this.steps.submit(shard, standbyRequest.encode(request));
     if (result === undefined) throw new UnavailableError(`shard ${shard} has split; run the command again`);
     const state = standbyState.decode(result.value);
-    if (shard === 0) this.marker = state.marker;
+    if (shard === 0) [this.marker, this.resync] = [state.marker, state.resync];
     return state;
   }
 }
@@ -238,6 +264,6 @@ export function replaced(): Error {
 export function lostState(shard: number): Error {
   return new StandbyStop(
     'digest-mismatch',
-    `shard ${shard} is not in the state that shard 0 records, and may have lost writes: restore a point into a new cluster`,
+    `shard ${shard} is not in the state that shard 0 records, and may have lost writes: load the standby again with \`flotilla standby follow --resync\`, or restore a point into a new cluster`,
   );
 }

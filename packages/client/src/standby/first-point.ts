@@ -4,12 +4,13 @@ import { openRestorePoint } from '../backup/points/open-point.ts';
 import { readPointFile } from '../backup/points/point-file.ts';
 import type { RestoreSource } from '../backup/ports.ts';
 import { loadShards } from '../backup/restore-cluster.ts';
-import { prepareShards } from '../backup/restore-splits.ts';
+import { prepareShards, spreadShards } from '../backup/restore-splits.ts';
 import { checkCluster, otherSplits, RestoreTarget, refusal } from '../backup/restore-target.ts';
 import { checkSecured, completePoint, replayShards } from './apply-point.ts';
 import type { StandbyCluster } from './cluster.ts';
 import { checkPlaced } from './placement.ts';
 import { nameOf } from './point-feed.ts';
+import { planGrowth } from './splits.ts';
 import type { FollowStandbyOptions } from './types.ts';
 
 /** Makes an empty cluster a standby. It loads a point like a restore, but keeps the unfinished transactions as they are. */
@@ -17,27 +18,37 @@ import type { FollowStandbyOptions } from './types.ts';
 /** Returns the ID of the point that the cluster has begun to load, if any. */
 export async function pointBeingLoaded({ steps, marker }: StandbyCluster): Promise<string | undefined> {
   const { phase, backupId, isWritten } = await steps.send(0, { step: RestoreStep.inspect });
-  if (phase === RestorePhase.finished || isWritten || marker?.role === 'demoted')
+  if (marker?.role === 'demoted')
     throw refusal(
       'not-empty',
-      'the cluster is not empty, and a standby never overwrites data: check the endpoints, and follow with a new cluster that no client writes to',
+      'the cluster is demoted, and still has its data: check the endpoints, and add --resync to delete the data and make the cluster a standby',
+    );
+  if (phase === RestorePhase.finished || isWritten)
+    throw refusal(
+      'not-empty',
+      'the cluster is not empty, and a standby never overwrites data: check the endpoints, and follow with a new cluster that no client writes to. A former primary needs `flotilla standby demote` first, and then --resync',
     );
   if (phase === RestorePhase.none) return undefined;
   if (parsePointId(backupId) === undefined) throw otherRestore(backupId);
   return backupId;
 }
 
-/** `claim` claims all shards, once they are closed. */
+/** `claim` claims all shards, once they are closed. A resync has already `verified` its point. */
 export async function loadFirstPoint(
   cluster: StandbyCluster,
   id: string,
   options: FollowStandbyOptions,
   claim: (sourceClusterId: string) => Promise<void>,
+  verified?: RestoreSource,
 ): Promise<void> {
   const { from, temporaryFile, verifyKey, signal, onProgress, onEvent } = options;
-  const source = await openRestorePoint(from, id, { temporaryFile, verifyKey, signal, onProgress });
+  const source =
+    verified?.backupId === id
+      ? verified
+      : await openRestorePoint(from, id, { temporaryFile, verifyKey, signal, onProgress });
   const { header, sha256 } = await readPointFile(from, id);
   const state = { id, time: nameOf(id).time, sha256, header, auth: source.auth ?? '' };
+  if (cluster.resync !== undefined) await growEmptied(cluster, source, options);
   checkCluster(cluster.core.clusterId, cluster.config, source);
   await checkSecured(cluster, state.auth, options);
   cluster.config = await prepareShards(cluster.core, cluster.config, source, {
@@ -72,6 +83,18 @@ export async function loadFirstPoint(
   await replayShards(cluster, state, 0, (shard) => transactionsOf(source, shard));
   await completePoint(cluster, state, { ...state, replays: 1 }, '');
   onEvent?.({ event: 'point', id, time: state.time, changes: total });
+}
+
+/** Repeats the doublings or splits that the primary has made beyond those of an emptied cluster. */
+async function growEmptied(
+  cluster: StandbyCluster,
+  source: RestoreSource,
+  options: FollowStandbyOptions,
+): Promise<void> {
+  const grow = await planGrowth(cluster, source, options);
+  if (grow === undefined) return;
+  await grow();
+  if (source.origins !== undefined) await spreadShards(cluster.core, cluster.call);
 }
 
 async function* transactionsOf(

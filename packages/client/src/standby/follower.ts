@@ -1,6 +1,7 @@
 import { FlotillaError, must } from '@flotilla/base';
 import type { StandbyProblem } from '@flotilla/wire/internal/standby';
 import { isUnreachable } from '../backup/backup-error.ts';
+import type { RestoreSource } from '../backup/ports.ts';
 import { RefusedError } from '../errors.ts';
 import { checkSignal, watchSignal } from '../promise-operations.ts';
 import { applyPoint, checkSecured } from './apply-point.ts';
@@ -8,6 +9,7 @@ import { type PointState, type Report, replaced, type StandbyCluster } from './c
 import { loadFirstPoint, pointBeingLoaded } from './first-point.ts';
 import { nameOf, PointFeed, type TakePoint } from './point-feed.ts';
 import { isTransient, problemOf } from './problems.ts';
+import { commitResync, needsResync, planResync } from './resync/resync.ts';
 import { SourceSuccession } from './source-succession.ts';
 import { SpooledPoint } from './spooled-point.ts';
 import type { FollowStandbyOptions } from './types.ts';
@@ -36,12 +38,17 @@ export class Follower {
   #retryMs = RETRY_MS_MIN;
   #hasClaimed = false;
   #isApplying = false;
+  /** True only until the standby has been emptied or has caught up, so that a later fault deletes nothing. */
+  #mayResync: boolean;
+  /** The point of a resync, until it is loaded. */
+  #verified: RestoreSource | undefined;
   /** The last sign of life of another command, and when this follower saw it. */
   #contact: { readonly contactAt: number; readonly seenMs: number } | undefined;
 
   constructor(cluster: StandbyCluster, options: FollowStandbyOptions) {
     this.#cluster = cluster;
     this.#options = options;
+    this.#mayResync = options.resync !== undefined;
   }
 
   /** `stop` has the signal of the cluster's steps. */
@@ -61,7 +68,9 @@ export class Follower {
     cluster.reportRegularly(() => this.#report);
     try {
       for (; ; await cluster.sleep(this.#retryMs)) {
-        const end = await this.#attempt().catch((error: unknown) => this.#onFailure(error));
+        const end = await this.#attempt()
+          .catch((error: unknown) => this.#resyncAfter(error))
+          .catch((error: unknown) => this.#onFailure(error));
         if (end === 'promoted') return end;
         if (end === 'replaced') throw replaced();
         this.#retryMs = Math.min(end === 'waiting' ? POLL_MS_MAX : RETRY_MS_MAX, 2 * this.#retryMs);
@@ -91,13 +100,26 @@ export class Follower {
       // Reports need a claim, and opening the point can take long or fail.
       if (marker?.role === 'following') await this.#claim();
       if (cluster.marker?.point === undefined)
-        await loadFirstPoint(cluster, id, this.#options, (source) => this.#claim(source));
+        await loadFirstPoint(cluster, id, this.#options, (source) => this.#claim(source), this.#verified);
+      this.#verified = undefined;
     } else if (!this.#hasClaimed) {
       await this.#checkSource(point);
       await this.#claim();
       this.#options.onEvent?.({ event: 'resumed', id: point.id, time: point.time });
     }
     return this.#follow();
+  }
+
+  /** Rethrows unless a resync is allowed and ends the error. The next attempt then loads the emptied cluster. */
+  async #resyncAfter(error: unknown): Promise<'waiting'> {
+    if (!this.#mayResync || !needsResync(this.#cluster, error)) throw error;
+    this.#problem = problemOf(error);
+    const plan = await planResync(this.#cluster, this.#options);
+    if (plan === undefined) return 'waiting';
+    [this.#hasClaimed, this.#feed, this.#problem] = [false, undefined, undefined];
+    await commitResync(this.#cluster, plan, this.#options);
+    [this.#mayResync, this.#verified, this.#retryMs] = [false, plan.source, RETRY_MS_MIN];
+    return 'waiting';
   }
 
   /** A follower with a wrong destination or key must not replace one that works. */
@@ -149,6 +171,7 @@ export class Follower {
       const isDue = this.#nowMs >= heartbeatDueMs;
       if (isDue) await succession.checkNotReplaced(cluster.loadedPoint);
       const hasAdvanced = await feed.next(cluster.loadedPoint, take);
+      this.#mayResync &&= hasAdvanced;
       const { heartbeatMs, problem: former } = this.#report;
       if (isDue) {
         this.#heartbeatMs = await feed.destination.heartbeatMs(nameOf(cluster.loadedPoint.id).backupId);

@@ -1,4 +1,4 @@
-import type { ShardOrigin } from '@flotilla/wire/internal/shard-map';
+import type { MapDescription, ShardOrigin } from '@flotilla/wire/internal/shard-map';
 import { continuesOrigins } from '../backup/origins.ts';
 import type { PointFile } from '../backup/points/point-file.ts';
 import { adminCall } from '../calls/admin-call.ts';
@@ -15,11 +15,19 @@ import type { StandbyOptions } from './types.ts';
 export async function planSplits(
   cluster: StandbyCluster,
   file: PointFile,
-  { onEvent }: StandbyOptions,
+  options: StandbyOptions,
 ): Promise<(() => Promise<void>) | undefined> {
   const shardCount = file.header.shards.length;
   if (cluster.shards.length > shardCount) throw lostState(shardCount);
-  const origins = originsAt(cluster, file);
+  return planGrowth(cluster, { shardCount, origins: originsAt(cluster, file) }, options);
+}
+
+/** Like `planSplits`, for a map that is known to continue that of the standby. */
+export async function planGrowth(
+  cluster: StandbyCluster,
+  { shardCount, origins }: MapDescription,
+  { onEvent }: StandbyOptions,
+): Promise<(() => Promise<void>) | undefined> {
   if (cluster.shards.length === shardCount) return undefined;
   await cluster.recordRole('standby', shardCount);
   if (origins !== undefined) {
@@ -48,7 +56,7 @@ function originsAt({ config }: StandbyCluster, { header, newOrigins }: PointFile
   if (own.length >= omitted && continuesOrigins(origins, own)) return origins;
   throw new StandbyStop(
     'forked-point',
-    `the splits of restore point ${header.id} do not continue those of this standby: follow with an empty cluster`,
+    `the splits of restore point ${header.id} do not continue those of this standby, and shards cannot merge: follow with an empty cluster`,
   );
 }
 

@@ -11,6 +11,12 @@ export type { PointRef };
 export type StandbyEvent =
   | ({ readonly event: 'loading' | 'resumed' } & PointRef)
   | ({ readonly event: 'point'; readonly changes: number } & PointRef)
+  /** A resync has begun. `archivedId` is the point or backup with the last writes of a demoted cluster. */
+  | ({
+      readonly event: 'emptying';
+      readonly sourceClusterId: string;
+      readonly archivedId: string | undefined;
+    } & PointRef)
   | { readonly event: 'doubling' | 'splitting'; readonly shardCount: number }
   | ({ readonly event: 'stopped' } & StandbyProblem)
   | { readonly event: 'retrying'; readonly message: string };
@@ -25,7 +31,16 @@ export interface StandbyOptions extends CallOptions, Pick<OpenPointOptions, 'tem
   readonly onEvent?: ((event: StandbyEvent) => void) | undefined;
 }
 
+interface ResyncOptions {
+  /** The destination of the former primary, if it is not `from`. */
+  readonly former?: ArchiveStore | undefined;
+  /** The cluster to follow, if no takeover leads to it. */
+  readonly primaryId?: string | undefined;
+}
+
 export interface FollowStandbyOptions extends StandbyOptions {
+  /** Empties a demoted cluster, or a standby that cannot catch up, and loads `firstPoint`. */
+  readonly resync?: ResyncOptions | undefined;
   /** Returns the ID of the restore point that an empty cluster loads, or undefined to be asked again later. */
   readonly firstPoint: () => Promise<string | undefined>;
   /** Reports the load of the first point. The phases count points, shards, records, splits and records. */

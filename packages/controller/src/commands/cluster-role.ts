@@ -1,4 +1,4 @@
-import { type ClusterConfig, features } from '@flotilla/wire';
+import { type ClusterConfig, clusterFormat, features, supports } from '@flotilla/wire';
 import { type ClusterRole, clusterRoleFields } from '@flotilla/wire/internal/cluster-role';
 import { type Decision, refused, unchanged } from './decision.ts';
 import * as field from './fields.ts';
@@ -17,7 +17,8 @@ export const clusterRoleCommands: CommandSpecs<RecordRoleCommand> = {
   },
 };
 
-function recordRole({ extensions }: ClusterConfig, { role, claim, shardCount }: ClusterRole): Decision {
+function recordRole(config: ClusterConfig, { role, claim, shardCount }: ClusterRole): Decision {
+  const { extensions } = config;
   const last = extensions?.standby;
   if (last !== undefined && (claim < last.claim || (claim === last.claim && shardCount <= last.shardCount)))
     return unchanged(`the role of the cluster is ${last.role}`);
@@ -30,10 +31,16 @@ function recordRole({ extensions }: ClusterConfig, { role, claim, shardCount }: 
   const cause = `set the role of the cluster to ${role}`;
   const open = extensions?.split;
   const split = open && isClosing ? { ...open, cancelling: true } : open;
+  // The backups of a demoted cluster do not contain the data that it loads as a standby.
+  const endsBackups = role === 'standby' && supports(clusterFormat(config), 'resync');
   return {
     kind: 'changed',
     cause,
     message: cause,
-    extensions: { standby: { role, claim, shardCount }, split },
+    extensions: {
+      standby: { role, claim, shardCount },
+      split,
+      ...(endsBackups && { lastBackup: undefined }),
+    },
   };
 }

@@ -1,4 +1,4 @@
-import { backupLimits, type ClusterConfig, features } from '@flotilla/wire';
+import { backupLimits, type ClusterConfig, clusterFormat, features, supports } from '@flotilla/wire';
 import { type Decision, unchanged } from './decision.ts';
 import * as field from './fields.ts';
 import type { CommandSpecs } from './spec.ts';
@@ -19,6 +19,8 @@ export const backupCommands: CommandSpecs<RecordBackupCommand> = {
 };
 
 function recordBackup(config: ClusterConfig, { id, timeMs }: RecordBackupCommand): Decision {
+  if (config.extensions?.standby?.role === 'standby' && supports(clusterFormat(config), 'resync'))
+    return unchanged(`the cluster has become a standby since backup ${id}`);
   const last = config.extensions?.lastBackup;
   if (last?.id === id && last.timeMs === timeMs) return unchanged(`backup ${id} is already recorded`);
   const cause = `backup ${id} completed`;

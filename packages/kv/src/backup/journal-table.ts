@@ -142,6 +142,16 @@ export class JournalTable {
     this.#save(shard, journal);
   }
 
+  /** Closes the journal of a copy that is about to be dropped. Its header then refers to no chunk and to no restore point. */
+  discard(shard: Shard): void {
+    const { journal } = shard;
+    if (journal === undefined) return;
+    journal.close();
+    journal.firstChunk = journal.lastChunk;
+    journal.archivedAt = 0;
+    this.#save(shard, journal);
+  }
+
   /** Deletes up to `itemsMax` chunks before the floor, and returns their number. Part of a time entry. */
   trim(shard: Shard, itemsMax: number): number {
     const { journal } = shard;

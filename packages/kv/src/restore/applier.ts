@@ -16,7 +16,7 @@ import {
   writeWait,
 } from '@flotilla/wire';
 import { holdsKey } from '@flotilla/wire/internal/extent';
-import { isStandbyStep, standbyRequest, standbyState } from '@flotilla/wire/internal/standby';
+import { isStandbyStep, StandbyStep, standbyRequest, standbyState } from '@flotilla/wire/internal/standby';
 import type { JournalTable } from '../backup/journal-table.ts';
 import { cursorAt } from '../items/cursor.ts';
 import type { ItemWriter } from '../items/item-writer.ts';
@@ -88,7 +88,9 @@ export class RestoreApplier {
   }
 
   #applyStandby(shard: Shard, body: Uint8Array, out: Writer | undefined): void {
-    const { standby } = this.#options;
+    const { standby, format } = this.#options;
+    if (body[0] === StandbyStep.reset && !supports(format(), 'resync'))
+      throw new DecodeError(`unknown restore step ${StandbyStep.reset}`);
     const request = standbyRequest.decode(body);
     const wait = standby.apply(shard, request);
     this.#work += standby.replayed * ITEM_WORK;

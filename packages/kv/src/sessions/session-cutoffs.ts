@@ -34,6 +34,7 @@ export class SessionCutoffs {
   check(shard: Shard, session: Uint8Array, entryFormat: number): CutOffStatus | undefined {
     const { all, unclosed } = this.#get(shard, sessionUser(session));
     const openedAt = sessionOpenedAt(session);
+    if (openedAt < (shard.standby?.resync?.sessionCutoff ?? 0)) return Status.sessionExpired;
     if (openedAt >= all) return undefined;
     // A client that awaits an answer has not closed its session.
     const mayHaveExecuted = openedAt < unclosed;

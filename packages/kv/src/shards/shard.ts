@@ -24,6 +24,7 @@ import { ShardCopy } from './shard-copy.ts';
  *     Absent                     → Serving     `activateEmpty`; `finishSplit`, for the upper half
  *     Absent, Importing, Frozen  → Importing   `beginImport`
  *     Importing                  → Serving     `activate`
+ *     Serving                    → Serving     `replaceCopy`, in a resync
  *     Serving                    → Frozen      `freeze`
  *     Importing, Frozen          → Absent      `becomeAbsent`
  *     any with a copy            → Serving     `recover`, only while the store is stopped
@@ -191,9 +192,10 @@ export class Shard extends ShardCopy {
     return this.restoring !== undefined || this.standby?.role === 'demoted';
   }
 
-  /** Of the closed shards, only those of a loaded standby split. They repeat the splits of the primary. */
+  /** Of the closed shards, only those of a loaded or emptied standby split. They repeat the splits of the primary. */
   get maySplit(): boolean {
-    return !this.isClosed || (this.restoring !== undefined && (this.standby?.replays ?? 0) > 0);
+    if (this.restoring === undefined) return !this.isClosed;
+    return (this.standby?.replays ?? 0) > 0 || this.standby?.resync !== undefined;
   }
 
   /** Whether only intents can still delay the switch to the halves. Backups and restores work on whole shards. */
@@ -223,6 +225,19 @@ export class Shard extends ShardCopy {
     this.state = ShardState.serving;
     this.#closeMove(moveId);
     this.#clearHint();
+  }
+
+  /** Replaces the serving copy by an empty one, and drops its mark. The revision and the log time continue. */
+  replaceCopy(index: number): void {
+    assert(
+      this.state === ShardState.serving && this.openExport === undefined && this.split === undefined,
+      () => `shard ${this.number} is being copied, or is not served here`,
+    );
+    const { revision, timeFloor, backupAttempt } = this;
+    this.#beginCopy(this.moveId, this.epoch, index);
+    this.revision = revision;
+    this.timeFloor = timeFloor;
+    this.closeBackup(backupAttempt);
   }
 
   /** Starts indexing changes, replacing the export of any older move. */

@@ -1,10 +1,13 @@
 import { EMPTY_BYTES, must, Writer, Xxh64 } from '@flotilla/base';
 import {
+  BackupStep,
   encodeRestoreCommand,
   encodeTransactionCommand,
   Flag,
+  ItemKind,
   type JournalChange,
   JournalItemType,
+  JournalStep,
   limits,
   MoveStep,
   Op,
@@ -22,9 +25,12 @@ import {
   type StandbyRole,
   StandbyStep,
   standbyRequest,
+  standbyState,
 } from '@flotilla/wire/internal/standby';
 import { describe, expect, it } from 'vitest';
-import { timeEntry, upgradeEntry } from '../entries.ts';
+import { backupEntry, journalEntry, timeEntry, upgradeEntry } from '../entries.ts';
+import { SystemItemType } from '../system/system-format.ts';
+import { digestsOf, storedUnder } from '../testing/contents.ts';
 import { bytes, Rig, sessionOf } from '../testing/rig.ts';
 import { idOf } from '../transactions/transaction-table.ts';
 
@@ -72,8 +78,8 @@ class Group {
     this.rig.apply(upgradeEntry(format));
   }
 
-  static following(): Group {
-    const group = new Group();
+  static following(format?: number): Group {
+    const group = new Group(format);
     group.restore({ step: RestoreStep.begin, ifRevision: 0, revisionFloor: 0, timeFloor: 0 });
     group.claim('following');
     group.restore({ step: RestoreStep.seal, digest: digestOf([]) });
@@ -108,6 +114,30 @@ class Group {
     });
     this.claimed = this.rig.group.standby(0)?.claim ?? 0;
     return result;
+  }
+
+  reset(id: number, ifClaim = this.claimed): Result {
+    const resync = { id, pointId: 'b', bytes: 0 };
+    const result = this.send({
+      step: StandbyStep.reset,
+      claim: ifClaim + 1,
+      ifClaim,
+      sourceClusterId: 'new',
+      resync,
+    });
+    this.claimed = this.rig.group.standby(0)?.claim ?? 0;
+    return result;
+  }
+
+  load(list: JournalChange[]): void {
+    this.restore({ step: RestoreStep.seal, digest: digestOf([]) });
+    this.replay(
+      0,
+      0,
+      list,
+      list.filter(({ type }) => type === JournalItemType.record),
+    );
+    this.complete(1);
   }
 
   replay(
@@ -278,5 +308,114 @@ describe('a demoted shard', () => {
     group.rig.apply(upgradeEntry(5));
     group.claim('demoted');
     expect(group.rig.get('a')).toEqual(CLOSED);
+  });
+});
+
+describe('a resync', () => {
+  /** A former standby with a record, an intent, a session, a journal and a mark. */
+  function demoted(format = 6): Group {
+    const group = Group.following(format);
+    const { rig } = group;
+    group.load([intent()]);
+    group.promote(1);
+    rig.apply(journalEntry({ step: JournalStep.open, archiver: 4 }));
+    rig.put('a', 'x'.repeat(100_000), { flags: Flag.ttl, ttl: 1_000 });
+    rig.apply(backupEntry({ step: BackupStep.mark, attempt: 3 }));
+    group.claim('demoted');
+    return group;
+  }
+
+  it('leaves only the markers and a closed journal', () => {
+    const group = demoted();
+    const { rig } = group;
+    const before = must(rig.group.journals.states(0)[0], 'a journal');
+    expect(rig.group.backups.usage().marks).toBe(1);
+    group.reset(9);
+    const items = storedUnder(rig, 0, rig.group.shard(0)?.generation ?? 0);
+    const { restore, journal, standby } = SystemItemType;
+    expect(items.map(({ kind, name }) => [kind, ...name])).toEqual(
+      [restore, journal, standby].map((type) => [ItemKind.system, type]),
+    );
+    expect(rig.group.digest(0)).toEqual(digestsOf(rig, 0));
+    expect(rig.group.backups.usage().marks).toBe(0);
+    expect(rig.group.journals.usage()).toMatchObject({ isOpen: false, bytes: 0, archiver: 4 });
+    expect(rig.group.journals.states(0)[0]?.floor).toBeGreaterThan(before.position);
+    expect(group.marker).toMatchObject({
+      sourceClusterId: 'new',
+      replays: 0,
+      point: undefined,
+      promotion: undefined,
+    });
+  });
+
+  it('keeps the revision of the shard', () => {
+    const group = demoted();
+    const { revision } = must(group.rig.group.shard(0), 'a shard');
+    group.reset(9);
+    expect(group.rig.group.shard(0)?.revision).toBeGreaterThan(revision);
+  });
+
+  it('never empties an open shard', () => {
+    const group = demoted();
+    group.claim('primary');
+    group.rig.put('b', '1');
+    group.reset(9);
+    expect(group.rig.get('b').status).toBe(Status.record);
+  });
+
+  it('is fenced by a later claim', () => {
+    const group = demoted();
+    group.claim('demoted');
+    group.reset(9, group.claimed - 1);
+    expect(group.rig.group.shard(0)?.recordCount).toBe(1);
+  });
+
+  it('empties a shard only once', () => {
+    const group = demoted();
+    group.reset(9);
+    group.load([record('b')]);
+    const { claimed } = group;
+    group.reset(9);
+    expect([group.claimed, group.rig.group.shard(0)?.recordCount]).toEqual([claimed + 1, 1]);
+    group.reset(10);
+    expect(group.rig.group.shard(0)?.recordCount).toBe(0);
+  });
+
+  it('leaves a shard that neither an undo nor a promotion can open', () => {
+    const group = demoted();
+    group.reset(9);
+    group.claim('demoted');
+    group.claim('primary');
+    group.promote(0);
+    expect(group.rig.get('a')).toEqual(CLOSED);
+  });
+
+  it('ends the earlier sessions', () => {
+    const group = demoted();
+    const { rig } = group;
+    const openedAt = rig.group.lastStamp + 100;
+    group.claim('primary');
+    expect(rig.put('b', '1', {}, { session: sessionOf(openedAt) }).status).toBe(Status.ok);
+    group.claim('demoted');
+    group.reset(9);
+    group.load([]);
+    group.promote(1);
+    expect(rig.put('b', '1', {}, { session: sessionOf(openedAt) }).status).toBe(Status.sessionExpired);
+    expect(rig.put('b', '1', {}, { session: sessionOf(openedAt + 1) }).status).toBe(Status.ok);
+  });
+
+  it('waits for a move', () => {
+    const group = Group.following(6);
+    group.rig.step({ step: MoveStep.beginExport, moveId: 5, shard: 0, epoch: 2 });
+    expect(group.reset(9).status).toBe(Status.throttled);
+  });
+
+  it('learns the revision of the unfinished transactions', () => {
+    const result = demoted().send({ step: StandbyStep.inspect });
+    expect(result.status === Status.ok && standbyState.decode(result.value).transactionRevision).toBe(700);
+  });
+
+  it('needs format 6', () => {
+    expect(demoted(5).reset(9)).toMatchObject({ status: Status.refused, why: 'unknown restore step 16' });
   });
 });

@@ -1,5 +1,5 @@
 import { DecodeError, EMPTY_BYTES } from '@flotilla/base';
-import { RestorePhase, readJournalChanges } from '@flotilla/wire';
+import { ItemKind, RestorePhase, readJournalChanges, supports } from '@flotilla/wire';
 import {
   type StandbyMarker,
   type StandbyRequest,
@@ -7,17 +7,21 @@ import {
   type StandbyState,
   StandbyStep,
 } from '@flotilla/wire/internal/standby';
+import { itemRevision } from '../items/item-codec.ts';
+import { kindPrefixEnd } from '../records/keys.ts';
 import { readMarker, writeMarker } from '../restore/marker.ts';
-import { COPY_OPEN, OUT_OF_ORDER, type Wait } from '../restore/waits.ts';
+import { AGAIN, COPY_OPEN, OUT_OF_ORDER, type Wait } from '../restore/waits.ts';
 import type { Shard } from '../shards/shard.ts';
 import { SystemItemType } from '../system/system-format.ts';
+import { systemItemKey } from '../system/system-items.ts';
 import type { TransactionTable } from '../transactions/transaction-table.ts';
 import { applyChange, type ChangeTarget, checkChange } from './changes.ts';
+import { type EmptyingTarget, emptyShard, newestSessionTime } from './empty-shard.ts';
 import { standbyItems, writeStandbyMarker } from './marker.ts';
 
 type Step<S extends keyof typeof StandbyStep> = Extract<StandbyRequest, { step: (typeof StandbyStep)[S] }>;
 
-export interface StandbyApplierOptions extends ChangeTarget {
+export interface StandbyApplierOptions extends ChangeTarget, EmptyingTarget {
   readonly transactions: TransactionTable;
   readonly timeOf: (shard: Shard) => number;
 }
@@ -55,6 +59,7 @@ export class StandbyApplier {
     const marker = shard.standby ?? UNCLAIMED;
     if (request.step === StandbyStep.inspect) return undefined;
     if (request.step === StandbyStep.claim) return this.#claim(shard, request, marker);
+    if (request.step === StandbyStep.reset) return this.#reset(shard, request, marker);
     if (request.claim !== marker.claim) return undefined;
     if (request.step === StandbyStep.open) return this.#open(shard, request, marker);
     if (!isReplaying(marker.role)) return undefined;
@@ -89,7 +94,23 @@ export class StandbyApplier {
       position: shard.journal?.position ?? 0,
       header: read(standbyItems.header),
       auth: read(standbyItems.auth),
+      ...(supports(this.#options.format(), 'resync') && {
+        transactionRevision: shard.standby?.role === 'demoted' ? this.#transactionRevision(shard) : 0,
+        ...(shard.standby?.resync && { resync: shard.standby.resync }),
+      }),
     };
+  }
+
+  #transactionRevision(shard: Shard): number {
+    let highest = 0;
+    for (const type of [SystemItemType.intent, SystemItemType.decision]) {
+      const head = systemItemKey(shard, type, EMPTY_BYTES);
+      this.#options.store.scan(head, kindPrefixEnd(head), (_, stored) => {
+        highest = Math.max(highest, itemRevision(ItemKind.system, stored));
+        return true;
+      });
+    }
+    return highest;
   }
 
   #claim(
@@ -101,6 +122,28 @@ export class StandbyApplier {
       return;
     this.#update(shard, { claim, role, sourceClusterId: marker.sourceClusterId || sourceClusterId });
     if (marker.role === 'demoted' && role === 'primary') this.#options.transactions.load(shard);
+  }
+
+  #reset(shard: Shard, request: Step<'reset'>, marker: StandbyMarker): Wait | undefined {
+    const { claim, ifClaim, sourceClusterId, resync } = request;
+    const options = this.#options;
+    if (resync.id <= (marker.resync?.id ?? 0))
+      return this.#claim(shard, { ...request, step: StandbyStep.claim, role: 'following' }, marker);
+    const isClosed = marker.role === 'demoted' || this.#mayBecome(shard, marker.role, 'following');
+    if (!isClosed || marker.claim !== ifClaim || claim <= ifClaim) return undefined;
+    if (shard.openExport !== undefined || shard.split !== undefined) return COPY_OPEN;
+    // A generation is never reused.
+    if (shard.generation === options.entryIndex()) return AGAIN;
+    const sessionCutoff = Math.max(options.timeOf(shard), newestSessionTime(options, shard)) + 1;
+    emptyShard(options, shard);
+    const loading = { phase: RestorePhase.loading, backupId: resync.pointId, lastKey: EMPTY_BYTES };
+    writeMarker(options.items, shard, loading);
+    return this.#update(shard, {
+      role: 'following',
+      claim,
+      sourceClusterId,
+      resync: { ...resync, sessionCutoff },
+    });
   }
 
   #mayBecome(shard: Shard, from: StandbyRole, to: StandbyRole): boolean {

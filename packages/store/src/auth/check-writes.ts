@@ -43,7 +43,7 @@ export interface CheckedWrites {
 
 const opNames = new Map(Object.entries(Op).map(([name, op]) => [op, name]));
 const auditedRestoreSteps = ['begin', 'cancel', 'finish'] as const;
-const auditedStandbySteps = ['claim', 'promote', 'open'] as const;
+const auditedStandbySteps = ['claim', 'promote', 'open', 'reset'] as const;
 const scratch: Command = emptyCommand();
 
 /** Checks each command of a batch. If nothing is left to propose, writes the reply and returns undefined. */

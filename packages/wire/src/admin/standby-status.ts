@@ -24,6 +24,8 @@ export type StandbyStatus = {
   readonly hasPartialPoint?: boolean | undefined;
   /** The interval at which the archiver stores points of an idle primary. Absent if it stores none. */
   readonly heartbeatMs?: number | undefined;
+  /** The restore point that an unfinished resync loads, and the size of its keys and values. */
+  readonly resync?: { readonly pointId: string; readonly bytes: number } | undefined;
   /** Why the follower cannot continue. */
   readonly problem?: { readonly reason: string; readonly message: string } | undefined;
   /** Why the users and roles of `point` would prevent a promotion without `--skip-auth`. */
@@ -47,6 +49,7 @@ const standbyStatus = record<StandbyStatus>({
   lagMs: optionalOf(finiteNumber),
   hasPartialPoint: optionalOf(flag),
   heartbeatMs: optionalOf(finiteNumber),
+  resync: optionalOf(record({ pointId: text, bytes: finiteNumber })),
   problem: optionalOf(record({ reason: text, message: text })),
   promotionRefusal: optionalOf(record({ reason: text, message: text })),
 });

@@ -1,5 +1,6 @@
 import { authLimits } from '../auth/policy.ts';
 import {
+  appended,
   bool,
   bytes32,
   checked,
@@ -7,6 +8,7 @@ import {
   enumeration,
   extensibleMessage,
   message,
+  omittable,
   optional,
   struct,
   text16,
@@ -40,6 +42,8 @@ export const StandbyStep = {
   promote: 14,
   /** Opens a shard of a promoted cluster to clients. */
   open: 15,
+  /** Claims a closed shard for a follower, and empties it unless this resync already has (decision 203). Since format 6. */
+  reset: 16,
 } as const;
 
 /** Enough for 4,096 shards. */
@@ -101,7 +105,17 @@ const floors = {
 };
 const promotion = struct({ ...floors, isLossless: bool });
 
-const marker = struct({
+const resyncFields = {
+  /** The claim with which it emptied shard 0. */
+  id: u53,
+  /** The restore point that it loads, and the size of its keys and values. */
+  pointId: name,
+  bytes: u53,
+};
+const resync = struct(resyncFields);
+export type Resync = ValueOf<typeof resync>;
+
+const markerFields = {
   role,
   claim: u53,
   /** Empty in a cluster that was never a standby. */
@@ -119,9 +133,15 @@ const marker = struct({
   ...report,
   /** The log time at which `point` was completed. */
   completedAt: u53,
-});
+};
 /** The stored state of a shard. */
-export const standbyMarker = message(marker);
+export const standbyMarker = message(
+  struct({
+    ...markerFields,
+    /** The last resync. Sessions that were opened before `sessionCutoff` have lost their rows. Since format 6. */
+    resync: omittable(appended(struct({ ...resyncFields, sessionCutoff: u53 }))),
+  }),
+);
 export type StandbyMarker = ValueOf<typeof standbyMarker>;
 
 /** A `pointHeader` without its users and roles. */
@@ -150,6 +170,7 @@ export const standbyRequest = message(
       [StandbyStep.complete]: { claim: u53, ifPoint: name, point, header, auth: optional(auth) },
       [StandbyStep.promote]: { claim: u53, ifPoint: name, promotion },
       [StandbyStep.open]: { claim: u53, point, ...floors },
+      [StandbyStep.reset]: { claim: u53, ifClaim: u53, sourceClusterId: name, resync },
     },
   ),
 );
@@ -158,12 +179,16 @@ export type StandbyRequest = ValueOf<typeof standbyRequest>;
 /** The result of every step. */
 export const standbyState = extensibleMessage(
   struct({
-    marker: optional(marker),
+    marker: optional(struct(markerFields)),
     recordDigest: digest,
     /** The end of the shard's own journal. */
     position: u53,
     header: optional(header),
     auth: optional(auth),
+    /** The highest revision among the intents and decisions of a demoted shard, or 0. Present exactly since format 6. */
+    transactionRevision: omittable(appended(u53)),
+    /** That of the marker, whose layout is fixed here. */
+    resync: omittable(appended(resync)),
   }),
 );
 export type StandbyState = ValueOf<typeof standbyState>;

@@ -1,4 +1,4 @@
-import { formatRoundedDuration } from '@flotilla/base';
+import { formatBytes, formatRoundedDuration } from '@flotilla/base';
 import type { StandbyStatus, StatusProblem } from '@flotilla/wire';
 import { FOLLOWER_SILENT_MS_MAX, reportedStandby } from '../status/standby.ts';
 import type { FindingContext } from './context.ts';
@@ -6,7 +6,7 @@ import type { FindingContext } from './context.ts';
 type Finding = Pick<StatusProblem, 'what' | 'evidence' | 'next'> & Partial<StatusProblem>;
 
 const STOPPED_ADVICE =
-  'remove the cause, and the follower continues. If a point is lost, build a new standby from empty stores';
+  'remove the cause, and the follower continues. If a point is lost, restart the follower with --resync';
 
 function stopped({ problem, hasPartialPoint }: StandbyStatus): Finding {
   const evidence = problem?.message ?? '';
@@ -15,7 +15,7 @@ function stopped({ problem, hasPartialPoint }: StandbyStatus): Finding {
       severity: 'critical',
       what: "the standby's data differs from the primary's, so it cannot be promoted",
       evidence,
-      next: 'verify the destination, and build a new standby from empty stores',
+      next: 'verify the destination, and start the follower with --resync',
       command: 'flotilla help backup verify',
     };
   if (hasPartialPoint === true)
@@ -50,14 +50,22 @@ function noPoints({ heartbeatMs }: StandbyStatus): Finding {
   };
 }
 
-const findings: Record<Exclude<StandbyStatus['state'], 'following'>, (status: StandbyStatus) => Finding> = {
+function loading({ resync }: StandbyStatus, groups: FindingContext['groups']): Finding {
+  const next = 'wait; the follower prints its progress';
+  const evidence = 'it cannot be promoted until that is complete';
+  if (resync === undefined) return { what: 'the standby is loading its first restore point', evidence, next };
+  const loaded = groups.reduce((sum, { bytes = 0 }) => sum + bytes, 0);
+  return {
+    what: `a resync is loading restore point ${resync.pointId}`,
+    evidence: `the standby has ${formatBytes(loaded)} of ${formatBytes(resync.bytes)}, and ${evidence}`,
+    next,
+  };
+}
+
+const findings: Record<Exclude<StandbyStatus['state'], 'following'>, typeof loading> = {
   stopped,
   'no-points': noPoints,
-  loading: () => ({
-    what: 'the standby is loading its first restore point',
-    evidence: 'it cannot be promoted until that is complete',
-    next: 'wait; the follower prints its progress',
-  }),
+  loading,
   lagging: () => ({
     what: 'the standby is behind the destination',
     evidence: 'the follower runs, and has later restore points to apply',
@@ -80,7 +88,7 @@ const findings: Record<Exclude<StandbyStatus['state'], 'following'>, (status: St
     severity: 'critical',
     what: 'this cluster is demoted',
     evidence: 'it was closed so that its standby can be promoted without loss',
-    next: 'repeat the last standby command if it was interrupted. Then promote the standby. Undo the demotion only if no standby has been promoted',
+    next: 'repeat the last standby command if it was interrupted. Then promote the standby, and follow it here with --resync. Undo the demotion only if no standby has been promoted',
     command: 'flotilla help standby',
   }),
   unknown: () => ({
@@ -95,7 +103,8 @@ export function findInStandby({ config, groups, reports, addProblem }: FindingCo
   const status = reportedStandby(config, groups, reports);
   if (status === undefined) return;
   const { state, promotionRefusal } = status;
-  if (state !== 'following') addProblem({ severity: 'warning', command: '', ...findings[state](status) });
+  if (state !== 'following')
+    addProblem({ severity: 'warning', command: '', ...findings[state](status, groups) });
   if (promotionRefusal === undefined) return;
   addProblem({
     // A follower accepts a standby without access control only with --skip-auth, which the promotion also takes.

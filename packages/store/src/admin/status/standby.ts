@@ -15,7 +15,14 @@ const LAG_LIMIT_HEARTBEATS = 3;
 
 export type Progress = Pick<
   StandbyMarker,
-  'role' | 'sourceClusterId' | 'contactAt' | 'completedAt' | 'newestTime' | 'heartbeatMs' | 'problem'
+  | 'role'
+  | 'sourceClusterId'
+  | 'contactAt'
+  | 'completedAt'
+  | 'newestTime'
+  | 'heartbeatMs'
+  | 'problem'
+  | 'resync'
 > &
   Readonly<Record<'point' | 'begun', StandbyStatus['point']>>;
 
@@ -52,7 +59,7 @@ function stateOf(progress: Progress, now: Now): StandbyStatus['state'] {
 }
 
 export function standbyStatusOf(progress: Progress, now: Now): StandbyStatus | undefined {
-  const { role, sourceClusterId, point, begun, heartbeatMs, problem } = progress;
+  const { role, sourceClusterId, point, begun, heartbeatMs, problem, resync } = progress;
   if (role === 'primary') return undefined;
   if (role === 'demoted') return { state: 'demoted' };
   return {
@@ -62,6 +69,7 @@ export function standbyStatusOf(progress: Progress, now: Now): StandbyStatus | u
     lagMs: lagOf(progress, now),
     hasPartialPoint: point && begun !== undefined,
     heartbeatMs: heartbeatMs || undefined,
+    resync: resync && point === undefined ? { pointId: resync.pointId, bytes: resync.bytes } : undefined,
     problem: problem && { reason: problem.reason, message: problem.message },
   };
 }

@@ -24,6 +24,7 @@ import { stepName } from '../../world/fault-text.ts';
 import { CheckFailure } from '../failure.ts';
 import type { StubFinder } from './cold-model.ts';
 import { ExtentModel } from './extent-model.ts';
+import { hasReset } from './resets.ts';
 import { SessionModel } from './session-model.ts';
 import { differences, formatFacts, INITIAL_FACTS, type ShardFacts } from './shard-facts.ts';
 import { checkStep } from './step-rules.ts';
@@ -73,6 +74,7 @@ interface Ownership {
  * - a target activates the frozen revision and digests at the next epoch, without moving time backward;
  * - only the serving group executes commands, and revisions are contiguous across groups;
  * - a shard splits only as the config orders, and both halves continue its revision and time at the next epoch;
+ * - a batch replaces a copy only with the reset of a resync, and never during an export;
  * - the cancellation of a split only raises the fence;
  * - of the steps of tiering, only a sample takes a revision;
  * - a session's command executes at most once, wherever it is retried.
@@ -166,6 +168,15 @@ export class MoveChecker {
       total += predicted ?? (head.count === 1 && count > 0 ? 1 : 0);
       const timeFloor = Math.max(before.timeFloor, this.#sessions.restored.has(shard) ? after.timeFloor : 0);
       const expected = { ...before, revision: before.revision + count, timeFloor };
+      if (
+        after.generation !== before.generation &&
+        before.opened === undefined &&
+        hasReset(entry, head, shard)
+      ) {
+        expected.generation = group.index;
+        this.#journaled.delete(shard);
+        this.#trimJournal(shard, state, Number.POSITIVE_INFINITY);
+      }
       this.#expectOnly(group, shard, expected, after, () => {
         const did = after.revision - before.revision;
         return `executed ${did} commands of entry ${group.index} where their sessions allow ${count}`;
