@@ -23,6 +23,7 @@ import { PERIODS } from './growth.ts';
 import { httpActivities } from './http-activities.ts';
 import { libraryCluster } from './library-cluster.ts';
 import { libraryRecovery } from './library-recovery.ts';
+import { libraryReplay } from './library-replay.ts';
 import { libraryVersions } from './library-versions.ts';
 import { lockActivities } from './lock-activities.ts';
 import { summarizeLogs } from './logs.ts';
@@ -124,6 +125,7 @@ function allActivities(): [string, Activity][] {
     'a cluster of the Raft library': libraryCluster,
     'upgrade and recovery of the Raft library': libraryRecovery,
     'versions of apply': libraryVersions,
+    'changed code in the Raft library': libraryReplay,
     ...storageActivities,
     ...tierActivities,
     ...operatorActivities,

@@ -18,6 +18,7 @@ import { ColdValues } from './cold-values.ts';
 import { openDataset, verifyDataset } from './dataset.ts';
 import { archiveThroughDoublings } from './doubled-archive.ts';
 import { upgradeLibraryFormat } from './library-formats.ts';
+import { rollBackLibrary } from './library-rollback.ts';
 import {
   bootstrap,
   clientOf,
@@ -222,6 +223,7 @@ async function libraryUpgrade(_: Cluster, { name }: Checkout): Promise<void> {
   if (!recordedReleases(LIBRARY_SINCE).includes(name)) return;
   progress(`upgrade a library cluster of ${name}`);
   await upgradeLibraryFormat(name);
+  if (name === '0.6.0') await rollBackLibrary();
 }
 
 const scenarios = [
