@@ -8,6 +8,7 @@ import { ARCHIVE, type Deployment } from './deployment.ts';
 import { summarizeLogs } from './logs.ts';
 import { switchBack } from './resync.ts';
 import { rotateSharedUser } from './standby-users.ts';
+import { useBothSites } from './two-sites.ts';
 
 /** A standby of one store that follows the archiver for the whole run, through key rotations, pruning and splits. */
 export class Standby {
@@ -57,6 +58,7 @@ export class Standby {
     await this.#follower.stop('SIGKILL');
     await db.put('soak/standby', 'written after the follower was killed');
     const checkUsers = await rotateSharedUser(context, endpoints);
+    const checkClients = await useBothSites(context, endpoints);
     const expected = await lastingContents(db);
     await deployment.flotilla('standby', 'demote', ...ARCHIVE);
     await deployment.flotilla('standby', 'promote', ...ARCHIVE, '--endpoints', endpoints.join());
@@ -66,6 +68,7 @@ export class Standby {
       assert.deepEqual(await lastingContents(promoted), expected);
       await checkUsers(promoted);
     }
+    await checkClients();
     await deployment.flotilla('verify', '--endpoints', endpoints.join());
   }
 

@@ -1,9 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { connect as connectTcp } from 'node:net';
 import { join } from 'node:path';
-import { must } from '@flotilla/base';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
-import { snippetsOf } from '../../../tools/tidy/doc-snippets.ts';
 import { HttpClient } from '../../support/process/http.ts';
 import { call } from '../../support/process/in-process.ts';
 import { HOST, startGateway } from '../../support/process/redis.ts';
@@ -21,14 +19,8 @@ const PATIENCE_MS = 120_000;
 const MODE = 'app/config/mode';
 
 function startExample(env: Record<string, string>): Running {
-  const [example] = snippetsOf(readFileSync(join(root, 'docs/guide/two-sites.md'), 'utf8'), 'ts');
-  const args = [
-    '--conditions=flotilla-source',
-    '--input-type=module-typescript',
-    '-e',
-    must(example, 'an example').code.replace('flotilla/client', '@flotilla/client'),
-  ];
-  return new Running(args, { file: process.execPath, cwd: join(root, 'test'), env });
+  const args = ['--conditions=flotilla-source', join(root, 'examples/two-sites.ts')];
+  return new Running(args, { file: process.execPath, env });
 }
 
 async function gatewayOf(endpoints: readonly string[], token: string, ...args: string[]) {

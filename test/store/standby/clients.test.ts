@@ -25,14 +25,22 @@ async function drain(watch: Watch): Promise<{ keys: string[]; error: unknown }> 
  * Connects with the endpoints and IDs of all sites. The client uses the clock of the last one. The sites advertise the same
  * addresses, so only the endpoints lead anywhere.
  */
-function connectTo(all: readonly Site[], options: Omit<ConnectOptions, 'endpoints'> = {}): Promise<Db> {
+function connectTo(
+  all: readonly Site[],
+  options: Omit<ConnectOptions, 'endpoints'> = {},
+  isDeaf = () => false,
+): Promise<Db> {
   const clients = all.map(({ cluster }) => cluster.addClient(`c${cluster.clients.length}`, 20_000).core);
   const { ports } = clients.at(-1) as (typeof clients)[number];
   const network: Network = {
     listen: (...parameters) => ports.network.listen(...parameters),
-    dial(address, ...rest) {
+    dial(address, path, handler) {
       const [site, store = 'nowhere:1'] = address.split('/');
-      return (clients[Number(site)]?.ports ?? ports).network.dial(store, ...rest);
+      return (clients[Number(site)]?.ports ?? ports).network.dial(store, path, {
+        onOpen: () => handler.onOpen(),
+        onMessage: (bytes) => isDeaf() || handler.onMessage(bytes),
+        onClose: (...end) => handler.onClose(...end),
+      });
     },
   };
   const endpoints = clients.flatMap(({ settings }, site) =>
@@ -142,6 +150,39 @@ test('a client of a silent site ends only when the other site is open', () =>
     expect(results).toMatchObject([error, error, { error }, { ...error, outcome: 'unknown' }, error]);
     expect(() => mirror.get('a')).toThrow('connect again');
     expect((await (await connectTo([primary, standby])).get('a'))?.text()).toBe('1');
+  }));
+
+test('clients that miss a switch and the way back are told, and repeat no write', () =>
+  withPair(async ({ sites, primary, standby, archiver }) => {
+    let isDeaf = false;
+    const pinned = await connectTo([primary], {}, () => isDeaf);
+    const ofBoth = await connectTo([primary, standby], {}, () => isDeaf);
+    const mirror = await pinned.mirror({ prefix: 'a' });
+    const watch = drain(pinned.watch({ prefix: 'a' }));
+    await sites.sleep(500);
+    isDeaf = true;
+    const writes = [pinned, ofBoth].map((db) => errorOf(db.increment('n', 1, { timeout: 200_000 })));
+    await sites.sleep(20_000);
+    await primary.demote();
+    await standby.promote(primary);
+    await archiver.stop();
+    standby.archive();
+    const point = await standby.pointAfter({ a: '2' });
+    primary.follow(standby, { resync: { former: primary.store } });
+    await primary.reach(point);
+    await standby.demote();
+    await primary.promote(standby);
+    isDeaf = false;
+
+    const error = closed('replaced');
+    expect(await Promise.all(writes)).toMatchObject([
+      { outcome: 'unknown' },
+      { ...error, outcome: 'unknown' },
+    ]);
+    expect([pinned.signal.reason, ofBoth.signal.reason]).toMatchObject([error, error]);
+    expect(await watch).toMatchObject({ keys: [], error: { code: 'FLOTILLA_CURSOR_EXPIRED' } });
+    await sites.until(() => mirror.get('a')?.text() === '2');
+    expect(await primary.values()).toEqual({ a: '2', n: '2' });
   }));
 
 test('two open clusters are refused, but a store without a quorum is not an open cluster', () => {

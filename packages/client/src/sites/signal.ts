@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events';
 import type { ClientCore } from '../core/index.ts';
 import { errorOf } from '../errors.ts';
 
@@ -13,7 +12,6 @@ export function signalOf(core: ClientCore): AbortSignal {
   // The listeners run outside the core, but before any call rejects for the same reason.
   closure.onFirst = (reason) => void Promise.resolve().then(() => controller.abort(errorOf(reason)));
   if (closure.first !== undefined) controller.abort(errorOf(closure.first));
-  setMaxListeners(0, controller.signal);
   signals.set(core, controller.signal);
   return controller.signal;
 }

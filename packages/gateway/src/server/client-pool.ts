@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
 import { type Db, FlotillaError, OverloadedError, UnavailableError } from '@flotilla/client';
 import { closureOf, isDenial } from '../execution/failures.ts';
 import { limits } from '../limits.ts';
@@ -158,6 +159,8 @@ export class ClientPool<State extends object> {
       const { signal } = db;
       if (client.admitted === undefined) {
         this.#makeRoom();
+        // Each Redis connection listens too.
+        setMaxListeners(0, signal);
         signal.addEventListener('abort', () => this.#retire(id, client));
       }
       if (signal.aborted) this.#retire(id, client);
