@@ -26,7 +26,7 @@ export function isAhead(one: Instant, other: Instant): boolean {
   return one.clusterId === other.clusterId && hasRevisions(one, other) && !hasRevisions(other, one);
 }
 
-export function hasSameRecords({ position: one }: Instant, { position: other }: Instant): boolean {
+function hasSameRecords({ position: one }: Instant, { position: other }: Instant): boolean {
   return one !== undefined && one.digest === other?.digest;
 }
 

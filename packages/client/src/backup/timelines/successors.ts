@@ -1,4 +1,4 @@
-import { parsePointId } from '../points/catalog.ts';
+import { periodStartAt } from '../succession/period.ts';
 import type { Entry, Takeover } from '../succession/record.ts';
 import { replacementText, type SuccessionState, stateOf } from '../succession/state.ts';
 import { clusterOf, type Model, originOf, type Timeline } from './model.ts';
@@ -19,10 +19,6 @@ interface Primary {
 
 export function takeoversIn(entries: readonly Entry[]): Takeover[] {
   return entries.filter((entry) => 'successorId' in entry);
-}
-
-function periodStartAt(origin: string | undefined): number {
-  return parsePointId(origin ?? '')?.time ?? 0;
 }
 
 /** Returns the periods that the backups or the takeovers show. Those of one cluster are in order. */
