@@ -235,8 +235,8 @@ export class Shard extends ShardCopy {
     );
     const { revision, timeFloor, backupAttempt } = this;
     this.#beginCopy(this.moveId, this.epoch, index);
-    this.revision = revision;
     this.timeFloor = timeFloor;
+    this.revision = revision;
     this.closeBackup(backupAttempt);
   }
 
