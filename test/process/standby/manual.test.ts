@@ -1,13 +1,11 @@
-import { readFileSync, writeFileSync } from 'node:fs';
-import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest';
-import { S3Mock } from '../../../packages/cli/src/testing/s3-mock.ts';
+import { writeFileSync } from 'node:fs';
+import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { outputOf } from '../../support/process/application.ts';
 import { Bank } from '../../support/process/bank.ts';
 import { lastingContents } from '../../support/process/contents.ts';
 import { removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
 import { endAll } from '../../support/process/running.ts';
-import { hasS3Server, startS3Server } from '../../support/process/s3-server.ts';
-import { FIRST_KEY, KEY_FILE, type Pair, type Site, startFollowing, startSecured } from './site.ts';
+import { FIRST_KEY, KEY_FILE, startFollowing, startS3, startSecured, switchOver } from './site.ts';
 
 // Follows `docs/operations/standby.md` with secured clusters of real processes.
 
@@ -18,64 +16,6 @@ afterAll(removeDirectories);
 const DESTINATION = `"$DEST" --encryption-key ${KEY_FILE}`;
 /** The transfers that meet a closed cluster end after this time. */
 const TRANSFER_TIMEOUT_MS = 5_000;
-
-async function addUser(site: Site, name: string): Promise<string> {
-  await site.run(
-    `flotilla role add ${name} --prefix bank/\nflotilla user add ${name} --role ${name} --new-token ${name}.token`,
-  );
-  return readFileSync(site.pathOf(`${name}.token`), 'utf8');
-}
-
-async function switchOver({ step, archiver, follower }: Pair): Promise<void> {
-  await outputOf(step('A planned switch', 0));
-  expect(await outputOf(step('A planned switch', 1))).toMatch(/^contains: all writes.*^promoted at/ms);
-  await outputOf(follower);
-  await archiver.stop();
-}
-
-test('two clusters switch there and back during transfers, and lose no acknowledged write', async () => {
-  const [first, second] = await Promise.all([startSecured(3), startSecured(3)]);
-  const [token, revoked] = await Promise.all([addUser(first, 'shop'), addUser(first, 'former')]);
-  await using atFirst = await first.connect(token, TRANSFER_TIMEOUT_MS);
-  const bank = await Bank.open(atFirst, { accounts: 20, pauseMs: 50 });
-  bank.start(4);
-  const there = await startFollowing(first, second, { DEST: temporaryDirectory() });
-  await first.run('flotilla user remove former');
-
-  // Each store must become ready while its shards are closed.
-  for (const id of second.cluster.ids) {
-    await second.cluster.terminate(id);
-    await second.cluster.revive(id);
-  }
-  await outputOf(there.step('A planned switch', 0));
-  await outputOf(there.step('Cancelling a switch', 0));
-  await bank.more(20);
-  await expect(outputOf(there.step('A planned switch', 1))).rejects.toThrow(
-    /^exit code 1.*loss: every write.*--accept-loss/s,
-  );
-  await second.untilCurrent();
-  const before = await atFirst.put('bank/version', '1');
-  await switchOver(there);
-  await bank.stop();
-
-  await using atSecond = await second.connect(token, TRANSFER_TIMEOUT_MS);
-  await using secondAdmin = await second.connect();
-  expect(await bank.check(secondAdmin)).toEqual([]);
-  await expect(second.connect(revoked)).rejects.toMatchObject({ details: { reason: 'unauthenticated' } });
-  await first.cluster.stop();
-  bank.start(4, atSecond);
-  const rebuilt = await startSecured(3);
-  const back = await startFollowing(second, rebuilt, { DEST: temporaryDirectory() });
-  await bank.more(20);
-  const between = await atSecond.put('bank/version', '2');
-  await switchOver(back);
-  await bank.stop();
-
-  await using atRebuilt = await rebuilt.connect(token);
-  expect(await bank.check(atRebuilt)).toEqual([]);
-  expect(between.version).toBeGreaterThan(before.version);
-  expect((await atRebuilt.put('bank/version', '3')).version).toBeGreaterThan(between.version);
-});
 
 test('after kill -9 of the whole primary, the promoted data equals a restore of the named point', async () => {
   const [primary, standby] = await Promise.all([startSecured(3), startSecured(1)]);
@@ -105,13 +45,6 @@ test('after kill -9 of the whole primary, the promoted data equals a restore of 
   expect(contents).toEqual(await lastingContents(restored));
 });
 
-function startS3(): Promise<Record<string, string | undefined>> {
-  if (hasS3Server) return startS3Server('bucket');
-  const mock = new S3Mock();
-  onTestFinished(() => mock.close());
-  return mock.start();
-}
-
 test('one follower outlasts a key rotation and pruning of a destination in S3', async () => {
   const environment = { ...(await startS3()), DEST: 's3://bucket/site-a' };
   const [primary, standby] = await Promise.all([startSecured(1), startSecured(1)]);
@@ -137,7 +70,7 @@ test('one follower outlasts a key rotation and pruning of a destination in S3', 
   for (const site of [primary, standby]) writeFileSync(site.pathOf(KEY_FILE), newKey);
   await standby.untilCurrent();
   await bank.stop();
-  await switchOver({ ...pair, archiver });
+  await switchOver(pair.step, pair.follower);
   await using promoted = await standby.connect();
   expect(await bank.check(promoted)).toEqual([]);
 });

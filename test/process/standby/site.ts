@@ -2,11 +2,14 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { must } from '@flotilla/base';
 import { connect, type Db, type StandbyStatus } from '@flotilla/client';
+import { expect, onTestFinished } from 'vitest';
+import { S3Mock } from '../../../packages/cli/src/testing/s3-mock.ts';
 import { snippetsOf } from '../../../tools/tidy/doc-snippets.ts';
-import { outputOf } from '../../support/process/application.ts';
+import { type Application, FLOTILLA, outputOf } from '../../support/process/application.ts';
 import { Cluster } from '../../support/process/cluster.ts';
 import { call } from '../../support/process/in-process.ts';
 import { type Environment, Running, root } from '../../support/process/running.ts';
+import { hasS3Server, startS3Server } from '../../support/process/s3-server.ts';
 import { makeShellContext, type ShellContext } from '../../support/process/shell.ts';
 import { until } from '../../support/process/waits.ts';
 
@@ -28,9 +31,12 @@ export class Site {
     this.#shell = shell;
   }
 
-  /** Starts empty stores without data groups. */
-  static async start(stores: number): Promise<Site> {
-    const { cwd, env } = makeShellContext([]);
+  /** Starts empty stores without data groups, by default from the working tree. */
+  static async start(stores: number, installed?: Application): Promise<Site> {
+    const { cwd, env } = makeShellContext(
+      [],
+      installed && `${process.execPath} ${join(installed.directory, FLOTILLA)}`,
+    );
     const certs = join(cwd, 'certs');
     for (const line of ['ca', 'store s1 s2 s3', 'client admin'])
       await call(['cert', ...line.split(' '), '--dir', certs]);
@@ -40,7 +46,12 @@ export class Site {
       FLOTILLA_TLS_CERT: join(certs, `${name}.crt`),
       FLOTILLA_TLS_KEY: join(certs, `${name}.key`),
     });
-    const cluster = await Cluster.bootstrap({ stores, shards: SHARDS, envOf });
+    const cluster = await Cluster.bootstrap({
+      stores,
+      shards: SHARDS,
+      envOf,
+      ...(installed && { binary: installed.binary() }),
+    });
     return new Site(cluster, {
       cwd,
       env: { ...env, ...envOf('admin'), FLOTILLA_ENDPOINTS: cluster.endpoints.join() },
@@ -100,25 +111,44 @@ function manualBlock(heading: string, at: number): string {
   return must(snippetsOf(section, 'sh')[at], `block ${at} of "${heading}"`).code;
 }
 
-export async function startSecured(stores: number): Promise<Site> {
-  const site = await Site.start(stores);
+export async function startSecured(stores: number, installed?: Application): Promise<Site> {
+  const site = await Site.start(stores, installed);
   await site.run(manualBlock('Setting up', 1));
   return site;
 }
 
-export interface Pair {
+/** Runs a block of the manual at the site that its comment names. */
+type Step = (heading: string, at: number) => Running;
+
+interface Pair {
   readonly archiver: Running;
   readonly follower: Running;
-  /** Runs a block of the manual at the site that its comment names. */
-  step(heading: string, at: number): Running;
+  readonly step: Step;
+}
+
+export function startS3(): Promise<Environment> {
+  if (hasS3Server) return startS3Server('bucket');
+  const mock = new S3Mock();
+  onTestFinished(() => mock.close());
+  return mock.start();
 }
 
 /** `environment` has `DEST`. */
-export async function startFollowing(primary: Site, standby: Site, environment: Environment): Promise<Pair> {
-  const step = (heading: string, at: number): Running => {
+export function stepsOf(primary: Site, standby: Site, environment: Environment): Step {
+  return (heading, at) => {
     const block = manualBlock(heading, at);
     return (block.startsWith('# Primary') ? primary : standby).paste(block, environment);
   };
+}
+
+export async function switchOver(step: Step, follower: Running): Promise<void> {
+  for (const at of [0, 1]) await outputOf(step('A planned switch', at));
+  expect(await outputOf(step('A planned switch', 2))).toMatch(/^contains: all writes.*^promoted at/ms);
+  await outputOf(follower);
+}
+
+export async function startFollowing(primary: Site, standby: Site, environment: Environment): Promise<Pair> {
+  const step = stepsOf(primary, standby, environment);
   const archiver = step('Setting up', 0);
   await archiver.line(/^created full backup/);
   const follower = step('Setting up', 2);

@@ -1,4 +1,4 @@
-import { type Db, FlotillaError, type KeyRecord } from '@flotilla/client';
+import type { Db, FlotillaError, KeyRecord } from '@flotilla/client';
 import { pause, until } from './waits.ts';
 
 /**
@@ -121,7 +121,7 @@ export class Bank {
   }
 
   async #loop(): Promise<void> {
-    while (!this.#isStopping) {
+    while (!this.#isStopping && !this.#db.signal.aborted) {
       const number = this.#outcomes.size;
       const key = `${RECEIPTS}${number}`;
       this.#outcomes.set(key, 'unknown');
@@ -132,7 +132,7 @@ export class Bank {
         if (this.#pauseMs > 0) await pause(this.#pauseMs);
       } catch (error) {
         // A failing test closes its client. Calls then fail immediately, so looping would starve all timers.
-        if (!(error instanceof FlotillaError) || error.code === 'FLOTILLA_CLOSED') {
+        if (!isOfFlotilla(error) || error.code === 'FLOTILLA_CLOSED') {
           this.#defect ??= error;
           return;
         }
@@ -164,6 +164,11 @@ export class Bank {
       tx.put(key, JSON.stringify(receipt));
     });
   }
+}
+
+/** The client may be that of an installed package, which has its own classes. */
+function isOfFlotilla(error: unknown): error is FlotillaError {
+  return error instanceof Error && 'outcome' in error;
 }
 
 /** NaN for a lost account, which fails every comparison. */

@@ -9,11 +9,14 @@ export interface ShellContext {
   readonly env: Readonly<Record<string, string>>;
 }
 
-export function makeShellContext(endpoints: readonly string[]): ShellContext {
+export function makeShellContext(
+  endpoints: readonly string[],
+  command: string = commandLine([]),
+): ShellContext {
   const cwd = temporaryDirectory();
   const bin = join(cwd, 'bin');
   mkdirSync(bin);
-  writeFileSync(join(bin, 'flotilla'), `#!/bin/sh\nexec ${commandLine([])} "$@"\n`);
+  writeFileSync(join(bin, 'flotilla'), `#!/bin/sh\nexec ${command} "$@"\n`);
   chmodSync(join(bin, 'flotilla'), 0o755);
   const env = {
     PATH: `${bin}${delimiter}${process.env.PATH}`,
