@@ -49,7 +49,7 @@ export type SuccessionRecord = RecordName &
     readonly predecessors: readonly string[];
   };
 
-export interface UnreadableRecord extends RecordName {
+interface UnreadableRecord extends RecordName {
   readonly problem: string;
 }
 
