@@ -77,13 +77,11 @@ test('an application outlasts a drill, a switch, a lost site and the way back wi
   const shop = new Shop(client.connect, settings, bank);
   const address = `127.0.0.1:${await freePorts(1)}`;
   writeFileSync(join(installed.directory, 'sites.crt'), ca);
-  const gateway = installed
-    .binary()
-    .spawn(['gateway', '--http', address, '--json'], {
-      FLOTILLA_ENDPOINTS: endpoints,
-      FLOTILLA_CLUSTER_ID: clusterId,
-      FLOTILLA_TLS_CA: 'sites.crt',
-    });
+  const gateway = installed.binary().spawn(['gateway', '--http', address, '--json'], {
+    FLOTILLA_ENDPOINTS: endpoints,
+    FLOTILLA_CLUSTER_ID: clusterId,
+    FLOTILLA_TLS_CA: 'sites.crt',
+  });
   await gateway.event('ready');
 
   const sessions: string[] = [];
