@@ -79,7 +79,7 @@ export interface RestoreResult {
   /** The size of the backup, before its unfinished transactions are applied. */
   readonly records: number;
   readonly bytes: number;
-  /** The users and roles, such as `user shop`, that the cluster keeps although the backup defines them differently. Absent if there are none. */
+  /** The users and roles, such as "user shop", that the cluster keeps although the backup defines them differently. Absent if there are none. */
   readonly authConflicts?: readonly string[] | undefined;
 }
 
