@@ -3,6 +3,7 @@ import { must } from '@flotilla/base';
 import { encryptedBackupStore, type SuccessionEvent } from '@flotilla/client';
 import { demoteCluster, takeOverFrom, undoDemotion } from '@flotilla/client/internal/standby';
 import { afterEach, expect, test, vi } from 'vitest';
+import { choose, memoryDestination } from '../../support/store/choose-source.ts';
 import { memoryStore } from '../../support/store/memory-backup-store.ts';
 import { type Site, Sites, withPair } from '../../support/store/standby-rig.ts';
 
@@ -214,7 +215,14 @@ test('a switch needs neither a signing key, nor the encryption key of an earlier
     await sites.sleep(POLL_MS);
     await standby.reach(await primary.pointAfter({ a: '2' }));
     await primary.demote();
-    expect(await standby.promote(primary, { verifyKey: signKey })).toMatchObject({ isLossless: true });
+    const onWarning = vi.fn();
+    expect(await standby.promote(primary, { verifyKey: signKey, onWarning })).toMatchObject({
+      isLossless: true,
+    });
+    expect(onWarning).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('--sign-key'));
+    expect(await takeOverFrom(standby.db.admin, { ...primary.source, signKey })).toMatchObject({
+      changed: true,
+    });
   });
 });
 
@@ -231,4 +239,42 @@ test('a promotion after a demotion by version 0.6.0 adds the note that its undo 
     expect(files.has(`${note}-promoted.json`)).toBe(true);
     for (const each of recordsOf(primary)) files.delete(each);
     await expect(undoDemotion(db.admin, { to })).rejects.toThrow(standby.db.clusterId);
+  }));
+
+test.for([false, true])(
+  'a promotion that is repeated at a later point links the timelines (explicit: %s)',
+  (takeOver) =>
+    withPair(async ({ sites, primary, standby, archiver, follower }) => {
+      const { store, files } = primary;
+      await Promise.all([archiver.stop(), follower.stop()]);
+      primary.archive({ heartbeat: 600 });
+      await primary.demote();
+      const stop = new AbortController();
+      const write: typeof store.write = (name, data) => store.write(name, data).then(() => stop.abort());
+      await expect(
+        standby.promote(primary, { takeOver, from: { ...store, write }, signal: stop.signal }),
+      ).rejects.toThrow('unfinished');
+      await sites.sleep(2_000);
+      const { point } = await standby.promote(primary, { takeOver });
+      const { id } = await standby.db.admin.backup({ to: store });
+      expect(await choose(memoryDestination(files), {})).toEqual({
+        id,
+        notes: expect.stringContaining(new Date(point.time).toISOString()),
+      });
+    }),
+);
+
+test('a forced takeover warns that it cannot fence a cluster with another destination', () =>
+  withPair(async ({ primary, standby, first }) => {
+    await primary.demote();
+    await standby.promote(primary);
+    const onWarning = vi.fn();
+    await takeOverFrom((await primary.restored(first)).db.admin, {
+      ...primary.source,
+      force: true,
+      onWarning,
+    });
+    expect(onWarning).toHaveBeenCalledExactlyOnceWith(
+      expect.stringContaining(`--replaces ${standby.db.clusterId}`),
+    );
   }));

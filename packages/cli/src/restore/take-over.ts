@@ -4,7 +4,7 @@ import { AbortedError, type RestoreSource, readBackupPosition } from '@flotilla/
 import { planTakeover, SuccessionRecords } from '@flotilla/client/internal/backups';
 import { CommandFailure, ExitCode } from '../failure.ts';
 import type { Output } from '../output.ts';
-import { fencedText, waitText } from '../standby/text.ts';
+import { fencedText, waitText, warningText } from '../standby/text.ts';
 import type { SourceLocation } from './open-source.ts';
 
 /** `restore --take-over`. */
@@ -46,6 +46,7 @@ export async function prepareTakeover(task: Task): Promise<() => Promise<void>> 
         throw new AbortedError('stopped by a signal before the restore began', { outcome: 'not-applied' });
       }),
     onWait: (ms) => output.note(waitText(ms, output.json)),
+    onWarning: (message) => output.note(warningText(message, output.json)),
   });
   const formerClusterId = planned.formerId;
   await new SuccessionRecords(store, formerClusterId).checkWritable();

@@ -125,6 +125,10 @@ async function recordSuccession(
     if (takeover !== undefined) await takeover.record(plan.point);
     else if (before.isLossless) await succession.recordPromotion(loadedPoint);
     formerClusterId = takeover?.formerId;
+    if (before.isLossless && options.verifyKey !== undefined && options.signKey === undefined)
+      options.onWarning?.(
+        'the record of this promotion is not signed, so commands with --verify-key cannot follow it: afterwards, run `flotilla standby take-over` here with --sign-key',
+      );
   } catch (error) {
     // A standby may lack the right to write, which must not prevent its promotion.
     if (!(error instanceof BackupError)) throw error;

@@ -39,9 +39,14 @@ export class SourceSuccession {
   async checkNotReplaced(point: PointState): Promise<void> {
     const state = await this.#read(point);
     if (!mayBeReplaced(state)) return;
+    const advice =
+      state.kind === 'replaced'
+        ? 'run `flotilla standby follow --resync` with the destination of the new primary'
+        : 'run `flotilla standby take-over` with --force on the new primary';
     throw new StandbyStop(
-      'foreign-point',
-      `${replacementText(this.#records.clusterId, state)}: run \`flotilla standby follow --resync\` with the destination of the new primary. If there is none, run \`flotilla standby demote --undo --force\` on the old one`,
+      // Only a proven takeover is a reason for a resync.
+      state.kind === 'replaced' ? 'foreign-point' : 'refused',
+      `${replacementText(this.#records.clusterId, state)}: ${advice}. If there is none, run \`flotilla standby demote --undo --force\` on the old one`,
     );
   }
 
@@ -64,9 +69,17 @@ export class SourceSuccession {
 
   /** Records a promotion that the last `assess` found to be lossless. */
   async recordPromotion({ id, time }: PointState): Promise<void> {
-    if (stateOf(this.#entries, this.#period).kind === 'replaced') return;
+    const state = stateOf(this.#entries, this.#period);
+    // An interrupted run may have recorded an earlier point.
+    const earlier = state.kind === 'replaced' ? state.takeover : undefined;
+    if (earlier?.point?.id === id) return;
     await this.#records.add(
-      { kind: 'takeover', successorId: this.#ownId, point: { id, time }, isExplicit: false },
+      {
+        kind: 'takeover',
+        successorId: this.#ownId,
+        point: { id, time },
+        isExplicit: earlier?.isExplicit ?? false,
+      },
       this.#entries,
       this.#period,
     );

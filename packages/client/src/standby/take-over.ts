@@ -18,11 +18,20 @@ interface Origin {
 export function planTakeoverBy(
   cluster: StandbyCluster,
   sourceId: string,
-  { from, signKey, verifyKey, force, onWait }: TakeOverOptions,
+  { from, signKey, verifyKey, force, onWait, onWarning }: TakeOverOptions,
 ): Promise<PlannedTakeover> {
   const { clusterId: successorId, ports } = cluster.core;
   const waiting = { wallMs: () => ports.clock.wallMs(), sleep: (ms: number) => cluster.sleep(ms), onWait };
-  return planTakeover({ store: from, sourceId, successorId, signKey, verifyKey, force, ...waiting });
+  return planTakeover({
+    store: from,
+    sourceId,
+    successorId,
+    signKey,
+    verifyKey,
+    force,
+    onWarning,
+    ...waiting,
+  });
 }
 
 /** Returns the cluster from which this one was promoted, restored or recovered. `backups` are newest first. */

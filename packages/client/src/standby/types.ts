@@ -62,6 +62,8 @@ export interface TakeOverOptions extends CallOptions, Signing, Pick<StandbyOptio
   readonly force?: boolean | undefined;
   /** Called before the command waits to see whether the former primary stores another point. */
   readonly onWait?: ((ms: number) => void) | undefined;
+  /** Called if the record cannot be stored, or may not take effect. */
+  readonly onWarning?: ((message: string) => void) | undefined;
 }
 
 export interface TakeOverResult {
@@ -81,8 +83,6 @@ export interface PromoteOptions extends StandbyOptions, Omit<TakeOverOptions, 'r
   readonly revisionFloor?: number | undefined;
   /** Keeps the standby's own users even if the primary has no complete record of its revocations. */
   readonly keepUsers?: boolean | undefined;
-  /** Called if the destination cannot record the promotion. */
-  readonly onWarning?: ((message: string) => void) | undefined;
 }
 
 /** What a promotion does to the standby's users, roles and credentials. Each item is a text such as `user shop`. */

@@ -98,7 +98,7 @@ export async function readRecord(
   )
     throw new BackupError(
       'bad-signature',
-      `${name} is not signed by this key: check the key, or repeat the command that wrote it with --sign-key`,
+      `${name} is not signed by this key: check the key, or ${kind === 'takeover' ? 'run `flotilla standby take-over` on the new primary' : 'repeat the command that wrote it'} with --sign-key`,
     );
   return { ...record, name, tag, time };
 }

@@ -21,6 +21,8 @@ export interface TakeoverRequest extends Pick<RecordKeys, 'signKey' | 'verifyKey
   readonly successorId: string;
   /** Takes over although the former primary still stores points, or its state is unknown. */
   readonly force?: boolean | undefined;
+  /** Called if the archiver of the former primary may never read the record. */
+  readonly onWarning?: ((message: string) => void) | undefined;
 }
 
 export interface PlannedTakeover {
@@ -105,18 +107,24 @@ export async function planTakeover(request: TakeoverRequest): Promise<PlannedTak
   const isRecorded = (found: readonly Entry[]): boolean =>
     fencingTakeover(stateOf(found, period))?.successorId === successorId;
   if (backups[0] !== undefined) await checkSignKey(request, backups[0]);
-  if (isRecorded(entries)) return { formerId, record: async () => false };
   if (formerId === successorId)
     throw refusal('same-cluster', `cluster ${formerId} cannot take over from itself: check the endpoints`);
-  if (backups.length === 0 && formerId === sourceId)
+  if (backups.length === 0 && formerId === sourceId && !isRecorded(entries))
     throw refusal(
       'not-followed',
       `the destination has no backup of cluster ${sourceId}: name the destination of its archiver`,
     );
   if (force !== true) await checkStopped(request, primary);
+  if (backups.length === 0 && formerId !== sourceId)
+    request.onWarning?.(
+      `cluster ${formerId} has no backup in this destination, so this takeover does not fence it: keep it stopped. If it has another destination, also run \`flotilla standby take-over\` there with --replaces ${formerId}`,
+    );
   return {
     formerId,
     async record(point) {
+      // An interrupted promotion may have recorded an earlier point.
+      const recordedId = fencingTakeover(stateOf(entries, period))?.point?.id;
+      if (isRecorded(entries) && recordedId === (point?.id ?? recordedId)) return false;
       const time = Math.min(backups.at(-1)?.time ?? 0, point?.time ?? Number.POSITIVE_INFINITY);
       await records.add({ kind: 'takeover', successorId, point, isExplicit: true }, entries, period, time);
       if (isRecorded(await records.read())) return true;

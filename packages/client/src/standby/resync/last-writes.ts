@@ -56,6 +56,6 @@ export async function verifyLastWrites(
   const cause = failure === undefined ? '' : `. Cause: ${failure.message}`;
   throw refusal(
     'not-archived',
-    `no usable restore point or backup has the last writes of this demoted cluster, so nothing was deleted: let its archiver store them, or run \`flotilla backup\` on it. If they are in another destination, name that with --former${cause}`,
+    `no usable restore point or backup has the last writes of this demoted cluster, so nothing was deleted: let its archiver store them, or run \`flotilla backup create\` on it. If they are in another destination, name that with --former${cause}`,
   );
 }

@@ -5,7 +5,7 @@ import type { RestoreSource } from '../../backup/ports.ts';
 import { refusal } from '../../backup/restore-target.ts';
 import { lastPeriodOf } from '../../backup/succession/period.ts';
 import { SuccessionRecords } from '../../backup/succession/records.ts';
-import { lastEntries, replacementText, stateOf } from '../../backup/succession/state.ts';
+import { mayBeReplaced, replacementText, stateOf } from '../../backup/succession/state.ts';
 import type { StandbyCluster } from '../cluster.ts';
 import { nameOf } from '../point-feed.ts';
 import type { FollowStandbyOptions } from '../types.ts';
@@ -31,7 +31,7 @@ export async function checkPrimary(
   const backups = (await backupsOf(from)).filter((each) => each.clusterId === clusterId && each.time <= time);
   const entries = await new SuccessionRecords(from, clusterId, { verifyKey, ownId: core.clusterId }).read();
   const state = stateOf(entries, await lastPeriodOf(from, backups));
-  if (state.kind === 'replaced')
+  if (mayBeReplaced(state))
     throw refusal(
       'source-replaced',
       `${replacementText(clusterId, state)}, so nothing was deleted: ${SUCCESSOR_ADVICE}`,
@@ -63,8 +63,8 @@ async function leadsTo(
     if (clusterId === wantedId) return true;
     for (const store of resync?.former === undefined ? [from] : [resync.former, from]) {
       const entries = await new SuccessionRecords(store, clusterId, { verifyKey }).read();
-      for (const entry of lastEntries(entries, { since }))
-        if ('successorId' in entry) reached.add(entry.successorId);
+      const state = stateOf(entries, { since });
+      if (state.kind === 'replaced') reached.add(state.takeover.successorId);
     }
   }
   return false;
