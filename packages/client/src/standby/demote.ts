@@ -1,10 +1,10 @@
+import { sha256Of } from '../backup/checksums.ts';
 import type { PointName } from '../backup/points/catalog.ts';
 import { answerOf } from '../backup/points/journal-calls.ts';
 import { lastPointOf } from '../backup/points/point-chain.ts';
 import { readPointFile } from '../backup/points/point-file.ts';
 import { refusal } from '../backup/restore-target.ts';
 import { signerOf } from '../backup/signature.ts';
-import { sha256Of } from '../backup/succession/record-file.ts';
 import { SuccessionRecords } from '../backup/succession/records.ts';
 import { isDemotedAt, mayBeReplaced, replacementText, stateOf } from '../backup/succession/state.ts';
 import { adminCall } from '../calls/admin-call.ts';

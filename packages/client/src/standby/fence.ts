@@ -1,8 +1,6 @@
 import { FlotillaError } from '@flotilla/base';
-import { StandbyStep, standbyRequest, standbyState } from '@flotilla/wire/internal/standby';
 import type { FollowOptions } from '../backup/points/follow-options.ts';
 import { lastPointOf } from '../backup/points/point-chain.ts';
-import { SMALL_STEPS_MAX } from '../backup/restore-target.ts';
 import type { Period, Takeover } from '../backup/succession/record.ts';
 import { SuccessionRecords } from '../backup/succession/records.ts';
 import { fencingTakeover, mayBeReplaced, replacementText, stateOf } from '../backup/succession/state.ts';
@@ -62,14 +60,10 @@ class Fence {
 
   /** An earlier demotion may have been interrupted. */
   async #isClosed(): Promise<boolean> {
-    const { marker, steps, shards } = this.#cluster;
+    const { marker } = this.#cluster;
     if (marker?.claim === this.#closedClaim) return true;
-    let isClosed = true;
-    await steps.each(shards, SMALL_STEPS_MAX, async (shard) => {
-      const result = await steps.submit(shard, standbyRequest.encode({ step: StandbyStep.inspect }));
-      const role = result && standbyState.decode(result.value).marker?.role;
-      if ((role ?? 'primary') === 'primary') isClosed = false;
-    });
+    const states = await this.#cluster.inspectShards();
+    const isClosed = states.every((state) => (state.marker?.role ?? 'primary') !== 'primary');
     if (isClosed) this.#closedClaim = marker?.claim;
     return isClosed;
   }

@@ -1,5 +1,5 @@
 import type { PointHeader } from '@flotilla/wire';
-import { sha256Of } from '../backup/succession/record-file.ts';
+import { sha256Of } from '../backup/checksums.ts';
 
 /** Compares the journal positions of points. A shard that a split has yet to create is at position 0. */
 

@@ -1,7 +1,7 @@
-import { DigestSum } from '@flotilla/wire';
 import { BackupError } from '../backup/backup-error.ts';
+import { digestOf } from '../backup/checksums.ts';
 import { readManifest } from '../backup/manifest.ts';
-import type { ArchiveStore, ShardMark } from '../backup/ports.ts';
+import type { ArchiveStore } from '../backup/ports.ts';
 import { refusal } from '../backup/restore-target.ts';
 import type { PointState } from './cluster.ts';
 import { nameOf, type PointFeed } from './point-feed.ts';
@@ -11,13 +11,6 @@ import type { PointRef, PromoteOptions, PromotionPlan } from './types.ts';
 
 /** A restore could not pass these either. */
 const BROKEN_CHAIN: ReadonlySet<string> = new Set(['missing-point', 'corrupt-point']);
-
-/** A split does not change the sum. */
-function digestOf(shards: readonly Pick<ShardMark, 'recordDigest'>[]): string {
-  const sum = new DigestSum();
-  for (const { recordDigest } of shards) sum.add(recordDigest.hi, recordDigest.lo);
-  return `${sum.hi}:${sum.lo}`;
-}
 
 /** Returns a backup of the primary or its successor from which data after `point` can be loaded. */
 export async function findLaterBackup(

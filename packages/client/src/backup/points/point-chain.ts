@@ -1,4 +1,4 @@
-import { createHash, randomUUID } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import type { PrefixPlacement } from '@flotilla/wire';
 import { samePrefixPlacements } from '@flotilla/wire/internal/prefix-placements';
 import type { MapDescription } from '@flotilla/wire/internal/shard-map';
@@ -7,6 +7,7 @@ import { lacksAncestor } from '../ancestry.ts';
 import { BackupError, isNotFound } from '../backup-error.ts';
 import { type BackupInfo, infoOf, readBackupInfo } from '../backup-info.ts';
 import { needsOldKey } from '../chain.ts';
+import { sha256Of } from '../checksums.ts';
 import { type Manifest, readManifest, signatureError } from '../manifest.ts';
 import { backupStartTime, isBackupId, isLongBefore, shardFileName } from '../names.ts';
 import type { Ancestry, ArchiveStore } from '../ports.ts';
@@ -28,10 +29,6 @@ export interface PointPolicies {
   /** The encoded users and roles; empty if there are none. */
   readonly auth: string;
   readonly prefixPlacements: readonly PrefixPlacement[];
-}
-
-function sha256Of(text: string): string {
-  return createHash('sha256').update(text).digest('hex');
 }
 
 /** Whether an error means that a file is unusable, as opposed to the store or the key. */

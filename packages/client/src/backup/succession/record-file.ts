@@ -1,6 +1,7 @@
-import { createHash, randomBytes } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { isCount } from '@flotilla/base';
 import { BackupError, corruptFile } from '../backup-error.ts';
+import { sha256Of } from '../checksums.ts';
 import type { BackupStore } from '../ports.ts';
 import { isValidSignature, signerOf } from '../signature.ts';
 import { readJson, writeJson } from '../store-io.ts';
@@ -25,10 +26,6 @@ export interface RecordKeys {
 }
 
 type Contents = Statement & { readonly clusterId: string; readonly predecessors: readonly string[] };
-
-export function sha256Of(text: string): string {
-  return createHash('sha256').update(text).digest('hex');
-}
 
 /** A cluster ID may have characters that a file name cannot. */
 export function clusterName(clusterId: string): string {

@@ -1,12 +1,11 @@
 import type { BackupInfo } from '../backup-info.ts';
 import { readManifest, signatureError } from '../manifest.ts';
-import { parsePointId } from '../points/catalog.ts';
 import { backupsOf } from '../points/point-chain.ts';
 import type { ArchiveStore } from '../ports.ts';
 import { refusal } from '../restore-target.ts';
 import { signerOf } from '../signature.ts';
 import { storesPoints, type Waiting } from './activity.ts';
-import { lastPeriodOf } from './period.ts';
+import { lastPeriodOf, periodStartAt } from './period.ts';
 import type { Entry, Period, PointRef } from './record.ts';
 import type { RecordKeys } from './record-file.ts';
 import { SuccessionRecords } from './records.ts';
@@ -55,7 +54,7 @@ async function findPrimary(request: TakeoverRequest): Promise<Primary> {
       return { records, entries, period, backups: own.filter(({ time }) => time >= period.since) };
     visited.add(`${clusterId} ${period.since}`);
     const { takeover } = state;
-    [clusterId, start] = [takeover.successorId, parsePointId(takeover.point?.id ?? '')?.time ?? 0];
+    [clusterId, start] = [takeover.successorId, periodStartAt(takeover.point?.id)];
   }
 }
 

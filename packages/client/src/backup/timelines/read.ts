@@ -1,6 +1,6 @@
-import { DigestSum } from '@flotilla/wire';
 import { correctedTime } from '../../core/index.ts';
 import { BackupError } from '../backup-error.ts';
+import { digestOf } from '../checksums.ts';
 import { ancestryName } from '../names.ts';
 import { type LinkedPoint, linkPoints } from '../points/catalog.ts';
 import { readPointFile } from '../points/point-file.ts';
@@ -20,12 +20,9 @@ import { linkTimelines, takeoversIn } from './successors.ts';
 type PointFacts = Pick<Instant, 'time' | 'position' | 'error'>;
 
 function positionOf(shards: readonly ShardMark[]): Position {
-  // A split does not change the sum.
-  const sum = new DigestSum();
-  for (const { recordDigest } of shards) sum.add(recordDigest.hi, recordDigest.lo);
   return {
     revisions: shards.map(({ revision }) => revision),
-    digest: `${sum.hi}:${sum.lo}`,
+    digest: digestOf(shards),
   };
 }
 
