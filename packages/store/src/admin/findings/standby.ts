@@ -87,7 +87,7 @@ const findings: Record<Exclude<StandbyStatus['state'], 'following'>, typeof load
   demoted: () => ({
     severity: 'critical',
     what: 'this cluster is demoted',
-    evidence: 'it was closed so that its standby can be promoted without loss',
+    evidence: 'it was closed for a planned switch, or because another cluster has taken over',
     next: 'repeat the last standby command if it was interrupted. Then promote the standby, and follow it here with --resync. Undo the demotion only if no standby has been promoted',
     command: 'flotilla help standby',
   }),
