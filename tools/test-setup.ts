@@ -6,6 +6,15 @@ import './compare-bytes.ts';
 // Property tests use a fixed seed, unless FLOTILLA_SEED names another one.
 fc.configureGlobal({ seed: Number(process.env.FLOTILLA_SEED ?? 1) });
 
+// A test that has no S3 server must reach neither AWS nor the instance metadata service. Child processes inherit this.
+Object.assign(process.env, {
+  AWS_EC2_METADATA_DISABLED: 'true',
+  AWS_ENDPOINT_URL: 'http://127.0.0.1:1',
+  AWS_ACCESS_KEY_ID: 'test-access-key',
+  AWS_SECRET_ACCESS_KEY: 'test-secret-key',
+});
+delete process.env.AWS_ENDPOINT_URL_S3;
+
 // The previous file of this worker may have left spies and fake timers.
 vi.restoreAllMocks();
 vi.useRealTimers();
