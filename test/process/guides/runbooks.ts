@@ -86,6 +86,10 @@ export async function expectRunbooksRun(
   expect(await run('curl --cacert "$FLOTILLA_TLS_CA" https://ADDRESS/readyz')).toBe('ready');
   expect(await run('curl --cacert "$FLOTILLA_TLS_CA" https://ADDRESS/livez')).toBe('ok');
   await run('flotilla backup create DEST --encryption-key KEY');
+  // This cluster is open, so a resync must not empty it.
+  await prepare('flotilla put kept value');
+  await expectRefusal('flotilla standby follow DEST --encryption-key KEY --resync', 'is not empty');
+  expect(await prepare('flotilla get kept')).toBe('value');
   await run('flotilla backup unfollow');
   await run('flotilla transfer-leader GID STORE');
 

@@ -101,6 +101,8 @@ const optional = [
   'store --kubernetes-credentials',
   // The scaler reads this file only in a new cluster. It logs a failure and tries again.
   'scale --app-token-file',
+  // A follower must start while the former site is down, so it reads this destination only before a resync.
+  'standby --former',
 ];
 
 const faults = {
