@@ -204,3 +204,16 @@ test('values of a map may differ in the order of their keys, but not in their da
   await propose(leader);
   expect((await cluster.failure(follower.node.closed)).code).toBe('FLOTILLA_DIVERGED');
 });
+
+test('unchanged code whose restore resets a field opens after a crash, as in 0.6.0', async () => {
+  const machine = {
+    ...inMemory(2),
+    snapshot: (state: Fees) => state,
+    restore: (state: Fees) => ({ ...state, padding: '' }),
+  };
+  const { cluster, leader, propose } = await afterTenCommands(machine);
+  await cluster.run(1_100);
+  expect(leader.node.status().warnings.join()).toContain('its replay is not checked');
+  for (const each of cluster.nodes) each.crash().start();
+  expect(await propose(leader)).toBe(22);
+});

@@ -19,8 +19,8 @@ const HASH = 'h';
 /** Added to the size of each command, which bounds the number of commands between two snapshots. */
 const COMMAND_OVERHEAD_BYTES = 256;
 const INEXACT_RESTORE: string =
-  'restore changes the state, so a node that restarts will differ from the others: correct it, so that the snapshot ' +
-  'of its result has the same data';
+  'restore changes the state, so a node that restarts will differ from the others, and its replay is not checked: ' +
+  'correct it, so that the snapshot of its result has the same data';
 
 const journalRecord = message(struct({ index: u53, timeMs: u53, command: remainingBytes }));
 /** The hash of the object after the first `position` commands of the journal. */
@@ -109,7 +109,8 @@ export class MemoryProgram implements Program {
   }
 
   storeHash(transaction: Transaction, index: number): void {
-    if (this.#snapshotBytes === 0) return;
+    // After an inexact restore, not even the same code would reach the hash.
+    if (this.#snapshotBytes === 0 || !this.#isRestoreExact) return;
     const { applyVersion } = transaction.versions;
     try {
       const hash = dataHash(this.#encode(this.#state, transaction.versions));

@@ -21,8 +21,7 @@ export function changedReplay(index: number, version: number): UsageError {
   return new IncompatibleCodeError(
     `this code would change the acknowledged state as of command ${index}. The data is unchanged: return to the ` +
       `former code, or keep the behaviour of version ${version} in apply, snapshot and restore, and make the change ` +
-      'in a higher applyVersion. If the code is unchanged, check that restore keeps all data of the snapshot. ' +
-      'If the former code was wrong or not deterministic, rebuild the node from a correct ' +
+      'in a higher applyVersion. If the former code was wrong or not deterministic, rebuild the node from a correct ' +
       `one, or accept the changed state with the option acceptReplayAt: ${index}`,
     { index },
   );
