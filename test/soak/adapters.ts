@@ -7,13 +7,15 @@ import type { Context } from './context.ts';
 type Adapters = typeof import('@flotilla/client/keyv') & typeof import('@flotilla/client/level');
 
 const ENTRIES = 300;
+const DUMP = 'adapters.jsonl';
 
 /** Copies a Level database into a Keyv cache of the same name, and clears one after the other. Then stores a large value in each. */
 export async function keyvAndLevel({ db, deployment, random }: Context): Promise<void> {
   const module = deployment.pathOf('adapters.mjs');
   writeFileSync(module, "export * from 'flotilla/keyv'; export * from 'flotilla/level';");
   const adapters: Adapters = await import(pathToFileURL(module).href);
-  const view = db.namespace(`soak/adapters/${random.below(1e9)}/`);
+  const prefix = `soak/adapters/${random.below(1e9)}/`;
+  const view = db.namespace(prefix);
   await using level = new adapters.FlotillaLevel(view, 'items');
   const cache = new Keyv({
     store: new adapters.KeyvFlotilla(Promise.resolve(view)),
@@ -42,4 +44,15 @@ export async function keyvAndLevel({ db, deployment, random }: Context): Promise
   assert.ok((await cache.get(longKey)) === large, 'a large value with a long key has changed');
   await Promise.all([level.clear(), cache.clear()]);
   assert.equal(await view.count(), 0);
+
+  // The parts are loaded before their key, and `clear` runs a collection in between.
+  await level.put('key', large);
+  const [reference = '', ...parts] = (await deployment.flotilla('dump', prefix)).split('\n');
+  for (const lines of [parts, [reference]]) {
+    await level.clear();
+    writeFileSync(deployment.pathOf(DUMP), lines.join('\n'));
+    await deployment.flotilla('load', DUMP);
+  }
+  assert.ok((await level.get('key')) === large, 'a loaded large value has changed');
+  await db.deleteRange({ prefix });
 }

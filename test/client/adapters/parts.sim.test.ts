@@ -29,10 +29,10 @@ describe.each(adapters)('%s', (name, open) => {
       );
       expect(records).toEqual([
         [`${name}/a/full`, MIB],
-        [`${name}/a/key`, `${MARKER}${FIRST_ID} 1048577 permanent`],
-        [`${reserved}data/${FIRST_ID}/0`, MIB],
-        [`${reserved}data/${FIRST_ID}/1`, 'x'],
+        [`${name}/a/key`, `${MARKER}${FIRST_ID} 1048577 permanent 3 2c70e12b7a0646f9`],
         [`${reserved}owner/${FIRST_ID}`, 'key'],
+        [`${reserved}part/${FIRST_ID}/0`, MIB],
+        [`${reserved}part/${FIRST_ID}/1`, 'x'],
       ]);
     }));
 
@@ -65,7 +65,7 @@ describe.each(adapters)('%s', (name, open) => {
     withScene(async ({ db, cluster }) => {
       const reader = await open(db);
       await reader.set('key', OLD);
-      intercept(db, 'get', 4, async (send) => {
+      intercept(db, 'get', 3, async (send) => {
         await (await open(cluster.client())).set('key', NEW);
         return send();
       });
@@ -143,7 +143,7 @@ describe.each(adapters)('%s', (name, open) => {
     withScene(async ({ db, warnings }) => {
       const subject = await open(db);
       await subject.set('damaged', OLD);
-      await db.delete(bytes(`${reserved}data/${FIRST_ID}/1`));
+      await db.delete(bytes(`${reserved}part/${FIRST_ID}/1`));
       await expect(subject.get('damaged')).rejects.toMatchObject({ code: 'FLOTILLA_MISSING_PARTS' });
       await expect(subject.list()).rejects.toMatchObject({ code: 'FLOTILLA_MISSING_PARTS' });
       expect(warnings).toEqual([expect.stringContaining('write the key again')]);
@@ -207,7 +207,7 @@ test('a Level value with the bytes of a reference reads unchanged', () =>
     const level = new FlotillaLevel<string, Buffer>(db, 'a', { valueEncoding: 'buffer' });
     await level.put('key', bytes(OLD));
     const reference = Buffer.from((await db.get('level/a/key'))?.value ?? []);
-    const values = [reference, bytes(MARKER), bytes(`${MARKER}${FIRST_ID}7 5 expiring`)];
+    const values = [reference, bytes(MARKER), bytes(`${MARKER}${FIRST_ID}7 5 expiring 1 0123456789abcdef`)];
     await db.putMany(values.map((value, at) => [`level/a/${at}`, value]));
     expect(await level.getMany(['0', '1', '2'])).toEqual(values);
     await level.put('key', reference);

@@ -1,6 +1,7 @@
 import { appendFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, Db, UnavailableError } from '@flotilla/client';
+import { FlotillaLevel } from '@flotilla/client/level';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { S3Mock } from '../../../packages/cli/src/testing/s3-mock.ts';
 import { Cluster } from '../../support/process/cluster.ts';
@@ -312,4 +313,32 @@ describe('--encryption-key', () => {
       expect(result.err).not.toContain(first);
     }
   });
+});
+
+test("an adapter's large value is copied whole, or the command says that it is not", async () => {
+  const value = 'x'.repeat(1_100_000);
+  const read = async (name: string): Promise<boolean> =>
+    (await new FlotillaLevel(db, name).get('docs/a')) === value;
+  await new FlotillaLevel(db, 'books').put('docs/a', value);
+  const dest = await backUp({ other: '' });
+  const whole = await run('dump level/books/');
+  const part = await run('dump level/books/docs/');
+  for (const { code, err } of [part, await run(`dump level/books/docs/ --from-backup ${dest}`)])
+    expect([code, err]).toEqual([1, expect.stringContaining('lacks parts of 1 large value')]);
+  await db.deleteRange({ prefix: '' });
+
+  expect(await run(`restore ${dest} --prefix level/books/docs/`)).toMatchObject(
+    refusal('restore the whole prefix "level/books/"'),
+  );
+  expect(await db.count()).toBe(0);
+  await events(`restore ${dest} --prefix level/books/ --to-prefix level/old/`);
+  expect(await read('old')).toBe(true);
+
+  expect((await run('load -', part.out)).err).toContain('such as "level/books/docs/a"');
+  await events('load -', whole.out);
+  expect(await read('books')).toBe(true);
+  const leases = (await Array.fromAsync(db.scan({ withTtl: true }))).filter(
+    (each) => each.text() === 'import',
+  );
+  expect(leases.map(({ ttl = 0 }) => Math.round(ttl / HOUR_MS))).toEqual([168, 168]);
 });

@@ -10,6 +10,7 @@ import { bytesOfArgument } from '../text/bytes.ts';
 import { Progress } from '../text/progress.ts';
 import { dumpFromCluster } from '../transfer/dump-from-cluster.ts';
 import type { InputOptions } from '../transfer/formats.ts';
+import { IncompleteValues, withImportLeases } from '../transfer/large-values.ts';
 import { type LoadSummary, loadEntries, loadFailure } from '../transfer/load.ts';
 import { LoadPlan, planFailure } from '../transfer/load-plan.ts';
 import { IGNORED_FIELD } from '../transfer/record.ts';
@@ -202,6 +203,7 @@ const load = defineCommand({
     const { continueOnError } = options;
     const plan = options.plan ? new LoadPlan(database) : undefined;
     const failures = new Failures(output, name, () => progress.clear());
+    const incomplete = new IncompleteValues();
     let bytesRead = 0;
     async function* chunks(): AsyncGenerator<Uint8Array> {
       for await (const chunk of openInput(file, io)) {
@@ -210,7 +212,7 @@ const load = defineCommand({
       }
     }
     const summary = await untilSignal((signal) =>
-      loadEntries(readEntries(chunks(), input), plan ?? database, {
+      loadEntries(readEntries(chunks(), input), plan ?? withImportLeases(database, incomplete), {
         continueOnError,
         ifAbsent: options.ifAbsent,
         signal,
@@ -225,6 +227,9 @@ const load = defineCommand({
       summary.stored + summary.failed + summary.existing + summary.expired === 0
     )
       input.warn('there are no records');
+    const missing = summary.resumeLine === undefined ? incomplete.describe() : undefined;
+    if (missing !== undefined)
+      input.warn(`the input lacks ${missing}. Reads fail until the rest of the adapter's prefix is loaded`);
     const seconds = progress.elapsedMs / 1000;
     const { stored, failed, existing, expired, bytes, resumeLine } = summary;
     if (output.json) {

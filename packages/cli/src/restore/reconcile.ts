@@ -7,6 +7,8 @@ import {
   type KeyInfo,
   type SavedRecord,
 } from '@flotilla/client';
+import { type ReservedKey, reservedKeyOf } from '@flotilla/client/internal/part-layout';
+import { leaseForImport } from '../transfer/large-values.ts';
 import type { Batches } from './record-sorter.ts';
 import { WriteWindow } from './write-window.ts';
 
@@ -76,15 +78,33 @@ async function isLiveLock(database: Db, key: Uint8Array): Promise<boolean> {
   return isLockKey(key) && (await database.ttl(key)) !== Number.POSITIVE_INFINITY;
 }
 
+/** Restores a reserved record of an adapter's large value. Such a record is never modified. */
+async function restoreReserved(
+  database: Db,
+  saved: SavedRecord,
+  reserved: ReservedKey,
+  { overwrite, plan }: ReconcileOptions,
+): Promise<KeyOutcome> {
+  if (reserved.kind === 'lease') return 'unchanged';
+  if (!plan) await leaseForImport(database, reserved);
+  // An adapter may have collected the record since the scan.
+  if (await database.exists(saved.key)) return overwrite ? 'unchanged' : 'existing';
+  if (!plan) await put(database, saved, 0);
+  return 'created';
+}
+
 async function restoreKey(
   database: Db,
   saved: SavedRecord,
   live: LiveRecord | undefined,
-  { overwrite, plan }: ReconcileOptions,
+  options: ReconcileOptions,
 ): Promise<KeyOutcome> {
+  const { overwrite, plan } = options;
   if (saved.expiresAt !== 0 && isLockKey(saved.key)) return 'locks';
   // A key that was renewed after the backup is therefore neither overwritten nor deleted.
   if (saved.expiresAt !== 0 && saved.expiresAt <= Date.now()) return 'expired';
+  const reserved = reservedKeyOf(saved.key);
+  if (reserved !== undefined) return restoreReserved(database, saved, reserved, options);
   if (live !== undefined && !overwrite) return 'existing';
   if (live !== undefined && (await isLiveLock(database, saved.key))) return 'locks';
   if (live !== undefined && (await isSame(database, saved, live))) return 'unchanged';
@@ -129,8 +149,11 @@ export async function reconcile(database: Db, records: Batches, options: Reconci
     );
     window.add(reported, key.length + valueBytes);
   };
-  const remove = (extra: LiveRecord): Promise<void> =>
-    start(extra.keyBytes, extra.value?.length ?? 0, () => removeKey(database, extra, options));
+  const remove = async (extra: LiveRecord): Promise<void> => {
+    // Only an adapter deletes parts. These may belong to a key that was written after the scan had passed it.
+    if (reservedKeyOf(extra.keyBytes) === undefined)
+      await start(extra.keyBytes, extra.value?.length ?? 0, () => removeKey(database, extra, options));
+  };
   try {
     let live = await nextLive();
     for await (const batch of records) {

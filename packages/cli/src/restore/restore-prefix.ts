@@ -6,6 +6,7 @@ import { CommandFailure, ExitCode, failureOf } from '../failure.ts';
 import { historyAdvice } from '../history/advice.ts';
 import { untilSignal } from '../signals/until-signal.ts';
 import { bytesOfArgument, printable } from '../text/bytes.ts';
+import { checkPartsWithin } from '../transfer/large-values.ts';
 import { KEY_BYTES_MAX } from '../transfer/record.ts';
 import type { PrefixOptions } from './flags.ts';
 import { PrefixReport } from './prefix-report.ts';
@@ -71,8 +72,10 @@ export async function restorePrefix(
   const startedAt = performance.now();
   const database = await context.database(timeoutMs);
   using sorter = new RecordSorter();
-  const take = (records: readonly SavedRecord[]): Promise<void> =>
-    sorter.add(equalBytes(from, to) ? records : records.map((record) => renamed(record, request)));
+  const take = (records: readonly SavedRecord[]): Promise<void> => {
+    for (const { key, value } of records) checkPartsWithin(from, key, value, hex);
+    return sorter.add(equalBytes(from, to) ? records : records.map((record) => renamed(record, request)));
+  };
   await untilSignal(async (signal) => {
     // Finds a missing permission before the backup is read, which can take long.
     await database.count({ prefix: to, limit: 1, signal });

@@ -2,6 +2,7 @@ import type { Output } from '../output.ts';
 import { readSource } from '../restore/read-source.ts';
 import { RecordSorter } from '../restore/record-sorter.ts';
 import type { SourceSelection } from '../restore/source-flags.ts';
+import { IncompleteValues } from './large-values.ts';
 import { dumpFields } from './record.ts';
 
 /** Prints the records of a backup as `dump` would have at its instant. A corrupt backup prints nothing. */
@@ -13,10 +14,13 @@ export async function dumpFromBackup(
 ): Promise<void> {
   using sorter = new RecordSorter();
   await readSource(output, dest, options, { prefix, take: (records) => sorter.add(records) });
+  const incomplete = new IncompleteValues();
   for await (const batch of sorter.sorted()) {
     for (const record of batch) {
       if (output.closed) return;
+      incomplete.add(record.key, record.value);
       await output.value(dumpFields(record));
     }
   }
+  incomplete.checkDump();
 }

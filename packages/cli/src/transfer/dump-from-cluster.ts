@@ -1,6 +1,7 @@
 import type { Db, KeyRecord, ReadOptions, SavedRecord } from '@flotilla/client';
 import type { Context } from '../command-spec.ts';
 import { failureOf } from '../failure.ts';
+import { IncompleteValues } from './large-values.ts';
 import { dumpFields } from './record.ts';
 
 /** The expiry times of one batch are read concurrently. */
@@ -68,6 +69,7 @@ async function withExpiry(
 export async function dumpFromCluster(database: Db, prefix: Uint8Array, context: Context): Promise<void> {
   const { output, globals } = context;
   const batch: KeyRecord[] = [];
+  const incomplete = new IncompleteValues();
   let bytes = 0;
   const print = async (): Promise<void> => {
     bytes = 0;
@@ -77,9 +79,11 @@ export async function dumpFromCluster(database: Db, prefix: Uint8Array, context:
     for (const record of records) if (record !== undefined) await output.value(dumpFields(record));
   };
   for await (const record of dumpedRecords(database, prefix, context)) {
+    incomplete.add(record.keyBytes, record.value);
     bytes += record.value.length;
     if (batch.push(record) === BATCH_RECORDS || bytes >= BATCH_BYTES) await print();
     if (output.closed) return;
   }
   await print();
+  incomplete.checkDump();
 }

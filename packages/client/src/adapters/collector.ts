@@ -50,9 +50,9 @@ export class Collector {
     this.#hasWritten = false;
     this.#isDenied = false;
     try {
-      const { used, uploading } = await this.#parts.deleteUnused();
-      this.#delayMs = DELAY_MS + used * DELAY_PER_VALUE_MS;
-      if (uploading > 0) this.#schedule();
+      const { used, leased } = await this.#parts.deleteUnused();
+      this.#delayMs = DELAY_MS + (used + leased) * DELAY_PER_VALUE_MS;
+      if (leased > 0) this.#schedule();
     } catch (error) {
       const { code, retry } = error as CallError;
       this.#isDenied = code === 'FLOTILLA_PERMISSION_DENIED';

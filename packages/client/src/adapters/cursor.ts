@@ -1,7 +1,7 @@
 import type { ScanRange } from '../calls/ranges.ts';
 import type { KeyInfo, KeyRecord } from '../values.ts';
 import { explained } from './errors.ts';
-import { referenceIn } from './parts.ts';
+import { referenceIn } from './part-layout.ts';
 import type { Records } from './records.ts';
 import { type StoredRange, startsWith } from './shared.ts';
 

@@ -2,7 +2,7 @@ import { AbstractIterator } from 'abstract-level';
 import { Cursor } from './cursor.ts';
 import type { Entries } from './entries.ts';
 import type { LevelKeys, LevelRange } from './level-keys.ts';
-import { PART_BYTES } from './parts.ts';
+import { PART_BYTES } from './part-layout.ts';
 import type { StoredRange } from './shared.ts';
 
 export interface IteratorOptions extends LevelRange {

@@ -1,5 +1,5 @@
 import { limitError } from './errors.ts';
-import { MARKER } from './parts.ts';
+import { MARKER } from './part-layout.ts';
 import { type StoredRange, startsWith } from './shared.ts';
 
 /** The options of an iterator or of `clear`, as abstract-level passes them. */

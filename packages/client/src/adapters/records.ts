@@ -4,7 +4,8 @@ import { warnOnce } from '../warnings.ts';
 import { Collector } from './collector.ts';
 import { namespaceBytesOf } from './connection.ts';
 import { adapterError, limitError } from './errors.ts';
-import { PART_BYTES, Parts, referenceIn, VALUE_BYTES_MAX, writeOf } from './parts.ts';
+import { PART_BYTES, referenceIn, VALUE_BYTES_MAX } from './part-layout.ts';
+import { Parts, writeOf } from './parts.ts';
 import { type Change, type Key, lastOfEachKey, mapInSteps, type StoredRange } from './shared.ts';
 
 const KEY_BYTES_MAX = 1_024;
@@ -116,7 +117,7 @@ export class Records<V> {
     for (let attempt = 0; attempt < READ_ATTEMPTS_MAX; attempt++) {
       const reference = referenceIn(record?.value);
       if (record === undefined || reference === undefined) return record?.value;
-      const isOwner = await this.parts.isOwner(first.keyBytes, reference);
+      const isOwner = this.parts.isOwner(first.keyBytes, reference);
       const value = isOwner ? await this.parts.read(reference) : undefined;
       if (value !== undefined) return value;
       const version: number = record.version;
@@ -126,7 +127,7 @@ export class Records<V> {
       // The key has not changed, so no collection has deleted the parts.
       if (reference.isExpiring && !this.#encoding.isBinary) return undefined;
       const code = 'FLOTILLA_MISSING_PARTS';
-      const message = `${JSON.stringify(first.key)} refers to parts that are missing: restore the adapter's whole prefix, or write the key again`;
+      const message = `${JSON.stringify(first.key)} refers to parts that are missing: finish a restore or load of the adapter's whole prefix, or write the key again`;
       warnOnce(code, message);
       if (!isOwner && this.#encoding.isBinary) return record.value;
       throw adapterError(code, 'never', message);

@@ -1,0 +1,97 @@
+import { binaryText, plural } from '@flotilla/base';
+import {
+  adapterPrefixOf,
+  leaseKey,
+  type ReservedKey,
+  referenceIn,
+  reservedKeyOf,
+} from '@flotilla/client/internal/part-layout';
+import { CommandFailure, ExitCode } from '../failure.ts';
+import { printable } from '../text/bytes.ts';
+import type { LoadTarget } from './load.ts';
+
+/** Keeps the large values of the Keyv and Level adapters whole when a command copies their records (decision 209). */
+
+const MISSING_PARTS = 'FLOTILLA_MISSING_PARTS';
+/** The lease outlasts the command, because the key of the value may arrive with a later run or another file. */
+const IMPORT_LEASE_MS = 7 * 86_400_000;
+
+/** Keeps running adapters from collecting a value whose key has not arrived yet. */
+export async function leaseForImport(target: LoadTarget, { prefix, id }: ReservedKey): Promise<void> {
+  await target.put(leaseKey(prefix, id), Buffer.from('import'), { ttl: IMPORT_LEASE_MS });
+}
+
+/** Takes the lease before each reserved record. It replaces a lease in the input, which would expire earlier. */
+export function withImportLeases(target: LoadTarget, values: IncompleteValues): LoadTarget {
+  return {
+    put(key, value, conditions) {
+      values.add(key, value);
+      const reserved = reservedKeyOf(key);
+      if (reserved === undefined) return target.put(key, value, conditions);
+      const leased = leaseForImport(target, reserved);
+      return reserved.kind === 'lease' ? leased : leased.then(() => target.put(key, value, conditions));
+    },
+  };
+}
+
+/** Refuses to restore a large value whose parts are outside of the restored prefix. */
+export function checkPartsWithin(prefix: Uint8Array, key: Uint8Array, value: Uint8Array, hex: boolean): void {
+  const reference = referenceIn(value);
+  const whole = reference && adapterPrefixOf(key, reference);
+  if (whole === undefined || whole.length >= prefix.length) return;
+  throw new CommandFailure(
+    `nothing was written, because "${printable(key, hex)}" has a large value of an adapter, whose parts are outside of --prefix: ` +
+      `restore the whole prefix "${printable(whole, hex)}". To recover only some entries, restore it under another name with --to-prefix, and copy them with the adapter`,
+    ExitCode.refused,
+    MISSING_PARTS,
+  );
+}
+
+interface PendingValue {
+  /** Negative while only parts have been seen. */
+  missingBytes: number;
+  key?: string;
+}
+
+/** Finds the large values that lack parts, among records in any order. It keeps one entry for each until it is whole. */
+export class IncompleteValues {
+  readonly #pending = new Map<string, PendingValue>();
+
+  add(key: Uint8Array, value: Uint8Array): void {
+    const reserved = reservedKeyOf(key);
+    if (reserved?.kind === 'part') this.#count(reserved.prefix, reserved.id, -value.length);
+    const reference = reserved === undefined ? referenceIn(value) : undefined;
+    // A value with a TTL may have expired before its parts were read.
+    if (reference === undefined || reference.isExpiring) return;
+    const prefix = adapterPrefixOf(key, reference);
+    if (prefix !== undefined) this.#count(prefix, reference.id, reference.length).key = printable(key, false);
+  }
+
+  /** Undefined if all values are whole. */
+  describe(): string | undefined {
+    const keys = [...this.#pending.values()].filter(({ missingBytes }) => missingBytes > 0);
+    if (keys[0] === undefined) return undefined;
+    return `parts of ${plural(keys.length, 'large value')} of an adapter, such as "${keys[0].key}"`;
+  }
+
+  /** Fails a dump that has printed all its records. */
+  checkDump(): void {
+    const missing = this.describe();
+    if (missing === undefined) return;
+    throw new CommandFailure(
+      `the dump lacks ${missing}. All other records are complete. Dump the adapter's whole prefix, such as level/NAME/. ` +
+        'If large values change during the dump, take a backup and use --from-backup',
+      ExitCode.refused,
+      MISSING_PARTS,
+    );
+  }
+
+  #count(prefix: Uint8Array, id: string, bytes: number): PendingValue {
+    const name = binaryText(prefix) + id;
+    const value = this.#pending.get(name) ?? { missingBytes: 0 };
+    value.missingBytes += bytes;
+    if (value.missingBytes === 0) this.#pending.delete(name);
+    else this.#pending.set(name, value);
+    return value;
+  }
+}

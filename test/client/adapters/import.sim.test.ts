@@ -1,0 +1,89 @@
+import type { Db, SavedRecord } from '@flotilla/client';
+import { describe, expect, test } from 'vitest';
+import { reconcile } from '../../../packages/cli/src/restore/reconcile.ts';
+import { IncompleteValues, withImportLeases } from '../../../packages/cli/src/transfer/large-values.ts';
+import { adapters, digest, intercept, large, type Subject, withScene } from './fixture.ts';
+
+const [OLD, NEW] = [large('old'), large('new')];
+
+/** Stores a large value, and returns its reference, its owner record and its two parts. */
+async function saved(db: Db, subject: Subject): Promise<SavedRecord[]> {
+  await subject.set('key', OLD);
+  return Array.fromAsync(db.scan(), ({ keyBytes, value }) => ({ key: keyBytes, value, expiresAt: 0 }));
+}
+
+/** `meanwhile` runs after the restore has scanned the cluster. */
+function restore(db: Db, records: SavedRecord[], meanwhile: () => Promise<unknown>): Promise<void> {
+  async function* batches(): AsyncGenerator<SavedRecord[]> {
+    await meanwhile();
+    yield records;
+  }
+  return reconcile(db, batches(), {
+    prefix: new Uint8Array(),
+    overwrite: false,
+    deleteExtra: true,
+    plan: false,
+    signal: new AbortController().signal,
+    report: () => undefined,
+  });
+}
+
+describe.each(adapters)('%s', (_, open) => {
+  test.each(['0123', '1230', '3210', '2031'])('keeps a value that is loaded in the order %s', (order) =>
+    withScene(async ({ db, fireTimers }) => {
+      const subject = await open(db);
+      const records = await saved(db, subject);
+      await subject.delete('key');
+      const incomplete = new IncompleteValues();
+      for (const at of order) {
+        const { key, value } = records[Number(at)] as SavedRecord;
+        await withImportLeases(db, incomplete).put(key, value);
+        await subject.set('other', '');
+        await fireTimers();
+      }
+      expect(digest(await subject.get('key'))).toBe(digest(OLD));
+      expect(incomplete.describe()).toBeUndefined();
+    }),
+  );
+
+  test.each([1, 2])('keeps the parts that are loaded before write %i of a collection', (step) =>
+    withScene(async ({ db, fireTimers }) => {
+      const subject = await open(db);
+      const [reference, ...others] = (await saved(db, subject)) as [SavedRecord, ...SavedRecord[]];
+      const target = withImportLeases(db, new IncompleteValues());
+      await subject.delete('key');
+      intercept(db, 'atomic', step, async (send) => {
+        for (const { key, value } of others) await target.put(key, value);
+        return send();
+      });
+      await fireTimers();
+      await target.put(reference.key, reference.value);
+      expect(digest(await subject.get('key'))).toBe(digest(OLD));
+    }),
+  );
+
+  test('restores the parts that are collected after the scan of a restore', () =>
+    withScene(async ({ db, fireTimers }) => {
+      const subject = await open(db);
+      const records = await saved(db, subject);
+      await subject.delete('key');
+      await restore(db, records, fireTimers);
+      expect(digest(await subject.get('key'))).toBe(digest(OLD));
+    }));
+
+  test('keeps the parts of an upload that commits after a restore has deleted the extra keys', () =>
+    withScene(async ({ db }) => {
+      const subject = await open(db);
+      intercept(db, 'atomic', 4, (send) => restore(db, [], async () => {}).then(send));
+      await subject.set('key', NEW);
+      expect(digest(await subject.get('key'))).toBe(digest(NEW));
+    }));
+
+  test('does not return a reference that was copied alone', () =>
+    withScene(async ({ db }) => {
+      const [{ key, value }] = (await saved(db, await open(db))) as [SavedRecord];
+      const copy = db.namespace('copy/');
+      await copy.put(key, value);
+      await expect((await open(copy)).get('key')).rejects.toMatchObject({ code: 'FLOTILLA_MISSING_PARTS' });
+    }));
+});
