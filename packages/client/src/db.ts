@@ -12,7 +12,7 @@ import {
   peekMany,
   putMany,
 } from './calls/many-keys.ts';
-import { admitted, delayDrain, refusal } from './calls/pending.ts';
+import { admitted, type DrainDelay, delayDrain, refusal } from './calls/pending.ts';
 import { count, type Expiry, expiryOf, type ScanRange, scan, scanKeys } from './calls/ranges.ts';
 import { asScan, type Scan } from './calls/scan.ts';
 import type { Scope } from './calls/scope.ts';
@@ -400,11 +400,11 @@ export class Db implements AsyncDisposable {
   }
 
   /**
-   * Makes a later drain accept calls until `work` has settled.
+   * Adds or removes a function that a drain awaits before it refuses calls.
    * @internal
    */
-  delayDrain(work: Promise<unknown>): void {
-    delayDrain(this.#scope.core, work);
+  delayDrain(delay: DrainDelay, isNeeded: boolean): void {
+    delayDrain(this.#scope.core, delay, isNeeded);
   }
 
   /**

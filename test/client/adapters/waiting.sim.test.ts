@@ -32,6 +32,14 @@ describe.each(adapters)('%s', (_, open) => {
     }),
   );
 
+  test('completes the read of a large value during a drain', () =>
+    withScene(async ({ db }) => {
+      const subject = await open(db);
+      await subject.set('a', large('a'));
+      const [value] = await Promise.all([subject.get('a'), db.close({ drain: true })]);
+      expect(digest(value)).toBe(digest(large('a')));
+    }));
+
   test('combines the waiting calls on a busy key', () =>
     withScene(async ({ db }) => {
       const subject = await open(db);

@@ -54,13 +54,15 @@ interface RangeWrite<Note> extends Span {
 export class CallOrder<Note> {
   readonly #lastTurns = new Map<string, Turn<Note>>();
   readonly #rangeWrites: RangeWrite<Note>[] = [];
-  readonly #onWait: (result: Promise<unknown>) => void;
+  readonly #onBusy: (isBusy: boolean) => void;
+  #calls = 0;
   #lastNumber = 0;
   #waitingCalls = 0;
   #waitingBytes = 0;
 
-  constructor(onWait: (result: Promise<unknown>) => void) {
-    this.#onWait = onWait;
+  /** `onBusy` is called when the first call begins, and when the last one ends. */
+  constructor(onBusy: (isBusy: boolean) => void) {
+    this.#onBusy = onBusy;
   }
 
   /** `bytes` is the size of the call's values. `join` returns the `note` of a write while that waits. */
@@ -99,6 +101,7 @@ export class CallOrder<Note> {
   }
 
   #enqueue(target: string | string[] | Span, isWrite: boolean): Call<Note> {
+    if (this.#calls++ === 0) this.#onBusy(true);
     const number = ++this.#lastNumber;
     const call: Call<Note> = { number, turns: [], blockers: 0, range: undefined, wait: undefined };
     if (typeof target === 'string') this.#addKey(call, target, isWrite);
@@ -137,7 +140,7 @@ export class CallOrder<Note> {
   }
 
   #wait<T>(call: Call<Note>, action: () => Promise<T>, bytes: number, note: Note | undefined): Promise<T> {
-    const result = new Promise<T>((resolve) => {
+    return new Promise<T>((resolve) => {
       const start = (): void => {
         call.wait = undefined;
         this.#count(wait, -wait.calls, -wait.bytes);
@@ -147,8 +150,6 @@ export class CallOrder<Note> {
       call.wait = wait;
       this.#count(wait, 1, bytes);
     });
-    this.#onWait(result);
-    return result;
   }
 
   #count(wait: Wait<Note>, calls: number, bytes: number): void {
@@ -183,6 +184,7 @@ export class CallOrder<Note> {
   }
 
   #finish({ turns, range }: Call<Note>, timeout: Timeout | undefined): void {
+    if (--this.#calls === 0) this.#onBusy(false);
     for (const turn of turns) {
       if (--turn.unfinished > 0) continue;
       if (turn.next === undefined) this.#lastTurns.delete(turn.name);

@@ -1,3 +1,4 @@
+import type { DrainDelay } from '../calls/pending.ts';
 import type { Db } from '../db.ts';
 import { warnOnce } from '../warnings.ts';
 
@@ -14,7 +15,7 @@ export class Connection {
   pending: Promise<void> | undefined;
   #db: Db | undefined;
   #failure: unknown;
-  readonly #earlyCalls: Promise<unknown>[] = [];
+  readonly #earlyDelays: DrainDelay[] = [];
 
   constructor(adapter: string, given: Db | PromiseLike<Db>) {
     const accept = (db: Db): void => {
@@ -24,12 +25,12 @@ export class Connection {
         );
       this.#db = db;
       this.pending = undefined;
-      for (const call of this.#earlyCalls.splice(0)) this.delayDrain(call);
+      for (const delay of this.#earlyDelays.splice(0)) this.delayDrain(delay, true);
     };
     const fail = (error: unknown): void => {
       this.#failure = error;
       this.pending = undefined;
-      this.#earlyCalls.length = 0;
+      this.#earlyDelays.length = 0;
       warnOnce(
         'FLOTILLA_ADAPTER_NOT_CONNECTED',
         `${adapter} has no client, so all its calls fail: connect again and create a new adapter (${String(error)})`,
@@ -45,10 +46,10 @@ export class Connection {
     return this.#db;
   }
 
-  /** Lets `close({ drain: true })` complete a call that has not yet made all its requests. */
-  delayDrain(call: Promise<unknown>): void {
+  /** Lets `close({ drain: true })` complete the adapter's calls. None of them ends while the connection is pending. */
+  delayDrain(delay: DrainDelay, isNeeded: boolean): void {
     const hooks: Hooks | undefined = this.#db;
-    if (this.pending === undefined) hooks?.delayDrain?.(call);
-    else this.#earlyCalls.push(call);
+    if (this.pending === undefined) hooks?.delayDrain?.(delay, isNeeded);
+    else this.#earlyDelays.push(delay);
   }
 }

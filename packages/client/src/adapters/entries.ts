@@ -83,14 +83,14 @@ export class Entries<V extends Bytes> {
   }
 
   async clear(range: StoredRange): Promise<void> {
-    await this.#writeInSteps(spanOf(range), () => this.#records.clear(range));
+    await this.#order.run(spanOf(range), true, () => this.#records.clear(range));
     if (range.from.equals(this.range.from) && range.to.equals(this.range.to))
       await this.#records.collector.collect();
   }
 
   /** Deletes the first or last entries of a range. */
   clearSome(range: StoredRange, reverse: boolean, limit: number): Promise<void> {
-    return this.#writeInSteps(spanOf(range), async () => {
+    return this.#order.run(spanOf(range), true, async () => {
       const records = this.#records;
       const options = { reverse, limit, values: false };
       const cursor = new Cursor(Promise.resolve(records), range, options, ({ keyBytes }) =>
@@ -122,20 +122,14 @@ export class Entries<V extends Bytes> {
   #writeKeys<T>(changes: readonly Change<V>[], action: () => Promise<T>): Promise<T> {
     const names = changes.map(({ key }) => nameOf(key));
     const bytes = changes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
-    return this.#writeInSteps(names, action, bytes);
-  }
-
-  #writeInSteps<T>(target: string[] | Span, action: () => Promise<T>, bytes = 0): Promise<T> {
-    const result = this.#order.run(target, true, action, bytes);
-    // Until there is a client, every accepted call waits, and is reported for that reason.
-    if (this.#connection.pending === undefined) this.#connection.delayDrain(result);
-    return result;
+    return this.#order.run(names, true, action, bytes);
   }
 
   /** A pending connection counts as a first write of all keys. */
   get #order(): CallOrder<CombinedWrite<V>> {
     if (this.#orderOnceUsed === undefined) {
-      this.#orderOnceUsed = new CallOrder((call) => this.#connection.delayDrain(call));
+      const ended = (): Promise<void> => this.#order.ended(spanOf(this.range));
+      this.#orderOnceUsed = new CallOrder((isBusy) => this.#connection.delayDrain(ended, isBusy));
       const { pending } = this.#connection;
       if (pending !== undefined) void this.#orderOnceUsed.run(spanOf(this.range), true, () => pending);
     }

@@ -25,19 +25,20 @@ export function admitted<T>(core: ClientCore, start: () => Promise<T>): Promise<
   return refusal(core) ?? tracked(core, start());
 }
 
-const delays = new WeakMap<ClientCore, Set<Promise<unknown>>>();
+/** Resolves when the current calls of an adapter have ended. They make further calls, which a drain must not refuse. */
+export type DrainDelay = () => Promise<void>;
 
-/** Records a call of an adapter that will make further calls of the client, which a drain must not refuse. */
-export function delayDrain(core: ClientCore, work: Promise<unknown>): void {
-  const pending = delays.get(core) ?? new Set();
-  delays.set(core, pending.add(work));
-  const forget = (): boolean => pending.delete(work);
-  work.then(forget, forget);
+const delays = new WeakMap<ClientCore, Set<DrainDelay>>();
+
+/** Adds or removes a delay. */
+export function delayDrain(core: ClientCore, delay: DrainDelay, isNeeded: boolean): void {
+  if (isNeeded) delays.set(core, (delays.get(core) ?? new Set<DrainDelay>()).add(delay));
+  else delays.get(core)?.delete(delay);
 }
 
 /** Calls `start` when the work that now delays a drain has settled, or at once if there is none. */
 export function afterDrainDelays(core: ClientCore, start: () => void): void {
   const pending = delays.get(core);
   if (pending === undefined || pending.size === 0) start();
-  else void Promise.allSettled(pending).then(start);
+  else void Promise.all([...pending].map((delay) => delay())).then(start);
 }
