@@ -33,6 +33,24 @@ test('a backup and a closed single node keep an object in memory, whatever the n
   }
 });
 
+test('a backup and a closed single node refuse a new restore that loses data', async () => {
+  const same = (state: { sum: number; padding: string }) => state;
+  const options = { dataDir: temporaryDirectory(), ...adding(1), snapshot: same, restore: same };
+  const target = { dataDir: temporaryDirectory(), from: join(temporaryDirectory(), 'backup') };
+  await using node = await openRaft(options);
+  for (let count = 0; count < 5; count++) await node.propose(null, patient);
+  await node.backup(target.from, patient);
+  await node.close();
+  const changed = { ...options, restore: options.initial };
+  await expect(openRaft(changed)).rejects.toThrow('acceptReplayAt: 5');
+  await expect(restoreRaft({ ...changed, ...target })).rejects.toThrow('acceptReplayAt: 5');
+  await restoreRaft({ ...options, ...target });
+  for (const { dataDir } of [options, target]) {
+    await using again = await openRaft({ ...options, dataDir });
+    expect(await again.read(sumOf, patient)).toBe(5);
+  }
+});
+
 test('a leader with changed code does not pass its object in memory on to a rebuilt node', async () => {
   const cluster = await TestCluster.start({ machine: adding(1) });
   const [correct, changed, rebuilt] = cluster.byRole();

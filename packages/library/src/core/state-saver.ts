@@ -45,7 +45,7 @@ export class StateSaver {
     const replica = this.#context.replica();
     if (replica === undefined) return;
     if (replica.members.length === 1 && replica.isLeader) machineOf(replica).checkpoint();
-    else machineOf(replica).storeHash();
+    machineOf(replica).storeHash();
     this.#context.host.flushState();
   }
 }

@@ -160,7 +160,7 @@ export class LibraryMachine implements GroupMachine {
 
   /** Returns a state in memory as it would be stored after a checkpoint. */
   export(): ExportedState | undefined {
-    const rows = this.#options.program.export?.(this.versions);
+    const rows = this.#options.program.export?.(this.versions, this.history.lastIndex);
     if (rows === undefined) return undefined;
     const data = rows.map(([key, value]): StoredRow => [concatBytes(DATA, utf8Encode(key)), value]);
     return { record: { ...this.record }, rows: [[RECORD, recordMessage.encode(this.record)], ...data] };

@@ -160,22 +160,27 @@ export class MemoryProgram implements Program {
 
   checkpoint(transaction: Transaction): void {
     try {
-      if (this.#journalLength === 0) deleteHash(transaction);
-      else this.#writeSnapshot(transaction, this.#state);
+      if (this.#journalLength > 0) this.#writeSnapshot(transaction, this.#state);
     } catch (error) {
       this.#snapshotFailed(error);
     }
   }
 
-  export(versions: Versions): [string, Uint8Array][] | undefined {
+  export(versions: Versions, index: number): [string, Uint8Array][] | undefined {
     if (this.#snapshotBytes === 0) return undefined;
     try {
-      const parts = partsOf(this.#encode(this.#state, versions));
-      if (versions.format === 1) return parts;
-      return [
-        ...parts,
-        [VERSIONS, encodeValue([[SNAPSHOT_POSITION, versions.applyVersion]], versions.format)],
-      ];
+      const { format, applyVersion } = versions;
+      const snapshot = this.#encode(this.#state, versions);
+      const rows = partsOf(snapshot);
+      if (format > 1) rows.push([VERSIONS, encodeValue([[SNAPSHOT_POSITION, applyVersion]], format)]);
+      if (format < DATA_HASH_FORMAT) return rows;
+      // The hash is that of this code's own restore, so that unchanged code always accepts the backup.
+      const hash = dataHash(
+        this.machine.restore === undefined
+          ? snapshot
+          : this.#encode(this.#decode(snapshot, applyVersion), versions),
+      );
+      return [[HASH, hashRecord.encode({ position: 0, index, applyVersion, hash })], ...rows];
     } catch (error) {
       this.#snapshotFailed(error);
       return undefined;

@@ -32,7 +32,7 @@ export interface Program {
   /** Replaces the stored commands by their result, so that other code never applies them again. */
   checkpoint?(transaction: Transaction): void;
   /** Returns all keys and values that a checkpoint would leave, in order. Undefined if a checkpoint is not possible. */
-  export?(versions: Versions): [key: string, value: Uint8Array][] | undefined;
+  export?(versions: Versions, index: number): [key: string, value: Uint8Array][] | undefined;
   /** The argument of a query. */
   view(transaction: Transaction): unknown;
   /** Returns a value of the application in a form that shares nothing with the state. */
