@@ -1,5 +1,6 @@
 import { type Db, UnavailableError } from '@flotilla/client';
 import { KeyvFlotilla } from '@flotilla/client/keyv';
+import { FlotillaLevel } from '@flotilla/client/level';
 import { describe, expect, test, vi } from 'vitest';
 import { adapters, digest, large, MIB, withScene } from './fixture.ts';
 
@@ -84,4 +85,22 @@ test('the number and the size of waiting calls are limited', () =>
       expect(await store.delete('a')).toBe(true);
     }
     expect(warnings).toEqual([expect.stringContaining('await calls')]);
+  }));
+
+test('Level lets the caller reuse its buffers at once', () =>
+  withScene(async ({ db }) => {
+    const level = new FlotillaLevel<Buffer, Buffer>(db, 'a', {
+      keyEncoding: 'buffer',
+      valueEncoding: 'buffer',
+    });
+    await level.open();
+    const scratch = Buffer.alloc(1);
+    const chained = level.batch().put(scratch, scratch).put(scratch.fill(4), scratch).del(scratch);
+    const calls = [
+      level.put(scratch.fill(1), scratch),
+      level.batch([{ type: 'put', key: scratch.fill(2), value: scratch }]),
+    ];
+    scratch.fill(3);
+    await Promise.all([...calls, chained.write()]);
+    expect(await level.iterator().all()).toEqual([0, 1, 2].map((each) => [Buffer.of(each), Buffer.of(each)]));
   }));

@@ -3,6 +3,7 @@ import type { Db } from '../db.ts';
 import { Connection } from './connection.ts';
 import { Entries } from './entries.ts';
 import { adapterError } from './errors.ts';
+import { LevelBatch, type Operation } from './level-batch.ts';
 import { type IteratorOptions, LevelIterator } from './level-iterator.ts';
 import { LevelKeys, type LevelRange } from './level-keys.ts';
 import type { Encoding } from './records.ts';
@@ -18,10 +19,6 @@ export interface FlotillaLevelOptions<K, V> extends AbstractDatabaseOptions<K, V
    */
   readonly atomicBatches?: boolean;
 }
-
-type Operation =
-  | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
-  | { readonly type: 'del'; readonly key: Uint8Array };
 
 const MANIFEST = {
   encodings: { view: true },
@@ -94,6 +91,11 @@ export class FlotillaLevel<K = string, V = string> extends AbstractLevel<Uint8Ar
     await this.#entries.batch(changes, this.#hasAtomicBatches);
   }
 
+  /** @internal */
+  protected _chainedBatch(): object {
+    return new LevelBatch(this, (operations) => this._batch(operations));
+  }
+
   protected async _clear(options: LevelRange): Promise<void> {
     const { reverse, limit } = options;
     const range = this.#keys.range(options);
@@ -111,9 +113,9 @@ export class FlotillaLevel<K = string, V = string> extends AbstractLevel<Uint8Ar
   }
 }
 
-/** A custom encoding can return anything, and undefined would delete the key. */
+/** Returns a copy, as LevelDB takes one. A custom encoding can return anything, and undefined would delete the key. */
 function encoded(value: unknown): Uint8Array {
-  if (value instanceof Uint8Array) return value;
+  if (value instanceof Uint8Array) return Buffer.from(value);
   if (typeof value === 'string' && value.isWellFormed()) return Buffer.from(value);
   const message = `the valueEncoding returned a value of type ${typeof value}: make it return a Uint8Array`;
   throw adapterError('FLOTILLA_INVALID_ARGUMENT', 'never', message);
