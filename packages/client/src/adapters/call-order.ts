@@ -3,6 +3,8 @@ import { adapterError, type CallError, explained, limitError } from './errors.ts
 /** The client has the same limits for its pending calls. */
 const WAITING_CALLS_MAX = 65_536;
 const WAITING_BYTES_MAX = 268_435_456;
+/** Once V8 has promoted a map, its deleted entries survive minor garbage collections. A copy avoids that. */
+const MAP_CALLS_MAX = 1_024;
 
 /** The names from `from` up to, but not including, `to`. */
 export interface Span {
@@ -28,7 +30,7 @@ interface Timeout {
 
 interface Call<Note> {
   readonly number: number;
-  readonly turns: Turn<Note>[];
+  turns: Turn<Note>[];
   /** The number of turns and range writes that it waits for. */
   blockers: number;
   range: RangeWrite<Note> | undefined;
@@ -52,7 +54,7 @@ interface RangeWrite<Note> extends Span {
  * starts synchronously (decision 208).
  */
 export class CallOrder<Note> {
-  readonly #lastTurns = new Map<string, Turn<Note>>();
+  #lastTurns = new Map<string, Turn<Note>>();
   readonly #rangeWrites: RangeWrite<Note>[] = [];
   readonly #onBusy: (isBusy: boolean) => void;
   #calls = 0;
@@ -103,6 +105,8 @@ export class CallOrder<Note> {
   #enqueue(target: string | string[] | Span, isWrite: boolean): Call<Note> {
     if (this.#calls++ === 0) this.#onBusy(true);
     const number = ++this.#lastNumber;
+    if (number % MAP_CALLS_MAX === 0 && this.#lastTurns.size < MAP_CALLS_MAX)
+      this.#lastTurns = new Map(this.#lastTurns);
     const call: Call<Note> = { number, turns: [], blockers: 0, range: undefined, wait: undefined };
     if (typeof target === 'string') this.#addKey(call, target, isWrite);
     else if (Array.isArray(target)) for (const name of target) this.#addKey(call, name, isWrite);
@@ -121,7 +125,9 @@ export class CallOrder<Note> {
       this.#lastTurns.set(name, turn);
     }
     turn.unfinished++;
-    call.turns.push(turn);
+    // The first push would allocate room for many.
+    if (call.turns.length === 0) call.turns = [turn];
+    else call.turns.push(turn);
     block(call, turn.waiting);
     if (this.#rangeWrites.length > 0)
       block(call, this.#rangeWrites.findLast((range) => contains(range, name))?.waiting);
@@ -159,19 +165,21 @@ export class CallOrder<Note> {
     this.#waitingBytes += bytes;
   }
 
-  async #start<T>(call: Call<Note>, action: () => Promise<T>): Promise<T> {
+  #start<T>(call: Call<Note>, action: () => Promise<T>): Promise<T> {
     const lastNumber = this.#lastNumber;
-    let timeout: Timeout | undefined;
+    const fail = (error: unknown): never => {
+      const cause = error instanceof Error ? explained(error) : undefined;
+      const isTimeout = cause?.code === 'FLOTILLA_DEADLINE' || cause?.code === 'FLOTILLA_UNAVAILABLE';
+      this.#finish(call, isTimeout ? { cause, lastNumber } : undefined);
+      throw error;
+    };
     try {
-      return await action();
+      return action().then((result) => {
+        this.#finish(call, undefined);
+        return result;
+      }, fail);
     } catch (error) {
-      if (!(error instanceof Error)) throw error;
-      const cause = explained(error);
-      if (cause.code === 'FLOTILLA_DEADLINE' || cause.code === 'FLOTILLA_UNAVAILABLE')
-        timeout = { cause, lastNumber };
-      throw cause;
-    } finally {
-      this.#finish(call, timeout);
+      return Promise.resolve(error).then(fail);
     }
   }
 

@@ -43,7 +43,8 @@ export class KeyvFlotilla {
   }
 
   get(key: string): Promise<string | undefined> {
-    return this.#entries.get(this.#prefixed(key));
+    const entries = this.#entries;
+    return entries.get(entries.prefix + key);
   }
 
   async getMany(keys: readonly string[]): Promise<(string | undefined)[]> {
