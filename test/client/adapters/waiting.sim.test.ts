@@ -4,7 +4,7 @@ import { FlotillaLevel } from '@flotilla/client/level';
 import { describe, expect, test, vi } from 'vitest';
 import { adapters, digest, large, MIB, withScene } from './fixture.ts';
 
-describe.each(adapters)('%s', (_, open) => {
+describe.each(adapters)('%s', (name, open) => {
   test('reports a failed connection with each call and one warning', () =>
     withScene(async ({ cluster, warnings }) => {
       const error = new UnavailableError('no store');
@@ -39,6 +39,14 @@ describe.each(adapters)('%s', (_, open) => {
       await subject.set('a', large('a'));
       const [value] = await Promise.all([subject.get('a'), db.close({ drain: true })]);
       expect(digest(value)).toBe(digest(large('a')));
+    }));
+
+  test('warns once of each kind of failure', () =>
+    withScene(async ({ db, warnings }) => {
+      const subject = await open(db);
+      vi.spyOn(db, 'put').mockRejectedValue(Object.assign(new Error('planned'), { code: `CODE_OF_${name}` }));
+      for (const key of ['a', 'b']) await expect(subject.set(key, '')).rejects.toThrow('planned');
+      expect(warnings).toEqual([expect.stringContaining(`failed with CODE_OF_${name}`)]);
     }));
 
   test('combines the waiting calls on a busy key', () =>

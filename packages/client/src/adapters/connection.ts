@@ -1,6 +1,7 @@
 import type { DrainDelay } from '../calls/pending.ts';
 import type { Db } from '../db.ts';
 import { warnOnce } from '../warnings.ts';
+import { warnedErrors } from './errors.ts';
 
 /** The client can come from an older package than the adapter, and then lacks these methods. */
 export type Hooks = Partial<Pick<Db, 'delayDrain' | 'namespaceBytes' | 'setTimer'>>;
@@ -29,6 +30,7 @@ export class Connection {
     };
     const fail = (error: unknown): void => {
       this.#failure = error;
+      if (error instanceof Error) warnedErrors.add(error);
       this.pending = undefined;
       this.#earlyDelays.length = 0;
       warnOnce(

@@ -1,7 +1,7 @@
 import type { ErrorDetails, Retry } from '@flotilla/base';
 import { warnOnce } from '../warnings.ts';
 
-/** Many packages hide the errors of their storage, so each limit is also reported as a process warning. */
+/** Many packages hide the errors of their storage, so each limit and each kind of failure is also reported as a process warning. */
 
 export interface CallError extends Error {
   readonly code?: string;
@@ -9,13 +9,18 @@ export interface CallError extends Error {
   readonly details?: ErrorDetails;
 }
 
+/** The errors that already have a warning of their own. */
+export const warnedErrors: WeakSet<object> = new WeakSet();
+
 export function adapterError(code: string, retry: Retry, message: string, options?: ErrorOptions): CallError {
   return Object.assign(new Error(message, options), { code, retry, outcome: 'not-applied' });
 }
 
 export function limitError(code: string, retry: Retry, message: string): CallError {
   warnOfLimit(message);
-  return adapterError(code, retry, message);
+  const error = adapterError(code, retry, message);
+  warnedErrors.add(error);
+  return error;
 }
 
 function warnOfLimit(message: string): void {
@@ -38,12 +43,23 @@ function limitOf({ code, details, message }: CallError): string | undefined {
   return undefined;
 }
 
-/** If an error of the client reports a limit, warns and replaces its advice with that for an adapter. */
-export function explained(error: CallError): CallError {
-  if (error.code === 'FLOTILLA_OVERLOADED')
+function warnOfFailure({ code, name }: CallError): void {
+  if (code === 'FLOTILLA_OVERLOADED')
     warnOfLimit('the client or the cluster is overloaded: make fewer calls at once');
+  else if (code !== 'FLOTILLA_MISSING_PARTS')
+    warnOnce(
+      'FLOTILLA_ADAPTER_CALL_FAILED',
+      `a call of a Flotilla adapter failed with ${code ?? name}. If your package hides errors, it may now return old or missing entries: log the errors of Keyv or Level to see each failure`,
+    );
+}
+
+/** Warns of a failed call. If it has met a limit, replaces the client's advice with that for an adapter. */
+export function explained(error: CallError): CallError {
   const message = limitOf(error);
-  if (message === undefined) return error;
+  if (message === undefined) {
+    if (!warnedErrors.has(error)) warnOfFailure(error);
+    return error;
+  }
   warnOfLimit(message);
   return Object.assign(error, { stack: error.stack?.replace(error.message, message), message });
 }
