@@ -20,6 +20,7 @@ import { encodeLeaderProbe } from '../routing/leader-probe.ts';
 import { chooseFallbacks } from '../routing/move-fallback.ts';
 import type { Routes } from '../routing/routes.ts';
 import { chooseTarget } from '../routing/targets.ts';
+import { BackoffQueue } from './backoff-queue.ts';
 import { Batch, encodeReads, encodeWrites, formatOfBatch, largeReadCount } from './batch.ts';
 import { collectReads, collectWrites } from './collect.ts';
 import type { DispatchContext } from './dispatch-context.ts';
@@ -85,9 +86,7 @@ export class Dispatcher implements DispatchContext {
   /** Lanes that have just accumulated enough reads for an early batch. */
   readonly #earlyLanes: Lane[] = [];
   readonly #batches = new Set<Batch>();
-  readonly #waiting = new OperationQueue();
-  #waitTimer: TimerId | undefined;
-  #waitAtMs = Number.POSITIVE_INFINITY;
+  readonly #waiting: BackoffQueue;
   readonly #parked = new OperationQueue();
   #count = 0;
   #bytes = 0;
@@ -109,6 +108,7 @@ export class Dispatcher implements DispatchContext {
     this.closure = options.closure;
     this.needConfig = options.needConfig;
     this.#replyHandler = new ReplyHandler(this);
+    this.#waiting = new BackoffQueue(options.ports, (operation) => this.route(operation));
   }
 
   /** Operations that are not settled yet. */
@@ -251,7 +251,6 @@ export class Dispatcher implements DispatchContext {
     operation.redirects = 0;
     operation.retryAtMs = this.ports.clock.monoMs() + Math.max(1, delayMs);
     this.#waiting.push(operation);
-    this.#armWait(operation.retryAtMs);
   }
 
   /** Suspends sending on the lane for `delayMs`. */
@@ -308,7 +307,7 @@ export class Dispatcher implements DispatchContext {
       const isFound = this.routes.epochFor(operation) !== operation.epoch;
       if (operation.retryReason === retryReasons.moved && isFound) operation.retryAtMs = 0;
     });
-    this.#endWaits();
+    this.#waiting.retryDue();
     this.wake();
   }
 
@@ -325,9 +324,8 @@ export class Dispatcher implements DispatchContext {
     this.#closed = reason;
     this.#finalCommands = new FinalCommands(this);
     this.failAll(reason.code, reason.message);
-    for (const timer of [this.#sweepTimer, this.#waitTimer]) {
-      if (timer !== undefined) this.ports.timers.clear(timer);
-    }
+    if (this.#sweepTimer !== undefined) this.ports.timers.clear(this.#sweepTimer);
+    this.#waiting.clearTimer();
     for (const group of this.#groups.values()) {
       for (const lane of group.lanes.values())
         if (lane.timer !== undefined) this.ports.timers.clear(lane.timer);
@@ -530,30 +528,6 @@ export class Dispatcher implements DispatchContext {
       lane.pausedUntilMs = 0;
       this.wake();
     });
-  }
-
-  #armWait(atMs: number): void {
-    if (atMs >= this.#waitAtMs) return;
-    if (this.#waitTimer !== undefined) this.ports.timers.clear(this.#waitTimer);
-    this.#waitAtMs = atMs;
-    this.#waitTimer = this.ports.timers.set(atMs - this.ports.clock.monoMs(), () => this.#endWaits());
-  }
-
-  #endWaits(): void {
-    if (this.#waitTimer !== undefined) this.ports.timers.clear(this.#waitTimer);
-    this.#waitTimer = undefined;
-    this.#waitAtMs = Number.POSITIVE_INFINITY;
-    const now = this.ports.clock.monoMs();
-    let earliestMs = Number.POSITIVE_INFINITY;
-    for (const operation of this.#waiting.takeAll()) {
-      if (operation.retryAtMs <= now) {
-        this.route(operation);
-        continue;
-      }
-      this.#waiting.push(operation);
-      if (operation.retryAtMs < earliestMs) earliestMs = operation.retryAtMs;
-    }
-    if (earliestMs !== Number.POSITIVE_INFINITY) this.#armWait(earliestMs);
   }
 
   #armSweep(atMs: number): void {
