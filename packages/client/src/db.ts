@@ -415,6 +415,16 @@ export class Db implements AsyncDisposable {
     return setTimer(this.#scope.core, delayMs, callback);
   }
 
+  /**
+   * Returns a view for an adapter, whose small calls may wait behind the parts of its large values.
+   * @internal
+   */
+  waitingForTransfers(): Db {
+    const view = new Db(this.#scope.core);
+    view.#scope = { ...this.#scope, waitsForTransfers: true };
+    return view;
+  }
+
   /** Calls `close` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();

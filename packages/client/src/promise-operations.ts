@@ -134,6 +134,7 @@ export class PromisedWrite extends WriteOperation implements Cancellable {
   unwatch: () => void = noop;
   /** Whether a drain waits for it. */
   isAwaited = false;
+  pausesTimeout = false;
   readonly #core: ClientCore;
   readonly #keys: KeySpace;
 
@@ -147,6 +148,10 @@ export class PromisedWrite extends WriteOperation implements Cancellable {
 
   giveUp(code: FailureCode, message: string, cause?: unknown): void {
     this.#core.giveUp(this, code, message, cause);
+  }
+
+  override waitsForTransfers(): boolean {
+    return this.pausesTimeout;
   }
 
   settled(): void {
@@ -192,6 +197,7 @@ export class PromisedGet extends ReadOperation implements Cancellable {
   unwatch: () => void = noop;
   /** Whether a drain waits for it. */
   isAwaited = false;
+  pausesTimeout = false;
   /** The original key, if the caller passed a string. */
   readonly #name: string | undefined;
   readonly #core: ClientCore;
@@ -207,6 +213,10 @@ export class PromisedGet extends ReadOperation implements Cancellable {
 
   giveUp(code: FailureCode, message: string, cause?: unknown): void {
     this.#core.giveUp(this, code, message, cause);
+  }
+
+  override waitsForTransfers(): boolean {
+    return this.pausesTimeout;
   }
 
   settled(): void {

@@ -97,6 +97,8 @@ export const transactionLimits = {
   /** How long a leader waits for the client before it settles an intent. */
   patienceMin: 1000,
   patienceMax: 4000,
+  /** The same for a client on a slow network. Apply does not depend on it. */
+  slowPatienceMax: 10_000,
   /** @deprecated Use `waitDelays.locked`. */
   lockedRetry: waitDelays.locked as typeof waitDelays.locked,
 } as const;

@@ -106,6 +106,8 @@ export async function withScene(
     due.add(fire);
     return () => due.delete(fire);
   });
+  // The tests intercept the calls of the client that they pass to an adapter.
+  using _views = vi.spyOn(Db.prototype, 'waitingForTransfers').mockReturnThis();
   const fireTimers = async (): Promise<void> => {
     for (const fire of [...due]) fire();
     await cluster.advance(2_000);

@@ -164,6 +164,7 @@ describe.each(adapters)('%s', (name, open) => {
 test("collections follow the client's clock, and end when it closes", () =>
   withClient(async (db, cluster) => {
     const closed = cluster.client();
+    vi.spyOn(closed, 'waitingForTransfers').mockReturnThis();
     const scan = vi.spyOn(closed, 'scan');
     await new KeyvFlotilla(closed).delete('key');
     await closed.close();

@@ -413,10 +413,10 @@ const atomicity: readonly Row[] = [
   ],
   [
     'transaction-patience-without-a-limit',
-    'a leader waits at most 4 s for a client, whatever it asks for',
+    'a leader waits at most 10 s for a client, whatever it asks for',
     ['asked for 65535 ms'],
     stores,
-    table('Math.min(patienceMs, transactionLimits.patienceMax)', 'patienceMs'),
+    table('Math.min(patienceMs, transactionLimits.slowPatienceMax)', 'patienceMs'),
   ],
   [
     'transaction-decision-ignored',

@@ -1,6 +1,7 @@
 import type { Db } from '@flotilla/client';
 import { ANONYMOUS } from '@flotilla/ports';
 import { describe, expect, test } from 'vitest';
+import { adapters, large, openLevel } from '../../client/adapters/fixture.ts';
 import { ClusterFixture } from '../../support/store/cluster.ts';
 import { memoryStore } from '../../support/store/memory-backup-store.ts';
 import { SlowNetwork } from '../../support/store/slow-network.ts';
@@ -26,7 +27,11 @@ interface Scene {
   sleep(ms: number): Promise<void>;
 }
 
-async function over(route: keyof typeof routes, program: (scene: Scene) => Promise<void>): Promise<void> {
+async function over(
+  route: keyof typeof routes,
+  program: (scene: Scene) => Promise<void>,
+  waitForTransfers = false,
+): Promise<void> {
   const { slow, isRelayed } = routes[route];
   const cluster = new ClusterFixture({ count: 4 });
   const network = new SlowNetwork(cluster, slow[0], slow[1]);
@@ -42,6 +47,7 @@ async function over(route: keyof typeof routes, program: (scene: Scene) => Promi
         if (event.event === 'disconnected' && event.reason.includes('silent'))
           cuts.push(cluster.time.monoMs());
       },
+      { waitForTransfers },
     );
     network.bytesPerMs = BYTES_PER_MS;
     network.bytes = 0;
@@ -105,3 +111,74 @@ test('the connections for renewals are closed after the transfer', () =>
     await sleep(35_000);
     expect(cluster.hub.connections).toBeLessThan(during);
   }));
+
+function entries(count: number, bytes = 10_000): [key: string, value: string][] {
+  return Array.from({ length: count }, (_, at) => [`record/${at}`, large(`${at}`, bytes)]);
+}
+
+test.each([
+  [50, 1],
+  [205, 2],
+])('a Level batch of %i values is sent at most %i times, and the next one once', (count, times) =>
+  over('a direct connection', async ({ db, network }) => {
+    const level = await openLevel(db);
+    for (const timesMax of [times, 1]) {
+      network.bytes = 0;
+      await level.batch(entries(count));
+      expect(network.bytes).toBeLessThan((timesMax + 0.2) * count * 10_000);
+    }
+    expect(await db.count()).toBe(count);
+  }),
+);
+
+test('a transaction that outlasts its locks ends with advice', () =>
+  over('a direct connection', async ({ db, network }) => {
+    network.bytesPerMs = BYTES_PER_MS / 4;
+    await expect((await openLevel(db)).batch(entries(200))).rejects.toThrow('the network is too slow');
+    expect(await db.count()).toBe(0);
+  }));
+
+test('with waitForTransfers, the later steps of a call have time left', () =>
+  over(
+    'a direct connection',
+    async ({ db }) => {
+      const timeout = 3_000;
+      await db.put('large', LARGE);
+      expect((await db.put('large', LARGE, { previous: true, timeout })).previous?.value.length).toBe(MIB);
+      await db.transaction(
+        async (tx) => {
+          await tx.get('large');
+          for (const [key, value] of entries(190)) tx.put(key, value);
+        },
+        { timeout },
+      );
+      expect(await db.count()).toBe(191);
+    },
+    true,
+  ));
+
+describe.each(adapters)('%s with a default client', (_, open) => {
+  test('finishes concurrent large calls, and the small calls behind them', () =>
+    over('a direct connection', async ({ db, cuts, sleep }) => {
+      const subject = await open(db);
+      const all = entries(4, 1_200_000);
+      await Promise.all([
+        ...all.map(([key, value]) => subject.set(key, value)),
+        sleep(1_000).then(() => subject.set('small', 'value')),
+      ]);
+      const reads = all.map(async ([key, value]) => (await subject.get(key)) === value);
+      const small = sleep(1_000).then(() => subject.has('small'));
+      expect(await Promise.all([...reads, small])).toEqual([true, true, true, true, true]);
+      expect(cuts).toEqual([]);
+    }));
+
+  test('times out if the stores stop answering during a transfer', () =>
+    over('a direct connection', async ({ db, cluster, sleep }) => {
+      const failed = expect((await open(db)).batch(entries(100))).rejects.toThrow();
+      await sleep(2_000);
+      cluster.block(/^app/, /^s/);
+      const blockedAtMs = cluster.time.monoMs();
+      await failed;
+      expect(cluster.time.monoMs() - blockedAtMs).toBeLessThan(11_000);
+    }));
+});

@@ -130,6 +130,7 @@ describe('client calls', () => {
       'namespaceBytes',
       'delayDrain',
       'setTimer',
+      'waitingForTransfers',
       'json',
       'election',
       'detachedLock',

@@ -99,7 +99,7 @@ class Transfer {
 test.each([
   [1_000, 1_000],
   [4_000, 4_000],
-  [65_535, 4_000],
+  [65_535, 10_000],
 ])('a dead client that asked for %i ms keeps its locks for %i ms', (patienceMs, blockedMs) => {
   const transfer = new Transfer();
   const { cluster } = transfer;

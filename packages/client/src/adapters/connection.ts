@@ -4,7 +4,7 @@ import { warnOnce } from '../warnings.ts';
 import { warnedErrors } from './errors.ts';
 
 /** The client can come from an older package than the adapter, and then lacks these methods. */
-export type Hooks = Partial<Pick<Db, 'delayDrain' | 'namespaceBytes' | 'setTimer'>>;
+export type Hooks = Partial<Pick<Db, 'delayDrain' | 'namespaceBytes' | 'setTimer' | 'waitingForTransfers'>>;
 
 export function namespaceBytesOf(db: Hooks): number {
   return db.namespaceBytes?.() ?? 0;

@@ -2,7 +2,7 @@ import type { Db } from '../db.ts';
 import type { Bytes, KeyRecord } from '../values.ts';
 import { warnOnce } from '../warnings.ts';
 import { Collector } from './collector.ts';
-import { namespaceBytesOf } from './connection.ts';
+import { type Hooks, namespaceBytesOf } from './connection.ts';
 import { adapterError, limitError } from './errors.ts';
 import { PART_BYTES, referenceIn, VALUE_BYTES_MAX } from './part-layout.ts';
 import { Parts, writeOf } from './parts.ts';
@@ -41,7 +41,8 @@ export class Records<V> {
   readonly #encoding: Encoding<V>;
   readonly #keyBytesMax: number;
 
-  constructor(db: Db, prefix: string, encoding: Encoding<V>) {
+  constructor(client: Db, prefix: string, encoding: Encoding<V>) {
+    const db = (client as Hooks).waitingForTransfers?.() ?? client;
     this.db = db;
     this.parts = new Parts(db, prefix);
     this.collector = new Collector(db, this.parts);

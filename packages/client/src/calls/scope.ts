@@ -5,6 +5,8 @@ import type { KeySpace } from '../key-space.ts';
 export interface Scope {
   readonly core: ClientCore;
   readonly keys: KeySpace;
+  /** Pauses the timeouts of calls for one key and of commits, whatever the settings of the client. */
+  readonly waitsForTransfers?: boolean;
 }
 
 /** Returns the scope itself, unless its requests would wait behind a transfer. */

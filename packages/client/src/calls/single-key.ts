@@ -74,7 +74,7 @@ function send(core: ClientCore, operation: PromisedGet | PromisedWrite): void {
 }
 
 function readKey(
-  { core, keys }: Scope,
+  { core, keys, waitsForTransfers = false }: Scope,
   key: Bytes,
   options: ReadOptions | undefined,
   kind: ReadKind,
@@ -94,6 +94,7 @@ function readKey(
       read.unwatch = watchSignal(options.signal, read);
     }
     read.deadlineMs = core.deadlineMs(timeoutMs);
+    read.pausesTimeout = waitsForTransfers;
     send(core, read);
     core.sendEarly();
   });
@@ -114,7 +115,7 @@ export function write<R extends WriteResult>(
 }
 
 function submit<R>(
-  { core, keys }: Scope,
+  { core, keys, waitsForTransfers = false }: Scope,
   op: Op,
   key: Bytes,
   value: Operand,
@@ -130,6 +131,7 @@ function submit<R>(
     const timeoutMs = options === undefined ? undefined : applyWriteOptions(operation, options);
     if (options?.signal !== undefined) operation.unwatch = watchSignal(options.signal, operation);
     operation.deadlineMs = core.deadlineMs(timeoutMs);
+    operation.pausesTimeout = waitsForTransfers;
     send(core, operation);
   });
 }
@@ -171,6 +173,7 @@ async function exchange<R extends WriteResult>(
       // At the version that was read, only a condition of the caller can have failed.
       if (error.actual === version)
         throw new ConflictError(error.key, failedCondition(options, version), version);
+      limit.attemptFailed();
     }
   }
 }

@@ -1,4 +1,5 @@
 import type { ClientCore } from '../core/index.ts';
+import { Deadline } from '../core/retry/deadline.ts';
 import { DeadlineError } from '../errors.ts';
 import { type CallOptions, timeoutOf } from '../promise-operations.ts';
 
@@ -6,20 +7,24 @@ import { type CallOptions, timeoutOf } from '../promise-operations.ts';
 export class TimeLimit {
   readonly #core: ClientCore;
   readonly #signal: AbortSignal | undefined;
-  readonly #deadlineMs: number;
+  readonly #deadline: Deadline;
   readonly #describe: () => string;
 
   /** `describe` returns the message for a timeout between two calls. */
   constructor(core: ClientCore, options: CallOptions, describe: () => string) {
     this.#core = core;
     this.#signal = options.signal;
-    this.#deadlineMs = core.deadlineMs(timeoutOf(options));
+    this.#deadline = new Deadline(core, core.deadlineMs(timeoutOf(options)));
     this.#describe = describe;
+  }
+
+  attemptFailed(): void {
+    this.#deadline.attemptFailed();
   }
 
   /** Returns the options for the next call. Throws `DeadlineError` if no time is left. */
   next(): CallOptions & { readonly timeout: number } {
-    const timeout = Math.ceil(this.#deadlineMs - this.#core.ports.clock.monoMs());
+    const timeout = Math.ceil(this.#deadline.atMs - this.#core.ports.clock.monoMs());
     if (timeout <= 0) throw new DeadlineError(this.#describe());
     return this.#signal === undefined ? { timeout } : { timeout, signal: this.#signal };
   }

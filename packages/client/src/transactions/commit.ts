@@ -17,6 +17,7 @@ import {
   TransactionCommit,
   type TransactionRequest,
 } from '../core/index.ts';
+import { Deadline } from '../core/retry/deadline.ts';
 import { SNAPSHOT_ADVICE } from '../core/transactions/commit.ts';
 import { ConflictError, InvalidArgumentError } from '../errors.ts';
 import { type CallOptions, runToEnd } from '../promise-operations.ts';
@@ -51,16 +52,16 @@ export async function commit(
 ): Promise<Conflict | undefined> {
   const { core } = scope;
   checkLimits(request);
-  const deadlineMs = core.deadlineMs(options.timeout);
+  const deadline = new Deadline(core, core.deadlineMs(options.timeout), scope.waitsForTransfers);
   const {
     conflict,
     failedUpdate,
     results: returned,
-  } = await runToEnd(options.signal, (done) => new TransactionCommit(core, request, deadlineMs, done));
+  } = await runToEnd(options.signal, (done) => new TransactionCommit(core, request, deadline, done));
   for (const [write, value] of returned) results?.set(write, value);
   if (failedUpdate === undefined) return conflict;
   // A check in another group may have failed too. It takes precedence: the update may stem from a stale read.
-  const timeout = Math.max(1, Math.ceil(deadlineMs - core.ports.clock.monoMs()));
+  const timeout = Math.max(1, Math.ceil(deadline.atMs - core.ports.clock.monoMs()));
   const stale = await commit(scope, { ...request, writes: [] }, { ...options, timeout });
   if (stale !== undefined) return stale;
   const { reason, write, current } = failedUpdate;

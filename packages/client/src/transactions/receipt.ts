@@ -8,6 +8,7 @@ import { TimeLimit } from '../calls/time-limit.ts';
 import type { Footprint } from '../core/index.ts';
 import {
   ConflictError,
+  DeadlineError,
   InvalidArgumentError,
   PermissionDeniedError,
   RequestCancelledError,
@@ -64,7 +65,7 @@ export class Receipt {
   readonly #id: string;
   readonly #key: Uint8Array;
   readonly #ttl: number;
-  readonly #lifetime: TimeLimit;
+  readonly #openUntilMs: number;
 
   constructor({ core, keys }: Scope, id: unknown, options: SettleOptions) {
     if (typeof id !== 'string' || id === '') {
@@ -82,11 +83,7 @@ export class Receipt {
     this.#id = id;
     this.#key = concatBytes(RECEIPT_PREFIX, name);
     this.#ttl = wholeNumber(options.requestTtl ?? TTL_MS_MIN, 'requestTtl', TTL_MS_MIN);
-    this.#lifetime = new TimeLimit(
-      core,
-      { timeout: TIMEOUT_MS_MAX },
-      () => `the transaction with the request ID "${id}" was open for more than 10 minutes: begin it again`,
-    );
+    this.#openUntilMs = core.deadlineMs(TIMEOUT_MS_MAX);
     this.options = {
       ...options,
       timeout: Math.min(timeoutOf(options) ?? core.settings.timeoutMs, TIMEOUT_MS_MAX),
@@ -109,7 +106,10 @@ export class Receipt {
 
   /** Runs a commit that includes the receipt. Returns undefined if an earlier call was applied instead. */
   async once<T>(commit: () => Promise<T>): Promise<T | undefined> {
-    this.#lifetime.next();
+    if (this.#root.core.ports.clock.monoMs() >= this.#openUntilMs)
+      throw new DeadlineError(
+        `the transaction with the request ID "${this.#id}" was open for more than 10 minutes: begin it again`,
+      );
     const limit = this.#limit();
     try {
       return await commit();

@@ -96,6 +96,10 @@ async function staleRead(
 /** A transaction waits in the client's queues to read, to prepare and to commit. */
 const ROUND_TRIPS = 3;
 
+function isPaused({ core }: Scope): boolean {
+  return core.settings.waitForTransfers === true && core.links.isCongested;
+}
+
 /** Rejects in the next turn, so that a caller that tries again at once cannot block the event loop. */
 async function refuse({ core }: Scope): Promise<never> {
   const retryAfterMs = advisedDelayMs(core.backlogMs);
@@ -129,7 +133,7 @@ async function contend<T>(
   receipt: Receipt | undefined,
 ): Promise<TransactionResult<T> & { readonly repeated: false }> {
   const timeoutMs = timeoutOf(options) ?? scope.core.settings.timeoutMs;
-  if (isTooLate(ROUND_TRIPS * scope.core.backlogMs, timeoutMs)) await refuse(scope);
+  if (isTooLate(ROUND_TRIPS * scope.core.backlogMs, timeoutMs) && !isPaused(scope)) await refuse(scope);
   const contender = new Contender(scope.core, timeoutMs);
   try {
     const { value, run, tx } = await runUntilValid(scope, body, options, contender, receipt);
@@ -178,6 +182,7 @@ async function runUntilValid<T>(
       if (conflict === undefined) throw end.thrown;
     }
     const { check } = conflict;
+    limit.attemptFailed();
     await waitOf(contender, options.signal, (done) => contender.afterConflict(run, check, done));
   }
 }
@@ -225,7 +230,12 @@ export class OpenTransaction extends TransactionBuffer {
 
   async #commit(run: Footprint): Promise<CommitResult | undefined> {
     const scope = this.#scope;
-    const contender = new Contender(scope.core, this.#options.timeout, this.#priority);
+    const contender = new Contender(
+      scope.core,
+      this.#options.timeout,
+      this.#priority,
+      scope.waitsForTransfers,
+    );
     try {
       const conflict = await finish(scope, this, run, contender, this.#options, this.#receipt);
       if (conflict !== undefined) throw conflictError(scope, conflict);

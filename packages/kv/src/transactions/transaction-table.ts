@@ -185,7 +185,7 @@ export class TransactionTable {
       home,
       priority,
       preparedAt,
-      settleAt: preparedAt + Math.min(patienceMs, transactionLimits.patienceMax),
+      settleAt: preparedAt + Math.min(patienceMs, transactionLimits.slowPatienceMax),
       bytes,
       exclusive: new SpanSet(writeSpans(part)),
       shared: new SpanSet(checkSpans(part)),

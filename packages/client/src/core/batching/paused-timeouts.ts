@@ -14,13 +14,15 @@ export function isTimeoutPaused(dispatcher: DispatchContext, lane: Lane, operati
   return mayPause(dispatcher, operation) && lane.link?.isCongested === true;
 }
 
-/** Adds `elapsedMs` to the deadlines of the operations whose timeouts are paused. */
+/** Adds `elapsedMs` to the deadlines of the calls and operations whose timeouts are paused. */
 export function extendDeadlines(
   dispatcher: DispatchContext,
   batches: Iterable<Batch>,
   lanes: Iterable<Lane>,
   elapsedMs: number,
 ): void {
+  const { links } = dispatcher;
+  if (links.isCongested) links.congestedMs += elapsedMs;
   const extend = (operation: Operation): void => {
     if (mayPause(dispatcher, operation)) operation.deadlineMs += elapsedMs;
   };

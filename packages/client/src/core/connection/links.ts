@@ -11,6 +11,8 @@ const permanentCodes: Readonly<Record<string, FailureCode>> = {
 
 /** The links to all known stores, and to endpoints whose store ID is not known yet. */
 export class Links {
+  /** The total time for which any connection has been congested. */
+  congestedMs = 0;
   readonly #owner: LinkOwner;
   readonly #byStore = new Map<StoreId, Link>();
   readonly #endpoints: readonly string[];
@@ -129,6 +131,10 @@ export class Links {
 
   get isConnected(): boolean {
     return this.all().some((link) => link.isOpen);
+  }
+
+  get isCongested(): boolean {
+    return this.all().some((link) => link.isCongested);
   }
 
   /** Dials one more disconnected store. */

@@ -18,6 +18,9 @@ class Step extends WriteOperation {
     super();
     this.#owner = owner;
   }
+  override waitsForTransfers(): boolean {
+    return this.#owner.waitsForTransfers;
+  }
   settled(): void {
     this.#owner.stepSettled(this);
   }
@@ -60,6 +63,10 @@ export class DeleteRange {
     this.#range = range;
     this.#timeoutMs = timeoutMs;
     this.#done = done;
+  }
+
+  get waitsForTransfers(): boolean {
+    return this.#timeoutMs === undefined;
   }
 
   start(): void {

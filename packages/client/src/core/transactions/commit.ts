@@ -28,6 +28,7 @@ import { unexpectedStatus } from '../operations/get-many.ts';
 import { outcomeOf } from '../operations/operation.ts';
 import { tuning } from '../options.ts';
 import { coldDelayMs, conflictDelayMs } from '../retry/backoff.ts';
+import { Deadline } from '../retry/deadline.ts';
 import type { Session } from '../retry/session.ts';
 import { ShardProbe } from '../routing/shard-probe.ts';
 import {
@@ -39,6 +40,7 @@ import {
   partsByShard,
   type TransactionRequest,
 } from './parts.ts';
+import { longerPatience, patienceForSize } from './patience.ts';
 import { type MergedRange, planValidation, ValidationRead } from './range-validation.ts';
 import { Step } from './step.ts';
 import type { Tickets } from './tickets.ts';
@@ -50,6 +52,8 @@ const TOO_LARGE =
   `the transaction examines more than ${transactionLimits.examinedRecords} records or 16 MiB in one group, ` +
   'or its appends result in more than 2 MiB in one shard: nothing was applied; ' +
   `read and write less in one transaction; ${SNAPSHOT_ADVICE}`;
+
+const TOO_SLOW = 'the network is too slow to transfer it before its locks expire, so write less at a time';
 
 /** A check that did not hold, and the version that its key has. */
 export interface Conflict {
@@ -86,7 +90,7 @@ export class TransactionCommit {
   readonly results: IncrementResults = new Map();
   readonly #core: ClientCore;
   #request: TransactionRequest;
-  readonly #deadlineMs: number;
+  readonly #deadline: Deadline;
   readonly #done: (commit: TransactionCommit) => void;
   readonly #steps = new Set<Step>();
   readonly #probes = new Set<ShardProbe>();
@@ -106,18 +110,18 @@ export class TransactionCommit {
   constructor(
     core: ClientCore,
     request: TransactionRequest,
-    deadlineMs: number,
+    deadlineMs: number | Deadline,
     done: (commit: TransactionCommit) => void,
   ) {
     this.#core = core;
     this.#request = request.turns === undefined ? request : { tickets: request.turns, ...request };
-    this.#deadlineMs = deadlineMs;
+    this.#deadline = typeof deadlineMs === 'number' ? new Deadline(core, deadlineMs) : deadlineMs;
     this.#done = done;
     core.homeKeys.commitStarted(request.writes);
   }
 
   start(): void {
-    this.#core.whenRouted(this.#deadlineMs, (reason) => {
+    this.#core.whenRouted(this.#deadline.atMs, (reason) => {
       if (this.#isDone) return;
       if (reason === undefined) this.#begin();
       else this.#fail(reason);
@@ -158,7 +162,7 @@ export class TransactionCommit {
       this.#fail(failure(code, message));
       return;
     }
-    if (nowMs >= this.#deadlineMs) {
+    if (nowMs >= this.#deadline.atMs) {
       const why = core.links.isConnected
         ? 'no attempt succeeded in time'
         : `no store is reachable (${core.links.describe()})`;
@@ -194,6 +198,11 @@ export class TransactionCommit {
       mayCommit: false,
     };
     this.#attempt = attempt;
+    if (remote.length > 0)
+      this.#patienceMs = Math.max(
+        this.#patienceMs,
+        patienceForSize(this.#request, core.links.congestedMs > 0),
+      );
     for (const part of remote) {
       // A step can fail at once, which ends the attempt.
       if (this.#attempt !== attempt) return;
@@ -220,7 +229,7 @@ export class TransactionCommit {
   }
 
   #send(shard: number, command: TransactionCommand, isDoubtful = false): void {
-    const step = new Step(shard, command, this.#deadlineMs, () => this.#settled(step, partsOf(command)));
+    const step = new Step(shard, command, this.#deadline.atMs, () => this.#settled(step, partsOf(command)));
     // Only an entry of this format reports the value at which a bound was violated.
     if (
       hasUpdates(this.#request.writes) &&
@@ -228,6 +237,7 @@ export class TransactionCommit {
     )
       step.format = Math.max(step.format, features.incrementResults);
     step.doubtful = isDoubtful;
+    step.pausesTimeout = this.#deadline.waitsForTransfers;
     step.changesData = command.op === Op.commit && this.#request.writes.length > 0;
     const key = command.op === Op.prepare ? busiestKey(exclusivePart(this.#core, command.part)) : undefined;
     if (key !== undefined && this.#request.tickets?.canAdd(key) === true) step.queueKey = key;
@@ -280,7 +290,7 @@ export class TransactionCommit {
     }
     for (const range of ranges) {
       const read = new ValidationRead(range, this.#attempt?.id, () => this.#validated(read, next));
-      read.deadlineMs = this.#deadlineMs;
+      read.deadlineMs = this.#deadline.atMs;
       this.#validations.add(read);
     }
     // A read can fail at once, which empties the set.
@@ -381,8 +391,14 @@ export class TransactionCommit {
 
   #retry({ startedAtMs }: OpenAttempt): void {
     const { clock, random } = this.#core.ports;
-    if (clock.monoMs() - startedAtMs >= this.#patienceMs)
-      this.#patienceMs = Math.min(2 * this.#patienceMs, transactionLimits.patienceMax);
+    const attemptMs = clock.monoMs() - startedAtMs;
+    const wasCongested = this.#deadline.attemptFailed();
+    if (wasCongested && attemptMs >= transactionLimits.slowPatienceMax && this.#deadline.hasStoppedPausing) {
+      this.#expire(TOO_SLOW);
+      return;
+    }
+    if (attemptMs >= this.#patienceMs)
+      this.#patienceMs = longerPatience(this.#patienceMs, attemptMs, wasCongested);
     this.#endAttempt();
     this.#after(conflictDelayMs(random, this.#retries++), () => this.start());
   }
@@ -399,8 +415,8 @@ export class TransactionCommit {
     this.#request.tickets?.release(failure('aborted', 'the attempt has ended'));
     this.#coldSinceMs ??= nowMs;
     const delayMs = coldDelayMs(random, waitDelays.recalling, nowMs - this.#coldSinceMs);
-    if (nowMs + delayMs < this.#deadlineMs) this.#after(delayMs, () => this.start());
-    else this.#after(Math.max(0, this.#deadlineMs - nowMs), () => this.#expire(retryReasons.cold.text));
+    if (nowMs + delayMs < this.#deadline.atMs) this.#after(delayMs, () => this.start());
+    else this.#after(Math.max(0, this.#deadline.atMs - nowMs), () => this.#expire(retryReasons.cold.text));
   }
 
   #expire(why: string): void {
@@ -419,7 +435,7 @@ export class TransactionCommit {
         this.#probes.delete(probe);
         if (this.#probes.size === 0 && !this.#isDone) this.start();
       });
-      probe.deadlineMs = this.#deadlineMs;
+      probe.deadlineMs = this.#deadline.atMs;
       this.#probes.add(probe);
     }
     for (const probe of [...this.#probes]) this.#core.submit(probe);

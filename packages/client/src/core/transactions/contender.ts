@@ -3,6 +3,7 @@ import { CheckKind } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type FailureCode, failure } from '../failure.ts';
 import { conflictDelayMs } from '../retry/backoff.ts';
+import { Deadline } from '../retry/deadline.ts';
 import type { TicketOwner } from './key-queue-call.ts';
 import { newPriority, type PlacedCheck, type TransactionRequest } from './parts.ts';
 import { Reservation } from './reserve.ts';
@@ -48,20 +49,30 @@ function modifies({ checks, writes }: Footprint, queueKey: Uint8Array): boolean 
 export class Contender implements TicketOwner {
   readonly priority: number;
   readonly startedAtMs: number;
-  readonly waitsUntilMs: number;
   readonly tickets: Tickets;
   conflicts = 0;
   /** The last run that reached its commit. */
   lastRun: Footprint | undefined;
   readonly #core: ClientCore;
+  readonly #waitDeadline: Deadline;
   #reservation: Reservation | undefined;
 
-  constructor(core: ClientCore, timeoutMs: number, priority: number = newPriority(core)) {
+  constructor(
+    core: ClientCore,
+    timeoutMs: number,
+    priority: number = newPriority(core),
+    waitsForTransfers = false,
+  ) {
     this.#core = core;
     this.priority = priority;
     this.startedAtMs = core.ports.clock.monoMs();
-    this.waitsUntilMs = this.startedAtMs + timeoutMs - Math.min(COMMIT_SHARE * timeoutMs, COMMIT_MS_MAX);
+    const atMs = this.startedAtMs + timeoutMs - Math.min(COMMIT_SHARE * timeoutMs, COMMIT_MS_MAX);
+    this.#waitDeadline = new Deadline(core, atMs, waitsForTransfers);
     this.tickets = new Tickets(core, this, () => this.#reservation?.release());
+  }
+
+  get waitsUntilMs(): number {
+    return this.#waitDeadline.atMs;
   }
 
   get hasReservation(): boolean {
@@ -79,6 +90,7 @@ export class Contender implements TicketOwner {
     const key = queueKeyOf(stale);
     const isQueued = this.tickets.want(key, modifies(run, key));
     this.conflicts++;
+    this.#waitDeadline.attemptFailed();
     this.tickets.acquire((reason) => {
       if (reason !== undefined) {
         done(reason);

@@ -5,6 +5,7 @@ import { WriteOperation } from '../operations/operation.ts';
 export class Step extends WriteOperation {
   /** Set for a prepare whose transaction would rather queue for this key than poll a lock. */
   queueKey: Uint8Array | undefined;
+  pausesTimeout = false;
   declare format: number;
   readonly #done: (step: Step) => void;
 
@@ -19,6 +20,10 @@ export class Step extends WriteOperation {
 
   override yieldsToLocks(): boolean {
     return this.queueKey !== undefined;
+  }
+
+  override waitsForTransfers(): boolean {
+    return this.pausesTimeout;
   }
 
   settled(): void {
