@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { runInProcess } from '../../../packages/cli/src/testing/run-in-process.ts';
@@ -90,17 +91,10 @@ const procedures: Record<string, () => Promise<void>> = {
     await expectRestores(HASH, './backups', 'full');
   },
 
-  async 'the restore of an incremental backup, once access control is enabled'() {
+  async 'the restore of an incremental backup'() {
     await run(primary, 'put orders/1 incremental');
     await run(primary, 'backup create ./backups --incremental');
-    const target = await startDegraded(HASH, false);
-    await expect(run(target, 'restore ./backups')).rejects.toThrow(/no response from s3.*No data was loaded/);
-    await target.revive('s3');
-    await vi.waitFor(() => run(target, 'auth enable'), 60_000);
-    await target.kill('s3');
-    await run(target, 'restore ./backups');
-    await expectServes(target, 'incremental');
-    await target.kill('s1', 's2');
+    await expectRestores(HASH, './backups', 'incremental');
   },
 
   async 'a restore without access control'() {
@@ -123,6 +117,27 @@ const procedures: Record<string, () => Promise<void>> = {
       await run(source, line);
     await source.kill('s1', 's2');
     await expectRestores(RANGES, './ranges', 'ranges');
+  },
+
+  async 'a restore that enables access control, by the advice of its refusal,'() {
+    const refusing = await startDegraded(RANGES, false);
+    await expect(run(refusing, 'restore ./ranges')).rejects.toThrow(/no response from s3.*--bootstrap/);
+    await refusing.kill('s1', 's2');
+
+    const target = await Cluster.bootstrap({ args: RANGES, envOf: tlsOf, stores: 2, port: refusing.port });
+    await run(target, 'join 1 --stores s1,s2 --wait');
+    await run(target, 'user add root --role admin --cert admin');
+    await run(target, 'restore ./ranges');
+    await expectServes(target, 'ranges');
+
+    const { address } = refusing.store('s3');
+    rmSync(join(refusing.directory, 's3'), { recursive: true });
+    await refusing.revive('s3');
+    await expect(run(target, `get orders/1 --endpoints ${address}`, 'old')).rejects.toThrow(
+      'permission denied',
+    );
+    expect(await run(target, `get orders/1 --endpoints ${address}`, 'shop')).toContain('ranges');
+    await Promise.all([target.kill('s1', 's2'), refusing.kill('s3')]);
   },
 
   async 'a demotion'() {

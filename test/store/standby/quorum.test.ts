@@ -1,4 +1,6 @@
+import { openBackup } from '@flotilla/client';
 import { afterEach, expect, test, vi } from 'vitest';
+import { OPERATOR, tokenOf } from '../../support/store/auth.ts';
 import { Sites } from '../../support/store/standby-rig.ts';
 
 afterEach(() => vi.restoreAllMocks());
@@ -31,3 +33,21 @@ test.each(['hash', 'range'] as const)(
     });
   },
 );
+
+test('a restore that cannot enable access control changes nothing', () => {
+  const sites = new Sites();
+  const [source, target] = [sites.add({ layout: 'range' }), sites.add({ layout: 'range', stores: 3 })];
+  for (const { cluster } of [source, target])
+    cluster.world.hub.credentials.set(`c${cluster.clients.length}`, OPERATOR);
+  const [{ admin }, db] = [source.connect(), target.connect()];
+  return sites.run(async () => {
+    await admin.splitAt('m');
+    await admin.auth.addUser('root', { roles: ['admin'], tokens: [tokenOf('root')] });
+    await admin.auth.enable();
+    const from = await openBackup(source.store, (await admin.backup({ to: source.store })).id);
+    target.cluster.stores[2]?.crash();
+    const { number } = await db.admin.config();
+    await expect(db.admin.restore({ from })).rejects.toMatchObject({ reason: 'store-unreachable' });
+    expect((await db.admin.config()).number).toBe(number);
+  });
+});

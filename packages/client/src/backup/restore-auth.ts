@@ -23,7 +23,7 @@ export async function restoreAuth(core: ClientCore, policy: string, call: CallOp
     const { message, outcome, details, reason } = error;
     const alternative =
       reason === 'store-unreachable'
-        ? 'No data was loaded, so you can also start a new cluster on the machines that run. '
+        ? 'Nothing was changed. To restore without that store, start the others on empty data directories with only their own IDs in --bootstrap, and restore into that cluster. '
         : '';
     const advice = `${alternative}To restore only the data, use --skip-auth`;
     throw new RefusedError(`cannot restore the users and roles: ${message}. ${advice}`, { outcome, details });

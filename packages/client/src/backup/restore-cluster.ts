@@ -21,6 +21,7 @@ import {
   UnsupportedError,
 } from '../errors.ts';
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../promise-operations.ts';
+import type { SplitProgress } from '../splits/run-splits.ts';
 import { BackupError } from './backup-error.ts';
 import { addDecisions, committedWrites } from './intents.ts';
 import { checkPlacement } from './placement-rules.ts';
@@ -118,10 +119,16 @@ export async function restoreCluster(
     bytes: 0,
     totalBytes: shards.reduce((sum, { bytes }) => sum + bytes, 0),
   };
-  config = await prepareShards(core, config, source, {
-    ...call,
-    onProgress: ({ done, total }) => options.onProgress?.({ ...progress, splits: { done, total } }),
-  }).catch(unfinished);
+  const auth = options.skipAuth === true ? undefined : source.auth;
+  let hasAuth = false;
+  // It precedes all other changes, so a refusal changes nothing, and the data is never unprotected.
+  const secure = async (): Promise<void> => {
+    if (auth !== undefined && !hasAuth) await restoreAuth(core, auth, call);
+    hasAuth = true;
+  };
+  const onProgress = ({ done, total }: SplitProgress): void =>
+    options.onProgress?.({ ...progress, splits: { done, total } });
+  config = await prepareShards(core, config, source, { ...call, onProgress }, secure).catch(unfinished);
   checkSignal(signal);
   const map = new ShardMap({ shardCount: source.shardCount, depth: config.depth, origins: source.origins });
   const steps = new RestoreSteps(core, id, map, timeoutMs);
@@ -143,9 +150,7 @@ export async function restoreCluster(
     const committed = new Set<string>();
     await steps.each(shards, SHARDS_AT_ONCE, ({ shard }) => addDecisions(source, shard, committed));
     if (!supports(clusterFormat(config), 'sharedCounters')) await refusePendingIncrements(source, committed);
-    const auth = options.skipAuth === true ? undefined : source.auth;
-    // Before the data, so that it is never unprotected. A resumed restore has already passed this step.
-    if (auth !== undefined && !result.resumed) await restoreAuth(core, auth, call);
+    if (!result.resumed) await secure();
     const conflicts = auth === undefined ? [] : await authConflicts(core, auth, call);
     const onLoaded = (records: number, bytes: number): void => {
       progress.records += records;

@@ -19,13 +19,14 @@ import {
 
 /**
  * Gives an empty range cluster the shards of a backup, and returns its config. Splits cannot be undone, so it first checks that
- * the cluster is empty.
+ * the cluster is empty, and then calls `beforeSplits`.
  */
 export async function prepareShards(
   core: ClientCore,
   config: ClusterConfig,
   source: RestoreSource,
   options: SplitOptions,
+  beforeSplits?: () => Promise<void>,
 ): Promise<ClusterConfig> {
   const { backupId, origins } = source;
   if (origins === undefined) return config;
@@ -39,6 +40,7 @@ export async function prepareShards(
   if (states[0]?.phase !== RestorePhase.none) return config;
   if (states.some(isOccupied)) throw notEmpty(states.filter(isOccupied));
   if (!continuesOrigins(origins, config.origins ?? [])) throw otherSplits(source);
+  await beforeSplits?.();
   await repeatSplits({ core }, origins, options);
   await spreadShards(core, call);
   return fetchConfig(core, call);
