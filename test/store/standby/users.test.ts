@@ -163,6 +163,26 @@ test('the status and the plan refuse a standby whose admins the primary has revo
     expect(await standby.writers('a/1', 'root', 'former', 'new-root')).toEqual(['new-root']);
   }));
 
+test.each(['the follower', 'the promotion'])(
+  'a revocation of format 5 counts if %s has read the points around it',
+  (reader) =>
+    withSites([5, 5], async ({ sites, primary, standby, follow }) => {
+      const options = { ...(await follow()), keepUsers: true };
+      if (reader === 'the follower') standby.site.follow(primary.site);
+      for (const name of ['root', 'shop']) {
+        await primary.rotate(name);
+        await primary.as('former').put('a/1', name);
+        await sites.sleep(2_000);
+      }
+      for (const command of [planPromotion, promoteStandby])
+        await expect(command(standby.as('root').admin, options)).rejects.toMatchObject({
+          reason: 'caller-not-admin',
+        });
+      await promoteStandby(standby.as('former').admin, options);
+      expect(await standby.writers('a/1', 'root', 'new-root', 'shop')).toEqual(['new-root']);
+    }),
+);
+
 test('the status reports a standby whose access control was disabled', () =>
   withSites([6, 6], async ({ standby, follow }) => {
     await follow();

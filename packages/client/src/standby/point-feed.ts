@@ -9,6 +9,7 @@ import type { PointState } from './cluster.ts';
 import { Destination, type LaterBackups } from './destination.ts';
 import { haveSameData, mayPrecede, startsAfter, startsBefore } from './positions.ts';
 import { problemOf, StandbyStop } from './problems.ts';
+import { withSeenRevocations } from './seen-revocations.ts';
 import { SpooledPoint } from './spooled-point.ts';
 import type { PointRef, StandbyOptions } from './types.ts';
 
@@ -209,7 +210,13 @@ export class PointFeed {
     let auth = header.authSha256 === current.header.authSha256 ? current.auth : header.auth;
     for (let earlier = header; auth === undefined; auth = earlier.auth)
       earlier = await this.#predecessorOf(earlier);
-    return { id: header.id, time: nameOf(header.id).time, sha256, header, auth };
+    return {
+      id: header.id,
+      time: nameOf(header.id).time,
+      sha256,
+      header,
+      auth: withSeenRevocations(auth, current.auth),
+    };
   }
 
   #foreignBackup(current: PointState, { backups }: LaterBackups): Error | undefined {
