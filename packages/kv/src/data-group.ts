@@ -258,6 +258,8 @@ export class DataGroup {
       backups,
       journals,
       splits,
+      items,
+      purge,
       tiers: new TierApplier({ store, hasher, writer, group, shards, items }),
     });
   }

@@ -1,5 +1,5 @@
 /** The client and peer protocols that this version speaks. A connection negotiates one in its handshake. */
-export const protocol = { min: 1, max: 3 } as const;
+export const protocol = { min: 1, max: 4 } as const;
 
 /** The protocols between nodes of the Raft library. No store speaks them, so the two refuse each other. */
 export const libraryProtocol = { min: 1_001, max: 1_001 } as const;
@@ -103,7 +103,7 @@ export const features = {
   storeChoice: 5,
   /** The range layout: the origins of shards, and splits that have a rule and can be cancelled. */
   rangeLayout: 5,
-  /** The steps that empty a standby or a demoted cluster, and load it again. */
+  /** The steps that empty a standby or a demoted cluster, merge its shards, and load it again. */
   resync: 6,
   /** The policy records the users, roles and credentials that it no longer has. */
   revocations: 6,
@@ -128,6 +128,8 @@ export const protocolFeatures = {
   doubling: 2,
   /** Configs with origins, and split points with their rules. Only a cluster with key ranges sends them. */
   rangeLayout: 3,
+  /** Configs that undo splits. */
+  merges: 4,
 } as const;
 
 export function protocolSupports(protocol: number, feature: keyof typeof protocolFeatures): boolean {

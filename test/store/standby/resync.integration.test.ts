@@ -143,28 +143,24 @@ test('a second standby moves to the recorded successor', () =>
     expect(third.marker?.sourceClusterId).toBe(standby.db.clusterId);
   }));
 
-test.for(['hash', 'range'] as const)(
-  'shards that the primary lacks are refused in the %s layout',
-  (layout) => {
-    const sites = new Sites();
-    const [old, next] = [sites.add({ layout }), sites.add({ layout })];
-    const grow = (site: Site) => (layout === 'hash' ? site.doubleShards() : site.db.admin.splitAt('m'));
-    return sites.run(async () => {
-      await grow(old);
-      for (const site of [old, next]) {
-        site.archive();
-        await site.pointAfter({ a: '1' });
-      }
-      await old.demote();
-      const options = { resync: { former: old.store, primaryId: next.db.clusterId } };
-      await expectRefusal(old, layout === 'hash' ? 'shard-count' : 'other-splits', next, options);
-      await grow(next);
-      const last = await next.pointAfter({ a: '2' });
-      old.follow(next, options);
-      await old.reach(last);
-    });
-  },
-);
+test('a doubling that the primary lacks is refused until the primary has doubled', () => {
+  const sites = new Sites();
+  const [old, next] = [sites.add(), sites.add()];
+  return sites.run(async () => {
+    await old.doubleShards();
+    for (const site of [old, next]) {
+      site.archive();
+      await site.pointAfter({ a: '1' });
+    }
+    await old.demote();
+    const options = { resync: { former: old.store, primaryId: next.db.clusterId } };
+    await expectRefusal(old, 'shard-count', next, options);
+    await next.doubleShards();
+    const last = await next.pointAfter({ a: '2' });
+    old.follow(next, options);
+    await old.reach(last);
+  });
+});
 
 test.for([
   ['hash', 'one destination'],

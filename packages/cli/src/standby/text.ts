@@ -20,6 +20,8 @@ export function eventText(event: StandbyEvent): string {
       return `doubling to ${plural(event.shardCount, 'shard')}, as the primary did`;
     case 'splitting':
       return `splitting to ${plural(event.shardCount, 'shard')}, as the primary did`;
+    case 'merging':
+      return `merging to ${plural(event.shardCount, 'shard')}, because the primary lacks the later splits. Clients of this cluster then need version 0.7.0 or later`;
     case 'stopped':
       return `warning: cannot follow (${event.reason}), and will retry: ${event.message}`;
     case 'retrying':

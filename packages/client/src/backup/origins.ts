@@ -30,9 +30,15 @@ export async function publishedOrigins(
   return origins?.slice(0, shardCount - 1);
 }
 
+/** The number of splits with which both lists begin. */
+export function commonOrigins(left: readonly ShardOrigin[], right: readonly ShardOrigin[]): number {
+  const differing = right.findIndex(
+    ({ parent, rule }, at) => left[at]?.parent !== parent || !sameRule(left[at].rule, rule),
+  );
+  return differing < 0 ? right.length : differing;
+}
+
 /** Whether `later` begins with the splits of `earlier`. */
 export function continuesOrigins(later: readonly ShardOrigin[], earlier: readonly ShardOrigin[]): boolean {
-  return earlier.every(
-    ({ parent, rule }, at) => later[at]?.parent === parent && sameRule(later[at].rule, rule),
-  );
+  return commonOrigins(later, earlier) === earlier.length;
 }

@@ -8,7 +8,7 @@ import { ForeignEndpoints } from './connection/foreign-endpoints.ts';
 import { InitialConnection } from './connection/initial-connection.ts';
 import type { Link, LinkOwner } from './connection/link.ts';
 import { Links } from './connection/links.ts';
-import { type ClientFailure, type FailureCode, failure, retryReasons } from './failure.ts';
+import { type ClientFailure, type FailureCode, failure, retryReasons, SHARDS_MERGED } from './failure.ts';
 import { OpenWork } from './open-work.ts';
 import { AdminCall } from './operations/admin-call.ts';
 import { CountQueue } from './operations/count-queue.ts';
@@ -66,6 +66,8 @@ export class ClientCore implements LinkOwner {
   #configTimer: TimerId | undefined;
   #isFetchingConfig = false;
   #configFailures = 0;
+  /** That of the routes by which the open operations have chosen their shards. */
+  #mergeEpoch: number | undefined;
   /** The last config request failed. */
   #lastFetchFailed = false;
   /** Why the client has ended. */
@@ -333,6 +335,10 @@ export class ClientCore implements LinkOwner {
       this.#foreignEndpoints.onConfig(this.#clusterId, config);
       this.ports.observe?.({ event: 'config', number: config.number });
     }
+    const { mergeEpoch } = this.routes;
+    if (mergeEpoch !== (this.#mergeEpoch ?? mergeEpoch))
+      this.#dispatcher.failAll('unavailable', SHARDS_MERGED);
+    this.#mergeEpoch = mergeEpoch;
     this.#configFailures = 0;
     this.#dispatcher.onRoutes();
     // Before 0.6.0, a store without a config sent an empty one.

@@ -18,6 +18,9 @@ export type FailureCode =
   | 'aborted'
   | 'closed';
 
+export const SHARDS_MERGED =
+  'a resync has replaced the data and the shards of the cluster during this call: try again';
+
 export interface ClientFailure {
   readonly code: FailureCode;
   /** Says what failed, where and why, and what to do. */

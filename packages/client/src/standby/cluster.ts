@@ -97,11 +97,12 @@ export class StandbyCluster {
     }
   }
 
-  /** Waits for the splits of a standby or a demoted cluster, whose commands need the depth of every shard. */
+  /** Waits for the splits and merges of a standby or a demoted cluster, whose commands need the depth of every shard. */
   async #readConfig(): Promise<void> {
     for (; ; await this.sleep(SPLIT_POLL_MS)) {
       this.config = await fetchConfig(this.core, this.call);
-      const { doubling, split, standby } = this.config.extensions ?? {};
+      const { doubling, split, merge, standby } = this.config.extensions ?? {};
+      if (merge !== undefined) continue;
       if (split !== undefined && (standby?.role ?? 'primary') !== 'primary') continue;
       if (doubling === undefined) break;
       if (standby?.role !== 'standby' || doubling.paused)

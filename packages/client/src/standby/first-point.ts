@@ -10,6 +10,7 @@ import { checkSecured, completePoint, replayShards } from './apply-point.ts';
 import type { StandbyCluster } from './cluster.ts';
 import { checkPlaced } from './placement.ts';
 import { nameOf } from './point-feed.ts';
+import { mergeEmptied } from './resync/merge.ts';
 import { planGrowth } from './splits.ts';
 import type { FollowStandbyOptions } from './types.ts';
 
@@ -48,7 +49,7 @@ export async function loadFirstPoint(
       : await openRestorePoint(from, id, { temporaryFile, verifyKey, signal, onProgress });
   const { header, sha256 } = await readPointFile(from, id);
   const state = { id, time: nameOf(id).time, sha256, header, auth: source.auth ?? '' };
-  if (cluster.resync !== undefined) await growEmptied(cluster, source, options);
+  if (cluster.resync !== undefined) await fitEmptied(cluster, source, options);
   checkCluster(cluster.core.clusterId, cluster.config, source);
   await checkSecured(cluster, state.auth, options);
   cluster.config = await prepareShards(cluster.core, cluster.config, source, {
@@ -85,12 +86,13 @@ export async function loadFirstPoint(
   onEvent?.({ event: 'point', id, time: state.time, changes: total });
 }
 
-/** Repeats the doublings or splits that the primary has made beyond those of an emptied cluster. */
-async function growEmptied(
+/** Gives an emptied cluster the shards of the primary. */
+async function fitEmptied(
   cluster: StandbyCluster,
   source: RestoreSource,
   options: FollowStandbyOptions,
 ): Promise<void> {
+  await mergeEmptied(cluster, source, options);
   const grow = await planGrowth(cluster, source, options);
   if (grow === undefined) return;
   await grow();

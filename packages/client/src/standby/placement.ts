@@ -1,3 +1,4 @@
+import { mergedConfig } from '@flotilla/wire/internal/merged-config';
 import { missingBounds } from '@flotilla/wire/internal/placed-ranges';
 import { checkPlacement } from '../backup/placement-rules.ts';
 import type { PointFile } from '../backup/points/point-file.ts';
@@ -28,8 +29,9 @@ export function checkPlacedBeforeSplits(
   cluster: StandbyCluster,
   { header, prefixPlacements }: PointFile,
   options: StandbyOptions,
+  mergedCount?: number,
 ): Promise<void> {
-  const { config } = cluster;
+  const config = mergedCount === undefined ? cluster.config : mergedConfig(cluster.config, mergedCount);
   const hasAllSplits = config.shards.length >= header.shards.length;
   const rules = prefixPlacements.filter(
     ({ prefix }) => hasAllSplits || missingBounds(config, prefix).length === 0,

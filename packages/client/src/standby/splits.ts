@@ -56,7 +56,7 @@ function originsAt({ config }: StandbyCluster, { header, newOrigins }: PointFile
   if (own.length >= omitted && continuesOrigins(origins, own)) return origins;
   throw new StandbyStop(
     'forked-point',
-    `the splits of restore point ${header.id} do not continue those of this standby, and shards cannot merge: follow with an empty cluster`,
+    `the splits of restore point ${header.id} do not continue those of this standby: load the standby again with \`flotilla standby follow --resync\``,
   );
 }
 
@@ -66,7 +66,7 @@ async function double({ core, shards, call }: StandbyCluster, plan: boolean): Pr
   await adminCall(core, 'doubleShards', params, call).catch(stopIfRefused('double'));
 }
 
-function stopIfRefused(verb: 'split' | 'double'): (error: unknown) => never {
+export function stopIfRefused(verb: 'split' | 'merge' | 'double'): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof RefusedError)) throw error;
     throw new StandbyStop(

@@ -17,7 +17,7 @@ export type StandbyEvent =
       readonly sourceClusterId: string;
       readonly archivedId: string | undefined;
     } & PointRef)
-  | { readonly event: 'doubling' | 'splitting'; readonly shardCount: number }
+  | { readonly event: 'doubling' | 'splitting' | 'merging'; readonly shardCount: number }
   | ({ readonly event: 'stopped' } & StandbyProblem)
   | { readonly event: 'retrying'; readonly message: string };
 

@@ -23,6 +23,7 @@ import { evidenceCommands } from './evidence.ts';
 import * as field from './fields.ts';
 import { joinCommands } from './join.ts';
 import { leaveCommands } from './leave.ts';
+import { mergeCommands, mergeConflict } from './merge.ts';
 import { moveCommands } from './move.ts';
 import { moveControlCommands } from './move-control.ts';
 import { policyCommands } from './policy.ts';
@@ -50,6 +51,7 @@ export type ControllerCommand = CommandOf<
   | typeof moveControlCommands
   | typeof doublingCommands
   | typeof splitCommands
+  | typeof mergeCommands
   | typeof policyCommands
   | typeof reportCommands
   | typeof backupCommands
@@ -81,6 +83,7 @@ const specs: CommandSpecs<ControllerCommand> = {
   ...moveControlCommands,
   ...doublingCommands,
   ...splitCommands,
+  ...mergeCommands,
   ...policyCommands,
   ...reportCommands,
   ...backupCommands,
@@ -183,6 +186,8 @@ export function decide(view: ControllerView, command: ControllerCommand): Decisi
   const decision = must(specOf(command.kind), 'a parsed command has a known kind').decide(view, command);
   if (decision.kind !== 'changed') return decision;
   const { config } = view;
+  const conflict = mergeConflict(config, decision);
+  if (conflict !== undefined) return conflict;
   const rules = decision.extensions?.prefixPlacements ?? config.extensions?.prefixPlacements ?? [];
   if (rules.length === 0) return decision;
   const problem = prefixProblem(config, changedConfig(config, decision, config));

@@ -1,5 +1,6 @@
 import { must, utf8Encode } from '@flotilla/base';
 import { DEPTH_MAX, HASH_RULE, keyRule } from '@flotilla/wire/internal/extent';
+import { mergeObstacle } from '@flotilla/wire/internal/merged-config';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { describe, expect, test } from 'vitest';
 import { controllerLimits } from '../format.ts';
@@ -195,4 +196,57 @@ test('the policy and the role restrict splits', () => {
   expect(refusal(harness, automatic)).toBe('cannot-split');
   split(harness, at('m'));
   expect(refusal(harness, at('x', 1))).toBe('cannot-split');
+});
+
+describe('a merge', () => {
+  const MOVE: ControllerCommand = { kind: 'move', shard: 1, gid: 2 };
+
+  function standby(role: 'standby' | 'demoted' = 'standby'): ControllerHarness {
+    const harness = cluster({ format: 6 });
+    split(harness, at('m'));
+    split(harness, at('t', 1));
+    harness.ok({ kind: 'recordRole', role, claim: 1, shardCount: 9 });
+    return harness;
+  }
+
+  function merge({ config }: ControllerHarness, shardCount = 2): ControllerCommand {
+    const floors = { revisionFloor: 0, timeFloor: 0, sessionCutoff: 0 };
+    return { kind: 'mergeShards', ifConfig: config.number, shardCount, ...floors };
+  }
+
+  test('needs a standby without moves, and the latest config', () => {
+    const [demoted, harness] = [standby('demoted'), standby()];
+    expect(refusal(demoted, merge(demoted))).toBe('bad-request');
+    for (const count of [0, 3]) expect(refusal(harness, merge(harness, count))).toBe('bad-request');
+    const delayed = merge(harness);
+    harness.ok(MOVE);
+    expect(refusal(harness, merge(harness))).toBe('moves-open');
+    harness.doneAll();
+    expect(harness.ok(delayed).changed).toBe(false);
+  });
+
+  test('excludes moves and splits until every group has reported', () => {
+    const harness = standby();
+    harness.ok(merge(harness));
+    const id = harness.config.number;
+    harness.ok({ kind: 'groupMerged', id, gid: 1 });
+    harness.ok({ kind: 'groupMerged', id: id - 1, gid: 2 });
+    for (const command of [MOVE, at('x', 2), merge(harness, 1)])
+      expect(refusal(harness, command)).toBe('split-open');
+    harness.ok({ kind: 'groupMerged', id, gid: 2 });
+    expect(harness.config.shards.map(({ epoch }) => epoch)).toEqual([4, 4]);
+    split(harness, at('p', 1));
+  });
+
+  test('keeps the bounds of a placed prefix', () => {
+    const harness = cluster({ format: 6 });
+    for (const [shard, key] of ['a', 'b', 'flotilla/request/a', 'flotilla/request/b', 'x'].entries())
+      split(harness, at(key, shard));
+    const config = {
+      ...harness.config,
+      extensions: { prefixPlacements: [{ prefix: 'a', regions: ['eu'] }] },
+    };
+    expect(mergeObstacle(config, 5)).toBeUndefined();
+    expect(mergeObstacle(config, 4)).toContain('prefix "a"');
+  });
 });

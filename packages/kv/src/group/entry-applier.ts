@@ -19,6 +19,7 @@ import {
   writeMoveOutcome,
   writeRefused,
 } from '@flotilla/wire';
+import { mergeBody } from '@flotilla/wire/internal/merge';
 import type { BackupTable } from '../backup/backup-table.ts';
 import type { JournalTable } from '../backup/journal-table.ts';
 import type { BatchApplier } from '../commands/batch.ts';
@@ -30,13 +31,14 @@ import type { Evictions } from '../sessions/evictions.ts';
 import type { SessionTable } from '../sessions/session-table.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
 import type { SplitApplier } from '../split/applier.ts';
+import { applyMerge, type MergeTarget } from '../standby/merge.ts';
 import type { TierApplier } from '../tiering/applier.ts';
 import { tryDecode } from '../try-decode.ts';
 import type { WatchTable } from '../watch/watch-table.ts';
 import type { GroupRecord } from './group-record.ts';
 import type { TimeEntries } from './time-entries.ts';
 
-export interface EntryApplierOptions {
+export interface EntryApplierOptions extends MergeTarget {
   readonly gid: number;
   readonly group: GroupRecord;
   readonly shards: ShardTable;
@@ -103,6 +105,9 @@ export class EntryApplier {
       case EntryBody.split:
         this.#applySplit(index, entry, head);
         break;
+      case EntryBody.merge:
+        this.#applyMerge(index, entry, head);
+        break;
       case EntryBody.tier:
         this.#applyTier(entry, head, out);
         break;
@@ -166,6 +171,13 @@ export class EntryApplier {
     if (step === undefined || splitEntryFormat(step) > head.format) return;
     this.#options.group.advanceTime(head.stamp);
     this.#options.splits.apply(index, step);
+  }
+
+  #applyMerge(index: number, entry: Uint8Array, head: EntryHead): void {
+    const merge = tryDecode(() => mergeBody.read(new Reader(entry, head.bodyAt)));
+    if (merge === undefined) return;
+    this.#options.group.advanceTime(head.stamp);
+    applyMerge(this.#options, index, merge);
   }
 
   #applyTier(entry: Uint8Array, head: EntryHead, out: Writer | undefined): void {

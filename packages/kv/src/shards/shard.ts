@@ -27,6 +27,7 @@ import { ShardCopy } from './shard-copy.ts';
  *     Serving                    → Serving     `replaceCopy`, in a resync
  *     Serving                    → Frozen      `freeze`
  *     Importing, Frozen          → Absent      `becomeAbsent`
+ *     any                        → Absent      `retire`, in a merge
  *     any with a copy            → Serving     `recover`, only while the store is stopped
  */
 export const ShardState = { absent: 0, importing: 1, serving: 2, frozen: 3 } as const;
@@ -92,7 +93,7 @@ export class Shard extends ShardCopy {
    */
   moveId = 0;
   /**
-   * Increases with every move and split.
+   * Increases with every move, split and merge.
    *
    * - Serving: the epoch that requests must name.
    * - Importing: the epoch at which the copy will serve.
@@ -310,15 +311,9 @@ export class Shard extends ShardCopy {
     this.timeFloor = time;
     this.hintGid = target;
     this.hintEpoch = this.epoch + 1;
-    this.transactions = undefined;
-    this.restoring = undefined;
-    this.standby = undefined;
     this.frozenDepth = this.depth;
-    this.splitPoints = [];
-    this.firstExtent = undefined;
-    this.extent = undefined;
     this.frozenJournal = this.journal;
-    this.journal = undefined;
+    this.#clearIndexes();
     this.nextDue = Number.POSITIVE_INFINITY;
     this.dirty = true;
   }
@@ -383,6 +378,15 @@ export class Shard extends ShardCopy {
     this.#clearHint();
   }
 
+  /** Frees the number for a later split. Only the fence remains. A serving copy must have been emptied. */
+  retire(): void {
+    this.state = ShardState.absent;
+    this.mark = undefined;
+    this.becomeAbsent();
+    this.#clearIndexes();
+    this.#clearHint();
+  }
+
   /** Drops the copy, keeping the fence and the redirect hint. */
   becomeAbsent(): void {
     assert(this.state !== ShardState.serving, () => `shard ${this.number} is served here`);
@@ -414,6 +418,16 @@ export class Shard extends ShardCopy {
       this.openExport = undefined;
     }
     this.dirty = true;
+  }
+
+  #clearIndexes(): void {
+    this.transactions = undefined;
+    this.restoring = undefined;
+    this.standby = undefined;
+    this.splitPoints = [];
+    this.firstExtent = undefined;
+    this.extent = undefined;
+    this.journal = undefined;
   }
 
   #clearHint(): void {

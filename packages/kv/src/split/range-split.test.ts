@@ -25,12 +25,14 @@ import {
 } from '@flotilla/wire';
 import { DEPTH_MAX, HASH_RULE, keyRule, nextRule, splitObstacle } from '@flotilla/wire/internal/extent';
 import { type ShardId, ShardMap } from '@flotilla/wire/internal/shard-map';
+import { type StandbyRequest, StandbyStep, standbyRequest } from '@flotilla/wire/internal/standby';
 import { describe, expect, test } from 'vitest';
 import { prepareBatch } from '../commands/prepare.ts';
 import { journalEntry, splitEntry, timeEntry, upgradeEntry } from '../entries.ts';
 import { storedCopies } from '../offline/offline-shards.ts';
 import { RangeCachePool } from '../scans/range-cache-pool.ts';
 import { storedShards } from '../shards/stored-shards.ts';
+import { mergeEntry } from '../standby/merge.ts';
 import { Move } from '../testing/move.ts';
 import { batchOf, bytes, command, Rig, type RigOptions, sessionOf } from '../testing/rig.ts';
 import { scrub } from '../testing/scrub.ts';
@@ -366,4 +368,43 @@ describe('a request', () => {
     const results = rig.apply(entry);
     expect(commands.map(() => readResult(results).status)).toEqual(statuses);
   });
+});
+
+test('a merge changes only emptied shards, raises their floors, and frees a number once', () => {
+  const rig = step(filled());
+  rig.apply(upgradeEntry(6));
+  const floors = { revisionFloor: 2 ** 40, timeFloor: 2 ** 42, sessionCutoff: 2 ** 43 };
+  const merge = mergeEntry({ id: 8, epoch: 20, shardCount: 1, ...floors });
+  const expectNoEffect = (): void => {
+    const before = [...rig.group.shards()];
+    rig.apply(merge);
+    expect([...rig.group.shards()]).toEqual(before);
+  };
+  const emptying: StandbyRequest[] = [
+    { step: StandbyStep.claim, claim: 1, ifClaim: 0, role: 'demoted', sourceClusterId: '' },
+    {
+      step: StandbyStep.reset,
+      claim: 2,
+      ifClaim: 1,
+      sourceClusterId: '',
+      resync: { id: 2, pointId: 'p', bytes: 0 },
+    },
+  ];
+  for (const id of [LOWER, UPPER]) {
+    for (const request of emptying) {
+      expectNoEffect();
+      run(rig, id, { op: Op.restore, key: EMPTY_BYTES, value: standbyRequest.encode(request) });
+    }
+  }
+  rig.apply(merge);
+  const merged = [...rig.group.shards()];
+  expect(merged).toMatchObject([
+    { epoch: 20, revision: floors.revisionFloor + 2, timeFloor: floors.timeFloor, extent: { to: undefined } },
+    { shard: 3, epoch: 0, fence: 8 },
+  ]);
+  rig.restart();
+  expect([...step(rig).group.shards()]).toEqual(merged);
+  step(rig, { id: 9 });
+  expect(rig.group.standby(3)?.resync?.sessionCutoff).toBe(floors.sessionCutoff);
+  expectNoEffect();
 });

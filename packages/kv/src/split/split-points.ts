@@ -60,6 +60,12 @@ export function addSplitPoint(items: SystemItems, shard: Shard, division?: Divis
   save(items, shard, encode(firstExtent, [...splitPoints, point]));
 }
 
+/** Gives a range shard back the keys of the numbers from `shardCount` on, at a new revision. */
+export function dropSplitPoints(items: SystemItems, shard: Shard, shardCount: number): void {
+  const kept = shard.splitPoints.filter(({ division }) => must(division, 'a division').upper < shardCount);
+  save(items, shard, encode(shard.firstExtent, kept));
+}
+
 function encode(firstExtent: Extent | undefined, splitPoints: readonly SplitPoint[]): Uint8Array {
   if (firstExtent === undefined) return hashItem.encode(splitPoints);
   const points = splitPoints.map((point) => ({ ...point, division: must(point.division, 'a division') }));

@@ -42,6 +42,7 @@ const internalKinds = [
   'tooLate',
   'groupSplit',
   'splitEnded',
+  'groupMerged',
   'tierCollected',
   'tierRenewClaim',
   'tierConflict',

@@ -152,7 +152,12 @@ function contentOf(store: OfflineStore, record: ReplicaRecord, config: ClusterCo
 }
 
 function isStep({ kind, data }: Entry): boolean {
-  return kind !== EntryKind.normal || data[1] === EntryBody.move || data[1] === EntryBody.split;
+  return (
+    kind !== EntryKind.normal ||
+    data[1] === EntryBody.move ||
+    data[1] === EntryBody.split ||
+    data[1] === EntryBody.merge
+  );
 }
 
 /**

@@ -31,6 +31,7 @@ import {
 import { DEPTH_MAX, readSplitRule, type SplitRule } from '../data/extent.ts';
 import { limits } from '../limits.ts';
 import { type ClusterRole, clusterRoleFields } from '../standby/cluster-role.ts';
+import { type MergeRequest, mergeRequestFields } from '../standby/merge.ts';
 import { type CompactionParams, type CompactionStatus, readCompactionStatus } from './compaction.ts';
 import { type Contention, readContention } from './contention.ts';
 import { type EvidenceFindings, readEvidenceFindings } from './evidence.ts';
@@ -117,6 +118,7 @@ export interface AdminParams {
   readonly planDrain: { readonly stores: readonly StoreId[] };
   readonly undrain: Change & { readonly store: StoreId };
   readonly forget: Change & { readonly store: StoreId };
+  readonly mergeShards: Change & MergeRequest;
   readonly recordRole: Change & ClusterRole;
   readonly recordBackup: Change & { readonly id: string; readonly timeMs: number };
   /** `all` includes recently finished moves. */
@@ -179,6 +181,7 @@ export interface AdminResults {
   readonly planDrain: MembersResult;
   readonly undrain: MembersResult;
   readonly forget: ChangeResult;
+  readonly mergeShards: ChangeResult;
   readonly recordRole: ChangeResult;
   readonly recordBackup: ChangeResult;
   readonly moves: MovesPage;
@@ -360,6 +363,7 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
     },
     result: changeResult,
   },
+  mergeShards: { access: 'change', params: { ...change, ...mergeRequestFields }, result: changeResult },
   recordRole: { access: 'change', params: { ...change, ...clusterRoleFields }, result: changeResult },
   recordBackup: {
     access: 'change',

@@ -72,7 +72,7 @@ export interface ConfigDelta extends Extended {
   readonly format?: number;
   /** Depth of the resulting config. */
   readonly depth?: number;
-  /** The origins of the new shards. Present exactly in the range layout. */
+  /** The origins of the new shards, or of all after a merge. Present exactly in the range layout. */
   readonly origins?: readonly ShardOrigin[];
 }
 
@@ -164,15 +164,20 @@ function diffList<T, K>(
 const gidOf = (group: GroupRecord): number => group.gid;
 const storeIdOf = (store: StoreRecord): StoreId => store.storeId;
 
+/** The origins of a config that a delta to a later one omits. */
+function keptOrigins({ origins = [], extensions }: ClusterConfig, later: Extended): readonly ShardOrigin[] {
+  return extensions?.mergeEpoch === later.extensions?.mergeEpoch ? origins : [];
+}
+
 function canReach(
   config: ClusterConfig,
+  later: Pick<ConfigDelta, 'depth' | 'extensions'>,
   shardCount: number,
-  depth = 0,
-  added?: readonly ShardOrigin[],
+  added: readonly ShardOrigin[] | undefined,
 ): boolean {
   if (config.number > 0 && (config.origins === undefined) !== (added === undefined)) return false;
-  if (added !== undefined) return shardCount === 1 + (config.origins?.length ?? 0) + added.length;
-  const doublings = depth - (config.depth ?? 0);
+  if (added !== undefined) return shardCount === 1 + keptOrigins(config, later).length + added.length;
+  const doublings = (later.depth ?? 0) - (config.depth ?? 0);
   return config.number === 0 || doublesTo(config.shards.length, shardCount, doublings);
 }
 
@@ -180,8 +185,8 @@ function canReach(
 export function diffConfig(from: ClusterConfig, to: ClusterConfig): ConfigDelta {
   assert(to.number > from.number, () => `config ${to.number} does not come after config ${from.number}`);
   const shardCount = to.shards.length;
-  const origins = to.origins?.slice(from.origins?.length);
-  assert(canReach(from, shardCount, to.depth, origins), 'only splits change the number of shards');
+  const origins = to.origins?.slice(keptOrigins(from, to).length);
+  assert(canReach(from, to, shardCount, origins), 'only splits and merges change the number of shards');
   const shards: ShardPatch[] = [];
   to.shards.forEach((record, shard) => {
     const old = from.shards[shard] ?? UNASSIGNED;
@@ -246,12 +251,12 @@ function patchList<T, K extends number | string>(
 
 /**
  * Applies a delta. Returns undefined if it is based on another config, as after a lost or duplicated push.
- * Throws `DecodeError` if it would lower an epoch or change the shard count other than by splits, which
+ * Throws `DecodeError` if it would lower an epoch or change the shard count other than by splits or merges, which
  * no delta of this cluster does.
  */
 export function applyConfigDelta(config: ClusterConfig, delta: ConfigDelta): ClusterConfig | undefined {
   if (delta.from !== config.number) return undefined;
-  if (!canReach(config, delta.shardCount, delta.depth, delta.origins)) {
+  if (!canReach(config, delta, delta.shardCount, delta.origins)) {
     throw new DecodeError(`a delta for ${delta.shardCount} shards where there are ${config.shards.length}`);
   }
   return {
@@ -266,7 +271,7 @@ export function applyConfigDelta(config: ClusterConfig, delta: ConfigDelta): Clu
     policy: delta.policy ?? config.policy,
     format: delta.format ?? clusterFormat(config),
     ...(delta.depth === undefined ? {} : { depth: delta.depth }),
-    ...(delta.origins && { origins: appendOrigins(config.origins ?? [], delta.origins) }),
+    ...(delta.origins && { origins: appendOrigins(keptOrigins(config, delta), delta.origins) }),
     ...extendedBy({
       proofs: config.extensions?.proofs,
       auth: config.extensions?.auth,
@@ -287,7 +292,7 @@ function appendOrigins(
 
 function patchShards(before: readonly ShardRecord[], delta: ConfigDelta): readonly ShardRecord[] {
   if (delta.shards.length === 0 && delta.shardCount === before.length) return before;
-  const shards: ShardRecord[] = [...before];
+  const shards: ShardRecord[] = before.slice(0, delta.shardCount);
   while (shards.length < delta.shardCount) shards.push(UNASSIGNED);
   for (const { shard, owner, epoch, intent, pinned } of delta.shards) {
     const old = shards[shard];

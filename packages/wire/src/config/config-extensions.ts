@@ -13,9 +13,10 @@ import { authLimits } from '../auth/policy.ts';
 import { backupLimits } from '../backup/backup-messages.ts';
 import { type SplitRule, splitRule } from '../data/extent.ts';
 import { evidenceLimits, KEY_BYTES } from '../evidence/statements.ts';
-import { bool, struct, u8, u16, u53 } from '../layout.ts';
+import { bool, struct, u8, u16, u32, u53 } from '../layout.ts';
 import { limits } from '../limits.ts';
 import { type ClusterRole, clusterRole } from '../standby/cluster-role.ts';
+import { type MergeRecord, mergeRecord } from '../standby/merge.ts';
 import { readClaim, type TierClaim, writeClaim } from '../tiering/claim.ts';
 import { readTiering, type TieringConfig, writeTiering } from '../tiering/tiering.ts';
 import { supports } from '../versions.ts';
@@ -99,6 +100,10 @@ export interface ConfigExtensions {
   readonly doubling?: DoublingRecord | undefined;
   /** Since format 5. */
   readonly split?: SplitRecord | undefined;
+  /** Since format 6. */
+  readonly merge?: MergeRecord | undefined;
+  /** The epoch of the last finished merge. One map continues another only if both have the same. Since format 6. */
+  readonly mergeEpoch?: number | undefined;
   readonly tiering?: TieringConfig | undefined;
   /** Since format 4. */
   readonly tierClaim?: TierClaim | undefined;
@@ -142,6 +147,8 @@ const configFields: FieldTable<ConfigExtensions> = {
   },
   standby: { tag: 66, write: clusterRole.write, read: clusterRole.read },
   split: { tag: 70, ...struct({ id: u53, shard: u16, depth: u8, rule: splitRule, cancelling: bool }) },
+  merge: { tag: 71, ...mergeRecord },
+  mergeEpoch: { tag: 72, ...u32 },
   lastBackup: {
     tag: 8,
     write(out, { id, timeMs }) {

@@ -82,6 +82,7 @@ export function entryParts(entry: Uint8Array): readonly EntryPart[] {
     case EntryBody.upgrade:
     case EntryBody.backup:
     case EntryBody.journal:
+    case EntryBody.merge:
     case EntryBody.watchPolicy:
     case EntryBody.startChain:
       return [];

@@ -44,6 +44,8 @@ export const EntryBody = {
   eviction: 10,
   /** Opens, acknowledges or closes the journals for restore points. Since format 4. */
   journal: 11,
+  /** Undoes splits of shards that a resync has emptied. Since format 6. */
+  merge: 12,
 } as const;
 export type EntryBody = (typeof EntryBody)[keyof typeof EntryBody];
 
@@ -56,6 +58,7 @@ const kindFormats: { readonly [K in EntryBody]: number } = {
   [EntryBody.backup]: features.backups,
   [EntryBody.journal]: features.journals,
   [EntryBody.split]: features.doubling,
+  [EntryBody.merge]: features.resync,
   [EntryBody.watchPolicy]: features.watchPolicy,
   [EntryBody.tier]: features.tiering,
   [EntryBody.startChain]: features.evidence,

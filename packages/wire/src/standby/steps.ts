@@ -114,6 +114,8 @@ const resyncFields = {
 };
 const resync = struct(resyncFields);
 export type Resync = ValueOf<typeof resync>;
+/** Sessions that were opened before `sessionCutoff` have lost their rows. */
+const lastResync = omittable(appended(struct({ ...resyncFields, sessionCutoff: u53 })));
 
 const markerFields = {
   role,
@@ -138,8 +140,8 @@ const markerFields = {
 export const standbyMarker = message(
   struct({
     ...markerFields,
-    /** The last resync. Sessions that were opened before `sessionCutoff` have lost their rows. Since format 6. */
-    resync: omittable(appended(struct({ ...resyncFields, sessionCutoff: u53 }))),
+    /** Since format 6. */
+    resync: lastResync,
   }),
 );
 export type StandbyMarker = ValueOf<typeof standbyMarker>;
@@ -188,7 +190,7 @@ export const standbyState = extensibleMessage(
     /** The highest revision among the intents and decisions of a demoted shard, or 0. Present exactly since format 6. */
     transactionRevision: omittable(appended(u53)),
     /** That of the marker, whose layout is fixed here. */
-    resync: omittable(appended(resync)),
+    resync: lastResync,
   }),
 );
 export type StandbyState = ValueOf<typeof standbyState>;

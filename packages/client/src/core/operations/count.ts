@@ -2,7 +2,7 @@ import { isTooLate, keyAfter, usableMs } from '@flotilla/base';
 import { limits, ReadKind, Status, supports } from '@flotilla/wire';
 import { TRIM_EVERY_MS } from '../batching/overload.ts';
 import type { ClientCore } from '../client-core.ts';
-import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
+import { type ClientFailure, type FailureCode, failure, SHARDS_MERGED } from '../failure.ts';
 import { advisedDelayMs } from '../retry/backoff.ts';
 import type { ShardId } from '../routing/routes.ts';
 import { unexpectedStatus } from './get-many.ts';
@@ -52,6 +52,8 @@ export class RangeCount {
   #shards: readonly ShardId[] = [];
   #cancelWait: (() => void) | undefined;
   #results = 0;
+  /** That of the routes that chose the shards. */
+  #mergeEpoch = 0;
   #isDone = false;
 
   constructor(core: ClientCore, range: KeyRange, options: CountOptions, done: () => void) {
@@ -79,6 +81,7 @@ export class RangeCount {
     const core = this.#core;
     const { counts } = core;
     this.#shards = shards;
+    this.#mergeEpoch = core.routes.mergeEpoch;
     if (shards.length === 1) {
       this.#begin();
       return;
@@ -96,7 +99,8 @@ export class RangeCount {
 
   readonly #begin = (): void => {
     this.#cancelWait?.();
-    this.#continue(0, this.#shards, this.#range.from);
+    if (this.#mergeEpoch === this.#core.routes.mergeEpoch) this.#continue(0, this.#shards, this.#range.from);
+    else this.giveUp('unavailable', SHARDS_MERGED);
   };
 
   #refuse(neededMs: number): void {

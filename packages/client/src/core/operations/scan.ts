@@ -3,7 +3,7 @@ import { limits, type PageRecord, ReadKind, Status } from '@flotilla/wire';
 import { ALL_KEYS, isEmptySpan, type KeySpan } from '@flotilla/wire/internal/extent';
 import type { ScanStamp } from '@flotilla/wire/internal/scan-stamps';
 import type { ClientCore } from '../client-core.ts';
-import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
+import { type ClientFailure, type FailureCode, failure, SHARDS_MERGED } from '../failure.ts';
 import type { ShardId } from '../routing/routes.ts';
 import { type ShardSet, setOfOne, singlesOf } from '../routing/shard-sets.ts';
 import { type ReadChoice, unexpectedStatus } from './get-many.ts';
@@ -114,6 +114,8 @@ export class ScanCursor {
   /** The sections opened since a page was last full. The next window has as many, which doubles their number. */
   #sparseSections = 0;
   #streams: Stream[] = [];
+  /** That of the routes when the window was opened. */
+  #mergeEpoch = 0;
   /** The streams that have buffered records. */
   readonly #heap: MergeHeap<Stream>;
   /** Empty streams that may have more records. The merge waits for them. */
@@ -179,7 +181,8 @@ export class ScanCursor {
     }
     this.#waiter = done;
     if (this.#missing > 0) {
-      this.#fetch();
+      if (this.#mergeEpoch === this.#core.routes.mergeEpoch) this.#fetch();
+      else this.giveUp('unavailable', SHARDS_MERGED);
       return;
     }
     this.#core.whenRouted(this.#core.deadlineMs(this.#options.timeoutMs), (reason) => {
@@ -324,6 +327,7 @@ export class ScanCursor {
         : routes.shards(ports.hasher, key).map(setOfOne);
     this.#unopened = partBeyond(rest, window, reverse);
     this.#streams = [];
+    this.#mergeEpoch = routes.mergeEpoch;
     this.#shardCount = 0;
     for (const set of sets) this.#shardCount += sizeOf(set);
     this.#shardRecordsMax = Math.max(PAGE_RECORDS_MIN, Math.floor(BUFFER_RECORDS / this.#shardCount));

@@ -1,3 +1,4 @@
+import { DecodeError } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { applyConfigDelta, type ClusterConfig, readConfig, readConfigDelta } from '@flotilla/wire';
 import {
@@ -40,6 +41,11 @@ export class Routes {
   /** The shards of the config, and the finished splits that stores have reported since. */
   get map(): ReadonlyShardMap {
     return this.#map;
+  }
+
+  /** Changes when a resync has merged shards. Their numbers and depths may then name other keys. */
+  get mergeEpoch(): number {
+    return this.config?.extensions?.mergeEpoch ?? 0;
   }
 
   /** Whether the cached config has tiering. Tiering is never turned off, and implies that every store supports it. */
@@ -89,6 +95,8 @@ export class Routes {
 
   /** Notes that a shard has split in this group. Throws `DecodeError` if the split does not fit the map. */
   split(parent: ShardId, gid: number, epoch: number, division?: Division): void {
+    if (epoch < this.mergeEpoch && !this.hasSplit(parent))
+      throw new DecodeError(`a merge has undone the split of shard ${parent.shard}`);
     const halves = this.#map.split(parent, division);
     this.#grow(this.#map.count);
     for (const { shard } of halves) this.patch(shard, gid, epoch);
@@ -120,7 +128,8 @@ export class Routes {
 
   take(config: ClusterConfig): boolean {
     if (this.config !== undefined && config.number <= this.config.number) return false;
-    if (this.shardCount === 0) this.#map = new ShardMap(describeMap(config));
+    const hasMerged = (config.extensions?.mergeEpoch ?? 0) !== this.mergeEpoch;
+    if (this.shardCount === 0 || hasMerged) this.#map = new ShardMap(describeMap(config));
     else this.#map.extend(describeMap(config));
     this.#grow(config.shards.length);
     this.shardCount = config.shards.length;

@@ -1,9 +1,19 @@
 import type { ClusterConfig } from '@flotilla/wire';
+import { mergeObstacle } from '@flotilla/wire/internal/merged-config';
 import { layoutOf, type MapDescription } from '@flotilla/wire/internal/shard-map';
-import { continuesOrigins } from '../../backup/origins.ts';
+import { commonOrigins } from '../../backup/origins.ts';
 import { refusal } from '../../backup/restore-target.ts';
 
-/** Throws unless doublings or splits can give a cluster the shards of the source. Shards never merge. */
+/** The shards that remain if a cluster undoes the splits that the source lacks. Undefined if it has no such split. */
+export function mergedCount(
+  { origins: own = [] }: ClusterConfig,
+  { origins = [] }: MapDescription,
+): number | undefined {
+  const common = commonOrigins(origins, own);
+  return common < own.length ? common + 1 : undefined;
+}
+
+/** Throws unless an emptied cluster can get the shards of the source. */
 export function checkLayout(config: ClusterConfig, source: MapDescription): void {
   const { shardCount, origins } = source;
   const flag = origins === undefined ? `--shards ${shardCount}` : '--layout range';
@@ -14,11 +24,10 @@ export function checkLayout(config: ClusterConfig, source: MapDescription): void
       `the primary has the ${layoutOf(source)} layout and this cluster the ${layoutOf(config)} layout, so nothing was deleted: ${replace}`,
     );
   if (origins !== undefined) {
-    if (continuesOrigins(origins, config.origins ?? [])) return;
-    throw refusal(
-      'other-splits',
-      `this cluster has a split that the primary does not have, and shards cannot merge, so nothing was deleted: ${replace}`,
-    );
+    const count = mergedCount(config, source);
+    const obstacle = count === undefined ? undefined : mergeObstacle(config, count);
+    if (obstacle === undefined) return;
+    throw refusal('placement-violated', `cannot resync, and nothing was deleted: ${obstacle}`);
   }
   const doublings = Math.log2(shardCount / config.shards.length);
   if (Number.isInteger(doublings) && doublings >= 0) return;

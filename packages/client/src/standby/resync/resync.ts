@@ -12,7 +12,7 @@ import { nameOf } from '../point-feed.ts';
 import { problemOf } from '../problems.ts';
 import type { FollowStandbyOptions } from '../types.ts';
 import { hasAllWrites, verifyLastWrites } from './last-writes.ts';
-import { checkLayout } from './layout.ts';
+import { checkLayout, mergedCount } from './layout.ts';
 import { checkNotOlder, checkPrimary } from './source.ts';
 
 /** Empties a standby that cannot continue, or a demoted cluster. The follower then loads it like a new one (decision 203). */
@@ -73,7 +73,12 @@ async function verify(
   const archived = isDemoted ? await verifyLastWrites(cluster.core.clusterId, states, options) : undefined;
   const source = await openRestorePoint(from, id, { temporaryFile, verifyKey, signal, onProgress });
   await checkSecured(cluster, source.auth ?? '', options);
-  await checkPlacedBeforeSplits(cluster, await readPointFile(from, id), options);
+  await checkPlacedBeforeSplits(
+    cluster,
+    await readPointFile(from, id),
+    options,
+    mergedCount(cluster.config, source),
+  );
   return { source, archived };
 }
 

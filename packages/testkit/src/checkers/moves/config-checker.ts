@@ -15,6 +15,7 @@ import { formatFacts, type ShardFacts } from './shard-facts.ts';
  * - with no open intent, the owner serves at the config's epoch;
  * - no intent is open during a doubling, which ends only when each owner serves both halves;
  * - the split of a range ends only after its group has switched or cancelled it, and the map then has the groups' extents;
+ * - a merge ends only when the remaining shards serve at its epoch, and no group holds the others;
  * - a group is removed only when it holds no data and no shard refers to it.
  */
 export class ConfigChecker {
@@ -50,10 +51,19 @@ export class ConfigChecker {
     if (before === undefined) this.#moves.extents.initialCount = countBefore;
     const split = before?.extensions?.split;
     const hasGrown = shards.length > countBefore;
+    const merge = shards.length < countBefore ? before?.extensions?.merge : undefined;
+    for (let shard = shards.length; shard < countBefore; shard++)
+      if (this.#moves.holder(shard) !== undefined)
+        this.#fail(config, `it lacks shard ${shard}, which a group holds`);
     for (const [shard, record] of shards.entries()) {
       const parent = shard < countBefore ? shard : (split?.shard ?? shard - countBefore);
       const hasSplit = hasGrown && parent === (split?.shard ?? parent);
       const was = before?.shards[parent];
+      if (merge !== undefined && was !== undefined) {
+        // As after a split, the owner must serve at the new epoch.
+        this.#shard(config, shard, { ...was, epoch: merge.epoch - 1 }, record, true);
+        continue;
+      }
       // The intent of a move stays with the old number.
       this.#shard(
         config,
@@ -66,7 +76,8 @@ export class ConfigChecker {
     const hasEnded = split !== undefined && split.id !== config.extensions?.split?.id;
     if (hasEnded && (this.#moves.holder(split.shard)?.facts.fence ?? 0) < split.id)
       this.#fail(config, `split ${split.id} has ended, but its group may still switch`);
-    if (hasGrown || hasEnded) this.#moves.extents.expectMap(`config ${config.number}`, shardMapOf(config));
+    if (hasGrown || hasEnded || merge !== undefined)
+      this.#moves.extents.expectMap(`config ${config.number}`, shardMapOf(config));
     this.#groups(config, before);
     this.onConfig(config, before);
   }

@@ -86,6 +86,13 @@ export class ExtentModel {
     return upper.shard;
   }
 
+  /** Undoes the last splits of a range cluster. */
+  merge(shardCount: number): void {
+    this.#halves.length = 2 * (shardCount - 1);
+    this.#latest.clear();
+    for (const half of this.#halves) this.#latest.set(half.shard, half);
+  }
+
   /** Checks the depth and the extent at which a group starts to serve a shard. */
   expectServed(by: string, shard: number, depth: number, extent: Extent): void {
     expectSame(by, this.#extentOf(shard), depth, extent);

@@ -20,6 +20,7 @@ import {
   TierStep,
 } from '@flotilla/wire';
 import { type Extent, hashedExtent } from '@flotilla/wire/internal/extent';
+import { mergeBody } from '@flotilla/wire/internal/merge';
 import { stepName } from '../../world/fault-text.ts';
 import { CheckFailure } from '../failure.ts';
 import type { StubFinder } from './cold-model.ts';
@@ -75,6 +76,7 @@ interface Ownership {
  * - only the serving group executes commands, and revisions are contiguous across groups;
  * - a shard splits only as the config orders, and both halves continue its revision and time at the next epoch;
  * - a batch replaces a copy only with the reset of a resync, and never during an export;
+ * - a merge changes shards only while the config orders it, and lowers no revision or time;
  * - the cancellation of a split only raises the fence;
  * - of the steps of tiering, only a sample takes a revision;
  * - a session's command executes at most once, wherever it is retried.
@@ -121,6 +123,7 @@ export class MoveChecker {
     if (head.kind === EntryBody.eviction) this.#eviction(group, entry, head, state);
     if (head.kind === EntryBody.move) this.#step(group, entry, head, state);
     if (head.kind === EntryBody.split) this.#split(group, entry, head, state);
+    if (head.kind === EntryBody.merge) this.#merge(group, entry, head, state);
     if (head.kind === EntryBody.journal) this.#journal(group, state);
     if (head.kind === EntryBody.tier) this.#tier(group, entry, head, state);
     return true;
@@ -304,6 +307,33 @@ export class MoveChecker {
     this.#ownership.set(upper, { holder: group, frozen: undefined });
     if (this.#journaled.has(shard)) this.#journaled.add(upper);
     this.#sessions.split(shard, upper);
+  }
+
+  #merge(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
+    const { id, epoch, shardCount, revisionFloor, timeFloor } = mergeBody.read(
+      new Reader(entry, head.bodyAt),
+    );
+    const isOrdered = this.config?.extensions?.merge?.id === id;
+    if (isOrdered) this.extents.merge(shardCount);
+    for (const [shard, before] of group.shards) {
+      const after = state.facts(shard);
+      let expected = before;
+      if (isOrdered && before.fence < id) {
+        expected = { ...before, fence: id };
+        if (shard >= shardCount || before.state === 'importing') expected = { ...INITIAL_FACTS, fence: id };
+        if (shard >= shardCount && before.state === 'serving') {
+          this.#ownership.delete(shard);
+          this.#deletedChunks.delete(shard);
+        } else if (before.state === 'serving') {
+          // The extent and the marker each take a revision.
+          const revision = Math.max(before.revision, revisionFloor) + 2;
+          expected = { ...expected, epoch, revision, timeFloor: Math.max(before.timeFloor, timeFloor) };
+          this.#checkExtent(group, shard, state);
+        }
+      }
+      this.#expectOnly(group, shard, expected, after, () => `has the wrong revision after merge ${id}`);
+      group.shards.set(shard, after);
+    }
   }
 
   #isOrdered({ id, shard, cancel }: SplitEntry): boolean {

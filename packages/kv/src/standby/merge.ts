@@ -1,0 +1,56 @@
+import { must, Writer } from '@flotilla/base';
+import { beginEntry, EntryBody, features } from '@flotilla/wire';
+import { type Merge, mergeBody } from '@flotilla/wire/internal/merge';
+import type { Purge } from '../moves/purge.ts';
+import { type Shard, ShardState } from '../shards/shard.ts';
+import type { ShardTable } from '../shards/shard-table.ts';
+import { dropSplitPoints } from '../split/split-points.ts';
+import type { SystemItems } from '../system/system-items.ts';
+import { writeStandbyMarker } from './marker.ts';
+
+/** A group's part of a merge (decision 215). The shards are empty, so no data passes between groups. */
+
+export interface MergeTarget {
+  readonly shards: ShardTable;
+  readonly items: SystemItems;
+  readonly purge: Purge;
+}
+
+export function mergeEntry(merge: Merge): Uint8Array {
+  const out = new Writer(64);
+  beginEntry(out, EntryBody.merge, 0, features.resync);
+  mergeBody.write(out, merge);
+  return out.finish();
+}
+
+/** The entry may be delayed or repeated. It has no effect on a copy that this merge, or a later move or split, has reached. */
+export function applyMerge({ shards, items, purge }: MergeTarget, index: number, merge: Merge): void {
+  const older = shards.known.filter(({ fence, moveId }) => Math.max(fence, moveId) < merge.id);
+  if (shards.layout !== 'range' || older.some((shard) => isServing(shard) && !isEmptied(shard))) return;
+  for (const shard of older) {
+    purge.dropAfter(shard, index, () => {
+      shard.raiseFence(merge.id);
+      if (shard.number >= merge.shardCount) shard.retire();
+      else if (isServing(shard)) widen(items, shard, merge);
+    });
+  }
+}
+
+function isServing({ state }: Shard): boolean {
+  return state === ShardState.serving;
+}
+
+function isEmptied({ standby, recordCount }: Shard): boolean {
+  return standby?.resync !== undefined && standby.replays === 0 && recordCount === 0;
+}
+
+function widen(items: SystemItems, shard: Shard, merge: Merge): void {
+  const marker = must(shard.standby, 'an emptied shard has a marker');
+  const resync = must(marker.resync, 'an emptied shard names its resync');
+  shard.epoch = merge.epoch;
+  shard.revision = Math.max(shard.revision, merge.revisionFloor);
+  shard.timeFloor = Math.max(shard.timeFloor, merge.timeFloor);
+  dropSplitPoints(items, shard, merge.shardCount);
+  const sessionCutoff = Math.max(resync.sessionCutoff, merge.sessionCutoff);
+  writeStandbyMarker(items, shard, { ...marker, resync: { ...resync, sessionCutoff } });
+}
