@@ -132,7 +132,7 @@ describe('the handshake of an accepted socket', () => {
 
   const refusals: readonly (readonly [string, Partial<Hello>, string])[] = [
     ['a client', { role: Role.client }, 'wrong-role'],
-    ['a later protocol', { protocolMin: 4, protocolMax: 5 }, 'wrong-protocol'],
+    ['a later protocol', { protocolMin: 5, protocolMax: 6 }, 'wrong-protocol'],
     ['a later format', { formatMin: 2, formatMax: 2 }, 'wrong-format'],
     ['another cluster', { clusterId: 'c2' }, 'wrong-cluster'],
     ['no store id', { storeId: '' }, 'bad-store-id'],
@@ -530,7 +530,7 @@ describe('the handshake of a dialled socket', () => {
   test('does not link to a store of another cluster or with an incompatible protocol', () => {
     for (const [changes, code] of [
       [{ clusterId: 'c2' }, 'wrong-cluster'],
-      [{ protocol: { min: 4, max: 5 } }, 'wrong-protocol'],
+      [{ protocol: { min: 5, max: 6 } }, 'wrong-protocol'],
     ] as const) {
       const lab = new MeshLab();
       const s1 = lab.store('s1');
