@@ -241,6 +241,9 @@ async function soak(deployment: Deployment): Promise<void> {
     await observers.close();
     await step('switch to the standby', () => standby.promote(context));
     await step('resync and switch back', () => standby.switchBack(failure.reject));
+    await step('take over, and fence the primary', () => standby.takeOver(failure.reject));
+    await step('resync the fenced cluster and switch back', () => standby.switchBack(failure.reject));
+    await step('stop the standby', () => standby.stop());
   }
   report(deployment, samples);
   await step('stop', async () => {

@@ -8,6 +8,7 @@ import { ARCHIVE, type Deployment } from './deployment.ts';
 import { summarizeLogs } from './logs.ts';
 import { switchBack } from './resync.ts';
 import { rotateSharedUser } from './standby-users.ts';
+import { takeOver } from './take-over.ts';
 import { useBothSites } from './two-sites.ts';
 
 /** A standby of one store that follows the archiver for the whole run, through key rotations, pruning and splits. */
@@ -72,10 +73,18 @@ export class Standby {
     await deployment.flotilla('verify', '--endpoints', endpoints.join());
   }
 
-  /** Returns to the first cluster after `promote`, and stops this one. */
-  async switchBack(onFailure: (error: Error) => void): Promise<void> {
-    const { endpoints, processes } = this.#cluster;
-    await switchBack(this.#deployment, endpoints, onFailure);
+  /** Returns to the first cluster after `promote` or `takeOver`. */
+  switchBack(onFailure: (error: Error) => void): Promise<void> {
+    return switchBack(this.#deployment, this.#cluster.endpoints, onFailure);
+  }
+
+  /** Fences the first cluster after `switchBack`. */
+  takeOver(onFailure: (error: Error) => void): Promise<void> {
+    return takeOver(this.#deployment, this.#cluster.endpoints, onFailure);
+  }
+
+  async stop(): Promise<void> {
+    const { processes } = this.#cluster;
     await this.#cluster.stop();
     const logs = processes.map(({ running }) => ({ name: 'standby', lines: running.err }));
     assert.deepEqual(summarizeLogs({ logs: () => logs }).errors, []);
