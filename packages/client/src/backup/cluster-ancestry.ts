@@ -7,6 +7,7 @@ import {
   RestoreStep,
   recoveryCount,
 } from '@flotilla/wire';
+import { RECOVERY_AUTHOR } from '@flotilla/wire/internal/redundancy';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { adminCall, fetchConfig } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
@@ -29,6 +30,7 @@ const RECORDED = /^backup (\S+) completed$/;
 const POINTS_END = /^points-until-(\d{1,15})$/;
 /** A standby has none of the data that the cluster had before, so the ancestry ends at such a config. */
 const STANDBY = 'set the role of the cluster to standby';
+const PRIMARY = 'set the role of the cluster to primary';
 
 interface History {
   readonly config: ClusterConfig;
@@ -71,11 +73,18 @@ function ancestryOf({ summaries, standbyAt }: History, archivedAt: number): Ance
   return { ancestors: [...ancestors.values()], since: isComplete ? 0 : (oldest?.atMs ?? 0) };
 }
 
-async function restoreSourceOf(core: ClientCore, { config }: History): Promise<string | undefined> {
-  // A recovery keeps the record of the restore, but may have lost the restored data.
-  if (recoveryCount(core.clusterId) > 0) return undefined;
+/** A recovery keeps the record of a restore, but may have lost the restored data. A later promotion has verified all data. */
+function isRecoveredSinceOrigin(clusterId: string, { config, summaries, standbyAt }: History): boolean {
+  if (config.extensions?.standby === undefined) return recoveryCount(clusterId) > 0;
+  const promotion = standbyAt === undefined ? -1 : summaries.findLastIndex(({ cause }) => cause === PRIMARY);
+  const later = promotion < 0 ? summaries : summaries.slice(0, promotion);
+  return later.some(({ author }) => author === RECOVERY_AUTHOR);
+}
+
+async function restoreSourceOf(core: ClientCore, history: History): Promise<string | undefined> {
+  if (isRecoveredSinceOrigin(core.clusterId, history)) return undefined;
   try {
-    const steps = new RestoreSteps(core, 'any', shardMapOf(config), INSPECT_MS);
+    const steps = new RestoreSteps(core, 'any', shardMapOf(history.config), INSPECT_MS);
     const { phase, backupId } = await steps.send(0, { step: RestoreStep.inspect });
     return phase === RestorePhase.finished ? backupId : undefined;
   } catch (error) {

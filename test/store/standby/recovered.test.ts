@@ -1,0 +1,47 @@
+import { demoteCluster, followStandby, promoteStandby } from '@flotilla/client/internal/standby';
+import { readModel } from '@flotilla/client/internal/timelines';
+import { afterEach, expect, test, vi } from 'vitest';
+import { chooseFirstPoint } from '../../../packages/cli/src/standby/first-point.ts';
+import { describeBackup } from '../../../packages/client/src/backup/ancestry.ts';
+import { choose } from '../../support/store/choose-source.ts';
+import { memoryFile } from '../../support/store/memory-backup-store.ts';
+import { recover } from '../../support/store/recovery.ts';
+import { SharedDestination, type Site } from '../../support/store/shared-destination.ts';
+
+afterEach(() => vi.restoreAllMocks());
+
+test('a recovered cluster starts a period with its promotion, and another recovery removes its origin', () => {
+  const world = new SharedDestination();
+  const { store } = world;
+  const [recovered, other] = [world.addSite(), world.addSite()];
+  const source = { from: store, temporaryFile: memoryFile };
+  const firstPoint = async () => chooseFirstPoint(await readModel(store), undefined).id;
+  const switchOver = async (from: Site, to: Site): Promise<string> => {
+    await from.write('a');
+    await from.follow();
+    await world.sleep(2_000);
+    await from.write('b');
+    const following = to.use(({ admin }) => followStandby(admin, { ...source, firstPoint, resync: {} }));
+    await Promise.race([following, world.sleep(3_000)]);
+    await from.use(({ admin }) => demoteCluster(admin, { to: store }));
+    await from.stopArchiver();
+    const { point } = await to.use(({ admin }) => promoteStandby(admin, source));
+    await following;
+    return point.id;
+  };
+  return world.run(async () => {
+    recover(recovered.cluster, 's1');
+    await world.sleep(3_000);
+    await switchOver(recovered, other);
+    const restoredFrom = await switchOver(other, recovered);
+    const id = await recovered.backUp();
+    expect(await choose(store, {})).toMatchObject({ id });
+    expect((await describeBackup(store, id)).ancestry).toMatchObject({ restoredFrom });
+
+    recover(recovered.cluster, 's1');
+    await world.sleep(3_000);
+    expect((await describeBackup(store, await recovered.backUp())).ancestry).not.toHaveProperty(
+      'restoredFrom',
+    );
+  });
+});
