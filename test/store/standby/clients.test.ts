@@ -1,7 +1,8 @@
 import { type ConnectOptions, connectOver, type Db, type Watch } from '@flotilla/client';
 import { undoDemotion } from '@flotilla/client/internal/standby';
-import type { Network } from '@flotilla/ports';
+import type { Credential, Network } from '@flotilla/ports';
 import { afterEach, expect, test, vi } from 'vitest';
+import { credentialOf, OPERATOR, tokenOf } from '../../support/store/auth.ts';
 import { type Site, Sites, withPair } from '../../support/store/standby-rig.ts';
 
 afterEach(() => vi.restoreAllMocks());
@@ -222,5 +223,32 @@ test('`wait` outlasts a stopped cluster, but not wrong settings', () => {
     expect(Math.round((Date.now() - startMs) / 1000)).toBe(15);
     for (const store of site.cluster.stores) store.start();
     expect((await (await waiting).get('a'))?.text()).toBe('1');
+  });
+});
+
+test('a denied read does not make a store without a quorum an open cluster', () => {
+  const sites = new Sites();
+  const [first, second] = [sites.add({ stores: 3 }), sites.add()];
+  const useCredential = (credential: Credential): void => {
+    const { world, clients } = first.cluster;
+    world.hub.credentials.set(`c${clients.length}`, credential);
+  };
+  return sites.run(async () => {
+    await Promise.all([first.db.get('a'), second.db.get('a')]);
+    useCredential(OPERATOR);
+    const { auth } = first.connect().admin;
+    for (const role of ['admin', 'monitor'])
+      await auth.addUser(role, { roles: [role], tokens: [tokenOf(role)] });
+    await auth.enable();
+    for (const store of first.cluster.stores.slice(1)) store.crash();
+    await sites.sleep(3_000);
+    for (const credential of [
+      credentialOf('monitor'),
+      credentialOf('unknown'),
+      { kind: 'certificate', id: 'unknown', isTrusted: true },
+    ] as const) {
+      useCredential(credential);
+      expect((await connectTo([first, second])).clusterId).toBe(second.db.clusterId);
+    }
   });
 });

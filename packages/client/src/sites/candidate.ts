@@ -35,6 +35,7 @@ export function candidate(ports: ClientPorts, options: ClientOptions, clusterId:
 export function readFirstShard(core: ClientCore): Promise<ClientFailure | undefined> {
   return new Promise((resolve) => {
     const read = new ShardProbe({ shard: 0, depth: core.routes.depthOf(0) }, (failed) =>
+      // Every user may send this read. Only one that was revoked after connecting is denied, which is no reason to change sites.
       resolve(failed?.code === 'denied' ? undefined : failed),
     );
     read.deadlineMs = core.deadlineMs(READ_MS);
