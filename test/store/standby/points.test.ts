@@ -83,14 +83,6 @@ test('a lost journal stops a standby', () =>
     await expectStop(pair, 'missing-point');
   }));
 
-test('a backup of another cluster stops a standby', () =>
-  withPair(async (pair) => {
-    const other = pair.sites.add();
-    await other.db.put('a', 'foreign');
-    other.archive({ to: pair.primary.store });
-    await expectStop(pair, 'foreign-point');
-  }));
-
 test('a digest mismatch forbids a promotion', () =>
   withPair(async ({ primary, standby, follower }) => {
     await follower.stop();

@@ -10,6 +10,7 @@ import { loadFirstPoint, pointBeingLoaded } from './first-point.ts';
 import { nameOf, PointFeed, type TakePoint } from './point-feed.ts';
 import { isTransient, problemOf } from './problems.ts';
 import { commitResync, needsResync, planResync } from './resync/resync.ts';
+import { checkNamedPrimary } from './resync/source.ts';
 import { SourceSuccession } from './source-succession.ts';
 import { SpooledPoint } from './spooled-point.ts';
 import type { FollowStandbyOptions } from './types.ts';
@@ -171,6 +172,7 @@ export class Follower {
       const isDue = this.#nowMs >= heartbeatDueMs;
       if (isDue) await succession.checkNotReplaced(cluster.loadedPoint);
       const hasAdvanced = await feed.next(cluster.loadedPoint, take);
+      if (!hasAdvanced && this.#mayResync) checkNamedPrimary(sourceClusterId, options);
       this.#mayResync &&= hasAdvanced;
       const { heartbeatMs, problem: former } = this.#report;
       if (isDue) {

@@ -74,7 +74,7 @@ export class PointFeed {
     const beyond = names.find((name) => name.number > number + 1 && name.time > current.time);
     if (beyond !== undefined) search.error ??= gap(current.id, beyond.id);
     if (await this.#searchLaterChains(search, later)) return true;
-    const error = search.error ?? later.error ?? this.#foreignBackup(current, later);
+    const error = search.error ?? later.error;
     if (error !== undefined) throw error;
     if (names.length > 0 || later.backups.some(({ clusterId }) => clusterId === this.#clusterId))
       return false;
@@ -217,16 +217,6 @@ export class PointFeed {
       header,
       auth: withSeenRevocations(auth, current.auth),
     };
-  }
-
-  #foreignBackup(current: PointState, { backups }: LaterBackups): Error | undefined {
-    const last = backups.at(-1);
-    if (last === undefined || last.clusterId === this.#clusterId || last.time <= current.time)
-      return undefined;
-    return new StandbyStop(
-      'foreign-point',
-      `the newest backup, ${last.id}, is of cluster ${last.clusterId}, but this standby follows cluster ${this.#clusterId}: check the destination. If that cluster is the new primary, run \`flotilla standby take-over\` on it, and follow with --resync`,
-    );
   }
 
   #note(seen: PointRef | undefined): void {

@@ -12,7 +12,7 @@ import type { PointRef, PromoteOptions, PromotionPlan } from './types.ts';
 /** A restore could not pass these either. */
 const BROKEN_CHAIN: ReadonlySet<string> = new Set(['missing-point', 'corrupt-point']);
 
-/** Returns a backup of the primary or its successor from which data after `point` can be loaded. */
+/** Returns a backup with data after `point`. Any other cluster may be a successor whose takeover was not recorded. */
 export async function findLaterBackup(
   store: ArchiveStore,
   { destination }: PointFeed,
@@ -22,8 +22,7 @@ export async function findLaterBackup(
   try {
     const { backups } = await destination.backupsAfter(nameOf(point.id).backupId);
     const last = backups.findLast(
-      ({ clusterId, time }) =>
-        clusterId === successorClusterId || (clusterId === sourceClusterId && time > point.time),
+      ({ clusterId, time }) => clusterId === successorClusterId || time > point.time,
     );
     if (last === undefined) return undefined;
     const found = { id: last.id, time: last.time };
@@ -67,7 +66,7 @@ export function avoidableLoss({
   if (laterBackup !== undefined)
     return refusal(
       'avoidable-loss',
-      `the destination has later data than this standby can reach, in backup ${laterBackup.id}. To keep it, run \`flotilla standby follow --resync\` first, or \`flotilla restore\` on an empty cluster if that backup has no restore points. To promote without it, add --id ${point.id}`,
+      `the destination has later data than this standby can reach, in backup ${laterBackup.id}. To keep it, run \`flotilla standby follow --resync\` first, or \`flotilla restore\` on an empty cluster if that backup has no restore points. If it is of an unrelated cluster, or to promote without it, add --id ${point.id}`,
     );
   if (problem === undefined || (unreachable !== undefined && BROKEN_CHAIN.has(problem.reason))) return;
   return refusal(

@@ -1,4 +1,5 @@
-import { BackupError, isNotFound } from '../backup/backup-error.ts';
+import { BackupError } from '../backup/backup-error.ts';
+import { backupsOf } from '../backup/points/point-chain.ts';
 import { lastPeriodOf } from '../backup/succession/period.ts';
 import type { Entry, Period } from '../backup/succession/record.ts';
 import type { RecordKeys } from '../backup/succession/record-file.ts';
@@ -26,7 +27,7 @@ export class SourceSuccession {
   readonly #ownId: string;
   #entries: readonly Entry[] = [];
   #period: Period = { since: 0 };
-  /** The last backup whose ancestry was read for the period. */
+  /** The backup for whose points the period was read. */
   #backupId = '';
 
   constructor({ from, signKey, verifyKey }: StandbyOptions & RecordKeys, sourceId: string, ownId: string) {
@@ -85,15 +86,29 @@ export class SourceSuccession {
     );
   }
 
+  /** The backup of the point may have been pruned, or may not name its origin. The other backups then show the period. */
+  async #periodAt({ id, time }: PointState): Promise<Period> {
+    const backups = await backupsOf(this.#from).then(
+      (all) => all.filter(({ clusterId }) => clusterId === this.#records.clusterId),
+      (error: unknown) => {
+        // A later backup with another key must not keep the standby from its own points.
+        if (!(error instanceof BackupError) || error.reason === 'storage') throw error;
+        return [{ id: nameOf(id).backupId, time }];
+      },
+    );
+    const last = await lastPeriodOf(this.#from, backups);
+    if (last.since < time) return last;
+    return lastPeriodOf(
+      this.#from,
+      backups.filter((backup) => backup.time <= time),
+    );
+  }
+
   async #read(point: PointState): Promise<SuccessionState> {
     this.#entries = await this.#records.read();
     const { backupId: id } = nameOf(point.id);
     if (this.#entries.length > 0 && id !== this.#backupId) {
-      // A standby with a gap has outlived its backup.
-      const found = await lastPeriodOf(this.#from, [{ id }]).catch((error: unknown) => {
-        if (!isNotFound(error)) throw error;
-      });
-      this.#period = { since: Math.max(this.#period.since, found?.since ?? 0) };
+      this.#period = await this.#periodAt(point);
       this.#backupId = id;
     }
     return stateBefore(this.#entries, this.#period, this.#ownId);

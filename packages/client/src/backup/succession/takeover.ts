@@ -1,3 +1,4 @@
+import { must } from '@flotilla/base';
 import type { BackupInfo } from '../backup-info.ts';
 import { readManifest, signatureError } from '../manifest.ts';
 import { backupsOf } from '../points/point-chain.ts';
@@ -5,7 +6,7 @@ import type { ArchiveStore } from '../ports.ts';
 import { refusal } from '../restore-target.ts';
 import { signerOf } from '../signature.ts';
 import { storesPoints, type Waiting } from './activity.ts';
-import { lastPeriodOf, periodStartAt } from './period.ts';
+import { readPrimaries } from './read-primaries.ts';
 import type { Entry, Period, PointRef } from './record.ts';
 import type { RecordKeys } from './record-file.ts';
 import { SuccessionRecords } from './records.ts';
@@ -30,7 +31,7 @@ export interface PlannedTakeover {
   record(point: PointRef | undefined): Promise<boolean>;
 }
 
-interface Primary {
+interface FormerPrimary {
   readonly records: SuccessionRecords;
   readonly entries: readonly Entry[];
   readonly period: Period;
@@ -38,24 +39,21 @@ interface Primary {
   readonly backups: readonly BackupInfo[];
 }
 
-/** Follows the recorded takeovers from the source to the cluster that is, or was, the primary before the successor. */
-async function findPrimary(request: TakeoverRequest): Promise<Primary> {
+/** Returns the cluster that is, or was, the primary before the successor. */
+async function findPrimary(request: TakeoverRequest): Promise<FormerPrimary> {
   const { store, sourceId, successorId, signKey, verifyKey } = request;
-  const all = await backupsOf(store);
-  const visited = new Set<string>();
-  for (let [clusterId, start] = [sourceId, 0]; ; ) {
-    const own = all.filter((backup) => backup.clusterId === clusterId);
-    const period = { since: Math.max(start, (await lastPeriodOf(store, own)).since) };
-    const records = new SuccessionRecords(store, clusterId, { signKey, verifyKey });
-    const entries = await records.read();
-    const state = stateOf(entries, period);
-    const isRepeated = visited.has(`${clusterId} ${period.since}`);
-    if (state.kind !== 'replaced' || state.takeover.successorId === successorId || isRepeated)
-      return { records, entries, period, backups: own.filter(({ time }) => time >= period.since) };
-    visited.add(`${clusterId} ${period.since}`);
-    const { takeover } = state;
-    [clusterId, start] = [takeover.successorId, periodStartAt(takeover.point?.id)];
-  }
+  const keys = { signKey, verifyKey };
+  const { primaries, records } = await readPrimaries([store], { clusterId: sourceId, since: 0 }, keys);
+  const recorded = primaries.find(
+    ({ state }) => state.kind === 'replaced' && state.takeover.successorId === successorId,
+  );
+  const { clusterId, since } = must(recorded ?? primaries.at(-1), 'a primary');
+  return {
+    records: new SuccessionRecords(store, clusterId, keys),
+    entries: records.get(clusterId) ?? [],
+    period: { since },
+    backups: (await backupsOf(store)).filter((each) => each.clusterId === clusterId && each.time >= since),
+  };
 }
 
 /** An archiver that signs its backups obeys only records with the same key. */
@@ -69,7 +67,10 @@ async function checkSignKey({ store, signKey }: TakeoverRequest, { id }: BackupI
   );
 }
 
-async function checkStopped(request: TakeoverRequest, { records, period, backups }: Primary): Promise<void> {
+async function checkStopped(
+  request: TakeoverRequest,
+  { records, period, backups }: FormerPrimary,
+): Promise<void> {
   const { store, sourceId, successorId, signKey, verifyKey } = request;
   const { clusterId } = records;
   // An earlier takeover of the successor may lack its signature.

@@ -1,7 +1,8 @@
+import type { RecordsByCluster } from '../succession/primaries.ts';
 import { buildTimelines } from './build.ts';
 import type { Listed } from './catalog.ts';
 import type { Chain, Instant, Model } from './model.ts';
-import { linkTimelines, type RecordsByCluster } from './successors.ts';
+import { linkTimelines } from './successors.ts';
 
 /** Models of backups without an ancestry, for tests. */
 

@@ -6,14 +6,14 @@ import { type LinkedPoint, linkPoints } from '../points/catalog.ts';
 import { readPointFile } from '../points/point-file.ts';
 import type { ShardMark } from '../ports.ts';
 import { callStore } from '../store-io.ts';
-import type { Entry as RecordEntry } from '../succession/record.ts';
+import { readLinkedRecords } from '../succession/read-primaries.ts';
 import { SuccessionRecords } from '../succession/records.ts';
 import { buildTimelines } from './build.ts';
 import { type CatalogOptions, type Entry, readCatalog, readEach } from './catalog.ts';
 import type { Destination, StoredFile } from './destination.ts';
 import type { Chain, Instant, Model, Position, Unplaced } from './model.ts';
 import { clusterOf } from './model.ts';
-import { linkTimelines, takeoversIn } from './successors.ts';
+import { linkTimelines } from './successors.ts';
 
 /** Reads a destination into its model. No other file of this folder does any I/O. */
 
@@ -115,28 +115,6 @@ async function readUnplaced(store: Destination, backup: Unplaced['backup']): Pro
   };
 }
 
-/** Also reads the records about successors that have no backup here. A restore must work without the right to list them. */
-async function readRecords(
-  store: Destination,
-  clusterIds: readonly string[],
-  { verifyKey }: CatalogOptions,
-): Promise<{ records: Map<string, RecordEntry[]>; problems: Set<string> }> {
-  const records = new Map<string, RecordEntry[]>();
-  const problems = new Set<string>();
-  const ids = new Set(clusterIds);
-  for (const id of ids) {
-    try {
-      const entries = await new SuccessionRecords(store, id, { verifyKey }).read();
-      records.set(id, entries);
-      for (const { successorId } of takeoversIn(entries)) ids.add(successorId);
-    } catch (error) {
-      if (!(error instanceof BackupError)) throw error;
-      problems.add(`it is unknown whether another cluster has taken over: ${error.message}`);
-    }
-  }
-  return { records, problems };
-}
-
 export async function readModel(store: Destination, options: CatalogOptions = {}): Promise<Model> {
   const entries = await readCatalog(store, options);
   // Listed first, because a running archiver stores each point with the complete backup before the incomplete one.
@@ -146,7 +124,15 @@ export async function readModel(store: Destination, options: CatalogOptions = {}
   const readable = entries.filter((entry) => 'marks' in entry);
   const chains = await readEach(readable, (entry) => readChains(store, entry));
   const timelines = buildTimelines(chains.flat());
-  const { records, problems } = await readRecords(store, timelines.map(clusterOf), options);
+  const problems = new Set<string>();
+  const records = await readLinkedRecords(timelines.map(clusterOf), (id) =>
+    new SuccessionRecords(store, id, { verifyKey: options.verifyKey }).read().catch((error: unknown) => {
+      // A restore must work without the right to list the records.
+      if (!(error instanceof BackupError)) throw error;
+      problems.add(`it is unknown whether another cluster has taken over: ${error.message}`);
+      return [];
+    }),
+  );
   const linked = linkTimelines(timelines, records);
   return {
     location: store.location,

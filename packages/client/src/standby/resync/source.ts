@@ -4,10 +4,12 @@ import { backupsOf } from '../../backup/points/point-chain.ts';
 import type { RestoreSource } from '../../backup/ports.ts';
 import { refusal } from '../../backup/restore-target.ts';
 import { lastPeriodOf } from '../../backup/succession/period.ts';
+import { readPrimaries } from '../../backup/succession/read-primaries.ts';
 import { SuccessionRecords } from '../../backup/succession/records.ts';
 import { mayBeReplaced, replacementText, stateOf } from '../../backup/succession/state.ts';
 import type { StandbyCluster } from '../cluster.ts';
 import { nameOf } from '../point-feed.ts';
+import { StandbyStop } from '../problems.ts';
 import type { FollowStandbyOptions } from '../types.ts';
 
 /** Keeps a resync from replacing a cluster's data with that of a wrong or outdated destination. */
@@ -44,30 +46,23 @@ export async function checkPrimary(
       `${found}, not of ${resync.primaryId}, so nothing was deleted: check the destination and --primary`,
     );
   const [formerId, since] = role === 'demoted' ? [core.clusterId, point?.time ?? 0] : [sourceClusterId, 0];
-  if (await leadsTo(formerId, since, clusterId, options)) return;
+  if (formerId === clusterId) return;
+  const stores = resync?.former === undefined ? [from] : [resync.former, from];
+  const { primaries } = await readPrimaries(stores, { clusterId: formerId, since }, { verifyKey });
+  if (primaries.some((each) => each.clusterId === clusterId)) return;
   throw refusal(
     'unrelated-source',
     `${found}, which is not recorded as a successor of cluster ${formerId}, so nothing was deleted: check the destination and the endpoints. If they are right, name the destination of the former primary with --former, or add --primary ${clusterId}`,
   );
 }
 
-/** Whether two clusters are the same, or takeovers since a given time lead from one to the other. */
-async function leadsTo(
-  formerId: string,
-  since: number,
-  wantedId: string,
-  { from, verifyKey, resync }: FollowStandbyOptions,
-): Promise<boolean> {
-  const reached = new Set([formerId]);
-  for (const clusterId of reached) {
-    if (clusterId === wantedId) return true;
-    for (const store of resync?.former === undefined ? [from] : [resync.former, from]) {
-      const entries = await new SuccessionRecords(store, clusterId, { verifyKey }).read();
-      const state = stateOf(entries, { since });
-      if (state.kind === 'replaced') reached.add(state.takeover.successorId);
-    }
-  }
-  return false;
+/** A successor without a record leaves no gap, so only the operator can say that the standby follows the wrong cluster. */
+export function checkNamedPrimary(sourceClusterId: string, { resync }: FollowStandbyOptions): void {
+  if (resync?.primaryId === undefined || resync.primaryId === sourceClusterId) return;
+  throw new StandbyStop(
+    'foreign-point',
+    `this standby follows cluster ${sourceClusterId}, but --primary names ${resync.primaryId}: wait for the resync`,
+  );
 }
 
 /** The clock of a cluster that the operator has named may be unrelated to that of the former primary. */
