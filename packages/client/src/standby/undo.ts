@@ -1,8 +1,15 @@
 import { BackupError } from '../backup/backup-error.ts';
 import { backupsOf } from '../backup/points/point-chain.ts';
 import { refusal } from '../backup/restore-target.ts';
+import type { Entry, Period } from '../backup/succession/record.ts';
 import { SuccessionRecords } from '../backup/succession/records.ts';
-import { mayBeReplaced, replacementText, type SuccessionState, stateOf } from '../backup/succession/state.ts';
+import {
+  entriesOf,
+  mayBeReplaced,
+  replacementText,
+  type SuccessionState,
+  stateOf,
+} from '../backup/succession/state.ts';
 import { RefusedError } from '../errors.ts';
 import { replaced, type StandbyCluster } from './cluster.ts';
 import { inspectPrimary, ownPeriod } from './primary.ts';
@@ -35,6 +42,12 @@ export async function undo(cluster: StandbyCluster, options: UndoDemotionOptions
   return true;
 }
 
+/** If a demotion has no record, it may be one of version 0.6.0, to which a note without a time belongs. */
+function withUndatedNotes(entries: Entry[], period: Period): Entry[] {
+  if (entriesOf(entries, period).length > 0) return entries;
+  return entries.map((entry) => ({ ...entry, time: entry.time ?? period.since }));
+}
+
 async function recordUndo(
   cluster: StandbyCluster,
   { to, signKey, force, onWarning }: UndoDemotionOptions,
@@ -55,10 +68,13 @@ async function recordUndo(
         'already-promoted',
         `${danger}: ${isDemoted ? 'keep this one demoted' : 'stop this one, which is open'}, or stop the other and add --force`,
       );
-    onWarning?.(`${danger}: make sure that one of them is stopped`);
+    const successorId = state.kind === 'replaced' ? state.takeover.successorId : 'ID';
+    onWarning?.(
+      `${danger}: make sure that one of them is stopped. To fence the other, run \`flotilla standby take-over DEST --replaces ${successorId} --force\` here. This cluster may issue lower versions and fencing tokens than the other has`,
+    );
   };
   const [records, period] = [new SuccessionRecords(to, clusterId, { signKey }), ownPeriod(cluster)];
-  const seen = await records.read();
+  const seen = isDemoted ? withUndatedNotes(await records.read(), period) : await records.read();
   const state = stateOf(seen, period);
   checkNotReplaced(state);
   if (!isDemoted && state.kind === 'primary') return;

@@ -39,7 +39,7 @@ export interface RecordName {
   readonly name: string;
   readonly tag: string;
   readonly kind: Statement['kind'];
-  /** A time at which the cluster was the primary. A record without one applies to every period. */
+  /** A time at which the cluster was the primary. A note of version 0.6.0 can lack it, and then counts as 0. */
   readonly time: number | undefined;
 }
 

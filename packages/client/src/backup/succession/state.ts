@@ -10,7 +10,7 @@ export type SuccessionState =
   | { readonly kind: 'unknown'; readonly finding: string; readonly hasTakeover: boolean };
 
 export function entriesOf(entries: readonly Entry[], { since, until }: Period): Entry[] {
-  return entries.filter(({ time = since }) => time >= since && (until === undefined || time < until));
+  return entries.filter(({ time = 0 }) => time >= since && (until === undefined || time < until));
 }
 
 /** Returns the records of a period that no readable record follows. */

@@ -6,6 +6,8 @@ import type { ArchiveStore } from '../ports.ts';
 import { refusal } from '../restore-target.ts';
 import { signerOf } from '../signature.ts';
 import { storesPoints, type Waiting } from './activity.ts';
+import { periodStartAt } from './period.ts';
+import { takeoversIn } from './primaries.ts';
 import { readPrimaries } from './read-primaries.ts';
 import type { Entry, Period, PointRef } from './record.ts';
 import type { RecordKeys } from './record-file.ts';
@@ -35,6 +37,8 @@ interface FormerPrimary {
   readonly records: SuccessionRecords;
   readonly entries: readonly Entry[];
   readonly period: Period;
+  /** Whether a record names it as a successor. It can have been lost before its first backup. */
+  readonly hasTakenOver: boolean;
   /** Those of the period, newest first. */
   readonly backups: readonly BackupInfo[];
 }
@@ -43,7 +47,12 @@ interface FormerPrimary {
 async function findPrimary(request: TakeoverRequest): Promise<FormerPrimary> {
   const { store, sourceId, successorId, signKey, verifyKey } = request;
   const keys = { signKey, verifyKey };
-  const { primaries, records } = await readPrimaries([store], { clusterId: sourceId, since: 0 }, keys);
+  // After a forced undo, the source is the cluster that had replaced this one.
+  const starts = takeoversIn(await new SuccessionRecords(store, successorId, keys).read())
+    .filter((takeover) => takeover.successorId === sourceId)
+    .map(({ point }) => periodStartAt(point?.id));
+  const first = { clusterId: sourceId, since: Math.max(0, ...starts) };
+  const { primaries, records } = await readPrimaries([store], first, keys);
   const recorded = primaries.find(
     ({ state }) => state.kind === 'replaced' && state.takeover.successorId === successorId,
   );
@@ -52,6 +61,7 @@ async function findPrimary(request: TakeoverRequest): Promise<FormerPrimary> {
     records: new SuccessionRecords(store, clusterId, keys),
     entries: records.get(clusterId) ?? [],
     period: { since },
+    hasTakenOver: clusterId !== sourceId || starts.length > 0,
     backups: (await backupsOf(store)).filter((each) => each.clusterId === clusterId && each.time >= since),
   };
 }
@@ -71,7 +81,7 @@ async function checkStopped(
   request: TakeoverRequest,
   { records, period, backups }: FormerPrimary,
 ): Promise<void> {
-  const { store, sourceId, successorId, signKey, verifyKey } = request;
+  const { store, successorId, signKey, verifyKey } = request;
   const { clusterId } = records;
   // An earlier takeover of the successor may lack its signature.
   const keys = { signKey, verifyKey, ownId: successorId };
@@ -86,7 +96,7 @@ async function checkStopped(
   if (backups.length === 0)
     throw refusal(
       'succession-unknown',
-      `cluster ${clusterId} has already taken over from cluster ${sourceId}, and does not archive to this destination: stop it, and add --force`,
+      `cluster ${clusterId} has already taken over, and does not archive to this destination: stop it, and add --force`,
     );
   const listBackups = async (): Promise<BackupInfo[]> =>
     (await backupsOf(store)).filter((backup) => backup.clusterId === clusterId);
@@ -102,22 +112,22 @@ export async function planTakeover(request: TakeoverRequest): Promise<PlannedTak
   const { sourceId, successorId, signKey, force } = request;
   if (signKey !== undefined) signerOf(signKey);
   const primary = await findPrimary(request);
-  const { records, entries, period, backups } = primary;
+  const { records, entries, period, backups, hasTakenOver } = primary;
   const formerId = records.clusterId;
   const isRecorded = (found: readonly Entry[]): boolean =>
     fencingTakeover(stateOf(found, period))?.successorId === successorId;
   if (backups[0] !== undefined) await checkSignKey(request, backups[0]);
   if (formerId === successorId)
     throw refusal('same-cluster', `cluster ${formerId} cannot take over from itself: check the endpoints`);
-  if (backups.length === 0 && formerId === sourceId && !isRecorded(entries))
+  if (backups.length === 0 && !hasTakenOver && !isRecorded(entries))
     throw refusal(
       'not-followed',
       `the destination has no backup of cluster ${sourceId}: name the destination of its archiver`,
     );
   if (force !== true) await checkStopped(request, primary);
-  if (backups.length === 0 && formerId !== sourceId)
+  if (backups.length === 0 && hasTakenOver)
     request.onWarning?.(
-      `cluster ${formerId} has no backup in this destination, so this takeover does not fence it: keep it stopped. If it has another destination, also run \`flotilla standby take-over\` there with --replaces ${formerId}`,
+      `cluster ${formerId} has no backup in this destination, so this takeover does not fence it unless it archives here: keep it stopped. If it has another destination, also run \`flotilla standby take-over\` there with --replaces ${formerId}`,
     );
   return {
     formerId,

@@ -1,0 +1,62 @@
+import { createHash } from 'node:crypto';
+import { takeOverFrom, undoDemotion } from '@flotilla/client/internal/standby';
+import { afterEach, expect, test, vi } from 'vitest';
+import { choose, memoryDestination } from '../../support/store/choose-source.ts';
+import { type Site, withPair } from '../../support/store/standby-rig.ts';
+
+afterEach(() => vi.restoreAllMocks());
+
+/** A refused undo of version 0.6.0 deletes the note of the demotion, which has the only time. */
+function leaveOnlyPromotionNote({ files, db }: Site, clusterId: string): void {
+  for (const name of files.keys()) if (name.startsWith('succession/')) files.delete(name);
+  const name = createHash('sha256').update(db.clusterId).digest('hex').slice(0, 32);
+  files.set(`demotions/${name}-promoted.json`, Buffer.from(JSON.stringify({ clusterId })));
+}
+
+test('a note without a time does not apply after the switch back', () =>
+  withPair(async ({ primary, standby, archiver }) => {
+    await primary.demote();
+    await standby.promote(primary);
+    await archiver.stop();
+    leaveOnlyPromotionNote(primary, standby.db.clusterId);
+    standby.archive();
+    const point = await standby.pointAfter({ a: '2' });
+    primary.follow(standby, { resync: { former: primary.store } });
+    await primary.reach(point);
+    await standby.demote();
+    await primary.promote(standby);
+    primary.archive();
+    await primary.pointAfter({ a: '3' });
+    const shared = memoryDestination(new Map([...primary.files, ...standby.files]));
+    expect(await choose(shared, {})).toMatchObject({ id: primary.backups.at(-1) });
+    await primary.demote();
+    await undoDemotion(primary.db.admin, { to: primary.store });
+    expect(await primary.values()).toEqual({ a: '3' });
+  }));
+
+test('a note without a time refuses the undo of a cluster that was itself promoted', () =>
+  withPair(async ({ primary, standby }) => {
+    await standby.promote(primary, { acceptLoss: true });
+    standby.archive();
+    await standby.pointAfter({ a: '2' });
+    await standby.demote();
+    leaveOnlyPromotionNote(standby, 'third');
+    await expect(undoDemotion(standby.db.admin, { to: standby.store })).rejects.toThrow('cluster third');
+  }));
+
+test('a reopened cluster fences a successor that was lost before its first backup', () =>
+  withPair(async ({ sites, primary, standby }) => {
+    const [{ admin }, replaces, onWarning] = [primary.db, standby.db.clusterId, vi.fn()];
+    await primary.demote();
+    await standby.promote(primary);
+    await undoDemotion(admin, { to: primary.store, force: true, onWarning });
+    expect(onWarning).toHaveBeenCalledWith(expect.stringContaining(`--replaces ${replaces} --force`));
+    await expect(takeOverFrom(admin, { ...primary.source, replaces })).rejects.toThrow('--force');
+    for (const changed of [true, false])
+      expect(await takeOverFrom(admin, { ...primary.source, replaces, force: true })).toMatchObject({
+        changed,
+      });
+    standby.archive({ to: primary.store });
+    await sites.until(() => standby.marker?.role === 'demoted');
+    expect(await primary.values()).toEqual({ a: '1' });
+  }));
