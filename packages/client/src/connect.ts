@@ -46,7 +46,7 @@ export interface ConnectOptions extends Omit<ClientOptions, 'endpoints'> {
    */
   readonly timeout?: number;
   /**
-   * Keeps trying until a cluster is reachable and open, or until the timeout of `connect`. A wrong cluster ID, or credentials that
+   * Keeps trying until a cluster is open and serves a read, or until the timeout of `connect`. A wrong cluster ID, or credentials that
    * an open cluster refuses, still fail at once. By default, `connect` fails as soon as every endpoint has failed.
    */
   readonly wait?: boolean | undefined;

@@ -226,6 +226,21 @@ test('`wait` outlasts a stopped cluster, but not wrong settings', () => {
   });
 });
 
+test('`wait` outlasts a cluster whose first store has no quorum yet', () => {
+  const sites = new Sites();
+  const site = sites.add({ stores: 3 });
+  return sites.run(async () => {
+    await site.db.put('a', '1');
+    const late = site.cluster.stores.slice(1);
+    for (const store of late) store.crash();
+    await sites.sleep(5_000);
+    const value = connectTo([site], { wait: true, connectTimeoutMs: 90_000 }).then((db) => db.get('a'));
+    await sites.sleep(20_000);
+    for (const store of late) store.start();
+    expect((await value)?.text()).toBe('1');
+  });
+});
+
 test('a denied read does not make a store without a quorum an open cluster', () => {
   const sites = new Sites();
   const [first, second] = [sites.add({ stores: 3 }), sites.add()];

@@ -32,13 +32,16 @@ export function candidate(ports: ClientPorts, options: ClientOptions, clusterId:
  * Reads shard 0, which closes first and opens last, and returns the failure. The config alone proves nothing: the last store of a
  * lost site still reports the role of a primary.
  */
-export function readFirstShard(core: ClientCore): Promise<ClientFailure | undefined> {
+export function readFirstShard(
+  core: ClientCore,
+  limitMs: number = READ_MS,
+): Promise<ClientFailure | undefined> {
   return new Promise((resolve) => {
     const read = new ShardProbe({ shard: 0, depth: core.routes.depthOf(0) }, (failed) =>
       // Every user may send this read. Only one that was revoked after connecting is denied, which is no reason to change sites.
       resolve(failed?.code === 'denied' ? undefined : failed),
     );
-    read.deadlineMs = core.deadlineMs(READ_MS);
+    read.deadlineMs = core.deadlineMs(Math.min(READ_MS, limitMs));
     core.submit(read);
   });
 }

@@ -7,7 +7,7 @@ import {
   settingsOf,
 } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
-import { type Connected, start } from './candidate.ts';
+import { type Connected, readFirstShard, start } from './candidate.ts';
 import { chooseSite } from './choose-site.ts';
 import { findOtherCluster } from './other-clusters.ts';
 import { endWhenReplaced } from './successor-check.ts';
@@ -52,14 +52,17 @@ function isTemporary({ code, details }: ClientFailure): boolean {
   return code === 'unavailable';
 }
 
-function requireOpen(found: Connected): Connected {
-  if ('code' in found || found.closure.first === undefined) return found;
-  const { message, details } = found.closure.first;
+/** The first store of a starting cluster accepts connections before there is a quorum. */
+async function requireServing(found: Connected, limitMs: number): Promise<Connected> {
+  if ('code' in found) return found;
+  const failed = found.closure.first ?? (await readFirstShard(found, limitMs));
+  if (failed === undefined) return found;
+  const { message, details } = found.closure.first ?? failed;
   found.close();
   return failure('unavailable', message, 'not-applied', details);
 }
 
-/** Repeats the attempts until a cluster is open, or the connect timeout has passed. */
+/** Repeats the attempts until a cluster serves reads, or the connect timeout has passed. */
 export async function awaitCluster(ports: ClientPorts, options: ClientOptions): Promise<Connected> {
   const { clock, timers, random } = ports;
   const timeoutMs = settingsOf(options).connectTimeoutMs;
@@ -72,7 +75,10 @@ export async function awaitCluster(ports: ClientPorts, options: ClientOptions): 
     delayMs = Math.min(2 * delayMs, RETRY_MAX_MS)
   ) {
     const connectTimeoutMs = Math.min(ATTEMPT_MS, timeLeft() + 1);
-    const found = requireOpen(await findCluster(ports, { ...options, connectTimeoutMs }));
+    const found = await requireServing(
+      await findCluster(ports, { ...options, connectTimeoutMs }),
+      timeLeft() + 1,
+    );
     if (!('code' in found) || !isTemporary(found)) return found;
     // An attempt that the deadline has interrupted says less than the previous one.
     if (last === undefined || timeLeft() > 1) last = found;
