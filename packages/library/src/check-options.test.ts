@@ -6,6 +6,8 @@ const eight = Object.fromEntries([...'abcdefgh'].map((id, at) => [id, `127.0.0.1
 
 test.each([
   [{ dataDir: undefined }, 'dataDir is missing'],
+  [{ dataDir: '"data"' }, 'includes quotes'],
+  [{ dataDir: 'data\r' }, 'carriage return'],
   [{ apply: undefined }, 'apply is missing'],
   [{ apply: async () => {} }, 'must be synchronous'],
   [{ snapshot: (): number => 0, restore: () => 0 }, 'needs initial'],

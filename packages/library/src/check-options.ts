@@ -1,5 +1,5 @@
 import { isCount, parseStoreId, UsageError } from '@flotilla/base';
-import { isLoopback, isWildcard } from '@flotilla/server/texts';
+import { checkPath, isLoopback, isWildcard } from '@flotilla/server/texts';
 import { parseAddress, realTimers } from '@flotilla/transport';
 import type { NodeOptions } from './api.ts';
 import { MEMBERS_MAX } from './core/limits.ts';
@@ -36,6 +36,7 @@ export function checkTimers(): Promise<void> {
 export function checkOptions(options: NodeOptions & AnyMachine): { id: string; listen: string | undefined } {
   if (typeof options?.dataDir !== 'string' || options.dataDir === '')
     throw new UsageError('dataDir is missing: name a directory for this node');
+  checkPath(options.dataDir, (path) => path);
   checkMachine(options);
   checkReplayOptions(options as Versioning);
   checkTypes(options);

@@ -6,6 +6,7 @@ import { expandPath, resolvePath } from './paths.ts';
 
 export { durationText, parseDuration } from '@flotilla/base';
 export { mkdirCause } from './mkdir-cause.ts';
+export { checkPath } from './path-mistakes.ts';
 export { resolveDataPath, resolvePath, VARIABLE } from './paths.ts';
 export { PROCESSES_MAX, processDirectories, processId } from './process-names.ts';
 export { readTextFile } from './text-file.ts';
