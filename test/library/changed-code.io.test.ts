@@ -35,7 +35,13 @@ test('a backup and a closed single node keep an object in memory, whatever the n
 
 test('a backup and a closed single node refuse a new restore that loses data', async () => {
   const same = (state: { sum: number; padding: string }) => state;
-  const options = { dataDir: temporaryDirectory(), ...adding(1), snapshot: same, restore: same };
+  const options = {
+    dataDir: temporaryDirectory(),
+    applyVersion: 1,
+    ...adding(1),
+    snapshot: same,
+    restore: same,
+  };
   const target = { dataDir: temporaryDirectory(), from: join(temporaryDirectory(), 'backup') };
   await using node = await openRaft(options);
   for (let count = 0; count < 5; count++) await node.propose(null, patient);

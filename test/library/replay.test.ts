@@ -215,5 +215,7 @@ test('unchanged code whose restore resets a field opens after a crash, as in 0.6
   await cluster.run(1_100);
   expect(leader.node.status().warnings.join()).toContain('its replay is not checked');
   for (const each of cluster.nodes) each.crash().start();
+  await cluster.finish(leader.node.ready());
+  expect(leader.node.status().warnings.join()).toContain('restore changes the state');
   expect(await propose(leader)).toBe(22);
 });

@@ -97,6 +97,7 @@ export class MemoryProgram implements Program {
       snapshot.length === 0
         ? synchronous('initial', this.machine.initial())
         : this.#decode(snapshot, this.#versionAt(SNAPSHOT_POSITION));
+    if (isChecked && expected === undefined) this.#checkRestore(snapshot, transaction.versions);
     this.#startJournal(snapshot.length);
     this.#checkReplay(transaction, expected);
     for (const { value } of transaction.scan({ prefix: JOURNAL })) {
@@ -197,6 +198,13 @@ export class MemoryProgram implements Program {
     if (dataHash(this.#encode(this.#state, { ...versions, applyVersion })) === hash) return;
     if (this.machine.acceptReplayAt !== index) throw changedReplay(index, applyVersion);
     this.#log.log('warn', 'changed-replay-accepted', { index });
+  }
+
+  /** Without a hash, a `restore` that changes the snapshot may be unchanged code, so it causes only a warning. */
+  #checkRestore(snapshot: Uint8Array, versions: Versions): void {
+    if (this.machine.restore === undefined || versions.format < DATA_HASH_FORMAT) return;
+    if (snapshot.length === 0 || this.#hasOlderSnapshot()) return;
+    this.#isRestoreExact = dataHash(this.#encode(this.#state, versions)) === dataHash(snapshot);
   }
 
   /** Whether the command takes the journal to the size of the snapshot or, after failed attempts, to the next doubling. */
