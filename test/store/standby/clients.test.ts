@@ -153,6 +153,34 @@ test('a client of a silent site ends only when the other site is open', () =>
     expect((await (await connectTo([primary, standby])).get('a'))?.text()).toBe('1');
   }));
 
+test('a client returns to the former primary only after a forced undo', () =>
+  withPair(async ({ sites, primary, standby }) => {
+    await standby.promote(primary, { acceptLoss: true });
+    for (const store of primary.cluster.stores) store.crash();
+    const db = await connectTo([standby, primary]);
+    for (const store of primary.cluster.stores) store.start();
+    for (const store of standby.cluster.stores) store.crash();
+    await sites.sleep(20_000);
+    expect([db.clusterId, db.signal.aborted]).toEqual([standby.db.clusterId, false]);
+    await primary.demote();
+    await undoDemotion(primary.db.admin, { to: primary.store, force: true });
+    await sites.until(() => db.signal.aborted);
+  }));
+
+test('`connect` refuses an open cluster whose successor responds without a quorum', () =>
+  withPair(async ({ sites, primary, first }) => {
+    const later = sites.add({ stores: 3 });
+    later.follow(primary);
+    await later.reach(first);
+    await later.promote(primary, { acceptLoss: true });
+    await sites.sleep(1_000);
+    for (const store of later.cluster.stores.slice(1)) store.crash();
+    await sites.sleep(3_000);
+    await expect(connectTo([primary, later])).rejects.toMatchObject({
+      details: { reason: 'several-primaries' },
+    });
+  }));
+
 test('clients that miss a switch and the way back are told, and repeat no write', () =>
   withPair(async ({ sites, primary, standby, archiver }) => {
     let isDeaf = false;

@@ -4,6 +4,8 @@ import { ShardProbe } from '../core/routing/shard-probe.ts';
 /** How long a silent site can delay a connection to the other one. */
 export const SILENT_SITE_MS = 1_500;
 const READ_MS = 2_000;
+/** A lower claim is a sum of random numbers, because no promotion has raised it to a time in microseconds. */
+const ORDERED_CLAIM_MIN = 2 ** 40;
 
 /** A connected client, or the reason why there is none. */
 export type Connected = ClientCore | ClientFailure;
@@ -26,6 +28,12 @@ export function candidate(ports: ClientPorts, options: ClientOptions, clusterId:
   const core = new ClientCore(withoutWarning, { ...options, clusterId });
   core.closure.isFinal = true;
   return core;
+}
+
+/** Whether a primary was opened before another, and so lacks its writes (decision 205). */
+export function precedes(core: ClientCore, other: ClientCore): boolean {
+  const claimOf = ({ routes }: ClientCore): number => routes.config?.extensions?.standby?.claim ?? 0;
+  return claimOf(other) > Math.max(claimOf(core), ORDERED_CLAIM_MIN);
 }
 
 /**

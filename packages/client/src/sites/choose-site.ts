@@ -8,7 +8,7 @@ import {
   failure,
   settingsOf,
 } from '../core/index.ts';
-import { type Connected, candidate, readFirstShard, SILENT_SITE_MS, start } from './candidate.ts';
+import { type Connected, candidate, precedes, readFirstShard, SILENT_SITE_MS, start } from './candidate.ts';
 
 interface Site {
   readonly core: ClientCore;
@@ -28,7 +28,11 @@ export async function chooseSite(
   const primaries = sites.filter(
     ({ core, state }) => state !== 'connecting' && core.closure.first === undefined,
   );
-  const open = primaries.filter(({ state }) => state === 'open');
+  const serving = primaries.filter(({ state }) => state === 'open');
+  // A new primary that is only restarting must not lose its clients to the former one.
+  const open = primaries.filter((site) =>
+    serving.some(({ core }) => core === site.core || precedes(core, site.core)),
+  );
   // A primary that has lost one group still serves the keys of the others.
   const best = open.length > 0 ? open : primaries;
   const chosen = best.length === 1 ? best[0]?.core : undefined;

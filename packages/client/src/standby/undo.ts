@@ -38,6 +38,9 @@ export async function undo(cluster: StandbyCluster, options: UndoDemotionOptions
   // Shard 0 opens last, because status reports the demotion for as long as it is closed.
   cluster.chooseClaim();
   if (!(await cluster.claimFirst('primary'))) throw replaced();
+  // The clients of a lost successor return only to a cluster that opened later (decision 205).
+  if (options.force === true)
+    cluster.claim = Math.max(cluster.claim, Math.floor(cluster.core.ports.clock.wallMs()) * 1000);
   await cluster.recordRole('primary');
   return true;
 }
