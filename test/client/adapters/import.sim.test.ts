@@ -1,8 +1,10 @@
+import { must } from '@flotilla/base';
 import type { Db, SavedRecord } from '@flotilla/client';
+import { KeyvFlotilla } from '@flotilla/client/keyv';
 import { describe, expect, test } from 'vitest';
 import { reconcile } from '../../../packages/cli/src/restore/reconcile.ts';
 import { IncompleteValues, withImportLeases } from '../../../packages/cli/src/transfer/large-values.ts';
-import { adapters, digest, intercept, large, type Subject, withScene } from './fixture.ts';
+import { adapters, digest, intercept, large, openLevel, type Subject, withScene } from './fixture.ts';
 
 const [OLD, NEW] = [large('old'), large('new')];
 
@@ -87,3 +89,27 @@ describe.each(adapters)('%s', (_, open) => {
       await expect((await open(copy)).get('key')).rejects.toMatchObject({ code: 'FLOTILLA_MISSING_PARTS' });
     }));
 });
+
+test.each([
+  [5_000, undefined],
+  [60_000, expect.stringContaining('parts')],
+])('a value that lacks parts counts as expired only near its expiry (%i ms)', (ttl, report) =>
+  withScene(async ({ db }) => {
+    await new KeyvFlotilla(db).set('key', OLD, ttl);
+    const { keyBytes, value } = must(await db.get('keyv//key'), 'a reference');
+    const [copy, incomplete] = [db.namespace('copy/'), new IncompleteValues()];
+    await withImportLeases(copy, incomplete).put(keyBytes, value, { ttl });
+    expect(incomplete.describe()).toEqual(report);
+    expect(await new KeyvFlotilla(copy).get('key').catch(({ message }) => message)).toEqual(report);
+  }),
+);
+
+test('Level does not return a reference that was copied into a sublevel', () =>
+  withScene(async ({ db }) => {
+    const [{ value }] = (await saved(db, await openLevel(db))) as [SavedRecord];
+    const copy = db.namespace('copy/');
+    await copy.put('level/a/!sub!key', value);
+    await expect((await openLevel(copy)).get('!sub!key')).rejects.toMatchObject({
+      code: 'FLOTILLA_MISSING_PARTS',
+    });
+  }));

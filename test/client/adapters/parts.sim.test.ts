@@ -29,7 +29,7 @@ describe.each(adapters)('%s', (name, open) => {
       );
       expect(records).toEqual([
         [`${name}/a/full`, MIB],
-        [`${name}/a/key`, `${MARKER}${FIRST_ID} 1048577 permanent 3 2c70e12b7a0646f9`],
+        [`${name}/a/key`, `${MARKER}${FIRST_ID} 1048577 3 2c70e12b7a0646f9`],
         [`${reserved}owner/${FIRST_ID}`, 'key'],
         [`${reserved}part/${FIRST_ID}/0`, MIB],
         [`${reserved}part/${FIRST_ID}/1`, 'x'],
@@ -201,6 +201,7 @@ test('Keyv hashes only the keys that the client refuses', () =>
     const expected = new Map<string, string>([[longest, '\ufeffof 0.6.0'], ...added]);
     expect(await store.getMany([...expected.keys()])).toEqual([...expected.values()]);
     expect(new Map(await Array.fromAsync(store.iterator()))).toEqual(expected);
+    expect(await view.count({ prefix: `keyv//${'k'.repeat(512)}` })).toBe(2);
   }));
 
 test('a Level value with the bytes of a reference reads unchanged', () =>
@@ -208,7 +209,7 @@ test('a Level value with the bytes of a reference reads unchanged', () =>
     const level = new FlotillaLevel<string, Buffer>(db, 'a', { valueEncoding: 'buffer' });
     await level.put('key', bytes(OLD));
     const reference = Buffer.from((await db.get('level/a/key'))?.value ?? []);
-    const values = [reference, bytes(MARKER), bytes(`${MARKER}${FIRST_ID}7 5 expiring 1 0123456789abcdef`)];
+    const values = [reference, bytes(MARKER), bytes(`${MARKER}${FIRST_ID}7 5 1 0123456789abcdef`)];
     await db.putMany(values.map((value, at) => [`level/a/${at}`, value]));
     expect(await level.getMany(['0', '1', '2'])).toEqual(values);
     await level.put('key', reference);

@@ -18,7 +18,7 @@ export async function dumpFromBackup(
   for await (const batch of sorter.sorted()) {
     for (const record of batch) {
       if (output.closed) return;
-      incomplete.add(record.key, record.value);
+      incomplete.add(record.key, record.value, record.expiresAt);
       await output.value(dumpFields(record));
     }
   }

@@ -76,10 +76,12 @@ export async function dumpFromCluster(database: Db, prefix: Uint8Array, context:
     const records = await Promise.all(
       batch.splice(0).map((each) => withExpiry(database, each, globals.read)),
     );
-    for (const record of records) if (record !== undefined) await output.value(dumpFields(record));
+    for (const record of records.filter((each) => each !== undefined)) {
+      incomplete.add(record.key, record.value, record.expiresAt);
+      await output.value(dumpFields(record));
+    }
   };
   for await (const record of dumpedRecords(database, prefix, context)) {
-    incomplete.add(record.keyBytes, record.value);
     bytes += record.value.length;
     if (batch.push(record) === BATCH_RECORDS || bytes >= BATCH_BYTES) await print();
     if (output.closed) return;

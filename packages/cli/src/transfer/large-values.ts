@@ -1,6 +1,7 @@
 import { binaryText, plural } from '@flotilla/base';
 import {
   adapterPrefixOf,
+  EXPIRY_MARGIN_MS,
   leaseKey,
   type ReservedKey,
   referenceIn,
@@ -25,7 +26,7 @@ export async function leaseForImport(target: LoadTarget, { prefix, id }: Reserve
 export function withImportLeases(target: LoadTarget, values: IncompleteValues): LoadTarget {
   return {
     put(key, value, conditions) {
-      values.add(key, value);
+      values.add(key, value, conditions?.ttl === undefined ? 0 : Date.now() + conditions.ttl);
       const reserved = reservedKeyOf(key);
       if (reserved === undefined) return target.put(key, value, conditions);
       const leased = leaseForImport(target, reserved);
@@ -41,7 +42,7 @@ export function checkPartsWithin(prefix: Uint8Array, key: Uint8Array, value: Uin
   if (whole === undefined || whole.length >= prefix.length) return;
   throw new CommandFailure(
     `nothing was written, because "${printable(key, hex)}" has a large value of an adapter, whose parts are outside of --prefix: ` +
-      `restore the whole prefix "${printable(whole, hex)}". To recover only some entries, restore it under another name with --to-prefix, and copy them with the adapter`,
+      `restore the whole prefix "${printable(whole, hex)}". To recover only some entries, add --to-prefix "old/" followed by that prefix, and read them with an adapter on db.namespace('old/')`,
     ExitCode.refused,
     MISSING_PARTS,
   );
@@ -51,25 +52,30 @@ interface PendingValue {
   /** Negative while only parts have been seen. */
   missingBytes: number;
   key?: string;
+  expiresAt?: number;
 }
 
 /** Finds the large values that lack parts, among records in any order. It keeps one entry for each until it is whole. */
 export class IncompleteValues {
   readonly #pending = new Map<string, PendingValue>();
 
-  add(key: Uint8Array, value: Uint8Array): void {
+  /** `expiresAt` is 0 for a record without a TTL. */
+  add(key: Uint8Array, value: Uint8Array, expiresAt: number): void {
     const reserved = reservedKeyOf(key);
     if (reserved?.kind === 'part') this.#count(reserved.prefix, reserved.id, -value.length);
     const reference = reserved === undefined ? referenceIn(value) : undefined;
-    // A value with a TTL may have expired before its parts were read.
-    if (reference === undefined || reference.isExpiring) return;
-    const prefix = adapterPrefixOf(key, reference);
-    if (prefix !== undefined) this.#count(prefix, reference.id, reference.length).key = printable(key, false);
+    const prefix = reference && adapterPrefixOf(key, reference);
+    if (reference === undefined || prefix === undefined) return;
+    const pending = this.#count(prefix, reference.id, reference.length);
+    pending.key = printable(key, false);
+    pending.expiresAt = expiresAt || Number.POSITIVE_INFINITY;
   }
 
-  /** Undefined if all values are whole. */
+  /** Undefined if all values are whole or have expired. */
   describe(): string | undefined {
-    const keys = [...this.#pending.values()].filter(({ missingBytes }) => missingBytes > 0);
+    const keys = [...this.#pending.values()].filter(
+      ({ missingBytes, expiresAt = 0 }) => missingBytes > 0 && expiresAt > Date.now() + EXPIRY_MARGIN_MS,
+    );
     if (keys[0] === undefined) return undefined;
     return `parts of ${plural(keys.length, 'large value')} of an adapter, such as "${keys[0].key}"`;
   }

@@ -5,12 +5,15 @@ import type { Change, Key } from './shared.ts';
 
 /** Precedes the hash of a key. UTF-8 never contains this byte. */
 const HASHED = 0xfe;
+const HASH_BYTES = 65;
+/** A hashed key keeps its start, so that the prefixes of roles, dumps and restores cover it. */
+const KEPT_BYTES_MAX = 512;
 const NEWLINE = 0x0a;
 
 /** Preserves a leading byte order mark. */
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** Stores text. A key that the client would refuse is replaced by its hash, and kept as the first line of the value. */
+/** Stores text. A key that the client would refuse ends in its hash, and is kept as the first line of the value. */
 export class KeyvEncoding implements Encoding<string> {
   readonly isBinary = false;
   /** It has only ASCII characters. */
@@ -23,7 +26,11 @@ export class KeyvEncoding implements Encoding<string> {
   key(key: string, bytesMax: number): Key {
     if ((3 * key.length <= bytesMax || Buffer.byteLength(key) <= bytesMax) && key.isWellFormed()) return key;
     const hash = createHash('sha256').update(this.#quoted(key)).digest('hex');
-    return Buffer.concat([Buffer.from(this.#prefix), Buffer.of(HASHED), Buffer.from(hash)]);
+    const end = Math.max(
+      this.#prefix.length,
+      Math.min(this.#prefix.length + KEPT_BYTES_MAX, bytesMax - HASH_BYTES),
+    );
+    return Buffer.concat([Buffer.from(key).subarray(0, end), Buffer.of(HASHED), Buffer.from(hash)]);
   }
 
   change(change: Change<string>, keyBytesMax: number): Change<string> {
@@ -47,7 +54,7 @@ export class KeyvEncoding implements Encoding<string> {
   }
 
   #isHashed(storedKey: Uint8Array): boolean {
-    return storedKey[this.#prefix.length] === HASHED;
+    return storedKey.length >= HASH_BYTES && storedKey[storedKey.length - HASH_BYTES] === HASHED;
   }
 
   #quoted(key: string): string {

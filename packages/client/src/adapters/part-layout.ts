@@ -7,10 +7,12 @@ import { startsWith } from './shared.ts';
 export const PART_BYTES = 1_048_576;
 export const PARTS_MAX = 32;
 export const VALUE_BYTES_MAX: number = PARTS_MAX * PART_BYTES;
+/** Parts can expire shortly before their reference. A value that lacks parts this close to its expiry counts as expired. */
+export const EXPIRY_MARGIN_MS = 10_000;
 /** Starts each reference, and each reserved key after the adapter's prefix. It is not valid UTF-8. */
 export const MARKER: Buffer = Buffer.from('\xff\xffflotilla-parts-7c1e9b52d4a6f803/', 'latin1');
 
-const REFERENCE = /^(\{[0-9a-f]{32}\}\d{1,8}) (\d{1,8}) (expiring|permanent) (\d{1,4}) ([0-9a-f]{16})$/;
+const REFERENCE = /^(\{[0-9a-f]{32}\}\d{1,8}) (\d{1,8}) (\d{1,4}) ([0-9a-f]{16})$/;
 const RESERVED_NAME = /^(owner|part)\/(\{[0-9a-f]{32}\}\d{0,8})(\/\d{1,2})?$/;
 
 /** What the key of a large value holds. */
@@ -18,7 +20,6 @@ export interface Reference {
   /** The upload's ID in braces, and the number of the value within the upload. */
   readonly id: string;
   readonly length: number;
-  readonly isExpiring: boolean;
   /** The length of the key without the adapter's prefix. */
   readonly keyLength: number;
   readonly keyHash: string;
@@ -36,21 +37,20 @@ function hashOf(key: Uint8Array): string {
 }
 
 /** `key` excludes the adapter's prefix. */
-export function encodeReference(key: Uint8Array, id: string, length: number, isExpiring: boolean): Buffer {
-  const text = `${id} ${length} ${isExpiring ? 'expiring' : 'permanent'} ${key.length} ${hashOf(key)}`;
+export function encodeReference(key: Uint8Array, id: string, length: number): Buffer {
+  const text = `${id} ${length} ${key.length} ${hashOf(key)}`;
   return Buffer.concat([MARKER, Buffer.from(text)]);
 }
 
 /** Parses a value that has the form of a reference. It is one only under the key that it names. */
 export function referenceIn(value: Uint8Array | undefined): Reference | undefined {
   if (value === undefined || !startsWith(value, MARKER)) return undefined;
-  const [, id, length, kind, keyLength, keyHash] =
+  const [, id, length, keyLength, keyHash] =
     REFERENCE.exec(Buffer.from(value).toString('latin1', MARKER.length)) ?? [];
   if (id === undefined || keyHash === undefined) return undefined;
   return {
     id,
     length: Number(length),
-    isExpiring: kind === 'expiring',
     keyLength: Number(keyLength),
     keyHash,
   };

@@ -4,7 +4,6 @@ import type { Write } from '../transactions/types.ts';
 import type { Bytes, KeyRecord } from '../values.ts';
 import { adapterError, type CallError } from './errors.ts';
 import {
-  adapterPrefixOf,
   encodeReference,
   leaseKey,
   MARKER,
@@ -53,11 +52,6 @@ export class Parts {
       // Afterwards, a write with an unknown outcome can no longer apply. If this fails, the lease expires.
       await this.#db.delete(lease).catch(() => {});
     }
-  }
-
-  /** Whether the reference was made for this key. */
-  isOwner(key: Uint8Array, reference: Reference): boolean {
-    return adapterPrefixOf(key, reference)?.length === this.#prefix.length;
   }
 
   /** Returns undefined if a part is missing. */
@@ -135,7 +129,7 @@ export class Parts {
     }
     const remaining = ttl === undefined ? undefined : Math.min(ttl, (await this.#db.ttl(owner.key)) ?? 0);
     if (remaining === 0) return { type: 'delete', key };
-    const reference = encodeReference(owner.value, id, bytes.length, ttl !== undefined);
+    const reference = encodeReference(owner.value, id, bytes.length);
     return writeOf({ key, value: reference, ttl: remaining });
   }
 

@@ -4,7 +4,13 @@ import { warnOnce } from '../warnings.ts';
 import { Collector } from './collector.ts';
 import { type Hooks, namespaceBytesOf } from './connection.ts';
 import { adapterError, limitError } from './errors.ts';
-import { PART_BYTES, referenceIn, VALUE_BYTES_MAX } from './part-layout.ts';
+import {
+  adapterPrefixOf,
+  EXPIRY_MARGIN_MS,
+  PART_BYTES,
+  referenceIn,
+  VALUE_BYTES_MAX,
+} from './part-layout.ts';
 import { Parts, writeOf } from './parts.ts';
 import { type Change, type Key, lastOfEachKey, mapInSteps, type StoredRange } from './shared.ts';
 
@@ -118,7 +124,7 @@ export class Records<V> {
     for (let attempt = 0; attempt < READ_ATTEMPTS_MAX; attempt++) {
       const reference = referenceIn(record?.value);
       if (record === undefined || reference === undefined) return record?.value;
-      const isOwner = this.parts.isOwner(first.keyBytes, reference);
+      const isOwner = adapterPrefixOf(first.keyBytes, reference) !== undefined;
       const value = isOwner ? await this.parts.read(reference) : undefined;
       if (value !== undefined) return value;
       const version: number = record.version;
@@ -126,7 +132,7 @@ export class Records<V> {
       if (record?.version !== version) continue;
 
       // The key has not changed, so no collection has deleted the parts.
-      if (reference.isExpiring && !this.#encoding.isBinary) return undefined;
+      if (((await this.db.ttl(first.keyBytes)) ?? 0) <= EXPIRY_MARGIN_MS) return undefined;
       const code = 'FLOTILLA_MISSING_PARTS';
       const message = `${JSON.stringify(first.key)} refers to parts that are missing: finish a restore or load of the adapter's whole prefix, or write the key again`;
       warnOnce(code, message);
