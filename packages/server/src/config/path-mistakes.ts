@@ -14,7 +14,11 @@ const MISTAKES: readonly { readonly pattern: RegExp; readonly cause: string; rea
     remedy: 'save the file that sets it with LF line endings',
   },
   { pattern: /\n[^/]*/, cause: 'contains a line break', remedy: 'remove it' },
-  { pattern: /\s#(?!\d)[^/]*/, cause: 'includes a comment', remedy: 'move the comment to its own line' },
+  {
+    pattern: /\s(?:;|#(?!\d+(?:\/|$)))[^/]*/,
+    cause: 'includes a comment',
+    remedy: 'move the comment to its own line',
+  },
   { pattern: /^["'“‘][^/]*/, ...QUOTES },
   { pattern: /["'”’]$/, ...QUOTES },
   { pattern: /^\s[^/]*/, ...SPACE },

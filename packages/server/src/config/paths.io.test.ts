@@ -41,6 +41,8 @@ test.each([
   ['volume\n', 'contains a line break'],
   ['volume ', 'begins or ends with whitespace'],
   [' /volume', 'begins or ends with whitespace'],
+  ['volume #2TB', 'includes a comment'],
+  ['volume ; ssd', 'includes a comment'],
   ['volume # the disk', 'includes a comment'],
 ])('the path %j is refused unless it exists', (text, cause) => {
   const folder = mkdtempSync(join(tmpdir(), 'flotilla-paths-'));
