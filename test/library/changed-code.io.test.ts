@@ -50,7 +50,9 @@ test('a backup and a closed single node refuse a new restore that loses data', a
   const changed = { ...options, restore: options.initial };
   await expect(openRaft(changed)).rejects.toThrow('acceptReplayAt: 5');
   await expect(restoreRaft({ ...changed, ...target })).rejects.toThrow('acceptReplayAt: 5');
-  await restoreRaft({ ...options, ...target });
+  const { warnings } = await restoreRaft({ ...changed, ...target, acceptReplayAt: 5, dryRun: true });
+  expect(warnings).toEqual([expect.stringContaining('restore changes the state')]);
+  expect(await restoreRaft({ ...options, ...target })).toMatchObject({ warnings: [] });
   for (const { dataDir } of [options, target]) {
     await using again = await openRaft({ ...options, dataDir });
     expect(await again.read(sumOf, patient)).toBe(5);

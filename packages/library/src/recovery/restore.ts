@@ -34,8 +34,9 @@ export async function restoreBackup(recovery: Recovery, path: string): Promise<R
     const machine = offlineMachine(recovery, scratch, 0, () => []);
     machine.load();
     const { record } = machine;
-    const summary = { ...header, ...positionOf(record), bytes: totalBytes, warnings: [] };
-    if (markedId === undefined) return { ...summary, warnings: [notEmpty] };
+    const warnings = machine.program.warning === undefined ? [] : [machine.program.warning];
+    const summary = { ...header, ...positionOf(record), bytes: totalBytes, warnings };
+    if (markedId === undefined) return { ...summary, warnings: [...warnings, notEmpty] };
     if (isDryRun) return summary;
 
     await withDirectory(recovery, markedId, async (directory) => {

@@ -114,7 +114,7 @@ function replay(
   });
   if (lastIndex === 0) throw noState(recovery.dataDir);
 
-  const warnings: string[] = [];
+  const warnings = machine.program.warning === undefined ? [] : [machine.program.warning];
   if (isDiverged)
     warnings.push(
       'the node stopped because its state differs from that of the majority: recovery keeps that state, and ' +

@@ -97,7 +97,7 @@ export class MemoryProgram implements Program {
       snapshot.length === 0
         ? synchronous('initial', this.machine.initial())
         : this.#decode(snapshot, this.#versionAt(SNAPSHOT_POSITION));
-    if (isChecked && expected === undefined) this.#checkRestore(snapshot, transaction.versions);
+    if (isChecked) this.#checkRestore(snapshot, transaction.versions);
     this.#startJournal(snapshot.length);
     this.#checkReplay(transaction, expected);
     for (const { value } of transaction.scan({ prefix: JOURNAL })) {
@@ -110,8 +110,12 @@ export class MemoryProgram implements Program {
   }
 
   storeHash(transaction: Transaction, index: number): void {
-    // After an inexact restore, not even the same code would reach the hash.
-    if (this.#snapshotBytes === 0 || !this.#isRestoreExact) return;
+    if (this.#snapshotBytes === 0) return;
+    if (!this.#isRestoreExact) {
+      // Not even the same code would reach a hash.
+      deleteHash(transaction);
+      return;
+    }
     const { applyVersion } = transaction.versions;
     try {
       const hash = dataHash(this.#encode(this.#state, transaction.versions));
@@ -200,9 +204,9 @@ export class MemoryProgram implements Program {
     this.#log.log('warn', 'changed-replay-accepted', { index });
   }
 
-  /** Without a hash, a `restore` that changes the snapshot may be unchanged code, so it causes only a warning. */
+  /** A `restore` that changes the snapshot may be unchanged code, so this causes only a warning. */
   #checkRestore(snapshot: Uint8Array, versions: Versions): void {
-    if (this.machine.restore === undefined || versions.format < DATA_HASH_FORMAT) return;
+    if (this.machine.restore === undefined || versions.format === 1) return;
     if (snapshot.length === 0 || this.#hasOlderSnapshot()) return;
     this.#isRestoreExact = dataHash(this.#encode(this.#state, versions)) === dataHash(snapshot);
   }
