@@ -19,6 +19,10 @@ export async function readPlan(cluster: StandbyCluster, options: PromoteOptions)
   await cluster.inspect();
   const planned = await walkToLastPoint(cluster, options);
   await options.onPlan?.(planned);
+  if (cluster.config.extensions?.mergeEpoch !== undefined)
+    options.onWarning?.(
+      'a resync has merged shards of this cluster, so it refuses clients before version 0.7.0: update any older applications, gateways and archivers',
+    );
   return planned;
 }
 
