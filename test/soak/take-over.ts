@@ -25,6 +25,12 @@ export async function takeOver(
 
   await archiver.stop('SIGKILL');
   await deployment.flotilla('standby', 'promote', ...second, '--accept-loss', '--take-over');
+  await using promoted = await deployment.clientModule.connect({ endpoints });
+  // The next resync must undo the first split, and reuse its shard number for another.
+  if (deployment.layout === 'range') {
+    assert((await former.admin.splitAt(LATE_KEY)).changed);
+    assert((await promoted.admin.splitAt('soak/before-takeover')).changed);
+  }
   await former.put(LATE_KEY, 'written before the archiver returned');
   const { err } = archiver.spawn();
   const report = await until(
@@ -34,7 +40,6 @@ export async function takeOver(
   );
   await assert.rejects(former.put(LATE_KEY, 'refused', { timeout: 5_000 }), /demoted/);
 
-  await using promoted = await deployment.clientModule.connect({ endpoints });
   assert.deepEqual(await lastingContents(promoted), expected);
   const { id, takeoverPointId } = JSON.parse(report);
   const dump = (point: string): Promise<string> =>

@@ -58,6 +58,9 @@ test.for(seeds)('only the last successor of two sites serves and is loaded, seed
       }
       const isDisaster = random.below(2) === 0;
       if (isDisaster) await archivers.get(primary)?.stop();
+      // The standby never learns of this split, so the next resync must undo it.
+      const diverges = isDisaster && shape.layout === 'range';
+      if (diverges) await primary.connect().admin.splitAt(`lost/${round}`);
       await primary.connect().put('last', `${round}`);
       if (!isDisaster) await primary.demote();
       const options = { acceptLoss: isDisaster, takeOver: isDisaster || random.below(2) === 0 };
@@ -72,7 +75,9 @@ test.for(seeds)('only the last successor of two sites serves and is loaded, seed
       [primary, standby] = [standby, primary];
       await bank.check(primary, true);
       if (random.below(2) === 0) await prune(destinationOf(standby));
+      if (diverges) await primary.connect().admin.splitAt(`kept/${round}`);
       await follow(round);
+      if (diverges) expect((await standby.db.admin.config()).extensions?.mergeEpoch).toBeDefined();
     }
   });
 });
