@@ -10,6 +10,8 @@ import { Bank } from '../../support/store/standby-workload.ts';
 
 const FIRST_SEED = Number(process.env.FLOTILLA_SEED ?? 1);
 const seeds = Array.from({ length: Number(process.env.FLOTILLA_ROUNDS ?? 4) }, (_, at) => FIRST_SEED + at);
+/** In this seed, a group receives a command for a shard that it has never held, and then a merge. */
+const MISROUTED_SEED = 2027010301;
 const SWITCHES = 4;
 const DAY_MS = 86_400_000;
 /** Longer than the interval at which archivers and followers read the records. */
@@ -17,67 +19,70 @@ const POLL_MS = 5_500;
 
 afterEach(() => vi.restoreAllMocks());
 
-test.for(seeds)('only the last successor of two sites serves and is loaded, seed %i', (seed) => {
-  const [sites, random] = [new Sites(seed), new Prng(seed)];
-  const shape = { layout: random.below(2) === 0 ? 'hash' : 'range', shards: 2 } as const;
-  let [primary, standby] = [sites.add(shape), sites.add(shape)];
-  const shared = seed % 2 === 0 ? primary.files : undefined;
-  const destinationOf = (site: Site) => memoryDestination(shared ?? site.files);
-  standby.store = destinationOf(standby);
-  const archive = (site: Site) => site.archive({ heartbeat: 1_000 });
-  const bank = new Bank(sites, random.fork('bank'));
+test.for([...seeds, MISROUTED_SEED])(
+  'only the last successor of two sites serves and is loaded, seed %i',
+  (seed) => {
+    const [sites, random] = [new Sites(seed), new Prng(seed)];
+    const shape = { layout: random.below(2) === 0 ? 'hash' : 'range', shards: 2 } as const;
+    let [primary, standby] = [sites.add(shape), sites.add(shape)];
+    const shared = seed % 2 === 0 ? primary.files : undefined;
+    const destinationOf = (site: Site) => memoryDestination(shared ?? site.files);
+    standby.store = destinationOf(standby);
+    const archive = (site: Site) => site.archive({ heartbeat: 1_000 });
+    const bank = new Bank(sites, random.fork('bank'));
 
-  const follow = async (round: number): Promise<void> => {
-    const from = destinationOf(primary);
-    const firstPoint = async () => chooseFirstPoint(await readModel(from), undefined).id;
-    const { ended } = standby.follow(primary, { firstPoint, resync: { former: standby.store } });
-    const stop = bank.start(primary);
-    const id = await primary.pointAfter({ round: `${round}` });
-    await stop();
-    await Promise.race([ended, standby.reach(id)]);
-    await sites.sleep(POLL_MS);
-    expect((await standby.db.admin.status()).standby).toMatchObject({ state: 'following' });
-  };
-
-  return sites.run(async () => {
-    const archivers = new Map([[primary, archive(primary)]]);
-    for (const ms of seed % 4 < 2 ? [] : [DAY_MS, -DAY_MS]) {
-      for (const store of primary.cluster.stores) store.stepClock(ms);
-      await sites.sleep(1_000);
-      await primary.connect().put('clock', `${ms}`);
-    }
-    await sites.until(() => primary.backups.length > 0);
-    await follow(0);
-    archivers.set(standby, archive(standby));
-    for (let round = 1; round <= SWITCHES; round++) {
-      const to = primary.store;
-      if (random.below(2) === 0) {
-        await primary.killedAt(1 + random.below(20), ({ admin }) => demoteCluster(admin, { to }));
-        await primary.killedAt(1 + random.below(12), ({ admin }) => undoDemotion(admin, { to }));
-        await undoDemotion(primary.db.admin, { to });
-      }
-      const isDisaster = random.below(2) === 0;
-      if (isDisaster) await archivers.get(primary)?.stop();
-      // The standby never learns of this split, so the next resync must undo it.
-      const diverges = isDisaster && shape.layout === 'range';
-      if (diverges) await primary.connect().admin.splitAt(`lost/${round}`);
-      await primary.connect().put('last', `${round}`);
-      if (!isDisaster) await primary.demote();
-      const options = { acceptLoss: isDisaster, takeOver: isDisaster || random.below(2) === 0 };
-      await standby.killedAt(1 + random.below(30), ({ admin }) =>
-        promoteStandby(admin, { ...primary.source, ...options }),
-      );
-      expect(await standby.promote(primary, options)).toMatchObject({ isLossless: !isDisaster });
-      if (isDisaster) archivers.set(primary, archive(primary));
+    const follow = async (round: number): Promise<void> => {
+      const from = destinationOf(primary);
+      const firstPoint = async () => chooseFirstPoint(await readModel(from), undefined).id;
+      const { ended } = standby.follow(primary, { firstPoint, resync: { former: standby.store } });
+      const stop = bank.start(primary);
+      const id = await primary.pointAfter({ round: `${round}` });
+      await stop();
+      await Promise.race([ended, standby.reach(id)]);
       await sites.sleep(POLL_MS);
-      expect([primary.marker?.role, standby.marker?.role]).toEqual(['demoted', 'primary']);
-      expect((await standby.values()).last === `${round}`).toBe(!isDisaster);
-      [primary, standby] = [standby, primary];
-      await bank.check(primary, true);
-      if (random.below(2) === 0) await prune(destinationOf(standby));
-      if (diverges) await primary.connect().admin.splitAt(`kept/${round}`);
-      await follow(round);
-      if (diverges) expect((await standby.db.admin.config()).extensions?.mergeEpoch).toBeDefined();
-    }
-  });
-});
+      expect((await standby.db.admin.status()).standby).toMatchObject({ state: 'following' });
+    };
+
+    return sites.run(async () => {
+      const archivers = new Map([[primary, archive(primary)]]);
+      for (const ms of seed % 4 < 2 ? [] : [DAY_MS, -DAY_MS]) {
+        for (const store of primary.cluster.stores) store.stepClock(ms);
+        await sites.sleep(1_000);
+        await primary.connect().put('clock', `${ms}`);
+      }
+      await sites.until(() => primary.backups.length > 0);
+      await follow(0);
+      archivers.set(standby, archive(standby));
+      for (let round = 1; round <= SWITCHES; round++) {
+        const to = primary.store;
+        if (random.below(2) === 0) {
+          await primary.killedAt(1 + random.below(20), ({ admin }) => demoteCluster(admin, { to }));
+          await primary.killedAt(1 + random.below(12), ({ admin }) => undoDemotion(admin, { to }));
+          await undoDemotion(primary.db.admin, { to });
+        }
+        const isDisaster = random.below(2) === 0;
+        if (isDisaster) await archivers.get(primary)?.stop();
+        // The standby never learns of this split, so the next resync must undo it.
+        const diverges = isDisaster && shape.layout === 'range';
+        if (diverges) await primary.connect().admin.splitAt(`lost/${round}`);
+        await primary.connect().put('last', `${round}`);
+        if (!isDisaster) await primary.demote();
+        const options = { acceptLoss: isDisaster, takeOver: isDisaster || random.below(2) === 0 };
+        await standby.killedAt(1 + random.below(30), ({ admin }) =>
+          promoteStandby(admin, { ...primary.source, ...options }),
+        );
+        expect(await standby.promote(primary, options)).toMatchObject({ isLossless: !isDisaster });
+        if (isDisaster) archivers.set(primary, archive(primary));
+        await sites.sleep(POLL_MS);
+        expect([primary.marker?.role, standby.marker?.role]).toEqual(['demoted', 'primary']);
+        expect((await standby.values()).last === `${round}`).toBe(!isDisaster);
+        [primary, standby] = [standby, primary];
+        await bank.check(primary, true);
+        if (random.below(2) === 0) await prune(destinationOf(standby));
+        if (diverges) await primary.connect().admin.splitAt(`kept/${round}`);
+        await follow(round);
+        if (diverges) expect((await standby.db.admin.config()).extensions?.mergeEpoch).toBeDefined();
+      }
+    });
+  },
+);

@@ -318,7 +318,9 @@ export class MoveChecker {
     for (const [shard, before] of group.shards) {
       const after = state.facts(shard);
       let expected = before;
-      if (isOrdered && before.fence < id) {
+      // A group has no record of a shard that only a misrouted command has named. No move to it needs a fence.
+      const hasRecord = before.state !== 'absent' || before.fence > 0 || after.fence > 0;
+      if (isOrdered && hasRecord && before.fence < id) {
         expected = { ...before, fence: id };
         if (shard >= shardCount || before.state === 'importing') expected = { ...INITIAL_FACTS, fence: id };
         if (shard >= shardCount && before.state === 'serving') {
