@@ -48,7 +48,7 @@ describe.each(adapters)('%s', (_, open) => {
     }),
   );
 
-  test.each([1, 2])('keeps the parts that are loaded before write %i of a collection', (step) =>
+  test.each([1, 2, 3, 4])('keeps the parts that are loaded before write %i of a collection', (step) =>
     withScene(async ({ db, fireTimers }) => {
       const subject = await open(db);
       const [reference, ...others] = (await saved(db, subject)) as [SavedRecord, ...SavedRecord[]];

@@ -20,6 +20,8 @@ import { type Change, type Key, rangeUnder, type StoredRange } from './shared.ts
 
 const LEASE_VALUE = 'upload';
 const LEASE_TTL_MS = 300_000;
+/** A transaction may examine 16 MiB. */
+const DELETES_PER_STEP = 11;
 const OWNERS_PER_STEP = 64;
 
 export function writeOf({ key, value, ttl }: Change<Bytes>): Write {
@@ -95,8 +97,10 @@ export class Parts {
     try {
       // Unlike a read, this write is ordered with those of the upload, whatever the clocks say. The next read is final.
       await deleteUnlessLeased([lease]);
-      // An import can take the lease at any time.
-      if (!(await this.#refersTo(key, id))) await deleteUnlessLeased([...parts, ownerKey(this.#prefix, id)]);
+      if (await this.#refersTo(key, id)) return true;
+      // An import can take the lease at any time, and then writes all parts again.
+      const unused = [...parts, ownerKey(this.#prefix, id)];
+      while (unused.length > 0) await deleteUnlessLeased(unused.splice(0, DELETES_PER_STEP));
       return true;
     } catch (error) {
       if ((error as CallError).code === 'FLOTILLA_CONFLICT') return false;
