@@ -1,6 +1,7 @@
 import { appendFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, Db, UnavailableError } from '@flotilla/client';
+import { KeyvFlotilla } from '@flotilla/client/keyv';
 import { FlotillaLevel } from '@flotilla/client/level';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { S3Mock } from '../../../packages/cli/src/testing/s3-mock.ts';
@@ -341,4 +342,15 @@ test("an adapter's large value is copied whole, or the command says that it is n
     (each) => each.text() === 'import',
   );
   expect(leases.map(({ ttl = 0 }) => Math.round(ttl / HOUR_MS))).toEqual([168, 168]);
+});
+
+test('a long Keyv key is restored only under a prefix that is not shorter', async () => {
+  const key = 'k'.repeat(1_025 - 'live/keyv//'.length);
+  await new KeyvFlotilla(db.namespace('live/')).set(key, 'value');
+  const line = `restore ${await backUp({ other: '' })} --prefix live/ --to-prefix`;
+  expect(await run(`${line} old/`)).toMatchObject(refusal('a --to-prefix of 5 bytes'));
+  for (const prefix of ['copy/', 'longer/']) {
+    await events(`${line} ${prefix}`);
+    expect(await new KeyvFlotilla(db.namespace(prefix)).get(key)).toBe('value');
+  }
 });

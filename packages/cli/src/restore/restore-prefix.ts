@@ -1,6 +1,7 @@
 import { concatBytes, equalBytes, plural, startsWithBytes } from '@flotilla/base';
 import type { SavedRecord } from '@flotilla/client';
 import { checkPrefixPlacement } from '@flotilla/client/internal/backups';
+import { isHashedKeyvKey } from '@flotilla/client/internal/part-layout';
 import type { Context } from '../command-spec.ts';
 import { CommandFailure, ExitCode, failureOf } from '../failure.ts';
 import { historyAdvice } from '../history/advice.ts';
@@ -41,6 +42,11 @@ function requestOf(options: PrefixOptions): Request {
 }
 
 function renamed(record: SavedRecord, { from, to, hex }: Request): SavedRecord {
+  if (to.length < from.length && isHashedKeyvKey(record.key)) {
+    throw new CommandFailure(
+      `nothing was written, because the Keyv adapter may not find its long keys under a shorter prefix: choose a --to-prefix of ${from.length} bytes, and copy the entries from there with the adapter`,
+    );
+  }
   const key = concatBytes(to, record.key.subarray(from.length));
   if (key.length > 0 && key.length <= KEY_BYTES_MAX) return { ...record, key };
   throw new CommandFailure(

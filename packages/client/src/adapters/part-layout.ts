@@ -75,6 +75,11 @@ export function reservedKeyOf(key: Uint8Array): ReservedKey | undefined {
   return { kind: index === undefined ? 'lease' : 'part', prefix, id };
 }
 
+/** Recognizes a long key of any Keyv adapter. Whether a key is stored in this form depends on the length of its prefix. */
+export function isHashedKeyvKey(key: Uint8Array): boolean {
+  return key.includes(0xfe) && /keyv\/.*\xfe[0-9a-f]{64}$/s.test(Buffer.from(key).toString('latin1'));
+}
+
 export function ownerKey(prefix: Uint8Array, id: string): Buffer {
   return reserved(prefix, `owner/${id}`);
 }
