@@ -44,7 +44,7 @@ function requestOf(options: PrefixOptions): Request {
 function renamed(record: SavedRecord, { from, to, hex }: Request): SavedRecord {
   if (to.length < from.length && isHashedKeyvKey(record.key)) {
     throw new CommandFailure(
-      `nothing was written, because the Keyv adapter may not find its long keys under a shorter prefix: choose a --to-prefix of ${from.length} bytes, and copy the entries from there with the adapter`,
+      `nothing was written, because the Keyv adapter may not find its long keys under a shorter prefix: choose a --to-prefix of ${from.length} bytes, and give the adapter that namespace`,
     );
   }
   const key = concatBytes(to, record.key.subarray(from.length));

@@ -30,7 +30,7 @@ function warnOfLimit(message: string): void {
 function limitOf({ code, details, message }: CallError): string | undefined {
   if (details?.reason === 'transaction-too-large')
     return (
-      'a batch exceeds the limits of a transaction, such as 10,000 writes and 2 MiB: ' +
+      'a batch exceeds the limits of a transaction, such as 10,000 writes, 2 MiB of new values or 16 MiB of old ones: ' +
       'use smaller batches, or create FlotillaLevel with { atomicBatches: false }'
     );
   if (code !== 'FLOTILLA_INVALID_ARGUMENT') return undefined;
