@@ -28,7 +28,7 @@ import { type ShardId, ShardMap } from '@flotilla/wire/internal/shard-map';
 import { type StandbyRequest, StandbyStep, standbyRequest } from '@flotilla/wire/internal/standby';
 import { describe, expect, test } from 'vitest';
 import { prepareBatch } from '../commands/prepare.ts';
-import { journalEntry, splitEntry, timeEntry, upgradeEntry } from '../entries.ts';
+import { journalEntry, moveEntry, splitEntry, timeEntry, upgradeEntry } from '../entries.ts';
 import { storedCopies } from '../offline/offline-shards.ts';
 import { RangeCachePool } from '../scans/range-cache-pool.ts';
 import { storedShards } from '../shards/stored-shards.ts';
@@ -407,4 +407,17 @@ test('a merge changes only emptied shards, raises their floors, and frees a numb
   step(rig, { id: 9 });
   expect(rig.group.standby(3)?.resync?.sessionCutoff).toBe(floors.sessionCutoff);
   expectNoEffect();
+});
+
+test.each([false, true])('a merge ignores a shard without a stored record (restarted: %s)', (restarts) => {
+  const rig = step(filled());
+  rig.apply(upgradeEntry(6));
+  rig.apply(moveEntry({ step: MoveStep.trimExport, shard: 9, moveId: 1, to: 0 }, 0));
+  if (restarts) rig.restart();
+  const before = [...rig.group.shards()];
+  // The serving shards already have a higher fence.
+  rig.apply(
+    mergeEntry({ id: 1, epoch: 20, shardCount: 1, revisionFloor: 0, timeFloor: 0, sessionCutoff: 0 }),
+  );
+  expect([...rig.group.shards()]).toEqual(before);
 });

@@ -3,6 +3,7 @@ import { beginEntry, EntryBody, features } from '@flotilla/wire';
 import { type Merge, mergeBody } from '@flotilla/wire/internal/merge';
 import type { Purge } from '../moves/purge.ts';
 import { type Shard, ShardState } from '../shards/shard.ts';
+import { isKnown } from '../shards/shard-status.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
 import { dropSplitPoints } from '../split/split-points.ts';
 import type { SystemItems } from '../system/system-items.ts';
@@ -25,7 +26,10 @@ export function mergeEntry(merge: Merge): Uint8Array {
 
 /** The entry may be delayed or repeated. It has no effect on a copy that this merge, or a later move or split, has reached. */
 export function applyMerge({ shards, items, purge }: MergeTarget, index: number, merge: Merge): void {
-  const older = shards.known.filter(({ fence, moveId }) => Math.max(fence, moveId) < merge.id);
+  // A step without an effect leaves a shard only in memory, so a restarted replica lacks it.
+  const older = shards.known.filter(
+    (shard) => isKnown(shard) && Math.max(shard.fence, shard.moveId) < merge.id,
+  );
   if (shards.layout !== 'range' || older.some((shard) => isServing(shard) && !isEmptied(shard))) return;
   for (const shard of older) {
     purge.dropAfter(shard, index, () => {

@@ -319,7 +319,7 @@ export class MoveChecker {
       const after = state.facts(shard);
       let expected = before;
       // A group has no record of a shard that only a misrouted command has named. No move to it needs a fence.
-      const hasRecord = before.state !== 'absent' || before.fence > 0 || after.fence > 0;
+      const hasRecord = before.state !== 'absent' || before.fence > 0;
       if (isOrdered && hasRecord && before.fence < id) {
         expected = { ...before, fence: id };
         if (shard >= shardCount || before.state === 'importing') expected = { ...INITIAL_FACTS, fence: id };
