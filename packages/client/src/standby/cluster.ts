@@ -133,6 +133,12 @@ export class StandbyCluster {
     this.claim = highest + 1 + this.core.ports.random.below(CLAIM_SPREAD);
   }
 
+  /** Clients order their sites by the claim with which each was opened (decision 205). `notBeforeMs` covers a slow clock. */
+  raiseClaimToTime(notBeforeMs = 0): void {
+    const timeMs = Math.max(Math.floor(this.core.ports.clock.wallMs()), notBeforeMs);
+    this.claim = Math.max(this.claim, timeMs * 1000);
+  }
+
   /** Claims shard 0, which decides between commands. Returns false if another has changed it since `inspect`. */
   async claimFirst(role: StandbyRole, sourceClusterId = ''): Promise<boolean> {
     const { claim } = this;

@@ -49,8 +49,9 @@ export async function promote(cluster: StandbyCluster, options: PromoteOptions):
   cluster.claim = must(cluster.marker, 'a standby').claim;
   const changed = planned.state !== 'promoted';
   if (changed) await open(cluster, options);
-  // The promotion may have used its claim to allow splits. Clients order their sites by this claim (decision 205).
-  cluster.claim = Math.max(cluster.claim + 1, cluster.marker?.promotion?.revisionFloor ?? 0);
+  // The promotion may have used its claim to allow splits.
+  cluster.claim++;
+  cluster.raiseClaimToTime(cluster.marker?.promotion?.timeFloor);
   if (cluster.config.extensions?.standby?.role === 'standby') await cluster.recordRole('primary');
   if (options.takeOver !== true || planned.formerClusterId !== undefined) return { ...planned, changed };
   const { formerClusterId } = await takeOver(cluster, options).catch((cause: unknown) => {

@@ -15,7 +15,7 @@ import { replaced, type StandbyCluster } from './cluster.ts';
 import { inspectPrimary, ownPeriod } from './primary.ts';
 import type { UndoDemotionOptions } from './types.ts';
 
-/** Reopens a demoted cluster, and returns whether it was demoted. For an open cluster, it only corrects the records. */
+/** Reopens a demoted cluster, and returns whether it was demoted. For an open cluster, it corrects the records and the order of sites. */
 export async function undo(cluster: StandbyCluster, options: UndoDemotionOptions): Promise<boolean> {
   await inspectPrimary(cluster);
   const isDemoted = cluster.marker?.role === 'demoted';
@@ -33,16 +33,16 @@ export async function undo(cluster: StandbyCluster, options: UndoDemotionOptions
       `the destination does not record this undo, so a promotion may omit later writes without --accept-loss, and a recorded takeover closes this cluster again: run this command again when the destination is available. Cause: ${error.message}`,
     );
   });
-  if (!isDemoted && role !== 'demoted') return false;
+  const wasClosed = isDemoted || role === 'demoted';
+  if (!wasClosed && options.force !== true) return false;
   if (isDemoted) await cluster.claimOthers('primary');
   // Shard 0 opens last, because status reports the demotion for as long as it is closed.
   cluster.chooseClaim();
+  // The clients of a lost successor return only to a cluster that opened later.
+  if (options.force === true) cluster.raiseClaimToTime();
   if (!(await cluster.claimFirst('primary'))) throw replaced();
-  // The clients of a lost successor return only to a cluster that opened later (decision 205).
-  if (options.force === true)
-    cluster.claim = Math.max(cluster.claim, Math.floor(cluster.core.ports.clock.wallMs()) * 1000);
   await cluster.recordRole('primary');
-  return true;
+  return wasClosed;
 }
 
 /** If a demotion has no record, it may be one of version 0.6.0, to which a note without a time belongs. */
