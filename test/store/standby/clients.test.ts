@@ -153,19 +153,67 @@ test('a client of a silent site ends only when the other site is open', () =>
     expect((await (await connectTo([primary, standby])).get('a'))?.text()).toBe('1');
   }));
 
-test('a client returns to the former primary only after a forced undo', () =>
+test.for([
+  { isDemoted: true },
+  { isDemoted: false },
+  { isDemoted: true, revisionFloor: 1e9 },
+  { isDemoted: true, revisionFloor: 3e15 },
+])('a client returns to the former primary only after a forced undo (%o)', ({ isDemoted, revisionFloor }) =>
   withPair(async ({ sites, primary, standby }) => {
-    await standby.promote(primary, { acceptLoss: true });
+    await standby.promote(primary, { acceptLoss: true, revisionFloor });
     for (const store of primary.cluster.stores) store.crash();
     const db = await connectTo([standby, primary]);
     for (const store of primary.cluster.stores) store.start();
     for (const store of standby.cluster.stores) store.crash();
     await sites.sleep(20_000);
     expect([db.clusterId, db.signal.aborted]).toEqual([standby.db.clusterId, false]);
+    if (isDemoted) await primary.demote();
+    const { changed } = await undoDemotion(primary.db.admin, { to: primary.store, force: true });
+    expect(changed).toBe(isDemoted);
+    await sites.until(() => db.signal.aborted);
+    // The undo must leave a cluster that archives and can be demoted.
+    await primary.pointAfter({ a: '2' });
+    await primary.demote();
+  }),
+);
+
+test('a client leaves a reopened primary for a successor with a low revision floor', () =>
+  withPair(async ({ sites, primary, standby }) => {
     await primary.demote();
     await undoDemotion(primary.db.admin, { to: primary.store, force: true });
+    await standby.reach(await primary.pointAfter({ a: '2' }));
+    await sites.sleep(120_000);
+    const db = await connectTo([primary, standby]);
+    for (const store of primary.cluster.stores) store.crash();
+    await standby.promote(primary, { acceptLoss: true, revisionFloor: 1e9 });
     await sites.until(() => db.signal.aborted);
+    expect(db.signal.reason).toMatchObject(closed('replaced'));
   }));
+
+test('a client that misses a merge ends the watches of a removed shard, and reloads its mirrors', () => {
+  const sites = new Sites();
+  const [old, next] = [sites.add({ layout: 'range' }), sites.add({ layout: 'range' })];
+  return sites.run(async () => {
+    await old.db.admin.splitAt('m');
+    for (const each of [old, next]) each.archive({ heartbeat: 1_000 });
+    await old.pointAfter({ z: 'lost' });
+    const last = await next.pointAfter({ z: 'current' });
+    let isDeaf = false;
+    const db = await connectTo([old], {}, () => isDeaf);
+    const mirror = await db.mirror({ prefix: 'z' });
+    const watch = drain(db.watch({ prefix: 'z' }));
+    await sites.sleep(500);
+    isDeaf = true;
+    await sites.sleep(20_000);
+    await old.demote();
+    old.follow(next, { resync: { former: old.store, primaryId: next.db.clusterId } });
+    await old.reach(last);
+    await old.promote(next, { acceptLoss: true });
+    isDeaf = false;
+    await sites.until(() => mirror.get('z')?.text() === 'current');
+    expect(await watch).toMatchObject({ keys: [], error: { code: 'FLOTILLA_CURSOR_EXPIRED' } });
+  });
+});
 
 test('`connect` refuses an open cluster whose successor responds without a quorum', () =>
   withPair(async ({ sites, primary, first }) => {

@@ -8,7 +8,14 @@ import { ForeignEndpoints } from './connection/foreign-endpoints.ts';
 import { InitialConnection } from './connection/initial-connection.ts';
 import type { Link, LinkOwner } from './connection/link.ts';
 import { Links } from './connection/links.ts';
-import { type ClientFailure, type FailureCode, failure, retryReasons, SHARDS_MERGED } from './failure.ts';
+import {
+  type ClientFailure,
+  cursorExpired,
+  type FailureCode,
+  failure,
+  retryReasons,
+  SHARDS_MERGED,
+} from './failure.ts';
 import { OpenWork } from './open-work.ts';
 import { AdminCall } from './operations/admin-call.ts';
 import { CountQueue } from './operations/count-queue.ts';
@@ -46,7 +53,10 @@ export class ClientCore implements LinkOwner {
   /** The priority of the newest transaction. */
   lastPriority: number | undefined;
   /** The running watches, which end with the client. */
-  readonly watches: Set<{ giveUp(code: FailureCode, message: string): void }> = new Set();
+  readonly watches: Set<{
+    giveUp(code: FailureCode, message: string): void;
+    onFailure(reason: ClientFailure): void;
+  }> = new Set();
   readonly work: OpenWork = new OpenWork();
   readonly closure: Closure = new Closure();
   readonly #dispatcher: Dispatcher;
@@ -336,13 +346,21 @@ export class ClientCore implements LinkOwner {
       this.ports.observe?.({ event: 'config', number: config.number });
     }
     const { mergeEpoch } = this.routes;
-    if (mergeEpoch !== (this.#mergeEpoch ?? mergeEpoch))
-      this.#dispatcher.failAll('unavailable', SHARDS_MERGED);
+    const hasMerged = mergeEpoch !== (this.#mergeEpoch ?? mergeEpoch);
     this.#mergeEpoch = mergeEpoch;
+    if (hasMerged) this.#onMerge();
     this.#configFailures = 0;
     this.#dispatcher.onRoutes();
     // Before 0.6.0, a store without a config sent an empty one.
     if (this.routes.shardCount > 0) this.#endRouteWaits(undefined);
+  }
+
+  /** The numbers of shards now name other keys, or none (decision 215). */
+  #onMerge(): void {
+    const watches = [...this.watches];
+    this.#dispatcher.failAll('unavailable', SHARDS_MERGED);
+    for (const watch of watches)
+      watch.onFailure(cursorExpired('a resync has replaced the data of the cluster'));
   }
 
   onRequest(): void {

@@ -141,3 +141,7 @@ export const retryReasons: { readonly [name in RetryReasonName]: RetryReason } =
   },
   sessions: { kind: 'overload', text: 'the shard has reached its session limit' },
 };
+
+export function cursorExpired(why: string): ClientFailure {
+  return failure('cursor-expired', `${why}: start a new watch without a cursor, then read the keys again`);
+}

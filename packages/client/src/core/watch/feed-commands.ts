@@ -9,16 +9,12 @@ import {
   watchLimits,
 } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
-import { type ClientFailure, failure } from '../failure.ts';
+import { type ClientFailure, cursorExpired, failure } from '../failure.ts';
 import { Bulk } from '../operations/bulk.ts';
 import { unexpectedStatus } from '../operations/get-many.ts';
 import { WriteOperation } from '../operations/operation.ts';
 import { prefixRange, taggedPrefix } from '../operations/range.ts';
 import type { ShardId } from '../routing/routes.ts';
-
-export function cursorExpired(why: string): ClientFailure {
-  return failure('cursor-expired', `${why}: start a new watch without a cursor, then read the keys again`);
-}
 
 export function historyLost(shard: number): ClientFailure {
   return {

@@ -1,9 +1,9 @@
 import { Fifo } from '@flotilla/base';
 import { eventWeight, Op, type ShardEvent, type WatchFilter, type WatchPosition } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
-import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
+import { type ClientFailure, cursorExpired, type FailureCode, failure } from '../failure.ts';
 import { type CursorFault, CursorLog, type CursorScope, decodeCursor } from './cursor.ts';
-import { cursorExpired, type FeedRequest, halvesOfFilter, historyLost } from './feed-commands.ts';
+import { type FeedRequest, halvesOfFilter, historyLost } from './feed-commands.ts';
 import type { FeedCall } from './feed-queue.ts';
 import { type Membership, sharedFeedsOf } from './shared-feeds.ts';
 import type { Consumer } from './shared-poller.ts';
