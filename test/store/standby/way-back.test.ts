@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { createHash, generateKeyPairSync } from 'node:crypto';
 import { takeOverFrom, undoDemotion } from '@flotilla/client/internal/standby';
 import { afterEach, expect, test, vi } from 'vitest';
 import { choose, memoryDestination } from '../../support/store/choose-source.ts';
@@ -59,4 +59,22 @@ test('a reopened cluster fences a successor that was lost before its first backu
     standby.archive({ to: primary.store });
     await sites.until(() => standby.marker?.role === 'demoted');
     expect(await primary.values()).toEqual({ a: '1' });
+  }));
+
+test('a cluster that signs its backups needs its key to fence a successor without backups', () =>
+  withPair(async ({ sites, primary, standby, archiver }) => {
+    const signKey = generateKeyPairSync('ml-dsa-44').privateKey.export({ type: 'pkcs8', format: 'pem' });
+    const takeover = { ...primary.source, replaces: standby.db.clusterId, force: true };
+    await primary.demote();
+    await standby.promote(primary);
+    await archiver.stop();
+    await undoDemotion(primary.db.admin, { to: primary.store, force: true });
+    primary.archive({ signKey });
+    await primary.pointAfter({ a: '2' });
+    await expect(takeOverFrom(primary.db.admin, takeover)).rejects.toMatchObject({
+      reason: 'sign-key-needed',
+    });
+    expect(await takeOverFrom(primary.db.admin, { ...takeover, signKey })).toMatchObject({ changed: true });
+    standby.archive({ to: primary.store, signKey });
+    await sites.until(() => standby.marker?.role === 'demoted');
   }));

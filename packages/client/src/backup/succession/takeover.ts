@@ -47,8 +47,8 @@ interface FormerPrimary {
 async function findPrimary(request: TakeoverRequest): Promise<FormerPrimary> {
   const { store, sourceId, successorId, signKey, verifyKey } = request;
   const keys = { signKey, verifyKey };
-  // After a forced undo, the source is the cluster that had replaced this one.
-  const starts = takeoversIn(await new SuccessionRecords(store, successorId, keys).read())
+  // After a forced undo, the source is the cluster that had replaced this one. Its promotion may lack a signature.
+  const starts = takeoversIn(await new SuccessionRecords(store, successorId, {}).read())
     .filter((takeover) => takeover.successorId === sourceId)
     .map(({ point }) => periodStartAt(point?.id));
   const first = { clusterId: sourceId, since: Math.max(0, ...starts) };
@@ -116,7 +116,11 @@ export async function planTakeover(request: TakeoverRequest): Promise<PlannedTak
   const formerId = records.clusterId;
   const isRecorded = (found: readonly Entry[]): boolean =>
     fencingTakeover(stateOf(found, period))?.successorId === successorId;
-  if (backups[0] !== undefined) await checkSignKey(request, backups[0]);
+  // If it was lost before its first backup, its archiver is assumed to sign as that of the successor does.
+  const latest =
+    backups[0] ??
+    (hasTakenOver ? await backupsOf(request.store) : []).find(({ clusterId }) => clusterId === successorId);
+  if (latest !== undefined) await checkSignKey(request, latest);
   if (formerId === successorId)
     throw refusal('same-cluster', `cluster ${formerId} cannot take over from itself: check the endpoints`);
   if (backups.length === 0 && !hasTakenOver && !isRecorded(entries))
