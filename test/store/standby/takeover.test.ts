@@ -200,6 +200,30 @@ test('an archiver that signs obeys only a signed takeover', () =>
     await sites.until(() => primary.marker?.role === 'demoted');
   }));
 
+test('an archiver that fails at the new key of its successor first demotes its cluster, also if that starts late', () => {
+  const sites = new Sites();
+  const [primary, standby] = [sites.add(), sites.add()];
+  const [plain, oldKey, newKey] = [primary.store, randomBytes(32), randomBytes(32)];
+  return sites.run(async () => {
+    primary.store = encryptedBackupStore(plain, [oldKey]);
+    const archiver = primary.archive();
+    standby.follow(primary);
+    await standby.reach(await primary.pointAfter({ a: '1' }));
+    await archiver.stop();
+    await standby.promote(primary, disaster);
+    standby.archive({ to: encryptedBackupStore(plain, [newKey, oldKey]) });
+    await sites.until(() => standby.backups.length > 0);
+    for (const store of primary.cluster.stores) store.crash();
+    const failed = expect(primary.db.admin.follow({ to: primary.store })).rejects.toMatchObject({
+      reason: 'wrong-key',
+    });
+    await sites.sleep(60_000);
+    for (const store of primary.cluster.stores) store.start();
+    await failed;
+    expect(primary.marker?.role).toBe('demoted');
+  });
+});
+
 test('a switch needs neither a signing key, nor the encryption key of an earlier cancelled switch', () => {
   const sites = new Sites();
   const [primary, standby] = [sites.add(), sites.add()];

@@ -1,4 +1,5 @@
 import { FlotillaError } from '@flotilla/base';
+import { BackupError } from '../backup/backup-error.ts';
 import type { FollowOptions } from '../backup/points/follow-options.ts';
 import { lastPointOf } from '../backup/points/point-chain.ts';
 import type { Period, Takeover } from '../backup/succession/record.ts';
@@ -12,6 +13,11 @@ import { closeShards, ownPeriod } from './primary.ts';
 const POLL_MS = 5_000;
 const CONNECT_POLL_MS = 100;
 const REPEAT_WARNING_MS = 300_000;
+
+interface Demotion {
+  readonly takeover: Takeover;
+  readonly shards: Awaited<ReturnType<typeof closeShards>>;
+}
 
 /** Demotes the cluster of an archiver once its destination records a takeover (decision 206). */
 class Fence {
@@ -33,29 +39,52 @@ class Fence {
   /** Rejects when the signal of the cluster fires. No failure may end the archiving. */
   async run(): Promise<never> {
     for (; ; await this.#cluster.sleep(POLL_MS)) {
-      await this.#check().catch((error: unknown) => {
+      try {
+        const closed = await this.#check();
+        if (closed !== undefined) await this.#reportLastPoint(closed);
+      } catch (error) {
         if (!(error instanceof FlotillaError) || this.#cluster.call.signal?.aborted === true) throw error;
-        this.#warn(`a takeover by another cluster cannot be checked or obeyed now: ${error.message}`);
-      });
+        this.#warnOfFailure(error);
+      }
     }
   }
 
-  async #check(): Promise<void> {
+  /** Completes one check after the archiver has failed. It waits for a cluster that is starting, but not for the destination. */
+  async finish(): Promise<void> {
+    for (; ; await this.#cluster.sleep(POLL_MS)) {
+      try {
+        await this.#check();
+        return;
+      } catch (error) {
+        if (!(error instanceof FlotillaError) || error instanceof BackupError || error.retry === 'never')
+          return;
+        this.#warnOfFailure(error);
+      }
+    }
+  }
+
+  /** Returns the demotion, if it has made one. */
+  async #check(): Promise<Demotion | undefined> {
     const cluster = this.#cluster;
-    if (!mayBeReplaced(stateOf(await this.#records.read(), this.#period))) return;
+    if (!mayBeReplaced(stateOf(await this.#records.read(), this.#period))) return undefined;
     await cluster.inspect();
     const role = cluster.marker?.role ?? 'primary';
-    if (role !== 'primary' && role !== 'demoted') return;
+    if (role !== 'primary' && role !== 'demoted') return undefined;
     this.#period = ownPeriod(cluster);
-    if (role === 'demoted' && (await this.#isClosed())) return;
+    if (role === 'demoted' && (await this.#isClosed())) return undefined;
     // An undo adds its record before it opens a shard, so the records are read after the shards.
     const state = stateOf(await this.#records.read(), this.#period);
     const takeover = fencingTakeover(state);
-    if (takeover !== undefined) await this.#demote(takeover);
-    else if (mayBeReplaced(state))
+    if (takeover !== undefined) {
+      const shards = await closeShards(cluster);
+      this.#options.onSuccession?.({ event: 'replaced', successorClusterId: takeover.successorId });
+      return { takeover, shards };
+    }
+    if (mayBeReplaced(state))
       this.#warn(
         `${replacementText(cluster.core.clusterId, state)}, but this cluster still accepts writes. Run \`flotilla standby demote\` here. If no other cluster serves, add --undo --force instead`,
       );
+    return undefined;
   }
 
   /** An earlier demotion may have been interrupted. */
@@ -68,15 +97,17 @@ class Fence {
     return isClosed;
   }
 
-  async #demote({ successorId, point }: Takeover): Promise<void> {
+  async #reportLastPoint({ takeover, shards }: Demotion): Promise<void> {
     const cluster = this.#cluster;
     const { to, onSuccession } = this.#options;
-    const shards = await closeShards(cluster);
-    onSuccession?.({ event: 'replaced', successorClusterId: successorId });
     const start = await lastPointOf(to, cluster.core.clusterId);
     if (start === undefined) return;
     const { id } = await awaitLastPoint(cluster, start.name, shards, { to });
-    onSuccession?.({ event: 'last-point', id, takeoverPointId: point?.id });
+    onSuccession?.({ event: 'last-point', id, takeoverPointId: takeover.point?.id });
+  }
+
+  #warnOfFailure({ message }: FlotillaError): void {
+    this.#warn(`a takeover by another cluster cannot be checked or obeyed now: ${message}`);
   }
 
   #warn(message: string): void {
@@ -94,12 +125,21 @@ export async function withFence(
   archive: (options: FollowOptions) => Promise<void>,
 ): Promise<void> {
   const stop = new AbortController();
-  const signal = AbortSignal.any([stop.signal, options.signal ?? stop.signal]);
-  const archiving = archive({ ...options, signal });
+  const { signal = new AbortController().signal } = options;
+  const archiving = archive({ ...options, signal: AbortSignal.any([stop.signal, signal]) });
   const fencing = StandbyCluster.use(core, { signal: stop.signal }, async (cluster) => {
     // A client of the test kit learns the ID with its first call.
     while (core.clusterId === '') await cluster.sleep(CONNECT_POLL_MS);
     await new Fence(cluster, options).run();
   });
-  await Promise.race([archiving, fencing]).finally(() => stop.abort());
+  try {
+    await Promise.race([archiving, fencing]).finally(() => stop.abort());
+  } catch (error) {
+    // A successor can cause the failure, as by a new encryption key. The cluster must not stay open for that reason.
+    if (error instanceof FlotillaError && core.clusterId !== '')
+      await StandbyCluster.use(core, { signal }, (cluster) => new Fence(cluster, options).finish()).catch(
+        () => {},
+      );
+    throw error;
+  }
 }
