@@ -62,3 +62,24 @@ test('the logins that wait for the cluster are limited', async () => {
   await Promise.all(waiting);
   expect(await pool.logIn('late')).toBeUndefined();
 });
+
+test('the closure of a cluster also removes its clients that cannot notice it', async () => {
+  const closed: unknown[] = [];
+  const replaced = new AbortController();
+  let clusterId = 'lost';
+  const connect = async (user: string | undefined): Promise<Db> =>
+    ({
+      clusterId,
+      signal: user === 'valid' ? replaced.signal : new AbortController().signal,
+      whoami: async () => ({ user }),
+      close: async () => void closed.push(user),
+    }) as Db;
+  const pool = redisPool(connect, 1000, new ValueBudget(limits.runningBytes));
+  for (const token of ['valid', 'revoked']) (await pool.logIn(token))?.release();
+  clusterId = 'successor';
+  (await pool.logIn('new'))?.release();
+  replaced.abort();
+  await setImmediate();
+  expect(closed).toEqual(['valid', 'revoked']);
+  expect([pool.resume('revoked'), pool.resume('new')?.user]).toEqual([undefined, 'new']);
+});

@@ -20,7 +20,7 @@ interface Client<State> {
   readonly db: Promise<Db>;
   logins: number;
   /** Set once the cluster has accepted its token. Only then does it count towards the limit. */
-  admitted: { readonly state: State; readonly login: Login<State> } | undefined;
+  admitted: { readonly clusterId: string; readonly state: State; readonly login: Login<State> } | undefined;
 }
 
 /** Stores audit each refused client, so a probe without a credential is not repeated sooner. */
@@ -156,16 +156,16 @@ export class ClientPool<State extends object> {
     try {
       const db = await client.db;
       const { user = 'default' } = await db.whoami();
-      const { signal } = db;
+      const { signal, clusterId } = db;
       if (client.admitted === undefined) {
         this.#makeRoom();
         // Each Redis connection listens too.
         setMaxListeners(0, signal);
-        signal.addEventListener('abort', () => this.#retire(id, client));
+        signal.addEventListener('abort', () => this.#retire(id, client, clusterId));
       }
-      if (signal.aborted) this.#retire(id, client);
+      if (signal.aborted) this.#retire(id, client, clusterId);
       const state = client.admitted?.state ?? this.#stateOf(db);
-      client.admitted = { state, login: { ...state, id, user, signal, release } };
+      client.admitted = { clusterId, state, login: { ...state, id, user, signal, release } };
       return client.admitted.login;
     } catch (error) {
       if (isPooled() && (client.admitted === undefined || isDenial(error))) this.#clients.delete(id);
@@ -175,12 +175,18 @@ export class ClientPool<State extends object> {
     }
   }
 
-  /** Removes the client of a closed cluster. It stays connected until its requests have ended. */
-  #retire(id: string, client: Client<State>): void {
+  /**
+   * Removes the client of a closed cluster, and the others of that cluster: one whose token the successor refuses cannot notice
+   * the closure. They stay connected until their requests have ended.
+   */
+  #retire(id: string, client: Client<State>, clusterId: string): void {
     if (this.#clients.get(id) !== client) return;
-    this.#clients.delete(id);
     this.#refusedProbe = undefined;
-    if (client.logins === 0) void close(client);
+    for (const [eachId, each] of this.#clients) {
+      if (each !== client && each.admitted?.clusterId !== clusterId) continue;
+      this.#clients.delete(eachId);
+      if (each.logins === 0) void close(each);
+    }
   }
 
   #open(id: string, token: string | undefined): Client<State> {
