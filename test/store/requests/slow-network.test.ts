@@ -1,4 +1,4 @@
-import type { Db } from '@flotilla/client';
+import type { Db, ReadOptions } from '@flotilla/client';
 import { ANONYMOUS } from '@flotilla/ports';
 import { describe, expect, test } from 'vitest';
 import { adapters, large, openLevel } from '../../client/adapters/fixture.ts';
@@ -182,3 +182,50 @@ describe.each(adapters)('%s with a default client', (_, open) => {
       expect(cluster.time.monoMs() - blockedAtMs).toBeLessThan(11_000);
     }));
 });
+
+/** Expects a call to fail within a minute, while reads of the key `{a}large` keep the connection congested. */
+async function expectEndsBesideTransfer(
+  { db, cluster, network }: Scene,
+  call: () => Promise<unknown>,
+  read: ReadOptions = {},
+): Promise<void> {
+  network.bytesPerMs = BYTES_PER_MS;
+  const endMs = cluster.time.monoMs() + 60_000;
+  let error: unknown;
+  call().catch((cause) => (error = cause));
+  const keepReading = async (): Promise<void> => {
+    while (error === undefined && cluster.time.monoMs() < endMs)
+      await db.get('{a}large', { timeout: 60_000, ...read });
+  };
+  await Promise.all([0, 1, 2, 3].map(keepReading));
+  expect(error).toMatchObject({ retry: 'backoff' });
+}
+
+test('the pauses of a timeout end if the group has no quorum', () =>
+  over('a direct connection', async (scene) => {
+    const { db, cluster, network, sleep } = scene;
+    network.bytesPerMs = Number.POSITIVE_INFINITY;
+    await db.put('{a}large', LARGE.subarray(0, 200_000));
+    await sleep(1_000);
+    cluster.block(/^s[34]/, /./);
+    await sleep(15_000);
+    const put = (): Promise<unknown> => db.waitingForTransfers().put('{a}key', '');
+    await expectEndsBesideTransfer(scene, put, { read: 'stale', maxAge: 3_600_000 });
+  }));
+
+test('the pauses of a transaction end if its cold value does not arrive', () =>
+  over('a direct connection', async (scene) => {
+    const { db, cluster, network, sleep } = scene;
+    const [key, value] = ['cold/{a}', 'v'.repeat(300)];
+    network.bytesPerMs = Number.POSITIVE_INFINITY;
+    await db.put(key, value);
+    await db.put('{a}large', LARGE.subarray(0, 200_000));
+    await db.admin.tierInit('/cold');
+    await db.admin.tierSet('cold/', 0);
+    await db.admin.tierRun();
+    while ((await db.peekMany([key]))[0]?.value !== undefined) await sleep(100);
+    cluster.objectStore.isDown = true;
+    await expectEndsBesideTransfer(scene, () =>
+      db.waitingForTransfers().atomic({ checks: [{ key, value }], writes: [{ type: 'delete', key }] }),
+    );
+  }));

@@ -114,6 +114,7 @@ export class ReplyHandler implements BatchOwner {
     lane.overloads = 0;
     lane.misses = 0;
     lane.search.end();
+    lane.refused = undefined;
     // The refusal of a later batch can arrive first.
     if (now >= lane.pausedUntilMs || lane.retryReason?.kind !== 'overload') lane.retryReason = undefined;
     if (lane.needsLeader) lane.group.confirmLeader(link.storeId);
@@ -407,6 +408,7 @@ export class ReplyHandler implements BatchOwner {
     const { links, ports } = this.#dispatcher;
     lane.drain.reset();
     const now = this.#now();
+    lane.refused = { firstMs: lane.refused?.firstMs ?? now, lastMs: now };
     if (!lane.needsLeader) {
       lane.skip(link.storeId, now, now - batch.sentAtMs);
       lane.misses++;

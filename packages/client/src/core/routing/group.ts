@@ -83,6 +83,8 @@ export class Lane {
   readonly avoidedUntilMs: Map<StoreId, number> = new Map();
   avoidsAnyUntilMs = 0;
   readonly search: Search = new Search();
+  /** The first and the last time since its last results that a store has refused the lane for lack of leadership. */
+  refused: { readonly firstMs: number; readonly lastMs: number } | undefined;
   /** Why the lane is blocked; used in timeout errors. */
   retryReason: RetryReason | undefined;
   /** Some queued operations are fallbacks from another group. */

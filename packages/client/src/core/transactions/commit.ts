@@ -413,6 +413,7 @@ export class TransactionCommit {
     attempt.mayCommit = false;
     this.#endAttempt();
     this.#request.tickets?.release(failure('aborted', 'the attempt has ended'));
+    this.#deadline.attemptFailed();
     this.#coldSinceMs ??= nowMs;
     const delayMs = coldDelayMs(random, waitDelays.recalling, nowMs - this.#coldSinceMs);
     if (nowMs + delayMs < this.#deadline.atMs) this.#after(delayMs, () => this.start());
