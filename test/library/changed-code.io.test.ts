@@ -59,6 +59,28 @@ test('a backup and a closed single node refuse a new restore that loses data', a
   }
 });
 
+test('the backup of a node whose restore changes the state is accepted by the same and by corrected code', async () => {
+  type State = { sum: number; padding: string };
+  let restores = 0;
+  const same = (state: State): State => state;
+  const options = {
+    ...adding(1),
+    snapshot: same,
+    restore: (state: State) => ({ ...state, padding: `${restores++}` }),
+  };
+  const from = join(temporaryDirectory(), 'backup');
+  await using node = await openRaft({ ...options, dataDir: temporaryDirectory() });
+  for (let count = 0; count < 5; count++) await node.propose(null, patient);
+  await node.backup(from, patient);
+  for (const restore of [options.restore, same]) {
+    const target = { ...options, restore, dataDir: temporaryDirectory() };
+    const { warnings } = await restoreRaft({ ...target, from });
+    expect(warnings.some((text) => text.includes('restore changes the state'))).toBe(restore !== same);
+    await using restored = await openRaft(target);
+    expect(await restored.read(sumOf, patient)).toBe(5);
+  }
+});
+
 test('a leader with changed code does not pass its object in memory on to a rebuilt node', async () => {
   const cluster = await TestCluster.start({ machine: adding(1) });
   const [correct, changed, rebuilt] = cluster.byRole();

@@ -179,12 +179,12 @@ export class MemoryProgram implements Program {
       const rows = partsOf(snapshot);
       if (format > 1) rows.push([VERSIONS, encodeValue([[SNAPSHOT_POSITION, applyVersion]], format)]);
       if (format < DATA_HASH_FORMAT) return rows;
-      // The hash is that of this code's own restore, so that unchanged code always accepts the backup.
-      const hash = dataHash(
-        this.machine.restore === undefined
-          ? snapshot
-          : this.#encode(this.#decode(snapshot, applyVersion), versions),
-      );
+      const hash = dataHash(snapshot);
+      // As in `storeHash`, there is no hash that the same code would not reach.
+      const isReached =
+        this.machine.restore === undefined ||
+        dataHash(this.#encode(this.#decode(snapshot, applyVersion), versions)) === hash;
+      if (!isReached) return rows;
       return [[HASH, hashRecord.encode({ position: 0, index, applyVersion, hash })], ...rows];
     } catch (error) {
       this.#snapshotFailed(error);
