@@ -1,9 +1,14 @@
 import { must } from '@flotilla/base';
 import type { Db, SavedRecord } from '@flotilla/client';
+import { reservedKeyOf } from '@flotilla/client/internal/part-layout';
 import { KeyvFlotilla } from '@flotilla/client/keyv';
 import { describe, expect, test } from 'vitest';
 import { reconcile } from '../../../packages/cli/src/restore/reconcile.ts';
-import { IncompleteValues, withImportLeases } from '../../../packages/cli/src/transfer/large-values.ts';
+import {
+  IncompleteValues,
+  withImportLeases,
+  withoutUnownedParts,
+} from '../../../packages/cli/src/transfer/large-values.ts';
 import { adapters, digest, intercept, large, openLevel, type Subject, withScene } from './fixture.ts';
 
 const [OLD, NEW] = [large('old'), large('new')];
@@ -112,4 +117,16 @@ test('Level does not return a reference that was copied into a sublevel', () =>
     await expect((await openLevel(copy)).get('!sub!key')).rejects.toMatchObject({
       code: 'FLOTILLA_MISSING_PARTS',
     });
+  }));
+
+test('a dump omits the parts of an upload that starts after it has passed the owner records', () =>
+  withScene(async ({ db }) => {
+    const level = await openLevel(db);
+    const before = await saved(db, level);
+    await level.set('during', NEW);
+    const isPart = (key: Uint8Array): boolean => reservedKeyOf(key)?.kind === 'part';
+    const parts = (await Array.fromAsync(db.keys(), ({ keyBytes }) => keyBytes)).filter(isPart);
+    const expected = before.map(({ key }) => key);
+    expect(parts).toHaveLength(4);
+    expect([...expected.slice(0, 2), ...parts].filter(withoutUnownedParts())).toEqual(expected);
   }));

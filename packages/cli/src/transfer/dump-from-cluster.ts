@@ -1,7 +1,7 @@
 import type { Db, KeyRecord, ReadOptions, SavedRecord } from '@flotilla/client';
 import type { Context } from '../command-spec.ts';
 import { failureOf } from '../failure.ts';
-import { IncompleteValues } from './large-values.ts';
+import { IncompleteValues, withoutUnownedParts } from './large-values.ts';
 import { dumpFields } from './record.ts';
 
 /** The expiry times of one batch are read concurrently. */
@@ -70,13 +70,15 @@ export async function dumpFromCluster(database: Db, prefix: Uint8Array, context:
   const { output, globals } = context;
   const batch: KeyRecord[] = [];
   const incomplete = new IncompleteValues();
+  const isDumped = withoutUnownedParts();
   let bytes = 0;
   const print = async (): Promise<void> => {
     bytes = 0;
     const records = await Promise.all(
       batch.splice(0).map((each) => withExpiry(database, each, globals.read)),
     );
-    for (const record of records.filter((each) => each !== undefined)) {
+    for (const record of records) {
+      if (record === undefined || !isDumped(record.key)) continue;
       incomplete.add(record.key, record.value, record.expiresAt);
       await output.value(dumpFields(record));
     }

@@ -48,6 +48,21 @@ export function checkPartsWithin(prefix: Uint8Array, key: Uint8Array, value: Uin
   );
 }
 
+/**
+ * Returns a filter for the keys of a scan, in their order. An upload that starts after the scan has passed the owner records leaves
+ * parts that no adapter could collect in a copy. If the scan has their key, `IncompleteValues` reports it.
+ */
+export function withoutUnownedParts(): (key: Uint8Array) => boolean {
+  const owned = new Set<string>();
+  return (key) => {
+    const reserved = reservedKeyOf(key);
+    if (reserved === undefined) return true;
+    const name = binaryText(reserved.prefix) + reserved.id;
+    if (reserved.kind === 'owner') owned.add(name);
+    return reserved.kind !== 'part' || owned.has(name);
+  };
+}
+
 interface PendingValue {
   /** Negative while only parts have been seen. */
   missingBytes: number;
