@@ -61,6 +61,17 @@ describe.each(adapters)('%s', (name, open) => {
       expect(put).toHaveBeenCalledTimes(2);
     }));
 
+  test('fails a get with the put that has absorbed it, instead of reading a later write', () =>
+    withScene(async ({ db }) => {
+      const subject = await open(db);
+      await subject.set('a', '0');
+      const first = subject.set('a', '1');
+      const absorbed = [subject.set('a', '2'), subject.get('a')];
+      vi.spyOn(db, 'put').mockRejectedValueOnce(new Error('refused'));
+      await Promise.all([first, ...absorbed.map((call) => expect(call).rejects.toThrow('refused'))]);
+      expect(await subject.get('a')).toBe('1');
+    }));
+
   test('fails a long queue within a few timeouts of an outage, and recovers', () =>
     withScene(async ({ db, cluster }) => {
       const subject = await open(db);

@@ -31,12 +31,11 @@ export class Entries<V extends Bytes> {
 
   get(key: Key): Promise<V | undefined> {
     const name = nameOf(key);
-    const read = (): Promise<V | undefined> => this.#records.get(key);
     const earlier = this.#order.join(name, 0);
-    if (earlier?.result === undefined) return this.#order.run(name, false, read);
+    if (earlier?.result === undefined) return this.#order.run(name, false, () => this.#records.get(key));
     const { value } = earlier.change;
     const copy = typeof value === 'object' ? (new Uint8Array(value) as V) : value;
-    return earlier.result.then(() => copy, read);
+    return earlier.result.then(() => copy);
   }
 
   getMany(keys: readonly Key[]): Promise<(V | undefined)[]> {
