@@ -1,5 +1,5 @@
 import { type ConnectOptions, connectOver, type Db, type Watch } from '@flotilla/client';
-import { undoDemotion } from '@flotilla/client/internal/standby';
+import { takeOverFrom, undoDemotion } from '@flotilla/client/internal/standby';
 import type { Credential, Network } from '@flotilla/ports';
 import { afterEach, expect, test, vi } from 'vitest';
 import { credentialOf, OPERATOR, tokenOf } from '../../support/store/auth.ts';
@@ -188,6 +188,22 @@ test('a client leaves a reopened primary for a successor with a low revision flo
     await standby.promote(primary, { acceptLoss: true, revisionFloor: 1e9 });
     await sites.until(() => db.signal.aborted);
     expect(db.signal.reason).toMatchObject(closed('replaced'));
+  }));
+
+test('a client leaves a reopened primary that is lost, once the promoted cluster takes over', () =>
+  withPair(async ({ sites, primary, standby }) => {
+    await primary.demote();
+    await standby.promote(primary);
+    await sites.sleep(120_000);
+    await undoDemotion(primary.db.admin, { to: primary.store, force: true });
+    for (const store of standby.cluster.stores) store.crash();
+    const db = await connectTo([standby, primary]);
+    for (const store of standby.cluster.stores) store.start();
+    for (const store of primary.cluster.stores) store.crash();
+    await sites.sleep(60_000);
+    expect([db.clusterId, db.signal.aborted]).toEqual([primary.db.clusterId, false]);
+    await takeOverFrom(standby.db.admin, { ...primary.source, force: true });
+    await sites.until(() => db.signal.aborted);
   }));
 
 test('a client that misses a merge ends the watches of a removed shard, and reloads its mirrors', () => {

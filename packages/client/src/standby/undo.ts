@@ -12,7 +12,7 @@ import {
 } from '../backup/succession/state.ts';
 import { RefusedError } from '../errors.ts';
 import { replaced, type StandbyCluster } from './cluster.ts';
-import { inspectPrimary, ownPeriod } from './primary.ts';
+import { claimPrimary, inspectPrimary, ownPeriod } from './primary.ts';
 import type { UndoDemotionOptions } from './types.ts';
 
 /** Reopens a demoted cluster, and returns whether it was demoted. For an open cluster, it corrects the records and the order of sites. */
@@ -37,11 +37,7 @@ export async function undo(cluster: StandbyCluster, options: UndoDemotionOptions
   if (!wasClosed && options.force !== true) return false;
   if (isDemoted) await cluster.claimOthers('primary');
   // Shard 0 opens last, because status reports the demotion for as long as it is closed.
-  cluster.chooseClaim();
-  // The clients of a lost successor return only to a cluster that opened later.
-  if (options.force === true) cluster.raiseClaimToTime();
-  if (!(await cluster.claimFirst('primary'))) throw replaced();
-  await cluster.recordRole('primary');
+  await claimPrimary(cluster, options.force === true);
   return wasClosed;
 }
 
