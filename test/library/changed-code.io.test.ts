@@ -65,6 +65,7 @@ test('the backup of a node whose restore changes the state is accepted by the sa
   const same = (state: State): State => state;
   const options = {
     ...adding(1),
+    applyVersion: 1,
     snapshot: same,
     restore: (state: State) => ({ ...state, padding: `${restores++}` }),
   };
