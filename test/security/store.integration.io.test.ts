@@ -10,6 +10,7 @@ import { loadConfig } from '@flotilla/server/config';
 import { until } from '@flotilla/transport/contract';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { call } from '../support/process/in-process.ts';
+import { freePorts } from '../support/process/resources.ts';
 import { Authority, type CertificateOptions } from './certificates.ts';
 
 const token = 'the-first-token-of-this-cluster';
@@ -122,6 +123,39 @@ describe('a cluster with TLS and tokens', () => {
     );
     expect(await attempt({ endpoints, token })).toMatch(/^FLOTILLA_UNAVAILABLE .*it may require TLS/);
   });
+
+  test.each(['its disk', 'the grant'])(
+    '`wait` outlasts a first store that has missed a token, by losing %s',
+    async (lost) => {
+      await Promise.all(['s1', 's2', 's3'].map((id) => certify(id)));
+      const port = await freePorts(3);
+      const endpoints = [0, 1, 2].map((at) => `127.0.0.1:${port + at}`);
+      const boot = (at: number): Promise<RunningStore> =>
+        start(`s${at + 1}`, { bootstrap: 's1,s2,s3', listen: `${endpoints[at]}`, join: endpoints.join() });
+      const stop = (count: number) => Promise.all(stores.splice(0, count).map((store) => store.stopNow()));
+      for (const at of [0, 1, 2]) await boot(at);
+      await until(() => stores.every(({ node }) => node.readiness().ready));
+      const options = { endpoints, tls: { ca: authority.ca }, timeout: 60_000 };
+      await using db = await connect({ ...options, token });
+      await db.admin.join({ 1: ['s1', 's2', 's3'] });
+      await db.put('kept', 'secret');
+      await db.admin.auth.addUser('root', { roles: ['admin'], tokens: [token] });
+      await db.admin.auth.enable();
+      await stop(1);
+      await db.admin.auth.addUser('shop', { roles: ['admin'], tokens: [nextToken] });
+      await stop(2);
+      if (lost === 'its disk') rmSync(join(directory, 's1'), { recursive: true });
+
+      await boot(0);
+      expect(await attempt({ ...options, token: nextToken })).toMatch(
+        /^FLOTILLA_UNAVAILABLE .*credential is unknown, but store s1 has not/,
+      );
+      const connecting = connect({ ...options, token: nextToken, wait: true });
+      for (const at of [1, 2]) await boot(at);
+      await using shop = await connecting;
+      expect((await shop.get('kept'))?.text()).toBe('secret');
+    },
+  );
 
   test("a store does not start with another store's certificate", async () => {
     await certify('s1', 'flotilla://c1/store/s2');

@@ -46,8 +46,9 @@ export interface ConnectOptions extends Omit<ClientOptions, 'endpoints'> {
    */
   readonly timeout?: number;
   /**
-   * Keeps trying until a cluster is open and serves a read, or until the timeout of `connect`. A wrong cluster ID, or credentials that
-   * an open cluster refuses, still fail at once. By default, `connect` fails as soon as every endpoint has failed.
+   * Keeps trying until a cluster is open and serves a read, or until the timeout of `connect`. Credentials that an open cluster
+   * refuses still fail at once, and so does a wrong cluster ID if all endpoints respond. By default, `connect` fails as soon as every
+   * endpoint has failed.
    */
   readonly wait?: boolean | undefined;
   /** Enables TLS. A function is called for each new connection and after a denial, which allows rotation. */

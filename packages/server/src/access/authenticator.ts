@@ -80,9 +80,12 @@ export class Authenticator {
     }
     const text = access.deny(name, rule);
     if (access.has('user')) return { status: 403, text };
-    if (credential.isTrusted) return { status: 401, text };
-    if (credential.kind === 'token') return this.#invalidToken(access.address);
-    return { status: 401, text: 'authentication requires a token, or a certificate of this cluster' };
+    if (credential.kind === 'none' && !credential.isTrusted)
+      return { status: 401, text: 'authentication requires a token, or a certificate of this cluster' };
+    const refusal = credential.isTrusted ? { status: 401, text } : this.#invalidToken(access.address);
+    // A client takes a 401 as final, although the first store of a starting cluster may have missed a new credential.
+    const doubt = rule === 'user' && credential.kind !== 'none' ? access.incompleteness() : undefined;
+    return doubt === undefined ? refusal : { status: 503, text: `the credential is unknown, but ${doubt}` };
   }
 
   #accessOf({ socket }: IncomingMessage, credential: Credential): Access | undefined {

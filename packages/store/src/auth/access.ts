@@ -11,6 +11,8 @@ export interface AccessSource {
   readonly audit: AuditLog;
   /** Why the table is too old to use, if it is. */
   staleness(): string | undefined;
+  /** Why the table may lack a valid credential, if it may. */
+  incompleteness(): string | undefined;
 }
 
 const needTexts: { readonly [N in Need]: string } = {
@@ -74,6 +76,11 @@ export class Access {
   /** Why the client's requests must wait, if they must. Operators do not depend on the controller. */
   staleness(): string | undefined {
     return this.credential.kind === 'operator' ? undefined : this.#source.staleness();
+  }
+
+  /** Why the store may not know the client's credential yet, if it may not. */
+  incompleteness(): string | undefined {
+    return this.#source.incompleteness();
   }
 
   has(level: keyof typeof Level): boolean {

@@ -73,6 +73,13 @@ export class Authorizer implements AccessSource {
     return `store ${this.#context.storeId} has not confirmed its users and roles with the controller ${period}`;
   }
 
+  incompleteness(): string | undefined {
+    const { config, storeId } = this.#context;
+    return config().number === 0
+      ? `store ${storeId} has not received the config of its cluster`
+      : this.staleness();
+  }
+
   /**
    * Confirms the policy with the controller when that is due. Confirmation begins with the first user or role, so
    * that enabling access control delays no request.

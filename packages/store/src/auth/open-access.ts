@@ -10,7 +10,7 @@ export function openAccess({
 }: Partial<Socket> = {}): Access {
   const audit = new AuditLog({ log: () => {} }, () => 0);
   return new Access(
-    { table: new RightsTable(undefined), audit, staleness: () => undefined },
+    { table: new RightsTable(undefined), audit, staleness: () => undefined, incompleteness: () => undefined },
     credential,
     remoteAddress,
   );
