@@ -36,6 +36,12 @@ describe('store settings', () => {
     ]);
   });
 
+  test.each(['FLOTILLA_SHARDS', 'FLOTILLA_LAYOUT'])('the error for %s names a carriage return', (name) => {
+    expect(errorOf({ flags: { data: 'd' }, environment: { [name]: '4\r' } })).toBe(
+      `${name}: the value ends with a carriage return: save the file that sets it with LF line endings`,
+    );
+  });
+
   test('the range layout refuses a shard count, and names its source', () => {
     const flags = { data: 'd', layout: 'range' };
     expect(load({ flags }).config.layout).toBe('range');

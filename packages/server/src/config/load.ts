@@ -103,6 +103,14 @@ function find(
   return fallback === undefined ? undefined : { value: fallback, origin: 'default' };
 }
 
+/** A message that quotes a carriage return would not show it. */
+function causeOf({ value }: RawValue, issues: readonly { readonly message: string }[]): string {
+  const cause = issues.map(({ message }) => message).join('; ');
+  return typeof value === 'string' && value.endsWith('\r') && !cause.includes('carriage return')
+    ? 'the value ends with a carriage return: save the file that sets it with LF line endings'
+    : cause;
+}
+
 /** Throws a {@link UsageError} with one line per invalid setting. */
 export function loadConfig(sources: ConfigSources): LoadedConfig {
   const file = sources.file === undefined ? new Map() : readFile(sources.file.path, sources.file.text);
@@ -120,7 +128,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     }
     const result = settings[name].schema.safeParse(found.value);
     if (result.success) values[name] = result.data;
-    else mistakes.push(`${found.origin}: ${result.error.issues.map((issue) => issue.message).join('; ')}`);
+    else mistakes.push(`${found.origin}: ${causeOf(found, result.error.issues)}`);
   }
   if (mistakes.length > 0) throw settingsError(mistakes);
   const given = values as unknown as StoreConfig;
