@@ -224,6 +224,27 @@ test('an archiver that fails at the new key of its successor first demotes its c
   });
 });
 
+test.for([true, false])(
+  'a takeover warns if the former primary may lack its encryption key (%s)',
+  (isRotated) => {
+    const sites = new Sites();
+    const [primary, standby] = [sites.add(), sites.add()];
+    const [plain, oldKey, onWarning] = [primary.store, randomBytes(32), vi.fn()];
+    return sites.run(async () => {
+      primary.store = encryptedBackupStore(plain, [oldKey]);
+      const archiver = primary.archive();
+      standby.follow(primary);
+      await standby.reach(await primary.pointAfter({ a: '1' }));
+      await archiver.stop();
+      const from = encryptedBackupStore(plain, isRotated ? [randomBytes(32), oldKey] : [oldKey]);
+      await standby.promote(primary, { ...disaster, from, onWarning });
+      expect(onWarning.mock.calls).toEqual(
+        isRotated ? [[expect.stringContaining('older encryption key')]] : [],
+      );
+    });
+  },
+);
+
 test('a switch needs neither a signing key, nor the encryption key of an earlier cancelled switch', () => {
   const sites = new Sites();
   const [primary, standby] = [sites.add(), sites.add()];

@@ -16,11 +16,14 @@ type Chain = readonly [Manifest, ...Manifest[]];
  * @internal
  */
 export async function needsOldKey(store: BackupStore, id: string): Promise<boolean> {
-  for (const manifest of await readChain(store, id)) {
-    const name = manifestName(manifest.id);
-    if (await callStore(`read the backup file ${name}`, async () => store.hasOldKey?.(name))) return true;
-  }
+  for (const manifest of await readChain(store, id)) if (await hasOldKey(store, manifest.id)) return true;
   return false;
+}
+
+/** The same for the backup alone. */
+export async function hasOldKey(store: BackupStore, id: string): Promise<boolean> {
+  const name = manifestName(id);
+  return (await callStore(`read the backup file ${name}`, async () => store.hasOldKey?.(name))) === true;
 }
 
 /** Whether an incremental backup with these shards can follow `base`. Released readers accept no doubling between the two. */

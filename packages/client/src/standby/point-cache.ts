@@ -19,6 +19,7 @@ export class PointCache {
     this.options = {
       from: {
         read: (name) => (parsePointId(name) === undefined ? from.read(name) : this.#read(name)),
+        hasOldKey: async (name) => (await from.hasOldKey?.(name)) === true,
         write: (name, data) => from.write(name, data),
         directories: () => from.directories(),
         files: (directory, range) => from.files(directory, range),

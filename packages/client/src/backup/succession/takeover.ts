@@ -1,5 +1,6 @@
 import { must } from '@flotilla/base';
 import type { BackupInfo } from '../backup-info.ts';
+import { hasOldKey } from '../chain.ts';
 import { readManifest, signatureError } from '../manifest.ts';
 import { backupsOf } from '../points/point-chain.ts';
 import type { ArchiveStore } from '../ports.ts';
@@ -132,6 +133,10 @@ export async function planTakeover(request: TakeoverRequest): Promise<PlannedTak
   if (backups.length === 0 && hasTakenOver)
     request.onWarning?.(
       `cluster ${formerId} has no backup in this destination, so this takeover does not fence it unless it archives here: keep it stopped. If it has another destination, also run \`flotilla standby take-over\` there with --replaces ${formerId}`,
+    );
+  if (backups[0] !== undefined && (await hasOldKey(request.store, backups[0].id)))
+    request.onWarning?.(
+      `the last backup of cluster ${formerId} has an older encryption key than this takeover, so its archiver may be unable to read the record and demote it: keep that cluster stopped until its key file has the first key of yours`,
     );
   return {
     formerId,
