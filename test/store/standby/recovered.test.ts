@@ -3,6 +3,7 @@ import { readModel } from '@flotilla/client/internal/timelines';
 import { afterEach, expect, test, vi } from 'vitest';
 import { chooseFirstPoint } from '../../../packages/cli/src/standby/first-point.ts';
 import { describeBackup } from '../../../packages/client/src/backup/ancestry.ts';
+import { SuccessionRecords } from '../../../packages/client/src/backup/succession/records.ts';
 import { choose } from '../../support/store/choose-source.ts';
 import { memoryFile } from '../../support/store/memory-backup-store.ts';
 import { recover } from '../../support/store/recovery.ts';
@@ -43,5 +44,20 @@ test('a recovered cluster starts a period with its promotion, and another recove
     expect((await describeBackup(store, await recovered.backUp())).ancestry).not.toHaveProperty(
       'restoredFrom',
     );
+
+    // The writer of a takeover then finds no period, so the record can be older than the promotion.
+    await recovered.use(async (db) => {
+      const takeover = {
+        kind: 'takeover',
+        successorId: 'other',
+        point: undefined,
+        isExplicit: true,
+      } as const;
+      await new SuccessionRecords(store, db.clusterId).add(takeover, [], { since: 0 });
+      await recovered.follow();
+      await world.sleep(3_000);
+      await expect(db.get('a', { timeout: 500 })).rejects.toMatchObject({ details: { reason: 'demoted' } });
+    });
+    await recovered.stopArchiver();
   });
 });

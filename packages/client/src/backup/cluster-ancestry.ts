@@ -81,6 +81,12 @@ function isRecoveredSinceOrigin(clusterId: string, { config, summaries, standbyA
   return later.some(({ author }) => author === RECOVERY_AUTHOR);
 }
 
+/** Whether the cluster has got its ID from a recovery after its last restore or promotion. */
+export async function readIsRecovered(core: ClientCore, options: CallOptions): Promise<boolean> {
+  const { clusterId } = core;
+  return recoveryCount(clusterId) > 0 && isRecoveredSinceOrigin(clusterId, await readHistory(core, options));
+}
+
 async function restoreSourceOf(core: ClientCore, history: History): Promise<string | undefined> {
   if (isRecoveredSinceOrigin(core.clusterId, history)) return undefined;
   try {

@@ -28,7 +28,7 @@ export async function demote(cluster: StandbyCluster, options: DemoteOptions): P
   if (signKey !== undefined) signerOf(signKey);
   await inspectPrimary(cluster);
   const changed = cluster.marker?.role !== 'demoted';
-  const [records, period] = [new SuccessionRecords(to, clusterId, { signKey }), ownPeriod(cluster)];
+  const [records, period] = [new SuccessionRecords(to, clusterId, { signKey }), await ownPeriod(cluster)];
   const earlier = await records.read();
   const before = stateOf(earlier, period);
   // A replaced cluster must close even without an archiver.

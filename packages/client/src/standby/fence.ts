@@ -70,7 +70,7 @@ class Fence {
     await cluster.inspect();
     const role = cluster.marker?.role ?? 'primary';
     if (role !== 'primary' && role !== 'demoted') return undefined;
-    this.#period = ownPeriod(cluster);
+    this.#period = await ownPeriod(cluster);
     if (role === 'demoted' && (await this.#isClosed())) return undefined;
     // An undo adds its record before it opens a shard, so the records are read after the shards.
     const state = stateOf(await this.#records.read(), this.#period);

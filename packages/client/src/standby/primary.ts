@@ -1,4 +1,5 @@
 import { RestorePhase, RestoreStep } from '@flotilla/wire';
+import { readIsRecovered } from '../backup/cluster-ancestry.ts';
 import { refusal } from '../backup/restore-target.ts';
 import type { Period } from '../backup/succession/record.ts';
 import { replaced, type StandbyCluster } from './cluster.ts';
@@ -15,8 +16,10 @@ export async function inspectPrimary(cluster: StandbyCluster): Promise<string | 
   return phase === RestorePhase.finished ? backupId : undefined;
 }
 
-export function ownPeriod({ marker }: StandbyCluster): Period {
-  return { since: marker?.point?.time ?? 0 };
+/** Agrees with the origin in the cluster's backups. A recovery keeps the marker, but its new ID has no earlier period. */
+export async function ownPeriod({ marker, core, call }: StandbyCluster): Promise<Period> {
+  if (marker?.point === undefined || (await readIsRecovered(core, call))) return { since: 0 };
+  return { since: marker.point.time };
 }
 
 /** Opens shard 0, and records the role. The clients of a lost site move to this cluster only if it `isLatest` (decision 205). */

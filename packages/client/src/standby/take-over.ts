@@ -58,7 +58,7 @@ export async function takeOver(cluster: StandbyCluster, options: TakeOverOptions
   if (cluster.marker?.role === 'demoted')
     throw refusal('not-primary', 'this cluster is demoted: use the endpoints of the cluster that serves');
   const entries = await new SuccessionRecords(from, clusterId, { signKey, verifyKey }).read();
-  const own = stateOf(entries, ownPeriod(cluster));
+  const own = stateOf(entries, await ownPeriod(cluster));
   if (mayBeReplaced(own))
     throw refusal(
       'already-promoted',

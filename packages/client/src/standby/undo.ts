@@ -72,7 +72,7 @@ async function recordUndo(
       `${danger}: make sure that one of them is stopped. To fence the other, run \`flotilla standby take-over DEST --replaces ${successorId} --force\` here. This cluster may issue lower versions and fencing tokens than the other has`,
     );
   };
-  const [records, period] = [new SuccessionRecords(to, clusterId, { signKey }), ownPeriod(cluster)];
+  const [records, period] = [new SuccessionRecords(to, clusterId, { signKey }), await ownPeriod(cluster)];
   const seen = isDemoted ? withUndatedNotes(await records.read(), period) : await records.read();
   const state = stateOf(seen, period);
   checkNotReplaced(state);
