@@ -14,7 +14,7 @@ const options = readOptions('Prints the calls per second of the adapters, relati
   against: { fallback: '0.6.0', help: 'release or installed checkout' },
   callers: { fallback: '1,64', help: 'numbers of concurrent callers' },
   keys: { fallback: '10000', help: 'keys of each adapter; with few, calls wait for each other' },
-  rounds: { fallback: '5', help: 'measurements of each version, in alternating order' },
+  rounds: { fallback: '5', help: 'measurements of each version' },
   seconds: { fallback: '1', help: 'duration of a measurement' },
 });
 requireCheckout(options.against);
@@ -22,6 +22,7 @@ const callerCounts = countsOption(options, 'callers');
 const keyCount = positiveOption(options, 'keys');
 const rounds = positiveOption(options, 'rounds');
 const seconds = positiveOption(options, 'seconds');
+const SLICES = 12;
 const value = 'v'.repeat(128);
 
 /** Both versions use the same keys, each through its own client. */
@@ -53,6 +54,16 @@ async function stepsOf(
   };
 }
 
+/** Alternates in short slices, because the speed of a shared machine changes within a second. */
+async function ratesOf(callers: number, steps: readonly [Step, Step]): Promise<[number, number]> {
+  const timing = { seconds: seconds / SLICES, warmupSeconds: seconds / SLICES / 10 };
+  const rates: [number, number] = [0, 0];
+  for (let slice = 0; slice < SLICES; slice++)
+    for (const at of slice % 2 === 0 ? ([0, 1] as const) : ([1, 0] as const))
+      rates[at] += (await closedLoop(callers, timing, steps[at])).opsPerSecond / SLICES;
+  return rates;
+}
+
 await withCleanUp(async () => {
   await using open = new AsyncDisposableStack();
   const other = checkoutOf(options.against, temporaryDirectory());
@@ -65,13 +76,9 @@ await withCleanUp(async () => {
       const name = `${call}, ${callers} at once`;
       progress(name);
       const sides: [number, number][] = [];
-      for (let round = 0; round < rounds; round++) {
-        const timing = { seconds, warmupSeconds: round === 0 ? 2 * seconds : seconds / 10 };
-        const rates: [number, number] = [0, 0];
-        for (const at of round % 2 === 0 ? ([0, 1] as const) : ([1, 0] as const))
-          rates[at] = (await closedLoop(callers, timing, versions[at][call] as Step)).opsPerSecond;
-        sides.push(rates);
-      }
+      const steps = [versions[0][call], versions[1][call]] as [Step, Step];
+      for (const step of steps) await closedLoop(callers, { seconds: 2 * seconds, warmupSeconds: 0 }, step);
+      for (let round = 0; round < rounds; round++) sides.push(await ratesOf(callers, steps));
       rows.push({ name, ...quotients(sides), target: { least: 0.9 } });
     }
   }
