@@ -4,7 +4,6 @@ import { StandbyCluster } from './cluster.ts';
 import { demote } from './demote.ts';
 import { Follower } from './follower.ts';
 import { PointCache } from './point-cache.ts';
-import { claimPrimary } from './primary.ts';
 import { checkTakeover, promote, readPlan } from './promote.ts';
 import { takeOver } from './take-over.ts';
 import type {
@@ -55,11 +54,7 @@ export function promoteStandby({ core }: Admin, options: PromoteOptions): Promis
 
 /** Records that this cluster, which already serves, has replaced another. */
 export function takeOverFrom({ core }: Admin, options: TakeOverOptions): Promise<TakeOverResult> {
-  return StandbyCluster.use(core, options, async (cluster) => {
-    const result = await takeOver(cluster, options);
-    await claimPrimary(cluster, true);
-    return result;
-  });
+  return StandbyCluster.use(core, options, (cluster) => takeOver(cluster, options));
 }
 
 /** Closes a primary to clients, and returns the point that has all its writes. */

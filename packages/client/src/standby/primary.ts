@@ -22,14 +22,6 @@ export async function ownPeriod({ marker, core, call }: StandbyCluster): Promise
   return { since: marker.point.time };
 }
 
-/** Opens shard 0, and records the role. The clients of a lost site move to this cluster only if it `isLatest` (decision 205). */
-export async function claimPrimary(cluster: StandbyCluster, isLatest: boolean): Promise<void> {
-  cluster.chooseClaim();
-  if (isLatest) cluster.raiseClaimToTime();
-  if (!(await cluster.claimFirst('primary'))) throw replaced();
-  await cluster.recordRole('primary');
-}
-
 /** Closes all shards, and returns their final positions. */
 export async function closeShards(cluster: StandbyCluster): Promise<Positions> {
   cluster.chooseClaim();

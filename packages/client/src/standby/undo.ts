@@ -12,7 +12,7 @@ import {
 } from '../backup/succession/state.ts';
 import { RefusedError } from '../errors.ts';
 import { replaced, type StandbyCluster } from './cluster.ts';
-import { claimPrimary, inspectPrimary, ownPeriod } from './primary.ts';
+import { inspectPrimary, ownPeriod } from './primary.ts';
 import type { UndoDemotionOptions } from './types.ts';
 
 /** Reopens a demoted cluster, and returns whether it was demoted. For an open cluster, it corrects the records and the order of sites. */
@@ -26,18 +26,28 @@ export async function undo(cluster: StandbyCluster, options: UndoDemotionOptions
     cluster.chooseClaim();
     if (!(await cluster.claimFirst('demoted'))) throw replaced();
   }
-  await recordUndo(cluster, options, isDemoted).catch((error: unknown) => {
+  const isReplaced = await recordUndo(cluster, options, isDemoted).catch((error: unknown) => {
     if (options.force !== true || !(error instanceof BackupError || error instanceof RefusedError))
       throw error;
     options.onWarning?.(
       `the destination does not record this undo, so a promotion may omit later writes without --accept-loss, and a recorded takeover closes this cluster again: run this command again when the destination is available. Cause: ${error.message}`,
     );
+    return true;
   });
   const wasClosed = isDemoted || role === 'demoted';
-  if (!wasClosed && options.force !== true) return false;
+  if (!wasClosed && !isReplaced) return false;
+  // Clients take any new claim for a closure that they have missed.
+  if (!wasClosed)
+    options.onWarning?.(
+      'the clients of a lost successor can now return to this cluster, and its own clients are told to connect again',
+    );
   if (isDemoted) await cluster.claimOthers('primary');
   // Shard 0 opens last, because status reports the demotion for as long as it is closed.
-  await claimPrimary(cluster, options.force === true);
+  cluster.chooseClaim();
+  // The clients of a lost successor return only to a cluster that opened later.
+  if (options.force === true) cluster.raiseClaimToTime();
+  if (!(await cluster.claimFirst('primary'))) throw replaced();
+  await cluster.recordRole('primary');
   return wasClosed;
 }
 
@@ -47,11 +57,12 @@ function withUndatedNotes(entries: Entry[], period: Period): Entry[] {
   return entries.map((entry) => ({ ...entry, time: entry.time ?? period.since }));
 }
 
+/** Returns whether another cluster may have taken over, which only `force` allows. */
 async function recordUndo(
   cluster: StandbyCluster,
   { to, signKey, force, onWarning }: UndoDemotionOptions,
   isDemoted: boolean,
-): Promise<void> {
+): Promise<boolean> {
   const { clusterId } = cluster.core;
   // A write also succeeds in a wrong or unmounted destination.
   if (!(await backupsOf(to)).some((backup) => backup.clusterId === clusterId))
@@ -76,8 +87,9 @@ async function recordUndo(
   const seen = isDemoted ? withUndatedNotes(await records.read(), period) : await records.read();
   const state = stateOf(seen, period);
   checkNotReplaced(state);
-  if (!isDemoted && state.kind === 'primary') return;
+  if (!isDemoted && state.kind === 'primary') return false;
   await records.add({ kind: 'undo' }, seen, period);
   // A promotion also writes and then reads, so one of the two commands sees the other.
   checkNotReplaced(stateOf(await records.read(), period));
+  return mayBeReplaced(state);
 }
