@@ -213,34 +213,22 @@ test('unchanged code whose restore resets a field opens after a crash, as in 0.6
   };
   const { cluster, leader, propose } = await afterTenCommands(machine);
   await cluster.run(1_100);
-  expect(leader.node.status().warnings.join()).toContain('restore changes the state');
+  expect(leader.node.status().warnings.join()).toContain('its replay is not checked');
   for (const each of cluster.nodes) each.crash().start();
   await cluster.finish(leader.node.ready());
   expect(leader.node.status().warnings.join()).toContain('restore changes the state');
   expect(await propose(leader)).toBe(22);
 });
 
-test.each(['close', 'crash'])(
-  'changed code is refused after a %s, also if restore adds a default',
-  async (how) => {
-    const withDefault = (fee: number) => ({
-      ...inMemory(fee),
-      snapshot: (state: Fees) => state,
-      restore: (state: Fees) => ({ tags: [], ...state }),
-    });
-    const { cluster, follower, propose, restart, refusal } = await afterTenCommands(withDefault(2));
-    await cluster.run(2_100);
-    if (how === 'crash') follower.crash();
-    expect(await refusal(follower, withDefault(3))).toContain('would change the acknowledged state');
-    expect(await propose(await restart(follower, withDefault(2)))).toBe(22);
-  },
-);
-
-test('a restore that gives another result each time is accepted, and so is its correction', async () => {
-  let restores = 0;
-  const exact = { ...inMemory(2), snapshot: (state: Fees) => state, restore: (state: Fees) => state };
-  const stamping = { ...exact, restore: (state: Fees) => ({ ...state, restores: ++restores }) };
-  const { follower, propose, restart } = await afterTenCommands(stamping);
-  expect(await propose(await restart(follower, stamping))).toBe(22);
-  expect(await propose(await restart(follower, exact))).toBe(24);
+test('a save applies no command again, also if restore adds a shared default', async () => {
+  const defaults = { orders: [] as number[] };
+  let applied = 0;
+  const { cluster } = await afterTenCommands({
+    ...inMemory(2),
+    apply: () => ++applied,
+    snapshot: (state: Fees) => state,
+    restore: (state: Fees) => ({ ...defaults, ...state }),
+  });
+  await cluster.run(3_000);
+  expect(applied).toBe(10 * cluster.nodes.length);
 });

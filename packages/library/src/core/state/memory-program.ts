@@ -1,6 +1,6 @@
 import { compareBytes, concatBytes } from '@flotilla/base';
 import type { LogSink } from '@flotilla/ports';
-import { appended, message, remainingBytes, struct, u32, u53, type ValueOf } from '@flotilla/wire/layout';
+import { message, remainingBytes, struct, u32, u53, type ValueOf } from '@flotilla/wire/layout';
 import type { ApplyContext, MemoryMachine } from '../../api.ts';
 import { dataHash } from '../data-hash.ts';
 import { messageOf } from '../errors.ts';
@@ -19,14 +19,12 @@ const HASH = 'h';
 /** Added to the size of each command, which bounds the number of commands between two snapshots. */
 const COMMAND_OVERHEAD_BYTES = 256;
 const INEXACT_RESTORE: string =
-  'restore changes the state, so a node that restarts will differ from the others: correct it, so that the snapshot ' +
-  'of its result has the same data';
+  'restore changes the state, so a node that restarts will differ from the others, and its replay is not checked: ' +
+  'correct it, so that the snapshot of its result has the same data';
 
 const journalRecord = message(struct({ index: u53, timeMs: u53, command: remainingBytes }));
-/** The hash of the object after the first `position` commands of the journal. With `inexactHash`, it holds only after such a restore. */
-const hashRecord = message(
-  struct({ position: u53, index: u53, applyVersion: u53, hash: u32, inexactHash: appended(u32) }),
-);
+/** The hash of the object after the first `position` commands of the journal. */
+const hashRecord = message(struct({ position: u53, index: u53, applyVersion: u53, hash: u32 }));
 type StoredHash = ValueOf<typeof hashRecord>;
 
 type Machine = MemoryMachine<unknown, unknown, unknown, unknown> & Versioning;
@@ -67,8 +65,7 @@ export class MemoryProgram implements Program {
   #journalBytes = 0;
   /** Empty in format 1. The journal has changes only if the snapshot of a raise has failed. */
   #versionChanges: readonly VersionChange[] = [];
-  /** The hash of the restored snapshot, if `restore` changes its data. */
-  #inexactHash: number | undefined;
+  #isRestoreExact = true;
   #snapshotFailure = 'the event memory-snapshot-failed has the reason';
 
   constructor(machine: Machine, log: LogSink) {
@@ -78,7 +75,7 @@ export class MemoryProgram implements Program {
 
   get warning(): string | undefined {
     const isOverdue = this.#journalBytes >= Math.max(this.#snapshotBytes, 1) || this.#hasOlderSnapshot();
-    if (!isOverdue) return this.#inexactHash === undefined ? undefined : INEXACT_RESTORE;
+    if (!isOverdue) return this.#isRestoreExact ? undefined : INEXACT_RESTORE;
     return (
       `snapshots of the state fail (${this.#snapshotFailure}), so each command makes a restart slower: ` +
       'correct that in a new applyVersion, and keep the code of the older ones until this warning ends'
@@ -114,13 +111,15 @@ export class MemoryProgram implements Program {
 
   storeHash(transaction: Transaction, index: number): void {
     if (this.#snapshotBytes === 0) return;
+    if (!this.#isRestoreExact) {
+      // Not even the same code would reach a hash.
+      deleteHash(transaction);
+      return;
+    }
     const { applyVersion } = transaction.versions;
-    const [position, inexactHash] = [this.#journalLength, this.#inexactHash];
     try {
-      // After an inexact restore, not even the same code would reach the running state.
-      const state = inexactHash === undefined ? this.#state : this.#stateAfterRestart(transaction);
-      const hash = dataHash(this.#encode(state, transaction.versions));
-      transaction.set(HASH, hashRecord.encode({ position, index, applyVersion, hash, inexactHash }));
+      const hash = dataHash(this.#encode(this.#state, transaction.versions));
+      transaction.set(HASH, hashRecord.encode({ position: this.#journalLength, index, applyVersion, hash }));
     } catch (error) {
       // The former hash remains valid for its position.
       if (messageOf(error) !== this.#snapshotFailure) this.#snapshotFailed(error);
@@ -181,15 +180,12 @@ export class MemoryProgram implements Program {
       if (format > 1) rows.push([VERSIONS, encodeValue([[SNAPSHOT_POSITION, applyVersion]], format)]);
       if (format < DATA_HASH_FORMAT) return rows;
       const hash = dataHash(snapshot);
-      // A backup has no journal, so after an inexact restore there is nothing to check.
+      // As in `storeHash`, there is no hash that the same code would not reach.
       const isReached =
         this.machine.restore === undefined ||
         dataHash(this.#encode(this.#decode(snapshot, applyVersion), versions)) === hash;
       if (!isReached) return rows;
-      return [
-        [HASH, hashRecord.encode({ position: 0, index, applyVersion, hash, inexactHash: undefined })],
-        ...rows,
-      ];
+      return [[HASH, hashRecord.encode({ position: 0, index, applyVersion, hash })], ...rows];
     } catch (error) {
       this.#snapshotFailed(error);
       return undefined;
@@ -200,17 +196,9 @@ export class MemoryProgram implements Program {
     return this.#state;
   }
 
-  #stateAfterRestart(transaction: Transaction): unknown {
-    const restarted = new MemoryProgram(this.machine, this.#log);
-    restarted.load(transaction, false);
-    return restarted.#state;
-  }
-
   #checkReplay({ versions }: Transaction, expected: StoredHash | undefined): void {
     if (expected?.position !== this.#journalLength) return;
-    const { index, applyVersion, hash, inexactHash } = expected;
-    // An inexact restore may have been corrected, or may give another result each time.
-    if (inexactHash !== undefined && inexactHash !== this.#inexactHash) return;
+    const { index, applyVersion, hash } = expected;
     if (dataHash(this.#encode(this.#state, { ...versions, applyVersion })) === hash) return;
     if (this.machine.acceptReplayAt !== index) throw changedReplay(index, applyVersion);
     this.#log.log('warn', 'changed-replay-accepted', { index });
@@ -220,8 +208,7 @@ export class MemoryProgram implements Program {
   #checkRestore(snapshot: Uint8Array, versions: Versions): void {
     if (this.machine.restore === undefined || versions.format === 1) return;
     if (snapshot.length === 0 || this.#hasOlderSnapshot()) return;
-    const hash = dataHash(this.#encode(this.#state, versions));
-    this.#inexactHash = hash === dataHash(snapshot) ? undefined : hash;
+    this.#isRestoreExact = dataHash(this.#encode(this.#state, versions)) === dataHash(snapshot);
   }
 
   /** Whether the command takes the journal to the size of the snapshot or, after failed attempts, to the next doubling. */
@@ -258,11 +245,10 @@ export class MemoryProgram implements Program {
   #restored(original: unknown, snapshot: Uint8Array, versions: Versions): unknown {
     const restored = this.#decode(snapshot, versions.applyVersion);
     const again = this.#encode(restored, versions);
-    const isExact =
+    this.#isRestoreExact =
       compareBytes(again, snapshot) === 0 ||
       (versions.format >= DATA_HASH_FORMAT && dataHash(again) === dataHash(snapshot));
-    this.#inexactHash = isExact ? undefined : dataHash(again);
-    return isExact ? restored : original;
+    return this.#isRestoreExact ? restored : original;
   }
 
   #snapshotFailed(error: unknown): void {
