@@ -159,24 +159,19 @@ test.for([
   { isDemoted: true, revisionFloor: 1e9 },
   { isDemoted: true, revisionFloor: 3e15 },
 ])('a client returns to the former primary only after a forced undo (%o)', ({ isDemoted, revisionFloor }) =>
-  withPair(async ({ sites, primary, standby, archiver }) => {
-    await archiver.stop();
-    await standby.promote(primary, { acceptLoss: true, takeOver: true, revisionFloor });
+  withPair(async ({ sites, primary, standby }) => {
+    await standby.promote(primary, { acceptLoss: true, revisionFloor });
     for (const store of primary.cluster.stores) store.crash();
     const db = await connectTo([standby, primary]);
     for (const store of primary.cluster.stores) store.start();
     for (const store of standby.cluster.stores) store.crash();
     await sites.sleep(20_000);
     expect([db.clusterId, db.signal.aborted]).toEqual([standby.db.clusterId, false]);
-    if (isDemoted) {
-      primary.archive();
-      await sites.sleep(10_000);
-    }
+    if (isDemoted) await primary.demote();
     const { changed } = await undoDemotion(primary.db.admin, { to: primary.store, force: true });
     expect(changed).toBe(isDemoted);
     await sites.until(() => db.signal.aborted);
     // The undo must leave a cluster that archives and can be demoted.
-    if (!isDemoted) primary.archive();
     await primary.pointAfter({ a: '2' });
     await primary.demote();
   }),
@@ -195,7 +190,7 @@ test('a client leaves a reopened primary for a successor with a low revision flo
     expect(db.signal.reason).toMatchObject(closed('replaced'));
   }));
 
-test('the clients of an open cluster continue through a takeover, and a forced undo that has nothing to undo', () =>
+test('the clients of an open cluster continue through a takeover, and an undo without force', () =>
   withPair(async ({ sites, primary, standby }) => {
     await primary.demote();
     await standby.promote(primary);
@@ -203,7 +198,7 @@ test('the clients of an open cluster continue through a takeover, and a forced u
     await standby.pointAfter({ a: '2' });
     const db = await connectTo([primary, standby]);
     await takeOverFrom(standby.db.admin, primary.source);
-    await undoDemotion(standby.db.admin, { to: standby.store, force: true });
+    await undoDemotion(standby.db.admin, { to: standby.store });
     await sites.sleep(5_000);
     await db.put('a', '3');
     expect(db.signal.aborted).toBe(false);

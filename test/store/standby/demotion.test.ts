@@ -119,6 +119,9 @@ test('a repeated undo reports a promotion that followed a forced one', () =>
     await standby.promote(primary);
     await expect(undoDemotion(db.admin, { to })).rejects.toThrow('stop this one, which is open');
     await undoDemotion(db.admin, { to, force: true, onWarning });
-    expect(onWarning).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('both would accept writes'));
+    expect(onWarning.mock.calls).toEqual([
+      [expect.stringContaining('both would accept writes')],
+      [expect.stringContaining('told to connect again')],
+    ]);
     expect(await undoDemotion(db.admin, { to })).toEqual({ changed: false });
   }));

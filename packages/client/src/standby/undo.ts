@@ -26,16 +26,15 @@ export async function undo(cluster: StandbyCluster, options: UndoDemotionOptions
     cluster.chooseClaim();
     if (!(await cluster.claimFirst('demoted'))) throw replaced();
   }
-  const isReplaced = await recordUndo(cluster, options, isDemoted).catch((error: unknown) => {
+  await recordUndo(cluster, options, isDemoted).catch((error: unknown) => {
     if (options.force !== true || !(error instanceof BackupError || error instanceof RefusedError))
       throw error;
     options.onWarning?.(
-      `the destination does not record this undo, so a promotion may omit later writes without --accept-loss, and a recorded takeover closes this cluster again: run this command again when the destination is available. Cause: ${error.message}`,
+      `the destination does not record this undo, so a promotion may omit later writes without --accept-loss, and a recorded takeover closes this cluster again: run this command again without --force when the destination is available. Cause: ${error.message}`,
     );
-    return true;
   });
   const wasClosed = isDemoted || role === 'demoted';
-  if (!wasClosed && !isReplaced) return false;
+  if (!wasClosed && options.force !== true) return false;
   // Clients take any new claim for a closure that they have missed.
   if (!wasClosed)
     options.onWarning?.(
@@ -57,12 +56,11 @@ function withUndatedNotes(entries: Entry[], period: Period): Entry[] {
   return entries.map((entry) => ({ ...entry, time: entry.time ?? period.since }));
 }
 
-/** Returns whether another cluster may have taken over, which only `force` allows. */
 async function recordUndo(
   cluster: StandbyCluster,
   { to, signKey, force, onWarning }: UndoDemotionOptions,
   isDemoted: boolean,
-): Promise<boolean> {
+): Promise<void> {
   const { clusterId } = cluster.core;
   // A write also succeeds in a wrong or unmounted destination.
   if (!(await backupsOf(to)).some((backup) => backup.clusterId === clusterId))
@@ -87,9 +85,8 @@ async function recordUndo(
   const seen = isDemoted ? withUndatedNotes(await records.read(), period) : await records.read();
   const state = stateOf(seen, period);
   checkNotReplaced(state);
-  if (!isDemoted && state.kind === 'primary') return false;
+  if (!isDemoted && state.kind === 'primary') return;
   await records.add({ kind: 'undo' }, seen, period);
   // A promotion also writes and then reads, so one of the two commands sees the other.
   checkNotReplaced(stateOf(await records.read(), period));
-  return mayBeReplaced(state);
 }
