@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { type Db, RefusedError } from '@flotilla/client';
+import { type Db, RefusedError, UnavailableError } from '@flotilla/client';
 import { expect, test } from 'vitest';
 import { failureReply } from '../execution/failures.ts';
 import { ValueBudget } from '../execution/value-budget.ts';
@@ -82,4 +82,30 @@ test('the closure of a cluster also removes its clients that cannot notice it', 
   await setImmediate();
   expect(closed).toEqual(['valid', 'revoked']);
   expect([pool.resume('revoked'), pool.resume('new')?.user]).toEqual([undefined, 'new']);
+});
+
+test('a probe asks without a credential while the client in use has no answer', async () => {
+  const sites = { isFirstUp: true, isSecondOpen: false };
+  const connect = async (user: string | undefined): Promise<Db> => {
+    if (user === undefined && (sites.isFirstUp || sites.isSecondOpen))
+      throw new RefusedError('no', { details: { reason: 'unauthenticated' } });
+    if (user === undefined) throw new UnavailableError('no cluster is open');
+    const whoami = async () => (sites.isFirstUp ? { user } : Promise.reject(new UnavailableError('silent')));
+    return { signal: new AbortController().signal, whoami, close: async () => {} } as Db;
+  };
+  const pool = redisPool(connect, 1000, new ValueBudget(limits.runningBytes));
+  await pool.probe();
+  (await pool.logIn('known only to the first site'))?.release();
+  sites.isFirstUp = false;
+  await expect(pool.probe()).rejects.toThrow('silent');
+  await expect(pool.probe()).rejects.toThrow('no cluster is open');
+  sites.isSecondOpen = true;
+  await pool.probe();
+  await setImmediate();
+
+  Object.assign(sites, { isFirstUp: true, isSecondOpen: false });
+  await pool.probe();
+  await setImmediate();
+  sites.isFirstUp = false;
+  await expect(pool.probe()).rejects.toThrow('silent');
 });

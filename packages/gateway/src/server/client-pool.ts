@@ -79,6 +79,9 @@ export class ClientPool<State extends object> {
   #pending = 0;
   #isClosed = false;
   #refusedProbe: RefusedProbe | undefined;
+  /** Whether the last probe through a client in use had no answer. */
+  #isSilent = false;
+  #silentProbe: Promise<void> | undefined;
 
   constructor(connect: Connect, stateOf: (db: Db) => State) {
     this.#connect = connect;
@@ -113,11 +116,18 @@ export class ClientPool<State extends object> {
 
   /**
    * Rejects unless a store of an open cluster answers; a denial is an answer. It prefers a client in use, which notices a
-   * replaced cluster too.
+   * replaced cluster too. That fails if the successor refuses its token, so a silent client does not decide.
    */
   async probe(): Promise<void> {
     const used = [...this.#clients].find(([, { admitted }]) => admitted !== undefined);
-    if (used !== undefined) return checkOpen(await this.#check(...used));
+    if (used !== undefined) {
+      if (!this.#isSilent) return this.#probeThrough(...used);
+      this.#silentProbe ??= this.#probeThrough(...used)
+        .catch(() => {})
+        .finally(() => {
+          this.#silentProbe = undefined;
+        });
+    }
     const refused = this.#refusedProbe;
     if (refused === undefined) return this.#probeAnonymously();
     if (performance.now() >= refused.repeatAtMs) {
@@ -126,6 +136,16 @@ export class ClientPool<State extends object> {
       this.#probeAnonymously().catch(() => {});
     }
     if (refused.error !== undefined) throw refused.error;
+  }
+
+  async #probeThrough(id: string, client: Client<State>): Promise<void> {
+    const login = await this.#check(id, client).catch((error: unknown) => {
+      if (!this.#isSilent) this.#refusedProbe = undefined;
+      this.#isSilent = !(error instanceof OverloadedError);
+      throw error;
+    });
+    this.#isSilent = false;
+    checkOpen(login);
   }
 
   async #probeAnonymously(): Promise<void> {
