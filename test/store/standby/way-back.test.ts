@@ -78,3 +78,32 @@ test('a cluster that signs its backups needs its key to fence a successor withou
     standby.archive({ to: primary.store, signKey });
     await sites.until(() => standby.marker?.role === 'demoted');
   }));
+
+test('a takeover warns that it cannot see a later promotion, and fences it after its first backup', () =>
+  withPair(async ({ sites, primary, standby }) => {
+    const [shared, onWarning] = [primary.store, vi.fn()];
+    standby.store = shared;
+    await primary.demote();
+    await standby.promote(primary);
+    const archiver = standby.archive();
+    await sites.until(() => standby.backups.length > 0);
+    primary.follow(standby, { resync: {} });
+    await primary.reach(await standby.pointAfter({ a: '2' }));
+    await standby.demote();
+    await primary.promote(standby);
+    await archiver.stop();
+    const point = await primary.pointAfter({ a: '3' });
+    standby.follow(primary, { resync: {} });
+    await standby.reach(point);
+    await standby.promote(primary, { acceptLoss: true });
+
+    const takeover = { ...primary.source, replaces: standby.db.clusterId, force: true, onWarning };
+    await takeOverFrom(primary.db.admin, takeover);
+    expect(onWarning).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('it is not fenced'));
+    const backups = standby.backups.length;
+    standby.archive();
+    await sites.until(() => standby.backups.length > backups);
+    await takeOverFrom(primary.db.admin, takeover);
+    await sites.until(() => standby.marker?.role === 'demoted');
+    expect(onWarning).toHaveBeenCalledOnce();
+  }));

@@ -73,5 +73,9 @@ export async function takeOver(cluster: StandbyCluster, options: TakeOverOptions
     );
   const planned = await planTakeoverBy(cluster, sourceId, options);
   const changed = await planned.record(sourceId === origin.sourceId ? origin.point : undefined);
+  if (planned.isReplaced)
+    options.onWarning?.(
+      `this cluster had already replaced cluster ${planned.formerId}, and the destination shows no later promotion of that cluster. If it has been promoted since, it is not fenced: start its archiver, and repeat this command after its first backup`,
+    );
   return { formerClusterId: planned.formerId, changed };
 }

@@ -30,6 +30,8 @@ export interface TakeoverRequest extends Pick<RecordKeys, 'signKey' | 'verifyKey
 
 export interface PlannedTakeover {
   readonly formerId: string;
+  /** Whether the records already name this successor. They cannot show a later promotion of the former primary without a backup. */
+  readonly isReplaced: boolean;
   /** Stores the record unless it exists, and returns whether it did. Rejects if another command was faster. */
   record(point: PointRef | undefined): Promise<boolean>;
 }
@@ -138,11 +140,13 @@ export async function planTakeover(request: TakeoverRequest): Promise<PlannedTak
     request.onWarning?.(
       `the last backup of cluster ${formerId} has an older encryption key than this takeover, so its archiver may be unable to read the record and demote it: keep that cluster stopped until its key file has the first key of yours`,
     );
+  const state = stateOf(entries, period);
   return {
     formerId,
+    isReplaced: state.kind === 'replaced' && state.takeover.successorId === successorId,
     async record(point) {
       // An interrupted promotion may have recorded an earlier point.
-      const recordedId = fencingTakeover(stateOf(entries, period))?.point?.id;
+      const recordedId = fencingTakeover(state)?.point?.id;
       if (isRecorded(entries) && recordedId === (point?.id ?? recordedId)) return false;
       const time = Math.min(backups.at(-1)?.time ?? 0, point?.time ?? Number.POSITIVE_INFINITY);
       await records.add({ kind: 'takeover', successorId, point, isExplicit: true }, entries, period, time);
