@@ -82,6 +82,23 @@ test('the backup of a node whose restore changes the state is accepted by the sa
   }
 });
 
+test('a closed single node keeps its journal if restore would drop the first value of a field', async () => {
+  type State = { sum: number; padding: string; notes?: string[] };
+  const options = {
+    dataDir: temporaryDirectory(),
+    applyVersion: 1,
+    initial: (): State => adding(1).initial(),
+    apply: (state: State, notes: string[] | null) => void Object.assign(state, notes && { notes }),
+    snapshot: (state: State): State => state,
+    restore: ({ sum, padding }: State): State => ({ sum, padding }),
+  };
+  await using node = await openRaft(options);
+  for (const notes of [null, ['kept']]) await node.propose(notes, patient);
+  await node.close();
+  await using again = await openRaft(options);
+  expect(await again.read(({ notes }) => notes, patient)).toEqual(['kept']);
+});
+
 test('a leader with changed code does not pass its object in memory on to a rebuilt node', async () => {
   const cluster = await TestCluster.start({ machine: adding(1) });
   const [correct, changed, rebuilt] = cluster.byRole();

@@ -19,7 +19,7 @@ const HASH = 'h';
 /** Added to the size of each command, which bounds the number of commands between two snapshots. */
 const COMMAND_OVERHEAD_BYTES = 256;
 const INEXACT_RESTORE: string =
-  'restore changes the state, so a node that restarts will differ from the others, and its replay is not checked: ' +
+  'restore changes the state, so a restart can lose data or make a node differ, and its replay is not checked: ' +
   'correct it, so that the snapshot of its result has the same data';
 
 const journalRecord = message(struct({ index: u53, timeMs: u53, command: remainingBytes }));
@@ -165,7 +165,12 @@ export class MemoryProgram implements Program {
 
   checkpoint(transaction: Transaction): void {
     try {
-      if (this.#journalLength > 0) this.#writeSnapshot(transaction, this.#state);
+      if (this.#journalLength === 0) return;
+      const { versions } = transaction;
+      // No warning has preceded this loss, and a replay of the journal avoids it.
+      if (this.#isRestoreExact && !this.#survivesRestore(this.#encode(this.#state, versions), versions))
+        return;
+      this.#writeSnapshot(transaction, this.#state);
     } catch (error) {
       this.#snapshotFailed(error);
     }
@@ -178,13 +183,9 @@ export class MemoryProgram implements Program {
       const snapshot = this.#encode(this.#state, versions);
       const rows = partsOf(snapshot);
       if (format > 1) rows.push([VERSIONS, encodeValue([[SNAPSHOT_POSITION, applyVersion]], format)]);
-      if (format < DATA_HASH_FORMAT) return rows;
-      const hash = dataHash(snapshot);
       // As in `storeHash`, there is no hash that the same code would not reach.
-      const isReached =
-        this.machine.restore === undefined ||
-        dataHash(this.#encode(this.#decode(snapshot, applyVersion), versions)) === hash;
-      if (!isReached) return rows;
+      if (format < DATA_HASH_FORMAT || !this.#survivesRestore(snapshot, versions)) return rows;
+      const hash = dataHash(snapshot);
       return [[HASH, hashRecord.encode({ position: 0, index, applyVersion, hash })], ...rows];
     } catch (error) {
       this.#snapshotFailed(error);
@@ -209,6 +210,13 @@ export class MemoryProgram implements Program {
     if (this.machine.restore === undefined || versions.format === 1) return;
     if (snapshot.length === 0 || this.#hasOlderSnapshot()) return;
     this.#isRestoreExact = dataHash(this.#encode(this.#state, versions)) === dataHash(snapshot);
+  }
+
+  #survivesRestore(snapshot: Uint8Array, versions: Versions): boolean {
+    if (this.machine.restore === undefined) return true;
+    return (
+      dataHash(this.#encode(this.#decode(snapshot, versions.applyVersion), versions)) === dataHash(snapshot)
+    );
   }
 
   /** Whether the command takes the journal to the size of the snapshot or, after failed attempts, to the next doubling. */
