@@ -1,7 +1,8 @@
 import { createHash, generateKeyPairSync } from 'node:crypto';
-import { takeOverFrom, undoDemotion } from '@flotilla/client/internal/standby';
+import { promoteStandby, takeOverFrom, undoDemotion } from '@flotilla/client/internal/standby';
 import { afterEach, expect, test, vi } from 'vitest';
 import { choose, memoryDestination } from '../../support/store/choose-source.ts';
+import { memoryStore } from '../../support/store/memory-backup-store.ts';
 import { type Site, withPair } from '../../support/store/standby-rig.ts';
 
 afterEach(() => vi.restoreAllMocks());
@@ -107,3 +108,25 @@ test('a takeover warns that it cannot see a later promotion, and fences it after
     await sites.until(() => standby.marker?.role === 'demoted');
     expect(onWarning).toHaveBeenCalledOnce();
   }));
+
+test.for([true, false])('an interrupted promotion checks for a later undo (reopened: %s)', (isReopened) =>
+  withPair(async ({ primary, standby }) => {
+    await primary.demote();
+    for (let step = 1; standby.marker?.role !== 'opening'; step++) {
+      await standby.killedAt(step, ({ admin }) => promoteStandby(admin, primary.source));
+      expect(standby.marker?.role).not.toBe('primary');
+    }
+    if (!isReopened) {
+      expect(await standby.promote(primary, { from: memoryStore() })).toMatchObject({ isLossless: true });
+      return;
+    }
+    await undoDemotion(primary.db.admin, { to: primary.store, force: true });
+    await primary.pointAfter({ a: 'later' });
+    expect(await standby.plan(primary)).toMatchObject({ state: 'committed', isLossless: false });
+    await primary.demote();
+    await expect(standby.promote(primary)).rejects.toMatchObject({ reason: 'loss-not-accepted' });
+    await undoDemotion(primary.db.admin, { to: primary.store });
+    expect(await primary.values()).toEqual({ a: 'later' });
+    expect(await standby.promote(primary, { acceptLoss: true })).toMatchObject({ isLossless: false });
+  }),
+);

@@ -7,7 +7,7 @@ import type { PlannedTakeover } from '../backup/succession/takeover.ts';
 import { RefusedError } from '../errors.ts';
 import { applyPoint } from './apply-point.ts';
 import { lostState, replaced, type StandbyCluster } from './cluster.ts';
-import { avoidableLoss, checkLoss } from './promotion-loss.ts';
+import { avoidableLoss, checkLoss, checkResumable } from './promotion-loss.ts';
 import { walkToLastPoint } from './promotion-plan.ts';
 import { SourceSuccession } from './source-succession.ts';
 import { planTakeoverBy, takeOver } from './take-over.ts';
@@ -44,6 +44,7 @@ export async function checkTakeover(
 /** Opens a standby at its last point (decision 191). */
 export async function promote(cluster: StandbyCluster, options: PromoteOptions): Promise<PromotionResult> {
   let planned: Omit<PromotionResult, 'changed'> = await readPlan(cluster, options);
+  if (planned.state === 'committed') checkResumable(planned, options);
   if (planned.state === 'standby') planned = await commit(cluster, planned, options);
   // No claim can follow the commit point, so every run finishes under the same one.
   cluster.claim = must(cluster.marker, 'a standby').claim;

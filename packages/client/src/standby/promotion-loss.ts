@@ -56,6 +56,15 @@ export function checkLoss(
   );
 }
 
+/** Checks a promotion that an earlier run has committed. Its plan has a finding if it is no longer lossless. */
+export function checkResumable({ point, finding }: PromotionPlan, { acceptLoss }: PromoteOptions): void {
+  if (finding === undefined || acceptLoss === true) return;
+  throw refusal(
+    'loss-not-accepted',
+    `${finding}, so it would lose all writes after ${new Date(point.time).toISOString()}: keep the primary open, with \`flotilla standby demote --undo\` if necessary, and replace this standby by empty stores. To give up those writes, add --accept-loss`,
+  );
+}
+
 /** A promotion cannot be reversed, so a loss that the destination may be able to avoid needs `--id`. */
 export function avoidableLoss({
   problem,

@@ -47,14 +47,22 @@ export async function walkToLastPoint(
     unreachable: undefined,
     problem: undefined,
   };
-  if (promotion !== undefined) await checkPromotedAt(point.id, options);
-  if (promotion !== undefined)
+  const succession = new SourceSuccession(options, sourceClusterId, cluster.core.clusterId);
+  if (promotion !== undefined) {
+    await checkPromotedAt(point.id, options);
+    const isUnfinished = role === 'opening';
+    const isReopened =
+      isUnfinished && promotion.isLossless && (await succession.isReopenedAfter(cluster.loadedPoint));
     return {
       ...plan,
-      state: role === 'opening' ? 'committed' : 'promoted',
+      state: isUnfinished ? 'committed' : 'promoted',
       users: await planUsers(cluster, cluster.point?.auth ?? '', options),
-      isLossless: promotion.isLossless,
+      isLossless: promotion.isLossless && !isReopened,
+      ...(isReopened && {
+        finding: 'the primary was reopened after this promotion had fixed its restore point',
+      }),
     };
+  }
   if (marker.problem?.reason === 'digest-mismatch') throw refusal('digest-mismatch', marker.problem.message);
 
   let last = cluster.loadedPoint;
@@ -111,7 +119,7 @@ export async function walkToLastPoint(
   } as const;
   // Each further call would wait for a destination that is lost.
   if (execution !== undefined || problem?.reason === 'storage') return reached;
-  const assessed = await new SourceSuccession(options, sourceClusterId, cluster.core.clusterId).assess(last);
+  const assessed = await succession.assess(last);
   if (assessed.isLossless && problem === undefined && !skipsChanges) return { ...reached, ...assessed };
   const ageMs = cluster.core.ports.clock.wallMs() - feed.newestPointTime;
   const lossy = {
