@@ -130,3 +130,16 @@ test.for([true, false])('an interrupted promotion checks for a later undo (reope
     expect(await standby.promote(primary, { acceptLoss: true })).toMatchObject({ isLossless: false });
   }),
 );
+
+test('a planned switch does not finish an abandoned promotion that accepted a loss', () =>
+  withPair(async ({ primary, standby }) => {
+    for (let step = 1; standby.marker?.role !== 'opening'; step++) {
+      await standby.killedAt(step, ({ admin }) =>
+        promoteStandby(admin, { ...primary.source, acceptLoss: true }),
+      );
+      expect(standby.marker?.role).not.toBe('primary');
+    }
+    await primary.pointAfter({ a: 'later' });
+    await primary.demote();
+    await expect(standby.promote(primary)).rejects.toMatchObject({ reason: 'loss-not-accepted' });
+  }));

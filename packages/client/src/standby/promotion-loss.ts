@@ -56,12 +56,12 @@ export function checkLoss(
   );
 }
 
-/** Checks a promotion that an earlier run has committed. Its plan has a finding if it is no longer lossless. */
-export function checkResumable({ point, finding }: PromotionPlan, { acceptLoss }: PromoteOptions): void {
-  if (finding === undefined || acceptLoss === true) return;
+/** The consent of the run that has committed a promotion does not carry over, because the primary may have served since. */
+export function checkResumable({ point, isLossless }: PromotionPlan, { acceptLoss }: PromoteOptions): void {
+  if (isLossless || acceptLoss === true) return;
   throw refusal(
     'loss-not-accepted',
-    `${finding}, so it would lose all writes after ${new Date(point.time).toISOString()}: keep the primary open, with \`flotilla standby demote --undo\` if necessary, and replace this standby by empty stores. To give up those writes, add --accept-loss`,
+    `an unfinished promotion has fixed its restore point, and would lose all writes after ${new Date(point.time).toISOString()}: add --accept-loss to finish it. If the primary has served since, keep that open instead, with \`flotilla standby demote --undo\` if necessary, and replace this standby by empty stores`,
   );
 }
 
