@@ -53,10 +53,7 @@ export class ClientCore implements LinkOwner {
   /** The priority of the newest transaction. */
   lastPriority: number | undefined;
   /** The running watches, which end with the client. */
-  readonly watches: Set<{
-    giveUp(code: FailureCode, message: string): void;
-    onFailure(reason: ClientFailure): void;
-  }> = new Set();
+  readonly watches: Set<{ giveUp(code: FailureCode, message: string): void }> = new Set();
   readonly work: OpenWork = new OpenWork();
   readonly closure: Closure = new Closure();
   readonly #dispatcher: Dispatcher;
@@ -359,8 +356,8 @@ export class ClientCore implements LinkOwner {
   #onMerge(): void {
     const watches = [...this.watches];
     this.#dispatcher.failAll('unavailable', SHARDS_MERGED);
-    for (const watch of watches)
-      watch.onFailure(cursorExpired('a resync has replaced the data of the cluster'));
+    const { code, message } = cursorExpired('a resync has replaced the data of the cluster');
+    for (const watch of watches) watch.giveUp(code, message);
   }
 
   onRequest(): void {
