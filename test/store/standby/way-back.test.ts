@@ -117,7 +117,8 @@ test.for([true, false])('an interrupted promotion checks for a later undo (reope
       expect(standby.marker?.role).not.toBe('primary');
     }
     if (!isReopened) {
-      expect(await standby.promote(primary, { from: memoryStore() })).toMatchObject({ isLossless: true });
+      await expect(standby.promote(primary, { from: memoryStore() })).rejects.toThrow('check the location');
+      expect(await standby.promote(primary)).toMatchObject({ isLossless: true });
       return;
     }
     await undoDemotion(primary.db.admin, { to: primary.store, force: true });

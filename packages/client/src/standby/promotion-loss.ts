@@ -57,11 +57,14 @@ export function checkLoss(
 }
 
 /** The consent of the run that has committed a promotion does not carry over, because the primary may have served since. */
-export function checkResumable({ point, isLossless }: PromotionPlan, { acceptLoss }: PromoteOptions): void {
+export function checkResumable(
+  { point, isLossless, finding }: PromotionPlan,
+  { acceptLoss }: PromoteOptions,
+): void {
   if (isLossless || acceptLoss === true) return;
   throw refusal(
     'loss-not-accepted',
-    `an unfinished promotion has fixed its restore point, and would lose all writes after ${new Date(point.time).toISOString()}: add --accept-loss to finish it. If the primary has served since, keep that open instead, with \`flotilla standby demote --undo\` if necessary, and replace this standby by empty stores`,
+    `an unfinished promotion has fixed its restore point, and the destination does not rule out writes after ${new Date(point.time).toISOString()}${finding === undefined ? '' : ` (${finding})`}: check the location and the key, or add --accept-loss to give up such writes. If the primary has served since, keep that open instead, with \`flotilla standby demote --undo\` if necessary, and replace this standby by empty stores`,
   );
 }
 

@@ -51,16 +51,15 @@ export async function walkToLastPoint(
   if (promotion !== undefined) {
     await checkPromotedAt(point.id, options);
     const isUnfinished = role === 'opening';
-    const isReopened =
-      isUnfinished && promotion.isLossless && (await succession.isReopenedAfter(cluster.loadedPoint));
+    // The primary may have been reopened since an interrupted run.
+    const { isLossless, finding }: Pick<PromotionPlan, 'isLossless' | 'finding'> =
+      isUnfinished && promotion.isLossless ? await succession.assess(cluster.loadedPoint) : promotion;
     return {
       ...plan,
       state: isUnfinished ? 'committed' : 'promoted',
       users: await planUsers(cluster, cluster.point?.auth ?? '', options),
-      isLossless: promotion.isLossless && !isReopened,
-      ...(isReopened && {
-        finding: 'the primary was reopened after this promotion had fixed its restore point',
-      }),
+      isLossless,
+      finding,
     };
   }
   if (marker.problem?.reason === 'digest-mismatch') throw refusal('digest-mismatch', marker.problem.message);

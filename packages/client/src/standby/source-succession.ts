@@ -68,12 +68,6 @@ export class SourceSuccession {
     }
   }
 
-  /** Whether an undo may have followed the demotion at this point. A destination that is lost or empty shows none. */
-  async isReopenedAfter(point: PointState): Promise<boolean> {
-    const { isLossless } = await this.assess(point);
-    return !isLossless && this.#entries.some(({ kind }) => kind === 'undo');
-  }
-
   /** Records a promotion that the last `assess` found to be lossless. */
   async recordPromotion({ id, time }: PointState): Promise<void> {
     const state = stateOf(this.#entries, this.#period);
