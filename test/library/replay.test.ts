@@ -213,7 +213,7 @@ test('unchanged code whose restore resets a field opens after a crash, as in 0.6
   };
   const { cluster, leader, propose } = await afterTenCommands(machine);
   await cluster.run(1_100);
-  expect(leader.node.status().warnings.join()).toContain('its replay is not checked');
+  expect(leader.node.status().warnings.join()).toContain('restore changes the state');
   for (const each of cluster.nodes) each.crash().start();
   await cluster.finish(leader.node.ready());
   expect(leader.node.status().warnings.join()).toContain('restore changes the state');
@@ -231,4 +231,53 @@ test('a save applies no command again, also if restore adds a shared default', a
   });
   await cluster.run(3_000);
   expect(applied).toBe(10 * cluster.nodes.length);
+});
+
+const inexactRestores = {
+  'adds a default': (state: Fees) => ({ tags: [], ...state }),
+  'resets a field': (state: Fees) => ({ ...state, padding: '' }),
+  'counts its calls': (state: Fees & { restores?: number }) => ({
+    ...state,
+    restores: (state.restores ?? 0) + 1,
+  }),
+};
+
+test.each(Object.entries(inexactRestores))(
+  'changed code is refused also if restore %s',
+  async (_name, restore) => {
+    const machineOf = (fee: number) => ({ ...inMemory(fee), snapshot: (state: Fees) => state, restore });
+    const { cluster, follower, propose, restart, refusal } = await afterTenCommands(machineOf(2));
+    // The running object first derives from the original state, and then from the restored one.
+    for (const sum of [22, 24]) {
+      expect(await refusal(follower, machineOf(3))).toContain('would change the acknowledged state');
+      await cluster.finish((await restart(follower, machineOf(2))).node.ready());
+      expect(await propose(follower)).toBe(sum);
+    }
+  },
+);
+
+test('a corrected restore is accepted, but not together with a changed apply', async () => {
+  const same = (state: Fees) => state;
+  const { cluster, follower, propose, restart, refusal } = await afterTenCommands({
+    ...inMemory(2),
+    snapshot: same,
+    restore: inexactRestores['resets a field'],
+  });
+  const corrected = (fee: number) => ({ ...inMemory(fee), snapshot: same, restore: same });
+  expect(await refusal(follower, corrected(3))).toContain('would change the acknowledged state');
+  await cluster.finish((await restart(follower, corrected(2))).node.ready());
+  expect(await propose(follower)).toBe(22);
+  expect(follower.node.status().warnings).toEqual([]);
+});
+
+test('unchanged code whose restore gives another result each time opens', async () => {
+  let loadedAt = 0;
+  const machine = {
+    ...inMemory(2),
+    snapshot: (state: Fees) => state,
+    restore: (state: Fees) => ({ ...state, loadedAt: loadedAt++ }),
+  };
+  const { cluster, follower, propose, restart } = await afterTenCommands(machine);
+  await cluster.finish((await restart(follower, machine)).node.ready());
+  expect(await propose(follower)).toBe(22);
 });

@@ -1,6 +1,6 @@
 import { compareBytes, concatBytes } from '@flotilla/base';
 import type { LogSink } from '@flotilla/ports';
-import { message, remainingBytes, struct, u32, u53, type ValueOf } from '@flotilla/wire/layout';
+import { appended, message, remainingBytes, struct, u32, u53, type ValueOf } from '@flotilla/wire/layout';
 import type { ApplyContext, MemoryMachine } from '../../api.ts';
 import { dataHash } from '../data-hash.ts';
 import { messageOf } from '../errors.ts';
@@ -19,12 +19,21 @@ const HASH = 'h';
 /** Added to the size of each command, which bounds the number of commands between two snapshots. */
 const COMMAND_OVERHEAD_BYTES = 256;
 const INEXACT_RESTORE: string =
-  'restore changes the state, so a restart can lose data or make a node differ, and its replay is not checked: ' +
+  'restore changes the state, so a restart can lose data or make a node differ: ' +
   'correct it, so that the snapshot of its result has the same data';
 
 const journalRecord = message(struct({ index: u53, timeMs: u53, command: remainingBytes }));
 /** The hash of the object after the first `position` commands of the journal. */
-const hashRecord = message(struct({ position: u53, index: u53, applyVersion: u53, hash: u32 }));
+const hashRecord = message(
+  struct({
+    position: u53,
+    index: u53,
+    applyVersion: u53,
+    hash: u32,
+    /** If `restore` changes the data: the hashes of its results for the stored snapshot and for the object. */
+    restored: appended(struct({ snapshotHash: u32, hash: u32 })),
+  }),
+);
 type StoredHash = ValueOf<typeof hashRecord>;
 
 type Machine = MemoryMachine<unknown, unknown, unknown, unknown> & Versioning;
@@ -65,7 +74,8 @@ export class MemoryProgram implements Program {
   #journalBytes = 0;
   /** Empty in format 1. The journal has changes only if the snapshot of a raise has failed. */
   #versionChanges: readonly VersionChange[] = [];
-  #isRestoreExact = true;
+  /** The hash of the restored snapshot, if `restore` changes its data. */
+  #inexactHash: number | undefined;
   #snapshotFailure = 'the event memory-snapshot-failed has the reason';
 
   constructor(machine: Machine, log: LogSink) {
@@ -75,7 +85,7 @@ export class MemoryProgram implements Program {
 
   get warning(): string | undefined {
     const isOverdue = this.#journalBytes >= Math.max(this.#snapshotBytes, 1) || this.#hasOlderSnapshot();
-    if (!isOverdue) return this.#isRestoreExact ? undefined : INEXACT_RESTORE;
+    if (!isOverdue) return this.#inexactHash === undefined ? undefined : INEXACT_RESTORE;
     return (
       `snapshots of the state fail (${this.#snapshotFailure}), so each command makes a restart slower: ` +
       'correct that in a new applyVersion, and keep the code of the older ones until this warning ends'
@@ -111,15 +121,21 @@ export class MemoryProgram implements Program {
 
   storeHash(transaction: Transaction, index: number): void {
     if (this.#snapshotBytes === 0) return;
-    if (!this.#isRestoreExact) {
-      // Not even the same code would reach a hash.
-      deleteHash(transaction);
-      return;
-    }
-    const { applyVersion } = transaction.versions;
+    const { versions } = transaction;
+    const snapshotHash = this.#inexactHash;
     try {
-      const hash = dataHash(this.#encode(this.#state, transaction.versions));
-      transaction.set(HASH, hashRecord.encode({ position: this.#journalLength, index, applyVersion, hash }));
+      const snapshot = this.#encode(this.#state, versions);
+      const record: StoredHash = {
+        position: this.#journalLength,
+        index,
+        applyVersion: versions.applyVersion,
+        hash: dataHash(snapshot),
+        restored:
+          snapshotHash === undefined
+            ? undefined
+            : { snapshotHash, hash: this.#restoredHash(snapshot, versions) },
+      };
+      transaction.set(HASH, hashRecord.encode(record));
     } catch (error) {
       // The former hash remains valid for its position.
       if (messageOf(error) !== this.#snapshotFailure) this.#snapshotFailed(error);
@@ -168,7 +184,10 @@ export class MemoryProgram implements Program {
       if (this.#journalLength === 0) return;
       const { versions } = transaction;
       // No warning has preceded this loss, and a replay of the journal avoids it.
-      if (this.#isRestoreExact && !this.#survivesRestore(this.#encode(this.#state, versions), versions))
+      if (
+        this.#inexactHash === undefined &&
+        !this.#survivesRestore(this.#encode(this.#state, versions), versions)
+      )
         return;
       this.#writeSnapshot(transaction, this.#state);
     } catch (error) {
@@ -183,10 +202,13 @@ export class MemoryProgram implements Program {
       const snapshot = this.#encode(this.#state, versions);
       const rows = partsOf(snapshot);
       if (format > 1) rows.push([VERSIONS, encodeValue([[SNAPSHOT_POSITION, applyVersion]], format)]);
-      // As in `storeHash`, there is no hash that the same code would not reach.
+      // A backup has no journal, so a hash would only refuse the unchanged `restore`.
       if (format < DATA_HASH_FORMAT || !this.#survivesRestore(snapshot, versions)) return rows;
       const hash = dataHash(snapshot);
-      return [[HASH, hashRecord.encode({ position: 0, index, applyVersion, hash })], ...rows];
+      return [
+        [HASH, hashRecord.encode({ position: 0, index, applyVersion, hash, restored: undefined })],
+        ...rows,
+      ];
     } catch (error) {
       this.#snapshotFailed(error);
       return undefined;
@@ -199,8 +221,19 @@ export class MemoryProgram implements Program {
 
   #checkReplay({ versions }: Transaction, expected: StoredHash | undefined): void {
     if (expected?.position !== this.#journalLength) return;
-    const { index, applyVersion, hash } = expected;
-    if (dataHash(this.#encode(this.#state, { ...versions, applyVersion })) === hash) return;
+    const { index, applyVersion, hash, restored } = expected;
+    const hashed = { ...versions, applyVersion };
+    const snapshot = this.#encode(this.#state, hashed);
+    if ([hash, restored?.hash].includes(dataHash(snapshot))) return;
+    // The replay began with other data than the running object, so only their restored forms can be equal.
+    if (restored !== undefined && (this.#inexactHash !== undefined || this.#hasOlderSnapshot())) {
+      if (restored.snapshotHash !== this.#inexactHash) {
+        // The same `restore` may give another result in each process.
+        this.#log.log('warn', 'replay-not-checked', { index });
+        return;
+      }
+      if (this.#restoredHash(snapshot, hashed) === restored.hash) return;
+    }
     if (this.machine.acceptReplayAt !== index) throw changedReplay(index, applyVersion);
     this.#log.log('warn', 'changed-replay-accepted', { index });
   }
@@ -209,14 +242,18 @@ export class MemoryProgram implements Program {
   #checkRestore(snapshot: Uint8Array, versions: Versions): void {
     if (this.machine.restore === undefined || versions.format === 1) return;
     if (snapshot.length === 0 || this.#hasOlderSnapshot()) return;
-    this.#isRestoreExact = dataHash(this.#encode(this.#state, versions)) === dataHash(snapshot);
+    const hash = dataHash(this.#encode(this.#state, versions));
+    this.#inexactHash = hash === dataHash(snapshot) ? undefined : hash;
   }
 
   #survivesRestore(snapshot: Uint8Array, versions: Versions): boolean {
-    if (this.machine.restore === undefined) return true;
     return (
-      dataHash(this.#encode(this.#decode(snapshot, versions.applyVersion), versions)) === dataHash(snapshot)
+      this.machine.restore === undefined || this.#restoredHash(snapshot, versions) === dataHash(snapshot)
     );
+  }
+
+  #restoredHash(snapshot: Uint8Array, versions: Versions): number {
+    return dataHash(this.#encode(this.#decode(snapshot, versions.applyVersion), versions));
   }
 
   /** Whether the command takes the journal to the size of the snapshot or, after failed attempts, to the next doubling. */
@@ -253,10 +290,11 @@ export class MemoryProgram implements Program {
   #restored(original: unknown, snapshot: Uint8Array, versions: Versions): unknown {
     const restored = this.#decode(snapshot, versions.applyVersion);
     const again = this.#encode(restored, versions);
-    this.#isRestoreExact =
+    const isExact =
       compareBytes(again, snapshot) === 0 ||
       (versions.format >= DATA_HASH_FORMAT && dataHash(again) === dataHash(snapshot));
-    return this.#isRestoreExact ? restored : original;
+    this.#inexactHash = isExact ? undefined : dataHash(again);
+    return isExact ? restored : original;
   }
 
   #snapshotFailed(error: unknown): void {
