@@ -82,6 +82,20 @@ test('the backup of a node whose restore changes the state is accepted by the sa
   }
 });
 
+test('a backup does not call restore', async () => {
+  let restores = 0;
+  const restore = (state: unknown) => {
+    restores++;
+    return state;
+  };
+  const machine = { ...adding(1), snapshot: (state: unknown) => state, restore };
+  await using node = await openRaft({ ...machine, dataDir: temporaryDirectory() });
+  await node.propose(null, patient);
+  const before = restores;
+  await node.backup(join(temporaryDirectory(), 'backup'), patient);
+  expect(restores).toBe(before);
+});
+
 test('a closed single node keeps its journal if restore would drop the first value of a field', async () => {
   type State = { sum: number; padding: string; notes?: string[] };
   const options = {

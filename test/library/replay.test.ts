@@ -1,6 +1,6 @@
 import type { SnapshotContext, State, VersionedContext } from '@flotilla/library';
 import type { AnyMachine } from '@flotilla/library/assemble';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { addressOf, peersOf, TestCluster, type TestNode } from './cluster.ts';
 
 type Fees = { padding: string; sum: number };
@@ -280,4 +280,31 @@ test('unchanged code whose restore gives another result each time opens', async 
   const { cluster, follower, propose, restart } = await afterTenCommands(machine);
   await cluster.finish((await restart(follower, machine)).node.ready());
   expect(await propose(follower)).toBe(22);
+});
+
+test('a save does not call restore, which may have side effects', async () => {
+  const restore = vi.fn(inexactRestores['resets a field']);
+  const { cluster } = await afterTenCommands({ ...inMemory(2), snapshot: (state: Fees) => state, restore });
+  restore.mockClear();
+  await cluster.run(3_000);
+  expect(restore).not.toHaveBeenCalled();
+});
+
+test('a raise keeps the data that restore would drop, and warns', async () => {
+  type Noted = Fees & { notes?: string[] };
+  const noting = (applyVersion: number) => ({
+    ...inMemory(2, 2),
+    applyVersion,
+    apply: (state: Noted, notes: string[] | false) => Object.assign(state, notes && { notes }).notes,
+    snapshot: (state: Noted) => state,
+    restore: ({ sum, padding }: Noted) => ({ sum, padding }),
+  });
+  const { cluster, leader, propose, upgrade } = await afterTenCommands(noting(1));
+  await cluster.finish(leader.node.propose(['kept']));
+  await upgrade(noting(2));
+  expect(leader.node.status()).toMatchObject({
+    applyVersion: 2,
+    warnings: [expect.stringContaining('restore')],
+  });
+  expect(await propose(leader)).toEqual(['kept']);
 });

@@ -45,7 +45,7 @@ export class StateSaver {
     const replica = this.#context.replica();
     if (replica === undefined) return;
     if (replica.members.length === 1 && replica.isLeader) machineOf(replica).checkpoint();
-    machineOf(replica).storeHash();
+    machineOf(replica).storeHash(true);
     this.#context.host.flushState();
   }
 }

@@ -151,10 +151,10 @@ export class LibraryMachine implements GroupMachine {
   }
 
   /** Lets the next `load` check its replay up to here. It affects no command and no digest, so any node may do it. */
-  storeHash(): void {
+  storeHash(isFinal = false): void {
     if (this.versions.format < DATA_HASH_FORMAT) return;
     const transaction = this.#begin();
-    this.#options.program.storeHash?.(transaction, this.history.lastIndex);
+    this.#options.program.storeHash?.(transaction, this.history.lastIndex, isFinal);
     transaction.commit(new Writer());
   }
 

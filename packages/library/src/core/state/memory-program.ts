@@ -119,10 +119,15 @@ export class MemoryProgram implements Program {
     }
   }
 
-  storeHash(transaction: Transaction, index: number): void {
+  storeHash(transaction: Transaction, index: number, isFinal: boolean): void {
     if (this.#snapshotBytes === 0) return;
     const { versions } = transaction;
     const snapshotHash = this.#inexactHash;
+    if (snapshotHash !== undefined && !isFinal) {
+      // The hash needs a call of `restore`, whose side effects could change the running state.
+      deleteHash(transaction);
+      return;
+    }
     try {
       const snapshot = this.#encode(this.#state, versions);
       const record: StoredHash = {
@@ -163,7 +168,9 @@ export class MemoryProgram implements Program {
 
   /** Takes a snapshot, so that no restart needs the code of the former version. */
   raise(transaction: Transaction, former: Versions): void {
-    const { applyVersion } = transaction.versions;
+    const { format, applyVersion } = transaction.versions;
+    // The stored bytes have had the same meaning since format 2.
+    if (former.format > 1 && former.applyVersion === applyVersion) return;
     if (this.#snapshotBytes === 0) {
       this.#setVersionChanges(transaction, [[SNAPSHOT_POSITION, applyVersion]]);
       return;
@@ -171,7 +178,12 @@ export class MemoryProgram implements Program {
     this.#setVersionChanges(transaction, [...this.#versionChanges, [this.#journalLength, applyVersion]]);
     try {
       // The nodes agree only on what the former versions store. The rest depends on when each node has restarted.
-      this.#writeSnapshot(transaction, this.#decode(this.#encode(this.#state, former), former.applyVersion));
+      const snapshot = this.#encode(this.#state, former);
+      const isGuarded = format >= DATA_HASH_FORMAT && former.format > 1 && this.machine.restore !== undefined;
+      const state = isGuarded
+        ? this.#restored(this.#state, snapshot, { format, applyVersion: former.applyVersion })
+        : this.#decode(snapshot, former.applyVersion);
+      this.#writeSnapshot(transaction, state);
     } catch (error) {
       // The raise stands, because the new version may be the one that repairs the state.
       this.#snapshotFailed(error);
@@ -203,7 +215,7 @@ export class MemoryProgram implements Program {
       const rows = partsOf(snapshot);
       if (format > 1) rows.push([VERSIONS, encodeValue([[SNAPSHOT_POSITION, applyVersion]], format)]);
       // A backup has no journal, so a hash would only refuse the unchanged `restore`.
-      if (format < DATA_HASH_FORMAT || !this.#survivesRestore(snapshot, versions)) return rows;
+      if (format < DATA_HASH_FORMAT || this.#inexactHash !== undefined) return rows;
       const hash = dataHash(snapshot);
       return [
         [HASH, hashRecord.encode({ position: 0, index, applyVersion, hash, restored: undefined })],

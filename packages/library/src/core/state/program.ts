@@ -23,8 +23,8 @@ export interface Program {
    * it throws unless the result agrees with the stored hash.
    */
   load(transaction: Transaction, isChecked: boolean): void;
-  /** Stores a hash of what is held in memory. `index` is that of the last command. */
-  storeHash?(transaction: Transaction, index: number): void;
+  /** Stores a hash of what is held in memory. `index` is that of the last command. With `isFinal`, the state is not used again. */
+  storeHash?(transaction: Transaction, index: number, isFinal: boolean): void;
   /** `encoded` is the command as it is stored in the log. */
   apply(transaction: Transaction, command: unknown, context: ApplyContext, encoded: Uint8Array): unknown;
   /** Called when the cluster begins to use the versions of the transaction. */
