@@ -84,11 +84,12 @@ test('the backup of a node whose restore changes the state is accepted by the sa
 
 test('a backup does not call restore', async () => {
   let restores = 0;
-  const restore = (state: unknown) => {
+  type State = { sum: number; padding: string };
+  const restore = (state: State) => {
     restores++;
     return state;
   };
-  const machine = { ...adding(1), snapshot: (state: unknown) => state, restore };
+  const machine = { ...adding(1), applyVersion: 1, snapshot: (state: State) => state, restore };
   await using node = await openRaft({ ...machine, dataDir: temporaryDirectory() });
   await node.propose(null, patient);
   const before = restores;
