@@ -1,6 +1,8 @@
 import { createHash, generateKeyPairSync } from 'node:crypto';
 import { promoteStandby, takeOverFrom, undoDemotion } from '@flotilla/client/internal/standby';
 import { afterEach, expect, test, vi } from 'vitest';
+import { planTakeover } from '../../../packages/client/src/backup/succession/takeover.ts';
+import { StandbyCluster } from '../../../packages/client/src/standby/cluster.ts';
 import { choose, memoryDestination } from '../../support/store/choose-source.ts';
 import { memoryStore } from '../../support/store/memory-backup-store.ts';
 import { type Site, withPair } from '../../support/store/standby-rig.ts';
@@ -131,6 +133,74 @@ test.for([true, false])('an interrupted promotion checks for a later undo (reope
     expect(await standby.promote(primary, { acceptLoss: true })).toMatchObject({ isLossless: false });
   }),
 );
+
+async function interruptPromotion(primary: Site, standby: Site, role: string): Promise<void> {
+  await primary.demote();
+  for (let step = 1; standby.marker?.role !== role; step++)
+    await standby.killedAt(step, ({ admin }) => promoteStandby(admin, primary.source));
+}
+
+test.for([true, false])('a promotion is unfinished until its role is recorded (reopened: %s)', (isReopened) =>
+  withPair(async ({ primary, standby }) => {
+    await interruptPromotion(primary, standby, 'opening');
+    const recordRole = vi
+      .spyOn(StandbyCluster.prototype, 'recordRole')
+      .mockRejectedValueOnce(new Error('killed'));
+    await expect(standby.promote(primary)).rejects.toThrow('killed');
+    recordRole.mockRestore();
+    expect(standby.marker?.role).toBe('primary');
+    if (isReopened) {
+      await undoDemotion(primary.db.admin, { to: primary.store, force: true });
+      await primary.pointAfter({ a: 'later' });
+      await primary.demote();
+      await expect(standby.promote(primary)).rejects.toMatchObject({ reason: 'loss-not-accepted' });
+    }
+    expect(await standby.promote(primary, { acceptLoss: isReopened })).toMatchObject({
+      changed: true,
+      isLossless: !isReopened,
+    });
+  }),
+);
+
+test('an interrupted promotion finds later writes after an undo without a record', () =>
+  withPair(async ({ primary, standby }) => {
+    await interruptPromotion(primary, standby, 'opening');
+    await undoDemotion(primary.db.admin, { to: memoryStore(), force: true });
+    await primary.pointAfter({ a: 'later' });
+    await expect(standby.promote(primary)).rejects.toThrow('has later writes');
+  }));
+
+test('an interrupted promotion is not finished after another cluster has replaced this one', () =>
+  withPair(async ({ primary, standby }) => {
+    await interruptPromotion(primary, standby, 'opening');
+    const takeover = await planTakeover({
+      store: primary.store,
+      sourceId: primary.db.clusterId,
+      successorId: 'f'.repeat(32),
+      force: true,
+      wallMs: () => 0,
+      sleep: async () => {},
+    });
+    await takeover.record(undefined);
+    await expect(standby.promote(primary, { acceptLoss: true })).rejects.toThrow('which is this cluster');
+    expect(standby.marker?.role).toBe('opening');
+  }));
+
+test('a repeated promotion checks its takeover before it opens', () =>
+  withPair(async ({ primary, standby, archiver }) => {
+    await archiver.stop();
+    primary.archive({ heartbeat: 1_000 });
+    await interruptPromotion(primary, standby, 'opening');
+    await undoDemotion(primary.db.admin, { to: primary.store, force: true });
+    await primary.pointAfter({ a: 'later' });
+    const options = { acceptLoss: true, takeOver: true, onWarning: vi.fn() };
+    await expect(standby.promote(primary, options)).rejects.toMatchObject({ reason: 'primary-running' });
+    expect(standby.marker?.role).toBe('opening');
+    expect(await standby.promote(primary, { ...options, force: true })).toMatchObject({
+      formerClusterId: primary.db.clusterId,
+    });
+    expect(options.onWarning).not.toHaveBeenCalled();
+  }));
 
 test('a planned switch does not finish an abandoned promotion that accepted a loss', () =>
   withPair(async ({ primary, standby }) => {

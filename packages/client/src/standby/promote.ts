@@ -32,7 +32,7 @@ export async function checkTakeover(
   { state, sourceClusterId, problem }: PromotionPlan,
   options: PromoteOptions,
 ): Promise<PlannedTakeover | undefined> {
-  if (options.takeOver !== true || state !== 'standby' || problem?.reason === 'storage') return undefined;
+  if (options.takeOver !== true || state === 'promoted' || problem?.reason === 'storage') return undefined;
   return planTakeoverBy(cluster, sourceClusterId, options).catch((error: unknown) => {
     const isEmpty = error instanceof RefusedError && error.reason === 'not-followed';
     if (!isEmpty && !(error instanceof BackupError)) throw error;
@@ -44,18 +44,23 @@ export async function checkTakeover(
 /** Opens a standby at its last point (decision 191). */
 export async function promote(cluster: StandbyCluster, options: PromoteOptions): Promise<PromotionResult> {
   let planned: Omit<PromotionResult, 'changed'> = await readPlan(cluster, options);
-  if (planned.state === 'committed') checkResumable(planned, options);
+  let takeover: PlannedTakeover | undefined;
+  if (planned.state === 'committed') {
+    checkResumable(planned, options);
+    takeover = await checkTakeover(cluster, planned, options);
+  }
   if (planned.state === 'standby') planned = await commit(cluster, planned, options);
   // No claim can follow the commit point, so every run finishes under the same one.
   cluster.claim = must(cluster.marker, 'a standby').claim;
   const changed = planned.state !== 'promoted';
-  if (changed) await open(cluster, options);
+  if (cluster.marker?.role === 'opening') await open(cluster, options);
   // The promotion may have used its claim to allow splits.
   cluster.claim++;
   cluster.raiseClaimToTime(cluster.marker?.promotion?.timeFloor);
   if (cluster.config.extensions?.standby?.role === 'standby') await cluster.recordRole('primary');
   if (options.takeOver !== true || planned.formerClusterId !== undefined) return { ...planned, changed };
-  const { formerClusterId } = await takeOver(cluster, options).catch((cause: unknown) => {
+  const recorded = takeover?.record(planned.point).then(() => ({ formerClusterId: takeover.formerId }));
+  const { formerClusterId } = await (recorded ?? takeOver(cluster, options)).catch((cause: unknown) => {
     if (!(cause instanceof BackupError || cause instanceof RefusedError)) throw cause;
     throw refusal(
       'takeover-not-recorded',

@@ -13,6 +13,7 @@ import { problemOf } from './problems.ts';
 import { findLaterBackup } from './promotion-loss.ts';
 import { SourceSuccession } from './source-succession.ts';
 import type { PromoteOptions, PromotionPlan } from './types.ts';
+import { checkNotReplaced, proveLossless } from './unfinished-promotion.ts';
 import { planUsers } from './users.ts';
 
 /** What a promotion does with the points that its plan has only read. */
@@ -47,13 +48,16 @@ export async function walkToLastPoint(
     unreachable: undefined,
     problem: undefined,
   };
-  const succession = new SourceSuccession(options, sourceClusterId, cluster.core.clusterId);
   if (promotion !== undefined) {
     await checkPromotedAt(point.id, options);
-    const isUnfinished = role === 'opening';
+    // Clients of two sites use the cluster only once its config has the role.
+    const isUnfinished = role === 'opening' || cluster.config.extensions?.standby?.role === 'standby';
+    if (isUnfinished) await checkNotReplaced(cluster, point, options);
     // The primary may have been reopened since an interrupted run.
     const { isLossless, finding }: Pick<PromotionPlan, 'isLossless' | 'finding'> =
-      isUnfinished && promotion.isLossless ? await succession.assess(cluster.loadedPoint) : promotion;
+      isUnfinished && promotion.isLossless
+        ? await proveLossless(cluster, sourceClusterId, point, options)
+        : promotion;
     return {
       ...plan,
       state: isUnfinished ? 'committed' : 'promoted',
@@ -118,7 +122,7 @@ export async function walkToLastPoint(
   } as const;
   // Each further call would wait for a destination that is lost.
   if (execution !== undefined || problem?.reason === 'storage') return reached;
-  const assessed = await succession.assess(last);
+  const assessed = await new SourceSuccession(options, sourceClusterId, cluster.core.clusterId).assess(last);
   if (assessed.isLossless && problem === undefined && !skipsChanges) return { ...reached, ...assessed };
   const ageMs = cluster.core.ports.clock.wallMs() - feed.newestPointTime;
   const lossy = {

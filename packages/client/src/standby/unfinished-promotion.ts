@@ -1,0 +1,72 @@
+import { BackupError } from '../backup/backup-error.ts';
+import { readPointFile } from '../backup/points/point-file.ts';
+import { refusal } from '../backup/restore-target.ts';
+import { SuccessionRecords } from '../backup/succession/records.ts';
+import { replacementText, stateOf } from '../backup/succession/state.ts';
+import type { PointState, StandbyCluster } from './cluster.ts';
+import { PointFeed } from './point-feed.ts';
+import { haveSameData } from './positions.ts';
+import { problemOf } from './problems.ts';
+import { SourceSuccession } from './source-succession.ts';
+import type { PointRef, PromoteOptions, PromotionPlan } from './types.ts';
+
+/** Checks what has happened since a promotion was interrupted after its commit point. */
+
+type Loss = Pick<PromotionPlan, 'isLossless' | 'finding'>;
+
+/** Rejects if another cluster has replaced this one. Unreadable records must not prevent a promotion. */
+export async function checkNotReplaced(
+  { core: { clusterId } }: StandbyCluster,
+  point: PointRef,
+  { from, signKey, verifyKey }: PromoteOptions,
+): Promise<void> {
+  const entries = await new SuccessionRecords(from, clusterId, { signKey, verifyKey })
+    .read()
+    .catch((error: unknown) => {
+      if (error instanceof BackupError) return [];
+      throw error;
+    });
+  const state = stateOf(entries, { since: point.time });
+  if (state.kind !== 'replaced') return;
+  throw refusal(
+    'already-promoted',
+    `${replacementText(clusterId, state)}, which is this cluster, so its promotion cannot be finished: use the successor, and replace this cluster by empty stores. If the successor is lost, restore its backups with \`flotilla restore\``,
+  );
+}
+
+/** Repeats the proof of a first run: the records end with the demotion, and no later point has other data. */
+export async function proveLossless(
+  cluster: StandbyCluster,
+  sourceId: string,
+  point: PointRef,
+  options: PromoteOptions,
+): Promise<Loss> {
+  try {
+    // An open shard no longer has the header.
+    const fixed: PointState = cluster.point ?? {
+      ...point,
+      ...(await readPointFile(options.from, point.id)),
+      auth: '',
+    };
+    const { isLossless, finding } = await new SourceSuccession(
+      options,
+      sourceId,
+      cluster.core.clusterId,
+    ).assess(fixed);
+    if (!isLossless) return { isLossless, finding };
+    const feed = new PointFeed(options, sourceId);
+    let last = fixed;
+    const take = async (state: PointState): Promise<void> => {
+      last = state;
+    };
+    while (await feed.next(last, take)) {
+      if (!haveSameData(fixed.header.shards, last.header.shards))
+        return { isLossless: false, finding: `restore point ${last.id} has later writes` };
+    }
+    return { isLossless };
+  } catch (error) {
+    const problem = problemOf(error);
+    if (problem === undefined) throw error;
+    return { isLossless: false, finding: problem.message };
+  }
+}
