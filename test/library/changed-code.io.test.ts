@@ -33,7 +33,7 @@ test('a backup and a closed single node keep an object in memory, whatever the n
   }
 });
 
-test('a backup and a closed single node refuse a new restore that loses data', async () => {
+test('a backup and a closed single node warn of a new restore that loses data, and keep it', async () => {
   const same = (state: { sum: number; padding: string }) => state;
   const options = {
     dataDir: temporaryDirectory(),
@@ -48,9 +48,10 @@ test('a backup and a closed single node refuse a new restore that loses data', a
   await node.backup(target.from, patient);
   await node.close();
   const changed = { ...options, restore: options.initial };
-  await expect(openRaft(changed)).rejects.toThrow('acceptReplayAt: 5');
-  await expect(restoreRaft({ ...changed, ...target })).rejects.toThrow('acceptReplayAt: 5');
-  const { warnings } = await restoreRaft({ ...changed, ...target, acceptReplayAt: 5, dryRun: true });
+  await using lossy = await openRaft(changed);
+  expect(lossy.status().warnings).toEqual([expect.stringContaining('restore changes the state')]);
+  await lossy.close();
+  const { warnings } = await restoreRaft({ ...changed, ...target, dryRun: true });
   expect(warnings).toEqual([expect.stringContaining('restore changes the state')]);
   expect(await restoreRaft({ ...options, ...target })).toMatchObject({ warnings: [] });
   for (const { dataDir } of [options, target]) {
@@ -79,6 +80,22 @@ test('the backup of a node whose restore changes the state is accepted by the sa
     expect(warnings.some((text) => text.includes('restore changes the state'))).toBe(restore !== same);
     await using restored = await openRaft(target);
     expect(await restored.read(sumOf, patient)).toBe(5);
+  }
+});
+
+test('a closed single node opens although its snapshots differ for equal data', async () => {
+  type State = { sum: number; padding: string };
+  let snapshots = 0;
+  const options = {
+    dataDir: temporaryDirectory(),
+    ...adding(1),
+    snapshot: (state: State) => Buffer.from(JSON.stringify([state, snapshots++])),
+    restore: (bytes: Buffer): State => JSON.parse(`${bytes}`)[0],
+  };
+  for (const sum of [2, 4]) {
+    await using node = await openRaft(options);
+    await node.propose(null, patient);
+    expect(await node.propose(null, patient)).toBe(sum);
   }
 });
 

@@ -290,21 +290,22 @@ test('a save does not call restore, which may have side effects', async () => {
   expect(restore).not.toHaveBeenCalled();
 });
 
-test('a raise keeps the data that restore would drop, and warns', async () => {
-  type Noted = Fees & { notes?: string[] };
-  const noting = (applyVersion: number) => ({
-    ...inMemory(2, 2),
-    applyVersion,
-    apply: (state: Noted, notes: string[] | false) => Object.assign(state, notes && { notes }).notes,
-    snapshot: (state: Noted) => state,
-    restore: ({ sum, padding }: Noted) => ({ sum, padding }),
-  });
-  const { cluster, leader, propose, upgrade } = await afterTenCommands(noting(1));
-  await cluster.finish(leader.node.propose(['kept']));
-  await upgrade(noting(2));
-  expect(leader.node.status()).toMatchObject({
-    applyVersion: 2,
-    warnings: [expect.stringContaining('restore')],
-  });
-  expect(await propose(leader)).toEqual(['kept']);
+test('a raise adopts the migration in restore, and logs the change', async () => {
+  type Orders = Fees & { orders?: { fee?: number }[] };
+  const first = {
+    ...inMemory(2),
+    apply: (state: Orders, isOrder: boolean) =>
+      (isOrder ? Object.assign(state, { orders: [{}] }) : state).orders,
+    snapshot: (state: Orders) => state,
+    restore: (state: Orders) => state,
+  };
+  const { cluster, leader, propose, upgrade } = await afterTenCommands(first);
+  await cluster.finish(leader.node.propose(true));
+  const restore = (state: Orders) => {
+    for (const order of state.orders ?? []) order.fee ??= 5;
+    return state;
+  };
+  await upgrade({ ...first, applyVersion: 2, restore });
+  expect(await propose(leader)).toEqual([{ fee: 5 }]);
+  expect(leader.events).toContain('raise-changed-state');
 });

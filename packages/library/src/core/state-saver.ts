@@ -44,8 +44,10 @@ export class StateSaver {
   close(): void {
     const replica = this.#context.replica();
     if (replica === undefined) return;
-    if (replica.members.length === 1 && replica.isLeader) machineOf(replica).checkpoint();
-    machineOf(replica).storeHash(true);
+    const machine = machineOf(replica);
+    const isAlone = replica.members.length === 1 && replica.isLeader;
+    // Without a replay, a hash would only refuse a `restore` or `snapshot` that is not deterministic.
+    if (!isAlone || !machine.checkpoint()) machine.storeHash(true);
     this.#context.host.flushState();
   }
 }

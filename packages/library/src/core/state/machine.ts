@@ -142,12 +142,13 @@ export class LibraryMachine implements GroupMachine {
     );
   }
 
-  /** Changes when later snapshots are due, so only a sole member may do it. */
-  checkpoint(): void {
-    if (this.versions.format === 1) return;
+  /** Changes when later snapshots are due, so only a sole member may do it. Returns whether no replay remains. */
+  checkpoint(): boolean {
+    if (this.versions.format === 1) return false;
     const transaction = this.#begin();
-    this.#options.program.checkpoint?.(transaction);
+    const isDone = this.#options.program.checkpoint?.(transaction) === true;
     transaction.commit(new Writer());
+    return isDone;
   }
 
   /** Lets the next `load` check its replay up to here. It affects no command and no digest, so any node may do it. */
@@ -160,7 +161,7 @@ export class LibraryMachine implements GroupMachine {
 
   /** Returns a state in memory as it would be stored after a checkpoint. */
   export(): ExportedState | undefined {
-    const rows = this.#options.program.export?.(this.versions, this.history.lastIndex);
+    const rows = this.#options.program.export?.(this.versions);
     if (rows === undefined) return undefined;
     const data = rows.map(([key, value]): StoredRow => [concatBytes(DATA, utf8Encode(key)), value]);
     return { record: { ...this.record }, rows: [[RECORD, recordMessage.encode(this.record)], ...data] };

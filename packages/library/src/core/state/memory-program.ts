@@ -21,6 +21,8 @@ const COMMAND_OVERHEAD_BYTES = 256;
 const INEXACT_RESTORE: string =
   'restore changes the state, so a restart can lose data or make a node differ: ' +
   'correct it, so that the snapshot of its result has the same data';
+const CHANGED_AT_RAISE =
+  'restore has changed the data: unless that is a migration, correct it and restore a backup';
 
 const journalRecord = message(struct({ index: u53, timeMs: u53, command: remainingBytes }));
 /** The hash of the object after the first `position` commands of the journal. */
@@ -179,11 +181,11 @@ export class MemoryProgram implements Program {
     try {
       // The nodes agree only on what the former versions store. The rest depends on when each node has restarted.
       const snapshot = this.#encode(this.#state, former);
-      const isGuarded = format >= DATA_HASH_FORMAT && former.format > 1 && this.machine.restore !== undefined;
-      const state = isGuarded
-        ? this.#restored(this.#state, snapshot, { format, applyVersion: former.applyVersion })
-        : this.#decode(snapshot, former.applyVersion);
-      this.#writeSnapshot(transaction, state);
+      const restored = this.#decode(snapshot, former.applyVersion);
+      // This is how an application migrates its state, but also how a faulty `restore` loses data.
+      if (format >= DATA_HASH_FORMAT && dataHash(this.#encode(restored, former)) !== dataHash(snapshot))
+        this.#log.log('warn', 'raise-changed-state', { applyVersion, advice: CHANGED_AT_RAISE });
+      this.#writeSnapshot(transaction, restored);
     } catch (error) {
       // The raise stands, because the new version may be the one that repairs the state.
       this.#snapshotFailed(error);
@@ -191,36 +193,27 @@ export class MemoryProgram implements Program {
     }
   }
 
-  checkpoint(transaction: Transaction): void {
+  checkpoint(transaction: Transaction): boolean {
     try {
-      if (this.#journalLength === 0) return;
-      const { versions } = transaction;
-      // No warning has preceded this loss, and a replay of the journal avoids it.
-      if (
-        this.#inexactHash === undefined &&
-        !this.#survivesRestore(this.#encode(this.#state, versions), versions)
-      )
-        return;
-      this.#writeSnapshot(transaction, this.#state);
+      if (this.#journalLength === 0) deleteHash(transaction);
+      // No warning has preceded such a loss, and a replay of the journal avoids it.
+      else if (this.#inexactHash === undefined && this.#restoreChangesData(transaction.versions))
+        return false;
+      else this.#writeSnapshot(transaction, this.#state);
+      return true;
     } catch (error) {
       this.#snapshotFailed(error);
+      return false;
     }
   }
 
-  export(versions: Versions, index: number): [string, Uint8Array][] | undefined {
+  export(versions: Versions): [string, Uint8Array][] | undefined {
     if (this.#snapshotBytes === 0) return undefined;
     try {
       const { format, applyVersion } = versions;
-      const snapshot = this.#encode(this.#state, versions);
-      const rows = partsOf(snapshot);
+      const rows = partsOf(this.#encode(this.#state, versions));
       if (format > 1) rows.push([VERSIONS, encodeValue([[SNAPSHOT_POSITION, applyVersion]], format)]);
-      // A backup has no journal, so a hash would only refuse the unchanged `restore`.
-      if (format < DATA_HASH_FORMAT || this.#inexactHash !== undefined) return rows;
-      const hash = dataHash(snapshot);
-      return [
-        [HASH, hashRecord.encode({ position: 0, index, applyVersion, hash, restored: undefined })],
-        ...rows,
-      ];
+      return rows;
     } catch (error) {
       this.#snapshotFailed(error);
       return undefined;
@@ -258,10 +251,12 @@ export class MemoryProgram implements Program {
     this.#inexactHash = hash === dataHash(snapshot) ? undefined : hash;
   }
 
-  #survivesRestore(snapshot: Uint8Array, versions: Versions): boolean {
-    return (
-      this.machine.restore === undefined || this.#restoredHash(snapshot, versions) === dataHash(snapshot)
-    );
+  /** The bytes of another codec can differ for equal data, so they prove nothing. */
+  #restoreChangesData(versions: Versions): boolean {
+    if (this.machine.restore === undefined) return false;
+    const snapshot = this.#encode(this.#state, versions);
+    if (decodeValue(snapshot) instanceof Uint8Array) return false;
+    return this.#restoredHash(snapshot, versions) !== dataHash(snapshot);
   }
 
   #restoredHash(snapshot: Uint8Array, versions: Versions): number {

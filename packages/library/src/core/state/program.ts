@@ -29,10 +29,10 @@ export interface Program {
   apply(transaction: Transaction, command: unknown, context: ApplyContext, encoded: Uint8Array): unknown;
   /** Called when the cluster begins to use the versions of the transaction. */
   raise?(transaction: Transaction, former: Versions): void;
-  /** Replaces the stored commands by their result, so that other code never applies them again. */
-  checkpoint?(transaction: Transaction): void;
+  /** Replaces the stored commands by their result, so that other code never applies them again. Returns whether it could. */
+  checkpoint?(transaction: Transaction): boolean;
   /** Returns all keys and values that a checkpoint would leave, in order. Undefined if a checkpoint is not possible. */
-  export?(versions: Versions, index: number): [key: string, value: Uint8Array][] | undefined;
+  export?(versions: Versions): [key: string, value: Uint8Array][] | undefined;
   /** The argument of a query. */
   view(transaction: Transaction): unknown;
   /** Returns a value of the application in a form that shares nothing with the state. */
