@@ -1,5 +1,10 @@
 import type { Db } from '@flotilla/client';
-import { type PromoteOptions, planPromotion, promoteStandby } from '@flotilla/client/internal/standby';
+import {
+  demoteCluster,
+  type PromoteOptions,
+  planPromotion,
+  promoteStandby,
+} from '@flotilla/client/internal/standby';
 import type { Credential } from '@flotilla/ports';
 import { afterEach, expect, test, vi } from 'vitest';
 import { credentialOf, OPERATOR, tokenOf } from '../../support/store/auth.ts';
@@ -216,4 +221,19 @@ test('a restore refuses a revoked credential, and names the users that it keeps'
     await target.add('shop', 'app', 'newest-shop');
     expect(await target.admin.restore({ from, id })).toMatchObject({ authConflicts: ['user shop'] });
     expect(await target.writers('a/1', 'shop', 'new-shop', 'newest-shop')).toEqual(['newest-shop']);
+  }));
+
+test('a revocation during a switch says that it may not last, and a repeated promotion does not ignore it', () =>
+  withSites([6, 6], async ({ sites, primary, standby, follow }) => {
+    await follow();
+    await demoteCluster(primary.admin, { to: primary.site.store });
+    for (let step = 1; standby.site.marker?.role !== 'opening'; step++)
+      await standby.site.killedAt(step, ({ admin }) => promoteStandby(admin, primary.site.source));
+    expect((await primary.admin.auth.removeUser('former')).message).toContain('may not reach its successor');
+    expect((await standby.admin.auth.removeUser('former')).message).toContain('repeat the change after it');
+    await sites.sleep(15_000);
+    await expect(standby.site.promote(primary.site)).rejects.toThrow('later changes of users or roles');
+    await standby.site.promote(primary.site, { acceptLoss: true });
+    expect((await standby.admin.auth.removeUser('former')).message).toBe('user former removed');
+    expect(await standby.writers('a/', 'root', 'former')).toEqual(['root']);
   }));

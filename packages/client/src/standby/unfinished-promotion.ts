@@ -34,7 +34,7 @@ export async function checkNotReplaced(
   );
 }
 
-/** Repeats the proof of a first run: the records end with the demotion, and no later point has other data. */
+/** Repeats the proof of a first run: the records end with the demotion, and no later point has other data or users. */
 export async function proveLossless(
   cluster: StandbyCluster,
   sourceId: string,
@@ -63,7 +63,9 @@ export async function proveLossless(
       if (!haveSameData(fixed.header.shards, last.header.shards))
         return { isLossless: false, finding: `restore point ${last.id} has later writes` };
     }
-    return { isLossless };
+    if (last.header.authSha256 === fixed.header.authSha256) return { isLossless };
+    const change = `restore point ${last.id} has later changes of users or roles, which you must repeat after the promotion`;
+    return { isLossless: false, finding: change };
   } catch (error) {
     const problem = problemOf(error);
     if (problem === undefined) throw error;

@@ -54,6 +54,29 @@ export function serveAuth(options: AuthAdminOptions): void {
   });
 }
 
+const REVOCATIONS: ReadonlySet<string> = new Set(['revokeUser', 'revokeRole', 'removeUser', 'removeRole']);
+
+/** A closed cluster accepts changes, because its own admins must stay revocable. */
+function siteWarning(
+  config: ClusterConfig,
+  { action }: ChangeRequest['params']['change'],
+): string | undefined {
+  const role = config.extensions?.standby?.role;
+  if (role === 'demoted')
+    return 'This cluster is demoted, so the change may not reach its successor: repeat it there after the promotion';
+  if (role === 'standby' && REVOCATIONS.has(action))
+    return "This cluster is a standby, and a promotion applies its primary's users and roles: make the change there too. If a promotion is unfinished, repeat the change after it";
+  return undefined;
+}
+
+function withWarning(reply: Respond, warning: string | undefined): Respond {
+  return (answer) => {
+    if (!answer.ok || warning === undefined) return reply(answer);
+    const result = parseAdminResult('changeAuth', answer.result);
+    reply(success({ ...result, message: `${result.message}. ${warning}` }));
+  };
+}
+
 /** Checks and commits changes of users and roles, at the store that knows the client's credential. */
 class AuthChanges {
   readonly #options: AuthAdminOptions;
@@ -77,7 +100,8 @@ class AuthChanges {
     const { change } = request.params;
     const enables =
       change.action === 'enable' || (change.action === 'import' && decodeAuthPolicy(change.policy).enabled);
-    const commit = (): void => this.#commit(request, access.author, enables, reply);
+    const commit = (): void =>
+      this.#commit(request, access.author, enables, withWarning(reply, siteWarning(config, change)));
     if (!enables || decodeAuthPolicy(config.extensions?.auth).enabled) {
       commit();
       return;
