@@ -33,7 +33,7 @@ test('a backup and a closed single node keep an object in memory, whatever the n
   }
 });
 
-test('a backup and a closed single node warn of a new restore that loses data, and keep it', async () => {
+test('a backup and a closed single node warn of a new restore that loses data, and refuse it before a raise', async () => {
   const same = (state: { sum: number; padding: string }) => state;
   const options = {
     dataDir: temporaryDirectory(),
@@ -48,6 +48,7 @@ test('a backup and a closed single node warn of a new restore that loses data, a
   await node.backup(target.from, patient);
   await node.close();
   const changed = { ...options, restore: options.initial };
+  await expect(openRaft({ ...changed, applyVersion: 2 })).rejects.toThrow('acceptReplayAt: 5');
   await using lossy = await openRaft(changed);
   expect(lossy.status().warnings).toEqual([expect.stringContaining('restore changes the state')]);
   await lossy.close();

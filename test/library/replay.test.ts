@@ -290,7 +290,7 @@ test('a save does not call restore, which may have side effects', async () => {
   expect(restore).not.toHaveBeenCalled();
 });
 
-test('a raise adopts the migration in restore, and logs the change', async () => {
+test('a raise adopts the migration in restore, and warns of the change', async () => {
   type Orders = Fees & { orders?: { fee?: number }[] };
   const first = {
     ...inMemory(2),
@@ -307,5 +307,5 @@ test('a raise adopts the migration in restore, and logs the change', async () =>
   };
   await upgrade({ ...first, applyVersion: 2, restore });
   expect(await propose(leader)).toEqual([{ fee: 5 }]);
-  expect(leader.events).toContain('raise-changed-state');
+  expect(leader.node.status().warnings).toEqual([expect.stringContaining('restore changed the data')]);
 });

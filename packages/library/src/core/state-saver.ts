@@ -45,9 +45,9 @@ export class StateSaver {
     const replica = this.#context.replica();
     if (replica === undefined) return;
     const machine = machineOf(replica);
-    const isAlone = replica.members.length === 1 && replica.isLeader;
-    // Without a replay, a hash would only refuse a `restore` or `snapshot` that is not deterministic.
-    if (!isAlone || !machine.checkpoint()) machine.storeHash(true);
+    const isAlone = replica.members.length === 1;
+    if (isAlone && replica.isLeader) machine.checkpoint();
+    machine.storeHash(isAlone ? 'close-alone' : 'close');
     this.#context.host.flushState();
   }
 }

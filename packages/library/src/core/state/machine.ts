@@ -19,7 +19,7 @@ import {
 import { decodeValue } from '../value-codec.ts';
 import { isAbove, supportedBy, upgradeAdvice } from '../versions.ts';
 import { DigestHistory } from './digest-history.ts';
-import { contextOf, type Program, synchronous } from './program.ts';
+import { contextOf, type HashOccasion, type Program, synchronous } from './program.ts';
 import { checkImplemented, restoreFailure } from './refusals.ts';
 import { decideRequest, initialRoster } from './roster.ts';
 import { Transaction } from './transaction.ts';
@@ -142,20 +142,19 @@ export class LibraryMachine implements GroupMachine {
     );
   }
 
-  /** Changes when later snapshots are due, so only a sole member may do it. Returns whether no replay remains. */
-  checkpoint(): boolean {
-    if (this.versions.format === 1) return false;
+  /** Changes when later snapshots are due, so only a sole member may do it. */
+  checkpoint(): void {
+    if (this.versions.format === 1) return;
     const transaction = this.#begin();
-    const isDone = this.#options.program.checkpoint?.(transaction) === true;
+    this.#options.program.checkpoint?.(transaction);
     transaction.commit(new Writer());
-    return isDone;
   }
 
   /** Lets the next `load` check its replay up to here. It affects no command and no digest, so any node may do it. */
-  storeHash(isFinal = false): void {
+  storeHash(occasion: HashOccasion = 'running'): void {
     if (this.versions.format < DATA_HASH_FORMAT) return;
     const transaction = this.#begin();
-    this.#options.program.storeHash?.(transaction, this.history.lastIndex, isFinal);
+    this.#options.program.storeHash?.(transaction, this.history.lastIndex, occasion);
     transaction.commit(new Writer());
   }
 

@@ -1,6 +1,15 @@
 import { compareBytes, concatBytes } from '@flotilla/base';
 import type { LogSink } from '@flotilla/ports';
-import { appended, message, remainingBytes, struct, u32, u53, type ValueOf } from '@flotilla/wire/layout';
+import {
+  appended,
+  bool,
+  message,
+  remainingBytes,
+  struct,
+  u32,
+  u53,
+  type ValueOf,
+} from '@flotilla/wire/layout';
 import type { ApplyContext, MemoryMachine } from '../../api.ts';
 import { dataHash } from '../data-hash.ts';
 import { messageOf } from '../errors.ts';
@@ -8,7 +17,7 @@ import { DATA_HASH_FORMAT, type Versions } from '../formats.ts';
 import { ADVISED_SNAPSHOT_BYTES, VALUE_BYTES_MAX } from '../limits.ts';
 import { decodeValue, encodeSnapshot, encodeValue } from '../value-codec.ts';
 import { copyData } from './copy.ts';
-import { contextOf, type Program, synchronous, type Versioning } from './program.ts';
+import { contextOf, type HashOccasion, type Program, synchronous, type Versioning } from './program.ts';
 import { changedReplay, checkImplemented } from './refusals.ts';
 import type { Transaction } from './transaction.ts';
 
@@ -21,8 +30,9 @@ const COMMAND_OVERHEAD_BYTES = 256;
 const INEXACT_RESTORE: string =
   'restore changes the state, so a restart can lose data or make a node differ: ' +
   'correct it, so that the snapshot of its result has the same data';
-const CHANGED_AT_RAISE =
-  'restore has changed the data: unless that is a migration, correct it and restore a backup';
+const CHANGED_AT_RAISE: string =
+  'restore changed the data when the version was raised: unless that was an intended migration, correct it and ' +
+  'restore a backup. A restart ends this warning';
 
 const journalRecord = message(struct({ index: u53, timeMs: u53, command: remainingBytes }));
 /** The hash of the object after the first `position` commands of the journal. */
@@ -32,6 +42,7 @@ const hashRecord = message(
     index: u53,
     applyVersion: u53,
     hash: u32,
+    isCheckpoint: bool,
     /** If `restore` changes the data: the hashes of its results for the stored snapshot and for the object. */
     restored: appended(struct({ snapshotHash: u32, hash: u32 })),
   }),
@@ -78,6 +89,7 @@ export class MemoryProgram implements Program {
   #versionChanges: readonly VersionChange[] = [];
   /** The hash of the restored snapshot, if `restore` changes its data. */
   #inexactHash: number | undefined;
+  #hasRaiseChangedData = false;
   #snapshotFailure = 'the event memory-snapshot-failed has the reason';
 
   constructor(machine: Machine, log: LogSink) {
@@ -87,6 +99,7 @@ export class MemoryProgram implements Program {
 
   get warning(): string | undefined {
     const isOverdue = this.#journalBytes >= Math.max(this.#snapshotBytes, 1) || this.#hasOlderSnapshot();
+    if (!isOverdue && this.#hasRaiseChangedData) return CHANGED_AT_RAISE;
     if (!isOverdue) return this.#inexactHash === undefined ? undefined : INEXACT_RESTORE;
     return (
       `snapshots of the state fail (${this.#snapshotFailure}), so each command makes a restart slower: ` +
@@ -121,11 +134,11 @@ export class MemoryProgram implements Program {
     }
   }
 
-  storeHash(transaction: Transaction, index: number, isFinal: boolean): void {
+  storeHash(transaction: Transaction, index: number, occasion: HashOccasion): void {
     if (this.#snapshotBytes === 0) return;
     const { versions } = transaction;
     const snapshotHash = this.#inexactHash;
-    if (snapshotHash !== undefined && !isFinal) {
+    if (snapshotHash !== undefined && occasion === 'running') {
       // The hash needs a call of `restore`, whose side effects could change the running state.
       deleteHash(transaction);
       return;
@@ -137,6 +150,7 @@ export class MemoryProgram implements Program {
         index,
         applyVersion: versions.applyVersion,
         hash: dataHash(snapshot),
+        isCheckpoint: occasion === 'close-alone' && this.#journalLength === 0,
         restored:
           snapshotHash === undefined
             ? undefined
@@ -184,7 +198,7 @@ export class MemoryProgram implements Program {
       const restored = this.#decode(snapshot, former.applyVersion);
       // This is how an application migrates its state, but also how a faulty `restore` loses data.
       if (format >= DATA_HASH_FORMAT && dataHash(this.#encode(restored, former)) !== dataHash(snapshot))
-        this.#log.log('warn', 'raise-changed-state', { applyVersion, advice: CHANGED_AT_RAISE });
+        this.#hasRaiseChangedData = true;
       this.#writeSnapshot(transaction, restored);
     } catch (error) {
       // The raise stands, because the new version may be the one that repairs the state.
@@ -193,17 +207,14 @@ export class MemoryProgram implements Program {
     }
   }
 
-  checkpoint(transaction: Transaction): boolean {
+  checkpoint(transaction: Transaction): void {
     try {
-      if (this.#journalLength === 0) deleteHash(transaction);
+      if (this.#journalLength === 0) return;
       // No warning has preceded such a loss, and a replay of the journal avoids it.
-      else if (this.#inexactHash === undefined && this.#restoreChangesData(transaction.versions))
-        return false;
-      else this.#writeSnapshot(transaction, this.#state);
-      return true;
+      if (this.#inexactHash === undefined && this.#restoreChangesData(transaction.versions)) return;
+      this.#writeSnapshot(transaction, this.#state);
     } catch (error) {
       this.#snapshotFailed(error);
-      return false;
     }
   }
 
@@ -226,7 +237,9 @@ export class MemoryProgram implements Program {
 
   #checkReplay({ versions }: Transaction, expected: StoredHash | undefined): void {
     if (expected?.position !== this.#journalLength) return;
-    const { index, applyVersion, hash, restored } = expected;
+    const { index, applyVersion, hash, isCheckpoint, restored } = expected;
+    // Without a replay, the code may be unchanged but not deterministic. A raise, however, would replace the snapshot at once.
+    if (isCheckpoint && (this.machine.applyVersion ?? 1) <= applyVersion) return;
     const hashed = { ...versions, applyVersion };
     const snapshot = this.#encode(this.#state, hashed);
     if ([hash, restored?.hash].includes(dataHash(snapshot))) return;

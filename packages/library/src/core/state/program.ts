@@ -10,6 +10,9 @@ export interface Versioning {
   validate?(state: unknown, command: unknown, context: ApplyContext): unknown;
 }
 
+/** When a hash is stored. A node that closes does not use its state again. */
+export type HashOccasion = 'running' | 'close' | 'close-alone';
+
 /** The application's state machine, in the form that is common to both kinds of state. */
 export interface Program {
   readonly kind: 'map' | 'memory';
@@ -23,14 +26,14 @@ export interface Program {
    * it throws unless the result agrees with the stored hash.
    */
   load(transaction: Transaction, isChecked: boolean): void;
-  /** Stores a hash of what is held in memory. `index` is that of the last command. With `isFinal`, the state is not used again. */
-  storeHash?(transaction: Transaction, index: number, isFinal: boolean): void;
+  /** Stores a hash of what is held in memory. `index` is that of the last command. */
+  storeHash?(transaction: Transaction, index: number, occasion: HashOccasion): void;
   /** `encoded` is the command as it is stored in the log. */
   apply(transaction: Transaction, command: unknown, context: ApplyContext, encoded: Uint8Array): unknown;
   /** Called when the cluster begins to use the versions of the transaction. */
   raise?(transaction: Transaction, former: Versions): void;
-  /** Replaces the stored commands by their result, so that other code never applies them again. Returns whether it could. */
-  checkpoint?(transaction: Transaction): boolean;
+  /** Replaces the stored commands by their result, so that other code never applies them again. */
+  checkpoint?(transaction: Transaction): void;
   /** Returns all keys and values that a checkpoint would leave, in order. Undefined if a checkpoint is not possible. */
   export?(versions: Versions): [key: string, value: Uint8Array][] | undefined;
   /** The argument of a query. */
