@@ -33,7 +33,7 @@ test('a backup and a closed single node keep an object in memory, whatever the n
   }
 });
 
-test('a backup and a closed single node warn of a new restore that loses data, and refuse it before a raise', async () => {
+test('a closed single node refuses a new restore that loses data, and a backup warns of it', async () => {
   const same = (state: { sum: number; padding: string }) => state;
   const options = {
     dataDir: temporaryDirectory(),
@@ -48,10 +48,7 @@ test('a backup and a closed single node warn of a new restore that loses data, a
   await node.backup(target.from, patient);
   await node.close();
   const changed = { ...options, restore: options.initial };
-  await expect(openRaft({ ...changed, applyVersion: 2 })).rejects.toThrow('acceptReplayAt: 5');
-  await using lossy = await openRaft(changed);
-  expect(lossy.status().warnings).toEqual([expect.stringContaining('restore changes the state')]);
-  await lossy.close();
+  await expect(openRaft(changed)).rejects.toThrow('acceptReplayAt: 5');
   const { warnings } = await restoreRaft({ ...changed, ...target, dryRun: true });
   expect(warnings).toEqual([expect.stringContaining('restore changes the state')]);
   expect(await restoreRaft({ ...options, ...target })).toMatchObject({ warnings: [] });
@@ -98,6 +95,26 @@ test('a closed single node opens although its snapshots differ for equal data', 
     await node.propose(null, patient);
     expect(await node.propose(null, patient)).toBe(sum);
   }
+});
+
+test('a closed single node keeps warning if an unchanged restore has changed its data', async () => {
+  type State = { sum: number; padding: string };
+  let reset = {};
+  const options = {
+    dataDir: temporaryDirectory(),
+    ...adding(1),
+    applyVersion: 1,
+    initial: (): State => ({ sum: 0, padding: 'x' }),
+    snapshot: (state: State) => state,
+    restore: (state: State): State => ({ ...state, ...reset }),
+  };
+  await using node = await openRaft(options);
+  await node.propose(null, patient);
+  await node.close();
+  reset = { padding: '' };
+  await using again = await openRaft(options);
+  await again.propose(null, patient);
+  expect(again.status().warnings).toEqual([expect.stringContaining('restore changed the data')]);
 });
 
 test('a backup does not call restore', async () => {

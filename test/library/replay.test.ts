@@ -309,3 +309,12 @@ test('a raise adopts the migration in restore, and warns of the change', async (
   expect(await propose(leader)).toEqual([{ fee: 5 }]);
   expect(leader.node.status().warnings).toEqual([expect.stringContaining('restore changed the data')]);
 });
+
+test('a raise warns if the new snapshot omits a field of the old version', async () => {
+  const first = { ...inMemory(2), snapshot: (state: Fees) => state, restore: (state: Fees) => state };
+  const { leader, upgrade } = await afterTenCommands(first);
+  const snapshot = (state: Fees, { version }: SnapshotContext) =>
+    version === 1 ? state : { sum: state.sum };
+  await upgrade({ ...first, applyVersion: 2, snapshot });
+  expect(leader.node.status().warnings).toEqual([expect.stringContaining('changed the data')]);
+});

@@ -1,15 +1,6 @@
 import { compareBytes, concatBytes } from '@flotilla/base';
 import type { LogSink } from '@flotilla/ports';
-import {
-  appended,
-  bool,
-  message,
-  remainingBytes,
-  struct,
-  u32,
-  u53,
-  type ValueOf,
-} from '@flotilla/wire/layout';
+import { appended, message, remainingBytes, struct, u32, u53, type ValueOf } from '@flotilla/wire/layout';
 import type { ApplyContext, MemoryMachine } from '../../api.ts';
 import { dataHash } from '../data-hash.ts';
 import { messageOf } from '../errors.ts';
@@ -30,9 +21,9 @@ const COMMAND_OVERHEAD_BYTES = 256;
 const INEXACT_RESTORE: string =
   'restore changes the state, so a restart can lose data or make a node differ: ' +
   'correct it, so that the snapshot of its result has the same data';
-const CHANGED_AT_RAISE: string =
-  'restore changed the data when the version was raised: unless that was an intended migration, correct it and ' +
-  'restore a backup. A restart ends this warning';
+const CHANGED_DATA: string =
+  'snapshot or restore changed the data at the start or at a raise: unless that was intended, correct them and ' +
+  'restore a backup';
 
 const journalRecord = message(struct({ index: u53, timeMs: u53, command: remainingBytes }));
 /** The hash of the object after the first `position` commands of the journal. */
@@ -42,7 +33,8 @@ const hashRecord = message(
     index: u53,
     applyVersion: u53,
     hash: u32,
-    isCheckpoint: bool,
+    /** If a single node was closed without a journal: the hash of the source of `snapshot` and `restore`. Otherwise 0. */
+    sourceHash: u32,
     /** If `restore` changes the data: the hashes of its results for the stored snapshot and for the object. */
     restored: appended(struct({ snapshotHash: u32, hash: u32 })),
   }),
@@ -64,6 +56,11 @@ function partsOf(snapshot: Uint8Array): [string, Uint8Array][] {
   for (let at = 0; at < snapshot.length; at += VALUE_BYTES_MAX)
     parts.push([keyOf(SNAPSHOT, parts.length), snapshot.subarray(at, at + VALUE_BYTES_MAX)]);
   return parts;
+}
+
+/** Never 0. */
+function sourceHashOf({ snapshot, restore }: Machine): number {
+  return dataHash(encodeValue(`${snapshot}${restore}`, DATA_HASH_FORMAT)) || 1;
 }
 
 /** Only some nodes may have a hash. All delete it, because the digest covers the deletion. */
@@ -89,7 +86,7 @@ export class MemoryProgram implements Program {
   #versionChanges: readonly VersionChange[] = [];
   /** The hash of the restored snapshot, if `restore` changes its data. */
   #inexactHash: number | undefined;
-  #hasRaiseChangedData = false;
+  #hasChangedData = false;
   #snapshotFailure = 'the event memory-snapshot-failed has the reason';
 
   constructor(machine: Machine, log: LogSink) {
@@ -99,12 +96,13 @@ export class MemoryProgram implements Program {
 
   get warning(): string | undefined {
     const isOverdue = this.#journalBytes >= Math.max(this.#snapshotBytes, 1) || this.#hasOlderSnapshot();
-    if (!isOverdue && this.#hasRaiseChangedData) return CHANGED_AT_RAISE;
-    if (!isOverdue) return this.#inexactHash === undefined ? undefined : INEXACT_RESTORE;
-    return (
-      `snapshots of the state fail (${this.#snapshotFailure}), so each command makes a restart slower: ` +
-      'correct that in a new applyVersion, and keep the code of the older ones until this warning ends'
-    );
+    if (isOverdue)
+      return (
+        `snapshots of the state fail (${this.#snapshotFailure}), so each command makes a restart slower: ` +
+        'correct that in a new applyVersion, and keep the code of the older ones until this warning ends'
+      );
+    if (this.#inexactHash !== undefined) return INEXACT_RESTORE;
+    return this.#hasChangedData ? CHANGED_DATA : undefined;
   }
 
   get snapshotBytes(): number {
@@ -150,7 +148,7 @@ export class MemoryProgram implements Program {
         index,
         applyVersion: versions.applyVersion,
         hash: dataHash(snapshot),
-        isCheckpoint: occasion === 'close-alone' && this.#journalLength === 0,
+        sourceHash: occasion === 'close-alone' && this.#journalLength === 0 ? sourceHashOf(this.machine) : 0,
         restored:
           snapshotHash === undefined
             ? undefined
@@ -195,11 +193,9 @@ export class MemoryProgram implements Program {
     try {
       // The nodes agree only on what the former versions store. The rest depends on when each node has restarted.
       const snapshot = this.#encode(this.#state, former);
-      const restored = this.#decode(snapshot, former.applyVersion);
-      // This is how an application migrates its state, but also how a faulty `restore` loses data.
-      if (format >= DATA_HASH_FORMAT && dataHash(this.#encode(restored, former)) !== dataHash(snapshot))
-        this.#hasRaiseChangedData = true;
-      this.#writeSnapshot(transaction, restored);
+      this.#writeSnapshot(transaction, this.#decode(snapshot, former.applyVersion));
+      // The cause may be a migration, but also a `snapshot` or `restore` that loses data.
+      if (format >= DATA_HASH_FORMAT && !this.#stillEncodesAs(snapshot, former)) this.#hasChangedData = true;
     } catch (error) {
       // The raise stands, because the new version may be the one that repairs the state.
       this.#snapshotFailed(error);
@@ -237,12 +233,15 @@ export class MemoryProgram implements Program {
 
   #checkReplay({ versions }: Transaction, expected: StoredHash | undefined): void {
     if (expected?.position !== this.#journalLength) return;
-    const { index, applyVersion, hash, isCheckpoint, restored } = expected;
-    // Without a replay, the code may be unchanged but not deterministic. A raise, however, would replace the snapshot at once.
-    if (isCheckpoint && (this.machine.applyVersion ?? 1) <= applyVersion) return;
+    const { index, applyVersion, hash, sourceHash, restored } = expected;
     const hashed = { ...versions, applyVersion };
     const snapshot = this.#encode(this.#state, hashed);
     if ([hash, restored?.hash].includes(dataHash(snapshot))) return;
+    // Unchanged functions may depend on the clock or the process, which 0.6.0 allowed on a single node.
+    if (sourceHash === sourceHashOf(this.machine) && (this.machine.applyVersion ?? 1) <= applyVersion) {
+      this.#hasChangedData = true;
+      return;
+    }
     // The replay began with other data than the running object, so only their restored forms can be equal.
     if (restored !== undefined && (this.#inexactHash !== undefined || this.#hasOlderSnapshot())) {
       if (restored.snapshotHash !== this.#inexactHash) {
@@ -262,6 +261,15 @@ export class MemoryProgram implements Program {
     if (snapshot.length === 0 || this.#hasOlderSnapshot()) return;
     const hash = dataHash(this.#encode(this.#state, versions));
     this.#inexactHash = hash === dataHash(snapshot) ? undefined : hash;
+  }
+
+  #stillEncodesAs(snapshot: Uint8Array, former: Versions): boolean {
+    try {
+      return dataHash(this.#encode(this.#state, former)) === dataHash(snapshot);
+    } catch {
+      // The former version needs a field that the state no longer has.
+      return false;
+    }
   }
 
   /** The bytes of another codec can differ for equal data, so they prove nothing. */
