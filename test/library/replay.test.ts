@@ -312,9 +312,14 @@ test('a raise adopts the migration in restore, and warns of the change', async (
 
 test('a raise warns if the new snapshot omits a field of the old version', async () => {
   const first = { ...inMemory(2), snapshot: (state: Fees) => state, restore: (state: Fees) => state };
-  const { leader, upgrade } = await afterTenCommands(first);
+  const { cluster, leader, upgrade } = await afterTenCommands(first);
   const snapshot = (state: Fees, { version }: SnapshotContext) =>
     version === 1 ? state : { sum: state.sum };
   await upgrade({ ...first, applyVersion: 2, snapshot });
   expect(leader.node.status().warnings).toEqual([expect.stringContaining('changed the data')]);
+  // This node started less than one interval of the log ago.
+  const last = cluster.nodes.at(-1) as TestNode;
+  const logged = last.events.length;
+  await cluster.finish(last.node.close());
+  expect(last.events.slice(logged)).toContain('node-warning');
 });

@@ -310,7 +310,11 @@ export class NodeCore {
     const failure = this.#checkReplica();
     const isDrained = this.#closeAtMs !== undefined && host.drain() && this.#calls.size === 0;
     if (failure !== undefined || isDrained || now() >= (this.#closeAtMs ?? Number.POSITIVE_INFINITY)) {
-      if (failure === undefined) this.#saver.close();
+      if (failure === undefined) {
+        // The next start would not repeat every warning.
+        this.#health.logWarnings();
+        this.#saver.close();
+      }
       this.#stop(failure);
       return;
     }
