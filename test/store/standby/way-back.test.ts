@@ -183,6 +183,16 @@ test('an interrupted promotion is not finished after another cluster has replace
     });
     await takeover.record(undefined);
     await expect(standby.promote(primary, { acceptLoss: true })).rejects.toThrow('which is this cluster');
+    // With a key, the unsigned record proves nothing.
+    const unverified = {
+      acceptLoss: true,
+      verifyKey: generateKeyPairSync('ml-dsa-65')
+        .publicKey.export({ type: 'spki', format: 'pem' })
+        .toString(),
+    };
+    await expect(standby.promote(primary, unverified)).rejects.toMatchObject({
+      reason: 'succession-unknown',
+    });
     expect(standby.marker?.role).toBe('opening');
   }));
 

@@ -64,7 +64,7 @@ export function checkResumable(
   if (isLossless || acceptLoss === true) return;
   throw refusal(
     'loss-not-accepted',
-    `an unfinished promotion has fixed its restore point, and the destination does not rule out writes after ${new Date(point.time).toISOString()}${finding === undefined ? '' : ` (${finding})`}: check the location and the key, or add --accept-loss to give up such writes. If the primary has served since, keep that open instead, with \`flotilla standby demote --undo\` if necessary, and replace this standby by empty stores`,
+    `an unfinished promotion has fixed its restore point, and the destination does not rule out writes after ${new Date(point.time).toISOString()}${finding === undefined ? '' : ` (${finding})`}: check the location and the key, or add --accept-loss to give up such writes. If the primary has served since, keep that open instead, with \`flotilla standby demote --undo\` if necessary, and replace this standby by empty stores once you have saved any writes that it has accepted`,
   );
 }
 

@@ -2,7 +2,7 @@ import { BackupError } from '../backup/backup-error.ts';
 import { readPointFile } from '../backup/points/point-file.ts';
 import { refusal } from '../backup/restore-target.ts';
 import { SuccessionRecords } from '../backup/succession/records.ts';
-import { replacementText, stateOf } from '../backup/succession/state.ts';
+import { mayBeReplaced, replacementText, stateOf } from '../backup/succession/state.ts';
 import type { PointState, StandbyCluster } from './cluster.ts';
 import { PointFeed } from './point-feed.ts';
 import { haveSameData } from './positions.ts';
@@ -18,7 +18,7 @@ type Loss = Pick<PromotionPlan, 'isLossless' | 'finding'>;
 export async function checkNotReplaced(
   { core: { clusterId } }: StandbyCluster,
   point: PointRef,
-  { from, signKey, verifyKey }: PromoteOptions,
+  { from, signKey, verifyKey, force }: PromoteOptions,
 ): Promise<void> {
   const entries = await new SuccessionRecords(from, clusterId, { signKey, verifyKey })
     .read()
@@ -27,10 +27,15 @@ export async function checkNotReplaced(
       throw error;
     });
   const state = stateOf(entries, { since: point.time });
-  if (state.kind !== 'replaced') return;
+  if (!mayBeReplaced(state) || (state.kind === 'unknown' && force === true)) return;
+  if (state.kind === 'unknown')
+    throw refusal(
+      'succession-unknown',
+      `${replacementText(clusterId, state)}, which is this cluster: make sure that no other cluster serves, and add --take-over --force`,
+    );
   throw refusal(
     'already-promoted',
-    `${replacementText(clusterId, state)}, which is this cluster, so its promotion cannot be finished: use the successor, and replace this cluster by empty stores. If the successor is lost, restore its backups with \`flotilla restore\``,
+    `${replacementText(clusterId, state)}, which is this cluster, so its promotion cannot be finished: use the successor, and replace this cluster by empty stores once you have saved any writes that it has accepted. If the successor is lost, restore its backups with \`flotilla restore\``,
   );
 }
 

@@ -25,6 +25,7 @@ const SPREAD_MS = 2_000;
 const POLL_MS = 20;
 
 type ChangeRequest = Extract<AdminRequest, { method: 'changeAuth' }>;
+type Change = ChangeRequest['params']['change'];
 
 export interface AuthAdminOptions extends FeatureContext {
   readonly authorizer: Authorizer;
@@ -54,13 +55,15 @@ export function serveAuth(options: AuthAdminOptions): void {
   });
 }
 
-const REVOCATIONS: ReadonlySet<string> = new Set(['revokeUser', 'revokeRole', 'removeUser', 'removeRole']);
+const REVOCATIONS: ReadonlySet<Change['action']> = new Set([
+  'revokeUser',
+  'revokeRole',
+  'removeUser',
+  'removeRole',
+]);
 
 /** A closed cluster accepts changes, because its own admins must stay revocable. */
-function siteWarning(
-  config: ClusterConfig,
-  { action }: ChangeRequest['params']['change'],
-): string | undefined {
+function siteWarning(config: ClusterConfig, { action }: Change): string | undefined {
   const role = config.extensions?.standby?.role;
   if (role === 'demoted')
     return 'This cluster is demoted, so the change may not reach its successor: repeat it there after the promotion';
