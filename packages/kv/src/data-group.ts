@@ -293,9 +293,9 @@ export class DataGroup {
     loadSplitPoints(this.#store, shard);
   }
 
-  /** The names of the feeds whose readers have something to learn from the last entry. */
+  /** @deprecated Use `polls.changes`. */
   get changedFeeds(): ReadonlySet<string> {
-    return this.#watches.changed;
+    return new Set(this.polls.changes.keys());
   }
 
   /** The format whose rules apply follows. Only an upgrade entry raises it, so all replicas switch at one index. */

@@ -169,7 +169,7 @@ test('idle watches send no polls, and keep one per group after moves', () =>
     expect(total(cluster, 'polls')).toBe(2 * 50 + 2);
     const reads = [1, 2]
       .flatMap((gid) => cluster.dataGroup(cluster.leader(gid), gid) ?? [])
-      .map(({ polls }) => vi.spyOn(polls, 'read'));
+      .map(({ polls }) => vi.spyOn(polls, 'readPositions'));
     await sleep(cluster, 30_000);
     expect(reads.map(({ mock }) => mock.calls.length)).toEqual([3, 3]);
     await db.put('7/a', '');

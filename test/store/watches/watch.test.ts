@@ -154,7 +154,7 @@ test('an event arrives no later than the result of its put, and wakes only its o
   cluster.run(100);
   const replicas = cluster.stores.flatMap(({ node }) => [...node.host.replicas()]);
   const reads = replicas.flatMap(({ machine }) =>
-    machine instanceof DataGroup ? vi.spyOn(machine.polls, 'read') : [],
+    machine instanceof DataGroup ? vi.spyOn(machine.polls, 'readPositions') : [],
   );
   cluster.put('{a}1', 'v');
   expect(consumer?.events).toHaveLength(1);

@@ -246,7 +246,7 @@ describe('the switch', () => {
     const timeFloor = rig.now + 5_000;
     rig.rewriteShard(0, (shard) => Object.assign(shard, { timeFloor }));
     step(rig);
-    expect(rig.group.changedFeeds.size).toBe(1);
+    expect(rig.group.polls.changes.size).toBe(1);
     rig.restart();
     const half = { depth: 1, epoch: 2, fence: 5, timeFloor, isWhole: true };
     expect(storedShards(rig.store, rig.prefix)).toMatchObject([half, half]);

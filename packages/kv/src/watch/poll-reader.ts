@@ -19,6 +19,7 @@ import type { ShardTable } from '../shards/shard-table.ts';
 import { type ColdHole, noteHole } from '../tiering/stub.ts';
 import type { Feed } from './feed.ts';
 import type { FullFeeds } from './shard-feeds.ts';
+import type { SharedReads } from './shared-reads.ts';
 import type { WatchTable } from './watch-table.ts';
 
 /** Weight of the events that one poll may examine, including those of other feeds: a few milliseconds of work. */
@@ -32,6 +33,14 @@ interface Progress {
   examinedBytes: number;
   events: number;
   readonly holes: ColdHole[] | undefined;
+}
+
+/** What a response has delivered. */
+export interface PollOutcome {
+  readonly events: number;
+  readonly bytesLeft: number;
+  /** The new revision of each position. Undefined unless all of them are valid, and have no further events. */
+  readonly revisions: readonly number[] | undefined;
 }
 
 export interface WatchUsage {
@@ -61,6 +70,11 @@ export class PollReader {
     return this.#watches.context.filters.size > 0;
   }
 
+  /** By the name of a feed, the shards in which the last entry added an event to it, or removed it. */
+  get changes(): ReadonlyMap<string, readonly number[]> {
+    return this.#watches.context.changed;
+  }
+
   /** The limits in force. Undefined at format 2. */
   get policy(): WatchPolicy | undefined {
     return this.#watches.context.policy;
@@ -85,17 +99,31 @@ export class PollReader {
   }
 
   /** Writes one result per position, and takes no further event after `bytesMax`. Returns the number of events. */
-  read({ filter, positions }: Poll, bytesMax: number, out: Writer, owner = 0, holes?: ColdHole[]): number {
+  read(poll: Poll, bytesMax: number, out: Writer, owner = 0, holes?: ColdHole[]): number {
+    return this.readPositions(poll, bytesMax, out, owner, holes).events;
+  }
+
+  /** Like `read`, with the whole outcome. */
+  readPositions(
+    { filter, positions }: Pick<Poll, 'filter' | 'positions'>,
+    bytesMax: number,
+    out: Writer,
+    owner: number,
+    holes: ColdHole[] | undefined,
+  ): PollOutcome {
     const progress = { bytesLeft: bytesMax, examinedBytes: 0, events: 0, holes };
+    const { sharedReads } = this.#watches.context;
+    const revisions: number[] = [];
     for (const position of positions) {
       const shard = this.#lookup.find(position.shard, position.depth, position.epoch, out);
       if (shard === undefined) continue;
       const feed = coveringFeed(shard, filter, owner, position);
       if (isExhausted(shard, feed, position)) writeNotReady(out, 'restoring');
       else if (feed === undefined) writeStatus(out, Status.cursorExpired);
-      else writeEvents(shard, feed, position, progress, out);
+      else if (writeShared(sharedReads, shard, feed, position, progress, out)) revisions.push(shard.revision);
     }
-    return progress.events;
+    const { events, bytesLeft } = progress;
+    return { events, bytesLeft, revisions: revisions.length === positions.length ? revisions : undefined };
   }
 }
 
@@ -121,13 +149,47 @@ function isExhausted(shard: Shard, feed: Feed | undefined, { revision }: PollPos
   return feed === undefined ? shard.standby?.role !== 'demoted' : feed.nextAfter(revision) === undefined;
 }
 
+/** Like `writeEvents`, but reads the history only once for all watchers of the feed. */
+function writeShared(
+  sharedReads: SharedReads,
+  shard: Shard,
+  feed: Feed,
+  position: PollPosition,
+  progress: Progress,
+  out: Writer,
+): boolean {
+  const next = feed.nextAfter(position.revision);
+  if (next === undefined) return writeEvents(shard, feed, position, progress, out);
+  const { bytesLeft, events } = progress;
+  const shared = sharedReads.get(feed, next);
+  if (shared !== undefined && shared.weight < bytesLeft) {
+    out.raw(shared.bytes);
+    progress.bytesLeft -= shared.weight;
+    progress.events += shared.events;
+    return true;
+  }
+  const [at, holes] = [out.length, progress.holes?.length];
+  const isCurrent = writeEvents(shard, feed, position, progress, out);
+  if (isCurrent && holes === progress.holes?.length) {
+    const bytes = out.bytes.subarray(at, out.length);
+    sharedReads.add(feed, {
+      next,
+      bytes,
+      weight: bytesLeft - progress.bytesLeft,
+      events: progress.events - events,
+    });
+  }
+  return isCurrent;
+}
+
+/** Returns whether the reader is then current. */
 function writeEvents(
   shard: Shard,
   feed: Feed,
   position: PollPosition,
   progress: Progress,
   out: Writer,
-): void {
+): boolean {
   const at = beginEvents(out);
   const isFull = (): boolean => progress.bytesLeft <= 0 || progress.examinedBytes >= EXAMINED_BYTES_MAX;
   let count = 0;
@@ -153,4 +215,5 @@ function writeEvents(
   // A closed shard never confirms that a watch is current, because another cluster may have later changes.
   const hasMore = next !== undefined || shard.isClosed;
   endEvents(out, at, count, next === undefined ? shard.revision : next - 1, hasMore);
+  return !hasMore;
 }

@@ -190,7 +190,7 @@ export class ShardFeeds {
     this.#lastRevision = revision;
     for (const feed of feeds) {
       feed.noteEvent(revision);
-      context.changed.add(feed.filter.name);
+      context.markChanged(feed, this.#shard.number);
       if (!hasPolicy || revision <= feed.eventsUntil) continue;
       feed.eventsUntil = revision + EVENTS_AHEAD;
       context.unsaved.set(feed, this);
@@ -199,7 +199,7 @@ export class ShardFeeds {
 
   /** Tells the readers of all feeds to look again. */
   markAllChanged(): void {
-    for (const feed of this.#feeds()) this.#context.changed.add(feed.filter.name);
+    for (const feed of this.#feeds()) this.#context.markChanged(feed, this.#shard.number);
   }
 
   /** Removes feeds and events that are too old, for a cost of about `itemsMax`. Returns the cost. */
@@ -284,7 +284,7 @@ export class ShardFeeds {
     this.#shard.delete(SystemItemType.feed, feed.id);
     this.#index.delete(feed);
     this.#user(feed.owner).delete(feed);
-    context.changed.add(feed.filter.name);
+    context.markChanged(feed, this.#shard.number);
     context.unsaved.delete(feed);
     context.filters.release(feed.filter);
   }

@@ -1,6 +1,7 @@
 import { defaultWatchPolicy, FEED_RENEWAL_MS, supports, type WatchPolicy, watchLimits } from '@flotilla/wire';
 import type { Feed } from './feed.ts';
 import { FilterPool } from './filter-pool.ts';
+import { SharedReads } from './shared-reads.ts';
 
 /** What the context reads of the group's record. */
 interface GroupRules {
@@ -20,8 +21,9 @@ export class WatchContext {
   /** The weight of the histories of all serving shards. */
   historyBytes = 0;
 
-  /** The names of the feeds whose readers have something to learn. */
-  readonly changed: Set<string> = new Set();
+  /** By the name of a feed, the shards in which its readers have something to learn. A shard may be listed twice. */
+  readonly changed: Map<string, number[]> = new Map();
+  readonly sharedReads: SharedReads = new SharedReads();
   /** At format 2, the shards whose history exceeds its limit. */
   readonly oversized: Set<ShardUpkeep> = new Set();
   /** The feeds to store at the end of the entry. */
@@ -55,6 +57,12 @@ export class WatchContext {
 
   get isOverBudget(): boolean {
     return this.historyBytes > (this.policy?.retentionBytes ?? Number.POSITIVE_INFINITY);
+  }
+
+  markChanged({ filter: { name } }: Feed, shard: number): void {
+    const shards = this.changed.get(name);
+    if (shards === undefined) this.changed.set(name, [shard]);
+    else if (shards.at(-1) !== shard) shards.push(shard);
   }
 
   /** What removing an event counts against the item limit of an entry. A removal reads the event. */

@@ -39,13 +39,8 @@ export class WatchTable {
     this.#context = new WatchContext(group);
   }
 
-  get context(): Pick<WatchContext, 'policy' | 'filters' | 'historyBytes'> {
+  get context(): Pick<WatchContext, 'policy' | 'filters' | 'historyBytes' | 'changed' | 'sharedReads'> {
     return this.#context;
-  }
-
-  /** The names of the feeds for which the last entry added an event, or that it removed from a shard or this group. */
-  get changed(): ReadonlySet<string> {
-    return this.#context.changed;
   }
 
   /** The bytes that the current entry has written for watches, beyond one copy of each value. Always 0 at format 2. */
@@ -76,6 +71,7 @@ export class WatchTable {
   beginEntry(): void {
     const context = this.#context;
     if (context.changed.size > 0) context.changed.clear();
+    context.sharedReads.clear();
     context.addedCost = 0;
     context.extraWork = 0;
   }
@@ -149,6 +145,7 @@ export class WatchTable {
   #loadFeeds(shard: Shard): ShardFeeds {
     const items = this.#items;
     const watched: WatchedShard = {
+      number: shard.number,
       revision: () => shard.revision,
       advanceRevision: () => shard.advanceRevision(),
       scan: (type, fromId, visit, idPrefix) => items.scan(shard, type, fromId, visit, idPrefix),

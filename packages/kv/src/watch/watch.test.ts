@@ -150,10 +150,10 @@ describe('events', () => {
     const rig = upgraded();
     const [first, second] = [new Follower(rig, key('a')), new Follower(rig, key('b'))];
     rig.put('a', '1');
-    expect([...rig.group.changedFeeds]).toEqual([feedName(key('a'))]);
+    expect([...rig.group.polls.changes.keys()]).toEqual([feedName(key('a'))]);
     expect([first, second].map(({ poll }) => rig.group.polls.isIdle(poll))).toEqual([false, true]);
     rig.put('c', '1');
-    expect([...rig.group.changedFeeds]).toEqual([]);
+    expect([...rig.group.polls.changes.keys()]).toEqual([]);
   });
 
   test('a poll examines a bounded part of the history', () => {
@@ -284,7 +284,7 @@ test('a move carries feeds and unread events, and emits none of its own', () => 
   source.put('a1', '', { op: Op.delete });
   source.put('a2', '2');
   expect(move.finish().answer).toBe(MoveAnswer.active);
-  expect([...source.group.changedFeeds]).toEqual([feedName(prefix('a'))]);
+  expect([...source.group.polls.changes.keys()]).toEqual([feedName(prefix('a'))]);
   expect(follower.once(source)).toMatchObject({ status: Status.moved, gid: 8, epoch: 2 });
   target.put('a3', '3', { epoch: 2 });
   follower.epoch = 2;

@@ -4,6 +4,7 @@ type Visit<T> = (id: Uint8Array, payload: Uint8Array) => T;
 
 /** What feeds and events need from their shard: its revision, and the methods of `SystemItems` for it. */
 export interface WatchedShard {
+  readonly number: number;
   revision(): number;
   advanceRevision(): void;
   scan(type: SystemItemType, fromId: Uint8Array, visit: Visit<boolean>, idPrefix?: Uint8Array): void;

@@ -6,6 +6,7 @@ import {
   type Poll,
   protocolSupports,
   type Read,
+  type WatchFilter,
   writeBatchDenied,
   writeBatchWait,
   writeDenied,
@@ -64,9 +65,19 @@ export function checkRead({ access, protocol }: Caller, read: Read, out: Writer)
  * answered. One without positions reveals nothing.
  */
 export function checkPoll(access: Access, { request, filter, positions }: Poll, out: Writer): boolean {
+  return checkWatch(access, request, positions.length === 0 ? undefined : filter, out);
+}
+
+/** Like `checkPoll`. A heartbeat has no filter. */
+export function checkWatch(
+  access: Access,
+  request: number,
+  filter: WatchFilter | undefined,
+  out: Writer,
+): boolean {
   const staleness = access.staleness();
   if (staleness !== undefined) writeBatchWait(out, request, BatchStatus.notNow, STALE_RETRY_MS, staleness);
-  else if (positions.length === 0 ? access.has('user') : mayWatch(access.rights, filter)) return true;
+  else if (filter === undefined ? access.has('user') : mayWatch(access.rights, filter)) return true;
   else writeBatchDenied(out, request, access.deny('watch', 'read'));
   return false;
 }

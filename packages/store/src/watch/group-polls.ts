@@ -5,6 +5,7 @@ interface Named {
   readonly name: string;
   readonly userId: number;
   readonly isStanding: boolean;
+  readonly subscription?: object | undefined;
 }
 
 /** The polls of one user for one filter. */
@@ -17,6 +18,8 @@ interface Use {
 
 interface FeedPolls<P> {
   readonly waiting: Set<P>;
+  /** The polls that stay open, while they are being answered. */
+  answering: Set<P> | undefined;
   uses: readonly Use[];
 }
 
@@ -40,21 +43,25 @@ export class GroupPolls<P extends Named> {
   }
 
   opened({ name, userId }: P): void {
-    const polls = this.#byFeed.get(name) ?? { waiting: new Set<P>(), uses: [] };
+    const polls = this.#byFeed.get(name) ?? { waiting: new Set<P>(), answering: undefined, uses: [] };
     const use = polls.uses.find((each) => each.userId === userId);
     if (use === undefined) polls.uses = polls.uses.concat({ userId, open: 1, endedAtMs: 0 });
     else use.open++;
     this.#byFeed.set(name, polls);
   }
 
-  ended({ name, userId }: P, nowMs: number): void {
+  ended(open: P, nowMs: number): void {
+    const { name, userId } = open;
+    this.#byFeed.get(name)?.answering?.delete(open);
     const use = this.#byFeed.get(name)?.uses.find((each) => each.userId === userId) as Use;
     use.open--;
     use.endedAtMs = nowMs;
   }
 
   startWaiting(open: P): void {
-    this.#byFeed.get(open.name)?.waiting.add(open);
+    const polls = this.#byFeed.get(open.name);
+    polls?.answering?.delete(open);
+    polls?.waiting.add(open);
     if (!open.isStanding) this.timed.add(open);
   }
 
@@ -62,6 +69,18 @@ export class GroupPolls<P extends Named> {
   stopWaiting(open: P): boolean {
     this.timed.delete(open);
     return this.#byFeed.get(open.name)?.waiting.delete(open) === true;
+  }
+
+  startAnswering(open: P): void {
+    const polls = this.#byFeed.get(open.name);
+    this.stopWaiting(open);
+    if (polls === undefined || open.subscription === undefined) return;
+    polls.answering ??= new Set();
+    polls.answering.add(open);
+  }
+
+  answeringFor(name: string): Iterable<P> {
+    return this.#byFeed.get(name)?.answering ?? [];
   }
 
   waitingFor(name: string): Iterable<P> {

@@ -3,10 +3,12 @@ import { feedName } from '@flotilla/kv';
 import { type Poll, readPoll } from '@flotilla/wire';
 import type { ClientConnection } from '../rpc/client-connection.ts';
 import type { GroupPolls } from './group-polls.ts';
+import { SUBSCRIPTION_BYTES, Subscription } from './subscription.ts';
 
 /** Estimates the memory of an open poll with this body. */
-export function pollBytes(body: Uint8Array, { filter }: Poll): number {
-  return 640 + filter.key.length + body.length;
+export function pollBytes(body: Uint8Array, { filter, staysOpen }: Poll): number {
+  const bytes = 640 + filter.key.length + body.length;
+  return staysOpen === true ? bytes + SUBSCRIPTION_BYTES + filter.key.length : bytes;
 }
 
 export function isHeartbeat({ isStanding, positions }: Poll): boolean {
@@ -26,6 +28,10 @@ export class OpenPoll {
   readonly isStanding: boolean;
   readonly ignoresEvents: boolean;
   readonly bytes: number;
+  /** Defined if the poll stays open after a reply. */
+  readonly subscription: Subscription | undefined;
+  /** Whether the client has cancelled the poll while it was being answered. */
+  isCancelled = false;
   readonly #body: Uint8Array;
 
   constructor(
@@ -45,6 +51,7 @@ export class OpenPoll {
     this.ignoresEvents = this.isStanding && poll.bytesMax === 0;
     this.bytes = pollBytes(body, poll);
     this.#body = new Uint8Array(body);
+    this.subscription = poll.staysOpen === true ? new Subscription(this.#body, poll) : undefined;
   }
 
   decode(): Poll {

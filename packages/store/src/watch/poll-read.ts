@@ -1,6 +1,6 @@
 import { Writer } from '@flotilla/base';
 import type { ReadBatch, Refusal, Replica } from '@flotilla/host';
-import type { ColdHole } from '@flotilla/kv';
+import type { ColdHole, PollOutcome } from '@flotilla/kv';
 import {
   BatchStatus,
   beginResults,
@@ -12,11 +12,13 @@ import {
   writeBatchWait,
   writeConfirmation,
 } from '@flotilla/wire';
-import { checkPoll } from '../auth/check-requests.ts';
+import { writeChangedIndexes } from '@flotilla/wire/internal/open-polls';
+import { checkPoll, checkWatch } from '../auth/check-requests.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
 import type { ColdReads } from '../tiering/cold-reads.ts';
 import type { ColdFailure } from '../tiering/value-cache.ts';
 import { isHeartbeat, type OpenPoll } from './open-poll.ts';
+import type { Subscription } from './subscription.ts';
 
 /** How long a poll waits for the leader to confirm its leadership. */
 const CONFIRM_MS = 3_000;
@@ -27,7 +29,12 @@ export interface PollOwner {
   writeNotLeader(out: Writer, request: number, replica: Replica): void;
   /** Which standing polls of the connection have nothing to report in the applied state. */
   confirmation(connection: ClientConnection): Confirmation;
-  /** Called when the poll has been answered, with this many events. */
+  /** Whether the replica still leads in the term of these polls. */
+  isLed(group: OpenPoll['group']): boolean;
+  mayStayOpen(open: OpenPoll): boolean;
+  /** Called after a reply with this many events that is not the last one. */
+  staysOpen(open: OpenPoll, events: number): void;
+  /** Called after the last reply, which had this many events. */
   ended(open: OpenPoll, events: number): void;
 }
 
@@ -52,6 +59,8 @@ export class PollRead implements ReadBatch {
   #lengthAt = 0;
   #holes: ColdHole[] = [];
   #events = 0;
+  /** Defined if the evaluated reply is not the last one. */
+  #progress: PollOutcome | undefined;
 
   constructor(owner: PollOwner, open: OpenPoll, nowMs: number) {
     this.#owner = owner;
@@ -60,19 +69,61 @@ export class PollRead implements ReadBatch {
   }
 
   evaluate(): void {
-    const { connection, group, arrivedAt, userId } = this.#open;
-    const poll = this.#open.decode();
-    const out = this.#out;
-    out.reset();
+    const { subscription } = this.#open;
+    this.#out.reset();
     this.#holes = [];
     this.#events = 0;
+    this.#progress = undefined;
+    if (subscription === undefined) this.#readAll();
+    else this.#readChanges(subscription);
+  }
+
+  get #waitedMs(): number {
+    return Math.min(WAITED_MS_MAX, Math.floor(this.#startedAt - this.#open.arrivedAt));
+  }
+
+  #readAll(): void {
+    const { connection, group, userId } = this.#open;
+    const poll = this.#open.decode();
+    const out = this.#out;
     if (!checkPoll(connection.access, poll, out)) return;
     this.#lengthAt = beginResults(out, poll.request);
-    out.u32(Math.min(WAITED_MS_MAX, Math.floor(this.#startedAt - arrivedAt)));
+    out.u32(this.#waitedMs);
     if (isHeartbeat(poll)) writeConfirmation(out, this.#owner.confirmation(connection));
     const bytesMax = connection.isCrowded() ? 0 : Math.min(poll.bytesMax, POLL_BYTES_MAX);
     this.#events = group.replica.machine.polls.read(poll, bytesMax, out, userId, this.#holes);
     endResults(out, this.#lengthAt);
+  }
+
+  #readChanges(subscription: Subscription): void {
+    const { connection, group, request, userId } = this.#open;
+    const out = this.#out;
+    // A follower could serve the read, but its state may have changed without a mark in the subscription.
+    if (!this.#owner.isLed(group)) {
+      this.#owner.writeNotLeader(out, request, group.replica);
+      return;
+    }
+    const { filter, changedIndexes } = subscription;
+    if (!checkWatch(connection.access, request, filter, out)) return;
+    this.#lengthAt = beginResults(out, request);
+    const isLastAt = out.reserve(1);
+    out.u32(this.#waitedMs);
+    writeChangedIndexes(out, changedIndexes);
+    const positions = changedIndexes.map((index) => subscription.positions.at(index));
+    const bytesMax = connection.isCrowded() ? 0 : subscription.bytesLeft;
+    const outcome = group.replica.machine.polls.readPositions(
+      { filter, positions },
+      bytesMax,
+      out,
+      userId,
+      this.#holes,
+    );
+    const isComplete = outcome.revisions !== undefined && this.#holes.length === 0;
+    const isLast = !isComplete || outcome.bytesLeft <= 0 || !this.#owner.mayStayOpen(this.#open);
+    out.patchU8(isLastAt, Number(isLast));
+    endResults(out, this.#lengthAt);
+    this.#events = outcome.events;
+    if (!isLast) this.#progress = outcome;
   }
 
   deliver(): void {
@@ -84,8 +135,16 @@ export class PollRead implements ReadBatch {
   }
 
   #reply(): void {
-    this.#open.connection.replies.raw(this.#out.bytes.subarray(0, this.#out.length));
-    this.#end(this.#events);
+    const { connection, subscription } = this.#open;
+    connection.replies.raw(this.#out.bytes.subarray(0, this.#out.length));
+    if (this.#progress?.revisions === undefined) {
+      this.#end(this.#events);
+      return;
+    }
+    subscription?.advance(this.#progress.revisions, this.#progress.bytesLeft);
+    // Sending can close the connection, which ends only the polls that wait.
+    this.#owner.staysOpen(this.#open, this.#events);
+    pollReplied(connection);
   }
 
   /** Fetches the previous values that are cold. An event is sent without one that is lost, because no write can repair it. */

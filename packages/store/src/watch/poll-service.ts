@@ -31,6 +31,8 @@ const OPEN_BYTES_MAX = 134_217_728;
 /** The last part of it is for heartbeats, without which the polls that were admitted would end too. */
 const HEARTBEAT_BYTES = 8_388_608;
 const OVERLOADED_RETRY_MS = 1_000;
+/** A client with more unread bytes must ask again for further events, so that they do not gather in this store. */
+const UNREAD_BYTES_MAX = 65_536;
 
 export interface PollServiceOptions extends FeatureContext {
   readonly logTime: () => number;
@@ -58,7 +60,7 @@ interface StandingPolls {
 
 /**
  * Serves the polls of watches. A poll with nothing to report waits here, without waking its group, until an entry
- * changes its feed. The store keeps nothing for a watch between polls.
+ * changes its feed. A poll that stays open then waits again. The store keeps nothing for a watch between polls.
  */
 export class PollService implements PollOwner {
   readonly coldReads: ColdReads;
@@ -130,7 +132,7 @@ export class PollService implements PollOwner {
       standing.lastRequest = open.request;
       this.#standing.set(connection, standing);
     }
-    if (!poll.mayWait || !replica.machine.polls.isIdle(poll, open.userId)) {
+    if (!poll.mayWait || this.#hasNews(open, poll)) {
       this.#answer(open);
       return;
     }
@@ -138,10 +140,22 @@ export class PollService implements PollOwner {
     open.group.startWaiting(open);
   }
 
-  /** Handles a frame that cancels a standing poll. A poll that no longer waits is answered as usual. */
+  /** Whether a new poll must be answered at once. */
+  #hasNews({ group, userId, subscription }: OpenPoll, poll: Poll): boolean {
+    const { polls } = group.replica.machine;
+    if (polls.isIdle(poll, userId)) return false;
+    for (const position of subscription === undefined ? [] : poll.positions)
+      if (!polls.isIdle({ ...poll, positions: [position] }, userId))
+        subscription?.markChanged(position.shard);
+    return true;
+  }
+
+  /** Handles a frame that cancels a standing poll. A poll that no longer waits gets its last reply. */
   #onCancel(connection: ClientConnection, body: Uint8Array): void {
     const open = this.#standing.get(connection)?.byRequest.get(new Reader(body).u32());
-    if (open === undefined || !open.group.stopWaiting(open)) return;
+    if (open === undefined) return;
+    open.isCancelled = true;
+    if (!open.group.stopWaiting(open)) return;
     writeBatchStatus(connection.replies, open.request, BatchStatus.expired);
     pollReplied(connection);
     this.ended(open, 0);
@@ -157,12 +171,17 @@ export class PollService implements PollOwner {
   /** Called after each entry. The polls that it concerns are answered in the same turn. */
   applied(replica: Replica): void {
     if (!isDataReplica(replica)) return;
-    const { polls, changedFeeds } = replica.machine;
+    const { polls } = replica.machine;
     const group = replica.isLeader && polls.hasFeeds ? this.#groupOf(replica) : this.#groups.get(replica);
     if (group === undefined) return;
-    for (const name of changedFeeds) {
+    for (const [name, shards] of polls.changes) {
+      for (const { subscription } of group.answeringFor(name))
+        for (const shard of shards) subscription?.markChanged(shard);
       for (const open of group.waitingFor(name)) {
-        if (!open.ignoresEvents || !polls.isIdle(open.decode(), open.userId)) this.#answer(open);
+        const { subscription } = open;
+        if (subscription !== undefined) for (const shard of shards) subscription.markChanged(shard);
+        if (subscription?.hasChanges ?? (!open.ignoresEvents || !polls.isIdle(open.decode(), open.userId)))
+          this.#answer(open);
       }
     }
   }
@@ -172,11 +191,10 @@ export class PollService implements PollOwner {
    * one confirmation of leadership per group, however many watches there are, and lets the group quiesce in between.
    */
   tick(): void {
-    const { host, now, clients } = this.#options;
+    const { now, clients } = this.#options;
     const isDue = this.#release.takeIfDue();
     for (const [replica, group] of this.#groups) {
-      const isRunning = replica.broken === undefined && host.replica(replica.group.gid) === replica;
-      if (!isRunning || !replica.isLeader || replica.raft.term !== group.term) {
+      if (!this.isLed(group)) {
         this.#groups.delete(replica);
         for (const open of group.allWaiting()) {
           if (group.stopWaiting(open)) new PollRead(this, open, now()).refused({ kind: 'not-leader' });
@@ -191,6 +209,12 @@ export class PollService implements PollOwner {
       clients.flush();
     }
     this.#mustRecheck = false;
+  }
+
+  isLed({ replica, term }: GroupPolls<OpenPoll>): boolean {
+    const isRunning =
+      replica.broken === undefined && this.#options.host.replica(replica.group.gid) === replica;
+    return isRunning && replica.isLeader && replica.raft.term === term;
   }
 
   #denied(group: GroupPolls<OpenPoll>): readonly OpenPoll[] {
@@ -213,6 +237,22 @@ export class PollService implements PollOwner {
   confirmation(connection: ClientConnection): Confirmation {
     const standing = this.#standing.get(connection);
     return { lastRequest: standing?.lastRequest ?? 0, excepted: [...(standing?.answering ?? [])] };
+  }
+
+  mayStayOpen({ connection, isCancelled }: OpenPoll): boolean {
+    return !isCancelled && connection.waitingBytes <= UNREAD_BYTES_MAX;
+  }
+
+  staysOpen(open: OpenPoll, events: number): void {
+    const { connection, group, request } = open;
+    if (!connection.isOpen) {
+      this.ended(open, events);
+      return;
+    }
+    this.#eventsSent += events;
+    this.#standing.get(connection)?.answering.delete(request);
+    connection.vouch();
+    group.startWaiting(open);
   }
 
   ended(open: OpenPoll, events: number): void {
@@ -244,7 +284,7 @@ export class PollService implements PollOwner {
 
   #answer(open: OpenPoll): void {
     const { group, connection } = open;
-    group.stopWaiting(open);
+    group.startAnswering(open);
     if (!connection.isOpen) {
       this.ended(open, 0);
       return;

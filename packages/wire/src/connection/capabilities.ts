@@ -7,6 +7,8 @@ export const Capability = {
   groupScans: 1,
   /** A merged scan can return a stamp, and a later read can validate the range against it. */
   scanStamps: 2,
+  /** A standing poll can stay open after a reply, and its replies name only the shards that have changed. */
+  openPolls: 4,
 } as const;
 
 /** What the stores of this version announce. */

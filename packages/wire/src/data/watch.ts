@@ -1,5 +1,6 @@
 import { concatBytes, DecodeError, putU32, putU53, type Reader, u32At, Writer } from '@flotilla/base';
 import { limits } from '../limits.ts';
+import { POSITION_BYTES } from './open-polls.ts';
 import { type Result, readResult, Status } from './results.ts';
 
 /**
@@ -14,8 +15,8 @@ import { type Result, readResult, Status } from './results.ts';
  *   event:    revision u53 · createVersion u53 (0: deleted) · key bytes16 · value bytes32
  *             [has previous u8 · [previous bytes32]]
  *
- * `wait` is 0, 1 for `mayWait`, or 2 for `isStanding`. A standing poll without positions is a heartbeat. It waits like an
- * ordinary poll, and its results confirm that the connection's standing polls in that group have nothing to report:
+ * `wait` is 0, 1 for `mayWait`, 2 for `isStanding`, or 3 for `staysOpen`. A standing poll without positions is a heartbeat. It
+ * waits like an ordinary poll, and its results confirm that the connection's standing polls in that group have nothing to report:
  *
  *   results:  waited ms u32 · last request u32 · count u32 · excepted request u32…
  */
@@ -43,7 +44,6 @@ export const POLL_WAIT_MS = 10_000;
 /** Event bytes after which a store ends its response to a poll. */
 export const POLL_BYTES_MAX = 1_048_576;
 
-const POSITION_BYTES = 15;
 const EVENT_HEAD_BYTES = 22;
 const PREVIOUS_HEAD_BYTES = 5;
 
@@ -59,6 +59,7 @@ export interface WatchFilter {
 
 const PREVIOUS_BIT = 128;
 const STANDING = 2;
+const OPEN = 3;
 const FILTER_BYTES_MAX = 1 + limits.keyBytes;
 
 export function encodeFilter({ kind, key, previous }: WatchFilter): Uint8Array {
@@ -123,6 +124,11 @@ export interface Poll {
    * the wait either, and the poll only shows that its feeds are in use. Sent only in a cluster of format 3.
    */
   readonly isStanding?: boolean;
+  /**
+   * A standing poll gets several replies, which together take `bytesMax`. It needs the capability `openPolls`, and positions in
+   * ascending order of their shards. `open-polls.ts` describes the replies.
+   */
+  readonly staysOpen?: boolean;
   /** The last event of the response may exceed it. */
   readonly bytesMax: number;
   readonly filter: WatchFilter;
@@ -132,7 +138,8 @@ export interface Poll {
 export function writePoll(out: Writer, poll: Poll): void {
   out.u32(poll.request);
   out.u32(poll.gid);
-  out.u8(poll.isStanding === true ? STANDING : Number(poll.mayWait));
+  if (poll.staysOpen === true) out.u8(OPEN);
+  else out.u8(poll.isStanding === true ? STANDING : Number(poll.mayWait));
   out.u32(poll.bytesMax);
   out.bytes16(encodeFilter(poll.filter));
   out.u32(poll.positions.length);
@@ -147,7 +154,7 @@ export function writePoll(out: Writer, poll: Poll): void {
 /** Throws `DecodeError` if the poll is malformed. The result does not refer to the reader's bytes. */
 export function readPoll(from: Reader): Poll {
   const [request, gid, wait, bytesMax] = [from.u32(), from.u32(), from.u8(), from.u32()];
-  if (wait > STANDING) throw new DecodeError(`a poll with wait mode ${wait}`, { wait });
+  if (wait > OPEN) throw new DecodeError(`a poll with wait mode ${wait}`, { wait });
   const filter = decodeFilter(from.bytes16(FILTER_BYTES_MAX));
   if (filter === undefined) throw new DecodeError('a poll with an invalid filter');
   const positions: PollPosition[] = [];
@@ -155,7 +162,12 @@ export function readPoll(from: Reader): Poll {
     positions.push({ shard: from.u16(), epoch: from.u32(), depth: from.u8(), revision: from.u53() });
   }
   from.expectEnd();
-  return { request, gid, mayWait: wait > 0, isStanding: wait === STANDING, bytesMax, filter, positions };
+  const poll = { request, gid, mayWait: wait > 0, isStanding: wait >= STANDING, bytesMax, filter, positions };
+  if (wait !== OPEN) return poll;
+  const isAscending = positions.every(({ shard }, at) => shard > (positions[at - 1]?.shard ?? -1));
+  if (!isAscending || positions.length === 0 || bytesMax === 0)
+    throw new DecodeError('a poll that stays open needs a byte limit, and positions in ascending order');
+  return { ...poll, staysOpen: true };
 }
 
 /** The results of a heartbeat. */

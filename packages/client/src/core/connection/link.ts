@@ -27,6 +27,8 @@ import { Standby, type StandbyOwner } from './standby.ts';
 export interface Pending {
   readonly operations: number;
   onReply(reply: BatchReply): void;
+  /** If further replies follow this one, handles it and returns true. */
+  onPartialReply?(reply: BatchReply): boolean;
   onAdminReply(payload: Uint8Array): void;
   /** Called if the connection ends before the reply arrives. */
   onLost(reason: string): void;
@@ -347,6 +349,7 @@ export class Link implements ChannelEvents, StandbyOwner {
       const from = new Reader(body);
       while (from.remaining > 0) {
         const reply = readBatchReply(from, makeReader);
+        if (this.pending.get(reply.request)?.onPartialReply?.(reply) === true) continue;
         const pending = this.#takePending(reply.request);
         if (this.#failpoint('reply-lost')) pending?.onLost('the reply was lost');
         else pending?.onReply(reply);

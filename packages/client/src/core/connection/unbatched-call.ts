@@ -41,6 +41,9 @@ export abstract class UnbatchedCall implements Pending {
     throw new DecodeError('unexpected batch reply to an admin request');
   }
 
+  /** Also receives the partial replies to an abandoned attempt, because the link must know that more follow. */
+  onPartialReply?(reply: BatchReply): boolean;
+
   onAdminReply(_payload: Uint8Array): void {
     this.onLost('the store sent an unexpected admin reply');
     throw new DecodeError('unexpected admin reply');
@@ -77,6 +80,7 @@ export abstract class UnbatchedCall implements Pending {
     const pending: Pending = {
       operations: this.operations,
       onReply: (reply) => accept() && this.onReply(reply),
+      onPartialReply: (reply) => this.onPartialReply?.(reply) === true,
       onAdminReply: (payload) => accept() && this.onAdminReply(payload),
       onLost: (reason) => accept() && this.onLost(reason),
     };

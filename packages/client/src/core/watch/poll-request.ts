@@ -1,4 +1,4 @@
-import { type Reader, Writer } from '@flotilla/base';
+import { DecodeError, type Reader, Writer } from '@flotilla/base';
 import {
   type BatchReply,
   BatchStatus,
@@ -14,21 +14,30 @@ import {
   Status,
   writePoll,
 } from '@flotilla/wire';
+import { readChangedIndexes } from '@flotilla/wire/internal/open-polls';
 import type { Link } from '../connection/link.ts';
 import { UnbatchedCall } from '../connection/unbatched-call.ts';
 import type { ClientPorts } from '../options.ts';
 
 /** A store answers within its waiting time plus a read. */
 const TIMEOUT_MS = POLL_WAIT_MS + 5_000;
+/** A standing poll can wait for days, in which the store's clock gains on this one. NTP slews each by at most 0.05%. */
+const CLOCK_RATE_MIN = 0.999;
 
 export interface PollResponse {
   /** The results reflect every change before this monotonic time. */
   readonly confirmedAtMs: number;
-  /** In the order of the poll's positions. */
-  readonly results: readonly (EventsResult | Result)[];
+  /** In the order of the poll's positions. A shard without a result has no further events. */
+  readonly results: readonly (EventsResult | Result | undefined)[];
   /** What a heartbeat confirms. Other polls omit it. */
   readonly confirmation?: Confirmation | undefined;
 }
+
+/** A reply after which the poll stays open. It has all events of the changed shards, by the index of their position. */
+export type OnChanges = (
+  changes: readonly (readonly [number, EventsResult])[],
+  confirmedAtMs: number,
+) => void;
 
 /**
  * One attempt of a poll. The poller repeats it, because its shards may then belong to different groups. It ends at most
@@ -40,6 +49,7 @@ export class PollRequest extends UnbatchedCall {
    * heartbeat itself.
    */
   readonly isStanding: boolean;
+  readonly staysOpen: boolean;
   protected override readonly waitsForTransfers: boolean = true;
   readonly #link: Link;
   readonly #count: number;
@@ -47,6 +57,7 @@ export class PollRequest extends UnbatchedCall {
   readonly #withPrevious: boolean;
   readonly #sentAtMs: number;
   readonly #done: (response: PollResponse | undefined) => void;
+  readonly #onChanges: OnChanges | undefined;
   #request = 0;
 
   /** Sends the poll. `done` receives undefined if it was rejected, was lost or timed out. */
@@ -55,11 +66,14 @@ export class PollRequest extends UnbatchedCall {
     link: Link,
     poll: Omit<Poll, 'request'>,
     done: (response: PollResponse | undefined) => void,
+    onChanges?: OnChanges,
   ) {
     const nowMs = ports.clock.monoMs();
     const isStanding = poll.isStanding === true && poll.positions.length > 0;
     super(ports, isStanding ? Number.POSITIVE_INFINITY : nowMs + TIMEOUT_MS);
     this.isStanding = isStanding;
+    this.staysOpen = poll.staysOpen === true;
+    this.#onChanges = onChanges;
     this.#link = link;
     this.#count = poll.positions.length;
     this.#isHeartbeat = poll.isStanding === true && !isStanding;
@@ -93,6 +107,23 @@ export class PollRequest extends UnbatchedCall {
     this.#done(undefined);
   }
 
+  override onPartialReply(reply: BatchReply): boolean {
+    if (!this.staysOpen || reply.status !== BatchStatus.results) return false;
+    const from = reply.results;
+    // The flag of the last reply, which `onReply` does not read again.
+    if (from.bool()) return false;
+    if (this.isDone) return true;
+    const confirmedAtMs = this.#readConfirmedAt(from);
+    const changes = readChangedIndexes(from, this.#count).map((index) => {
+      const result = readPollResult(from, this.#withPrevious);
+      if (result.status === Status.events && !result.more) return [index, result] as const;
+      throw new DecodeError('a poll stays open although a shard is not current');
+    });
+    from.expectEnd();
+    this.#onChanges?.(changes, confirmedAtMs);
+    return true;
+  }
+
   override onReply(reply: BatchReply): void {
     let response: PollResponse | undefined;
     try {
@@ -114,12 +145,18 @@ export class PollRequest extends UnbatchedCall {
   }
 
   #decode(from: Reader): PollResponse {
-    // Over a long wait, the store's clock may run ahead of this one.
-    const confirmedAtMs = Math.min(this.#sentAtMs + from.u32(), this.ports.clock.monoMs());
+    const confirmedAtMs = this.#readConfirmedAt(from);
     const confirmation = this.#isHeartbeat ? readConfirmation(from) : undefined;
-    const results = Array.from({ length: this.#count }, () => readPollResult(from, this.#withPrevious));
+    const results = Array.from<EventsResult | Result | undefined>({ length: this.#count });
+    for (const index of this.staysOpen ? readChangedIndexes(from, this.#count) : results.keys())
+      results[index] = readPollResult(from, this.#withPrevious);
     from.expectEnd();
     return { confirmedAtMs, results, confirmation };
+  }
+
+  #readConfirmedAt(from: Reader): number {
+    const waitedMs = from.u32() * (this.isStanding ? CLOCK_RATE_MIN : 1);
+    return Math.min(this.#sentAtMs + waitedMs, this.ports.clock.monoMs());
   }
 
   #end(response: PollResponse | undefined): void {

@@ -1,4 +1,12 @@
-import { type ShardEvent, Status, type WatchFilter, type WatchPosition, waitReasonOf } from '@flotilla/wire';
+import {
+  type EventsResult,
+  type ShardEvent,
+  Status,
+  type WatchFilter,
+  type WatchPosition,
+  waitReasonOf,
+} from '@flotilla/wire';
+import { Capability } from '@flotilla/wire/internal/capabilities';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, failure } from '../failure.ts';
 import { FAILURES_MAX, retryDelayMs } from '../retry/backoff.ts';
@@ -19,7 +27,7 @@ export interface PollerOwner {
   readonly wantsEvents: boolean;
   /** Event bytes that its polls request together, divided equally among the shards. */
   readonly requestBytes: number;
-  /** Called before new polls are sent. */
+  /** Called before polls are sent or continued. */
   beforePolls(): void;
   onEvents(position: WatchPosition, events: readonly ShardEvent[]): void;
   /** Called when a shard has split. Returns the positions in the halves that can hold matching keys. */
@@ -55,7 +63,7 @@ interface OpenPoll {
 
 /**
  * Fetches the events of one filter. Each shard is in exactly one place: idle, in a poll, or waiting for a leader
- * search. Its position changes only with the response to that poll, which rules out gaps and duplicates.
+ * search. Its position changes only with the replies to that poll, which rules out gaps and duplicates.
  */
 export class Poller {
   readonly #services: PollerServices;
@@ -115,7 +123,11 @@ export class Poller {
 
   /** Polls the idle shards at the end of this turn, so that those of one group share a poll. */
   wake(): void {
-    if (this.#isDue || (this.#idle.length === 0 && (this.#holds === 0 || !this.#owner.wantsEvents))) return;
+    if (this.#idle.length > 0 || (this.#holds > 0 && this.#owner.wantsEvents)) this.#pollSoon();
+  }
+
+  #pollSoon(): void {
+    if (this.#isDue) return;
     this.#isDue = true;
     this.#core.ports.timers.soon(() => {
       this.#isDue = false;
@@ -133,6 +145,8 @@ export class Poller {
   #pollIdle(): void {
     this.#owner.beforePolls();
     const isHold = !this.#owner.wantsEvents;
+    for (const request of this.#polls.keys())
+      if (isHold && request.staysOpen) this.#idle.push(...this.#recall(request));
     // Events gather while these shards wait. A poller that counted as current would take others back to its positions.
     if (isHold) for (const source of this.#idle) source.isCurrent = false;
     if (isHold && !hasWatchPolicy(this.#core)) return;
@@ -152,7 +166,7 @@ export class Poller {
     for (const [gid, sources] of byGroup) this.#poll(gid, sources, isHold);
   }
 
-  #poll(gid: number, sources: readonly Source[], isHold: boolean): void {
+  #poll(gid: number, sources: Source[], isHold: boolean): void {
     const { routes, ports } = this.#core;
     const link = this.#core.leaderLink(gid);
     if (link === undefined) {
@@ -160,13 +174,17 @@ export class Poller {
       return;
     }
     const mayWait = isHold || sources.every((source) => source.isCurrent);
+    const isStanding = mayWait && hasWatchPolicy(this.#core);
+    const staysOpen = isStanding && !isHold && (link.capabilities & Capability.openPolls) !== 0;
+    if (staysOpen) sources.sort((left, right) => left.shard - right.shard);
     const request: PollRequest = new PollRequest(
       ports,
       link,
       {
         gid,
         mayWait,
-        isStanding: mayWait && hasWatchPolicy(this.#core),
+        isStanding,
+        staysOpen,
         bytesMax: isHold ? 0 : Math.ceil((this.#owner.requestBytes * sources.length) / this.#sources.length),
         filter: this.#filter,
         positions: sources.map(({ shard, depth, revision }) => {
@@ -178,6 +196,7 @@ export class Poller {
         if (response === undefined) this.#search(sources);
         else this.#onResponse(open, response);
       },
+      (changes, confirmedAtMs) => this.#onChanges(open, changes, confirmedAtMs),
     );
     const leaveHeartbeat = request.isStanding
       ? this.#services.heartbeats.add(ports, link, gid, request, (atMs) => this.#confirm(open, atMs))
@@ -199,8 +218,9 @@ export class Poller {
 
   #onResponse({ gid, sources, isHold }: OpenPoll, { confirmedAtMs, results }: PollResponse): void {
     const served: Source[] = [];
-    for (const [at, result] of results.entries()) {
+    for (const [at, found] of results.entries()) {
       const source = sources[at] as Source;
+      const result = found ?? { status: Status.events, revision: source.revision, more: false, events: [] };
       source.isExhausted =
         result.status === Status.notReady && waitReasonOf(result.retryAfterMs) === 'restoring';
       if (result.status === Status.cursorExpired) {
@@ -229,7 +249,7 @@ export class Poller {
       source.revision = result.revision;
       source.failures = 0;
       source.isCurrent = !result.more && !isHold;
-      if (source.isCurrent) source.confirmedAtMs = confirmedAtMs;
+      if (source.isCurrent) source.confirmedAtMs = Math.max(source.confirmedAtMs, confirmedAtMs);
     }
     const closed = this.#core.closure.current;
     if (closed !== undefined && this.#sources.every(({ isExhausted }) => isExhausted)) {
@@ -239,6 +259,21 @@ export class Poller {
     this.#idle.push(...served);
     this.wake();
     this.#owner.onResponse();
+  }
+
+  #onChanges(
+    open: OpenPoll,
+    changes: readonly (readonly [number, EventsResult])[],
+    confirmedAtMs: number,
+  ): void {
+    for (const [at, { events, revision }] of changes) {
+      const source = open.sources[at] as Source;
+      if (events.length > 0) this.#owner.onEvents(source, events);
+      source.revision = revision;
+    }
+    // The poll must end if the consumers still have no room after this turn.
+    this.#pollSoon();
+    this.#confirm(open, confirmedAtMs);
   }
 
   #confirm({ sources, isHold }: OpenPoll, atMs: number): void {
