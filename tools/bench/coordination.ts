@@ -52,23 +52,28 @@ function casesOf(chosen: readonly Suite[]): Case[] {
 }
 
 function timingOf(stretch = 1): Timing {
-  return { seconds: seconds * stretch, warmupSeconds: seconds / 3 };
+  return { seconds: seconds * stretch, warmupSeconds: (seconds * stretch) / 3 };
 }
 
 async function measureFlotilla(
   checkout: Checkout | undefined,
-  cases: readonly Case[],
+  isChosen: (each: Case) => boolean,
 ): Promise<Record<string, Found>> {
   const found: Record<string, Found> = {};
-  if (checkout === undefined || cases.length === 0) return found;
-  await withCluster(checkout, temporaryDirectory(), LAYOUT, async (subject) => {
-    for (const load of WARMUP_LOADS)
-      await warmUp(load.callers, warmupOperations, await prepareLoad(subject.db, load));
-    for (const { name, run, stretch } of cases) {
-      progress(`  ${checkout.name}: ${name}`);
-      found[name] = await run(subject, timingOf(stretch));
-    }
-  });
+  const shared: Pick<Suite, 'cases' | 'shards'> = {
+    cases: casesOf(suites.filter(({ isAlone }) => !isAlone)),
+  };
+  for (const { cases, shards = LAYOUT.shards } of [shared, ...suites.filter(({ isAlone }) => isAlone)]) {
+    if (checkout === undefined || !cases.some(isChosen)) continue;
+    await withCluster(checkout, temporaryDirectory(), { ...LAYOUT, shards }, async (subject) => {
+      for (const load of WARMUP_LOADS)
+        await warmUp(load.callers, warmupOperations, await prepareLoad(subject.db, load));
+      for (const { name, run, stretch } of cases.filter(isChosen)) {
+        progress(`  ${checkout.name}: ${name}`);
+        found[name] = await run(subject, timingOf(stretch));
+      }
+    });
+  }
   return found;
 }
 
@@ -112,18 +117,15 @@ function guardRow(): RatioRow {
 
 try {
   const cases = casesOf(suites);
-  const releaseCases = cases.filter(({ onRelease }) => onRelease);
+  const isOnRelease = ({ onRelease }: Case): boolean => onRelease === true;
   const driver = cases.some(({ etcd }) => etcd !== undefined) ? await EtcdDriver.build() : undefined;
-  const release = releaseCases.length > 0 ? installRelease(RELEASE) : undefined;
+  const release = cases.some(isOnRelease) ? installRelease(RELEASE) : undefined;
   const rounds: Round[] = [];
   while (rounds.length < roundCount) {
     progress(`round ${rounds.length + 1} of ${roundCount}`);
     rounds.push({
-      [RELEASE]: await measureFlotilla(release, releaseCases),
-      flotilla: {
-        ...(await measureFlotilla(workingTree, casesOf(suites.filter(({ isAlone }) => !isAlone)))),
-        ...(await measureFlotilla(workingTree, casesOf(suites.filter(({ isAlone }) => isAlone)))),
-      },
+      [RELEASE]: await measureFlotilla(release, isOnRelease),
+      flotilla: await measureFlotilla(workingTree, () => true),
       etcd: await measureEtcd(driver, cases),
     });
   }

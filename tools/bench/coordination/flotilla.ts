@@ -17,6 +17,8 @@ const WATCH_OPENERS = 64;
 export interface Subject {
   readonly db: Db;
   readonly stores: readonly Store[];
+  /** Opens another client. */
+  connect(): Promise<Db>;
 }
 
 /** A measurement, and the figures that only some cases have. */
@@ -24,6 +26,8 @@ export interface Found extends Measurement {
   /** Calls that ended with an unknown outcome. */
   readonly unknown?: number;
   readonly overtaken?: number;
+  /** CPU time of all servers per event that a watcher received. */
+  readonly eventUs?: number;
   /** Per watch: the time to open all of them, and the growth of a store's resident memory and of the client's objects. */
   readonly openMs?: number;
   readonly storeKiB?: number;

@@ -1,13 +1,14 @@
-import { formatCount } from '../../../packages/base/src/index.ts';
+import { formatCount, plural } from '../../../packages/base/src/index.ts';
 import type { EtcdLoad } from '../etcd/driver.ts';
 import { type Load, loadOf, type Timing } from '../lib/load.ts';
 import type { Target } from '../lib/ratios.ts';
 import { measureHandovers, measureHotKey } from './contention.ts';
 import { type Found, measureBesideWatches, measureCommits, measureLoad, type Subject } from './flotilla.ts';
+import { measureWatchers } from './watchers.ts';
 
 /** What is measured in a round, and the figures that are derived from it. */
 
-export const RELEASE = '0.2.0';
+export const RELEASE = '0.6.0';
 
 export type System = 'flotilla' | 'etcd' | typeof RELEASE;
 
@@ -37,6 +38,8 @@ export interface Suite {
   readonly ratios: readonly Ratio[];
   /** Whether it needs a cluster without the feeds of other cases. */
   readonly isAlone?: true;
+  /** The shards of that cluster. Default: as for the other cases. */
+  readonly shards?: number;
 }
 
 function caseOf(name: string, load: Load): Case {
@@ -61,12 +64,13 @@ function uncontended(): Suite {
 
 function transfers(): Suite {
   const [spread, crowded] = [loadOf('txn', 128, 10_000), loadOf('txn', 128, 10)];
-  const many: Case = { ...caseOf('transfers, 10,000 accounts', spread), etcd: spread };
+  const many: Case = { ...caseOf('transfers, 10,000 accounts', spread), etcd: spread, onRelease: true };
   const few: Case = { ...caseOf('transfers, 10 accounts', crowded), etcd: crowded, stretch: 2 };
   return {
     cases: [many, few],
     ratios: [
       rate('transfer rate / etcd', many, 'etcd', 2),
+      rate(`transfer rate / ${RELEASE}`, many, RELEASE, 0.95),
       { name: 'callers that commit, 10 accounts', field: 'served', of: few, target: { least: 1 } },
     ],
   };
@@ -99,11 +103,13 @@ function locks(): Suite {
     name: 'lock handovers, 100 waiters',
     run: ({ db }, timing) => measureHandovers(db, callers, timing),
     etcd: { ...loadOf('put', callers), workload: 'lock' },
+    onRelease: true,
   };
   return {
     cases: [of],
     ratios: [
       rate('lock handovers / etcd', of, 'etcd', 1),
+      rate(`lock handovers / ${RELEASE}`, of, RELEASE, 0.95),
       { name: 'overtaken waiters', field: 'overtaken', of, target: 'none' },
     ],
   };
@@ -150,6 +156,38 @@ function watches(count: number): Suite {
   };
 }
 
+function watchers(): Suite {
+  // The first case also compiles the code of the others.
+  const rows = [100, 1, 1_000].flatMap((count) => [16, 1].map((writers) => ({ count, writers })));
+  const cases = rows.map(({ count, writers }): Case => {
+    const load = loadOf('watch', writers);
+    return {
+      name: `${plural(count, 'watcher')}, ${plural(writers, 'writer')}`,
+      run: (subject, timing) => measureWatchers(subject, count, load, timing),
+      etcd: { ...load, watchers: count },
+      onRelease: true,
+      stretch: count === 1_000 ? 4 : 2,
+    };
+  });
+  const ratios = cases.flatMap((of, at): Ratio[] => {
+    const { count } = rows[at] as (typeof rows)[number];
+    const ratio = (what: string, field: keyof Found, to: 'etcd' | typeof RELEASE, most?: number): Ratio => ({
+      name: `${of.name}: ${what} / ${to}`,
+      field,
+      of,
+      to,
+      ...(most !== undefined && { target: { most } }),
+    });
+    return [
+      ratio('CPU per event', 'eventUs', RELEASE, count > 1 ? 0.15 : undefined),
+      ratio('CPU per event', 'eventUs', 'etcd', count > 1 ? 2 : undefined),
+      ratio('p99 of delivery', 'p99Ms', 'etcd', count === 100 ? 1.5 : undefined),
+    ];
+  });
+  // As many as `flotilla store` creates.
+  return { isAlone: true, shards: 256, cases, ratios };
+}
+
 /**
  * The groups of rows, in the order of execution. The comparison with the release is first, so that both clusters have done
  * the same work. Feeds outlive their watches, so `latency` is the last on its cluster.
@@ -162,5 +200,6 @@ export function suitesOf(watchCount: number): Readonly<Record<string, Suite>> {
     locks: locks(),
     latency: latency(),
     watches: watches(watchCount),
+    watchers: watchers(),
   };
 }

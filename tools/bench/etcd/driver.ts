@@ -9,6 +9,8 @@ export interface EtcdLoad extends Omit<Load, 'workload'> {
   readonly workload: Load['workload'] | 'lock' | 'ycsb';
   /** Default: all callers share one. */
   readonly connections?: number;
+  /** Watches of one prefix, each with its own connection. */
+  readonly watchers?: number;
 }
 
 /** Runs main.go, which loads etcd through its Go client. */
@@ -26,7 +28,9 @@ export class EtcdDriver {
     requirePrograms(['etcd', 'go'], 'etcd-server, golang-go and golang-etcd-server-dev');
     const version = /\d\S*/.exec(await outputOf('etcd', ['--version']))?.[0] ?? 'of unknown version';
     progress(`building the driver for etcd ${version}`);
-    const sources = ['main.go', 'replay.go', 'serve.go'].map((name) => join(import.meta.dirname, name));
+    const sources = ['main.go', 'replay.go', 'serve.go', 'watch.go'].map((name) =>
+      join(import.meta.dirname, name),
+    );
     return new EtcdDriver(await buildGo(sources), version);
   }
 
@@ -62,10 +66,11 @@ export class EtcdDriver {
 
 type Flags = Readonly<Record<string, string | number>>;
 
-function argumentsOf({ endpoints }: EtcdCluster, load: EtcdLoad, more: Flags): string[] {
+function argumentsOf({ endpoints, pids }: EtcdCluster, load: EtcdLoad, more: Flags): string[] {
   const { valueBytes, scanDigits = 2, ...named } = load;
   const flags = {
     endpoints: endpoints.join(),
+    pids: pids.join(),
     ...named,
     'value-size': valueBytes,
     'scan-digits': scanDigits,

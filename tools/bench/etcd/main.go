@@ -25,7 +25,7 @@ import (
 
 var (
 	endpoints   = flag.String("endpoints", "", "comma-separated client URLs of all members")
-	workload    = flag.String("workload", "put", "put, get, scan, txn, lock or, for fill, ycsb")
+	workload    = flag.String("workload", "put", "put, get, scan, txn, lock, watch or, for fill, ycsb")
 	action      = flag.String("action", "measure", "fill writes the keys of the workload, warm runs -operations, measure runs them and then for -duration, compact frees unused space, and serve runs the jobs on standard input")
 	operations  = flag.Int64("operations", 0, "operations of the warm-up")
 	callers     = flag.Int("callers", 128, "concurrent operations")
@@ -53,6 +53,8 @@ type measurement struct {
 	MaxMs        float64 `json:"maxMs"`
 	// Share of the callers that completed an operation during the measurement.
 	Served float64 `json:"served"`
+	// CPU time of all members per delivered event.
+	EventUs float64 `json:"eventUs,omitempty"`
 }
 
 func must(err error) {
@@ -195,7 +197,7 @@ func prepare(client *clientv3.Client) (operation, error) {
 
 func fill(client *clientv3.Client) {
 	switch *workload {
-	case "lock":
+	case "lock", "watch":
 	case "txn":
 		preload(client, accountKey, func() string { return "0" })
 	case "ycsb":
@@ -324,6 +326,10 @@ func main() {
 		serve(clients)
 	case "warm", "measure":
 		awaitMembers(urls)
+		if *workload == "watch" {
+			must(json.NewEncoder(os.Stdout).Encode(measureWatchers(clients, urls)))
+			return
+		}
 		run, err := prepare(clients[0])
 		must(err)
 		warm(clients, run)
