@@ -106,7 +106,7 @@ test('a store ends the poll of a client that does not read, and serves the other
     await sleep(cluster, 10);
     expect([stalled.length, other.length]).toEqual([0, 20]);
     const unread = staysOpen.mock.calls.map(([{ connection }]) => connection.waitingBytes);
-    expect(Math.max(...unread)).toBeLessThan(65_536 + 2 * 41_000);
+    expect(Math.max(...unread)).toBeLessThan(131_072 + 2 * 41_000);
     cluster.delayMs = () => 0.3;
     await sleep(cluster, 1_500);
     expect(stalled).toHaveLength(20);
@@ -179,4 +179,25 @@ test("a late reply does not count as current although the store's clock has gain
     await sleep(cluster, 600);
     expect(stream.confirmedAtMs).toBeLessThanOrEqual(answeredAtMs);
     expect(stream.confirmedAtMs).toBeGreaterThan(answeredAtMs - 200);
+    // The client's clock has stopped for a minute.
+    Object.assign(open, { arrivedAt: open.arrivedAt - 60_000 });
+    await db.put('a', '');
+    await sleep(cluster, 600);
+    expect(stream.confirmedAtMs).toBeLessThanOrEqual(answeredAtMs);
+  }));
+
+test("a watch on another user's feed passes the floor of its own new feed", () =>
+  withGroup(4, async (_db, cluster) => {
+    const root = await secure(cluster);
+    const alice = await cluster.connect(credentialOf('alice'));
+    const cursor = await root.watch({ prefix: 'a/' }).ready;
+    void alice
+      .watch({ prefix: 'a/', cursor })
+      [Symbol.asyncIterator]()
+      .next()
+      .catch(() => {});
+    await sleep(cluster, 100);
+    const reads = vi.spyOn(PollReader.prototype, 'readPositions');
+    await (await cluster.connect(credentialOf('alice'))).watch({ prefix: 'a/' }).ready;
+    expect(reads.mock.calls[0]?.[0].positions).toHaveLength(4);
   }));

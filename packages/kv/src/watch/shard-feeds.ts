@@ -131,6 +131,8 @@ export class ShardFeeds {
     }
     const feed = this.#create(owner, filter);
     feed.floor = this.#shard.revision();
+    // A poll that uses another user's feed must pass this floor, because its renewals now go to the new feed.
+    this.#context.markChanged(feed, this.#shard.number);
     return feed;
   }
 

@@ -31,8 +31,11 @@ const OPEN_BYTES_MAX = 134_217_728;
 /** The last part of it is for heartbeats, without which the polls that were admitted would end too. */
 const HEARTBEAT_BYTES = 8_388_608;
 const OVERLOADED_RETRY_MS = 1_000;
-/** A client with more unread bytes must ask again for further events, so that they do not gather in this store. */
-const UNREAD_BYTES_MAX = 65_536;
+/**
+ * A client with more unread bytes must ask again for further events, so that they do not gather in this store. A relay reports
+ * what it has delivered in steps of half of this.
+ */
+const UNREAD_BYTES_MAX = 131_072;
 
 export interface PollServiceOptions extends FeatureContext {
   readonly logTime: () => number;

@@ -59,6 +59,7 @@ export class PollRequest extends UnbatchedCall {
   readonly #done: (response: PollResponse | undefined) => void;
   readonly #onChanges: OnChanges | undefined;
   #request = 0;
+  #isClockBehind = false;
 
   /** Sends the poll. `done` receives undefined if it was rejected, was lost or timed out. */
   constructor(
@@ -155,8 +156,12 @@ export class PollRequest extends UnbatchedCall {
   }
 
   #readConfirmedAt(from: Reader): number {
-    const waitedMs = from.u32() * (this.isStanding ? CLOCK_RATE_MIN : 1);
-    return Math.min(this.#sentAtMs + waitedMs, this.ports.clock.monoMs());
+    const [waitedMs, nowMs] = [from.u32(), this.ports.clock.monoMs()];
+    if (!this.isStanding) return Math.min(this.#sentAtMs + waitedMs, nowMs);
+    const atMs = this.#sentAtMs + waitedMs * CLOCK_RATE_MIN;
+    // After a suspend of this machine, every later reply would look current. The heartbeats still confirm the poll.
+    this.#isClockBehind ||= atMs > nowMs;
+    return this.#isClockBehind ? Number.NEGATIVE_INFINITY : atMs;
   }
 
   #end(response: PollResponse | undefined): void {
