@@ -131,7 +131,7 @@ test('format 3 keeps its digests and its stored hash, and format 2 has no hash',
     [
       "16bcf8aa177b2fa9",
       "c8777097d89a7e83",
-      "0000000000000000020000000000000001000000000000005afd2076",
+      "0000000000000000020000000000000001000000000000005afd207600000000",
     ]
   `);
   expect(storedBy(inMemory(), logIn(2))).not.toHaveProperty('0168');
