@@ -70,7 +70,7 @@ export class PollReader {
     return this.#watches.context.filters.size > 0;
   }
 
-  /** By the name of a feed, the shards in which the last entry added an event to it, or removed it. */
+  /** By the name of a feed, the shards in which its readers have something to learn from the last entry. */
   get changes(): ReadonlyMap<string, readonly number[]> {
     return this.#watches.context.changed;
   }
