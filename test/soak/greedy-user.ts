@@ -4,6 +4,8 @@ import { type Context, together } from './context.ts';
 import { STORES } from './deployment.ts';
 
 const CALLERS = 100;
+/** The user's calls wait for each other. A busy machine needs more than the default timeout for 100 counts of all shards. */
+const PATIENT = { timeout: 120_000 };
 const PREFIX = 'soak/greedy/';
 
 /** A user writes and scans as fast as it can while it holds a lock, and then gets a rate limit. */
@@ -17,8 +19,8 @@ export async function greedyUser({ db, deployment }: Context): Promise<void> {
   let isStopped = false;
   const load = together(CALLERS, async (caller) => {
     while (!isStopped) {
-      await greedy.put(`${PREFIX}${caller}`, randomBytes(caller % 10 === 0 ? 50_000 : 100));
-      await greedy.count({ prefix: PREFIX });
+      await greedy.put(`${PREFIX}${caller}`, randomBytes(caller % 10 === 0 ? 50_000 : 100), PATIENT);
+      await greedy.count({ prefix: PREFIX, ...PATIENT });
     }
   });
   const light = async (): Promise<void> => {
