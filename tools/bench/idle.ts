@@ -1,56 +1,26 @@
-// Measures the CPU time, memory and traffic of idle groups on each of three stores.
+// Measures what idle clusters cost: a small one beside etcd and the last release, and one with many groups.
 //
-//   npm run bench -- idle [--groups 2,1000] [--seconds 30]
-import { connect, type Db } from '../../packages/client/src/index.ts';
-import { Cluster } from '../../test/support/process/cluster.ts';
-import { removeDirectories } from '../../test/support/process/resources.ts';
-import { endAll } from '../../test/support/process/running.ts';
-import type { Store } from '../../test/support/process/server.ts';
-import { settled } from '../../test/support/process/shards.ts';
-import { pause } from '../../test/support/process/waits.ts';
-import { printLine, readOptions } from './lib/program.ts';
-import { memoryMiB, metricsOf, processorMs } from './lib/vitals.ts';
+//   npm run bench -- idle [--rows small,groups] [--groups 2,1000] [--seconds 30] [--rounds 3]
+import { compareIdleClusters } from './idle/comparison.ts';
+import { measureIdleGroups } from './idle/groups.ts';
+import { withCleanUp } from './lib/clean-up.ts';
+import { positiveOption, readOptions, refuse } from './lib/program.ts';
 
-const options = readOptions('Adds groups to three stores and prints the resource usage of each idle store.', {
+const ROWS = ['small', 'groups'];
+
+const options = readOptions('Prints the CPU time and memory of idle stores.', {
+  rows: { fallback: ROWS.join(), help: 'small compares with etcd and the last release; groups adds groups' },
   groups: { fallback: '2,1000', help: 'data group counts, ascending' },
-  seconds: { fallback: '30', help: 'settling time after the joins, and measurement duration' },
+  seconds: { fallback: '30', help: 'settling time after each change, and measurement duration' },
+  rounds: { fallback: '3', help: 'runs of the small clusters' },
 });
-const periodMs = 1_000 * Number(options.seconds);
-const GROUPS_PER_JOIN = 50;
+const rows = options.rows.split(',');
+const unknownRow = rows.find((row) => !ROWS.includes(row));
+if (unknownRow !== undefined) refuse(`--rows: "${unknownRow}" is unknown: use ${ROWS.join(', ')}`);
+const periodMs = 1_000 * positiveOption(options, 'seconds');
+const roundCount = Math.ceil(positiveOption(options, 'rounds'));
 
-async function growTo(db: Db, count: number): Promise<void> {
-  const { groups, stores } = await db.admin.config();
-  const ids = stores.map(({ storeId }) => storeId);
-  for (let last = groups.length; last < count; last += GROUPS_PER_JOIN) {
-    const length = Math.min(GROUPS_PER_JOIN, count - last);
-    await db.admin.join(Object.fromEntries(Array.from({ length }, (_, at) => [last + 1 + at, ids])));
-    await settled(db);
-  }
-}
-
-async function costOf(store: Store): Promise<string> {
-  const before = await metricsOf(store);
-  const usedMs = processorMs(store.pid);
-  await pause(periodMs);
-  const percent = (100 * (processorMs(store.pid) - usedMs)) / periodMs;
-  const memory = memoryMiB(store);
-  const after = await metricsOf(store);
-  const rate = (name: string): number => Math.round((1_000 * (after(name) - before(name))) / periodMs);
-  return (
-    `${percent.toFixed(1)} % of a core, ${memory} MiB, ${after('flotilla_groups_quiesced')} groups quiesced, ` +
-    `${rate('flotilla_peer_frames_sent_total')} frames and ${rate('flotilla_peer_sent_bytes_total')} bytes a second`
-  );
-}
-
-try {
-  const cluster = await Cluster.start();
-  await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
-  for (const count of options.groups.split(',').map(Number)) {
-    await growTo(db, count);
-    await pause(periodMs);
-    for (const cost of await Promise.all(cluster.stores.map(costOf))) printLine(`${count} groups: ${cost}`);
-  }
-} finally {
-  await endAll();
-  removeDirectories();
-}
+await withCleanUp(async () => {
+  if (rows.includes('small')) await compareIdleClusters(roundCount, periodMs);
+  if (rows.includes('groups')) await measureIdleGroups(options.groups.split(',').map(Number), periodMs);
+});

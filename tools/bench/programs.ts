@@ -28,7 +28,7 @@ export const programs: readonly Program[] = [
   ['gateway', 'gateway.ts', 'The Redis gateway against the native client'],
   ['guard', 'guard.ts', 'Simulated costs, against recorded values'],
   ['http', 'http/main.ts', "One HTTP gateway against the JSON gateway of etcd's leader; open streams"],
-  ['idle', 'idle.ts', 'CPU, memory and traffic of idle groups'],
+  ['idle', 'idle.ts', 'CPU and memory of an idle cluster beside etcd, and of many idle groups'],
   ['large-cluster', 'large-cluster/main.ts', 'A simulated large cluster'],
   ['large-state', 'large-state.ts', 'Overwrites and uncached reads of the state engine alone'],
   ['move-hot', 'move-hot.ts', 'The duration and write pause of a move, by write rate'],

@@ -18,8 +18,8 @@ interface Delivery {
 }
 
 /** Opens watches of one prefix, each with a client of its own. */
-async function openWatchers(
-  { connect }: Subject,
+export async function openWatchers(
+  { connect }: Pick<Subject, 'connect'>,
   count: number,
   onEvent: (key: string) => void,
 ): Promise<AsyncDisposable> {

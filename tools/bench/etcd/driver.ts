@@ -11,6 +11,8 @@ export interface EtcdLoad extends Omit<Load, 'workload'> {
   readonly connections?: number;
   /** Watches of one prefix, each with its own connection. */
   readonly watchers?: number;
+  /** Leases that `hold` keeps alive, each with its own connection. */
+  readonly leases?: number;
 }
 
 /** Runs main.go, which loads etcd through its Go client. */
@@ -28,7 +30,7 @@ export class EtcdDriver {
     requirePrograms(['etcd', 'go'], 'etcd-server, golang-go and golang-etcd-server-dev');
     const version = /\d\S*/.exec(await outputOf('etcd', ['--version']))?.[0] ?? 'of unknown version';
     progress(`building the driver for etcd ${version}`);
-    const sources = ['main.go', 'replay.go', 'serve.go', 'watch.go'].map((name) =>
+    const sources = ['main.go', 'hold.go', 'replay.go', 'serve.go', 'watch.go'].map((name) =>
       join(import.meta.dirname, name),
     );
     return new EtcdDriver(await buildGo(sources), version);
@@ -57,6 +59,11 @@ export class EtcdDriver {
   /** Starts a load generator that replays YCSB traces. */
   serve(cluster: EtcdCluster, load: EtcdLoad): Promise<LoadGenerator> {
     return LoadGenerator.start(this.#program, argumentsOf(cluster, load, { action: 'serve' }));
+  }
+
+  /** Opens idle watches and leases, which last until the result is disposed of. */
+  hold(cluster: EtcdCluster, load: EtcdLoad): Promise<AsyncDisposable> {
+    return LoadGenerator.start(this.#program, argumentsOf(cluster, load, { action: 'hold' }));
   }
 
   #run(cluster: EtcdCluster, load: EtcdLoad, more: Flags): Promise<string> {

@@ -26,7 +26,7 @@ import (
 var (
 	endpoints   = flag.String("endpoints", "", "comma-separated client URLs of all members")
 	workload    = flag.String("workload", "put", "put, get, scan, txn, lock, watch or, for fill, ycsb")
-	action      = flag.String("action", "measure", "fill writes the keys of the workload, warm runs -operations, measure runs them and then for -duration, compact frees unused space, and serve runs the jobs on standard input")
+	action      = flag.String("action", "measure", "fill writes the keys of the workload, warm runs -operations, measure runs them and then for -duration, compact frees unused space, hold keeps -watchers and -leases open, and serve runs the jobs on standard input")
 	operations  = flag.Int64("operations", 0, "operations of the warm-up")
 	callers     = flag.Int("callers", 128, "concurrent operations")
 	connections = flag.Int("connections", 1, "clients that the callers are divided among, each with its own TCP connection")
@@ -321,6 +321,8 @@ func main() {
 		awaitMembers(urls)
 	case "compact":
 		compact(clients[0], urls)
+	case "hold":
+		hold(urls)
 	case "serve":
 		awaitMembers(urls)
 		serve(clients)
@@ -337,6 +339,6 @@ func main() {
 			must(json.NewEncoder(os.Stdout).Encode(measure(clients, run)))
 		}
 	default:
-		log.Fatalf("-action: %q is unknown: use fill, compact, serve, warm or measure", *action)
+		log.Fatalf("-action: %q is unknown: use fill, compact, hold, serve, warm or measure", *action)
 	}
 }
