@@ -162,9 +162,14 @@ export class Deployment {
     return `${HOST}:${this.portOf(name)}`;
   }
 
+  /** The port of the first store of a separate cluster. */
+  get separatePort(): number {
+    return this.#cluster.port + SERVERS.length;
+  }
+
   /** The address for a store of a separate cluster, counted from 0. */
   separateAddress(at: number): string {
-    return `${HOST}:${this.#cluster.port + SERVERS.length + at}`;
+    return `${HOST}:${this.separatePort + at}`;
   }
 
   binary(): Binary {
@@ -196,10 +201,9 @@ export class Deployment {
 
   /** Runs the work on a new cluster of one store, and then removes its directory. Its log is not checked. */
   async withSeparateCluster(work: (db: Client.Db, directory: string) => Promise<void>): Promise<void> {
-    const port = this.#cluster.port + SERVERS.length;
     const cluster = await Cluster.bootstrap({
       binary: this.#application.binary(),
-      port,
+      port: this.separatePort,
       stores: 1,
       shards: 1,
       args: ['--layout', this.layout],

@@ -1,11 +1,12 @@
 // The soak test: runs the installed product in real time, mostly idle, with seeded bursts of ordinary use.
 //
-//   npm run test:long -- soak [--minutes 30] [--seed N] [--scale 1] [--only TEXT] [--layout range] [--steady [--plant-leak]]
+//   npm run test:long -- soak [--minutes 30] [--seed N] [--scale 1] [--only TEXT] [--layout range]
+//     [--heap-snapshots DIRECTORY | --steady [--plant-leak]]
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Prng } from '@flotilla/base';
 import { positiveOption, printLine, printTable, readOptions, refuse } from '../../tools/bench/lib/program.ts';
@@ -20,6 +21,7 @@ import type { Activity, Context } from './context.ts';
 import { ARCHIVE, Deployment, SERVERS, STORES } from './deployment.ts';
 import { checkEvidence } from './evidence.ts';
 import { PERIODS } from './growth.ts';
+import { HeapSnapshots } from './heap-snapshots.ts';
 import { httpActivities } from './http-activities.ts';
 import { libraryCluster } from './library-cluster.ts';
 import { libraryRecovery } from './library-recovery.ts';
@@ -33,6 +35,7 @@ import { placedPrefix } from './placed-prefix.ts';
 import { manualSplits, startSplitting } from './range-splits.ts';
 import { requestIds } from './request-ids.ts';
 import { ResourceSamples } from './resources.ts';
+import { restingCluster } from './resting-cluster.ts';
 import { scanningTransactions } from './scanning-transactions.ts';
 import { shellActivities } from './shell-activities.ts';
 import { Standby } from './standby.ts';
@@ -64,6 +67,10 @@ const options = readOptions('Runs the installed product under light use, and fai
   scale: { fallback: '1', help: 'multiplies the records that each burst writes' },
   only: { fallback: '', help: 'runs only the activities whose name contains this text' },
   layout: { fallback: 'hash', help: 'the shard layout: hash or range' },
+  'heap-snapshots': {
+    fallback: '',
+    help: 'a directory for snapshots of a store at half time and at the end',
+  },
   steady: {
     fallback: false,
     help: 'repeats equal rounds, after which memory, descriptors and disk must be level',
@@ -71,6 +78,9 @@ const options = readOptions('Runs the installed product under light use, and fai
   'plant-leak': { fallback: false, help: 'makes store s2 leak 100 bytes per request, so --steady must fail' },
 });
 if (options['plant-leak'] && !options.steady) refuse('--plant-leak needs --steady');
+const heapDirectory = options['heap-snapshots'];
+if (heapDirectory !== '' && options.steady) refuse('--heap-snapshots cannot be combined with --steady');
+const heap = heapDirectory === '' ? undefined : new HeapSnapshots(resolve(heapDirectory));
 const layout = options.layout === 'range' ? 'range' : 'hash';
 if (options.layout !== layout) refuse('--layout must be hash or range');
 if (options.steady && layout === 'range')
@@ -122,6 +132,7 @@ function allActivities(): [string, Activity][] {
     'a placed prefix': placedPrefix,
     ...(layout === 'range' && { 'manual splits': manualSplits }),
     'request IDs': requestIds,
+    'a cluster at rest': restingCluster,
     'a cluster of the Raft library': libraryCluster,
     'upgrade and recovery of the Raft library': libraryRecovery,
     'versions of apply': libraryVersions,
@@ -160,7 +171,11 @@ async function runRounds(context: Context, observers: Observers, standby: Standb
     }
     if (round === 0 && layout === 'hash') await run(context, 'backup and doubling', backupAndDoubling);
     await checkCluster(context, observers, standby);
+    // Only the ends of rounds are comparable.
+    if (heap !== undefined && elapsedMs() >= (durationMs * (heap.count + 1)) / 2)
+      await step('heap snapshot', () => heap.take(context.deployment));
   }
+  heap?.printGrowth();
 }
 
 /** All rounds have the same order and end in the same state, so their measurements can be compared. */
@@ -268,7 +283,9 @@ printLine(
 );
 let deployment: Deployment | undefined;
 try {
-  const settings = options.steady ? steadySettings(options['plant-leak']) : {};
+  const settings = options.steady
+    ? steadySettings(options['plant-leak'])
+    : { nodeArguments: heap?.nodeArguments ?? [] };
   // Not a step: building and downloading have no time limit.
   deployment = await Promise.race([
     Deployment.install({ ...settings, layout }, failure.reject),
