@@ -3,7 +3,6 @@
 //
 //   npm run bench -- sustained [--keys 5000000] [--seconds 40] [--rounds 3] [--data DIR]
 import { join, resolve } from 'node:path';
-import { LOOP_SAMPLE_MS } from '../../packages/server/src/metrics/process-metrics.ts';
 import { workingTree } from '../../test/support/process/checkout.ts';
 import { temporaryDirectory } from '../../test/support/process/resources.ts';
 import { dataSetOf, loadOnce } from './compare/data-set.ts';
@@ -35,9 +34,7 @@ type Results = Record<string, number>;
 /** The maximum over all stores since the last call. It includes time spent waiting for a CPU. */
 async function longestStallMs({ stores }: LocalCluster): Promise<number> {
   const metrics = await Promise.all(stores.map(metricsOf));
-  return (
-    1000 * Math.max(...metrics.map((sumOf) => sumOf('nodejs_eventloop_lag_max_seconds'))) - LOOP_SAMPLE_MS
-  );
+  return 1000 * Math.max(...metrics.map((sumOf) => sumOf('nodejs_eventloop_lag_max_seconds')));
 }
 
 async function electionsWon({ stores }: LocalCluster): Promise<number> {

@@ -15,6 +15,7 @@ import { EarlyApply } from './loop/early-apply.ts';
 import { ReadyProcessor } from './loop/ready-processor.ts';
 import { TurnScheduler } from './loop/scheduler.ts';
 import { StallGuard } from './loop/stall-guard.ts';
+import type { TickTimer } from './loop/tick-timer.ts';
 import { Ticker } from './loop/ticker.ts';
 import { Turn } from './loop/turn.ts';
 import { FrameDispatcher } from './messaging/frame-dispatcher.ts';
@@ -43,6 +44,7 @@ import type { HostTuning } from './tuning.ts';
 /** The components that `Host` delegates to. */
 export interface HostComponents {
   readonly scheduler: TurnScheduler;
+  readonly ticks: TickTimer;
   readonly background: BackgroundScheduler;
   readonly runner: ReplicaRunner;
   readonly registry: ReplicaRegistry;
@@ -116,6 +118,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
   });
   const commits = { log: committer.otherCommits, state: applier.otherCommits };
   const registry: ReplicaRegistry = new ReplicaRegistry(ports, options, tuning, gates, commits, fatal);
+  registry.onAwake = (): void => ticks.tickAfter(0);
   const space = new FreeSpace(disk, links, tuning, now);
   const earlyApply = new EarlyApply(committer, stateStore, space);
   const disks = new DiskMonitor({ space, backlog, committer, applier, links, log, tuning, now });
@@ -238,7 +241,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     failpoints,
   });
   const timing = new AdaptiveTiming({ registry, failover, pacer, peers, links, log, tuning, failpoints });
-  const ticker = new Ticker({
+  const { timer: ticks } = new Ticker({
     timing,
     scheduler,
     runner,
@@ -257,6 +260,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     tuning,
     now,
     failpoints,
+    onTick: options.onTick,
     fatal,
   });
   const peerEvents = new PeerEvents({
@@ -292,11 +296,11 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
   function start(): void {
     peerEvents.listen(links);
     lifecycle.openAll();
-    ticker.start();
+    ticks.start();
   }
 
   function stop(): void {
-    for (const component of [scheduler, background, ticker, committer, failover, applier, receiver, registry])
+    for (const component of [scheduler, background, ticks, committer, failover, applier, receiver, registry])
       component.stop();
   }
 
@@ -328,6 +332,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
 
   return {
     scheduler,
+    ticks,
     background,
     runner,
     registry,

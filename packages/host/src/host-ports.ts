@@ -37,6 +37,11 @@ export interface HostOptions {
   readonly tuning?: Partial<HostTuning>;
   /** Whether a follower accepts the entry although its disk is nearly full. Called only in that case. */
   readonly spares: (group: GroupName, data: Uint8Array) => boolean;
+  /**
+   * Called at least every 50 ms, but only about twice a second while all replicas have quiesced: see `Host.tickAfter`. `lateMs` is
+   * the time since the call was due.
+   */
+  readonly onTick?: (lateMs: number) => void;
   /** The process must exit immediately, because it can no longer guarantee durability. */
   readonly onFatal: (reason: string, exitCode: number) => void;
   /** The current log time. A leader reports it with each read index; see `ReadBatch.setLeaderTime`. */

@@ -36,6 +36,14 @@ export class Host {
     this.#components.stop();
   }
 
+  /**
+   * Ensures a call of `onTick` soon after this delay, or earlier. Work that depends on ticks while no replica may be awake must call
+   * this when it arrives, and again at each tick until it is done.
+   */
+  tickAfter(delayMs = 0): void {
+    this.#components.ticks.tickAfter(delayMs);
+  }
+
   /** Starts making the applied state durable now. `Replica.durableIndex` shows when it is. */
   flushState(): void {
     this.#components.applier.flush();
@@ -117,7 +125,7 @@ export class Host {
 
   /** Serves a linearizable read: on the leader, or on any replica through the leader's read index. */
   read(replica: Replica, batch: ReadBatch): void {
-    replica.quiet.end();
+    replica.quiet.admit(batch);
     if (this.#components.reads.add(replica, batch)) this.#components.scheduler.requestTurn();
   }
 
@@ -137,6 +145,7 @@ export class Host {
 
   /** Serves a read immediately from the locally applied state. */
   readNow(replica: Replica, batch: ReadBatch): void {
+    this.tickAfter();
     this.attempt(replica, () => {
       batch.evaluate();
       batch.deliver();

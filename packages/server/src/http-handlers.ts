@@ -6,7 +6,7 @@ import type { PeerMesh } from '@flotilla/transport';
 import type { ConsoleRoutes } from './console/routes.ts';
 import type { HttpHandlers, StaticPages } from './http.ts';
 import { CachedPage } from './metrics/cached-page.ts';
-import { ProcessMetrics } from './metrics/process-metrics.ts';
+import type { ProcessMetrics } from './metrics/process-metrics.ts';
 import { storeMetrics } from './metrics/store-metrics.ts';
 
 /** The components that the HTTP handlers read on demand. */
@@ -19,6 +19,7 @@ export interface HttpHandlerOptions {
   readonly disk: DiskSpace;
   readonly fabric: PeerMesh;
   readonly node: StoreNode;
+  readonly processMetrics: ProcessMetrics;
   readonly console: ConsoleRoutes;
   readonly pages: StaticPages;
   /** Wall-clock expiry time; undefined without TLS. */
@@ -26,8 +27,7 @@ export interface HttpHandlerOptions {
 }
 
 export function httpHandlers(options: HttpHandlerOptions): HttpHandlers {
-  const { node } = options;
-  const processMetrics = new ProcessMetrics();
+  const { node, processMetrics } = options;
   const metrics = new CachedPage(
     async () => metricsOf(options) + (await processMetrics.expose()),
     options.clock,

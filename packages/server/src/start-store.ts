@@ -46,6 +46,7 @@ import { httpHandlers } from './http-handlers.ts';
 import { resolveLocation } from './kubernetes-location.ts';
 import { detectManager, type Launch, launchOf } from './launch.ts';
 import { openListener } from './listen.ts';
+import { ProcessMetrics } from './metrics/process-metrics.ts';
 import { ObjectStores } from './objects/object-stores.ts';
 import { checkNotFenced, checkNotRecovering, FENCED_REASON, markFenced } from './recovery/markers.ts';
 import { applyTuningOf, borrowedMemoryOf, hostTuningOf, tierTuningOf } from './tuning.ts';
@@ -238,6 +239,7 @@ async function compose(
   const objectStores = new ObjectStores();
   // Restarting the container or the service of `flotilla dev` would restart all stores, and may delete their data.
   const launch = isDev ? {} : { manager: detectManager(), settingsFile };
+  const processMetrics = new ProcessMetrics();
   const node: StoreNode = new StoreNode(
     {
       clock,
@@ -262,6 +264,7 @@ async function compose(
       incarnation,
       address,
       addressVersion: peerFiles.addressVersion,
+      onTick: (lateMs) => processMetrics.recordDelay(lateMs),
       zone,
       region,
       node: config.node,
@@ -348,6 +351,7 @@ async function compose(
   const { disk } = directory;
   const certificateEndsAtMs = (): number | undefined => secrets.identity?.().expiresAtMs;
   handlers.http = httpHandlers({
+    processMetrics,
     storeId,
     incarnation,
     address,

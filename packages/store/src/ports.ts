@@ -67,6 +67,8 @@ export interface StoreOptions {
   readonly tierTuning?: Partial<TierTuning>;
   /** Without it, no scan is cached. */
   readonly rangeCache?: RangeCacheOptions | undefined;
+  /** Called at each periodic tick, with the time since it was due. */
+  readonly onTick?: (lateMs: number) => void;
   /** Called when the memory of the range cache has changed. */
   readonly onRangeCacheSize?: (bytes: number) => void;
   /** Called once, when the store finds tiering initialized. Its buffers need memory from then on. */

@@ -2,7 +2,7 @@ import type { GroupName, StoreId } from '@flotilla/base';
 import { ControllerGroup } from '@flotilla/controller';
 import { type GroupMachine, Host, type Replica } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
-import type { Socket, SocketHandler, TimerId } from '@flotilla/ports';
+import type { Socket, SocketHandler } from '@flotilla/ports';
 import {
   type ClusterConfig,
   type ClusterOverview,
@@ -29,8 +29,6 @@ import { listedVoter } from './placement/replica-reconciler.ts';
 import type { StoreOptions, StorePorts } from './ports.ts';
 import { collectStats, type StoreStats } from './stats.ts';
 
-const TICK_MS = 50;
-
 /**
  * One store: a host with replicas of many groups, the client RPC service, and the drivers that reconcile the
  * replicas with the config. This class owns the lifecycle and the cluster ID. All I/O goes through ports.
@@ -45,7 +43,6 @@ export class StoreNode {
   readonly #lifecycle: Lifecycle;
   readonly #drain: Drain;
   #clusterId: string;
-  #timer: TimerId | undefined;
   #stopped = false;
 
   constructor(ports: StorePorts, options: StoreOptions) {
@@ -104,7 +101,6 @@ export class StoreNode {
     this.#holder.load();
     this.host.start();
     this.#lifecycle.reconcile();
-    this.#scheduleTick();
   }
 
   /** Returns the rights of a client that the server handles itself, such as a browser. */
@@ -130,7 +126,6 @@ export class StoreNode {
   stop(): void {
     if (this.#stopped) return;
     this.#stopped = true;
-    if (this.#timer !== undefined) this.#ports.timers.clear(this.#timer);
     this.#lifecycle.stop();
     this.host.stop();
   }
@@ -188,6 +183,7 @@ export class StoreNode {
       listedVoter: (group) => listedVoter(this.#holder.config, group, options.storeId),
       onFatal: options.onFatal,
       logTime: () => this.#components.logClock.nowMs(),
+      onTick: (lateMs) => this.#onTick(lateMs),
       onTurnEnd: () => this.#onTurnEnd(),
       onFrame: (storeId, _lane, kind, body) => this.#lifecycle.onFrame(storeId, kind, body),
       onPeer: (storeId, isUp) => this.#lifecycle.onPeer(storeId, isUp),
@@ -277,11 +273,10 @@ export class StoreNode {
     this.#lifecycle.endTurn();
   }
 
-  #scheduleTick(): void {
-    this.#timer = this.#ports.timers.set(TICK_MS, () => {
-      if (this.#stopped) return;
-      this.#scheduleTick();
-      this.#lifecycle.tick();
-    });
+  #onTick(lateMs: number): void {
+    // A store without a config finds its cluster through its ticks, and may have no replica yet.
+    if (this.config.number === 0) this.host.tickAfter();
+    this.#options.onTick?.(lateMs);
+    this.#lifecycle.tick();
   }
 }

@@ -1,6 +1,7 @@
 import type { StoreId } from '@flotilla/base';
-import type { Failpoints, PeerIdentity, TimerId, Timers } from '@flotilla/ports';
+import type { Failpoints, PeerIdentity, Timers } from '@flotilla/ports';
 import type { DiskMonitor } from '../disk/monitor.ts';
+import type { HostOptions } from '../host-ports.ts';
 import type { LeaderPlacement } from '../leadership/placement.ts';
 import type { ReadScheduler } from '../read/read-scheduler.ts';
 import type { ReplicaRegistry } from '../replica/registry.ts';
@@ -15,6 +16,10 @@ import type { HostTuning } from '../tuning.ts';
 import type { Applier } from './applier.ts';
 import type { TurnScheduler } from './scheduler.ts';
 import type { StallGuard } from './stall-guard.ts';
+import { TickTimer } from './tick-timer.ts';
+
+/** The longest interval between the ticks of the host's owner, unless the host rests. */
+const OWNER_TICK_MS = 50;
 
 interface Dependencies {
   readonly scheduler: TurnScheduler;
@@ -35,29 +40,42 @@ interface Dependencies {
   readonly tuning: HostTuning;
   readonly now: () => number;
   readonly failpoints: Failpoints;
+  readonly onTick: HostOptions['onTick'];
   readonly fatal: (reason: string) => void;
 }
 
-/** Ticks the Raft cores and all periodic work of the host once per heartbeat interval. */
+/**
+ * Ticks the Raft cores and all periodic work of the host once per heartbeat interval, and then the host's owner. The host rests
+ * while all its replicas have quiesced.
+ */
 export class Ticker {
+  readonly timer: TickTimer;
   readonly #deps: Dependencies;
-  #timer: TimerId | undefined;
+  /** Above 1 if the owner needs more ticks than the heartbeats do. */
+  readonly #ticksPerHeartbeat: number;
+  #ticksLeft: number;
 
   constructor(deps: Dependencies) {
+    const { timers, now, tuning, registry, onTick } = deps;
     this.#deps = deps;
-  }
-
-  start(): void {
-    const { timers, tuning, scheduler } = this.#deps;
-    this.#timer = timers.set(tuning.heartbeatMs, () => {
-      if (scheduler.isStopped) return;
-      this.start();
-      this.#tick();
+    this.#ticksPerHeartbeat = onTick === undefined ? 1 : Math.ceil(tuning.heartbeatMs / OWNER_TICK_MS);
+    this.#ticksLeft = this.#ticksPerHeartbeat;
+    this.timer = new TickTimer({
+      timers,
+      now,
+      intervalMs: tuning.heartbeatMs / this.#ticksPerHeartbeat,
+      mayRest: () => registry.awake().length === 0,
+      tick: (lateMs) => this.#tickAll(lateMs),
     });
   }
 
-  stop(): void {
-    if (this.#timer !== undefined) this.#deps.timers.clear(this.#timer);
+  #tickAll(lateMs: number): void {
+    const { scheduler, registry, onTick } = this.#deps;
+    if (--this.#ticksLeft === 0 || registry.awake().length === 0) {
+      this.#ticksLeft = this.#ticksPerHeartbeat;
+      this.#tick();
+    }
+    if (!scheduler.isStopped) onTick?.(lateMs);
   }
 
   #tick(): void {

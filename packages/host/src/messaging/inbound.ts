@@ -133,7 +133,9 @@ export class InboundMessages {
   #receive(storeId: StoreId, group: GroupName, message: Message): void {
     const replica = this.recipientOf(group, message.from, storeId);
     if (replica === undefined || message.to !== replica.raftId || this.#shouldDrop(group, message)) return;
-    replica.quiet.end();
+    // The proposal behind a response has already counted as activity, unless it is a keepalive.
+    if (message.kind === MessageKind.appResp) replica.quiet.interrupt();
+    else replica.quiet.end();
     switch (message.kind) {
       case MessageKind.vote:
         if (this.#isPromised(replica, message, storeId)) return;

@@ -59,6 +59,8 @@ export type ReplicaWatch = () => readonly Replica[];
  */
 export class ReplicaRegistry {
   readonly budget: { bytes: number } = { bytes: 0 };
+  /** Called when a replica wakes or is opened. */
+  onAwake: (() => void) | undefined;
   readonly #ports: HostPorts;
   readonly #options: HostOptions;
   readonly #tuning: HostTuning;
@@ -133,6 +135,7 @@ export class ReplicaRegistry {
       if (replica.quiet.isQuiesced) unseen.add(replica);
       else unseen.delete(replica);
     }
+    if (!replica.quiet.isQuiesced) this.onAwake?.();
   }
 
   get(gid: number): Replica | undefined {
@@ -217,7 +220,7 @@ export class ReplicaRegistry {
     });
     this.#releaseStale(replica, generationsUsed);
     this.#replicas.set(group.gid, replica);
-    this.#awake = undefined;
+    this.#quietChanged(replica);
     return replica;
   }
 

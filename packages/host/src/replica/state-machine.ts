@@ -55,6 +55,8 @@ export interface Proposal {
    * then.
    */
   spares(): boolean;
+  /** Whether it only keeps something alive, at intervals of several seconds. An idle group then quiesces again at once. */
+  isKeepalive?(): boolean;
   /** Called on the leader just before the entry is appended, to assign its timestamp. */
   prepare(): void;
   /** Returns the writer for the entry's results. Called just before apply. */
@@ -69,6 +71,8 @@ export interface Proposal {
 export interface ReadBatch {
   /** Called on a follower with the leader's log time when it sent the read index; 0 if it did not report one. */
   setLeaderTime?(time: number): void;
+  /** See `Proposal.isKeepalive`. */
+  isKeepalive?(): boolean;
   /** Evaluates on the applied state; may be called again if the lease was lost meanwhile. */
   evaluate(): void;
   /** Sends the result of the last evaluation. */

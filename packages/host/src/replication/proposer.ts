@@ -41,7 +41,7 @@ export class Proposer {
       proposal.refused(refusal);
       return;
     }
-    replica.quiet.end();
+    replica.quiet.admit(proposal);
     replica.proposals.enqueue(proposal);
     scheduler.schedule(replica);
   }

@@ -8,7 +8,7 @@ import type { HostTuning } from '../tuning.ts';
  * A store that ignores pings for this long may be down although its connection is open. Pings are sent every
  * second.
  */
-const UNRESPONSIVE_MS = 2_500;
+const UNRESPONSIVE_MS = 1_500;
 
 /**
  * Suspends ticks and heartbeats in idle groups (decision 34). If a group is idle and all members are

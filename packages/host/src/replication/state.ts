@@ -67,4 +67,19 @@ export class QuiescenceState {
     this.idleTicks = 0;
     this.offeredAt = 0;
   }
+
+  /** Wakes the replica without recording activity, so that an idle group quiesces again as soon as its work is done. */
+  interrupt(): void {
+    this.isQuiesced = false;
+    if (this.offeredAt === 0) return;
+    this.offeredAt = 0;
+    this.confirmed.clear();
+  }
+
+  /** Wakes the replica for a proposal or a read. */
+  admit(work: { isKeepalive?(): boolean }): void {
+    // A busy group examines at most one request per tick.
+    if (this.idleTicks > 0 && work.isKeepalive?.() === true) this.interrupt();
+    else this.end();
+  }
 }

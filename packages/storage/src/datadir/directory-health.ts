@@ -1,7 +1,7 @@
 import type { DiskStateStore } from '../lsm/disk/disk-state-store.ts';
 import type { SegmentedLogStore } from '../wal/segmented-log-store.ts';
 import { DataDirectoryError } from './errors.ts';
-import { readIdentity } from './identity.ts';
+import { identityStamp, readIdentity } from './identity.ts';
 
 /** The fraction of a map at which a warning is due if the map cannot grow. */
 const MAP_WARNING_FRACTION = 0.75;
@@ -12,6 +12,8 @@ export class DirectoryHealth {
   readonly #incarnation: string;
   readonly #log: SegmentedLogStore;
   readonly #state: DiskStateStore;
+  /** Of the identity file when it was last found valid. */
+  #validStamp: string | undefined;
 
   constructor(path: string, incarnation: string, log: SegmentedLogStore, state: DiskStateStore) {
     this.#path = path;
@@ -42,11 +44,15 @@ export class DirectoryHealth {
    * it cannot be read.
    */
   async identityWarning(): Promise<string | undefined> {
+    const stamp = identityStamp(this.#path);
+    if (stamp !== undefined && stamp === this.#validStamp) return undefined;
     const name = `identity.json in ${this.#path}`;
     try {
       const file = await readIdentity(this.#path);
       if (file === undefined) return `${name} was deleted or moved`;
-      return file.identity.incarnation === this.#incarnation ? undefined : `${name} was replaced`;
+      if (file.identity.incarnation !== this.#incarnation) return `${name} was replaced`;
+      this.#validStamp = stamp;
+      return undefined;
     } catch (cause) {
       if (cause instanceof DataDirectoryError && cause.problem !== 'unreadable') return `${name} is invalid`;
       throw cause;

@@ -1,25 +1,18 @@
-import { type StatsFs, statfs, statfsSync } from 'node:fs';
+import { type StatsFs, statfsSync } from 'node:fs';
 import type { DiskSpace } from '@flotilla/ports';
 import { reserveLimits, storageTuning } from '../limits.ts';
 import { DataDirectoryError } from './errors.ts';
 
-/** Samples the free space under a path, without keeping the process alive. */
+/** Samples the free space under a path when it is asked for, at most once in `diskSampleMs`. */
 export class SampledDiskSpace implements DiskSpace {
   readonly #path: string;
   #latest: StatsFs;
-  readonly #timer: NodeJS.Timeout;
+  #sampledAtMs = performance.now();
 
-  /** Starts to sample the free space of `path`. The second argument is deprecated and has no effect. */
+  /** The second argument is deprecated and has no effect. */
   constructor(path: string, _idleBytes?: () => number) {
     this.#path = path;
     this.#latest = statfsSync(path);
-    this.#timer = setInterval(() => {
-      const former = this.#latest;
-      statfs(path, (error, now) => {
-        // Skip a failed sample; the next commit detects a failed disk.
-        if (error === null && this.#latest === former) this.#latest = now;
-      });
-    }, storageTuning.diskSampleMs).unref();
   }
 
   freeBytes(): number {
@@ -35,21 +28,24 @@ export class SampledDiskSpace implements DiskSpace {
     return this.#latest.blocks * blockBytesOf(this.#latest);
   }
 
+  /** Stops sampling. */
   close(): void {
-    clearInterval(this.#timer);
+    this.#sampledAtMs = Number.POSITIVE_INFINITY;
   }
 
   /** What the store can still write, including its reserve. */
   protected get usableBytes(): number {
+    if (performance.now() - this.#sampledAtMs >= storageTuning.diskSampleMs) this.sample();
     return availableBytesOf(this.#latest);
   }
 
   /** Takes a sample now, and returns the bytes that are available in the file system. */
   protected sample(): number {
+    this.#sampledAtMs = Math.max(this.#sampledAtMs, performance.now());
     try {
       this.#latest = statfsSync(this.#path);
     } catch {
-      // The previous sample stays in use.
+      // The previous sample stays in use. The next commit detects a failed disk.
     }
     return availableBytesOf(this.#latest);
   }

@@ -153,6 +153,7 @@ test.each<[string, (file: string) => void]>([
 test('a missing or invalid identity file is a warning until it is restored', async () => {
   const directory = await established();
   const file = join(path, 'identity.json');
+  expect(await directory.health.identityWarning()).toBeUndefined();
   renameSync(file, `${file}.old`);
   expect(await directory.health.identityWarning()).toMatch(/was deleted or moved/);
   writeFileSync(file, '{}');
@@ -162,6 +163,8 @@ test('a missing or invalid identity file is a warning until it is restored', asy
   await expect(directory.health.identityWarning()).rejects.toThrow('ELOOP');
   renameSync(`${file}.old`, file);
   expect(await directory.health.identityWarning()).toBeUndefined();
+  writeFileSync(file, '{}');
+  expect(await directory.health.identityWarning()).toMatch(/is invalid/);
   await directory.close();
 });
 

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { statSync } from 'node:fs';
 import { open, readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { accessProblemOf, isStoreId, REBUILD_ADVICE, type StoreId, withPath, Xxh64 } from '@flotilla/base';
@@ -134,6 +135,16 @@ export async function readIdentity(directory: string): Promise<IdentityFile | un
     );
   }
   return file;
+}
+
+/** Changes when the identity file does, and costs far less than a read. Undefined if the file cannot be examined. */
+export function identityStamp(directory: string): string | undefined {
+  try {
+    const { ino, size, ctimeMs } = statSync(join(directory, FILE_NAME));
+    return `${ino} ${size} ${ctimeMs}`;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Like `decodeFile`, but the first read does not block, because a running store repeats it. */

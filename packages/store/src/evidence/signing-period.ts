@@ -146,6 +146,7 @@ export class SigningPeriod {
       if (inbox.length > 0) this.#inboxes.set(from, inbox);
       if (frame !== undefined) this.#handle(from, frame);
     }
+    if (this.#inboxes.size > 0) this.#options.host.tickAfter();
     if (this.#rounds.takeIfDue()) this.#round();
     this.#context.outbox.flush();
   }

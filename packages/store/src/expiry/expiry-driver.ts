@@ -30,7 +30,10 @@ export class ExpiryDriver {
   tick(): void {
     for (const replica of this.#watch()) this.#updateDueTime(replica);
     const stamp = this.#options.nowStamp();
-    for (const [gid, dueAt] of this.#dueAt) if (dueAt <= stamp) this.expire(gid);
+    for (const [gid, dueAt] of this.#dueAt) {
+      if (dueAt <= stamp) this.expire(gid);
+      this.#options.host.tickAfter((this.#dueAt.get(gid) ?? Number.POSITIVE_INFINITY) - stamp);
+    }
   }
 
   hasEntryInFlight(gid: number): boolean {

@@ -60,6 +60,7 @@ export class Moves {
     const config = this.#context.config();
     if (config !== this.#ordered) this.#orders = ordersOf(config);
     this.#ordered = config;
+    if (this.#orders.length > 0) this.#context.host.tickAfter();
     this.#driver.plan(this.#orders);
     this.#cancels.tick(this.#orders);
     this.#cleanup.tick();

@@ -1,3 +1,4 @@
+import type { Host } from '@flotilla/host';
 import type { PeerLinks } from '@flotilla/ports';
 import { expect, test } from 'vitest';
 import { type Component, Lifecycle } from './lifecycle.ts';
@@ -9,7 +10,7 @@ test.each([
   ['ours', 'ours', ['always', 'once-joined', 'default']],
 ])('a store of cluster "%s" offers a frame from cluster "%s" to %j', (own, senders, expected) => {
   const links = { clusterOf: (_storeId) => senders } as PeerLinks;
-  const lifecycle = new Lifecycle({ links, clusterId: () => own });
+  const lifecycle = new Lifecycle({ links, clusterId: () => own, host: { tickAfter: () => {} } as Host });
   const offered: string[] = [];
   const declining = (name: string): Component => ({
     onFrame: () => {

@@ -1,6 +1,6 @@
 import type { Entry, StoreId } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
-import type { StatusProblem } from '@flotilla/wire';
+import { FrameKind, type StatusProblem } from '@flotilla/wire';
 import type { StoreStats } from '../stats.ts';
 import type { StoreContext } from './context.ts';
 
@@ -8,7 +8,11 @@ import type { StoreContext } from './context.ts';
 export interface Component {
   /** Called as the store starts, and with each new config. */
   reconcile?(): void;
-  /** Called every 50 ms. Use a `PeriodicTask` for work that is less frequent. */
+  /**
+   * Called every 50 ms, but only about twice a second while all replicas have quiesced. A new config, a change of a peer's
+   * connection and a frame are always followed by a prompt tick. Other urgent work needs `Host.tickAfter`. Use a `PeriodicTask` for
+   * work that is less frequent.
+   */
   tick?(): void;
   /** Called after each entry that a replica applies, so it must be cheap. */
   applied?(replica: Replica, entry: Entry): void;
@@ -37,13 +41,13 @@ export interface Component {
 
 /** Calls the hooks of a store's components, always in the order of registration. */
 export class Lifecycle {
-  readonly #context: Pick<StoreContext, 'links' | 'clusterId'>;
+  readonly #context: Pick<StoreContext, 'links' | 'clusterId' | 'host'>;
   readonly #components: Component[] = [];
   /** The hooks on the request path are called without a search. */
   readonly #withApplied: Component[] = [];
   readonly #withEndTurn: Component[] = [];
 
-  constructor(context: Pick<StoreContext, 'links' | 'clusterId'>) {
+  constructor(context: Pick<StoreContext, 'links' | 'clusterId' | 'host'>) {
     this.#context = context;
   }
 
@@ -55,6 +59,7 @@ export class Lifecycle {
   }
 
   reconcile(): void {
+    this.#context.host.tickAfter();
     for (const component of this.#components) component.reconcile?.();
   }
 
@@ -75,6 +80,8 @@ export class Lifecycle {
   }
 
   onFrame(from: StoreId, kind: number, body: Uint8Array): void {
+    // Idle stores send this frame every second.
+    if (kind !== FrameKind.configAsk) this.#context.host.tickAfter();
     const clusterId = this.#context.clusterId();
     const accepts = {
       always: true,
@@ -87,6 +94,7 @@ export class Lifecycle {
   }
 
   onPeer(storeId: StoreId, isUp: boolean): void {
+    this.#context.host.tickAfter();
     for (const component of this.#components) {
       if (isUp) component.peerUp?.(storeId);
       else component.peerDown?.(storeId);

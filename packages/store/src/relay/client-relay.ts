@@ -67,6 +67,7 @@ export class ClientRelay implements TunnelOwner {
 
   tick(): void {
     for (const tunnel of this.#tunnels.values()) tunnel.tick();
+    if (this.#tunnels.size > 0) this.#context.host.tickAfter();
   }
 
   storeStats(): { readonly relayedConnections: number } {

@@ -20,6 +20,7 @@ import type { ColdReads } from '../tiering/cold-reads.ts';
 import { replaceResults } from '../tiering/failed-results.ts';
 import type { Recalls } from '../tiering/recall.ts';
 import type { ClientConnection } from './client-connection.ts';
+import { isKeepalive } from './keepalives.ts';
 
 /** Receives the reply to a batch, or to a part of one. */
 export type ReplyTarget = Pick<ClientConnection, 'replies' | 'replied'>;
@@ -84,6 +85,10 @@ export class WriteBatch implements Proposal {
 
   spares(): boolean {
     return isAllowedOnFullDisk(this.data);
+  }
+
+  isKeepalive(): boolean {
+    return isKeepalive(this.data);
   }
 
   prepare(): void {

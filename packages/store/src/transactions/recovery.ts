@@ -73,7 +73,9 @@ export class TransactionRecovery {
       const { shard, attempt } = decision;
       this.#calls.call(shard, { op: Op.dropDecision, attempt }, () => this.#retryLater(decision));
     }
-    if (this.#groups.size > 0) this.#work();
+    if (this.#groups.size === 0) return;
+    this.#context.host.tickAfter();
+    this.#work();
   }
 
   onFrame(from: StoreId, kind: number, body: Uint8Array): boolean {

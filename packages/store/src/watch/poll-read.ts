@@ -68,6 +68,11 @@ export class PollRead implements ReadBatch {
     this.#startedAt = nowMs;
   }
 
+  /** Only a write makes a poll frequent, and that counts as activity itself. */
+  isKeepalive(): boolean {
+    return true;
+  }
+
   evaluate(): void {
     const { subscription } = this.#open;
     this.#out.reset();
