@@ -65,7 +65,7 @@ export class HeapSnapshots {
   printGrowth(): void {
     const [first = new Map<string, number>(), last = first] = this.#taken;
     const total = (sizes: Map<string, number>): number =>
-      sizes.values().reduce((sum, bytes) => sum + bytes, 0);
+      [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
     const rows = [...last]
       .map(([kind, bytes]) => ({
         kind,

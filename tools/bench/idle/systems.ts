@@ -19,7 +19,7 @@ const LEASE_MS = 10_000;
 /** 100 MB. */
 const DATA: Load = { ...loadOf('put', 64, 100_000), valueBytes: 1_000 };
 
-export interface IdleClients {
+interface IdleClients {
   readonly watchers: number;
   readonly leases: number;
 }

@@ -41,7 +41,10 @@ export function metricsPage(): string {
     const { kind = 'unknown', help = '' } = processMetrics.describe(name) ?? {};
     return [`\`${name}\``, kind, help];
   });
-  const process = `## Process\n\nA selection of the standard \`prom-client\` metrics:\n\n${table(rows)}`;
+  const about =
+    'These are some of the standard `prom-client` metrics. ' +
+    "The delay of the event loop is the lateness of the store's ticks since the last scrape.";
+  const process = `## Process\n\n${about}\n\n${table(rows)}`;
   return [intro, ...sections, process].join('\n');
 }
 
