@@ -212,6 +212,8 @@ export class PollService implements PollOwner {
       clients.flush();
     }
     this.#mustRecheck = false;
+    // A late heartbeat would add to the age of every mirror.
+    if (this.#groups.size > 0) this.#options.host.tickAfter(POLL_WAIT_MS - this.#release.elapsedMs);
   }
 
   isLed({ replica, term }: GroupPolls<OpenPoll>): boolean {
@@ -231,6 +233,7 @@ export class PollService implements PollOwner {
   recheck(): void {
     this.#mustRecheck = true;
     this.#release.makeDue();
+    this.#options.host.tickAfter();
   }
 
   writeNotLeader(out: Writer, request: number, replica: Replica): void {
