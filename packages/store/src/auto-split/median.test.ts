@@ -1,6 +1,6 @@
-import { utf8Encode } from '@flotilla/base';
+import { compareBytes, Prng, utf8Encode } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { HASH_RULE, hashedExtent, keyRule, type SplitRule } from '@flotilla/wire/internal/extent';
+import { boundaryOf, HASH_RULE, hashedExtent, keyRule, type SplitRule } from '@flotilla/wire/internal/extent';
 import { expect, test } from 'vitest';
 import { divideRequests, medianSearch } from './median.ts';
 
@@ -19,6 +19,14 @@ test.each<[string, Record<string, number>, SplitRule | undefined]>([
   ['a boundary by weight', { a: 1, b: 1, c: 1, d: 3 }, at('d')],
   ['the start of a tag', { a: 3, 'b{t}1': 2, 'b{t}2': 3, c: 2 }, at('b')],
   ['the end of a tag', { a: 2, 'b{t}1': 3, 'b{t}2': 2, c: 3 }, at('c')],
+  ['a shorter boundary near the median', { ant: 41, bee: 9, beetle: 50 }, at('b')],
+  ['the nearer of two short boundaries', { a: 42, b: 13, c: 45 }, at('c')],
+  ['no short boundary far from it', { ant: 30, bee: 20, beetle: 50 }, at('beet')],
+  [
+    'the end of a long name',
+    { a: 25, [`${'t'.repeat(32)}/1`]: 25, [`${'t'.repeat(32)}/2`]: 30, z: 20 },
+    at('t'),
+  ],
   ['a tenth', { a: 1, b: 9 }, at('b')],
   ['no smaller part', { a: 1, b: 10 }, undefined],
   ['nothing in one record', { a: 10 }, undefined],
@@ -31,9 +39,22 @@ test.each<[string, Record<string, number>, SplitRule | undefined]>([
   expect(search.rule).toEqual(rule);
 });
 
-test('the search ends at the median', () => {
+test.each([1, 2, 3, 4, 5])('a boundary between random tokens shows one digit, with seed %d', (seed) => {
+  const random = new Prng(seed);
+  const token = (): string => Array.from({ length: 64 }, () => random.below(16).toString(16)).join('');
+  const keys = Array.from({ length: 500 }, token)
+    .flatMap((each) =>
+      ['cart', 'csrf', 'seen', 'user'].map((field) => utf8Encode(`session/${each}/${field}`)),
+    )
+    .sort(compareBytes);
+  const search = medianSearch(ORDERED, hasher, keys.length, 0.1);
+  keys.every((key) => search.add(key, 1));
+  expect(boundaryOf(search.rule as SplitRule)).toHaveLength('session/'.length + 1);
+});
+
+test('the search ends once no boundary can be better', () => {
   const search = medianSearch(ORDERED, hasher, 100, 0.1);
-  expect(series('k', 100, 100).findIndex((key) => !search.add(key, 1))).toBe(50);
+  expect(series('k', 100, 100).findIndex((key) => !search.add(key, 1))).toBe(61);
 });
 
 const even = series('k', 100, 100);

@@ -11,7 +11,7 @@ import {
   type SplitRule,
 } from '@flotilla/wire/internal/extent';
 
-/** Finds the rule that divides weighted keys most evenly. */
+/** Finds a rule that divides weighted keys about evenly, and reveals little of them. */
 export interface MedianSearch {
   /** Takes the keys in ascending order. Returns false once further keys cannot change the rule. */
   add(key: Uint8Array, weight: number): boolean;
@@ -26,17 +26,27 @@ export function medianSearch(extent: Extent, hasher: Hasher, total: number, shar
     : new HashSearch(extent, hasher, shareMin * total);
 }
 
+/** Within this distance from the median, in percent of the weight, the shortest boundary is best. */
+const NEAR_PERCENT = 10;
+/** Makes the distance decide between boundaries of equal length. */
+const TIE_BREAK = 0.001;
+
+/** Every user can read the boundaries, so each byte of one counts as much as a percent beyond `NEAR_PERCENT`. */
+function costOf(boundaryBytes: number, offPercent: number): number {
+  return boundaryBytes + Math.max(0, offPercent - NEAR_PERCENT) + TIE_BREAK * offPercent;
+}
+
 class BoundarySearch implements MedianSearch {
   readonly #total: number;
-  /** The weight of the smaller half, which another boundary must reach. */
-  #smaller: number;
+  readonly #halfMin: number;
   #boundary: Uint8Array | undefined;
+  #cost = Number.POSITIVE_INFINITY;
   #previous: Uint8Array | undefined;
   #passed = 0;
 
   constructor(total: number, halfMin: number) {
     this.#total = total;
-    this.#smaller = halfMin;
+    this.#halfMin = halfMin;
   }
 
   get rule(): SplitRule | undefined {
@@ -45,15 +55,24 @@ class BoundarySearch implements MedianSearch {
 
   add(borrowed: Uint8Array, weight: number): boolean {
     const key = new Uint8Array(borrowed);
-    const smaller = Math.min(this.#passed, this.#total - this.#passed);
-    const boundary = smaller >= this.#smaller && this.#previous && boundaryBetween(this.#previous, key);
-    if (boundary) {
+    const boundary = this.#isBetter(1) && this.#previous && boundaryBetween(this.#previous, key);
+    if (boundary && this.#isBetter(boundary.length)) {
       this.#boundary = boundary;
-      this.#smaller = smaller;
+      this.#cost = this.#costHere(boundary.length);
     }
     this.#previous = key;
     this.#passed += weight;
-    return this.#total - this.#passed >= this.#smaller;
+    return 2 * this.#passed < this.#total || this.#isBetter(1);
+  }
+
+  /** Whether a boundary of this length before the next key would be the best so far. */
+  #isBetter(boundaryBytes: number): boolean {
+    const smaller = Math.min(this.#passed, this.#total - this.#passed);
+    return smaller >= this.#halfMin && this.#costHere(boundaryBytes) < this.#cost;
+  }
+
+  #costHere(boundaryBytes: number): number {
+    return costOf(boundaryBytes, Math.abs((100 * this.#passed) / this.#total - 50));
   }
 }
 
