@@ -60,7 +60,11 @@ test('the search ends once no boundary can be better', () => {
 const even = series('k', 100, 100);
 const withHotKey = (count: number): Uint8Array[] => [...repeated('a', count), ...even.slice(count)];
 
+const TENANT = `t/${'0'.repeat(36)}/`;
+const withTenant = (count: number): Uint8Array[] => [...even.slice(count), ...series(TENANT, 100, count)];
+
 test.each([
+  ['a tenant with a long name', ORDERED, withTenant(74), withTenant(76), at(`${TENANT}12`)],
   ['even requests', ORDERED, even, even, at('k15')],
   ['ascending keys', ORDERED, even, series('k', 200, 100), 'ascending-keys'],
   ['descending keys', ORDERED, series('k', 200, 100), even, 'ascending-keys'],

@@ -100,6 +100,8 @@ class HashSearch implements MedianSearch {
 }
 
 const REQUEST_SHARE_MIN = 0.25;
+/** A short boundary must not be so uneven that the second sample refuses it by chance. */
+const REQUEST_SHARE_SAFE = 0.35;
 
 /** Returns the rule that divides two consecutive samples of requested keys, or why there is none. */
 export function divideRequests(
@@ -108,9 +110,13 @@ export function divideRequests(
   first: readonly Uint8Array[],
   second: readonly Uint8Array[],
 ): SplitRule | 'hot-key' | 'ascending-keys' {
-  const search = medianSearch(extent, hasher, first.length, REQUEST_SHARE_MIN);
-  for (const key of first.toSorted(compareBytes)) search.add(key, 1);
-  const { rule } = search;
+  const sorted = first.toSorted(compareBytes);
+  const ruleWith = (shareMin: number): SplitRule | undefined => {
+    const search = medianSearch(extent, hasher, sorted.length, shareMin);
+    for (const key of sorted) search.add(key, 1);
+    return search.rule;
+  };
+  const rule = ruleWith(REQUEST_SHARE_SAFE) ?? ruleWith(REQUEST_SHARE_MIN);
   if (rule === undefined) return 'hot-key';
   const [, upper] = halvesOf(extent, rule);
   const upperShare = second.filter((key) => holdsKey(upper, key, hasher)).length / second.length;
