@@ -56,6 +56,18 @@ describe('a group', () => {
     expect(health.problemOf(replica)).toBeUndefined();
   });
 
+  test('has five seconds after waking to prove that it is current', () => {
+    replica.stalenessMs = () => 60_000;
+    replica.quiet.isQuiesced = true;
+    run(1_000);
+    replica.quiet.isQuiesced = false;
+    expect(health.problemOf(replica)).toBeUndefined();
+    run(5_000);
+    expect(health.problemOf(replica)).toBeUndefined();
+    run(1_000);
+    expect(health.problemOf(replica)).toContain('was last known to be up to date');
+  });
+
   test('is stuck after five seconds without a commit, and names the missing stores', () => {
     raft.lastIndex = 11;
     run(5_400);

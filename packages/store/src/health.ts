@@ -29,6 +29,8 @@ export class Health {
   readonly #now: () => number;
   /** Replicas that had pending work at the last sample. */
   #samples = new Map<Replica, Sample>();
+  /** When a replica was found awake after it had quiesced; infinite until then. */
+  readonly #wokeAtMs = new WeakMap<Replica, number>();
   readonly #task: PeriodicTask;
 
   constructor(host: Host, now: () => number) {
@@ -43,6 +45,8 @@ export class Health {
     const now = this.#now();
     const seen = new Map<Replica, Sample>();
     for (const replica of this.#watch()) {
+      if (replica.quiet.isQuiesced) this.#wokeAtMs.set(replica, Number.POSITIVE_INFINITY);
+      else if ((this.#wokeAtMs.get(replica) ?? now) > now) this.#wokeAtMs.set(replica, now);
       if (!hasWork(replica)) continue;
       const commitIndex = replica.raft.commitIndex;
       const appliedIndex = replica.applied.index;
@@ -84,6 +88,8 @@ export class Health {
     if (behind > BEHIND_MAX) return `group ${name} is ${behind} entries behind`;
     // The leader declared the group idle, and new work or a failed link would have woken this replica.
     if (replica.quiet.isQuiesced) return undefined;
+    // A replica that has just woken needs a few heartbeats to prove that it is current.
+    if (this.#now() - (this.#wokeAtMs.get(replica) ?? Number.NEGATIVE_INFINITY) <= STALE_MS) return undefined;
     const staleMs = replica.stalenessMs(this.#now());
     if (staleMs <= STALE_MS) return undefined;
     if (staleMs === Number.POSITIVE_INFINITY) return `group ${name} has not caught up since the start`;

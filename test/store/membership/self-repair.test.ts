@@ -55,6 +55,15 @@ test('the replicas of a stopped store are rebuilt, and it deletes its own when i
   write(cluster, 'a');
 });
 
+test('the delay holds if the controller rests, because it shares no group with the store', () => {
+  const cluster = repairing(7);
+  cluster.join([2, 's4', 's5', 's6']);
+  cluster.settled();
+  cluster.run(10_000);
+  cluster.store('s6').crash();
+  expect(cluster.until(() => actions(cluster).length > 0)).toBeLessThan(DELAY_MS + 3_000);
+});
+
 test('a store that returns briefly gets the full delay again', () => {
   const cluster = repairing();
   cluster.store('s3').crash();

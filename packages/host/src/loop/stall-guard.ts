@@ -6,7 +6,7 @@ import type { HostTuning } from '../tuning.ts';
  * that the process was suspended, so no lease may rely on an earlier round.
  *
  * The clocks are sampled at least once per tick. Every pause above the limit is detected, and one that is up
- * to a tick shorter may also count.
+ * to a tick shorter may also count. So does the interval of a resting host, which has no lease to lose.
  */
 export class StallGuard {
   readonly #clock: Clock;
