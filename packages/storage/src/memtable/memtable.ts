@@ -27,11 +27,16 @@ export class Memtable {
   readonly batches: IngestedBatches = new IngestedBatches();
   readonly #keys = new KeyIndex(FIELD_COUNT);
   readonly #order = new KeyOrder(this.#keys);
-  readonly #values = new ValueCells();
+  readonly #values: ValueCells;
   #transaction = 0;
   /** For each key of the open transaction: its item, and the cell and length that it had before. */
   readonly #replaced: number[] = [];
   #replacedEnd = 0;
+
+  /** `fullBytes` is the size at which its owner seals it. */
+  constructor(fullBytes?: number) {
+    this.#values = new ValueCells(fullBytes);
+  }
 
   get keyCount(): number {
     return this.#keys.size;
@@ -146,7 +151,7 @@ export class Memtable {
     };
   }
 
-  /** Empties a sealed memtable and keeps its memory for reuse. */
+  /** Empties a sealed memtable and frees the memory of its values. The key index is kept for reuse. */
   clear(): void {
     this.#keys.clear();
     this.#order.clear();

@@ -31,12 +31,13 @@ export interface Stored extends Pick<StateView, 'get'> {
 
 /**
  * The record cache and the memtables above the disk. Each memtable cycles through active, sealed (during its
- * flush) and spare, so that its large arrays are reused.
+ * flush) and spare, so that its key index is reused.
  */
 export class TableStack {
-  #active = new Memtable();
+  readonly #memtableBytes: number | undefined;
+  #active: Memtable;
   /** The active memtable, then the sealed ones, newest first. */
-  readonly #pending: Memtable[] = [this.#active];
+  readonly #pending: Memtable[];
   readonly #cache: RecordCache;
   #spare: Memtable | undefined;
   readonly #key = new PackedKey();
@@ -49,7 +50,10 @@ export class TableStack {
   #writtenKey: Uint8Array = EMPTY_BYTES;
   #knownLength: number | undefined;
 
-  constructor(cache: RecordCache, storedLength?: StoredLength) {
+  constructor(cache: RecordCache, storedLength?: StoredLength, memtableBytes?: number) {
+    this.#memtableBytes = memtableBytes;
+    this.#active = new Memtable(memtableBytes);
+    this.#pending = [this.#active];
     this.#cache = cache;
     this.#storedLength = storedLength;
   }
@@ -159,7 +163,7 @@ export class TableStack {
   seal(): Memtable {
     this.#readLength = undefined;
     const sealed = this.#active;
-    this.#active = this.#spare ?? new Memtable();
+    this.#active = this.#spare ?? new Memtable(this.#memtableBytes);
     this.#spare = undefined;
     sealed.seal(this.#active);
     this.#pending.unshift(this.#active);

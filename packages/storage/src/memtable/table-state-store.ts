@@ -74,7 +74,7 @@ export class TableStateStore implements StateStore {
   constructor(file: StateFile, timers: Timers, paceMs: number, sizes: StateSizes = fixedStateSizes) {
     this.#file = file;
     this.#cache = new RecordCache(sizes.cacheBytes);
-    this.#memtables = new TableStack(this.#cache, (key) => file.lengthOf?.(key));
+    this.#memtables = new TableStack(this.#cache, (key) => file.lengthOf?.(key), sizes.memtableBytes);
     this.#memtableBytes = sizes.memtableBytes;
     this.#pace = new FlushPace(timers, paceMs, () => this.#flushIfDue());
   }
