@@ -96,6 +96,14 @@ const failingReadThreads: LastingCondition = {
 };
 const stoppedReadThreads: LastingCondition = { ...failingReadThreads, ...UNTIL_RESTART };
 
+const missingStateThread: LastingCondition = {
+  ...WHILE_FREQUENT,
+  code: 'state-thread',
+  severity: 'advice',
+  what: 'cannot start its thread for flushes and merges, so these delay requests',
+  next: 'restart it if its package was replaced; otherwise check its limits on threads, file descriptors and address space',
+};
+
 const unknownLocation: LastingCondition = {
   ...UNTIL_RESTART,
   code: 'zone-lookup',
@@ -229,6 +237,7 @@ export const eventClasses: Readonly<Record<string, EventClass>> = {
   'state-converted': stoppedReplica,
   'state-job-failed': reportedAs('the flushes or merges of store', 'FlotillaStateJobsFail'),
   'state-table-corrupt': stoppedReplica,
+  'state-thread-failed': { lasting: missingStateThread },
 
   // Replicas
   'integrity-finding': reportedAs('a replica is rebuilt only when'),

@@ -13,7 +13,7 @@ import { convertLog, finishConversion } from '../legacy/convert.ts';
 import { statePaceMsOf } from '../limits.ts';
 import type { LmdbEnvironment } from '../lmdb/environment.ts';
 import { DiskStateStore } from '../lsm/disk/disk-state-store.ts';
-import { workerFile } from '../lsm/jobs/worker-runner.ts';
+import { workerFile } from '../lsm/jobs/job-thread.ts';
 import type { LsmTuning } from '../lsm/tuning.ts';
 import type { StateSizes } from '../memory-budget.ts';
 import type { RecoveredLog } from '../wal/recovery.ts';

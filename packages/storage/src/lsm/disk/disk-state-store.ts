@@ -60,7 +60,7 @@ export class DiskStateStore extends LsmStateStore {
     const loader = new ThreadLoader({ directory: environment.path, threadsMax, log }, latency);
     const catalog = new Catalog(entries, (changes, done) => store.commit(changes, done));
     const store = new LmdbCatalog(environment, options.space);
-    const runner = new WorkerRunner(environment.path);
+    const runner = new WorkerRunner(environment.path, log);
     super({
       files,
       catalog,

@@ -1,47 +1,64 @@
-import { existsSync } from 'node:fs';
-import { extname } from 'node:path';
-import { Worker } from 'node:worker_threads';
-import { UsageError } from '@flotilla/base';
-import type { Job, JobResult, JobRunner } from './jobs.ts';
+import type { LogSink } from '@flotilla/ports';
+import { DirectoryFiles } from '../disk/directory-files.ts';
+import { lz4 } from '../table/block.ts';
+import { JobThread, workerFile, workerSource } from './job-thread.ts';
+import { type Job, type JobResult, type JobRunner, runJob } from './jobs.ts';
 
-/** Returns the entry point of the thread. Throws if it is missing, which would otherwise end the process later. */
-export function workerFile(): URL {
-  // An application that is bundled as CommonJS has no URL.
-  const file = import.meta.url && new URL(`state-worker${extname(import.meta.url)}`, import.meta.url);
-  if (file && existsSync(file)) return file;
-  throw new UsageError(
-    'the storage cannot find the file of its thread, so it was probably bundled: mark the package "flotilla" as external',
-  );
-}
+/** A busy store defers a flush for up to 80 s, and must not lose the thread's optimized code meanwhile. */
+const IDLE_MS = 90_000;
 
-/** Runs jobs on a worker thread, which keeps the process alive only during a job. */
+/**
+ * Runs jobs on a worker thread, which starts for a job and ends when idle. If the thread cannot start, the job runs on the
+ * calling thread, because the store must still be able to flush and to stop (decision 218).
+ */
 export class WorkerRunner implements JobRunner {
-  readonly #worker: Worker;
+  readonly #directory: string;
+  readonly #log: LogSink;
+  readonly #idleMs: number;
+  readonly #file = workerFile();
+  readonly #source = workerSource(this.#file);
+  #thread: Promise<JobThread | undefined> | undefined;
+  #ended: Promise<unknown> = Promise.resolve();
+  #idleTimer: NodeJS.Timeout | undefined;
 
   /** `directory` holds the table files. */
-  constructor(directory: string) {
-    this.#worker = new Worker(workerFile(), {
-      workerData: directory,
-      // A worker refuses some options of the process. The conditions select the sources in a checkout.
-      execArgv: process.execArgv.filter(
-        (option, at, all) => option.startsWith('--conditions') || all[at - 1] === '--conditions',
-      ),
-      // The default code range would reserve far more address space.
-      resourceLimits: { maxYoungGenerationSizeMb: 8, codeRangeSizeMb: 32 },
-    });
-    this.#worker.unref();
+  constructor(directory: string, log: LogSink, idleMs: number = IDLE_MS) {
+    this.#directory = directory;
+    this.#log = log;
+    this.#idleMs = idleMs;
+    // The package may be gone when this thread first needs the library.
+    lz4();
   }
 
   run(job: Job, done: (result: JobResult) => void): void {
-    this.#worker.ref();
-    this.#worker.once('message', (result: JobResult) => {
-      this.#worker.unref();
+    clearTimeout(this.#idleTimer);
+    const finish = (result: JobResult): void => {
+      this.#idleTimer = setTimeout(() => void this.close(), this.#idleMs).unref();
       done(result);
+    };
+    this.#thread ??= this.#start();
+    void this.#thread.then((thread) => {
+      if (thread !== undefined) return thread.run(job, finish);
+      this.#thread = undefined;
+      setImmediate(() => finish(runJob(new DirectoryFiles(this.#directory), job)));
     });
-    this.#worker.postMessage(job, job.kind === 'write' ? [job.entries.buffer] : []);
   }
 
+  /** Ends the thread, which must have no job. A later job starts another. */
   async close(): Promise<void> {
-    await this.#worker.terminate();
+    clearTimeout(this.#idleTimer);
+    const ending = this.#thread?.then((thread) => thread?.close());
+    this.#thread = undefined;
+    this.#ended = this.#ended.then(() => ending);
+    await this.#ended;
+  }
+
+  async #start(): Promise<JobThread | undefined> {
+    try {
+      return await JobThread.start(this.#directory, this.#file, this.#source);
+    } catch (error) {
+      this.#log.log('warn', 'state-thread-failed', { why: String(error) });
+      return undefined;
+    }
   }
 }

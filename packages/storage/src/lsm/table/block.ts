@@ -24,7 +24,7 @@ const EXPANSION_MAX = 255;
 let loaded: typeof Lz4 | undefined;
 
 /** Loads the native library on first use. The test kit contains this module, but its clusters write no tables. */
-function lz4(): typeof Lz4 {
+export function lz4(): typeof Lz4 {
   if (loaded !== undefined) return loaded;
   const load = createRequire(import.meta.url);
   loaded = load('lz4-napi') as typeof Lz4;
