@@ -35,7 +35,7 @@ function inert(spec: CommandSpec): CommandSpec {
 }
 
 const commands: Commands = {
-  preloaded: [],
+  loadLikely: async () => [],
   loadTable: async () => [{ heading: 'All', commands: [...specs.values()].map(inert) }],
 };
 

@@ -70,8 +70,8 @@ export interface Section {
 
 /** The commands of the program. The shell and completion are in the table, so they receive it instead of importing it. */
 export interface Commands {
-  /** The commands that can run without loading the table. */
-  readonly preloaded: readonly CommandSpec[];
+  /** Loads a few commands that may include the named one. If they do, the table is not loaded. */
+  loadLikely(name: string | undefined): Promise<readonly CommandSpec[]>;
   loadTable(): Promise<readonly Section[]>;
 }
 

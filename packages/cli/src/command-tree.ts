@@ -24,7 +24,7 @@ function actionWord(program: Command, argv: readonly string[]): string | undefin
  * example.
  */
 export async function commandTree(
-  { preloaded, loadTable }: Commands,
+  { loadLikely, loadTable }: Commands,
   argv: readonly string[],
   invoked = 'flotilla',
 ): Promise<CommandTree> {
@@ -50,7 +50,8 @@ export async function commandTree(
   const { name } = parseWords(program, argv);
   const isNamed = ({ usage }: CommandSpec): boolean => usage.split(' ')[0] === name;
   const named =
-    preloaded.find(isNamed) ?? (await loadTable()).flatMap(({ commands }) => commands).find(isNamed);
+    (await loadLikely(name)).find(isNamed) ??
+    (await loadTable()).flatMap(({ commands }) => commands).find(isNamed);
   if (named !== undefined) await add(named);
   else {
     for (const { heading, commands } of await loadTable()) {

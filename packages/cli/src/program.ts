@@ -7,8 +7,9 @@ import { dispatch, outputFor, reported, SERVERS } from './dispatch.ts';
 const SERVICE_NOTES_WAIT_MS = 1_000;
 
 export const commands: Commands = {
-  // Scripts run the key-value commands in loops, so these start without loading the others.
-  preloaded: dataCommands,
+  // Scripts run the key-value commands in loops, and a store keeps what it has loaded in memory.
+  loadLikely: async (name) =>
+    name === 'store' ? [(await import('./commands/store.ts')).storeCommand] : dataCommands,
   loadTable: async () => (await import('./command-table.ts')).commandTable,
 };
 
