@@ -3,7 +3,7 @@ import { Console } from 'node:console';
 import { writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
-import { build, type InputOptions, type Plugin } from 'rolldown';
+import { build, type InputOptions, type OutputOptions, type Plugin } from 'rolldown';
 import { dts } from 'rolldown-plugin-dts';
 import { readManifest, root, workspaceSource } from './manifests.ts';
 
@@ -42,6 +42,15 @@ const startupChunks = [
   { name: 'connect', test: /packages[\\/]client[\\/]src[\\/]connect\.ts$/, priority: 2 },
   { name: 'command', test: /packages[\\/]cli[\\/]src[\\/]program\.ts$/, priority: 1 },
 ];
+
+/**
+ * V8 keeps every loaded source in memory, at two bytes per character if any is outside Latin-1. Documentation is in the
+ * declarations. Licence notices and annotations for bundlers remain.
+ */
+const compactSources: OutputOptions = {
+  comments: { legal: true, annotation: true, jsdoc: false },
+  minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
+};
 
 const PEERS = Object.keys(readManifest(root).peerDependencies ?? {});
 
@@ -186,7 +195,7 @@ export async function writeBundle(bundle: Bundle): Promise<readonly string[]> {
   const { output } = await build({
     ...inputOptions({ ...libraries, ...programs }, bundle),
     plugins: [staticResolution, stableErrorNames, requireWithoutPath, builtinsWithoutImports],
-    output: { dir: join(directory, 'esm'), keepNames: true, codeSplitting: { groups } },
+    output: { ...compactSources, dir: join(directory, 'esm'), keepNames: true, codeSplitting: { groups } },
   });
   const sources = output.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []));
   await writeAdapters(bundle, 'esm');
