@@ -3,6 +3,7 @@ import { setFlagsFromString } from 'node:v8';
 import { fileProblemOf } from '@flotilla/base';
 import { DiskReadError, type LogSink } from '@flotilla/ports';
 import { errorText, PinoSink } from './adapters/pino-sink.ts';
+import { isMemorySmall } from './config/memory.ts';
 import type { StoreConfig } from './config/settings.ts';
 import {
   DESCRIPTOR_ADVICE,
@@ -18,7 +19,7 @@ import { type RunningStore, type StartHooks, startStore } from './start-store.ts
 /** The exit code for an internal error or a storage failure. */
 export const EXIT_BROKEN = 70;
 
-/** Once a V8 flag has changed, Node compiles its own modules again for each thread, so the state worker starts first. */
+/** Once a V8 flag has changed, Node no longer uses the code cache of its own modules, so the store starts first. */
 const FLAG_DELAY_MS = 2_000;
 const READY_POLL_MS = 100;
 /** A readiness check visits every group. After startup it only feeds the log, so it runs less often. */
@@ -42,8 +43,7 @@ export interface ProcessHooks {
 
 /** Runs until a signal; resolves to the exit code. Rejects if the store cannot start. */
 export async function runStoreProcess(config: StoreConfig, hooks: ProcessHooks): Promise<number> {
-  // Otherwise V8 runs a full collection after every 64 MiB of buffers, even if most were freed (decision 42).
-  setTimeout(() => setFlagsFromString('--external-memory-accounted-in-global-limit'), FLAG_DELAY_MS).unref();
+  if (!isMemorySmall()) setTimeout(collectLessOften, FLAG_DELAY_MS).unref();
   const { logFd } = hooks;
   const log = new PinoSink({
     level: config.logLevel,
@@ -75,6 +75,14 @@ export async function runStoreProcess(config: StoreConfig, hooks: ProcessHooks):
   await store.stop();
   hooks.announce('stopped', fields, `store ${config.id} stopped`);
   return 0;
+}
+
+/**
+ * Otherwise V8 runs a full collection after every 64 MiB of buffers, even if most were freed (decision 42). A small
+ * container needs those collections (decision 219).
+ */
+function collectLessOften(): void {
+  setFlagsFromString('--external-memory-accounted-in-global-limit');
 }
 
 /** Logs readiness changes and calls `firstReady` once. Returns a function that stops watching. */

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { cgroupMemoryLimit } from './cgroup.ts';
 import { loadConfig } from './load.ts';
-import { defaultMemoryBytes } from './memory.ts';
+import { defaultMemoryBytes, queueScaleOf } from './memory.ts';
 
 const MIB = 2 ** 20;
 
@@ -14,6 +14,11 @@ test.each([
   ['a control group without a limit', 2 ** 44, 65_536, 2_048],
 ])('the default budget in %s', (_, limit, machine, budget) => {
   expect(defaultMemoryBytes(limit * MIB, machine * MIB)).toBe(budget * MIB);
+});
+
+test('queues shrink only with less than 1.25 GiB, and at most to an eighth', () => {
+  const scales = [256, 512, 896, 1_280, 65_536].map((mebibytes) => queueScaleOf(mebibytes * MIB));
+  expect(scales).toEqual([1 / 8, 1 / 8, 9 / 16, 1, 1]);
 });
 
 test.each<[string, string, Record<string, string>, number]>([

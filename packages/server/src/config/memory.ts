@@ -9,9 +9,21 @@ const DEFAULT_SHARE = 0.75;
 /** The largest default budget outside a container. Without a container limit, the machine may be shared. */
 const UNLIMITED_DEFAULT_BYTES_MAX = 2_048 * MIB;
 
+/** In a container or machine below this size, a store limits its memory outside the budget more strictly (decision 219). */
+const SMALL_BYTES = 1_280 * MIB;
+const QUEUE_SCALE_MIN = 1 / 8;
+
+function containerBytes(): number {
+  return Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, cgroupMemoryLimit());
+}
+
+function availableBytes(): number {
+  return Math.min(containerBytes(), totalmem());
+}
+
 /** The default of `--memory`, for all stores together. Without a container limit, `limitBytes` is 0 or more than the machine has. */
 export function defaultMemoryBytes(
-  limitBytes: number = Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, cgroupMemoryLimit()),
+  limitBytes: number = containerBytes(),
   machineBytes: number = totalmem(),
   stores = 1,
 ): number {
@@ -20,4 +32,14 @@ export function defaultMemoryBytes(
     ? DEFAULT_SHARE * limitBytes
     : Math.min(DEFAULT_SHARE * machineBytes, stores * UNLIMITED_DEFAULT_BYTES_MAX);
   return Math.max(stores * MEMORY_BYTES_MIN, Math.floor(bytes));
+}
+
+export function isMemorySmall(): boolean {
+  return availableBytes() < SMALL_BYTES;
+}
+
+/** Returns the factor for the limits of the clients' queues, given the size of the container or machine. */
+export function queueScaleOf(bytes: number = availableBytes()): number {
+  const share = (bytes - MEMORY_BYTES_MIN) / (SMALL_BYTES - MEMORY_BYTES_MIN);
+  return QUEUE_SCALE_MIN + (1 - QUEUE_SCALE_MIN) * Math.max(0, Math.min(1, share));
 }

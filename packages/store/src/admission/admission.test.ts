@@ -1,5 +1,5 @@
 import { Prng, VirtualTime } from '@flotilla/base';
-import type { Urgency } from '@flotilla/wire';
+import { limits, type Urgency } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { openAccess } from '../auth/open-access.ts';
 import type { Account } from './accounts.ts';
@@ -13,16 +13,21 @@ class Rig {
   readonly time = new VirtualTime();
   readonly group = { isLeader: true, commitMs: 100 };
   busyMs = 0;
-  readonly admission: Admission = new Admission({
-    storeId: 's1',
-    now: () => this.time.monoMs(),
-    timers: this.time,
-    failpoints: undefined,
-    isStopped: () => false,
-    busyMs: () => this.busyMs,
-    replicas: () => [this.group],
-    afterSteps: () => {},
-  });
+  readonly admission: Admission;
+
+  constructor(queueScale?: number) {
+    this.admission = new Admission({
+      queueScale,
+      storeId: 's1',
+      now: () => this.time.monoMs(),
+      timers: this.time,
+      failpoints: undefined,
+      isStopped: () => false,
+      busyMs: () => this.busyMs,
+      replicas: () => [this.group],
+      afterSteps: () => {},
+    });
+  }
 
   connect(): Account {
     return this.admission.accounts.open({ access: openAccess(), remoteAddress: '' });
@@ -56,13 +61,13 @@ class Rig {
   write(
     group: { commitMs: number },
     account: Account,
-    { timeoutMs = 1e6, urgency = 'normal' as Urgency } = {},
+    { bytes = MIB, timeoutMs = 1e6, urgency = 'normal' as Urgency } = {},
   ): { state: string } {
     const { admission, time } = this;
     const request = {
       account,
       urgency,
-      bytes: MIB,
+      bytes,
       deadlineMs: time.monoMs() + timeoutMs,
       isDone: false,
       state: 'queued',
@@ -97,6 +102,18 @@ test('a stalled group holds at most its share of the queue, blocks no other grou
   for (let tick = 0; tick < 5; tick++) rig.admission.tick();
   expect(writes[1]?.state).toBe('queue-delay');
   expect(rig.admission.budgetsTaken().queuedBytes).toBe(0);
+});
+
+test('the smallest queue admits a largest request from each of several connections, up to 32 MiB', () => {
+  const rig = new Rig(1 / 8);
+  const stalled = { commitMs: Number.POSITIVE_INFINITY };
+  const accounts = Array.from({ length: 8 }, () => rig.connect());
+  const states = accounts.map(
+    (account) => rig.write(stalled, account, { bytes: limits.clientFrameBytes }).state,
+  );
+  expect(states.slice(0, 4)).toEqual(['proposed', 'queued', 'queued', 'queued']);
+  expect(states.at(-1)).toBe('queue-full');
+  expect(rig.admission.budgetsTaken().queuedBytes).toBeLessThanOrEqual(32 * MIB);
 });
 
 test('a write that would wait too long is refused at once, unless it is urgent or from another connection', () => {

@@ -32,6 +32,7 @@ const EXPIRED: Rejection = {
 
 export interface AdmissionOptions
   extends Pick<StoreContext, 'storeId' | 'now' | 'timers' | 'isStopped' | 'failpoints'> {
+  readonly queueScale?: number | undefined;
   /** Does what the end of a turn would do for requests that have run outside one, such as sending their replies. */
   readonly afterSteps: () => void;
   /** The total time for which the store's thread has been busy. */
@@ -54,6 +55,7 @@ interface GroupWrites {
 export class Admission {
   readonly accounts: Accounts;
   readonly #options: AdmissionOptions;
+  readonly #queueBytes: number;
   readonly #reads = new FairQueue<ReadRequest>();
   readonly #groups = new WeakMap<object, GroupWrites>();
   /** The groups with waiting writes, in the order in which they are served. */
@@ -69,6 +71,7 @@ export class Admission {
 
   constructor(options: AdmissionOptions) {
     this.#options = options;
+    this.#queueBytes = QUEUED_BYTES * (options.queueScale ?? 1);
     this.accounts = new Accounts(options.storeId, options.now);
   }
 
@@ -80,7 +83,7 @@ export class Admission {
 
   /** The size of the results that a queued batch of reads may hold. */
   get resultBytesMax(): number {
-    return QUEUED_BYTES / Math.max(1, this.#reads.length);
+    return this.#queueBytes / Math.max(1, this.#reads.length);
   }
 
   /** Counts a request against the rate limits of its user. */
@@ -221,8 +224,8 @@ export class Admission {
     const isOverShare =
       urgency === 'normal' &&
       queue.length > 0 &&
-      account.queuedBytes + bytes > QUEUED_BYTES * this.accounts.shareOf(account);
-    if (this.#queuedBytes + bytes > (isOverShare ? 1 : 2) * QUEUED_BYTES)
+      account.queuedBytes + bytes > this.#queueBytes * this.accounts.shareOf(account);
+    if (this.#queuedBytes + bytes > (isOverShare ? 1 : 2) * this.#queueBytes)
       return { reason: 'queue-full', retryAfterMs: RETRY_MS, what: 'its queue of requests is full' };
     if (!isTooLate(waitMs, deadlineMs - nowMs)) return undefined;
     const what = `the request would wait for about ${Math.ceil(waitMs)} ms, which is too long for its timeout`;

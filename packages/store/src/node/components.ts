@@ -147,6 +147,7 @@ export class StoreComponents {
     const surveys = new Surveys({ ...store, admin, forwarding });
     const clients = new ClientRouter({
       ...store,
+      queueScale: options.queueScale,
       wallMs: () => ports.clock.wallMs(),
       accessOf: (socket) => this.authorizer.accessOf(socket),
       newSession: sessionIssuer(store, this.logClock),
@@ -296,7 +297,13 @@ export class StoreComponents {
     };
     const busyMs = options.busyMs ?? ((): number => 0);
     const admission = register(
-      new Admission({ ...context, afterSteps, busyMs, replicas: () => context.host.replicas() }),
+      new Admission({
+        ...context,
+        queueScale: context.options.queueScale,
+        afterSteps,
+        busyMs,
+        replicas: () => context.host.replicas(),
+      }),
     );
     const sampler = new KeySampler(context);
     this.service = register(

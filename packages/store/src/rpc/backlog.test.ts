@@ -58,6 +58,16 @@ describe('the reply backlog of all clients', () => {
     expect(clients.size).toBe(0);
   });
 
+  test('has proportionally lower thresholds in a small container', () => {
+    backlog = new Backlog(clients, 1 / 8);
+    addClients(25, MIB, false);
+    backlog.sent(8 * MIB);
+    expect([backlog.isLarge, clients.size]).toEqual([true, 25]);
+    addClients(25, MIB, false);
+    backlog.sent(8 * MIB);
+    expect(clients.size).toBe(48);
+  });
+
   test('is large while it exceeds 192 MiB', () => {
     const [client] = addClients(1, 192 * MIB, true) as [FakeClient];
     const isLarge = (waitingBytes: number): boolean => {

@@ -21,10 +21,13 @@ export interface BackloggedClient {
  */
 export class Backlog {
   readonly #clients: ReadonlySet<BackloggedClient>;
+  readonly #scale: number;
   #sentBytes = 0;
   #isLarge = false;
 
-  constructor(clients: ReadonlySet<BackloggedClient>) {
+  /** `scale` multiplies the thresholds. */
+  constructor(clients: ReadonlySet<BackloggedClient>, scale = 1) {
+    this.#scale = scale;
     this.#clients = clients;
   }
 
@@ -35,15 +38,15 @@ export class Backlog {
 
   sent(bytes: number): void {
     this.#sentBytes += bytes;
-    if (this.#sentBytes < SAMPLE_BYTES) return;
+    if (this.#sentBytes < this.#scale * SAMPLE_BYTES) return;
     this.#sentBytes = 0;
     let waitingBytes = 0;
     for (const client of this.#clients) {
       client.sample();
       waitingBytes += client.waitingBytes;
     }
-    this.#isLarge = waitingBytes > BYTES_HIGH;
-    if (waitingBytes > BYTES_MAX) this.#shed(waitingBytes);
+    this.#isLarge = waitingBytes > this.#scale * BYTES_HIGH;
+    if (waitingBytes > this.#scale * BYTES_MAX) this.#shed(waitingBytes);
   }
 
   #shed(waitingBytes: number): void {
@@ -52,7 +55,7 @@ export class Backlog {
     );
     let left = waitingBytes;
     for (const client of worstFirst) {
-      if (left <= BYTES_MAX) return;
+      if (left <= this.#scale * BYTES_MAX) return;
       left -= client.waitingBytes;
       client.disconnect(
         'it does not read its replies, and the reply buffers of all clients exceed their shared limit',

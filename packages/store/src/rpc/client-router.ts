@@ -29,6 +29,7 @@ export interface ClientRouterOptions
   readonly host: Host;
   readonly now: () => number;
   readonly links: PeerLinks;
+  readonly queueScale?: number | undefined;
 }
 
 /** Handles a frame that has passed its rule in `frameRules`. A `DecodeError` closes the connection. */
@@ -41,12 +42,13 @@ export class ClientRouter {
   readonly #closeListeners: ((connection: ClientConnection) => void)[] = [];
   readonly #connections = new Set<ClientConnection>();
   readonly #withReplies = new Set<ClientConnection>();
-  readonly #backlog = new Backlog(this.#connections);
+  readonly #backlog: Backlog;
   readonly #progress: PeriodicTask;
   #draining = false;
 
   constructor(options: ClientRouterOptions) {
     this.#options = options;
+    this.#backlog = new Backlog(this.#connections, options.queueScale);
     this.#progress = new PeriodicTask(options.now, PROGRESS_MS);
     this.serve(FrameKind.ping, onPing);
   }
