@@ -64,6 +64,8 @@ const suites = {
   'scale-out': [vitest('test/process/sharding/scale-out.long'), { FLOTILLA_SEED: seed }],
   // One key range grows to five million records and spreads over three groups by itself.
   growth: [bootstrap('test/growth/main.ts')],
+  // Stores in control groups of 512 MiB, through a snapshot, shard moves and overload.
+  'small-container': [bootstrap('test/small-container/main.ts')],
   'scaling-seeds': [vitest('test/sim/scaling'), { FLOTILLA_SEED: seed, FLOTILLA_SCALING_SEEDS: '300' }],
   // One gigabyte in S3 through a join, a doubling, kill -9, a collection and a restore.
   tiering: [vitest('test/process/storage/tiering.long'), { FLOTILLA_SEED: seed }],

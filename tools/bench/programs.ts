@@ -50,6 +50,7 @@ export const programs: readonly Program[] = [
   ['range-count', 'splits/range-count.ts', 'The cost of calls on 256 key ranges and on one'],
   ['splits', 'splits/main.ts', 'The relief of a hot key range, and puts during a split'],
   ['standby', 'standby.ts', "A standby's lag and promotion, and the memory of its follower"],
+  ['store-memory', 'store-memory.ts', 'CPU time of the start of a store, and its memory at rest'],
   ['sustained', 'sustained.ts', 'Stalls, memory, disk space and restarts with 5 million keys'],
   ['tiering', 'tiering/main.ts', 'Space, cold gets and hot calls with tiered storage, on a local SeaweedFS'],
   ['ycsb', 'ycsb/main.ts', 'The YCSB workloads with many clients, against etcd and other versions'],

@@ -64,6 +64,13 @@ export class MemoryLimit {
     }
   }
 
+  /** Creates a limited cgroup for a server that joins it before it starts, as in a container. Returns its directory. */
+  container(name: string): string {
+    const directory = this.#create(`${process.pid}-${name}`);
+    this.#apply(directory);
+    return directory;
+  }
+
   #apply(directory: string): void {
     const [limit, swap] =
       this.#own.version === 1
@@ -77,8 +84,8 @@ export class MemoryLimit {
     }
   }
 
-  #create(pid: number): string {
-    const directory = join(this.#own.directory, `flotilla-bench-${pid}`);
+  #create(name: number | string): string {
+    const directory = join(this.#own.directory, `flotilla-bench-${name}`);
     mkdirSync(directory);
     return this.#changes.adopt(directory, rmdirSync);
   }
