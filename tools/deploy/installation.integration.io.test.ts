@@ -66,7 +66,7 @@ test.each([
   ['--max-stores=129', '--max-stores'],
   ['--cpu=0m', '--cpu'],
   ['--memory=4', 'like 8Gi'],
-  ['--memory=1279Mi', 'too small'],
+  ['--memory=511Mi', 'too small'],
   ['--storage-class="', '--storage-class'],
   ['--backup-env=missing.env', 'missing.env'],
   ['--encryption-key=missing.key', 'missing.key'],
@@ -173,7 +173,7 @@ describe.skipIf(!hasKubectl)('the rendered installation', () => {
   });
 
   test('has the given settings, and accepts further components and the patches in the guide', async () => {
-    const sizes = '--stores=5 --cpu=0.5 --memory=1280Mi --storage=1T --storage-class=no';
+    const sizes = '--stores=5 --cpu=0.5 --memory=512Mi --storage=1T --storage-class=no';
     const directory = await init(
       ...sizes.split(' '),
       '--namespace=no',
@@ -185,7 +185,7 @@ describe.skipIf(!hasKubectl)('the rendered installation', () => {
     appendFileSync(overlay, examplePatches().join('').replaceAll(/^/gm, '  '));
     const resources = render(directory);
     expect(checkManifests(resources)).toEqual([]);
-    const container = { image: 'a/b:1.10', resources: { requests: { cpu: '0.5', memory: '1280Mi' } } };
+    const container = { image: 'a/b:1.10', resources: { requests: { cpu: '0.5', memory: '512Mi' } } };
     const claim = { storageClassName: 'no', resources: { requests: { storage: '1T' } } };
     expect(ofKind(resources, 'StatefulSet')).toMatchObject([
       {

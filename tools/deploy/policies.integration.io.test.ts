@@ -40,7 +40,7 @@ test.each([
   [`${container}.resources.limits.memory`, '8Gi', /the same memory as its limit/],
   [
     `${container}.resources`,
-    { requests: { cpu: '1', memory: '1Gi' }, limits: { memory: '1Gi' } },
+    { requests: { cpu: '1', memory: '511Mi' }, limits: { memory: '511Mi' } },
     /may be killed for memory/,
   ],
   [`${container}.resources.limits.cpu`, '1', /processor time is limited/],

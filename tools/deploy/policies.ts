@@ -18,7 +18,7 @@ import {
 const DNS_TTL_SECONDS = 30;
 
 /** The smallest container that "Memory" in docs/reference/limits.md recommends. */
-const STORE_MEBIBYTES = 1_280;
+const STORE_MEBIBYTES = 512;
 
 /** Returns one message per violation. */
 export function checkManifests(resources: readonly Resource[]): string[] {

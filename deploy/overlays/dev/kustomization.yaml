@@ -13,5 +13,5 @@ patches:
       - op: replace
         path: /spec/template/spec/containers/0/resources
         value:
-          requests: { cpu: 100m, memory: 1280Mi }
-          limits: { memory: 1280Mi }
+          requests: { cpu: 100m, memory: 512Mi }
+          limits: { memory: 512Mi }

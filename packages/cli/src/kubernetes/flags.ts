@@ -6,7 +6,7 @@ import { STORES_MIN } from '../scale/kubernetes/pods.ts';
 /** `kubectl apply` copies a secret into an annotation, which holds 256 KiB. */
 export const CERTIFICATES_MAX = 128;
 /** The smallest container that "Memory" in docs/reference/limits.md recommends. */
-const MEMORY_MEBIBYTES_MIN = 1_280;
+const MEMORY_MEBIBYTES_MIN = 512;
 const STORAGE_MEBIBYTES_MIN = 1_024;
 export const CA_DAYS = 3_650;
 
@@ -75,7 +75,7 @@ export const initFlags = {
   ],
   memory: [
     '--memory <size>',
-    'memory of each store (default: 4Gi)',
+    'memory of each store, at least 512Mi (default: 4Gi)',
     { parse: sizeFrom(MEMORY_MEBIBYTES_MIN) },
   ],
   storage: [
