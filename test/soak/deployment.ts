@@ -200,7 +200,9 @@ export class Deployment {
   }
 
   /** Runs the work on a new cluster of one store, and then removes its directory. Its log is not checked. */
-  async withSeparateCluster(work: (db: Client.Db, directory: string) => Promise<void>): Promise<void> {
+  async withSeparateCluster(
+    work: (db: Client.Db, directory: string, pid: number) => Promise<void>,
+  ): Promise<void> {
     const cluster = await Cluster.bootstrap({
       binary: this.#application.binary(),
       port: this.separatePort,
@@ -211,7 +213,7 @@ export class Deployment {
     try {
       await using db = await this.clientModule.connect({ endpoints: cluster.endpoints });
       await db.admin.join({ 1: cluster.ids });
-      await work(db, cluster.directory);
+      await work(db, cluster.directory, cluster.store('s1').pid);
     } finally {
       await cluster.stop();
       rmSync(cluster.directory, { recursive: true });

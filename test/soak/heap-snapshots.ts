@@ -56,8 +56,9 @@ export class HeapSnapshots {
     process.kill(pid, SIGNAL);
     const added = (): string | undefined => readdirSync(this.#directory).find((name) => !former.has(name));
     const file = join(this.#directory, await until('a heap snapshot', added, TIMEOUT_MS));
-    // The store answers once the file is complete.
-    await metricsOf({ address: deployment.addressOf(STORE) });
+    // The store answers once the file is complete. It closes the connections that have timed out meanwhile.
+    const scrape = () => metricsOf({ address: deployment.addressOf(STORE) }).catch(() => undefined);
+    await until('the end of the heap snapshot', scrape, TIMEOUT_MS);
     this.#taken.push(bytesByKind(JSON.parse(readFileSync(file, 'utf8'))));
     printLine(`${STORE} had ${residentMiB} MiB of anonymous memory before it wrote ${file}`);
   }

@@ -23,6 +23,7 @@ import { checkEvidence } from './evidence.ts';
 import { PERIODS } from './growth.ts';
 import { HeapSnapshots } from './heap-snapshots.ts';
 import { httpActivities } from './http-activities.ts';
+import { idleWorker } from './idle-worker.ts';
 import { libraryCluster } from './library-cluster.ts';
 import { libraryRecovery } from './library-recovery.ts';
 import { libraryReplay } from './library-replay.ts';
@@ -133,6 +134,7 @@ function allActivities(): [string, Activity][] {
     ...(layout === 'range' && { 'manual splits': manualSplits }),
     'request IDs': requestIds,
     'a cluster at rest': restingCluster,
+    'a worker thread at rest': idleWorker,
     'a cluster of the Raft library': libraryCluster,
     'upgrade and recovery of the Raft library': libraryRecovery,
     'versions of apply': libraryVersions,
