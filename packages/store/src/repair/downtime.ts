@@ -1,10 +1,7 @@
 import type { StoreId } from '@flotilla/base';
 
-/**
- * Longer gaps between observations mean that this process was paused or overloaded, and are not counted in full. A resting store
- * observes about twice a second.
- */
-const GAP_MS_MAX = 750;
+/** Longer gaps between observations mean that this process was paused or overloaded, and are not counted in full. */
+const GAP_MS_MAX = 250;
 
 /** Measures how long this store has observed each other store to be down without interruption. */
 export class Downtime {

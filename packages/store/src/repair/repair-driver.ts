@@ -63,8 +63,10 @@ export class RepairDriver {
   }
 
   tick(): void {
-    const { now, survey } = this.#options;
+    const { host, now, survey } = this.#options;
     const active = this.#observe();
+    // `Downtime` would take the interval of a resting store for a pause.
+    if (active !== undefined) host.tickAfter();
     if (active === undefined || this.#isSurveying) return;
     const { config, delayMs } = active;
     const waitedMs = now() - this.#checkedAtMs;
