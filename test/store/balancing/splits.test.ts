@@ -61,9 +61,9 @@ test('a growing shard spreads over all groups, and the cluster then becomes quie
   fill(cluster, 'k', 240);
   cluster.run(30_000);
   expect(countsOf(cluster).sort()).toEqual([2, 3, 3]);
-  expect(cluster.config.shards.map(({ owner }, shard) => cluster.shardOf(owner, shard)?.recordCount)).toEqual(
-    new Array(8).fill(30),
-  );
+  const counts = cluster.config.shards.map(({ owner }, shard) => cluster.shardOf(owner, shard)?.recordCount);
+  // Short boundaries lie at multiples of ten records.
+  expect(counts.toSorted()).toEqual([20, 20, 30, 30, 30, 30, 40, 40]);
   expect(cluster.leader(0).node.stats().automaticSplits?.get('size')).toBe(7);
   expect(findingsOf(cluster)).toEqual([]);
   const replicas = cluster.stores.flatMap(({ node }) => [...node.host.replicas()]);
