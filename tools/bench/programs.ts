@@ -24,7 +24,7 @@ export const programs: readonly Program[] = [
   ['failover', 'failover.ts', "The gap in writes after a leader's SIGKILL"],
   ['follow', 'follow.ts', 'Puts with and without an archiver'],
   ['forecast', 'forecast.ts', 'Errors of the capacity forecast on synthetic histories'],
-  ['frozen-leader', 'frozen-leader/main.ts', "The time of a write after a leader's SIGSTOP, against etcd"],
+  ['frozen-leader', 'frozen-leader/main.ts', 'The time of a write after a leader is frozen or killed'],
   ['gateway', 'gateway.ts', 'The Redis gateway against the native client'],
   ['guard', 'guard.ts', 'Simulated costs, against recorded values'],
   ['http', 'http/main.ts', "One HTTP gateway against the JSON gateway of etcd's leader; open streams"],

@@ -1,5 +1,5 @@
 import { must } from '../../../packages/base/src/index.ts';
-import { connect } from '../../../packages/client/src/index.ts';
+import type { Checkout } from '../../../test/support/process/checkout.ts';
 import { Cluster } from '../../../test/support/process/cluster.ts';
 import type { Subject } from './subject.ts';
 
@@ -7,9 +7,11 @@ import type { Subject } from './subject.ts';
 const RECORDS = Array.from({ length: 16 }, (_, at) => [`key${at}`, 'value'] as const);
 
 /** Makes one call with a default client, which has to discover the freeze by itself. */
-export async function flotillaSubject(): Promise<Subject> {
-  const cluster = await Cluster.start();
+export async function flotillaSubject(checkout: Checkout): Promise<Subject> {
+  const cluster = await Cluster.bootstrap({ binary: checkout });
+  const { connect } = await checkout.import('@flotilla/client');
   const db = await connect({ endpoints: cluster.endpoints });
+  await db.admin.scale();
   return {
     async findLeader() {
       const { groups } = await db.admin.status();
@@ -17,7 +19,12 @@ export async function flotillaSubject(): Promise<Subject> {
         groups.find(({ gid }) => gid === 1),
         'group 1',
       );
-      return { pid: cluster.store(leader).pid, write: () => db.putMany(RECORDS) };
+      return {
+        pid: cluster.store(leader).pid,
+        write: () => db.putMany(RECORDS),
+        kill: () => cluster.kill(leader),
+        revive: () => cluster.revive(leader),
+      };
     },
     async stop() {
       await db.close();
