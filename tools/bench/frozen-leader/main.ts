@@ -92,5 +92,6 @@ await withCleanUp(async () => {
       fault === freeze ? summaryOf(etcdTimes) : '',
     ]);
   }
+  for (const subject of subjects) await subject.stop();
   printTable(['Leader', 'Flotilla, ms', `${RELEASE}, ms`, 'Ratio', 'etcd, ms'], rows);
 });
