@@ -10,8 +10,8 @@ export interface Component {
   reconcile?(): void;
   /**
    * Called every 50 ms, but only about twice a second while all replicas have quiesced. A new config, a change of a peer's
-   * connection and a frame are always followed by a prompt tick. Other urgent work needs `Host.tickAfter`. Use a `PeriodicTask` for
-   * work that is less frequent.
+   * connection and any frame but a config poll are followed by a prompt tick. Other urgent work needs `Host.tickAfter`. Use a
+   * `PeriodicTask` for work that is less frequent.
    */
   tick?(): void;
   /** Called after each entry that a replica applies, so it must be cheap. */
