@@ -3,8 +3,11 @@ import { existsSync, readFileSync } from 'node:fs';
 import { extname } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { UsageError } from '@flotilla/base';
+import { addressSpace } from '../../datadir/process-limits.ts';
 import type { Job, JobResult, JobRunner } from './jobs.ts';
 
+/** V8 ends the process if it cannot reserve the address space of a thread. */
+const FREE_ADDRESS_BYTES_MIN = 2 ** 28;
 /** The thread of any version answers it once it has loaded all its code. */
 const EMPTY_JOB: Job = { kind: 'remove', numbers: [] };
 
@@ -31,9 +34,10 @@ export class JobThread implements JobRunner {
     this.#worker = worker;
   }
 
-  /** Rejects if the thread cannot load its code, or if `file` no longer contains `source`. */
+  /** Rejects if the thread cannot start or load its code, or if `file` no longer contains `source`. */
   static async start(directory: string, file: URL, source: string): Promise<JobThread> {
     checkUnchanged(file, source);
+    if (addressSpace().freeBytes < FREE_ADDRESS_BYTES_MIN) throw new Error('ulimit -v is too low');
     const worker = new Worker(file, {
       workerData: directory,
       // A worker refuses some options of the process. The conditions select the sources in a checkout.

@@ -4,11 +4,14 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Worker } from 'node:worker_threads';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { addressSpace } from '../../datadir/process-limits.ts';
 import { putEntryHead } from '../table/entries.ts';
 import { defaultLsmTuning } from '../tuning.ts';
 import { JobThread, workerFile } from './job-thread.ts';
 import type { JobResult } from './jobs.ts';
 import { WorkerRunner } from './worker-runner.ts';
+
+vi.mock(import('../../datadir/process-limits.ts'), { spy: true });
 
 const BUFFER_BYTES = 8 * 2 ** 20;
 
@@ -93,6 +96,13 @@ it('runs a job itself if no thread starts, and tries again for the next', async 
   expect([rig.threads.length, rig.events]).toEqual([0, ['state-thread-failed']]);
   await rig.write();
   expect([rig.runningThreads, rig.events.length]).toEqual([1, 1]);
+});
+
+it('starts no thread without address space for it', async () => {
+  const rig = new Rig();
+  vi.mocked(addressSpace).mockReturnValueOnce({ limitBytes: 2 ** 32, freeBytes: 2 ** 26 });
+  await rig.write();
+  expect([rig.threads.length, rig.events]).toEqual([0, ['state-thread-failed']]);
 });
 
 it('starts no thread from the code of another version', async () => {
