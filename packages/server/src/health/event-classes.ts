@@ -96,8 +96,10 @@ const failingReadThreads: LastingCondition = {
 };
 const stoppedReadThreads: LastingCondition = { ...failingReadThreads, ...UNTIL_RESTART };
 
+/** Only a job tries to start the thread, and a store with few writes has few jobs. */
 const missingStateThread: LastingCondition = {
-  ...WHILE_FREQUENT,
+  afterMs: 0,
+  quietMs: 10 * MINUTE_MS,
   code: 'state-thread',
   severity: 'advice',
   what: 'cannot start its thread for flushes and merges, so these delay requests',
