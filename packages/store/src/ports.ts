@@ -65,7 +65,7 @@ export interface StoreOptions {
   readonly moveTuning?: Partial<MoveTuning>;
   readonly integrityTuning?: Partial<IntegrityTuning>;
   readonly tierTuning?: Partial<TierTuning>;
-  /** Scales the limits on the queued requests and the unread replies of all clients. Default: 1. */
+  /** Scales the limits on the queued requests, unread replies, open polls and relayed frames of all clients. Default: 1. */
   readonly queueScale?: number;
   /** Without it, no scan is cached. */
   readonly rangeCache?: RangeCacheOptions | undefined;

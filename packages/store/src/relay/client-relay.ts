@@ -2,7 +2,7 @@ import type { StoreId } from '@flotilla/base';
 import type { PeerLinks, Socket, SocketHandler } from '@flotilla/ports';
 import { decodeRelayedCaller, decodeRelayFrame, FrameKind, RelayEvent } from '@flotilla/wire';
 import type { StoreContext } from '../node/context.ts';
-import { sendClose, type Tunnel, type TunnelName, type TunnelOwner } from './tunnel.ts';
+import { sendClose, type Tunnel, type TunnelName, type TunnelOwner, totalBytesMax } from './tunnel.ts';
 import { ClientEnd, type RelayedClient, StoreEnd } from './tunnel-ends.ts';
 
 function keyOf({ peer, id, kind }: TunnelName): string {
@@ -18,6 +18,7 @@ export class ClientRelay implements TunnelOwner {
   readonly acceptsFrames = 'once-joined';
   readonly links: PeerLinks;
   readonly now: () => number;
+  readonly queuedBytesMax: number;
   queuedBytes = 0;
   /** Connections that this store relays to others. */
   #relayed = 0;
@@ -29,6 +30,7 @@ export class ClientRelay implements TunnelOwner {
   constructor(context: StoreContext, accept: (socket: Socket) => SocketHandler | undefined) {
     this.links = context.links;
     this.now = context.now;
+    this.queuedBytesMax = totalBytesMax(context.options.queueScale);
     this.#context = context;
     this.#accept = accept;
     // A frame of a tunnel from before a restart must not match a new one.

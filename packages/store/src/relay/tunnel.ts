@@ -8,10 +8,16 @@ const LANE_BYTES_MAX = 4_194_304;
 const QUEUED_BYTES_MAX = 33_554_432;
 const TOTAL_BYTES_MAX = 134_217_728;
 
+/** Returns the limit of all tunnels, which is never below that of one. */
+export function totalBytesMax(queueScale = 1): number {
+  return Math.max(QUEUED_BYTES_MAX, queueScale * TOTAL_BYTES_MAX);
+}
+
 /** What the tunnels of one store share. */
 export interface TunnelOwner {
   readonly links: PeerLinks;
   readonly now: () => number;
+  readonly queuedBytesMax: number;
   queuedBytes: number;
   ended(tunnel: Tunnel): void;
 }
@@ -83,7 +89,8 @@ export abstract class Tunnel {
     this.#queue.push(body);
     this.#count(body.length);
     this.#flush();
-    const isOverLimit = this.#queuedBytes > QUEUED_BYTES_MAX || this.owner.queuedBytes > TOTAL_BYTES_MAX;
+    const isOverLimit =
+      this.#queuedBytes > QUEUED_BYTES_MAX || this.owner.queuedBytes > this.owner.queuedBytesMax;
     if (this.#queuedBytes > 0 && isOverLimit) this.shutdown();
   }
 

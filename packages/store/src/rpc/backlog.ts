@@ -31,7 +31,7 @@ export class Backlog {
     this.#clients = clients;
   }
 
-  /** Whether to apply backpressure earlier, so that clients that do read are never disconnected. */
+  /** Whether to apply backpressure earlier, so that clients that do read are rarely disconnected. */
   get isLarge(): boolean {
     return this.#isLarge;
   }

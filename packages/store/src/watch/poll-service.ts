@@ -26,10 +26,10 @@ import { isHeartbeat, OpenPoll, pollBytes } from './open-poll.ts';
 import { type PollOwner, PollRead, pollReplied } from './poll-read.ts';
 import { stampFeedCommands } from './stamp-feeds.ts';
 
-/** Limit on the memory of all open polls, by {@link pollBytes}. */
+/** Limit on the memory of all open polls, by {@link pollBytes}. A small container scales it down. */
 const OPEN_BYTES_MAX = 134_217_728;
 /** The last part of it is for heartbeats, without which the polls that were admitted would end too. */
-const HEARTBEAT_BYTES = 8_388_608;
+const HEARTBEAT_SHARE = 1 / 16;
 const OVERLOADED_RETRY_MS = 1_000;
 /**
  * A client with more unread bytes must ask again for further events, so that they do not gather in this store. A relay reports
@@ -73,6 +73,7 @@ export class PollService implements PollOwner {
   readonly #bytesByUser = new Map<number, number>();
   readonly #release: PeriodicTask;
   readonly #eviction: FeedEviction;
+  readonly #openBytesMax: number;
   #mustRecheck = false;
   #openPolls = 0;
   #openBytes = 0;
@@ -82,6 +83,7 @@ export class PollService implements PollOwner {
   constructor(options: PollServiceOptions) {
     this.coldReads = options.coldReads;
     this.#options = options;
+    this.#openBytesMax = OPEN_BYTES_MAX * (options.options.queueScale ?? 1);
     this.#release = new PeriodicTask(options.now, POLL_WAIT_MS);
     this.#eviction = new FeedEviction(options.now, options.logTime);
     const { clients } = options;
@@ -304,10 +306,10 @@ export class PollService implements PollOwner {
    * for the next.
    */
   #hasRoom({ access }: ClientConnection, poll: Poll, bytes: number): boolean {
-    const free = OPEN_BYTES_MAX - this.#openBytes - bytes;
+    const free = this.#openBytesMax - this.#openBytes - bytes;
     if (isHeartbeat(poll)) return free >= 0;
     const held = access.userId === 0 ? 0 : (this.#bytesByUser.get(access.userId) ?? 0);
-    return held <= free - HEARTBEAT_BYTES;
+    return held <= free - HEARTBEAT_SHARE * this.#openBytesMax;
   }
 
   /** Returns the poll's replica, or rejects the poll. */
