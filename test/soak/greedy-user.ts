@@ -40,7 +40,7 @@ export async function greedyUser({ db, deployment }: Context): Promise<void> {
   await assert.rejects(async () => {
     for (let call = 0; call < 1_000; call++) await greedy.get(`${PREFIX}0`);
   }, /exceeds its rate limit of 1024 bytes per second/);
-  assert(!lock.signal.aborted, 'the greedy user has lost its lock');
+  lock.signal.throwIfAborted();
   await lock.release();
   await db.admin.auth.removeUser(name);
 }

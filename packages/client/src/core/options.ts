@@ -64,7 +64,7 @@ export interface ClientOptions {
    * 8; at most 16.
    */
   readonly batchesInFlightMax?: number;
-  /** The maximum number of unanswered reads and writes per store. Further ones wait. Default and maximum: 4,096. */
+  /** The maximum number of unanswered reads and writes per store. Further ones wait, except renewals of leases. Default and maximum: 4,096. */
   readonly inFlightMax?: number;
   /** The maximum number of unfinished reads and writes. Further ones fail with `OverloadedError`. Default: 65,536. */
   readonly operationsMax?: number;

@@ -1,4 +1,4 @@
-import { BatchStatus } from '@flotilla/wire';
+import { BatchStatus, Flag } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { Harness } from '../../testing/harness.ts';
 
@@ -141,6 +141,25 @@ test('writers that saturate a connection do not starve a read', () => {
   const read = harness.get('key');
   harness.time.advance(10);
   expect(read.end).toBe('absent');
+});
+
+test('a renewal does not wait for reads that fill the connection', () => {
+  const harness = new Harness({ groups: [1], inFlightMax: 20 }).warm();
+  const lease = harness.write('lease');
+  harness.time.advance(10);
+  const store = harness.cluster.store('s1');
+  store.script = () => 'ignore';
+  for (let at = 0; at < 20; at++) harness.get(`key${at}`);
+  harness.time.advance(10);
+  store.script = () => 'serve';
+  const put = harness.write('key');
+  const renewal = harness.write('lease', {
+    flags: Flag.ifVersion | Flag.ttl,
+    version: lease.result.version,
+    ttl: 5_000,
+  });
+  harness.time.advance(10);
+  expect([put.end, renewal.end]).toEqual(['open', 'ok']);
 });
 
 test('large writes wait for the send buffer to drain', () => {

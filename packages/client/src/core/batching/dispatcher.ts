@@ -26,7 +26,7 @@ import { collectReads, collectWrites } from './collect.ts';
 import type { DispatchContext } from './dispatch-context.ts';
 import { failExpired } from './expiry.ts';
 import { FinalCommands } from './final-commands.ts';
-import { goesFirst, readLaneOf, writeLaneOf } from './lane-choice.ts';
+import { goesFirst, readLaneOf, roomOn, writeLaneOf } from './lane-choice.ts';
 import { OperationQueue } from './operation-queue.ts';
 import { beginNextScan, longestRangeBacklogMs, shedLoad, shortestBacklogMs } from './overload.ts';
 import { extendDeadlines } from './paused-timeouts.ts';
@@ -227,7 +227,7 @@ export class Dispatcher implements DispatchContext {
     }
     const isWrite = operation instanceof WriteOperation;
     const lane = isWrite
-      ? writeLaneOf(group, operation, this.settings.batchBytesMax)
+      ? writeLaneOf(group, operation, this)
       : readLaneOf(group, operation as ReadOperation);
     const isRetry = operation.phase !== Phase.idle;
     operation.phase = Phase.queued;
@@ -436,7 +436,7 @@ export class Dispatcher implements DispatchContext {
     if ('link' in choice) {
       lane.link = choice.link;
       if (inFlight > 0 && isWorthWaiting(lane, choice.link)) return false;
-      const linkRoom = choice.link.isCrowded ? 0 : this.settings.inFlightMax - choice.link.inFlight;
+      const linkRoom = roomOn(choice.link, lane, this.settings);
       const capacity = Math.min(linkRoom, lane.congestion.room(lane.operationsInFlight));
       return capacity > 0 && this.#send(lane, choice.link, capacity, now);
     }

@@ -185,8 +185,8 @@ export class Group {
     return this.#lane(separateLanes[name], 'writes', ReadLevel.linearizable, 0);
   }
 
-  isTransactionLane(lane: Lane): boolean {
-    return lane === this.lanes.get(separateLanes.transactions);
+  isLane(name: keyof typeof separateLanes, lane: Lane): boolean {
+    return lane === this.lanes.get(separateLanes[name]);
   }
 
   readLane(level: ReadLevel, maxAgeMs: number, isRange: boolean): Lane {
