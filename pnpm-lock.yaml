@@ -185,6 +185,9 @@ importers:
       '@flotilla/client':
         specifier: workspace:*
         version: link:../client
+      '@flotilla/transport':
+        specifier: workspace:*
+        version: link:../transport
       lua-redis-wasm:
         specifier: 1.5.0
         version: 1.5.0

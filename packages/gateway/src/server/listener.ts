@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, Server, type ServerOpts, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import type { SecureContextOptions, TlsOptions, Server as TlsServer } from 'node:tls';
+import { limitTlsWrites } from '@flotilla/transport/internal/tls-writes';
 
 /** The listener's certificate and key, in PEM. */
 interface ListenerTls {
@@ -45,6 +46,7 @@ function createServer({ tls }: ListenerOptions, factory: ServerFactory): Server 
     if (next.cert !== current.cert || next.key !== current.key) server.setSecureContext(contextOptions(next));
     current = next;
   });
+  server.prependListener('secureConnection', limitTlsWrites);
   return server.on('tlsClientError', (_, socket) => socket.destroy());
 }
 

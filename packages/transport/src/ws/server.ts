@@ -12,6 +12,7 @@ import { LoopTurns } from '../admission/loop-turns.ts';
 import { SharedRateLimit } from '../admission/shared-rate-limit.ts';
 import { certificateNameText } from '../tls/certificate-name.ts';
 import { provenName, verificationFailure } from '../tls/peer-verification.ts';
+import { limitTlsWrites } from '../tls/tls-writes.ts';
 import { listenError } from './listen-error.ts';
 import { http } from './node-http.ts';
 import type { WsNetworkOptions } from './options.ts';
@@ -284,7 +285,7 @@ function makeServer(
     current = latest;
     server.setSecureContext(latest.options);
   });
-  return server;
+  return server.prependListener('secureConnection', limitTlsWrites);
 }
 
 function makeUpgrader(path: SocketPath, tuning: WsTuning): WebSocketServer {
