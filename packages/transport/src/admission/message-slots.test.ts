@@ -6,7 +6,8 @@ test('slots pass on in order, after a release or a second, and not to a request 
   onTestFinished(() => void vi.useRealTimers());
   const slots = new MessageSlots(1);
   const granted: string[] = [];
-  const [a, b, c, d] = [...'abcd'].map((name) => () => void granted.push(name));
+  const sender = (name: string) => () => void granted.push(name);
+  const [a, b, c, d] = [sender('a'), sender('b'), sender('c'), sender('d')];
   expect([a, b, c, d].map((each) => slots.request(each))).toEqual([true, false, false, false]);
   slots.release(b);
   expect(granted).toEqual([]);

@@ -155,7 +155,7 @@ test('a renewal does not wait for reads that fill the connection', () => {
   const put = harness.write('key');
   const renewal = harness.write('lease', {
     flags: Flag.ifVersion | Flag.ttl,
-    version: lease.result.version,
+    version: (lease.result as { version: number }).version,
     ttl: 5_000,
   });
   harness.time.advance(10);
