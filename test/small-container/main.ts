@@ -2,6 +2,7 @@
 // No store may be killed, and no acknowledged write may be lost.
 //
 //   npm run test:long -- small-container [--mebibytes 512] [--seconds 20] [--timeout S] [--port N] [--package DIR]
+//     [--tls] [--value-bytes N]
 
 import assert from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
@@ -14,6 +15,7 @@ import { bundledCommand } from '../support/process/bundled-command.ts';
 import { Cluster } from '../support/process/cluster.ts';
 import { leaderOf, settled } from '../support/process/shards.ts';
 import { health, pause } from '../support/process/waits.ts';
+import { createCertificates } from './certificates.ts';
 import { Containers } from './containers.ts';
 import { Writers } from './writers.ts';
 
@@ -23,7 +25,8 @@ const RECORDS = 25_000;
 const RECORD_BYTES = 4_000;
 const LOADERS = 64;
 const CLIENTS = 128;
-/** Their values together are as large as the container. */
+const IDLE_WATCHERS = 300;
+/** By default, their values together are as large as the container. */
 const LARGE_CALLERS = 512;
 /** Each client then awaits more replies than its socket holds. */
 const UNREAD_BATCHES = 6;
@@ -36,10 +39,13 @@ const options = readOptions('Runs a cluster in small containers through a snapsh
   mebibytes: { fallback: '512', help: 'memory limit of each store, including its page cache' },
   seconds: { fallback: '20', help: 'duration of each kind of overload' },
   timeout: { fallback: '', help: 'seconds per call during overload; long ones fill the queue of requests' },
+  'value-bytes': { fallback: `${MIB}`, help: 'size of the values during overload' },
+  tls: { fallback: false, help: `uses TLS, and keeps ${IDLE_WATCHERS} idle mirrors open during overload` },
   port: { fallback: '', help: 'port of the first store (default: a free one)' },
   package: { fallback: '', help: 'an installed package to run instead of the working tree' },
 });
 const overloadMs = 1_000 * positiveOption(options, 'seconds');
+const valueBytes = positiveOption(options, 'value-bytes');
 const clientOptions = options.timeout === '' ? {} : { timeoutMs: 1_000 * positiveOption(options, 'timeout') };
 
 function limitOrSkip(bytes: number): MemoryLimit {
@@ -53,6 +59,9 @@ function limitOrSkip(bytes: number): MemoryLimit {
 
 const limit = limitOrSkip(positiveOption(options, 'mebibytes') * MIB);
 const containers = new Containers(await bundledCommand(options.package), limit);
+const certificates = options.tls ? await createCertificates() : undefined;
+const flags = certificates?.flags ?? [];
+const tls = certificates && { tls: certificates.tls };
 const exit = Promise.withResolvers<never>();
 
 /** Runs a step, and reports the peak of memory. Fails as soon as a store exits. */
@@ -100,21 +109,33 @@ async function followerOf(cluster: Cluster, db: Db): Promise<string> {
 async function catchUp(cluster: Cluster, id: string): Promise<void> {
   await cluster.revive(id);
   await cluster.store(id).line(/"snapshot-installed"/);
-  await health(cluster, 'Healthy');
+  await health({ run: (args) => cluster.run([...args, ...flags]) }, 'Healthy');
 }
 
 /** Each client makes one call, because a store throttles a connection until its first valid request. */
 async function connectClients({ endpoints }: Cluster): Promise<Db[]> {
-  const clients = await Promise.all(
-    Array.from({ length: CLIENTS }, () => connect({ endpoints, ...clientOptions })),
-  );
-  await Promise.all(clients.map((client) => client.get('absent')));
+  const clients: Db[] = [];
+  // Hundreds of simultaneous TLS handshakes would time out on a small machine.
+  while (clients.length < CLIENTS) {
+    const client = await connect({ endpoints, ...tls, ...clientOptions });
+    clients.push(client);
+    await client.get('absent');
+  }
   return clients;
+}
+
+/** Each client receives one large value, and then only watches. */
+async function attachWatchers({ endpoints }: Cluster, db: Db, watchers: AsyncDisposableStack): Promise<void> {
+  await db.put('watched', randomBytes(MIB));
+  for (let count = 0; count < IDLE_WATCHERS; count++) {
+    const client = watchers.use(await connect({ endpoints, ...tls, timeoutMs: TIMEOUT_MS }));
+    await client.mirror({ prefix: 'watched' });
+  }
 }
 
 /** Sends batches of reads from each client to a frozen leader. Then blocks this process while the leader replies. */
 async function leaveRepliesUnread(cluster: Cluster, db: Db): Promise<void> {
-  await db.put('unread', randomBytes(MIB));
+  await db.put('unread', randomBytes(valueBytes));
   // The kernel enlarges the buffers of a socket that has been busy, so new connections are needed.
   const clients = await connectClients(cluster);
   const { pid } = cluster.store(await leaderOf(db, 1));
@@ -153,13 +174,14 @@ async function overload(cluster: Cluster, db: Db, large: Writers): Promise<void>
 await withCleanUp(async () => {
   const cluster = await Cluster.bootstrap({
     binary: containers,
+    ...(certificates && { envOf: certificates.envOf }),
     onFailure: exit.reject,
     ...(options.port !== '' && { port: positiveOption(options, 'port') }),
   });
-  await cluster.json(['join', '1', '2', '--wait']);
-  const db = await connect({ endpoints: cluster.endpoints, timeoutMs: TIMEOUT_MS });
+  await cluster.json(['join', '1', '2', '--wait', ...flags]);
+  const db = await connect({ endpoints: cluster.endpoints, ...tls, timeoutMs: TIMEOUT_MS });
   const small = new Writers('small/', 8, 1_000);
-  const large = new Writers('large/', LARGE_CALLERS, MIB);
+  const large = new Writers('large/', LARGE_CALLERS, valueBytes);
 
   await cluster.kill('s3');
   await step('load', () => forEachRecord((key, value) => db.put(key, value)));
@@ -173,7 +195,10 @@ await withCleanUp(async () => {
   );
   // A record enters the cache when it is read for the second time.
   await step('filling the caches', () => checkRecords(db).then(() => checkRecords(db)));
+  const watchers = new AsyncDisposableStack();
+  if (options.tls) await step('idle mirrors', () => attachWatchers(cluster, db, watchers));
   await overload(cluster, db, large);
+  await watchers.disposeAsync();
   await step('restart after a kill', async () => {
     await cluster.kill(...cluster.ids);
     await cluster.revive(...cluster.ids);
