@@ -23,7 +23,7 @@ import { PlaintextCallers } from './access/plaintext-callers.ts';
 import { readRecoveryTokens } from './access/recovery-tokens.ts';
 import { Secrets } from './access/secrets.ts';
 import { PinoSink } from './adapters/pino-sink.ts';
-import { defaultMemoryBytes, largeMessagesMax, queueScaleOf } from './config/memory.ts';
+import { defaultMemoryBytes, queueScaleOf } from './config/memory.ts';
 import type { StoreConfig } from './config/settings.ts';
 import { electionsSince } from './console/elections.ts';
 import { ConsoleFeed } from './console/feed.ts';
@@ -172,11 +172,7 @@ async function compose(
       return authenticator.credentialOf(request);
     },
     onTurnedAway: (from, why) => log.log('warn', 'connection-refused', { from, why }),
-    tuning: {
-      ...descriptors.tuning,
-      connectionsPerAddressMax: config.connectionsPerAddress,
-      largeMessagesMax: largeMessagesMax(),
-    },
+    tuning: { ...descriptors.tuning, connectionsPerAddressMax: config.connectionsPerAddress },
     onHttpRequest: (request, response) => {
       plaintext?.record(request);
       const { http } = handlers;

@@ -12,7 +12,6 @@ const UNLIMITED_DEFAULT_BYTES_MAX = 2_048 * MIB;
 /** In a container or machine below this size, a store limits its memory outside the budget more strictly (decision 219). */
 const SMALL_BYTES = 1_280 * MIB;
 const QUEUE_SCALE_MIN = 1 / 8;
-const LARGE_MESSAGES = 32;
 
 function containerBytes(): number {
   return Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, cgroupMemoryLimit());
@@ -43,9 +42,4 @@ export function isMemorySmall(): boolean {
 export function queueScaleOf(bytes: number = availableBytes()): number {
   const share = (bytes - MEMORY_BYTES_MIN) / (SMALL_BYTES - MEMORY_BYTES_MIN);
   return QUEUE_SCALE_MIN + (1 - QUEUE_SCALE_MIN) * Math.max(0, Math.min(1, share));
-}
-
-/** Returns how many clients may send a large request at the same time, or undefined for all. */
-export function largeMessagesMax(bytes: number = availableBytes()): number | undefined {
-  return bytes < SMALL_BYTES ? Math.round(LARGE_MESSAGES * queueScaleOf(bytes)) : undefined;
 }

@@ -1,7 +1,6 @@
 import type { Socket, SocketPath } from '@flotilla/ports';
-import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import { TestNetwork, until } from '../../contract/real-lab.ts';
-import { MessageSlots } from './message-slots.ts';
 import { SharedRateLimit } from './shared-rate-limit.ts';
 
 const MESSAGES = 64;
@@ -164,25 +163,4 @@ test('a cancelled waiter does not consume a share', async () => {
   rateLimit.cancel(gone);
   await until(() => given.length === 2);
   expect(given).toEqual(['first', 'second']);
-});
-
-test('large messages that wait for their slots all arrive', async () => {
-  const narrow = new TestNetwork({ tuning: { largeMessagesMax: 1 } });
-  const request = vi.spyOn(MessageSlots.prototype, 'request');
-  onTestFinished(() => {
-    request.mockRestore();
-    return narrow.closeAll();
-  });
-  const accepted: AcceptedConnection[] = [];
-  const address = await openPort(accepted, narrow);
-  let opened = 0;
-  const handler = { onOpen: () => opened++, onMessage: () => {}, onClose: () => {} };
-  const clients = Array.from({ length: 4 }, () => narrow.dial(address, '/client', handler));
-  await until(() => opened === clients.length);
-  for (const { socket } of accepted) socket.vouch('customer');
-  const lengths = [1, 2 ** 21, 1, 2 ** 21, 2 ** 21, 1];
-  for (const length of lengths) for (const client of clients) client.send(new Uint8Array(length));
-  await until(() => accepted.every(({ received }) => received === lengths.length));
-  expect(request.mock.results).toHaveLength(12);
-  expect(request.mock.results.map(({ value }) => value)).toContain(false);
 });

@@ -3,11 +3,7 @@ import type { TrustLevel } from '@flotilla/ports';
 import type { WebSocket } from 'ws';
 import type { Credit } from './credit.ts';
 import type { LoopTurns } from './loop-turns.ts';
-import type { MessageSlots } from './message-slots.ts';
 import type { SharedRateLimit } from './shared-rate-limit.ts';
-
-/** The rest of a longer message needs a slot. This exceeds one read, which may also hold the end of the previous message. */
-const SMALL_MESSAGE_BYTES = 131_072;
 
 export interface ReadThrottleOptions {
   readonly turns: LoopTurns;
@@ -28,8 +24,6 @@ export interface ReadThrottleOptions {
    * a disconnect, so an attack would otherwise accumulate sockets that each hold a partial message.
    */
   readonly waitMsMax: number;
-  /** Without them, any number of large messages can arrive at the same time. */
-  readonly slots?: MessageSlots | undefined;
 }
 
 /** Pauses and resumes reading from one socket. While it is paused, TCP applies backpressure to the sender. */
@@ -48,14 +42,7 @@ export class ReadThrottle {
   readonly #granted = (bytes: number): void => {
     this.#endWait();
     this.#grantedBytes += bytes;
-    this.#resume();
-  };
-  /** Read since the last complete message. */
-  #messageBytes = 0;
-  #awaitsSlot = false;
-  readonly #gotSlot = (): void => {
-    this.#awaitsSlot = false;
-    if (this.#wait === undefined) this.#resume();
+    this.#ws.resume();
   };
 
   constructor(ws: WebSocket, stream: NetSocket, options: ReadThrottleOptions, waitedTooLong: () => void) {
@@ -65,7 +52,6 @@ export class ReadThrottle {
     this.#rateLimit = options.unauthenticatedLimit;
     this.#grantedBytes = options.freeBytes;
     stream.on('data', (chunk: Buffer) => this.#onData(chunk.length));
-    if (options.slots !== undefined) ws.on('message', () => this.#endMessage());
     ws.once('close', () => this.#onClose());
     ws.once('error', () => this.#onClose());
   }
@@ -82,25 +68,7 @@ export class ReadThrottle {
       standing
     ];
     this.#grantedBytes = Math.max(this.#grantedBytes, bytes);
-    if (wasWaiting) this.#resume();
-  }
-
-  #resume(): void {
-    if (!this.#awaitsSlot) this.#ws.resume();
-  }
-
-  #continueMessage(slots: MessageSlots, bytes: number): void {
-    const wasSmall = this.#messageBytes <= SMALL_MESSAGE_BYTES;
-    this.#messageBytes += bytes;
-    if (!wasSmall || this.#messageBytes <= SMALL_MESSAGE_BYTES || slots.request(this.#gotSlot)) return;
-    this.#awaitsSlot = true;
-    this.#ws.pause();
-  }
-
-  #endMessage(): void {
-    if (this.#messageBytes > SMALL_MESSAGE_BYTES) this.#options.slots?.release(this.#gotSlot);
-    this.#messageBytes = 0;
-    if (this.#awaitsSlot) this.#gotSlot();
+    if (wasWaiting) this.#ws.resume();
   }
 
   #beginWait(): void {
@@ -122,20 +90,18 @@ export class ReadThrottle {
 
   #onClose(): void {
     this.#endWait();
-    this.#options.slots?.release(this.#gotSlot);
     const spentBytes = this.#advanceBytes - Math.max(0, this.#grantedBytes);
     if (spentBytes > 0) this.#options.credit.recordLoss(spentBytes, performance.now());
     this.#advanceBytes = 0;
   }
 
   #onData(bytes: number): void {
-    const { turns, turnBytesMax, slots } = this.#options;
+    const { turns, turnBytesMax } = this.#options;
     const ws = this.#ws;
     const turn = turns.now();
     this.#turnBytes = this.#turn === turn ? this.#turnBytes + bytes : bytes;
     this.#turn = turn;
     this.#grantedBytes -= bytes;
-    if (slots !== undefined) this.#continueMessage(slots, bytes);
     if (this.#grantedBytes < 0) {
       // Pause even if already paused: after an error, ws resumes reading to see the peer's close. Such a
       // socket can wait for the close timeout instead.
@@ -143,7 +109,7 @@ export class ReadThrottle {
       if (ws.readyState === ws.OPEN) this.#beginWait();
     } else if (this.#turnBytes >= turnBytesMax && !ws.isPaused) {
       ws.pause();
-      setImmediate(() => this.#resume());
+      setImmediate(() => ws.resume());
     }
   }
 }

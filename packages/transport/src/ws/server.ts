@@ -9,7 +9,6 @@ import { formatAddress, isRebindable, parseAddress, senderOf } from '../address.
 import { ConnectionLimits } from '../admission/connection-limits.ts';
 import { Credit } from '../admission/credit.ts';
 import { LoopTurns } from '../admission/loop-turns.ts';
-import { MessageSlots } from '../admission/message-slots.ts';
 import { SharedRateLimit } from '../admission/shared-rate-limit.ts';
 import { certificateNameText } from '../tls/certificate-name.ts';
 import { provenName, verificationFailure } from '../tls/peer-verification.ts';
@@ -87,7 +86,6 @@ class WsListener implements Listener {
   readonly #unauthenticatedLimit: SharedRateLimit;
   readonly #identifiedLimit: SharedRateLimit;
   readonly #credit: Credit;
-  readonly #slots: MessageSlots | undefined;
   #openClients = 0;
   #closed = false;
 
@@ -102,8 +100,6 @@ class WsListener implements Listener {
     this.#unauthenticatedLimit = new SharedRateLimit(tuning.strangersBytesPerSecond);
     this.#identifiedLimit = new SharedRateLimit(tuning.guestsBytesPerSecond);
     this.#credit = new Credit(tuning.guestBytes);
-    this.#slots =
-      tuning.largeMessagesMax === undefined ? undefined : new MessageSlots(tuning.largeMessagesMax);
     this.#connectionLimits = new ConnectionLimits(tuning, (remote, why) =>
       request.onTurnedAway?.(remote, why),
     );
@@ -236,7 +232,6 @@ class WsListener implements Listener {
         credit: this.#credit,
         customerBytes: this.#request.tuning.customerBytes,
         waitMsMax: this.#request.tuning.waitMsMax,
-        slots: isPeer ? undefined : this.#slots,
         freeBytes: isPeer ? PEER_FREE_BYTES : FREE_BYTES,
       });
       if (socket.provenStoreId !== undefined) socket.vouch('member');

@@ -45,8 +45,6 @@ export interface WsTuning {
   readonly customerBytes: number;
   /** A connection throttled for this long in total is terminated. A client would have timed out by then. */
   readonly waitMsMax: number;
-  /** How many clients may send a large message at the same time. Default: all. */
-  readonly largeMessagesMax?: number | undefined;
   /** Maximum WebSocket fragments, and maximum buffered network chunks, per message. */
   readonly fragmentsMax: number;
   readonly bufferedChunksMax: number;
