@@ -43,6 +43,18 @@ async function resumedWatch(context: Context): Promise<void> {
   assert.equal((await api.call('scan', { prefix, limit: 10 })).records.length, 10);
 }
 
+async function sharedValue(context: Context): Promise<void> {
+  const api = clientOf(context);
+  const key = 'soak/http/shared';
+  using streams = new DisposableStack();
+  const watchers = await together(CALLERS, async () => streams.use(await api.watch({ key })));
+  for (const letter of 'ab') {
+    const record = { key, value: letter.repeat(250_000) };
+    const event = { type: 'put', ...record, ...(await api.call('put', record)) };
+    await Promise.all(watchers.map(async (watcher) => assert.deepEqual(await watcher.events(1), [event])));
+  }
+}
+
 async function fencedWrites(context: Context): Promise<void> {
   const api = clientOf(context);
   const [lock, ttl] = ['soak/http/lock', 30_000];
@@ -98,6 +110,7 @@ async function refusals(context: Context): Promise<void> {
 export const httpActivities: Readonly<Record<string, Activity>> = {
   'HTTP transfers': repeatedTransfers,
   'HTTP watch': resumedWatch,
+  'HTTP watchers of a large value': sharedValue,
   'HTTP lock': fencedWrites,
   'HTTP prefixes and TTLs': expiringPrefix,
   'HTTP refusals': refusals,

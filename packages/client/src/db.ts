@@ -338,6 +338,7 @@ export class Db implements AsyncDisposable {
 
   /**
    * Like `watch`, for a consumer that takes events in batches. It fetches up to `bufferBytes` whenever it holds less.
+   * Its values are views of a reply, which the consumer must not change.
    * @internal
    */
   polledWatch(options: WatchOptions, bufferBytes: number): PolledWatch {

@@ -82,6 +82,8 @@ export const httpLimits = {
   streamsPerToken: 1000,
   /** A line of a watch ends with the event that reaches this size. */
   lineBytes: 65_536,
+  /** The watches of an event share the JSON of a longer value, and send it in pieces of this size. */
+  pieceBytes: 16_384,
   heartbeatMs: 10_000,
   /** Watches that keep their fetched events while their readers accept nothing. */
   stalledWatches: 64,

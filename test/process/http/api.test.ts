@@ -5,7 +5,18 @@ import { text } from 'node:stream/consumers';
 import { ClusterMismatchError, connect, type Db, UnavailableError } from '@flotilla/client';
 import { HttpGateway, type HttpGatewayOptions } from '@flotilla/gateway/http';
 import { Validator } from '@seriousme/openapi-schema-validator';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  onTestFinished,
+  test,
+  vi,
+} from 'vitest';
+import { SharedField } from '../../../packages/gateway/src/http/shared-field.ts';
 import { httpLimits } from '../../../packages/gateway/src/limits.ts';
 import { Cluster } from '../../support/process/cluster.ts';
 import { runStep, stepsOf } from '../../support/process/guide-steps.ts';
@@ -408,6 +419,40 @@ describe('watches', () => {
     versions.push((await db.delete('large')).version);
     for (const stream of [first, second])
       expect((await stream.events(versions.length)).map(({ version }) => version)).toEqual(versions);
+  });
+
+  test('many watchers of large values fit into buffers for a few copies', async () => {
+    Object.assign(httpLimits, { heartbeatMs: 20 });
+    await using other = await another({ maxBufferBytes: 32 * MIB });
+    const [key, value, bytes] = ['shared', '"}],"cursor":é'.repeat(40_000), Buffer.alloc(MIB / 4, 0xff)];
+    using streams = new DisposableStack();
+    const watchers = await Promise.all(
+      Array.from({ length: 40 }, async () => streams.use(await other.watch({ key, previous: true }))),
+    );
+    const expectAll = async (event: object): Promise<void> => {
+      for (const events of await Promise.all(watchers.map((watcher) => watcher.events(1))))
+        expect(events).toEqual([{ key, ...event }]);
+    };
+    await expectAll({ type: 'put', value: 'small', ...(await db.put(key, 'small')) });
+    await expectAll({ type: 'put', value, previous: 'small', ...(await db.put(key, value)) });
+    const valueHex = bytes.toString('hex');
+    await expectAll({ type: 'put', valueHex, previous: value, ...(await db.put(key, bytes)) });
+    await expectAll({ type: 'delete', previousHex: valueHex, version: (await db.delete(key)).version });
+  });
+
+  test('a stream that stops in the middle of a large value completes its line', async () => {
+    await using other = await another();
+    using stream = await other.watch({ key: 'interrupted' });
+    const acquire = vi.spyOn(SharedField, 'acquire');
+    onTestFinished(() => acquire.mockRestore());
+    // Its JSON has 6 MiB, which exceeds the buffers of the connection.
+    const value = '\0'.repeat(MIB);
+    await db.put('interrupted', value);
+    await until('the start of the value', () => acquire.mock.calls.length > 0);
+    const closed = other.close();
+    expect((await stream.events(1))[0].value === value).toBe(true);
+    await expect(stream.events(1)).rejects.toThrow('shutting down');
+    await closed;
   });
 
   test('a stream ends when the cluster no longer confirms it', async () => {

@@ -71,14 +71,15 @@ function filterOf(
   throw new InvalidArgumentError("a watch needs either a key or a prefix; prefix: '' watches everything");
 }
 
-/** Returns the next event, with the key that the user sees. */
-export function takeVisible(stream: WatchStream, keys: KeySpace): StreamEvent | undefined {
+/** Returns the next event, with the key that the user sees. Borrowed values are shared with other watches. */
+export function takeVisible(stream: WatchStream, keys: KeySpace, borrows = false): StreamEvent | undefined {
   for (let event = stream.take(); event !== undefined; event = stream.take()) {
     const key = keys.visible(event.key);
     // A key that equals the namespace is not part of it.
     if (key.length === 0) continue;
     const { revision, createVersion, shard, cursor } = event;
-    const [value, previous] = [copyOutOfFrame(event.value), event.previous && copyOutOfFrame(event.previous)];
+    const value = borrows ? event.value : copyOutOfFrame(event.value);
+    const previous = borrows ? event.previous : event.previous && copyOutOfFrame(event.previous);
     return { revision, createVersion, key: key.slice(), value, previous, shard, cursor };
   }
   return undefined;
@@ -129,6 +130,7 @@ class Watcher implements PolledWatch, AsyncIterator<WatchEvent, undefined> {
   readonly ready: Promise<string>;
   readonly #keys: KeySpace;
   readonly #wantsPrevious: boolean;
+  readonly #isPolled: boolean;
   readonly #stream: WatchStream;
   readonly #waiters: (() => void)[] = [];
   #isDone = false;
@@ -149,6 +151,7 @@ class Watcher implements PolledWatch, AsyncIterator<WatchEvent, undefined> {
       throw error;
     });
     this.#keys = keys;
+    this.#isPolled = bufferBytes !== undefined;
     this.#wantsPrevious = filter.previous === true;
     this.#stream = new WatchStream(core, { filter, cursor, bufferBytes, requestBytes: bufferBytes }, () => {
       const { startCursor, failure } = this.#stream;
@@ -170,7 +173,7 @@ class Watcher implements PolledWatch, AsyncIterator<WatchEvent, undefined> {
   }
 
   take(): WatchEvent | undefined {
-    const event = takeVisible(this.#stream, this.#keys);
+    const event = takeVisible(this.#stream, this.#keys, this.#isPolled);
     if (event !== undefined) return eventOf(event, this.#wantsPrevious);
     const { failure } = this.#stream;
     if (failure === undefined) return undefined;

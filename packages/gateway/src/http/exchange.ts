@@ -15,11 +15,11 @@ function tooLarge(): HttpError {
 export class Exchange implements Holder {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
+  readonly budget: BufferBudget;
   /** On the monotonic clock that the client uses too. */
   readonly receivedAtMs: number = performance.now();
   /** Makes an error state the outcome `unknown`, whatever its status. */
   hidesOutcome = false;
-  readonly #budget: BufferBudget;
   /** Both are created on demand, because most requests need neither. */
   #disconnected: AbortController | undefined;
   #interrupted: AbortController | undefined;
@@ -32,7 +32,7 @@ export class Exchange implements Holder {
   constructor(request: IncomingMessage, response: ServerResponse, budget: BufferBudget, onClose: () => void) {
     this.request = request;
     this.response = response;
-    this.#budget = budget;
+    this.budget = budget;
     response.on('close', () => {
       this.#refuseBody?.(new HttpError(400, 'the connection was closed'));
       budget.remove(this);
@@ -84,7 +84,7 @@ export class Exchange implements Holder {
       const takeChunks = (): Buffer[] => {
         request.off('data', onData).off('end', onEnd);
         this.#refuseBody = undefined;
-        this.#budget.remove(this);
+        this.budget.remove(this);
         return chunks.splice(0);
       };
       const onData = (chunk: Buffer): void => {
@@ -129,8 +129,8 @@ export class Exchange implements Holder {
     this.send(status, all, json);
   }
 
-  /** Sends one line of a stream. */
-  writeLine(line: unknown): void {
+  /** Sends the next part of a stream of lines. */
+  write(part: Buffer): void {
     const { response } = this;
     if (!response.headersSent) {
       response.writeHead(200, {
@@ -141,7 +141,7 @@ export class Exchange implements Holder {
         'x-accel-buffering': 'no',
       });
     }
-    response.write(Buffer.from(`${JSON.stringify(line)}\n`), () => this.#countUnsent());
+    response.write(part, () => this.#countUnsent());
     this.#countUnsent();
   }
 
@@ -151,7 +151,7 @@ export class Exchange implements Holder {
     const error = cause instanceof AbortedError && cause.outcome === 'not-applied' ? shuttingDown() : cause;
     const body = { error: { ...reportOf(error), ...(this.hidesOutcome && { outcome: 'unknown' }) } };
     if (this.response.headersSent) {
-      this.writeLine(body);
+      this.write(Buffer.from(`${JSON.stringify(body)}\n`));
       this.response.end();
     } else {
       this.reply(statusOf(error), body, headersOf(error));
@@ -159,8 +159,8 @@ export class Exchange implements Holder {
   }
 
   #hold(bytes: number): void {
-    if (bytes === 0 || this.response.destroyed) this.#budget.remove(this);
-    else this.#budget.update(this, bytes);
+    if (bytes === 0 || this.response.destroyed) this.budget.remove(this);
+    else this.budget.update(this, bytes);
   }
 
   #countUnsent(): void {

@@ -6,6 +6,7 @@ import { httpLimits } from '../../limits.ts';
 import { bytesFields, flag, keyFields, object, optional, text } from '../../requests/fields.ts';
 import { shuttingDown } from '../errors.ts';
 import { bytesReply, bytesShape, version } from '../replies.ts';
+import { SharedField } from '../shared-field.ts';
 import { type Call, type Route, route } from './route.ts';
 
 /** The JSON of an event without its key and values. */
@@ -24,12 +25,21 @@ const eventSchema = z.object({
   version,
 });
 
+function isLarge(bytes: Uint8Array | undefined): bytes is Uint8Array {
+  return bytes !== undefined && bytes.length > httpLimits.pieceBytes;
+}
+
+function hasLargeValue({ value, previous }: WatchEvent): boolean {
+  return isLarge(value) || isLarge(previous);
+}
+
+/** Omits large values. */
 function eventReply(event: WatchEvent): z.output<typeof eventSchema> {
   return {
     type: event.type,
     ...bytesReply('key', event.keyBytes),
-    ...bytesReply('value', event.value),
-    ...bytesReply('previous', event.previous),
+    ...(!isLarge(event.value) && bytesReply('value', event.value)),
+    ...(!isLarge(event.previous) && bytesReply('previous', event.previous)),
     previousLost: event.previousLost,
     version: event.version,
   };
@@ -42,6 +52,19 @@ function takeUnlessFailed(watch: Watch): WatchEvent | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Takes the events of one line. Only the last can have a large value. */
+function takeBatch(watch: Watch): WatchEvent[] {
+  const events: WatchEvent[] = [];
+  for (let bytes = 0; bytes < httpLimits.lineBytes; ) {
+    const event = events.length === 0 ? watch.take() : takeUnlessFailed(watch);
+    if (event === undefined) break;
+    events.push(event);
+    if (hasLargeValue(event)) break;
+    bytes += EVENT_BYTES + event.keyBytes.length + (event.value?.length ?? 0) + (event.previous?.length ?? 0);
+  }
+  return events;
 }
 
 /**
@@ -60,6 +83,7 @@ class EventStream {
   #isComplete = false;
   /** Every event that has arrived has been written. */
   #isWaiting = false;
+  #isInLine = false;
   #failedChecks = 0;
 
   constructor(options: WatchOptions, isOnce: boolean, call: Call) {
@@ -100,7 +124,7 @@ class EventStream {
     if (this.#heartbeat === undefined) this.#begin();
     while (!signal.aborted) {
       if (exchange.response.writableNeedDrain) await this.#untilDrained();
-      else if (!this.#sendBatch(watch)) await this.#untilChanged(watch);
+      else await this.#sendNext(watch);
       // Other streams and requests run between two lines.
       await setImmediate();
     }
@@ -125,9 +149,10 @@ class EventStream {
 
   #begin(): void {
     this.#heartbeat = setInterval(() => {
-      if (!this.#isComplete && this.#call.exchange.response.writableLength === 0) this.#send([]);
+      const isIdle = !this.#isInLine && this.#call.exchange.response.writableLength === 0;
+      if (isIdle && !this.#isComplete) this.#endLine(this.#lineOf([]));
     }, httpLimits.heartbeatMs);
-    if (!this.#isOnce || this.#options.cursor === undefined) this.#send([]);
+    if (!this.#isOnce || this.#options.cursor === undefined) this.#endLine(this.#lineOf([]));
   }
 
   async #untilDrained(): Promise<void> {
@@ -137,23 +162,48 @@ class EventStream {
     await once(response, 'drain', { signal }).catch(() => {});
   }
 
-  /** Returns false if no event has arrived. */
-  #sendBatch(watch: Watch): boolean {
-    const events: WatchEvent[] = [];
-    for (let bytes = 0; bytes < httpLimits.lineBytes; ) {
-      const event = events.length === 0 ? watch.take() : takeUnlessFailed(watch);
-      if (event === undefined) break;
-      events.push(event);
-      bytes +=
-        EVENT_BYTES + event.keyBytes.length + (event.value?.length ?? 0) + (event.previous?.length ?? 0);
-    }
-    if (events.length > 0) this.#send(events);
-    return events.length > 0;
+  /** Sends a line, or waits for a change if no event has arrived. */
+  async #sendNext(watch: Watch): Promise<void> {
+    const events = takeBatch(watch);
+    const last = events.at(-1);
+    if (last === undefined) return this.#untilChanged(watch);
+    this.#cursor = last.cursor;
+    // Earlier events must not keep their replies in memory while the reader is slow.
+    const line = this.#lineOf(events.splice(0));
+    if (!hasLargeValue(last)) return this.#endLine(line);
+    const lastFieldEnd = line.lastIndexOf('}],"cursor":');
+    this.#isInLine = true;
+    this.#call.exchange.write(Buffer.from(line.slice(0, lastFieldEnd)));
+    await this.#sendLargeValues(last);
+    this.#endLine(line.slice(lastFieldEnd));
   }
 
-  #send(events: readonly WatchEvent[]): void {
-    this.#cursor = events.at(-1)?.cursor ?? this.#cursor;
-    this.#call.exchange.writeLine({ events: events.map(eventReply), cursor: this.#cursor });
+  /** Once the stream is interrupted, it completes the line without waiting. */
+  async #sendLargeValues(event: WatchEvent): Promise<void> {
+    const { exchange } = this.#call;
+    using held = new DisposableStack();
+    const fields = (['value', 'previous'] as const).flatMap((name) => {
+      const bytes = event[name];
+      if (!isLarge(bytes)) return [];
+      const field = SharedField.acquire(name, bytes, exchange.budget, exchange);
+      return held.adopt(field, () => field.release(exchange));
+    });
+    for (const { json } of fields) {
+      for (let at = 0; at < json.length && !exchange.response.destroyed; at += httpLimits.pieceBytes) {
+        if (!exchange.interrupted.aborted) await setImmediate();
+        if (exchange.response.writableNeedDrain) await this.#untilDrained();
+        exchange.write(json.subarray(at, at + httpLimits.pieceBytes));
+      }
+    }
+  }
+
+  #lineOf(events: readonly WatchEvent[]): string {
+    return JSON.stringify({ events: events.map(eventReply), cursor: this.#cursor });
+  }
+
+  #endLine(text: string): void {
+    this.#call.exchange.write(Buffer.from(`${text}\n`));
+    this.#isInLine = false;
     this.#heartbeat?.refresh();
     this.#isComplete = this.#isOnce;
     if (this.#isComplete) this.#current.abort();
