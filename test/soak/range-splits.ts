@@ -32,13 +32,16 @@ async function cancelSplitAt({ deployment, db }: Context, key: string): Promise<
   await db.admin.policy({ moveBytesPerSecond: 0 });
 }
 
-/** Cancels a split, repeats it, and spreads a prefix. A watch from before must then see every change once. */
+/** Cancels a split, repeats it, and spreads a prefix. Watches from before must then see every change once. */
 export async function manualSplits(context: Context, signal: AbortSignal): Promise<void> {
   const { deployment, db, random } = context;
   const prefix = `soak/splits/${random.below(1e9)}/`;
   const keys = Array.from({ length: 500 }, (_, at) => prefix + at);
   const records = new Map(keys.map((key) => [key, makeValue(key, 4_096, false)]));
   await deployment.flotilla('policy', '--split', 'off');
+  const stop = new AbortController();
+  const cursor = await db.watch({ prefix, signal: AbortSignal.any([signal, stop.signal]) }).ready;
+  stop.abort();
   await db.putMany(records);
   const watch = db.watch({ prefix, signal });
   await watch.ready;
@@ -51,6 +54,12 @@ export async function manualSplits(context: Context, signal: AbortSignal): Promi
   ]);
   assert.match(await deployment.flotilla('shards'), new RegExp(`"${prefix}3" .* 1 mod 2`));
   await checkRecords(db, prefix, records);
+
+  const unseen = new Set(keys);
+  for await (const { key, type } of db.watch({ prefix, cursor, signal })) {
+    assert(type === 'put' && unseen.delete(key), `an unexpected ${type} of ${key}`);
+    if (unseen.size === 0) break;
+  }
 
   await db.deleteRange({ prefix });
   for await (const { key, type } of watch) {

@@ -137,7 +137,7 @@ export class DataGroup {
     const activated = (shard: Shard): void => this.#loadServing(shard);
 
     const changes = new ChangeIndex(store);
-    const writer = new ItemWriter(store, hasher, changes);
+    const writer = new ItemWriter(store, hasher, changes, format);
     const records = new RecordTable(store, writer);
     const sessions = new SessionTable(store, hasher, writer, options.rowCacheBytes ?? ROW_CACHE_BYTES);
     const items = new SystemItems(store, hasher, writer);

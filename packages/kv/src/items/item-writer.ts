@@ -1,6 +1,6 @@
 import { EMPTY_BYTES } from '@flotilla/base';
 import { type Hasher, ingest, RecordCursor, type SortedRecords, type StateStore } from '@flotilla/ports';
-import { ItemKind, type LiveItemKind } from '@flotilla/wire';
+import { ItemKind, type LiveItemKind, supports } from '@flotilla/wire';
 import type { ChangeIndex } from '../moves/change-index.ts';
 import { expiryKey } from '../records/keys.ts';
 import {
@@ -12,6 +12,7 @@ import {
 } from '../records/record-format.ts';
 import { type Shard, ShardState } from '../shards/shard.ts';
 import type { ShardCopy } from '../shards/shard-copy.ts';
+import { isEvent } from '../split/half-histories.ts';
 import type { Split } from '../split/split.ts';
 import { placeholderOf } from '../tiering/stub.ts';
 import { RecentWrites } from '../transactions/recent-writes.ts';
@@ -36,7 +37,8 @@ import { ItemHandle } from './item-handle.ts';
  * 3. The item is stored or deleted. The digests, the counts, the expiry index, the handle, the range cache and the recent writes are
  *    updated with it.
  * 4. Split (`split`). If the copy has passed the item, step 3 is repeated in the halves. The other steps are not: a half has
- *    no export or mark, and it receives the parent's events as items.
+ *    no export or mark, and it receives the parent's events as items. The removal of an event needs its former hash, so this
+ *    comes before step 3.
  * 5. Watch (`feeds`). A change of a matching record appends an event. Two events cannot share a revision, so an event may
  *    advance the shard's. A write reports its event's revision as the record's version, so it reserves that revision before it
  *    encodes the record. A removal emits its event before step 1, so that its tombstone has the final revision.
@@ -59,11 +61,14 @@ export class ItemWriter {
   readonly #store: StateStore;
   readonly #hasher: Hasher;
   readonly #changes: ChangeIndex;
+  readonly #format: () => number;
 
-  constructor(store: StateStore, hasher: Hasher, changes: ChangeIndex) {
+  /** `format` returns that of the group. */
+  constructor(store: StateStore, hasher: Hasher, changes: ChangeIndex, format: () => number) {
     this.#store = store;
     this.#hasher = hasher;
     this.#changes = changes;
+    this.#format = format;
   }
 
   /**
@@ -128,10 +133,10 @@ export class ItemWriter {
     shard.dirty = true;
     if (openExport !== undefined) this.#changes.record(openExport, item, stored, shard.revision);
     if (mark !== undefined) mark.saveImage(this.#store, item);
+    if (split !== undefined) this.#mirror(shard, split, item, stored);
     this.#replaceIn(shard, item, stored);
     if (item.kind === ItemKind.record) shard.ranges?.set(shard, item.name, stored);
     if (item.kind === ItemKind.record && shard.state === ShardState.serving) this.recentWrites.add(item.name);
-    if (split !== undefined) this.#mirror(shard, split, item, stored);
     shard.journal?.append(item, stored, shard.revision);
   }
 
@@ -184,7 +189,8 @@ export class ItemWriter {
     }
   }
 
-  #mirror(parent: Shard, split: Split, { kind, name }: ItemHandle, stored: Uint8Array | undefined): void {
+  #mirror(parent: Shard, split: Split, original: ItemHandle, stored: Uint8Array | undefined): void {
+    const { kind, name } = original;
     if (!split.hasPassed(kind, name)) {
       if (stored !== undefined) split.noteWriteAhead(kind, name, stored);
       return;
@@ -197,14 +203,19 @@ export class ItemWriter {
     for (const half of halves) {
       const item = new ItemHandle().select(half, kind, name);
       item.describe(this.#store.get(item.key));
+      if (item.exists && isEvent(item)) split.histories.noteRemoval(original, item);
       if (stored !== undefined || item.exists) this.#replaceInHalf(split, half, item, stored);
     }
   }
 
   #replaceInHalf(split: Split, half: ShardCopy, item: ItemHandle, stored: Uint8Array | undefined): void {
     const events = split.isUpperEvent(half, item.kind, item.name) ? split.upperEvents : undefined;
+    const isRewritten = stored !== undefined && isEvent(item) && supports(this.#format(), 'ownHistories');
+    const copy = isRewritten
+      ? split.histories.rewrite(this.#store, this.#hasher, half, item, stored)
+      : stored;
     events?.subtract(item.hashHi, item.hashLo);
-    this.#replaceIn(half, item, stored);
+    this.#replaceIn(half, item, copy);
     events?.add(item.hashHi, item.hashLo);
   }
 

@@ -76,7 +76,8 @@ export function* assignShardsInSteps(
 ): Generator<void> {
   const { store, prefix, hasher } = group;
   const keys = new KeySpace(prefix);
-  const writer = new ItemWriter(store, hasher, new ChangeIndex(store));
+  // The format affects only new events, and a recovery writes none.
+  const writer = new ItemWriter(store, hasher, new ChangeIndex(store), () => 1);
   const offline = { store, hasher, writer, items: new SystemItems(store, hasher, writer) };
   const load = (number: number): Shard => {
     const shard = new Shard(number, keys);

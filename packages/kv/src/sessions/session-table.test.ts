@@ -44,7 +44,7 @@ class Table {
 
   constructor(bytesMax = 1 << 20) {
     const hasher = new Xxh64();
-    const writer = new ItemWriter(this.store, hasher, new ChangeIndex(this.store));
+    const writer = new ItemWriter(this.store, hasher, new ChangeIndex(this.store), () => 1);
     this.table = new SessionTable(this.store, hasher, writer, bytesMax);
   }
 

@@ -20,6 +20,7 @@ import type { ShardCopy } from '../shards/shard-copy.ts';
 import { payloadOf, SystemItemType } from '../system/system-format.ts';
 import { decodeFeedId } from '../watch/feed.ts';
 import { eventKey } from '../watch/history.ts';
+import { HalfHistories } from './half-histories.ts';
 import type { RangeSplit } from './range-split.ts';
 
 const END = cursorEnd(2);
@@ -45,7 +46,7 @@ export interface CopiedItems {
 
 /**
  * The two halves that a serving shard is being copied into. They hold exactly the parent's current items before the cursor,
- * because `ItemWriter` repeats every change of such an item in them.
+ * because `ItemWriter` repeats every change of such an item in them. Only the offsets of events differ.
  */
 export class Split {
   /** Keeps the parent's number. */
@@ -53,8 +54,12 @@ export class Split {
   readonly upper: ShardCopy;
   /** Undefined in a doubling. */
   readonly range: RangeSplit | undefined;
-  /** The part of the parent's digest of rows that the lower half lacks: the events, waiters and feeds that only the upper has. */
+  /**
+   * The part of the parent's digest of rows that the lower half lacks: the events, waiters and feeds that only the upper has,
+   * and the changes that new offsets have made to the hashes of events.
+   */
   readonly upperEvents: DigestSum = new DigestSum();
+  readonly histories: HalfHistories = new HalfHistories(this.upperEvents);
   cursor: Uint8Array = EMPTY_BYTES;
   /** The weight of the items copied, less that of the writes ahead of the cursor. Not stored: it serves only for pacing. */
   progressBytes = 0;

@@ -5,6 +5,9 @@ import { SystemItemType } from '../system/system-format.ts';
 import { placeholderOf } from '../tiering/stub.ts';
 import type { WatchedShard } from './watched-shard.ts';
 
+/** An event's ID ends with its revision. */
+export const REVISION_BYTES = 8;
+const OFFSET_AT = 8;
 const KEY_AT = 26;
 /** A bit of the key's length. */
 const HAS_PREVIOUS = 0x8000;
@@ -58,9 +61,8 @@ export class History {
     this.#shard = shard;
     this.#head = owner === 0 ? Uint8Array.of(0) : ownedHead(owner);
     shard.last(SystemItemType.event, this.#head, (id, payload) => {
-      const last = decode(id, payload);
-      this.#lastRevision = last.revision;
-      this.#endOffset = last.offset + eventWeight(last);
+      this.#lastRevision = revisionOf(id);
+      this.#endOffset = eventEnd(payload);
     });
     this.#findOldest(0);
   }
@@ -75,7 +77,7 @@ export class History {
     return this.#oldest?.time;
   }
 
-  /** Total weight of the events. After a split it includes those in between that went to the other half. */
+  /** Total weight of the events. After a split before format 6, it includes those in between that went to the other half. */
   get bytes(): number {
     return this.#endOffset - (this.#oldest?.offset ?? 0);
   }
@@ -89,7 +91,7 @@ export class History {
     const valueAt = previous === undefined ? keyEnd : keyEnd + 4 + previous.length;
     const payload = payloadScratch.take(valueAt + value.length);
     setU53(payload, 0, time);
-    setU53(payload, 8, offset);
+    setEventOffset(payload, offset);
     setU53(payload, 16, createVersion);
     setU16(
       payload,
@@ -113,7 +115,7 @@ export class History {
     this.#shard.scan(
       SystemItemType.event,
       this.#idOf(revision),
-      (id, payload) => visit(decode(id, payload)),
+      (id, payload) => visit(decode(revisionOf(id), payload)),
       this.#head,
     );
   }
@@ -137,9 +139,9 @@ export class History {
   }
 
   #idOf(revision: number): Uint8Array {
-    const id = new Uint8Array(this.owner === 0 ? 8 : this.#head.length + 8);
+    const id = new Uint8Array((this.owner === 0 ? 0 : this.#head.length) + REVISION_BYTES);
     id.set(this.#head);
-    setOrdered(id, id.length - 8, revision);
+    setOrdered(id, id.length - REVISION_BYTES, revision);
     return id;
   }
 
@@ -166,13 +168,28 @@ export function eventStub(payload: Uint8Array): Uint8Array | undefined {
   return new Reader(payload, KEY_AT + (keyField & KEY_LENGTH)).bytes32(payload.length);
 }
 
+/** Returns the offset that follows the event with this payload. */
+export function eventEnd(payload: Uint8Array): number {
+  const event = decode(0, payload);
+  return event.offset + eventWeight(event);
+}
+
+export function setEventOffset(payload: Uint8Array, offset: number): void {
+  setU53(payload, OFFSET_AT, offset);
+}
+
+/** Returns the user in the ID of an event. */
+export function eventOwner(id: Uint8Array): number {
+  return id.subarray(1, -REVISION_BYTES).reduce((owner, byte) => owner * 256 + byte, 0);
+}
+
 /** Returns the users that have events in the shard, with one seek for each. */
 export function historyOwners(shard: WatchedShard): readonly number[] {
   const owners: number[] = [];
   for (let count = -1; count < owners.length && owners.at(-1) !== OWNER_MAX; ) {
     count = owners.length;
     shard.scan(SystemItemType.event, ownedHead((owners.at(-1) ?? 0) + 1), (id) => {
-      owners.push(id.subarray(1, 5).reduce((owner, byte) => owner * 256 + byte, 0));
+      owners.push(eventOwner(id));
       return false;
     });
   }
@@ -183,7 +200,11 @@ function ownedHead(owner: number): Uint8Array {
   return Uint8Array.of(OWNED, owner >>> 24, owner >>> 16, owner >>> 8, owner);
 }
 
-function decode(id: Uint8Array, payload: Uint8Array): StoredEvent {
+function revisionOf(id: Uint8Array): number {
+  return getOrdered(id, id.length - REVISION_BYTES);
+}
+
+function decode(revision: number, payload: Uint8Array): StoredEvent {
   const from = new Reader(payload);
   const time = from.u53();
   const offset = from.u53();
@@ -194,5 +215,5 @@ function decode(id: Uint8Array, payload: Uint8Array): StoredEvent {
   const stub = (keyField & HAS_STUB) === 0 ? undefined : replaced;
   const previous = stub === undefined ? replaced : placeholderOf(stub);
   const value = from.raw(from.remaining);
-  return { revision: getOrdered(id, id.length - 8), time, offset, createVersion, key, value, previous, stub };
+  return { revision, time, offset, createVersion, key, value, previous, stub };
 }
