@@ -94,6 +94,7 @@ describe.skipIf(executablePath === undefined)('the console', () => {
       const db = await cluster.connect();
       for (const key of [Uint8Array.of(0xff), 'k'.repeat(256), '<b>x</b>']) await db.admin.splitAt(key);
       await db.admin.spread(Uint8Array.of(0xff), { shards: 2 });
+      await db.admin.move(3, 1);
       await db.put('m', 'value');
     });
     // The page keeps events and load, which other tests must not find.
@@ -108,6 +109,8 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     expect(await names('ranges')).toEqual(['0', '3', '2', '1', '4']);
     expect(await texts('#shards .shard')).toEqual(await names('ranges'));
     expect(await ranged.request('keys')).toMatchObject({ keys: [{ shard: 2 }] });
+    expect(await texts('#shards .shard[data-pinned]')).toEqual(['3']);
+    expect(await texts('#ranges tr:has-text("pinned") td:first-child')).toEqual(['3']);
     await expectToFit('ranges');
     await show(small.nextView());
     expect(await page.locator('#ranges').isHidden()).toBe(true);

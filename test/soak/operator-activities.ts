@@ -16,6 +16,7 @@ import { importFormats } from './import-formats.ts';
 import { kubernetesInstallation } from './kubernetes-installation.ts';
 import { lastingFindings } from './lasting-findings.ts';
 import { exportCorruptCopy } from './offline-export.ts';
+import { pinnedShard } from './pinned-shard.ts';
 import { prefixHistory } from './prefix-history.ts';
 import { readErrors } from './read-errors.ts';
 import { restorePoints } from './restore-points.ts';
@@ -198,6 +199,7 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   scale: scaling,
   'moves under load': busyMove,
   'hot spot': hotSpot,
+  'pinned shard': pinnedShard,
   'endpoint of another cluster': foreignEndpoint,
   'slow network': slowNetwork,
   restart,

@@ -23,7 +23,7 @@ const NOT_COMMANDS = [
   'backup manifest',
   'evidence 1',
   // The command that CONTRIBUTING.md adds.
-  'unpin',
+  'pin',
 ];
 
 /** Quotes the commands of other programs without their names. */

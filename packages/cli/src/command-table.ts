@@ -30,6 +30,7 @@ import { standbyCommand } from './commands/standby.ts';
 import { storeCommand } from './commands/store.ts';
 import { tierCommand } from './commands/tier.ts';
 import { txnCommand } from './commands/txn.ts';
+import { unpinCommand } from './commands/unpin.ts';
 import { upgradeCommand } from './commands/upgrade.ts';
 import { verifyCommand } from './commands/verify.ts';
 import { watchCommand } from './commands/watch.ts';
@@ -49,7 +50,7 @@ export const commandTable: readonly Section[] = [
   },
   {
     heading: 'Manage groups and shards',
-    commands: [scaleCommand, ...clusterCommands, shardsCommand, ...moveCommands],
+    commands: [scaleCommand, ...clusterCommands, shardsCommand, ...moveCommands, unpinCommand],
   },
   {
     heading: 'Manage replicas and stores',

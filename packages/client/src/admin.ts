@@ -176,9 +176,14 @@ export class Admin {
     return this.#call('leave', { ...this.#plannedChange(options), gids: list }, options);
   }
 
-  /** Moves one shard to a group; balancing leaves it there until the next join or leave. */
+  /** Moves one shard to a group and pins it. Balancing leaves it there until {@link unpin}, or the next join or leave. */
   move(shard: number, gid: number, options: PlanOptions = {}): Promise<ChangeResult> {
     return this.#call('move', { ...this.#plannedChange(options), shard, gid }, options);
+  }
+
+  /** Removes the pin that {@link move} has set on a shard, or all pins. It starts no move, but balancing may then move the shards. */
+  unpin(shard: number | 'all', options: CallOptions = {}): Promise<ChangeResult> {
+    return this.#call('unpin', { requestId: this.#core.requestId(), shard }, options);
   }
 
   /** Balances shard count and load across groups. */

@@ -57,7 +57,8 @@ export function showRanges(view) {
 }
 
 /** @param {ClusterView} view */
-function rangeRows({ ranges = [], status, owners, keys, bytes, operations }) {
+function rangeRows({ ranges = [], status, owners, keys, bytes, operations, pinned }) {
+  const pins = new Set(pinned);
   return ranges.map((range, position) => {
     const { shard, modulus, residue } = range;
     const obstacle = status.unsplit?.find((each) => each.shard === shard)?.reason;
@@ -65,7 +66,8 @@ function rangeRows({ ranges = [], status, owners, keys, bytes, operations }) {
     const to = keyText(bytesOfHex(range.to ?? ''));
     const count = keys?.[shard] ?? null;
     const reason = obstacle === undefined ? '' : `not split: ${obstacle}`;
-    const note = status.split?.shard === shard && !status.split.cancelling ? 'splitting' : reason;
+    const state = status.split?.shard === shard && !status.split.cancelling ? 'splitting' : reason;
+    const note = [pins.has(shard) ? 'pinned' : '', state].filter((part) => part !== '').join(', ');
     return {
       id: `${shard}`,
       words: [`${shard}`, from, to, note],

@@ -3,7 +3,7 @@ import { byId, make, setAttributes, setText } from './dom.js';
 import { colourOf, groupAttributes } from './palette.js';
 import { pluralText, rateText, sizeText } from './text.js';
 
-/** One cell per shard, coloured by group. A moving shard fills with its target's colour. */
+/** One cell per shard, coloured by group. A moving shard fills with its target's colour, and a pinned one has a marked corner. */
 
 const map = byId('shards');
 /** @type {ClusterView | undefined} */
@@ -30,6 +30,7 @@ export function showShards(next, chosen) {
   const shards = shardOrder(view);
   if (shards.join() !== order.join()) build(shards);
   const moving = new Map(moves.map((move) => [move.shard, move]));
+  const pins = new Set(view.pinned);
   setAttributes(map, { data: { chosen: chosen === undefined ? undefined : 'yes' } });
   order.forEach((shard, at) => {
     const owner = owners[shard] ?? 0;
@@ -43,12 +44,13 @@ export function showShards(next, chosen) {
         ...data,
         owner: `${owner}`,
         moving: move === undefined ? undefined : 'yes',
+        pinned: pins.has(shard) ? 'yes' : undefined,
         chosen: isChosen && chosen !== undefined ? 'yes' : undefined,
       },
       style: { ...style, '--to': colourOf(move?.target ?? owner).hue, '--copied': `${shareOf(move)}%` },
     });
   });
-  setText(byId('totals'), totalsText(view));
+  setText(byId('totals'), totalsText(view) + (pins.size === 0 ? '' : ` · ${pins.size} pinned`));
   describe();
 }
 
@@ -111,13 +113,14 @@ function describe() {
     line.textContent = 'Select a shard to see its size and load.';
     return;
   }
-  const { owners, operations, bytes, keys, moves } = view;
+  const { owners, operations, bytes, keys, moves, pinned } = view;
   const count = keys?.[shard] ?? null;
   const owner = owners[shard] ?? 0;
   const move = moves.find((each) => each.shard === shard);
   const details = [
     `shard ${shard}`,
     owner === 0 ? 'unassigned' : `group ${owner}`,
+    ...(pinned?.includes(shard) ? ['pinned'] : []),
     ...(count === null ? [] : [pluralText(count, 'key')]),
     sizeText(bytes[shard] ?? 0),
     rateText(operations[shard] ?? 0),

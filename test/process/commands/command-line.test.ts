@@ -27,7 +27,7 @@ const commands = [
     'sim',
     'check',
   ],
-  ...['move', 'moves', 'pause', 'resume', 'cancel', 'rebalance', 'policy'],
+  ...['move', 'moves', 'pause', 'resume', 'cancel', 'rebalance', 'policy', 'unpin'],
 ];
 
 describe('help', () => {

@@ -46,6 +46,10 @@ test('a local cluster with ranges is split, listed and restored, and keeps its l
     ['ff', 1, 0],
   ];
   expect(await bounds()).toEqual(expected);
+  await command('move 0 1');
+  expect(await command('shards')).toMatch(/^ +0 .* pinned$/m);
+  expect(await command('unpin 0')).toMatch(/^shard 0 is no longer pinned/);
+  expect(await command('unpin --all')).toBe('no shard is pinned');
   expect(await command('policy')).toContain(`split on\nsplit-size ${SPLIT_BYTES_DEFAULT / 2 ** 20}MiB`);
   await command('policy --split off --split-size 1MiB');
   expect(await command('policy')).toContain('split off\nsplit-size 1MiB');
@@ -92,6 +96,8 @@ test.each([
   ['shards --at a', '--at is an option of shards split'],
   ['shards spread events/', 'needs a prefix and a count'],
   ['shards double 64', 'takes no argument'],
+  ['unpin', 'needs a shard or --all'],
+  ['unpin 3 --all', 'but not both'],
   ['shards merge', 'unknown action'],
 ])('%s is refused', async (line, message) => {
   expect((await runInProcess(line.split(' '))).err).toContain(message);

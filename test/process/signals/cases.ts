@@ -81,4 +81,4 @@ export const offlineCommands: readonly string[] = [
 /** These end after a few requests, and handle no signal themselves. */
 export const briefCommands: readonly string[] =
   `actions append auth cancel cas cert completion config doctor evidence expire forget get incr kubernetes maintenance pause policy put
-  resume role status transfer-leader ttl txn user where`.split(/\s+/);
+  resume role status transfer-leader ttl txn unpin user where`.split(/\s+/);

@@ -6,6 +6,7 @@ import { scaleAdvice } from '../scale/advice.ts';
 import { contentionAdvice } from '../shards/contended-keys.ts';
 import { hotShardAdvice } from '../shards/hot-shard.ts';
 import { balancingAdvice } from '../shards/hot-store.ts';
+import { pinAdvice } from '../shards/pin-advice.ts';
 import { untilSignal } from '../signals/until-signal.ts';
 import { doctorLines } from '../text/doctor.ts';
 import { exitCodes, type StatusInput, statusLines } from '../text/status.ts';
@@ -54,6 +55,7 @@ const doctor = defineCommand({
         ...own,
         ...advice,
         ...(await balancingAdvice(database.admin, cluster)),
+        ...(await pinAdvice(database.admin, cluster)),
         ...contentionAdvice(contended),
         ...(await scaleAdvice(database, cluster)),
         ...(await backupAdvice(database, cluster)),

@@ -14,7 +14,7 @@ import { watchFlags, watchPolicyLines, watchSettingsOf } from './watch-policy.ts
 
 const move = defineCommand({
   usage: 'move <shard> <gid>',
-  summary: 'move one shard to a group, where it stays until the next join or leave',
+  summary: 'move one shard to a group, and pin it there until unpin, join or leave',
   examples: ['move 17 2', 'move 0 1 --plan'],
   flags: planFlag,
   async run(context, args, options) {

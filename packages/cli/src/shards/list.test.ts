@@ -33,6 +33,17 @@ test('the table shows an open split and a reason, and no size for a shard that w
   ]);
 });
 
+test('a pin is shown in both layouts, also beside another note', () => {
+  const shards = [first, { ...last, obstacle: undefined }].map((shard) => ({ ...shard, pinned: true }));
+  for (const origins of [[], undefined]) {
+    expect(shardLines(shards, { shards: [], origins } as unknown as ClusterConfig, false).slice(1)).toEqual([
+      expect.stringMatching(/ {2}pinned, not split: hot-key$/),
+      expect.stringMatching(/ {2}pinned$/),
+    ]);
+  }
+  expect(shardJson({ ...first, pinned: true }, false)).toHaveProperty('pinned', true);
+});
+
 test('JSON names binary bounds differently, and omits what is absent', () => {
   expect(shardJson(first, false)).toMatchObject({ from: '', toHex: '61c3', keys: 1_200 });
   expect(Object.keys(shardJson(last, false)).join()).toBe('shard,fromHex,gid,modulus,residue,obstacle');

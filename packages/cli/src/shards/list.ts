@@ -12,12 +12,16 @@ export function boundText(key: Uint8Array, isHex: boolean): string {
   return text === undefined || /(?! )[\p{C}\p{Z}]/u.test(text) ? printable(key, true) : JSON.stringify(text);
 }
 
-function noteOf({ shard, obstacle }: ShardInfo, { shards, extensions }: ClusterConfig): string {
+function stateOf({ shard, obstacle }: ShardInfo, { shards, extensions }: ClusterConfig): string {
   const { split } = extensions ?? {};
   if (split?.shard === shard) return split.cancelling ? 'cancelling a split' : 'splitting';
   const target = shards[shard]?.intent?.target;
   if (target !== undefined) return `moving to group ${target}`;
   return obstacle === undefined ? '' : `not split: ${obstacle}`;
+}
+
+function noteOf(shard: ShardInfo, config: ClusterConfig): string {
+  return [shard.pinned ? 'pinned' : '', stateOf(shard, config)].filter((part) => part !== '').join(', ');
 }
 
 export function shardLines(shards: readonly ShardInfo[], config: ClusterConfig, isHex: boolean): string[] {

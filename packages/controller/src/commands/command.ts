@@ -35,6 +35,7 @@ import type { CommandSpec, CommandSpecs } from './spec.ts';
 import { splitCommands } from './split.ts';
 import { claimCommands } from './tier-claim.ts';
 import { tierCommands } from './tiering.ts';
+import { unpinCommands } from './unpin.ts';
 
 /** Encodes, decodes and decides the commands of the controller group, each by its `CommandSpec`. */
 
@@ -47,6 +48,7 @@ export type ControllerCommand = CommandOf<
   | typeof joinCommands
   | typeof leaveCommands
   | typeof moveCommands
+  | typeof unpinCommands
   | typeof rebalanceCommands
   | typeof moveControlCommands
   | typeof doublingCommands
@@ -79,6 +81,7 @@ const specs: CommandSpecs<ControllerCommand> = {
   ...joinCommands,
   ...leaveCommands,
   ...moveCommands,
+  ...unpinCommands,
   ...rebalanceCommands,
   ...moveControlCommands,
   ...doublingCommands,

@@ -117,6 +117,38 @@ test('the last split of a number gives away all its keys, but only for a valid r
   expect(refusal(harness, at('5', 0, DEPTH_MAX))).toBe('cannot-split');
 });
 
+describe('a pin', () => {
+  const pins = ({ config }: ControllerHarness): number[] =>
+    config.shards.flatMap(({ pinned }, shard) => (pinned ? [shard] : []));
+
+  test.each([
+    [5, [0, 1, 2]],
+    [6, [0]],
+  ])('in format %i is on shards %j after splits by key and by hash', (format, expected) => {
+    const harness = cluster({ format });
+    harness.ok({ kind: 'move', shard: 0, gid: 1 });
+    split(harness, at('m'));
+    split(harness, { ...at('', 0, 1), rule: HASH_RULE });
+    expect(pins(harness)).toEqual(expected);
+  });
+
+  test('is not copied if the upgrade is finalized during the split', () => {
+    const harness = cluster();
+    harness.ok({ kind: 'move', shard: 0, gid: 1 });
+    harness.ok(at('m'));
+    harness.ok({ kind: 'setFormat', format: 6, incarnations: ['s1-a'] });
+    end(harness);
+    expect(pins(harness)).toEqual([0]);
+  });
+
+  test('follows the keys when a new number takes them all', () => {
+    const harness = cluster({ format: 6 });
+    harness.ok({ kind: 'move', shard: 0, gid: 1 });
+    for (let depth = 0; depth < DEPTH_MAX; depth++) split(harness, at(`${99 - depth}`, 0, depth));
+    expect(pins(harness)).toEqual([DEPTH_MAX]);
+  });
+});
+
 test('the history has the map of every config after a restart, and no boundary in its texts', () => {
   const harness = cluster();
   const configs = [];

@@ -1,8 +1,17 @@
 import { must } from '@flotilla/base';
-import { type ClusterConfig, features, limits, type ShardRecord } from '@flotilla/wire';
+import {
+  type ClusterConfig,
+  clusterFormat,
+  features,
+  limits,
+  type ShardRecord,
+  supports,
+} from '@flotilla/wire';
 import {
   cancellationCause,
   DEPTH_MAX,
+  halvesOf,
+  isEmptySpan,
   nextRule,
   readSplitRule,
   type SplitRule,
@@ -150,11 +159,20 @@ function splitEnded(config: ClusterConfig, { id, hasSplit }: SplitEndedCommand):
   if (!hasSplit) return ended;
   const parent = must(shards[shard], 'a splitting shard exists');
   const lower = { ...parent, epoch: parent.epoch + 1 };
+  const upper = upperRecord(lower, config.number + 1);
+  const [isLowerPinned, isUpperPinned] = parent.pinned ? pinnedHalves(config, shard, rule) : [false, false];
   return {
     ...ended,
-    shards: [...shards.with(shard, lower), upperRecord(lower, config.number + 1)],
+    shards: [...shards.with(shard, { ...lower, pinned: isLowerPinned }), { ...upper, pinned: isUpperPinned }],
     origins: [...origins, { parent: shard, rule }],
   };
+}
+
+/** A pin stays with the shard's number, unless the new number takes all keys. Splits thus add no pins (decision 224). */
+function pinnedHalves(config: ClusterConfig, shard: number, rule: SplitRule): readonly [boolean, boolean] {
+  if (!supports(clusterFormat(config), 'unpinning')) return [true, true];
+  const isRenumbered = isEmptySpan(halvesOf(shardMapOf(config).extent(shard), rule)[0]);
+  return [!isRenumbered, isRenumbered];
 }
 
 /**

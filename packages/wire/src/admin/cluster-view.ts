@@ -85,6 +85,8 @@ export interface ClusterOverview {
   readonly bytes: readonly number[];
   /** Null where the shard's group has no leader, or its leader is too old to report keys. */
   readonly keys?: readonly (number | null)[];
+  /** The shards that `move` has pinned, in ascending order. */
+  readonly pinned?: readonly number[];
   /** In the range layout, the shards that can hold keys, in key order. The bounds are hexadecimal. */
   readonly ranges?:
     | readonly {

@@ -88,6 +88,7 @@ export interface AdminParams {
   readonly join: Change & Planned & { readonly groups: readonly JoinGroup[] };
   readonly leave: Change & Planned & { readonly gids: readonly number[] };
   readonly move: Change & Planned & { readonly shard: number; readonly gid: number };
+  readonly unpin: Change & { readonly shard: number | 'all' };
   readonly rebalance: Change & Planned;
   /** `from` is the shard count to double. `force` disconnects protocol 1 clients. */
   readonly doubleShards: Change & Planned & { readonly from: number; readonly force: boolean };
@@ -162,6 +163,7 @@ export interface AdminResults {
   readonly join: ChangeResult;
   readonly leave: ChangeResult;
   readonly move: ChangeResult;
+  readonly unpin: ChangeResult;
   readonly rebalance: ChangeResult;
   readonly doubleShards: ChangeResult;
   readonly splitShard: ChangeResult;
@@ -259,6 +261,11 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
     result: changeResult,
   },
   move: { access: 'change', params: { ...planned, shard, gid: dataGroupId }, result: changeResult },
+  unpin: {
+    access: 'change',
+    params: { ...change, shard: (value, where) => (value === 'all' ? value : shard(value, where)) },
+    result: changeResult,
+  },
   rebalance: { access: 'change', params: planned, result: changeResult },
   doubleShards: {
     access: 'change',

@@ -1,6 +1,17 @@
 import { must } from '@flotilla/base';
 import { type MapDescription, ShardMap, shardOrigins } from '../data/shard-map.ts';
-import { extensibleMessage, list, type Message, optional, struct, text16, u32, u53 } from '../layout.ts';
+import {
+  appended,
+  extensibleMessage,
+  list,
+  type Message,
+  optional,
+  struct,
+  text16,
+  u16,
+  u32,
+  u53,
+} from '../layout.ts';
 import { limits } from '../limits.ts';
 
 /** A shard with its keys, size and load. */
@@ -19,6 +30,8 @@ export interface ShardInfo {
   readonly usage: { readonly keys: number; readonly bytes: number; readonly operations: number } | undefined;
   /** Why it does not split, although it is large or busy. */
   readonly obstacle: string | undefined;
+  /** Whether `move` has pinned it, so that balancing does not move it. Stores before 0.7.0 do not report it. */
+  readonly pinned?: boolean | undefined;
 }
 
 /** Origins take half the space of bounds. */
@@ -26,7 +39,11 @@ interface ShardList {
   readonly origins: MapDescription['origins'];
   /** By shard number. */
   readonly shards: readonly Pick<ShardInfo, 'gid' | 'usage' | 'obstacle'>[];
+  /** The numbers of the pinned shards. */
+  readonly pinned: readonly number[] | undefined;
 }
+
+const PINNED_TAG = 1;
 
 export const shardList: Message<ShardList> = extensibleMessage(
   struct({
@@ -39,14 +56,21 @@ export const shardList: Message<ShardList> = extensibleMessage(
       }),
       limits.shardCountMax,
     ),
+    pinned: appended<readonly number[]>(list(u16, limits.shardCountMax), PINNED_TAG),
   }),
 );
 
 /** Returns the shards that can hold keys, in key order. */
 export function decodeShardList(bytes: Uint8Array): ShardInfo[] {
-  const { origins, shards } = shardList.decode(bytes);
+  const { origins, shards, pinned } = shardList.decode(bytes);
+  const pins = pinned && new Set(pinned);
   const map = new ShardMap({ shardCount: shards.length, origins });
   return map
     .covering()
-    .map(({ shard }) => ({ shard, ...map.extent(shard), ...must(shards[shard], 'a shard of the map') }));
+    .map(({ shard }) => ({
+      shard,
+      ...map.extent(shard),
+      ...must(shards[shard], 'a shard of the map'),
+      pinned: pins?.has(shard),
+    }));
 }

@@ -50,7 +50,7 @@ export interface ShardRecord {
   /** Incremented at each change of owner; 0 before the first. */
   readonly epoch: number;
   readonly intent: MoveIntent | undefined;
-  /** Placed manually: balancing skips it until the next join or leave. */
+  /** Placed manually: balancing skips it until `unpin`, or the next join or leave. */
   readonly pinned: boolean;
 }
 

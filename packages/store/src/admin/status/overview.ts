@@ -51,6 +51,7 @@ export function makeOverview({ config, reports, status, moves }: OverviewInputs)
     operations,
     bytes,
     keys,
+    pinned: config.shards.flatMap(({ pinned }, shard) => (pinned ? [shard] : [])),
     ranges: config.origins && rangesOf(config),
     counters,
     moves,
@@ -68,7 +69,7 @@ function rangesOf(config: ClusterConfig): ClusterOverview['ranges'] {
 
 /** Encodes the result of the admin method `shards`. */
 export function encodeShardList(inputs: Omit<OverviewInputs, 'moves'>): Uint8Array {
-  const { owners, keys, bytes, operations, status } = makeOverview({ ...inputs, moves: [] });
+  const { owners, keys, bytes, operations, pinned, status } = makeOverview({ ...inputs, moves: [] });
   const shards = owners.map((gid, shard) => {
     const count = keys?.[shard] ?? null;
     return {
@@ -80,5 +81,5 @@ export function encodeShardList(inputs: Omit<OverviewInputs, 'moves'>): Uint8Arr
       obstacle: status.unsplit?.find((each) => each.shard === shard)?.reason,
     };
   });
-  return shardList.encode({ origins: inputs.config.origins, shards });
+  return shardList.encode({ origins: inputs.config.origins, shards, pinned });
 }
