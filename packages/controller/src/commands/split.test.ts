@@ -136,7 +136,7 @@ describe('a pin', () => {
     const harness = cluster();
     harness.ok({ kind: 'move', shard: 0, gid: 1 });
     harness.ok(at('m'));
-    harness.ok({ kind: 'setFormat', format: 6, incarnations: ['s1-a'] });
+    harness.ok({ kind: 'setFormat', format: 6, incarnations: ['s1/s1-a'] });
     end(harness);
     expect(pins(harness)).toEqual([0]);
   });
