@@ -10,7 +10,7 @@ export const unpinCommand = defineCommand({
   flags: { all: ['--all', 'remove the pins of all shards'] },
   check([shard], { all }) {
     if (shard === undefined && !all)
-      throw new CommandFailure('unpin needs a shard or --all: flotilla shards shows the pins');
+      throw new CommandFailure('unpin needs a shard or --all: to list the pins, run flotilla shards');
     if (shard !== undefined && all) throw new CommandFailure('unpin takes a shard or --all, but not both');
   },
   async run(context, [text]) {

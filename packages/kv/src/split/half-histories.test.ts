@@ -201,7 +201,7 @@ describe.each(['hash', 'range'] as const)('in the %s layout', (layout) => {
   test('a corrupt event stops the replica instead of getting a valid hash', () => {
     const rig = watched(6);
     const [key, stored] = must(storedEvents(rig, 0)[3], 'an event');
-    rig.store.put(key, stored.fill(0, -20, -10), stored.length);
+    rig.store.put(key, stored.fill(0, -20, -10));
     expect(() => step(rig)).toThrow(ShardMismatchError);
   });
 });

@@ -65,12 +65,10 @@ export function decodeShardList(bytes: Uint8Array): ShardInfo[] {
   const { origins, shards, pinned } = shardList.decode(bytes);
   const pins = pinned && new Set(pinned);
   const map = new ShardMap({ shardCount: shards.length, origins });
-  return map
-    .covering()
-    .map(({ shard }) => ({
-      shard,
-      ...map.extent(shard),
-      ...must(shards[shard], 'a shard of the map'),
-      pinned: pins?.has(shard),
-    }));
+  return map.covering().map(({ shard }) => ({
+    shard,
+    ...map.extent(shard),
+    ...must(shards[shard], 'a shard of the map'),
+    pinned: pins?.has(shard),
+  }));
 }
