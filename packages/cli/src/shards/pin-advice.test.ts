@@ -74,7 +74,7 @@ test('the advice names the shards, and the steps before and after the command', 
   expect(await adviceFor(pins(3, LARGE), { format: 5, auto: false })).toMatchObject([
     {
       what: 'pinned shards keep the groups uneven: group 1 has shards 0, 1 and 2',
-      evidence: 'flotilla move has pinned 180 MiB there, of 180 MiB in 2 groups',
+      evidence: 'manual moves have pinned 180 MiB there, of 180 MiB in 2 groups',
       next: expect.stringMatching(/^run flotilla upgrade finalize, then .*, and run flotilla rebalance$/),
     },
   ]);

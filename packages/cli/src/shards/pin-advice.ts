@@ -84,7 +84,7 @@ function unevenGroup(
     return {
       severity: 'advice',
       what: `pinned shards keep the groups uneven: group ${gid} has shards ${formatList(numbers)}`,
-      evidence: `flotilla move has pinned ${text(sum(amounts))} there, of ${text(total)} in ${gids.length} groups`,
+      evidence: `manual moves have pinned ${text(sum(amounts))} there, of ${text(total)} in ${gids.length} groups`,
       next: `${upgradeFirst(config)}remove the pins that you do not need, one at a time or with --all${then}`,
       command: `flotilla unpin ${hasAllPins ? '--all' : pinned[amounts.indexOf(Math.max(...amounts))]?.shard}`,
     };
@@ -109,7 +109,7 @@ function unsplitRanges(config: ClusterConfig, pool: PoolUsage, { groups }: Statu
       {
         severity: 'advice',
         what: `shard ${shard} is busy, but does not split for load while it is pinned`,
-        evidence: `flotilla move has pinned it to group ${gid}, and it serves ${formatCount(operations)} operations per second`,
+        evidence: `a manual move has pinned it to group ${gid}, and it serves ${formatCount(operations)} operations per second`,
         next: `${upgradeFirst(config)}remove the pin, so that the shard splits when its store is saturated`,
         command: `flotilla unpin ${shard}`,
       },
