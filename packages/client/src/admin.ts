@@ -331,7 +331,8 @@ export class Admin {
   }
 
   /**
-   * Keeps the keys under a prefix in some regions. In the hash layout, the prefix must contain a hash tag. In the range layout,
+   * Keeps the keys, locks and elections under a prefix in some regions. The message warns if locks and elections are left out.
+   * In the hash layout, the prefix must contain a hash tag. In the range layout,
    * shards first split at its bounds, and a plan that needs splits has only a message. `undefined` removes the rule. It needs a
    * group whose own policy has exactly these regions. The option `group` creates it, without giving it other shards.
    * Resolves when the moves have started; see `placedPrefixes`.
@@ -592,7 +593,11 @@ export class Admin {
       movingShards,
       shardCount,
       authPolicy,
-      prefixPlacements: async () => (await this.config(undefined, call)).extensions?.prefixPlacements ?? [],
+      prefixPlacements: async () => {
+        const rules = (await this.config(undefined, call)).extensions?.prefixPlacements ?? [];
+        // The files keep their released layout. Their splits show which rules cover locks (decision 222).
+        return rules.map(({ prefix, regions }) => ({ prefix, regions }));
+      },
     };
   }
 

@@ -111,6 +111,8 @@ export const features = {
   ownHistories: 6,
   /** The command `unpin`. The split of a range leaves its pin on only one half. */
   unpinning: 6,
+  /** A placement rule in the range layout can cover the locks and elections of its prefix. */
+  placedLocks: 6,
 } as const;
 export type Feature = keyof typeof features;
 

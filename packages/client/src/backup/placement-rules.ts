@@ -1,6 +1,7 @@
 import { concatBytes, formatList, shell, startsWithBytes, utf8Encode } from '@flotilla/base';
 import type { ClusterConfig, PrefixPlacement } from '@flotilla/wire';
-import { placedShards } from '@flotilla/wire/internal/placed-ranges';
+import { hasLockBounds, lockObstacle } from '@flotilla/wire/internal/placed-locks';
+import { lockPrefixesOf, placedShards, prefixesOf } from '@flotilla/wire/internal/placed-ranges';
 import { poolObstacle, prefixPlacementsOf } from '@flotilla/wire/internal/pools';
 import { refusal } from './restore-target.ts';
 
@@ -14,12 +15,21 @@ interface PlacedKeys {
   readonly rule: PrefixPlacement;
 }
 
-/** Throws `RefusedError` unless the cluster enforces each of a backup's rules, or a stricter one. */
-export function checkPlacement(config: ClusterConfig, rules: readonly PrefixPlacement[] = []): void {
-  checkKeys(
-    config,
-    rules.map((rule) => ({ prefix: utf8Encode(rule.prefix), rule })),
-  );
+/**
+ * Throws `RefusedError` unless the cluster enforces each of a backup's rules, or a stricter one. A rule counts as covering
+ * locks and elections if they have their own shards in `loaded`, the config that has the splits of the backup.
+ */
+export function checkPlacement(
+  config: ClusterConfig,
+  rules: readonly PrefixPlacement[] = [],
+  loaded: ClusterConfig = config,
+): void {
+  const keys = rules.flatMap(({ prefix, regions }) => {
+    const coversLocks = prefix !== '' && hasLockBounds(loaded, prefix);
+    const rule = { prefix, regions, coversLocks };
+    return [utf8Encode(prefix), ...(coversLocks ? lockPrefixesOf(prefix) : [])].map((each) => ({ prefix: each, rule }));
+  });
+  checkKeys(config, keys);
 }
 
 /** The same check for a restore that writes only the keys of the prefix `from`, and replaces that prefix by `to`. */
@@ -45,10 +55,12 @@ export function checkPrefixPlacement(
 }
 
 function checkKeys(config: ClusterConfig, keys: readonly PlacedKeys[]): void {
-  const missing = keys.filter((each) => ruleFor(config, each) === undefined).map(({ rule }) => rule);
+  const missing = [...new Set(keys.flatMap((each) => (ruleFor(config, each) === undefined ? each.rule : [])))];
   if (missing.length > 0) {
     const what = `the backup keeps ${formatList(missing.map(ruleText))}, and this cluster does not`;
-    const lines = [`${what}. ${SKIP_ADVICE}. Otherwise, first run:`, ...missing.map(commandOf)];
+    const isOld = missing.some(({ prefix, coversLocks }) => coversLocks && lockObstacle(config, prefix) === 'format');
+    const commands = [...(isOld ? ['flotilla upgrade finalize'] : []), ...missing.map(commandOf)];
+    const lines = [`${what}. ${SKIP_ADVICE}. Otherwise, first run:`, ...commands];
     throw refusal('placement-missing', lines.join('\n  '));
   }
   const pending = keys.flatMap((each) => ruleFor(config, each) ?? []).find((rule) => !isMet(config, rule));
@@ -58,10 +70,10 @@ function checkKeys(config: ClusterConfig, keys: readonly PlacedKeys[]): void {
   }
 }
 
-function covers({ prefix, regions }: PrefixPlacement, keys: PlacedKeys): boolean {
+function covers(rule: PrefixPlacement, keys: PlacedKeys): boolean {
   return (
-    startsWithBytes(keys.prefix, utf8Encode(prefix)) &&
-    regions.every((region) => keys.rule.regions.includes(region))
+    prefixesOf(rule).some((prefix) => startsWithBytes(keys.prefix, prefix)) &&
+    rule.regions.every((region) => keys.rule.regions.includes(region))
   );
 }
 
@@ -70,18 +82,18 @@ function ruleFor(config: ClusterConfig, keys: PlacedKeys): PrefixPlacement | und
 }
 
 /** A rule is in the config before its shards have moved. */
-function isMet(config: ClusterConfig, { prefix, regions }: PrefixPlacement): boolean {
-  const holders = placedShards(config, prefix).flatMap((shard) => [
+function isMet(config: ClusterConfig, rule: PrefixPlacement): boolean {
+  const holders = placedShards(config, rule).flatMap((shard) => [
     config.shards[shard]?.owner,
     config.shards[shard]?.intent?.target,
   ]);
   return config.groups.every(
-    (group) => !holders.includes(group.gid) || poolObstacle(config, group, regions) === undefined,
+    (group) => !holders.includes(group.gid) || poolObstacle(config, group, rule.regions) === undefined,
   );
 }
 
-function ruleText({ prefix, regions }: PrefixPlacement): string {
-  return `${JSON.stringify(prefix)} in ${regions.join(',')}`;
+function ruleText({ prefix, regions, coversLocks }: PrefixPlacement): string {
+  return `${JSON.stringify(prefix)} in ${regions.join(',')}${coversLocks ? ' with its locks and elections' : ''}`;
 }
 
 function commandOf({ prefix, regions }: PrefixPlacement): string {

@@ -1,12 +1,12 @@
-import { type ClusterConfig, RestorePhase, RestoreStep } from '@flotilla/wire';
+import { type ClusterConfig, RestorePhase } from '@flotilla/wire';
 import { adminCall, fetchConfig } from '../calls/admin-call.ts';
 import type { ClientCore } from '../core/index.ts';
 import { RefusedError } from '../errors.ts';
-import { type CallOptions, timeoutOf, watchSignal } from '../promise-operations.ts';
+import type { CallOptions } from '../promise-operations.ts';
 import { repeatSplits, type SplitOptions } from '../splits/run-splits.ts';
+import { inspectShards } from './inspect-shards.ts';
 import { continuesOrigins } from './origins.ts';
 import type { RestoreSource } from './ports.ts';
-import { RestoreSteps, type ShardState } from './restore-steps.ts';
 import {
   alreadyRestored,
   checkBackup,
@@ -14,7 +14,6 @@ import {
   isOccupied,
   notEmpty,
   otherSplits,
-  SMALL_STEPS_MAX,
 } from './restore-target.ts';
 
 /**
@@ -53,28 +52,4 @@ export async function spreadShards(core: ClientCore, call: CallOptions): Promise
       if (!(error instanceof RefusedError)) throw error;
     },
   );
-}
-
-/** Also finds the shards that splits create meanwhile. */
-async function inspectShards(
-  core: ClientCore,
-  config: ClusterConfig,
-  call: CallOptions,
-): Promise<ShardState[]> {
-  const { routes } = core;
-  const steps = new RestoreSteps(core, 'any', routes, timeoutOf(call));
-  const unwatch = watchSignal(call.signal, steps);
-  const states: ShardState[] = [];
-  try {
-    for (let count = config.shards.length; states.length < count; count = routes.map.count) {
-      const shards = [...Array(count).keys()].slice(states.length);
-      await steps.each(shards, SMALL_STEPS_MAX, async (shard) => {
-        do states[shard] = await steps.send(shard, { step: RestoreStep.inspect });
-        while (states[shard].hasSplit);
-      });
-    }
-    return states;
-  } finally {
-    unwatch();
-  }
 }

@@ -12,6 +12,7 @@ import type { ReadonlyShardMap } from '@flotilla/wire/internal/shard-map';
 import { type ClientCore, type FailureCode, failure, WriteOperation } from '../core/index.ts';
 import { unexpectedStatus } from '../core/operations/get-many.ts';
 import { errorOf } from '../errors.ts';
+import { type CallOptions, timeoutOf, watchSignal } from '../promise-operations.ts';
 
 /** A shard after a step of a restore. */
 export interface ShardState extends RestoreState {
@@ -145,5 +146,22 @@ export class RestoreSteps {
 
   throwIfStopped(): void {
     if (this.#stop !== undefined) throw this.#stop.error;
+  }
+}
+
+/** Runs `work` with steps that end when the call's signal fires. */
+export async function withSteps<T>(
+  core: ClientCore,
+  backupId: string,
+  map: Depths,
+  call: CallOptions,
+  work: (steps: RestoreSteps) => Promise<T>,
+): Promise<T> {
+  const steps = new RestoreSteps(core, backupId, map, timeoutOf(call));
+  const unwatch = watchSignal(call.signal, steps);
+  try {
+    return await work(steps);
+  } finally {
+    unwatch();
   }
 }

@@ -14,11 +14,12 @@ export async function checkPlaced(
   { core, call }: StandbyCluster,
   { prefixPlacements = [] }: Pick<RestoreSource, 'prefixPlacements'>,
   { skipPlacement }: StandbyOptions,
+  mergedCount?: number,
 ): Promise<void> {
   if (skipPlacement === true || prefixPlacements.length === 0) return;
   const config = await fetchConfig(core, call);
   try {
-    checkPlacement(config, prefixPlacements);
+    checkPlacement(config, prefixPlacements, mergedCount === undefined ? config : mergedConfig(config, mergedCount));
   } catch (error) {
     throw error instanceof RefusedError ? new StandbyStop('refused', error.message) : error;
   }
@@ -34,7 +35,7 @@ export function checkPlacedBeforeSplits(
   const config = mergedCount === undefined ? cluster.config : mergedConfig(cluster.config, mergedCount);
   const hasAllSplits = config.shards.length >= header.shards.length;
   const rules = prefixPlacements.filter(
-    ({ prefix }) => hasAllSplits || missingBounds(config, prefix).length === 0,
+    (rule) => hasAllSplits || missingBounds(config, rule).length === 0,
   );
-  return checkPlaced(cluster, { prefixPlacements: rules }, options);
+  return checkPlaced(cluster, { prefixPlacements: rules }, options, mergedCount);
 }

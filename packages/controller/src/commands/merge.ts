@@ -1,6 +1,6 @@
 import { type ClusterConfig, features } from '@flotilla/wire';
 import { type MergeRequest, mergeRequestFields } from '@flotilla/wire/internal/merge';
-import { mergedConfig, mergeObstacle } from '@flotilla/wire/internal/merged-config';
+import { mergedConfig, mergeObstacle, rulesAfterMerge } from '@flotilla/wire/internal/merged-config';
 import { plural } from '../text.ts';
 import { type Changed, type Decision, type Refused, refused, unchanged } from './decision.ts';
 import * as field from './fields.ts';
@@ -52,7 +52,8 @@ function mergeShards(config: ClusterConfig, { kind: _, ifConfig, ...request }: M
   // A group that owns no shard may still have the frozen copy of a move.
   const merge = { ...request, id: number + 1, epoch, pending: groups.map(({ gid }) => gid) };
   const cause = `start to merge ${shards.length} empty shards into ${shardCount}`;
-  return { kind: 'changed', cause, message: cause, extensions: { merge } };
+  const prefixPlacements = rulesAfterMerge(config, shardCount);
+  return { kind: 'changed', cause, message: cause, extensions: { merge, prefixPlacements } };
 }
 
 function groupMerged(config: ClusterConfig, { id, gid }: GroupMergedCommand): Decision {

@@ -1,5 +1,5 @@
 import { must, utf8Encode } from '@flotilla/base';
-import { type ClusterConfig, features, type JoinGroup, type PrefixPlacement } from '@flotilla/wire';
+import { type ClusterConfig, features, type JoinGroup, type PrefixPlacement, supports } from '@flotilla/wire';
 import { hasHashTag } from '@flotilla/wire/internal/extent';
 import { isPlacedByTag, placedShards } from '@flotilla/wire/internal/placed-ranges';
 import { readRegions } from '@flotilla/wire/internal/placement-policies';
@@ -26,22 +26,34 @@ export interface PlacePrefixCommand {
   readonly regions: readonly string[] | undefined;
   /** A group to create for the rule. An earlier join would have given it a share of all shards. */
   readonly group?: JoinGroup | undefined;
+  /** Extends the rule to the locks and elections of the prefix. A rule that covers them keeps doing so. Since format 6. */
+  readonly coversLocks?: boolean | undefined;
 }
+
+const readRule = field.all({
+  prefix: field.text(prefixPlacementLimits.prefixBytes),
+  regions: field.optional(readRegions),
+  group: field.optional(joinGroup),
+});
+const readCoverage = field.all({ coversLocks: field.optional(field.flag) });
 
 export const prefixCommands: CommandSpecs<PlacePrefixCommand> = {
   placePrefix: {
     since: features.prefixPlacement,
-    read: field.all({
-      prefix: field.text(prefixPlacementLimits.prefixBytes),
-      regions: field.optional(readRegions),
-      group: field.optional(joinGroup),
-    }),
-    decide: ({ config }, { prefix, regions, group }) =>
+    entryFormat: ({ coversLocks }) => (coversLocks === true ? features.placedLocks : undefined),
+    read: (from, format) => ({ ...readRule(from), ...(supports(format, 'placedLocks') && readCoverage(from)) }),
+    decide: ({ config }, { prefix, regions, group, coversLocks }) =>
       regions === undefined
         ? removeRule(config, prefix)
-        : refuseWhileDoubling(config, place(config, { prefix, regions }, group)),
+        : refuseWhileDoubling(config, place(config, ruleFor(config, { prefix, regions, coversLocks }), group)),
   },
 };
+
+/** A client that does not know `coversLocks` must not remove it. The hash layout has no use for it. */
+function ruleFor(config: ClusterConfig, { coversLocks, ...rule }: PrefixPlacement): PrefixPlacement {
+  const former = prefixPlacementsOf(config).find(({ prefix }) => prefix === rule.prefix);
+  return config.origins !== undefined && (coversLocks || former?.coversLocks) ? { ...rule, coversLocks: true } : rule;
+}
 
 function removeRule(config: ClusterConfig, prefix: string): Decision {
   const before = prefixPlacementsOf(config);
@@ -60,14 +72,15 @@ function place(config: ClusterConfig, rule: PrefixPlacement, group: JoinGroup | 
     const what = `prefix "${rule.prefix}" has no hash tag, so its keys are in all shards`;
     return refused('bad-request', `${what}: use a prefix such as "{${rule.regions[0]}}/"`);
   }
-  const divided = withBounds(config, rule.prefix);
+  const divided = withBounds(config, rule);
   if ('kind' in divided) return divided;
   const decision = setRule(divided, rule, group);
   if (divided === config || decision.kind !== 'changed') return decision;
   const problem = prefixProblem(divided, changedConfig(divided, decision, divided));
   if (problem !== undefined) return refused('placement-violated', problem);
   const splits = plural(divided.shards.length - config.shards.length, 'split');
-  const what = `prefix "${rule.prefix}" and its request IDs first need ${splits}, which cannot be undone`;
+  const others = rule.coversLocks ? 'locks, elections and request IDs' : 'request IDs';
+  const what = `prefix "${rule.prefix}" and its ${others} first need ${splits}, which cannot be undone`;
   return refused('needs-splits', `${what}\n${decision.message}`);
 }
 
@@ -88,7 +101,7 @@ function setRule(config: ClusterConfig, rule: PrefixPlacement, group: JoinGroup 
     return refused('no-group-left', `${subject} hold prefix "${prefix}": it needs ${needs}`);
   }
   const prefixPlacements = [...others, rule].sort((left, right) => (left.prefix < right.prefix ? -1 : 1));
-  const placed = placedShards(config, prefix);
+  const placed = placedShards(config, rule);
   // A new group receives the prefix even if another group of the pool has it.
   const sent = config.shards.map((record, shard) =>
     group && isJoining && placed.includes(shard) ? sendTo(record, group.gid, config.number + 1) : record,
@@ -103,6 +116,7 @@ function setRule(config: ClusterConfig, rule: PrefixPlacement, group: JoinGroup 
   const lines = [
     ...(group && isJoining ? [`group ${group.gid} joins on ${formatList(group.stores)}`] : []),
     `${cause}, on ${formatGroups(gids)}`,
+    ...(rule.coversLocks ? ['the rule covers its locks and elections'] : []),
     ...(shared.length > 0
       ? [`warning: the other keys of shard ${formatList(shared)} are kept there too`]
       : []),
@@ -127,22 +141,23 @@ function outsideTheirPools(config: ClusterConfig): ReadonlySet<number> {
 
 function checkRule(
   config: ClusterConfig,
-  { prefix, regions }: PrefixPlacement,
+  rule: PrefixPlacement,
   others: readonly PrefixPlacement[],
 ): Refused | undefined {
+  const { prefix, regions } = rule;
   if (others.length >= prefixPlacementLimits.rules)
     return refused(
       'limit-reached',
       `a cluster can place ${prefixPlacementLimits.rules} prefixes: remove a rule first`,
     );
-  const shards = placedShards(config, prefix);
+  const shards = placedShards(config, rule);
   for (const other of others) {
     if (other.prefix.startsWith(prefix) || prefix.startsWith(other.prefix))
       return refused(
         'bad-request',
         `prefix "${prefix}" overlaps the placed prefix "${other.prefix}": remove that rule first`,
       );
-    const shared = placedShards(config, other.prefix).find((shard) => shards.includes(shard));
+    const shared = placedShards(config, other).find((shard) => shards.includes(shard));
     if (shared !== undefined && !sameRegions(other.regions, regions)) {
       const what = `${ruleText(other)}, and shares shard ${shared} with "${prefix}"`;
       return refused(

@@ -30,7 +30,7 @@ export function prefixViolations(
   rules: readonly PrefixPlacement[] = prefixPlacementsOf(config),
 ): PrefixViolation[] {
   return rules.flatMap((rule) =>
-    placedShards(config, rule.prefix).flatMap((shard) => {
+    placedShards(config, rule).flatMap((shard) => {
       const record = must(config.shards[shard], 'a placed shard exists');
       const home = homeOf(record);
       const gids = [record.owner, record.intent?.target, home];
@@ -127,8 +127,8 @@ export function violationText({ shard, gid, obstacle, isHome }: PrefixViolation)
   return `shard ${shard} ${isHome ? 'is in' : 'has not yet left'} group ${gid}, which has ${obstacle}`;
 }
 
-function hasLiveHome(config: ClusterConfig, { prefix }: PrefixPlacement): boolean {
-  return placedShards(config, prefix).every((shard) => {
+function hasLiveHome(config: ClusterConfig, rule: PrefixPlacement): boolean {
+  return placedShards(config, rule).every((shard) => {
     const home = homeOf(must(config.shards[shard], 'a placed shard exists'));
     return config.groups.some(({ gid, leaving }) => gid === home && !leaving);
   });

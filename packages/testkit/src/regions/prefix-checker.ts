@@ -22,11 +22,12 @@ export function checkPlacedPrefixes(config: ClusterConfig, before: ClusterConfig
 
 function groupsOutside(
   config: ClusterConfig,
-  { prefix, regions }: PrefixPlacement,
+  { prefix, regions, coversLocks }: PrefixPlacement,
   hasher: Hasher,
 ): number[] {
   const { shards, groups, stores } = config;
-  const holders = [prefix, `flotilla/request/${prefix}`]
+  const locks = coversLocks ? [`flotilla/lock/${prefix}`, `flotilla/election/${prefix}`] : [];
+  const holders = [prefix, `flotilla/request/${prefix}`, ...locks]
     .flatMap((each) => shardMapOf(config).coveringPrefix(utf8Encode(each), hasher))
     .flatMap(({ shard }) => [
       shards[shard]?.owner,

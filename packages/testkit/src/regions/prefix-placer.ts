@@ -14,7 +14,10 @@ export const prefixPlacer: Decision = ({ random, config }) => {
   const prefix = map.layout === 'range' ? RANGE_PREFIX : (PREFIXES[random.below(PREFIXES.length)] as string);
   const group = config.groups[random.below(Math.max(1, config.groups.length))];
   if (group === undefined || !supports(clusterFormat(config), 'prefixPlacement')) return undefined;
-  const [bound] = missingBounds(config, prefix);
+  // A rule without its locks is extended later, as after an upgrade.
+  const isPlaced = config.extensions?.prefixPlacements?.some((rule) => rule.prefix === prefix) === true;
+  const coversLocks = map.layout === 'range' && isPlaced && supports(clusterFormat(config), 'placedLocks');
+  const [bound] = missingBounds(config, { prefix, coversLocks });
   if (bound !== undefined) {
     const params = { shard: bound.shard, depth: map.depthOf(bound.shard), rule: keyRule(bound.key) };
     return {
@@ -26,7 +29,7 @@ export const prefixPlacer: Decision = ({ random, config }) => {
   }
   const place = (regions: readonly string[] | undefined): OperatorRequest => ({
     method: 'placePrefix',
-    params: { plan: false, prefix, regions },
+    params: { plan: false, prefix, regions, ...(coversLocks && { coversLocks }) },
     words: `placement of ${prefix}: ${regions?.join(', ') ?? 'removed'}`,
   });
   if (random.chance(0.25)) return place(undefined);

@@ -110,6 +110,7 @@ export interface AdminParams {
       readonly prefix: string;
       readonly regions: readonly string[] | undefined;
       readonly group?: JoinGroup | undefined;
+      readonly coversLocks?: boolean | undefined;
     };
   readonly placedPrefixes: Record<never, never>;
   readonly cancelReplace: Change & { readonly gid: number };
@@ -307,7 +308,7 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
   setPlacement: { access: 'change', params: { ...planned, ...placementChange }, result: changeResult },
   placePrefix: {
     access: 'change',
-    params: { ...planned, prefix: text, regions: optionalOf(readRegions), group: optionalOf(joinGroup) },
+    params: { ...planned, prefix: text, regions: optionalOf(readRegions), group: optionalOf(joinGroup), coversLocks: optionalOf(flag) },
     result: changeResult,
   },
   placedPrefixes: { access: 'monitor', params: {}, result: readPlacedPrefixes },

@@ -1,7 +1,7 @@
 import type { ControlValue } from '@flotilla/ports';
 import { readRegions } from '../config/placement-policies.ts';
 import { type PrefixPlacement, prefixPlacementLimits } from '../config/prefix-placements.ts';
-import { count, groupId, listOf, optionalOf, record, resultOf, text } from '../control-fields.ts';
+import { count, flag, groupId, listOf, optionalOf, record, resultOf, text } from '../control-fields.ts';
 import { limits } from '../limits.ts';
 
 /** The placement rule of a prefix, and whether the cluster meets it. */
@@ -26,6 +26,7 @@ export const readPlacedPrefixes: (value: ControlValue) => PlacedPrefixes = resul
     record<PlacedPrefix>({
       prefix: text,
       regions: readRegions,
+      coversLocks: optionalOf(flag),
       shards: listOf(limits.shardCountMax, count),
       groups: listOf(limits.groupsMax, groupId),
       obstacle: optionalOf(text),

@@ -13,7 +13,7 @@ import { authLimits } from '../auth/policy.ts';
 import { backupLimits } from '../backup/backup-messages.ts';
 import { type SplitRule, splitRule } from '../data/extent.ts';
 import { evidenceLimits, KEY_BYTES } from '../evidence/statements.ts';
-import { bool, struct, u8, u16, u32, u53 } from '../layout.ts';
+import { bool, list, struct, u8, u16, u32, u53 } from '../layout.ts';
 import { limits } from '../limits.ts';
 import { type ClusterRole, clusterRole } from '../standby/cluster-role.ts';
 import { type MergeRecord, mergeRecord } from '../standby/merge.ts';
@@ -22,7 +22,7 @@ import { readTiering, type TieringConfig, writeTiering } from '../tiering/tierin
 import { supports } from '../versions.ts';
 import { NODE_BYTES_MAX } from './node-name.ts';
 import { readPlacements, writePlacements } from './placement-policies.ts';
-import { type PrefixPlacement, readPrefixPlacements, writePrefixPlacements } from './prefix-placements.ts';
+import { type PrefixPlacement, prefixPlacementLimits, readPrefixPlacements, writePrefixPlacements } from './prefix-placements.ts';
 import { REGION_LENGTH_MAX } from './region-name.ts';
 import { type ReplicaPlace, readReplicas, writeReplicas } from './replica-place.ts';
 
@@ -240,6 +240,11 @@ const storeFields: FieldTable<{
   nodes: textPerStore(60, NODE_BYTES_MAX),
 };
 
+/** Fields of the placement rules in the same config or delta, which keep their format 5 layout. */
+const ruleFields: FieldTable<{ readonly coversLocks?: readonly boolean[] }> = {
+  coversLocks: { tag: 65, ...list(bool, prefixPlacementLimits.rules) },
+};
+
 type Learners = readonly ReplicaPlace[];
 
 /** The optional fields that hold the read replicas of a config's data groups. */
@@ -371,6 +376,8 @@ export function writeExtensions(
   if (nodes.some((node) => node !== '')) writeFields(section, storeFields, { nodes });
   const learners = groups.map((group) => group.learners ?? []);
   if (learners.some(({ length }) => length > 0)) writeFields(section, groupFields, { learners });
+  const coversLocks = (extensions?.prefixPlacements ?? []).map((rule) => rule.coversLocks === true);
+  if (coversLocks.includes(true)) writeFields(section, ruleFields, { coversLocks });
   out.bytes32(section.take());
 }
 
@@ -388,8 +395,13 @@ export function readExtensions(
     return { extended: {}, policy: {}, ofStore: () => ({}), groupLearners: [] };
   const section = from.bytes32(SECTION_BYTES_MAX);
   const { regions = [], publicKeys = [], nodes = [] } = readFields(section, storeFields);
+  const { coversLocks = [] } = readFields(section, ruleFields);
+  const extensions = readFields(section, configFields);
+  const prefixPlacements = extensions.prefixPlacements?.map((rule, at) =>
+    coversLocks[at] === true ? { ...rule, coversLocks: true } : rule,
+  );
   return {
-    extended: extendedBy(readFields(section, configFields)),
+    extended: extendedBy({ ...extensions, prefixPlacements }),
     policy: readFields(section, policyFields),
     ofStore: (at) => ({
       ...(regions[at] && { region: regions[at] }),

@@ -1,5 +1,5 @@
-// The shards and the boundaries that the placement of a prefix concerns (decisions 189 and 199).
-import { concatBytes, equalBytes, prefixEnd, startsWithBytes, utf8Encode, Xxh64 } from '@flotilla/base';
+// The shards and the boundaries that the placement of a prefix concerns (decisions 189, 199 and 222).
+import { concatBytes, equalBytes, must, prefixEnd, startsWithBytes, utf8Encode, Xxh64 } from '@flotilla/base';
 import {
   boundaryAtOrBefore,
   DEPTH_MAX,
@@ -10,23 +10,38 @@ import {
 } from '../data/extent.ts';
 import { shardMapOf } from '../data/shard-map.ts';
 import type { ClusterConfig } from './config.ts';
+import type { PrefixPlacement } from './prefix-placements.ts';
 
 /** The receipt of a request ID has this prefix, followed by the ID with its namespace. It must never change. */
 export const RECEIPT_PREFIX: Uint8Array = utf8Encode('flotilla/request/');
+
+/** The keys of locks and elections have these prefixes, followed by their names. They must never change. */
+const LOCK_PREFIXES = ['flotilla/lock/', 'flotilla/election/'].map(utf8Encode);
+
+/** The part of a rule that selects keys. */
+export type PlacedKeys = Pick<PrefixPlacement, 'prefix' | 'coversLocks'>;
+
+/** The kinds of keys that a rule places, as messages name them. */
+const KINDS = ['keys', 'request IDs', 'locks', 'elections'] as const;
 
 export interface MissingBound {
   readonly key: Uint8Array;
   /** The shard that must split there. */
   readonly shard: number;
-  readonly isReceipt: boolean;
+  readonly kind: (typeof KINDS)[number];
 }
 
 const hasher = new Xxh64();
 
-/** The prefix and that of its receipts. */
-function prefixesOf(prefix: string): Uint8Array[] {
+/** The prefixes of the keys of a prefix's locks and elections. */
+export function lockPrefixesOf(prefix: string): Uint8Array[] {
+  return LOCK_PREFIXES.map((space) => concatBytes(space, utf8Encode(prefix)));
+}
+
+/** The prefixes of all keys that a rule places, in the order of `KINDS`. */
+export function prefixesOf({ prefix, coversLocks }: PlacedKeys): Uint8Array[] {
   const bytes = utf8Encode(prefix);
-  return [bytes, concatBytes(RECEIPT_PREFIX, bytes)];
+  return [bytes, concatBytes(RECEIPT_PREFIX, bytes), ...(coversLocks ? lockPrefixesOf(prefix) : [])];
 }
 
 function canHold(extent: Extent, prefix: Uint8Array): boolean {
@@ -35,17 +50,17 @@ function canHold(extent: Extent, prefix: Uint8Array): boolean {
     : spansOverlap(extent, { from: prefix, to: prefixEnd(prefix) });
 }
 
-/** Whether an extent can hold keys or receipts of a prefix. */
-export function holdsPlacedKeys(extent: Extent, prefix: string): boolean {
-  return prefixesOf(prefix).some((each) => canHold(extent, each));
+/** Whether an extent can hold keys that a rule places. */
+export function holdsPlacedKeys(extent: Extent, rule: PlacedKeys): boolean {
+  return prefixesOf(rule).some((each) => canHold(extent, each));
 }
 
-/** The shards that a rule for the prefix places, in ascending order. */
-export function placedShards(config: ClusterConfig, prefix: string): number[] {
+/** The shards that a rule places, in ascending order. */
+export function placedShards(config: ClusterConfig, rule: PlacedKeys): number[] {
   const map = shardMapOf(config);
   // A shard that has given all its keys to a new number still has their journal.
   const emptied = [...config.shards.keys()].filter((shard) => map.depthOf(shard) === DEPTH_MAX);
-  const shards = prefixesOf(prefix).flatMap((each) => [
+  const shards = prefixesOf(rule).flatMap((each) => [
     ...map.coveringPrefix(each, hasher).map(({ shard }) => shard),
     ...emptied.filter((shard) => {
       const former = map.extent(shard, DEPTH_MAX - 1);
@@ -62,16 +77,18 @@ export function isPlacedByTag(config: ClusterConfig, prefix: string, shard: numb
 }
 
 /** The keys at which shards must split before a prefix can be placed. */
-export function missingBounds(config: ClusterConfig, prefix: string): MissingBound[] {
+export function missingBounds(config: ClusterConfig, rule: PlacedKeys): MissingBound[] {
+  const { prefix } = rule;
   const map = shardMapOf(config);
-  // The empty prefix contains its receipts.
+  // The empty prefix contains its receipts, locks and elections.
   if (prefix === '') return [];
-  return prefixesOf(prefix).flatMap((each, at) => {
+  return prefixesOf(rule).flatMap((each, at) => {
+    const kind = must(KINDS[at], 'a kind for each prefix');
     if (isPlacedByTag(config, prefix, map.locate(each, hasher).shard)) return [];
     const from = boundaryAtOrBefore(each);
     return [from, prefixEnd(from) ?? []].flat().flatMap((key) => {
       const { shard } = map.locate(key, hasher);
-      return equalBytes(map.extent(shard).from, key) ? [] : { key, shard, isReceipt: at > 0 };
+      return equalBytes(map.extent(shard).from, key) ? [] : { key, shard, kind };
     });
   });
 }

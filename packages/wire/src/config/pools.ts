@@ -72,8 +72,9 @@ export function poolGroups(config: ClusterConfig, regions: readonly string[]): n
 export function poolsOf(config: ClusterConfig): Pool[] {
   const pools: (Pool & { readonly shards: number[] })[] = [];
   const unplaced = new Set(config.shards.keys());
-  for (const { prefix, regions } of prefixPlacementsOf(config)) {
-    const shards = placedShards(config, prefix).filter((shard) => unplaced.delete(shard));
+  for (const rule of prefixPlacementsOf(config)) {
+    const { regions } = rule;
+    const shards = placedShards(config, rule).filter((shard) => unplaced.delete(shard));
     const pool = pools.find((each) => sameRegions(each.regions, regions));
     if (pool === undefined) pools.push({ regions, shards, gids: poolGroups(config, regions) });
     else pool.shards.push(...shards);

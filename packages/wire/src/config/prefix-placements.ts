@@ -17,6 +17,8 @@ export type PrefixPlacement = {
   readonly prefix: string;
   /** In ascending order. */
   readonly regions: readonly string[];
+  /** The rule also places the locks and elections of the prefix. Only the range layout needs it, and backups omit it. Since format 6. */
+  readonly coversLocks?: boolean | undefined;
 };
 
 export function writePrefixPlacements(out: Writer, rules: readonly PrefixPlacement[]): void {
