@@ -153,18 +153,22 @@ describe('in the range layout', () => {
   }
 
   test.each(['eu/', '{eu}/', 'é'.repeat(128)])(
-    'a prefix and its receipts get their own shards (%#)',
+    'a prefix, its receipts, locks and elections get their own shards (%#)',
     (prefix) =>
       withPool(async (db, cluster) => {
         await db.put(`${prefix}key`, 'value');
         const before = await db.admin.config();
         const { message } = await db.admin.placePrefix(prefix, ['eu'], { plan: true });
-        expect(message).toContain('first need 4 splits');
+        expect(message).toContain('first need 8 splits');
         expect(await db.admin.config()).toEqual(before);
         expect((await db.admin.placePrefix(prefix, ['eu'])).message).not.toContain('warning');
         await cluster.advance(5_000);
         expect(await obstacle(db)).toBeUndefined();
         expect(await ownersOf(db, prefix, `${prefix}key`, `flotilla/request/${prefix}id`)).toEqual([2, 2, 2]);
+        expect(await ownersOf(db, `flotilla/lock/${prefix}a`, `flotilla/election/${prefix}a`)).toEqual([
+          2, 2,
+        ]);
+        expect(await ownersOf(db, 'flotilla/lock/a', 'flotilla/election/a')).toEqual([1, 1]);
         expect(await ownersOf(db, 'eu', 'eu0', '{ev}', 'flotilla/request/id')).toEqual([1, 1, 1, 1]);
         expect((await db.get(`${prefix}key`))?.text()).toBe('value');
         expect((await db.admin.placePrefix(prefix, ['eu'])).changed).toBe(false);
@@ -179,7 +183,7 @@ describe('in the range layout', () => {
       await cluster.advance(5_000);
       const { shards = [], ...placed } = (await db.admin.placedPrefixes()).prefixes[0] ?? {};
       expect(placed).toMatchObject({ groups: [2], obstacle: undefined });
-      expect(shards).toHaveLength((await db.admin.config()).shards.length - 3);
+      expect(shards).toHaveLength((await db.admin.config()).shards.length - 5);
       for (const shard of shards) await expect(db.admin.move(shard, 1)).rejects.toThrow('must stay in eu');
     }, 'range'));
 
@@ -198,6 +202,6 @@ describe('in the range layout', () => {
         'the other keys of shard',
       );
       await admin.placePrefix('events/', ['eu']);
-      expect((await admin.placedPrefixes()).prefixes[0]?.shards).toHaveLength(3);
+      expect((await admin.placedPrefixes()).prefixes[0]?.shards).toHaveLength(5);
     }, 'range'));
 });

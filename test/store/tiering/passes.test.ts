@@ -3,6 +3,7 @@ import type { TierStatus } from '@flotilla/client';
 import { PlainControlCodec } from '@flotilla/transport';
 import { encodeTierStatus, limits, readTierStatus } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
+import { ClusterFixture } from '../../support/store/cluster.ts';
 import {
   COLD_BYTES,
   coldBytes,
@@ -21,6 +22,23 @@ import {
 } from './cold-cluster.ts';
 
 describe('passes', () => {
+  test('the election of a placed prefix stays local under a broader rule', () => {
+    const cluster = new ClusterFixture({ count: 1, shardCount: 1 });
+    for (const store of cluster.stores) store.region = 'eu';
+    cluster.serving();
+    return cluster.drive(async () => {
+      const db = await cluster.connect();
+      cluster.until(() => cluster.config.stores.every(({ region }) => region));
+      await db.admin.setPlacement(1, { regions: ['eu'] });
+      await db.admin.placePrefix('{eu}/', ['eu']);
+      for (const name of ['{eu}/boss', 'boss'])
+        await db.election(name).campaign(valueFor(name), { ttl: 7_200_000 });
+      await db.admin.tierInit('/cold');
+      await db.admin.tierSet('flotilla/', 0);
+      expect(coldBytes(await run(cluster, db))).toBe(SIZE);
+    });
+  });
+
   test('values are offloaded without a request, once they are old enough', () =>
     start({ passIntervalMs: 1_000, sampleIntervalMs: 1_000 }).drive(async (cluster) => {
       const db = await cluster.connect();

@@ -39,6 +39,9 @@ export interface SiteOptions {
   readonly shards?: number;
   readonly layout?: ShardLayout;
   readonly formatMax?: number;
+  /** The stores of each region. */
+  readonly regions?: Readonly<Record<string, readonly string[]>>;
+  readonly replicas?: number;
 }
 
 export interface Running<T> {
@@ -91,12 +94,16 @@ export class Sites {
     shards = 4,
     layout = 'hash',
     formatMax = entryFormats.max,
+    regions,
+    replicas,
   }: SiteOptions = {}): Site {
     const cluster = new SimCluster(this.#seed++ >>> 0, {
       stores,
       groups,
       shards,
       layout,
+      ...(regions && { regions: { machines: regions, roundTripsMs: [] } }),
+      ...(replicas && { replicas }),
       tuning: {},
       pieceBytes: 65_536,
     });

@@ -1,6 +1,6 @@
 import { must, utf8Encode } from '@flotilla/base';
 import { DEPTH_MAX, HASH_RULE, keyRule } from '@flotilla/wire/internal/extent';
-import { mergeObstacle } from '@flotilla/wire/internal/merged-config';
+import { mergeObstacle, rulesAfterMerge } from '@flotilla/wire/internal/merged-config';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { describe, expect, test } from 'vitest';
 import { controllerLimits } from '../format.ts';
@@ -280,5 +280,18 @@ describe('a merge', () => {
     };
     expect(mergeObstacle(config, 5)).toBeUndefined();
     expect(mergeObstacle(config, 4)).toContain('prefix "a"');
+  });
+
+  test('narrows a rule whose locks lose their bounds', () => {
+    const harness = cluster({ format: 6 });
+    for (const [shard, key] of ['a', 'b', 'flotilla/request/a', 'flotilla/request/b'].entries())
+      split(harness, at(key, shard));
+    split(harness, at('flotilla/election/a', 2, 1));
+    for (const [offset, key] of ['election/b', 'lock/a', 'lock/b'].entries())
+      split(harness, at(`flotilla/${key}`, 5 + offset));
+    const rule = { prefix: 'a', regions: ['eu'] };
+    const config = { ...harness.config, extensions: { prefixPlacements: [{ ...rule, coversLocks: true }] } };
+    expect(rulesAfterMerge(config, 9)).toEqual(config.extensions.prefixPlacements);
+    expect([rulesAfterMerge(config, 8), mergeObstacle(config, 8)]).toEqual([[rule], undefined]);
   });
 });

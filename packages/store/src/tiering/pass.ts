@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, equalBytes, groupBy, type Task, Writer } from '@flotilla/base';
+import { EMPTY_BYTES, equalBytes, groupBy, startsWithBytes, type Task, Writer } from '@flotilla/base';
 import { type Candidate, compressColdValue, compressionWork, type Reference, ShardState } from '@flotilla/kv';
 import type { Random } from '@flotilla/ports';
 import {
@@ -10,6 +10,8 @@ import {
   tierRuleFinder,
   type UploadEntry,
 } from '@flotilla/wire';
+import { lockPrefixesOf } from '@flotilla/wire/internal/placed-ranges';
+import { prefixPlacementsOf } from '@flotilla/wire/internal/pools';
 import type { DataReplica } from '../node/data-replicas.ts';
 import type { Claims } from './claims.ts';
 import type { TierContext } from './context.ts';
@@ -102,7 +104,10 @@ export class Pass {
         replica.machine.tier.candidates({ shard, cursor, bytesMax }, this.#rules, this.#logTime),
       );
       if (!this.#isOpen(shard) || slice === undefined) return;
-      for (const candidate of slice.candidates) yield* this.#pack({ ...candidate, shard });
+      // The controller keeps tiering rules only from the keys under a placed prefix, not from its elections.
+      const placed = prefixPlacementsOf(this.#context.config()).flatMap(({ prefix }) => lockPrefixesOf(prefix));
+      for (const candidate of slice.candidates)
+        if (!placed.some((prefix) => startsWithBytes(candidate.key, prefix))) yield* this.#pack({ ...candidate, shard });
       next = slice.next;
     }
   }
