@@ -260,6 +260,7 @@ export class DataGroup {
       splits,
       items,
       purge,
+      activated,
       tiers: new TierApplier({ store, hasher, writer, group, shards, items }),
     });
   }

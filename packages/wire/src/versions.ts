@@ -113,6 +113,8 @@ export const features = {
   unpinning: 6,
   /** A placement rule in the range layout can cover the locks and elections of its prefix. */
   placedLocks: 6,
+  /** The command and the entry that give the closed target of a restore all ranges of its backup. */
+  rangeCreation: 6,
 } as const;
 export type Feature = keyof typeof features;
 

@@ -7,7 +7,11 @@ import { SMALL_STEPS_MAX } from './restore-target.ts';
 /** Reads how far a restore has come in shards that may be splitting. */
 
 /** Also finds the shards that splits create meanwhile. */
-export function inspectShards(core: ClientCore, config: ClusterConfig, call: CallOptions): Promise<ShardState[]> {
+export function inspectShards(
+  core: ClientCore,
+  config: ClusterConfig,
+  call: CallOptions,
+): Promise<ShardState[]> {
   const { routes } = core;
   return withSteps(core, 'any', routes, call, async (steps) => {
     const states: ShardState[] = [];
@@ -22,7 +26,11 @@ export function inspectShards(core: ClientCore, config: ClusterConfig, call: Cal
 }
 
 /** A restore closes shard 0 first, and opens it last. */
-export async function isBeingRestored(core: ClientCore, { shards }: ClusterConfig, call: CallOptions): Promise<boolean> {
+export async function isBeingRestored(
+  core: ClientCore,
+  { shards }: ClusterConfig,
+  call: CallOptions,
+): Promise<boolean> {
   if (shards[0]?.owner === 0) return false;
   const { phase } = await withSteps(core, 'any', core.routes, call, (steps) => inspect(steps, 0));
   return phase === RestorePhase.loading || phase === RestorePhase.sealed;

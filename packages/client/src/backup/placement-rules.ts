@@ -27,7 +27,10 @@ export function checkPlacement(
   const keys = rules.flatMap(({ prefix, regions }) => {
     const coversLocks = prefix !== '' && hasLockBounds(loaded, prefix);
     const rule = { prefix, regions, coversLocks };
-    return [utf8Encode(prefix), ...(coversLocks ? lockPrefixesOf(prefix) : [])].map((each) => ({ prefix: each, rule }));
+    return [utf8Encode(prefix), ...(coversLocks ? lockPrefixesOf(prefix) : [])].map((each) => ({
+      prefix: each,
+      rule,
+    }));
   });
   checkKeys(config, keys);
 }
@@ -55,10 +58,14 @@ export function checkPrefixPlacement(
 }
 
 function checkKeys(config: ClusterConfig, keys: readonly PlacedKeys[]): void {
-  const missing = [...new Set(keys.flatMap((each) => (ruleFor(config, each) === undefined ? each.rule : [])))];
+  const missing = [
+    ...new Set(keys.flatMap((each) => (ruleFor(config, each) === undefined ? each.rule : []))),
+  ];
   if (missing.length > 0) {
     const what = `the backup keeps ${formatList(missing.map(ruleText))}, and this cluster does not`;
-    const isOld = missing.some(({ prefix, coversLocks }) => coversLocks && lockObstacle(config, prefix) === 'format');
+    const isOld = missing.some(
+      ({ prefix, coversLocks }) => coversLocks && lockObstacle(config, prefix) === 'format',
+    );
     const commands = [...(isOld ? ['flotilla upgrade finalize'] : []), ...missing.map(commandOf)];
     const lines = [`${what}. ${SKIP_ADVICE}. Otherwise, first run:`, ...commands];
     throw refusal('placement-missing', lines.join('\n  '));

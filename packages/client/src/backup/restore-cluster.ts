@@ -21,7 +21,6 @@ import {
   UnsupportedError,
 } from '../errors.ts';
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../promise-operations.ts';
-import type { SplitProgress } from '../splits/run-splits.ts';
 import { BackupError } from './backup-error.ts';
 import { addDecisions, committedWrites } from './intents.ts';
 import { checkPlacement } from './placement-rules.ts';
@@ -52,7 +51,7 @@ export interface RestoreProgress {
   /** Keys and values, without overhead. */
   readonly bytes: number;
   readonly totalBytes: number;
-  /** Present while the cluster repeats the splits of a range backup, before it loads any record. */
+  /** Present while the cluster creates the ranges of a range backup, before it loads any record. */
   readonly splits?: { readonly done: number; readonly total: number };
 }
 
@@ -126,9 +125,14 @@ export async function restoreCluster(
     if (auth !== undefined && !hasAuth) await restoreAuth(core, auth, call);
     hasAuth = true;
   };
-  const onProgress = ({ done, total }: SplitProgress): void =>
+  const onProgress = ({ done, total }: { readonly done: number; readonly total: number }): void =>
     options.onProgress?.({ ...progress, splits: { done, total } });
-  config = await prepareShards(core, config, source, { ...call, onProgress }, secure).catch(unfinished);
+  const prepared = await prepareShards(core, config, source, {
+    ...call,
+    onProgress,
+    beforeChanges: secure,
+  }).catch(unfinished);
+  config = prepared.config;
   checkSignal(signal);
   const map = new ShardMap({ shardCount: source.shardCount, depth: config.depth, origins: source.origins });
   const steps = new RestoreSteps(core, id, map, timeoutMs);
@@ -141,7 +145,7 @@ export async function restoreCluster(
     const result = {
       id,
       changed,
-      resumed: changed && states.some(({ phase }) => phase !== RestorePhase.none),
+      resumed: changed && !prepared.hasBegun && states.some(({ phase }) => phase !== RestorePhase.none),
       records: progress.totalRecords,
       bytes: progress.totalBytes,
     };

@@ -94,6 +94,27 @@ export function isOccupied({ phase, isWritten }: ShardState): boolean {
   return phase === RestorePhase.none && isWritten;
 }
 
+/** Closes a shard unless it has data or has split, and returns its state. */
+export async function closeShard(steps: RestoreSteps, seen: ShardState, floors: Floors): Promise<ShardState> {
+  let state = seen;
+  // A write that leaves the shard empty also changes its revision.
+  do {
+    const request = { step: RestoreStep.begin, ifRevision: state.revision, ...floors };
+    state = await steps.send(state.shard, request);
+  } while (state.phase === RestorePhase.none && !state.isWritten && !state.hasSplit);
+  return state;
+}
+
+/** Reopens the closed shards that have loaded nothing. Shard 0 is last. */
+export async function reopenShards(steps: RestoreSteps, states: readonly ShardState[]): Promise<void> {
+  for (const part of [states.slice(1), states.slice(0, 1)]) {
+    const closed = part.filter(({ phase }) => phase === RestorePhase.loading);
+    await steps.each(closed, SMALL_STEPS_MAX, ({ shard, revision }) =>
+      steps.send(shard, { step: RestoreStep.cancel, ifRevision: revision }),
+    );
+  }
+}
+
 export class RestoreTarget {
   /** Indexed by shard number. */
   readonly states: ShardState[] = [];
@@ -138,12 +159,7 @@ export class RestoreTarget {
 
   async #begin(seen: ShardState, floors: Floors): Promise<void> {
     if (isFinished(seen)) return;
-    let state = seen;
-    // A write that leaves the shard empty also changes its revision.
-    do {
-      const request = { step: RestoreStep.begin, ifRevision: state.revision, ...floors };
-      state = await this.#steps.send(state.shard, request);
-    } while (state.phase === RestorePhase.none && !state.isWritten && !state.hasSplit);
+    const state = await closeShard(this.#steps, seen, floors);
     checkBackup(state, this.#source.backupId);
     this.states[state.shard] = state;
   }
@@ -156,12 +172,7 @@ export class RestoreTarget {
     const occupied = this.states.filter(isOccupied);
     const isSplitting = this.states.some((state) => state.hasSplit && !isFinished(state));
     if (occupied.length === 0 && !isSplitting) return;
-    for (const states of [this.states.slice(1), this.states.slice(0, 1)]) {
-      const closed = states.filter(({ phase }) => phase === RestorePhase.loading);
-      await this.#steps.each(closed, SMALL_STEPS_MAX, ({ shard, revision }) =>
-        this.#steps.send(shard, { step: RestoreStep.cancel, ifRevision: revision }),
-      );
-    }
+    await reopenShards(this.#steps, this.states);
     throw isSplitting ? this.#splitting() : notEmpty(occupied);
   }
 

@@ -1,6 +1,11 @@
 import type { AdminParams, ChangeResult, ClusterConfig } from '@flotilla/wire';
 import { keyRule } from '@flotilla/wire/internal/extent';
-import { hasLockBounds, type LockObstacle, lockObstacle, lockRemedies } from '@flotilla/wire/internal/placed-locks';
+import {
+  hasLockBounds,
+  type LockObstacle,
+  lockObstacle,
+  lockRemedies,
+} from '@flotilla/wire/internal/placed-locks';
 import { missingBounds } from '@flotilla/wire/internal/placed-ranges';
 import { isBeingRestored } from '../backup/inspect-shards.ts';
 import { adminCall, fetchConfig } from '../calls/admin-call.ts';

@@ -52,10 +52,11 @@ export async function loadFirstPoint(
   if (cluster.resync !== undefined) await fitEmptied(cluster, source, options);
   checkCluster(cluster.core.clusterId, cluster.config, source);
   await checkSecured(cluster, state.auth, options);
-  cluster.config = await prepareShards(cluster.core, cluster.config, source, {
+  const prepared = await prepareShards(cluster.core, cluster.config, source, {
     ...cluster.call,
     onProgress: ({ done, total }) => onProgress?.('splitting', done, total),
   });
+  cluster.config = prepared.config;
   if (cluster.shards.length !== source.shardCount) throw otherSplits(source);
   await checkPlaced(cluster, source, options);
   cluster.startSteps(id);

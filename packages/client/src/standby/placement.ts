@@ -19,7 +19,11 @@ export async function checkPlaced(
   if (skipPlacement === true || prefixPlacements.length === 0) return;
   const config = await fetchConfig(core, call);
   try {
-    checkPlacement(config, prefixPlacements, mergedCount === undefined ? config : mergedConfig(config, mergedCount));
+    checkPlacement(
+      config,
+      prefixPlacements,
+      mergedCount === undefined ? config : mergedConfig(config, mergedCount),
+    );
   } catch (error) {
     throw error instanceof RefusedError ? new StandbyStop('refused', error.message) : error;
   }
@@ -34,8 +38,6 @@ export function checkPlacedBeforeSplits(
 ): Promise<void> {
   const config = mergedCount === undefined ? cluster.config : mergedConfig(cluster.config, mergedCount);
   const hasAllSplits = config.shards.length >= header.shards.length;
-  const rules = prefixPlacements.filter(
-    (rule) => hasAllSplits || missingBounds(config, rule).length === 0,
-  );
+  const rules = prefixPlacements.filter((rule) => hasAllSplits || missingBounds(config, rule).length === 0);
   return checkPlaced(cluster, { prefixPlacements: rules }, options, mergedCount);
 }

@@ -17,6 +17,7 @@ import { placementCommands } from '../placement/set-placement.ts';
 import { bootstrapCommands } from './bootstrap.ts';
 import { clusterRoleCommands } from './cluster-role.ts';
 import { compactCommands } from './compact.ts';
+import { creationConflict, rangeCreationCommands } from './create-ranges.ts';
 import { type ControllerView, changedConfig, type Decision, refused } from './decision.ts';
 import { doublingCommands } from './doubling.ts';
 import { evidenceCommands } from './evidence.ts';
@@ -54,6 +55,7 @@ export type ControllerCommand = CommandOf<
   | typeof doublingCommands
   | typeof splitCommands
   | typeof mergeCommands
+  | typeof rangeCreationCommands
   | typeof policyCommands
   | typeof reportCommands
   | typeof backupCommands
@@ -87,6 +89,7 @@ const specs: CommandSpecs<ControllerCommand> = {
   ...doublingCommands,
   ...splitCommands,
   ...mergeCommands,
+  ...rangeCreationCommands,
   ...policyCommands,
   ...reportCommands,
   ...backupCommands,
@@ -189,7 +192,7 @@ export function decide(view: ControllerView, command: ControllerCommand): Decisi
   const decision = must(specOf(command.kind), 'a parsed command has a known kind').decide(view, command);
   if (decision.kind !== 'changed') return decision;
   const { config } = view;
-  const conflict = mergeConflict(config, decision);
+  const conflict = mergeConflict(config, decision) ?? creationConflict(config, decision);
   if (conflict !== undefined) return conflict;
   const rules = decision.extensions?.prefixPlacements ?? config.extensions?.prefixPlacements ?? [];
   if (rules.length === 0) return decision;

@@ -41,18 +41,26 @@ export const prefixCommands: CommandSpecs<PlacePrefixCommand> = {
   placePrefix: {
     since: features.prefixPlacement,
     entryFormat: ({ coversLocks }) => (coversLocks === true ? features.placedLocks : undefined),
-    read: (from, format) => ({ ...readRule(from), ...(supports(format, 'placedLocks') && readCoverage(from)) }),
+    read: (from, format) => ({
+      ...readRule(from),
+      ...(supports(format, 'placedLocks') && readCoverage(from)),
+    }),
     decide: ({ config }, { prefix, regions, group, coversLocks }) =>
       regions === undefined
         ? removeRule(config, prefix)
-        : refuseWhileDoubling(config, place(config, ruleFor(config, { prefix, regions, coversLocks }), group)),
+        : refuseWhileDoubling(
+            config,
+            place(config, ruleFor(config, { prefix, regions, coversLocks }), group),
+          ),
   },
 };
 
 /** A client that does not know `coversLocks` must not remove it. The hash layout has no use for it. */
 function ruleFor(config: ClusterConfig, { coversLocks, ...rule }: PrefixPlacement): PrefixPlacement {
   const former = prefixPlacementsOf(config).find(({ prefix }) => prefix === rule.prefix);
-  return config.origins !== undefined && (coversLocks || former?.coversLocks) ? { ...rule, coversLocks: true } : rule;
+  return config.origins !== undefined && (coversLocks || former?.coversLocks)
+    ? { ...rule, coversLocks: true }
+    : rule;
 }
 
 function removeRule(config: ClusterConfig, prefix: string): Decision {

@@ -20,6 +20,7 @@ import {
   writeRefused,
 } from '@flotilla/wire';
 import { mergeBody } from '@flotilla/wire/internal/merge';
+import { creationBody } from '@flotilla/wire/internal/range-creation';
 import type { BackupTable } from '../backup/backup-table.ts';
 import type { JournalTable } from '../backup/journal-table.ts';
 import type { BatchApplier } from '../commands/batch.ts';
@@ -27,6 +28,7 @@ import { isWellFormedBatch } from '../commands/batch-validation.ts';
 import { splitEntryFormat } from '../entries.ts';
 import type { LockTable } from '../locks/lock-table.ts';
 import type { MoveApplier } from '../moves/applier.ts';
+import { applyCreation, type CreationTarget } from '../restore/create-ranges.ts';
 import type { Evictions } from '../sessions/evictions.ts';
 import type { SessionTable } from '../sessions/session-table.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
@@ -38,7 +40,7 @@ import type { WatchTable } from '../watch/watch-table.ts';
 import type { GroupRecord } from './group-record.ts';
 import type { TimeEntries } from './time-entries.ts';
 
-export interface EntryApplierOptions extends MergeTarget {
+export interface EntryApplierOptions extends MergeTarget, CreationTarget {
   readonly gid: number;
   readonly group: GroupRecord;
   readonly shards: ShardTable;
@@ -107,6 +109,9 @@ export class EntryApplier {
         break;
       case EntryBody.merge:
         this.#applyMerge(index, entry, head);
+        break;
+      case EntryBody.createRanges:
+        this.#applyCreation(index, entry, head);
         break;
       case EntryBody.tier:
         this.#applyTier(entry, head, out);
@@ -178,6 +183,13 @@ export class EntryApplier {
     if (merge === undefined) return;
     this.#options.group.advanceTime(head.stamp);
     applyMerge(this.#options, index, merge);
+  }
+
+  #applyCreation(index: number, entry: Uint8Array, head: EntryHead): void {
+    const creation = tryDecode(() => creationBody.read(new Reader(entry, head.bodyAt)));
+    if (creation === undefined) return;
+    this.#options.group.advanceTime(head.stamp);
+    applyCreation(this.#options, index, creation);
   }
 
   #applyTier(entry: Uint8Array, head: EntryHead, out: Writer | undefined): void {

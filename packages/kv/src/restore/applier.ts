@@ -231,6 +231,6 @@ function cursorAfter(key: Uint8Array): Uint8Array {
   return cursorAt(ItemKind.record, keyAfter(key));
 }
 
-function isEmpty({ recordCount, transactions }: Shard): boolean {
+export function isEmpty({ recordCount, transactions }: Shard): boolean {
   return recordCount + (transactions?.intents.size ?? 0) + (transactions?.decisions.size ?? 0) === 0;
 }

@@ -60,6 +60,20 @@ export function addSplitPoint(items: SystemItems, shard: Shard, division?: Divis
   save(items, shard, encode(firstExtent, [...splitPoints, point]));
 }
 
+/** Gives an empty range shard all its splits at once, at a new revision. It keeps the points of those that it has. */
+export function setDivisions(
+  items: SystemItems,
+  shard: Shard,
+  firstExtent: Extent,
+  divisions: readonly Division[],
+): void {
+  const { epoch, revision, splitPoints } = shard;
+  const points = divisions.map(
+    (division, at) => splitPoints[at] ?? { depth: at + 1, epoch, revision, division },
+  );
+  save(items, shard, encode(firstExtent, points));
+}
+
 /** Gives a range shard back the keys of the numbers from `shardCount` on, at a new revision. */
 export function dropSplitPoints(items: SystemItems, shard: Shard, shardCount: number): void {
   const kept = shard.splitPoints.filter(({ division }) => must(division, 'a division').upper < shardCount);

@@ -15,6 +15,7 @@ import {
   policyExtensionNames,
 } from '@flotilla/wire';
 import { doublingEstimate, doublingProblem, splitProblem } from '../doubling/doubling-check.ts';
+import { creationProblem } from './creation-check.ts';
 import { drainCommand } from './drain-command.ts';
 import { learnerRemovalProblem } from './learners-check.ts';
 import { makeMovePlan, shardLoads } from './moves/move-plan.ts';
@@ -121,6 +122,15 @@ const rules: ChangeRules = {
       // A waiting client repeats its request, which needs no log entry.
       if (!answer.ok) return answer;
       return answer.changed ? splitProblem(config, reports, shard) : success(answer);
+    },
+  },
+
+  createRanges: {
+    surveys: true,
+    precheck(_, { config, reports }, preview) {
+      const { answer } = preview();
+      if (!answer.ok) return answer;
+      return answer.changed ? creationProblem(config, reports) : success(answer);
     },
   },
 

@@ -43,6 +43,7 @@ const internalKinds = [
   'groupSplit',
   'splitEnded',
   'groupMerged',
+  'rangesCreated',
   'tierCollected',
   'tierRenewClaim',
   'tierConflict',

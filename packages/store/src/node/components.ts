@@ -43,7 +43,7 @@ import { mergeScheduler } from '../compaction/merge-scheduler.ts';
 import type { ConfigHolder } from '../config/holder.ts';
 import { ConfigSubscriber } from '../config/subscriber.ts';
 import { KeySampler } from '../doubling/key-sampler.ts';
-import { MergeDriver } from '../doubling/merge-driver.ts';
+import { MapChangeDriver } from '../doubling/map-change-driver.ts';
 import { clientProtocolMin } from '../doubling/old-clients.ts';
 import { SplitDriver } from '../doubling/split-driver.ts';
 import { shardCountAfterSplits } from '../doubling/split-work.ts';
@@ -229,7 +229,7 @@ export class StoreComponents {
     );
     const movesAdmin = new MovesAdmin(context, () => this.moves.progress());
     const splits = register(new SplitDriver(context));
-    register(new MergeDriver(context));
+    register(new MapChangeDriver(context));
     // Transfer leadership first: a replica cannot take over while it has an unapplied membership change.
     register(new LeaderPlacementDriver({ ...context, proven, stamps: this.logClock }));
     register(

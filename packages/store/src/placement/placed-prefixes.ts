@@ -51,14 +51,19 @@ function reportOf({ host, config }: FeatureContext): Report {
     .filter(isDataReplica)
     .flatMap(({ machine }) => [...machine.shards()])
     .filter(({ state }) => state !== ShardState.absent);
-  const rules = prefixPlacementsOf(config()).filter((rule) => !copies.some((copy) => mayHold(config(), copy, rule)));
+  const rules = prefixPlacementsOf(config()).filter(
+    (rule) => !copies.some((copy) => mayHold(config(), copy, rule)),
+  );
   return {
     absent: rules.map(({ prefix }) => prefix),
     absentWithLocks: rules.flatMap(({ prefix, coversLocks }) => (coversLocks ? prefix : [])),
   };
 }
 
-function confirms({ absent, absentWithLocks = [] }: Report, { prefix, coversLocks }: PrefixPlacement): boolean {
+function confirms(
+  { absent, absentWithLocks = [] }: Report,
+  { prefix, coversLocks }: PrefixPlacement,
+): boolean {
   return (coversLocks ? absentWithLocks : absent).includes(prefix);
 }
 

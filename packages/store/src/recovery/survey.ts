@@ -156,7 +156,8 @@ function isStep({ kind, data }: Entry): boolean {
     kind !== EntryKind.normal ||
     data[1] === EntryBody.move ||
     data[1] === EntryBody.split ||
-    data[1] === EntryBody.merge
+    data[1] === EntryBody.merge ||
+    data[1] === EntryBody.createRanges
   );
 }
 

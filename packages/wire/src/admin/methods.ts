@@ -10,6 +10,7 @@ import {
   readIdentity,
 } from '../auth/messages.ts';
 import { backupLimits } from '../backup/backup-messages.ts';
+import { type RangeCreationRequest, rangeCreationFields } from '../backup/range-creation.ts';
 import { type ClusterPolicy, learnerLimits } from '../config/config.ts';
 import { type PlacementChange, placementChange, readRegions } from '../config/placement-policies.ts';
 import {
@@ -121,6 +122,7 @@ export interface AdminParams {
   readonly undrain: Change & { readonly store: StoreId };
   readonly forget: Change & { readonly store: StoreId };
   readonly mergeShards: Change & MergeRequest;
+  readonly createRanges: Change & RangeCreationRequest;
   readonly recordRole: Change & ClusterRole;
   readonly recordBackup: Change & { readonly id: string; readonly timeMs: number };
   /** `all` includes recently finished moves. */
@@ -185,6 +187,7 @@ export interface AdminResults {
   readonly undrain: MembersResult;
   readonly forget: ChangeResult;
   readonly mergeShards: ChangeResult;
+  readonly createRanges: ChangeResult;
   readonly recordRole: ChangeResult;
   readonly recordBackup: ChangeResult;
   readonly moves: MovesPage;
@@ -308,7 +311,13 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
   setPlacement: { access: 'change', params: { ...planned, ...placementChange }, result: changeResult },
   placePrefix: {
     access: 'change',
-    params: { ...planned, prefix: text, regions: optionalOf(readRegions), group: optionalOf(joinGroup), coversLocks: optionalOf(flag) },
+    params: {
+      ...planned,
+      prefix: text,
+      regions: optionalOf(readRegions),
+      group: optionalOf(joinGroup),
+      coversLocks: optionalOf(flag),
+    },
     result: changeResult,
   },
   placedPrefixes: { access: 'monitor', params: {}, result: readPlacedPrefixes },
@@ -372,6 +381,7 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
     result: changeResult,
   },
   mergeShards: { access: 'change', params: { ...change, ...mergeRequestFields }, result: changeResult },
+  createRanges: { access: 'change', params: { ...change, ...rangeCreationFields }, result: changeResult },
   recordRole: { access: 'change', params: { ...change, ...clusterRoleFields }, result: changeResult },
   recordBackup: {
     access: 'change',

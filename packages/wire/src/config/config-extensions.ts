@@ -11,6 +11,7 @@ import {
 } from '@flotilla/base';
 import { authLimits } from '../auth/policy.ts';
 import { backupLimits } from '../backup/backup-messages.ts';
+import { creationRecord, type RangeCreationRecord } from '../backup/range-creation.ts';
 import { type SplitRule, splitRule } from '../data/extent.ts';
 import { evidenceLimits, KEY_BYTES } from '../evidence/statements.ts';
 import { bool, list, struct, u8, u16, u32, u53 } from '../layout.ts';
@@ -22,7 +23,12 @@ import { readTiering, type TieringConfig, writeTiering } from '../tiering/tierin
 import { supports } from '../versions.ts';
 import { NODE_BYTES_MAX } from './node-name.ts';
 import { readPlacements, writePlacements } from './placement-policies.ts';
-import { type PrefixPlacement, prefixPlacementLimits, readPrefixPlacements, writePrefixPlacements } from './prefix-placements.ts';
+import {
+  type PrefixPlacement,
+  prefixPlacementLimits,
+  readPrefixPlacements,
+  writePrefixPlacements,
+} from './prefix-placements.ts';
 import { REGION_LENGTH_MAX } from './region-name.ts';
 import { type ReplicaPlace, readReplicas, writeReplicas } from './replica-place.ts';
 
@@ -104,6 +110,8 @@ export interface ConfigExtensions {
   readonly merge?: MergeRecord | undefined;
   /** The epoch of the last finished merge. One map continues another only if both have the same. Since format 6. */
   readonly mergeEpoch?: number | undefined;
+  /** Present until every group serves the shards that a restore has added to the config. Since format 6. */
+  readonly rangeCreation?: RangeCreationRecord | undefined;
   readonly tiering?: TieringConfig | undefined;
   /** Since format 4. */
   readonly tierClaim?: TierClaim | undefined;
@@ -149,6 +157,7 @@ const configFields: FieldTable<ConfigExtensions> = {
   split: { tag: 70, ...struct({ id: u53, shard: u16, depth: u8, rule: splitRule, cancelling: bool }) },
   merge: { tag: 71, ...mergeRecord },
   mergeEpoch: { tag: 72, ...u32 },
+  rangeCreation: { tag: 75, ...creationRecord },
   lastBackup: {
     tag: 8,
     write(out, { id, timeMs }) {

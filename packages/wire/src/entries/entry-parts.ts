@@ -83,6 +83,7 @@ export function entryParts(entry: Uint8Array): readonly EntryPart[] {
     case EntryBody.backup:
     case EntryBody.journal:
     case EntryBody.merge:
+    case EntryBody.createRanges:
     case EntryBody.watchPolicy:
     case EntryBody.startChain:
       return [];

@@ -46,6 +46,8 @@ export const EntryBody = {
   journal: 11,
   /** Undoes splits of shards that a resync has emptied. Since format 6. */
   merge: 12,
+  /** Creates the empty ranges of a restore. Since format 6. */
+  createRanges: 13,
 } as const;
 export type EntryBody = (typeof EntryBody)[keyof typeof EntryBody];
 
@@ -59,6 +61,7 @@ const kindFormats: { readonly [K in EntryBody]: number } = {
   [EntryBody.journal]: features.journals,
   [EntryBody.split]: features.doubling,
   [EntryBody.merge]: features.resync,
+  [EntryBody.createRanges]: features.rangeCreation,
   [EntryBody.watchPolicy]: features.watchPolicy,
   [EntryBody.tier]: features.tiering,
   [EntryBody.startChain]: features.evidence,

@@ -17,8 +17,12 @@ function unplacedLocks(config: ClusterConfig, rule: PrefixPlacement): StatusProb
   return {
     severity: 'advice',
     what: `the locks and elections of prefix "${rule.prefix}" are not confined to ${formatList(rule.regions)}`,
-    evidence: 'its rule covers only keys and request IDs, so the names of locks and the values of elections can be stored in any region',
-    next: obstacle === undefined ? 'place the prefix again; held locks and their waiters are kept' : lockRemedies[obstacle],
+    evidence:
+      'its rule covers only keys and request IDs, so the names of locks and the values of elections can be stored in any region',
+    next:
+      obstacle === undefined
+        ? 'place the prefix again; held locks and their waiters are kept'
+        : lockRemedies[obstacle],
     command: obstacle === undefined ? placeCommand(rule) : commands[obstacle],
   };
 }

@@ -1,4 +1,4 @@
-import { groupNameText, sameGroup, Writer } from '@flotilla/base';
+import { groupNameText, must, sameGroup, Writer } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { type ClusterConfig, type ShardRecord, writeConfig } from '@flotilla/wire';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
@@ -16,6 +16,7 @@ import { formatFacts, type ShardFacts } from './shard-facts.ts';
  * - no intent is open during a doubling, which ends only when each owner serves both halves;
  * - the split of a range ends only after its group has switched or cancelled it, and the map then has the groups' extents;
  * - a merge ends only when the remaining shards serve at its epoch, and no group holds the others;
+ * - a restore adds ranges only without open moves, and their creation ends only when every owner serves them;
  * - a group is removed only when it holds no data and no shard refers to it.
  */
 export class ConfigChecker {
@@ -49,6 +50,12 @@ export class ConfigChecker {
     const { shards } = config;
     const countBefore = before?.shards.length ?? shards.length;
     if (before === undefined) this.#moves.extents.initialCount = countBefore;
+    if (before !== undefined && (config.extensions?.rangeCreation ?? before.extensions?.rangeCreation)) {
+      this.#creation(config, before);
+      this.#groups(config, before);
+      this.onConfig(config, before);
+      return;
+    }
     const split = before?.extensions?.split;
     const hasGrown = shards.length > countBefore;
     const merge = shards.length < countBefore ? before?.extensions?.merge : undefined;
@@ -92,6 +99,28 @@ export class ConfigChecker {
     if (known === undefined) this.#fail(config, `${by} has it, and the controller group does not`);
     if (known !== this.#digest(config))
       this.#fail(config, `${by} has a different config with the same number`);
+  }
+
+  /** Checks a config that opens, continues or ends the creation of ranges. Only here do the groups follow the map. */
+  #creation(config: ClusterConfig, before: ClusterConfig): void {
+    const { shards, origins = [] } = config;
+    const isOpening = before.extensions?.rangeCreation === undefined;
+    const hasEnded = config.extensions?.rangeCreation === undefined;
+    if (!isOpening && shards.length !== before.shards.length)
+      this.#fail(config, 'its shard count has changed');
+    for (const [shard, record] of shards.entries()) {
+      const was = before.shards[shard];
+      const hasMoved = record.intent !== undefined || (was !== undefined && was.owner !== record.owner);
+      if (hasMoved || (isOpening ? record.epoch <= (was?.epoch ?? 0) : record.epoch !== was?.epoch))
+        this.#fail(config, `shard ${shard} moves or has the wrong epoch while ranges are created`);
+      // As after a split, the owner must serve at the new epoch.
+      if (hasEnded) this.#shard(config, shard, { ...record, epoch: record.epoch - 1 }, record, true);
+    }
+    for (let upper = before.shards.length; upper < shards.length; upper++) {
+      const { parent, rule } = must(origins[upper - 1], 'the origin of a new shard');
+      this.#moves.extents.split(parent, { rule, upper });
+    }
+    if (isOpening) this.#moves.extents.expectMap(`config ${config.number}`, shardMapOf(config));
   }
 
   #shard(

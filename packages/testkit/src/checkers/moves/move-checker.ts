@@ -21,6 +21,7 @@ import {
 } from '@flotilla/wire';
 import { type Extent, hashedExtent } from '@flotilla/wire/internal/extent';
 import { mergeBody } from '@flotilla/wire/internal/merge';
+import { creationBody } from '@flotilla/wire/internal/range-creation';
 import { stepName } from '../../world/fault-text.ts';
 import { CheckFailure } from '../failure.ts';
 import type { StubFinder } from './cold-model.ts';
@@ -77,6 +78,7 @@ interface Ownership {
  * - a shard splits only as the config orders, and both halves continue its revision and time at the next epoch;
  * - a batch replaces a copy only with the reset of a resync, and never during an export;
  * - a merge changes shards only while the config orders it, and lowers no revision or time;
+ * - a restore creates or narrows ranges only in the groups that the config names, and only once;
  * - the cancellation of a split only raises the fence;
  * - of the steps of tiering, only a sample takes a revision;
  * - a session's command executes at most once, wherever it is retried.
@@ -124,6 +126,7 @@ export class MoveChecker {
     if (head.kind === EntryBody.move) this.#step(group, entry, head, state);
     if (head.kind === EntryBody.split) this.#split(group, entry, head, state);
     if (head.kind === EntryBody.merge) this.#merge(group, entry, head, state);
+    if (head.kind === EntryBody.createRanges) this.#createRanges(group, entry, head, state);
     if (head.kind === EntryBody.journal) this.#journal(group, state);
     if (head.kind === EntryBody.tier) this.#tier(group, entry, head, state);
     return true;
@@ -335,6 +338,41 @@ export class MoveChecker {
       }
       this.#expectOnly(group, shard, expected, after, () => `has the wrong revision after merge ${id}`);
       group.shards.set(shard, after);
+    }
+  }
+
+  #createRanges(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
+    const { id, epoch, formerCount, shards } = creationBody.read(new Reader(entry, head.bodyAt));
+    const words = `entry ${group.index} of creation ${id} in group ${group.name}`;
+    for (const shard of shards) {
+      const before = group.shards.get(shard) ?? INITIAL_FACTS;
+      const after = state.facts(shard);
+      const isOrdered =
+        this.config?.extensions?.rangeCreation?.id === id &&
+        this.config.shards[shard]?.owner === group.group.gid;
+      if (!isOrdered || before.fence >= id) {
+        this.#expectOnly(group, shard, before, after, () => `took a revision with ${words}`);
+        continue;
+      }
+      const isNew = shard >= formerCount;
+      if (this.#ownership.get(shard)?.holder !== (isNew ? undefined : group))
+        this.#fail('one owner', shard, `${words} serves a shard that another copy holds`);
+      // The splits item takes one revision, and the marker of a new shard another.
+      const expected: ShardFacts = isNew
+        ? {
+            ...INITIAL_FACTS,
+            state: 'serving',
+            fence: id,
+            moveId: id,
+            epoch,
+            generation: group.index,
+            revision: 2,
+          }
+        : { ...before, fence: id, epoch, revision: before.revision + 1 };
+      this.#expectOnly(group, shard, expected, after, () => `has the wrong revision after ${words}`);
+      group.shards.set(shard, after);
+      this.#ownership.set(shard, { holder: group, frozen: undefined });
+      this.#checkExtent(group, shard, state);
     }
   }
 
