@@ -48,6 +48,7 @@ export const programs: readonly Program[] = [
   ['scale-out', 'scale-out.ts', 'Throughput by store count'],
   ['slow-disk', 'slow-disk.ts', "Puts while one store's log writes are delayed"],
   ['range-count', 'splits/range-count.ts', 'The cost of calls on 256 key ranges and on one'],
+  ['range-restore', 'splits/range-restore.ts', 'The restore of 512 nearly empty key ranges, against 0.6.0'],
   ['splits', 'splits/main.ts', 'The relief of a hot key range, and puts during a split'],
   ['standby', 'standby.ts', "A standby's lag and promotion, and the memory of its follower"],
   ['store-memory', 'store-memory.ts', 'CPU time of the start of a store, and its memory at rest'],

@@ -23,7 +23,7 @@ export function shapeFor(
     throw new CommandFailure(
       `--layout must be ${layout}, as in the backup: omit it, or copy the records with dump --from-backup and load`,
     );
-  // The restore repeats the splits.
+  // The restore creates the ranges.
   if (layout === 'range') return { ...defaults, shards: 1, layout };
   if (given.shards !== undefined && given.shards !== shardCount) {
     throw new CommandFailure(`--shards must be ${shardCount}, as in the backup: omit it`);
