@@ -70,7 +70,12 @@ test('an earlier rule is extended while a lock is held and waiters are queued, a
     const waiters: Promise<unknown>[] = [];
     for (const waiter of [0, 1, 2]) {
       const waiting = site.connect().lock('eu/job', { ttl: 60_000 });
-      waiters.push(waiting.then((lock) => { grants.push([waiter, lock.token]); return lock.release(); }));
+      waiters.push(
+        waiting.then((lock) => {
+          grants.push([waiter, lock.token]);
+          return lock.release();
+        }),
+      );
       await sites.sleep(200);
     }
     await db.admin.placePrefix('eu/', ['eu']);

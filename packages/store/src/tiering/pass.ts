@@ -105,9 +105,12 @@ export class Pass {
       );
       if (!this.#isOpen(shard) || slice === undefined) return;
       // The controller keeps tiering rules only from the keys under a placed prefix, not from its elections.
-      const placed = prefixPlacementsOf(this.#context.config()).flatMap(({ prefix }) => lockPrefixesOf(prefix));
+      const placed = prefixPlacementsOf(this.#context.config()).flatMap(({ prefix }) =>
+        lockPrefixesOf(prefix),
+      );
       for (const candidate of slice.candidates)
-        if (!placed.some((prefix) => startsWithBytes(candidate.key, prefix))) yield* this.#pack({ ...candidate, shard });
+        if (!placed.some((prefix) => startsWithBytes(candidate.key, prefix)))
+          yield* this.#pack({ ...candidate, shard });
       next = slice.next;
     }
   }
