@@ -38,6 +38,16 @@ test('key ranges split beside other actions, without a refusal', async () => {
   expect(counts).toMatchObject({ pairs: 2, refusals: 0 });
 });
 
+// A restore is followed by a pair that finalizes.
+test.each([
+  [3, 'split', 1],
+  [9, 'move', 0],
+] as const)('a restore of key ranges ends in seed %i, beside a %s', async (seed, other, refusals) => {
+  const { failure, counts } = await runProgress({ seed, layout: 'range', pairs: [['restore', other]] });
+  expect(failure?.report()).toBeUndefined();
+  expect(counts).toMatchObject({ pairs: 2, refusals });
+});
+
 test('a call that is stuck when the faults begin fails the run', () => {
   const cluster = new ApiCluster(1, 2);
   const traffic = new Traffic(cluster);
