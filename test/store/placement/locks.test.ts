@@ -7,6 +7,7 @@ import { type Site, type SiteOptions, Sites } from '../../support/store/standby-
 afterEach(() => vi.restoreAllMocks());
 
 const COMMAND = 'flotilla placement --prefix eu/ --regions eu';
+const RELEASED_BOUNDS = ['eu/', 'eu0', 'flotilla/request/eu/', 'flotilla/request/eu0'];
 const NAMED = ['flotilla/lock/eu/job', 'flotilla/election/eu/boss'];
 
 /** Group 1 is on s1 in us, and has all shards. Group 2 is on s2, and confined to eu. */
@@ -36,8 +37,7 @@ function withSites<const T extends readonly SiteOptions[]>(
 
 /** Sends the requests of a 0.6.0 client. */
 async function placeAsReleased({ db, cluster }: Site): Promise<boolean> {
-  for (const key of ['eu/', 'eu0', 'flotilla/request/eu/', 'flotilla/request/eu0'])
-    await db.admin.splitAt(key);
+  for (const key of RELEASED_BOUNDS) await db.admin.splitAt(key);
   const { core } = cluster.addClient(`c${cluster.clients.length}`);
   const params = { requestId: core.requestId(), plan: false, prefix: 'eu/', regions: ['eu'] };
   return (await adminCall(core, 'placePrefix', params, {})).changed;
@@ -163,4 +163,22 @@ test('a standby stops until it has extended its rule like the primary', () =>
     await standby.reach(last);
     await placed(sites, standby);
     expect(await groupsOf(standby)).toEqual([2, 2]);
+  }));
+
+test('a promotion asks for a new rule only once, after the splits for its locks', () =>
+  withSites([{}, {}], async (sites, primary, standby) => {
+    for (const key of RELEASED_BOUNDS) await primary.db.admin.splitAt(key);
+    const archiver = primary.archive();
+    const follower = standby.follow(primary);
+    await standby.reach(await primary.pointAfter({ 'eu/a': '1' }));
+    await Promise.all([follower.stop(), archiver.stop()]);
+    // One point brings both the splits and the rule.
+    await primary.db.admin.placePrefix('eu/', ['eu']);
+    primary.archive();
+    await primary.pointAfter({ 'eu/a': '2' });
+    await expect(standby.promote(primary, { acceptLoss: true })).rejects.toThrow(COMMAND);
+    await standby.db.admin.placePrefix('eu/', ['eu']);
+    await placed(sites, standby);
+    await standby.promote(primary, { acceptLoss: true });
+    expect([await standby.values(), await groupsOf(standby)]).toEqual([{ 'eu/a': '2' }, [2, 2]]);
   }));

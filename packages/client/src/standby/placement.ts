@@ -1,3 +1,4 @@
+import { keyRule, sameRule } from '@flotilla/wire/internal/extent';
 import { mergedConfig } from '@flotilla/wire/internal/merged-config';
 import { missingBounds } from '@flotilla/wire/internal/placed-ranges';
 import { checkPlacement } from '../backup/placement-rules.ts';
@@ -32,12 +33,20 @@ export async function checkPlaced(
 /** Like `checkPlaced`, but omits the rules that cannot be set until the standby has repeated the splits at their bounds. */
 export function checkPlacedBeforeSplits(
   cluster: StandbyCluster,
-  { header, prefixPlacements }: PointFile,
+  { header, prefixPlacements, newOrigins = [] }: PointFile,
   options: StandbyOptions,
   mergedCount?: number,
 ): Promise<void> {
   const config = mergedCount === undefined ? cluster.config : mergedConfig(cluster.config, mergedCount);
   const hasAllSplits = config.shards.length >= header.shards.length;
-  const rules = prefixPlacements.filter((rule) => hasAllSplits || missingBounds(config, rule).length === 0);
+  // A rule that is set before its locks have their bounds would have to be set again.
+  const gainsLockBound = (prefix: string): boolean =>
+    missingBounds(config, { prefix, coversLocks: true }).some(({ key }) => {
+      const bound = keyRule(key);
+      return newOrigins.some(({ rule }) => sameRule(rule, bound));
+    });
+  const rules = prefixPlacements.filter(
+    (rule) => hasAllSplits || (missingBounds(config, rule).length === 0 && !gainsLockBound(rule.prefix)),
+  );
   return checkPlaced(cluster, { prefixPlacements: rules }, options, mergedCount);
 }
