@@ -413,7 +413,7 @@ export class DataGroup {
     number: number,
     from: Uint8Array,
     bytesMax: number,
-    visit: (key: Uint8Array, bytes: number) => boolean,
+    visit: (key: Uint8Array, bytes: number, createVersion: number) => boolean,
   ): Uint8Array | undefined {
     const shard = this.#shards.get(number);
     return shard && scanRecordSizes(this.#store, shard, from, bytesMax, visit);

@@ -1,6 +1,6 @@
 import { type StateView, scanPage } from '@flotilla/ports';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
-import { isCold, recordValueBytes } from '../records/record-format.ts';
+import { isCold, recordCreateVersion, recordValueBytes } from '../records/record-format.ts';
 import type { ShardCopy } from '../shards/shard-copy.ts';
 
 /** The work of visiting one record, apart from its bytes. */
@@ -15,7 +15,7 @@ export function scanRecordSizes(
   { recordHead }: ShardCopy,
   from: Uint8Array,
   bytesMax: number,
-  visit: (key: Uint8Array, bytes: number) => boolean,
+  visit: (key: Uint8Array, bytes: number, createVersion: number) => boolean,
 ): Uint8Array | undefined {
   let weight = 0;
   let wantsMore = true;
@@ -23,7 +23,11 @@ export function scanRecordSizes(
     if (weight >= bytesMax) return false;
     const key = storedKey.subarray(recordHead.length);
     weight += key.length + record.length + RECORD_WEIGHT;
-    wantsMore = visit(key, key.length + (isCold(record) ? 0 : recordValueBytes(record)));
+    wantsMore = visit(
+      key,
+      key.length + (isCold(record) ? 0 : recordValueBytes(record)),
+      recordCreateVersion(record),
+    );
     return wantsMore;
   };
   const next = scanPage(view, keyUnder(recordHead, from), kindPrefixEnd(recordHead), take, { isBulk: true });

@@ -19,10 +19,16 @@ export interface MedianSearch {
   readonly rule: SplitRule | undefined;
 }
 
-/** `total` is the weight of all keys, and `shareMin` the part of it that each half must get. */
-export function medianSearch(extent: Extent, hasher: Hasher, total: number, shareMin: number): MedianSearch {
+/** `total` is the weight of all keys, and `shareMin` the part of it that each half must get. A boundary should leave `lowerShare` before it. */
+export function medianSearch(
+  extent: Extent,
+  hasher: Hasher,
+  total: number,
+  shareMin: number,
+  lowerShare = 0.5,
+): MedianSearch {
   return extent.modulus === 1
-    ? new BoundarySearch(total, shareMin * total)
+    ? new BoundarySearch(total, shareMin * total, lowerShare * total)
     : new HashSearch(extent, hasher, shareMin * total);
 }
 
@@ -39,12 +45,14 @@ function costOf(boundaryBytes: number, offPercent: number): number {
 class BoundarySearch implements MedianSearch {
   readonly #total: number;
   readonly #halfMin: number;
+  readonly #lower: number;
   #boundary: Uint8Array | undefined;
   #cost = Number.POSITIVE_INFINITY;
   #previous: Uint8Array | undefined;
   #passed = 0;
 
-  constructor(total: number, halfMin: number) {
+  constructor(total: number, halfMin: number, lower: number) {
+    this.#lower = lower;
     this.#total = total;
     this.#halfMin = halfMin;
   }
@@ -62,7 +70,7 @@ class BoundarySearch implements MedianSearch {
     }
     this.#previous = key;
     this.#passed += weight;
-    return 2 * this.#passed < this.#total || this.#isBetter(1);
+    return this.#passed < this.#lower || this.#isBetter(1);
   }
 
   /** Whether a boundary of this length before the next key would be the best so far. */
@@ -72,7 +80,7 @@ class BoundarySearch implements MedianSearch {
   }
 
   #costHere(boundaryBytes: number): number {
-    return costOf(boundaryBytes, Math.abs((100 * this.#passed) / this.#total - 50));
+    return costOf(boundaryBytes, (100 * Math.abs(this.#passed - this.#lower)) / this.#total);
   }
 }
 
@@ -119,8 +127,16 @@ export function divideRequests(
   const rule = ruleWith(REQUEST_SHARE_SAFE) ?? ruleWith(REQUEST_SHARE_MIN);
   if (rule === undefined) return 'hot-key';
   const [, upper] = halvesOf(extent, rule);
-  const upperShare = second.filter((key) => holdsKey(upper, key, hasher)).length / second.length;
-  if (Math.min(upperShare, 1 - upperShare) >= REQUEST_SHARE_MIN) return rule;
+  const isUpper = (key: Uint8Array): boolean => holdsKey(upper, key, hasher);
+  // The head of a queue moves towards the boundary. Keys between the halves of the first sample therefore count for neither.
+  const [lastLower, firstUpper] = [sorted.findLast((key) => !isUpper(key)), sorted.find(isUpper)];
+  const isBetween = (key: Uint8Array): boolean =>
+    rule.kind === 'key' &&
+    compareBytes(key, lastLower as Uint8Array) > 0 &&
+    compareBytes(key, firstUpper as Uint8Array) < 0;
+  const steady = second.filter((key) => !isBetween(key));
+  const upperCount = steady.filter(isUpper).length;
+  if (Math.min(upperCount, steady.length - upperCount) >= REQUEST_SHARE_MIN * second.length) return rule;
   // A hot key can pass the first sample by chance.
   const keys = groupBy(second, (key) => hexEncode(boundaryAtOrBefore(key)));
   const hasHotKey = [...keys.values()].some(({ length }) => length >= REQUEST_SHARE_MIN * second.length);

@@ -8,6 +8,7 @@ import type { KeySampler } from '../doubling/key-sampler.ts';
 import type { StoreContext } from '../node/context.ts';
 import { type DataReplica, isClosed, isLedGroup, ledGroups } from '../node/data-replicas.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
+import { Ascent, ascendingShare } from './ascent.ts';
 import { HeatDetector } from './heat-detector.ts';
 import { divideRequests, medianSearch } from './median.ts';
 import {
@@ -162,12 +163,22 @@ export class SplitFinder {
 
   /** Finds the median in background steps, unless it is known. Returns undefined if the shard ceases to be a candidate. */
   *#examine(candidate: Candidate): Task<LargeShard | undefined> {
-    const { host, hasher } = this.#context;
+    const { host, hasher, config } = this.#context;
     const { shard, depth, extent, bytes } = candidate;
     const known = this.#large.get(shard);
     if (known?.depth === depth && Math.abs(bytes - known.bytes) <= SIZE_CHANGE_MAX * known.bytes)
       return known;
     const search = medianSearch(extent, hasher, bytes, SIZE_SHARE_MIN);
+    const lowerShare = ascendingShare(bytes, splitBytesOf(config()));
+    const endSearch = medianSearch(extent, hasher, bytes, SIZE_SHARE_MIN, lowerShare);
+    const ascent = new Ascent(bytes);
+    const visit = (key: Uint8Array, size: number, createVersion: number): boolean => {
+      ascent.add(size, createVersion);
+      const wantsMore = search.add(key, size);
+      if (extent.modulus > 1 || lowerShare === 0.5) return wantsMore;
+      endSearch.add(key, size);
+      return true;
+    };
     let from: Uint8Array | undefined = hasRules(extent) ? EMPTY_BYTES : undefined;
     while (from !== undefined) {
       // The task continues inside the step, whose time the scheduler measures.
@@ -182,12 +193,10 @@ export class SplitFinder {
       const start: Uint8Array = from;
       const bytesMax = host.background.stepBytes('export');
       host.attempt(current.replica, () => {
-        from = current.replica.machine.recordSizes(shard, start, bytesMax, (key, size) =>
-          search.add(key, size),
-        );
+        from = current.replica.machine.recordSizes(shard, start, bytesMax, visit);
       });
     }
-    const examined = { ...candidate, rule: search.rule };
+    const examined = { ...candidate, rule: (ascent.isAscending ? endSearch.rule : undefined) ?? search.rule };
     this.#large.set(shard, examined);
     return examined;
   }
