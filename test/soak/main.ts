@@ -34,6 +34,7 @@ import { Observers } from './observers.ts';
 import { audit, backupAndDoubling, load, operatorActivities } from './operator-activities.ts';
 import { placedPrefix } from './placed-prefix.ts';
 import { manualSplits, startSplitting } from './range-splits.ts';
+import { rangesBySize } from './ranges-by-size.ts';
 import { requestIds } from './request-ids.ts';
 import { ResourceSamples } from './resources.ts';
 import { restingCluster } from './resting-cluster.ts';
@@ -131,7 +132,7 @@ function allActivities(): [string, Activity][] {
     'cached scans': cachedScans,
     'scanning transactions': scanningTransactions,
     'a placed prefix': placedPrefix,
-    ...(layout === 'range' && { 'manual splits': manualSplits }),
+    ...(layout === 'range' && { 'manual splits': manualSplits, 'ranges by size': rangesBySize }),
     'request IDs': requestIds,
     'a cluster at rest': restingCluster,
     'a worker thread at rest': idleWorker,

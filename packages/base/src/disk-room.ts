@@ -23,9 +23,11 @@ function diskOf({ storeId, node, diskTotalBytes }: StoreDisk): string {
 export class IncomingData {
   readonly #disks = new Map<string, { bytes: number; readonly stores: Set<string> }>();
   readonly #reserveBytes: number;
+  readonly #factor: number;
 
-  /** `reserveBytes` must remain free on each disk. */
-  constructor(reserveBytes: number = DISK_RESERVE_BYTES) {
+  /** `reserveBytes` must remain free on each disk, if each byte of data takes `factor` bytes there. */
+  constructor(reserveBytes: number = DISK_RESERVE_BYTES, factor: number = SPACE_FACTOR) {
+    this.#factor = factor;
     this.#reserveBytes = reserveBytes;
   }
 
@@ -54,6 +56,6 @@ export class IncomingData {
   }
 
   #neededBytes(dataBytes: number): number {
-    return this.#reserveBytes + SPACE_FACTOR * dataBytes;
+    return this.#reserveBytes + this.#factor * dataBytes;
   }
 }

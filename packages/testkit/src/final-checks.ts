@@ -1,7 +1,7 @@
 import { assert, type Prng, utf8Decode, utf8Encode } from '@flotilla/base';
 import { prefixRange, ScanCursor } from '@flotilla/client/core';
 import type { Replica } from '@flotilla/host';
-import { DataGroup } from '@flotilla/kv';
+import { DataGroup, localBytesOf } from '@flotilla/kv';
 import { describeConfState } from '@flotilla/raft';
 import {
   type AdminMethod,
@@ -15,10 +15,12 @@ import {
   ReadLevel,
   type ReplicaPlace,
 } from '@flotilla/wire';
+import { hasListedMoves } from '@flotilla/wire/internal/pools';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { CheckFailure } from './checkers/failure.ts';
 import { REPLICAS } from './cluster-shape.ts';
 import { findLeftovers } from './orphaned-state.ts';
+import { MEASURE_MS } from './range-run.ts';
 import type { SimCluster } from './sim-cluster.ts';
 import { openMoves, SAME_POLICY } from './workload/admin-requests.ts';
 import { SimRead, SimWrite } from './workload/calls.ts';
@@ -345,10 +347,12 @@ export class FinalChecks {
     const stores = this.#cluster.stores.map((store) => store.id).slice(0, 3);
     this.#request('join', { plan: false, groups: [{ gid: LAST_GID, stores }] });
     this.#movesEnd();
+    if (hasListedMoves(this.#config)) this.#cluster.world.waitFor(() => false, MEASURE_MS);
     this.#begin();
     this.#request('rebalance', { plan: false });
     this.#movesEnd();
-    this.#checkBalance();
+    if (hasListedMoves(this.#config)) this.#checkSizes();
+    else this.#checkBalance();
     this.#cluster.world.events.tell('all groups are balanced');
   }
 
@@ -365,6 +369,24 @@ export class FinalChecks {
       );
       if (open().length > 0 && isThrottled()) this.#letMovesRun();
     }
+  }
+
+  /** The load is light by now, so the sizes of ranges decide. Some group must hold the largest one. */
+  #checkSizes(): void {
+    const { groups, shards } = this.#config;
+    const replicas = this.#cluster.stores.flatMap(({ node }) => [...(node?.host.replicas() ?? [])]);
+    const sizes = shards.map(({ owner }, shard) => {
+      const leader = replicas.find(({ group, isLeader }) => isLeader && group.gid === owner)?.machine;
+      const status = leader instanceof DataGroup ? leader.shard(shard) : undefined;
+      return status === undefined ? 0 : localBytesOf(status);
+    });
+    const sums = groups.map(({ gid }) =>
+      sizes.reduce((sum, bytes, shard) => sum + (shards[shard]?.owner === gid ? bytes : 0), 0),
+    );
+    const mean = sums.reduce((sum, bytes) => sum + bytes) / groups.length;
+    if (Math.max(...sums) <= 1.3 * mean + Math.max(...sizes)) return;
+    const words = groups.map(({ gid }, at) => `group ${gid} has ${sums[at]} bytes`).join(', ');
+    throw new CheckFailure('balance', `after a completed rebalance, ${words}`);
   }
 
   #checkBalance(): void {

@@ -8,6 +8,9 @@ import { openMoves, SAME_POLICY } from './workload/admin-requests.ts';
 import type { Decision } from './workload/operator.ts';
 import { disturbSplit, Splitter } from './workload/splitter.ts';
 
+/** `rebalance` moves key ranges only once their leaders have taken two samples of their load. */
+export const MEASURE_MS = 11_000;
+
 /** A split of a small shard takes only a few round trips. */
 const DISTURBANCE_INTERVAL_MS = 4;
 const CHAIN_CHANCE = 0.3;
@@ -70,6 +73,7 @@ export class RangeRun {
       const shard = this.#splitter.startChain(config(), random);
       for (let depth = world.moves.extents.depthOf(shard); depth < INITIAL_DEPTH; depth++) split();
     }
+    world.waitFor(() => false, MEASURE_MS);
     ask('rebalance', { plan: false });
     this.#await('first rebalance', () => openMoves(config()).length === 0);
     ask('policy', { ...SAME_POLICY, auto: random.chance(0.5) });

@@ -107,6 +107,8 @@ export const features = {
   resync: 6,
   /** The policy records the users, roles and credentials that it no longer has. */
   revocations: 6,
+  /** In the range layout, a join, a leave and a rebalance make the moves that they list, and do not even out the shard counts. */
+  listedMoves: 6,
   /** A split gives the events in each half offsets that count only that half. */
   ownHistories: 6,
   /** The command `unpin`. The split of a range leaves its pin on only one half. */

@@ -6,6 +6,7 @@ import { incarnationName } from '../../../packages/controller/src/commands/set-f
 import { ControllerHarness, joinCommand } from '../../../packages/controller/src/testing/harness.ts';
 import { LoadMeter } from '../../../packages/store/src/admin/status/load-meter.ts';
 import type { StoreReport } from '../../../packages/store/src/admin/status/report.ts';
+import { Deferrals } from '../../../packages/store/src/background/deferrals.ts';
 import { AutoRebalance } from '../../../packages/store/src/balancing/auto-rebalance.ts';
 import { LoadReporter } from '../../../packages/store/src/balancing/load-report.ts';
 import { LoadRecorder } from '../../../packages/store/src/history/load-recorder.ts';
@@ -83,6 +84,7 @@ export class BalancingModel {
           void (event === 'rebalance-deferred' && this.deferrals.push(`${why}`)),
       },
       config: () => this.config,
+      deferrals: new Deferrals(this.#now),
       cores: sharedCores,
       controller: () => controller.group,
       surveyLoads: (done) => done(this.#survey(({ reporter }) => reporter.report())),
@@ -182,6 +184,7 @@ export class BalancingModel {
     const reporter = new LoadReporter({
       ...shared,
       host,
+      config: () => this.config,
       loads,
       onPressure: (isSaturated) => this.#rebalance.request(isSaturated),
     });
@@ -214,7 +217,7 @@ export class BalancingModel {
   #storeReport(hasSpike: boolean): StoreReport {
     const { hasBackup, diskFreeBytes } = this;
     const serving = this.config.shards.map((_, shard) => ({ shard, bytes: this.bytesOf(shard) }));
-    const vitals = { diskFreeBytes, diskTotalBytes: DISK_BYTES };
+    const vitals = { diskFreeBytes, diskTotalBytes: DISK_BYTES, conditions: [] };
     return { hasSpike, hasBackup, vitals, replicas: [{ serving }] } as unknown as StoreReport;
   }
 

@@ -60,10 +60,11 @@ test('a growing shard spreads over all groups, and the cluster then becomes quie
   cluster.policy({ splitBytes: SPLIT_BYTES });
   fill(cluster, 'k', 240);
   cluster.run(30_000);
-  expect(countsOf(cluster).sort()).toEqual([2, 3, 3]);
-  const counts = cluster.config.shards.map(({ owner }, shard) => cluster.shardOf(owner, shard)?.recordCount);
-  // Short boundaries lie at multiples of ten records.
-  expect(counts.toSorted()).toEqual([20, 20, 30, 30, 30, 30, 40, 40]);
+  const records = cluster.config.groups.map(({ gid }) =>
+    shardsOf(cluster.config, gid).map((shard) => cluster.shardOf(gid, shard)?.recordCount ?? 0),
+  );
+  expect(Math.max(...records.flat())).toBeLessThanOrEqual(SPLIT_BYTES / 100);
+  for (const counts of records) expect(counts.reduce((sum, count) => sum + count)).toBeLessThan(1.3 * 80);
   expect(cluster.leader(0).node.stats().automaticSplits?.get('size')).toBe(7);
   expect(findingsOf(cluster)).toEqual([]);
   const replicas = cluster.stores.flatMap(({ node }) => [...node.host.replicas()]);
@@ -134,9 +135,11 @@ test.each([
 
 /** Two large shards, of which shard 0 is on s2 and shard 1 on s1. */
 function startOnSeparateStores(): ClusterFixture {
-  const cluster = start([['s1'], ['s2']]);
+  const cluster = ClusterFixture.start({ layout: 'range' });
+  cluster.join([1, 's2'], [2, 's1']);
+  cluster.settled();
   split(cluster, 0, 'm');
-  expect(cluster.config.shards.map(({ owner }) => owner)).toEqual([2, 1]);
+  expect(cluster.config.shards.map(({ owner }) => owner)).toEqual([1, 2]);
   cluster.policy({ auto: false });
   fill(cluster, 'a', 60);
   fill(cluster, 'z', 60);
@@ -145,7 +148,7 @@ function startOnSeparateStores(): ClusterFixture {
 }
 
 test.each<[string, (cluster: ClusterFixture) => unknown]>([
-  ['it has moved', (cluster) => cluster.move(0, 1)],
+  ['it has moved', (cluster) => cluster.move(0, 2)],
   ['space is added', (cluster) => Object.assign(cluster.store('s2'), { freeBytes: DISK_BYTES })],
 ])('a shard on a full disk lets others split, and splits when %s', (_, repair) => {
   const cluster = startOnSeparateStores();
@@ -165,11 +168,11 @@ test('a split whose disk fills is cancelled, so that others can start', () => {
   const cluster = startOnSeparateStores();
   fill(cluster, 'a', 40, 40_000);
   cluster.policy({ splitBytes: 1e6, moveBytesPerSecond: 100_000 });
-  cluster.until(() => cluster.shardOf(2, 0)?.split !== undefined);
+  cluster.until(() => cluster.shardOf(1, 0)?.split !== undefined);
   cluster.store('s2').freeBytes = 1e8;
   cluster.policy({ splitBytes: SPLIT_BYTES });
   cluster.run(20_000);
-  expect(cluster.shardOf(2, 0)?.split).toBeUndefined();
+  expect(cluster.shardOf(1, 0)?.split).toBeUndefined();
   expect(statusOf(cluster)).toMatchObject({ shardCount: 3, unsplit: [{ shard: 0, reason: 'disk-space' }] });
 });
 
@@ -179,6 +182,13 @@ test.each([0, 2, 5])('a hot range beside %i idle ones is served by two groups wi
   load(cluster, 15, randomKeys('k'));
   expect(cluster.lines('automatic-split')).toMatchObject([{ shard: idle, cause: 'heat' }]);
   expect(new Set(cluster.config.shards.slice(idle).map(({ owner }) => owner)).size).toBe(2);
+});
+
+test('a hot range that is pinned gives its upper half to another group', () => {
+  const cluster = start([STORES, STORES], true);
+  cluster.move(0, 1);
+  load(cluster, 15, randomKeys('k'));
+  expect(cluster.config.shards).toMatchObject([{ owner: 1, pinned: true }, { owner: 2 }]);
 });
 
 test('scans count as requests of their first key', () => {
@@ -222,7 +232,6 @@ test.each<[string, string, (number: number) => string]>([
 test.each<[string, number, boolean, (cluster: ClusterFixture) => unknown]>([
   ['the load is a burst', 5, true, () => {}],
   ['its store is not saturated', 15, false, () => {}],
-  ['it is pinned', 15, true, (cluster) => cluster.move(0, 1)],
   ['balancing is off', 15, true, (cluster) => cluster.policy({ auto: false })],
   ['one store leads all groups', 15, true, (cluster) => cluster.lead(2, 's1')],
 ])('a busy range does not split if %s', (_, seconds, isSaturated, prepare) => {
@@ -239,7 +248,7 @@ test('at the shard limit, writes continue and large shards are reported', () => 
   onTestFinished(() => limit.mockRestore());
   cluster.policy({ splitBytes: SPLIT_BYTES });
   fill(cluster, 'k', 120);
-  cluster.run(10_000);
+  cluster.run(20_000);
   fill(cluster, 'k', 120);
   expect(countsOf(cluster)).toEqual([1, 1, 1]);
   expect(statusOf(cluster).unsplit).toMatchObject([{ reason: 'shard-limit' }]);

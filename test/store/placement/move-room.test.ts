@@ -2,8 +2,8 @@ import { DISK_RESERVE_BYTES } from '@flotilla/base';
 import { hostTuning } from '@flotilla/host';
 import { testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
-import { moveShortage } from '../../../packages/store/src/admin/moves/move-room.ts';
 import type { StoreReport } from '../../../packages/store/src/admin/status/report.ts';
+import { moveShortage } from '../../../packages/store/src/background/move-space.ts';
 import { Model, SHARD_BYTES, SHARDS } from '../../support/store/placement-model.ts';
 
 function reportWithRoomFor(storeId: string, shards: number): Map<string, StoreReport> {

@@ -42,7 +42,6 @@ function adviceFor(shards: readonly Shard[], change: Partial<typeof RANGES>): Re
 const pins = (count: number, usage: Partial<Shard> = {}): Shard[] =>
   new Array(count).fill({ gid: 1, pinned: true, ...usage });
 const LARGE = { bytes: 60 * MIB };
-const BUSY = { operations: 500 };
 
 test.each<[string, Shard[], Partial<typeof RANGES>, string[]]>([
   ['inherited pins', pins(32, LARGE), {}, ['--all']],
@@ -59,12 +58,7 @@ test.each<[string, Shard[], Partial<typeof RANGES>, string[]]>([
   ['too many hashed shards', [...pins(3), { gid: 2 }], HASHED, ['--all']],
   ['a share of the hashed shards', [...pins(2), { gid: 2 }], HASHED, []],
   ['busy hashed shards', [...pins(2, { operations: 600 }), { gid: 2 }, { gid: 2 }], HASHED, ['--all']],
-  ['a busy range', [{ gid: 2 }, ...pins(1, BUSY)], {}, ['1']],
-  ['a range with less load', pins(1, { operations: 499 }), {}, []],
-  ['a range with a hot key', pins(1, { ...BUSY, obstacle: 'hot-key' }), {}, []],
-  ['a busy range without a store for its half', pins(1, BUSY), { secondLeader: 's1' }, []],
-  ['a busy range without balancing', pins(1, BUSY), { auto: false }, []],
-  ['a busy hashed shard', [...pins(1, BUSY), { gid: 2 }], HASHED, []],
+  ['one busy range', [{ gid: 2 }, ...pins(1, { operations: 5_000 })], {}, []],
 ])('the advice for %s', async (_, shards, change, targets) => {
   const commands = (await adviceFor(shards, change)).map(({ command }) => command);
   expect(commands).toEqual(targets.map((target) => `flotilla unpin ${target}`));

@@ -8,8 +8,6 @@ import { SPLIT_BYTES_DEFAULT } from './limits.ts';
 
 /** The first format with the command `unpin`. */
 const UNPIN_SINCE_FORMAT = 6;
-/** Operations per second. A range with less does not split for load. */
-const SPLIT_OPERATIONS = 500;
 /** A smaller difference in size moves no hashed shard. */
 const UNEVEN_BYTES = 2 ** 30;
 
@@ -27,12 +25,13 @@ interface PoolUsage {
   readonly shards: readonly ShardInfo[];
 }
 
-/** Reports the pins that keep the groups uneven, or keep a busy range from splitting. */
+/** Reports the pins that keep the groups uneven. */
 export async function pinAdvice(
   admin: Pick<Db['admin'], 'config' | 'shards'>,
   status: StatusInput,
 ): Promise<readonly ProblemInput[]> {
-  if (status.health !== 'healthy') return [];
+  // Open moves may be about to even out the groups.
+  if (status.health !== 'healthy' || status.moves.length > 0) return [];
   const config = await admin.config().catch(withoutAdvice);
   if (!config?.shards.some(({ pinned }) => pinned)) return [];
   const listed = (await admin.shards().catch(withoutAdvice)) ?? [];
@@ -42,9 +41,7 @@ export async function pinAdvice(
       gids,
       shards: listed.filter(({ shard, gid }) => numbers.has(shard) && gids.includes(gid)),
     };
-    // Open moves may be about to even out the groups.
-    const uneven = status.moves.length > 0 ? [] : gids.flatMap((gid) => unevenGroup(config, pool, gid) ?? []);
-    return [...uneven, ...unsplitRanges(config, pool, status)];
+    return gids.flatMap((gid) => unevenGroup(config, pool, gid) ?? []);
   });
 }
 
@@ -90,31 +87,6 @@ function unevenGroup(
     };
   }
   return undefined;
-}
-
-/** Finds the pinned ranges that have most of the load of their stores, if a split could give half to another store. */
-function unsplitRanges(config: ClusterConfig, pool: PoolUsage, { groups }: StatusInput): ProblemInput[] {
-  if (config.policy.autoSplit !== true || !config.policy.auto) return [];
-  const storeLoad = (gid: number): number => {
-    const leader = groups.find((group) => group.gid === gid)?.leader;
-    return sum(groups.filter((group) => group.leader === leader).map(({ operations }) => operations));
-  };
-  return pool.shards.flatMap(({ shard, gid, pinned, usage, obstacle }): ProblemInput[] => {
-    const operations = usage?.operations ?? 0;
-    if (!pinned || obstacle !== undefined || operations < SPLIT_OPERATIONS) return [];
-    const load = storeLoad(gid);
-    if (2 * operations <= load || !pool.gids.some((other) => storeLoad(other) + operations / 2 < load))
-      return [];
-    return [
-      {
-        severity: 'advice',
-        what: `shard ${shard} is busy, but does not split for load while it is pinned`,
-        evidence: `a manual move has pinned it to group ${gid}, and it serves ${formatCount(operations)} operations per second`,
-        next: `${upgradeFirst(config)}remove the pin, so that the shard splits when its store is saturated`,
-        command: `flotilla unpin ${shard}`,
-      },
-    ];
-  });
 }
 
 function upgradeFirst({ format = 1 }: ClusterConfig): string {

@@ -1,6 +1,7 @@
 import { formatList, plural } from '@flotilla/base';
 import { domainWithQuorum, levelsOf } from '@flotilla/base/internal/store-choice';
 import type { ClusterConfig } from '@flotilla/wire';
+import { hasListedMoves } from '@flotilla/wire/internal/pools';
 import type { Goal } from './goal.ts';
 import { evenShares } from './shares.ts';
 
@@ -33,6 +34,7 @@ export function notesOf(config: ClusterConfig, goal: Goal): string[] {
     const sizes = `${plural(shards.length, 'shard')} for ${plural(groups.length, 'group')}`;
     notes.push(`there are only ${sizes}: flotilla shards double allows a finer balance`);
   }
+  if (hasListedMoves(config)) return notes;
   const { homes, gids, share } = evenShares(config, groups);
   const shardCounts = gids.map((gid) => homes.get(gid)?.length ?? 0);
   const isUneven = goal.needsRebalance

@@ -1,6 +1,6 @@
 import { groupBy } from '@flotilla/base';
 import type { ClusterConfig, ShardRecord } from '@flotilla/wire';
-import { type Pool, poolsOf } from '@flotilla/wire/internal/pools';
+import { hasListedMoves, type Pool, poolsOf } from '@flotilla/wire/internal/pools';
 
 /** Describes how the controller shares the shards among the groups, with and without placed prefixes. */
 
@@ -28,12 +28,14 @@ export function evenShares(
   return { homes: shardsByHome(config, unplaced), gids, share: unplaced.shards.length / gids.length };
 }
 
-/** Whether a pool is uneven, or has a shard in another group. A rebalance does not move pinned shards. */
+/** Whether a pool is uneven, or has a shard in another group. A rebalance does not move pinned shards, and ignores the numbers of key ranges. */
 export function canRebalance(config: ClusterConfig): boolean {
   return poolsOf(config).some((pool) => {
     if (pool.gids.length === 0) return false;
     const homes = shardsByHome(config, pool);
-    const least = Math.min(...pool.gids.map((gid) => homes.get(gid)?.length ?? 0));
+    const least = hasListedMoves(config)
+      ? Number.POSITIVE_INFINITY
+      : Math.min(...pool.gids.map((gid) => homes.get(gid)?.length ?? 0));
     return config.groups.some(({ gid, leaving }) => {
       const held = homes.get(gid) ?? [];
       const most = pool.gids.includes(gid) ? least + 1 : 0;

@@ -9,6 +9,7 @@ import {
 } from '@flotilla/wire';
 import { controllerLimits } from '../format.ts';
 import { placementProblem } from '../placement/constraints.ts';
+import { formatOfMoves, readMoves } from '../planner/listed-moves.ts';
 import { describeShardChanges, replan } from '../planner/replan.ts';
 import { formatGroups, formatList } from '../text.ts';
 import { type Decision, type Refused, refused, unchanged } from './decision.ts';
@@ -19,6 +20,8 @@ import type { CommandSpecs } from './spec.ts';
 export interface JoinCommand {
   readonly kind: 'join';
   readonly groups: readonly JoinGroup[];
+  /** For key ranges; see `listed-moves.ts`. */
+  readonly moves?: Uint8Array;
 }
 
 export const joinGroup: controlFields.Validator<JoinGroup> = field.record<JoinGroup>({
@@ -26,10 +29,13 @@ export const joinGroup: controlFields.Validator<JoinGroup> = field.record<JoinGr
   stores: field.list(limits.storesMax, field.storeId),
 });
 
+const readGroups = field.all({ groups: field.list(limits.groupsMax, joinGroup) });
+
 export const joinCommands: CommandSpecs<JoinCommand> = {
   join: {
-    read: field.all({ groups: field.list(limits.groupsMax, joinGroup) }),
-    decide: ({ config }, { groups }) => refuseWhileDoubling(config, join(config, groups)),
+    entryFormat: formatOfMoves,
+    read: (from, format) => ({ ...readGroups(from), ...readMoves(from.moves, format) }),
+    decide: ({ config }, { groups, moves }) => refuseWhileDoubling(config, join(config, groups, moves)),
   },
 };
 
@@ -38,7 +44,7 @@ export const joinCommands: CommandSpecs<JoinCommand> = {
  * together. A group that already exists on the same stores is unchanged, so a join can be repeated, alone or
  * within a larger one. Joining a leaving group cancels its leave.
  */
-export function join(config: ClusterConfig, wanted: readonly JoinGroup[]): Decision {
+export function join(config: ClusterConfig, wanted: readonly JoinGroup[], moves?: Uint8Array): Decision {
   const groups = [...wanted].sort((left, right) => left.gid - right.gid);
   const bad = validate(config, groups);
   if (bad !== undefined) return bad;
@@ -67,7 +73,7 @@ export function join(config: ClusterConfig, wanted: readonly JoinGroup[]): Decis
   const created = fresh.map((group) => createGroup(config, group, config.number + 1));
   const joined = groups.map((group) => group.gid).filter((gid) => existing.get(gid)?.leaving !== false);
   const all = [...stayed, ...created].sort((left, right) => left.gid - right.gid);
-  const shards = replan({ ...config, groups: all });
+  const shards = replan({ ...config, groups: all }, moves);
   const lines = fresh.map(({ gid, stores }) => `group ${gid} founded on ${formatList(stores)}`);
   if (rejoining.length > 0)
     lines.push(`${formatGroups(rejoining)} ${rejoining.length === 1 ? 'stays' : 'stay'} after all`);

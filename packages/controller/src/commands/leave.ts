@@ -1,5 +1,6 @@
 import { type ClusterConfig, limits, MovePhase, type ShardRecord } from '@flotilla/wire';
 import { controllerLimits } from '../format.ts';
+import { formatOfMoves, readMoves } from '../planner/listed-moves.ts';
 import { describeShardChanges, replan } from '../planner/replan.ts';
 import { formatGroups, formatList, formatMove } from '../text.ts';
 import { type Decision, type Refused, refused, unchanged } from './decision.ts';
@@ -11,12 +12,17 @@ import type { CommandSpecs } from './spec.ts';
 export interface LeaveCommand {
   readonly kind: 'leave';
   readonly gids: readonly number[];
+  /** For key ranges; see `listed-moves.ts`. */
+  readonly moves?: Uint8Array;
 }
+
+const readGids = field.all({ gids: field.list(limits.groupsMax, field.dataGroupId) });
 
 export const leaveCommands: CommandSpecs<LeaveCommand> = {
   leave: {
-    read: field.all({ gids: field.list(limits.groupsMax, field.dataGroupId) }),
-    decide: ({ config }, { gids }) => refuseWhileDoubling(config, leave(config, gids)),
+    entryFormat: formatOfMoves,
+    read: (from, format) => ({ ...readGids(from), ...readMoves(from.moves, format) }),
+    decide: ({ config }, { gids, moves }) => refuseWhileDoubling(config, leave(config, gids, moves)),
   },
 };
 
@@ -24,7 +30,7 @@ export const leaveCommands: CommandSpecs<LeaveCommand> = {
  * Marks groups as leaving and reassigns their shards. A group is removed once its last shard has moved. All
  * groups of a leave are planned together, so that no shard is assigned to another leaving group.
  */
-function leave(config: ClusterConfig, wanted: readonly number[]): Decision {
+function leave(config: ClusterConfig, wanted: readonly number[], moves: Uint8Array | undefined): Decision {
   const gids = [...wanted].sort((left, right) => left - right);
   const bad = validate(config, gids);
   if (bad !== undefined) return bad;
@@ -45,7 +51,7 @@ function leave(config: ClusterConfig, wanted: readonly number[]): Decision {
         'flotilla join GID --stores …',
     );
   }
-  const shards = replan({ ...config, groups: marked });
+  const shards = replan({ ...config, groups: marked }, moves);
   const { groups, note } = removeDepartedGroups(marked, shards);
   const later = groups.filter((group) => fresh.includes(group.gid)).map((group) => group.gid);
   const lines = [

@@ -1,7 +1,9 @@
 import { encodeCause, must } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
 import { type ClusterConfig, clusterFormat } from '@flotilla/wire';
+import { hasListedMoves } from '@flotilla/wire/internal/pools';
 import { homeOf, type PlannedMove, sendAll } from '../planner/intents.ts';
+import { formatOfMoves, readMoves, validMoves } from '../planner/listed-moves.ts';
 import { balanceLoads } from '../planner/load-planner.ts';
 import { decodeLoads, loadOf, type ShardLoad } from '../planner/loads.ts';
 import { liveGroups, type PlanInput, plan } from '../planner/planner.ts';
@@ -13,11 +15,13 @@ import { refuseWhileDoubling } from './doubling.ts';
 import * as field from './fields.ts';
 import type { CommandSpecs } from './spec.ts';
 
-/** Balances shard counts, then load. */
+/** Balances shard counts and then load, or makes the listed moves. */
 export interface RebalanceCommand {
   readonly kind: 'rebalance';
   /** See `loads.ts`. Empty if the loads are unknown. */
   readonly loads: Uint8Array;
+  /** For key ranges; see `listed-moves.ts`. */
+  readonly moves?: Uint8Array;
 }
 
 /** Validates the loads now, so that executing the command cannot fail to decode them. */
@@ -27,10 +31,13 @@ function loadColumn(value: ControlValue, where: string): Uint8Array {
   return value;
 }
 
+const readLoads = field.all({ loads: loadColumn });
+
 export const rebalanceCommands: CommandSpecs<RebalanceCommand> = {
   rebalance: {
-    read: field.all({ loads: loadColumn }),
-    decide: ({ config }, { loads }) => refuseWhileDoubling(config, rebalance(config, loads)),
+    entryFormat: formatOfMoves,
+    read: (from, format) => ({ ...readLoads(from), ...readMoves(from.moves, format) }),
+    decide: ({ config }, command) => refuseWhileDoubling(config, rebalance(config, command)),
   },
 };
 
@@ -38,8 +45,8 @@ export const rebalanceCommands: CommandSpecs<RebalanceCommand> = {
  * Balances shard counts and then, if it is uneven enough, load. Pinned shards do not move. Without loads,
  * only the counts are balanced.
  */
-function rebalance(config: ClusterConfig, column: Uint8Array): Decision {
-  const loads = decodeLoads(column);
+function rebalance(config: ClusterConfig, command: RebalanceCommand): Decision {
+  const loads = decodeLoads(command.loads);
   if (loads.length > 0 && loads.length !== config.shards.length) {
     return refused(
       'bad-request',
@@ -49,13 +56,13 @@ function rebalance(config: ClusterConfig, column: Uint8Array): Decision {
     );
   }
   if (liveGroups(config).length === 0) return unchanged('there is no group that could hold shards');
-  const moves = planPools(config, (input, numbers) =>
+  const balancePool = (input: PlanInput, numbers: readonly number[]): PlannedMove[] =>
     balance(
       input,
       numbers.flatMap((shard) => loads[shard] ?? []),
       clusterFormat(config),
-    ),
-  );
+    );
+  const moves = command.moves ? validMoves(config, command.moves) : planPools(config, balancePool);
   const changes = moves.filter(
     ({ shard, to }) => homeOf(must(config.shards[shard], 'a planned shard exists')) !== to,
   );
@@ -84,5 +91,7 @@ function balancedText(config: ClusterConfig, hasLoads: boolean): string {
   const pinned = config.shards.filter((shard) => shard.pinned).length;
   const but = pinned === 0 ? '' : `, but for ${plural(pinned, 'shard')} placed by hand`;
   if (hasLoads) return `the groups are balanced${but}: nothing moves`;
+  if (hasListedMoves(config))
+    return 'nothing moves, because not all loads are measured now: ask again in ten seconds';
   return `the numbers of shards are balanced${but}: nothing moves. Not all loads are measured now: ask again in ten seconds`;
 }

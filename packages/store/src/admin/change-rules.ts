@@ -1,10 +1,4 @@
-import {
-  type ControllerCommand,
-  encodeLoads,
-  groupOf,
-  type Preview,
-  type Replacement,
-} from '@flotilla/controller';
+import { type ControllerCommand, groupOf, type Preview, type Replacement } from '@flotilla/controller';
 import {
   type AdminMethod,
   type AdminParams,
@@ -14,12 +8,14 @@ import {
   namedReplicas,
   policyExtensionNames,
 } from '@flotilla/wire';
+import { ClusterView } from '../background/cluster-view.ts';
+import { obstacleTo } from '../background/obstacles.ts';
 import { doublingEstimate, doublingProblem, splitProblem } from '../doubling/doubling-check.ts';
 import { creationProblem } from './creation-check.ts';
 import { drainCommand } from './drain-command.ts';
 import { learnerRemovalProblem } from './learners-check.ts';
-import { makeMovePlan, shardLoads } from './moves/move-plan.ts';
-import { requestedMoveShortage } from './moves/move-room.ts';
+import { joinCommand, leaveCommand, rebalanceCommand } from './moves/move-commands.ts';
+import { makeMovePlan } from './moves/move-plan.ts';
 import { receiverWarning, replaceProblem } from './replace-check.ts';
 import {
   cancelProblem,
@@ -44,6 +40,7 @@ export interface ChangeContext extends StoreStates {
   /** Whether automatic balancing has started all open moves. */
   readonly isBalancing: () => boolean;
   readonly nodeOf: (storeId: string) => string | undefined;
+  readonly preview: (command: ControllerCommand) => Preview;
 }
 
 /** What the leader does for one method besides proposing it. `Changes` describes the order of the steps. */
@@ -75,11 +72,14 @@ type ChangeRules = { readonly [M in PlainMethod]?: ChangeRule<M> } & {
 /** For the methods that move shards. The survey also gives the sizes in their plans. */
 const checksSpace = {
   surveys: true,
-  precheck({ plan }, { reports }, preview) {
+  precheck({ plan }, { config, reports }, preview) {
     const { answer, moves, after } = preview();
-    const shortage = requestedMoveShortage({ moves, after }, reports);
-    if (shortage === undefined) return undefined;
-    const problem = `the shards do not fit: ${shortage}. Add disk space, or move its replicas to another store first`;
+    const obstacle = obstacleTo(
+      { kind: 'requested-moves', change: { moves, after } },
+      new ClusterView(config, reports),
+    );
+    if (obstacle === undefined) return undefined;
+    const problem = `the shards do not fit: ${obstacle.text}. Add disk space, or move its replicas to another store first`;
     if (!plan) return failure('store-full', problem);
     // `scale` needs the sizes from a dry run, and may replace that store before the shards move.
     const message = `${answer.message}\nwarning: this change would be refused, because ${problem}`;
@@ -88,11 +88,11 @@ const checksSpace = {
 } satisfies ChangeRule<'join' | 'leave' | 'move' | 'placePrefix' | 'rebalance'>;
 
 const rules: ChangeRules = {
-  join: checksSpace,
-  leave: checksSpace,
+  join: { ...checksSpace, command: ({ groups }, context) => joinCommand(groups, context) },
+  leave: { ...checksSpace, command: ({ gids }, context) => leaveCommand(gids, context) },
   move: checksSpace,
   placePrefix: checksSpace,
-  rebalance: { ...checksSpace, command: (_, { config, reports }) => rebalanceCommand(config, reports) },
+  rebalance: { ...checksSpace, command: (_, context) => rebalanceCommand(context) },
 
   doubleShards: {
     surveys: true,
@@ -105,9 +105,10 @@ const rules: ChangeRules = {
       // If it were proposed, it could succeed without the checks, behind an entry that ends the last move.
       if (!answer.ok) return answer;
       if (!answer.changed) return undefined;
-      const problem = doublingProblem(config, reports, force);
+      const view = new ClusterView(config, reports);
+      const problem = doublingProblem(view, force);
       if (problem !== undefined || !plan) return problem;
-      return success({ ...answer, message: `${answer.message}\n${doublingEstimate(config, reports)}` });
+      return success({ ...answer, message: `${answer.message}\n${doublingEstimate(view)}` });
     },
   },
 
@@ -121,7 +122,7 @@ const rules: ChangeRules = {
       const { answer } = preview();
       // A waiting client repeats its request, which needs no log entry.
       if (!answer.ok) return answer;
-      return answer.changed ? splitProblem(config, reports, shard) : success(answer);
+      return answer.changed ? splitProblem(new ClusterView(config, reports), shard) : success(answer);
     },
   },
 
@@ -239,10 +240,6 @@ export function commandOf(request: ChangeRequest, context: ChangeContext): Contr
     ruleOf(request).command?.(request.params, context) ??
     ({ kind: request.method, ...fields } as ControllerCommand)
   );
-}
-
-function rebalanceCommand(config: ClusterConfig, reports: StoreStates['reports']): ControllerCommand {
-  return { kind: 'rebalance', loads: encodeLoads(shardLoads(config, reports)) };
 }
 
 function isChanging(config: ClusterConfig, gid: number): boolean {

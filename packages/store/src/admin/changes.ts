@@ -139,6 +139,7 @@ export class Changes {
       configBeforeSurvey,
       isRetry: machine.hasAnswered(params.requestId),
       nodeOf: this.#options.nodeOf,
+      preview: (command) => machine.preview(command),
       isBalancing: () => hasOnlyAutomaticMoves(machine),
       reports,
       isConnected: (storeId) => this.#options.host.peer(storeId) !== undefined,

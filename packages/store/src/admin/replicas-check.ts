@@ -1,5 +1,7 @@
-import { formatList, IncomingData, type StoreId, sharesNodes } from '@flotilla/base';
+import { formatList, type StoreId, sharesNodes } from '@flotilla/base';
 import type { AdminReply, ClusterConfig, GroupRecord } from '@flotilla/wire';
+import { ClusterView } from '../background/cluster-view.ts';
+import { obstacleTo } from '../background/obstacles.ts';
 import { formatGroup } from './findings/context.ts';
 import { failure } from './replies.ts';
 import type { ReplicaReport, StoreReport } from './status/report.ts';
@@ -46,33 +48,23 @@ export function receiverProblem(
   states: StoreStates,
 ): AdminReply | undefined {
   const name = formatGroup(group.gid);
-  const incoming = new IncomingData();
-  const copyingTo = group.change?.cancelling === false ? group.change.add.storeId : undefined;
+  const { reports, isConnected } = states;
   // The controller itself reports unknown stores.
-  for (const { storeId } of config.stores.filter((store) => added.includes(store.storeId))) {
-    const report = states.reports.get(storeId);
+  const known = config.stores.map(({ storeId }) => storeId).filter((storeId) => added.includes(storeId));
+  const down = known.find((storeId) => !reports.has(storeId) && !isConnected(storeId));
+  if (down !== undefined) {
     const what = `so it cannot receive a replica of ${name}`;
-    if (report === undefined && !states.isConnected(storeId))
-      return failure('store-down', `store ${storeId} does not answer, ${what}: start it first`);
-    // A copy in progress has already used some of the space that it needs.
-    if (report === undefined || storeId === copyingTo) continue;
-    // A replacement in place deletes the old replica first.
-    if (group.replicas.some((place) => place.storeId === storeId)) continue;
-    // A read replica is promoted with its data.
-    const bytes = group.learners?.some((place) => place.storeId === storeId)
-      ? 0
-      : groupBytes(group, states.reports);
-    const disk = { ...report.vitals, storeId };
-    incoming.add(disk, bytes);
-    if (!incoming.hasRoom(disk)) {
-      const why = incoming.noRoomText(disk);
-      return failure(
-        'store-full',
-        `the disk is too full for a replica of ${name}: ${why}. Free some space first`,
-      );
-    }
+    return failure('store-down', `store ${down} does not answer, ${what}: start it first`);
   }
-  return undefined;
+  const work = { kind: 'replicas', group, bytes: groupBytes(group, reports), added: known } as const;
+  const obstacle = obstacleTo(work, new ClusterView(config, reports));
+  return (
+    obstacle &&
+    failure(
+      'store-full',
+      `the disk is too full for a replica of ${name}: ${obstacle.text}. Free some space first`,
+    )
+  );
 }
 
 /** Returns the reason why the group cannot move to these stores now, or undefined. */

@@ -3,9 +3,12 @@ import type { ControllerGroup, RebalanceCommand } from '@flotilla/controller';
 import type { LogSink } from '@flotilla/ports';
 import { type ClusterConfig, MovePhase } from '@flotilla/wire';
 import { isOneMachine } from '@flotilla/wire/internal/one-machine';
-import { moveShortage } from '../admin/moves/move-room.ts';
 import { SAMPLE_MS } from '../admin/status/load-meter.ts';
 import type { StoreReport } from '../admin/status/report.ts';
+import { ClusterView } from '../background/cluster-view.ts';
+import { conflictOf } from '../background/conflicts.ts';
+import type { Deferrals } from '../background/deferrals.ts';
+import { type Obstacle, obstacleTo } from '../background/obstacles.ts';
 import { ClusterLoad } from './cluster-load.ts';
 import type { LoadReport } from './load-report.ts';
 import { type LeaderTransfer, planMoves, planTransfers, type ShardRelief } from './relief.ts';
@@ -21,12 +24,19 @@ const LEADER_STEPS_MAX = 8;
 const HOT_SPOT_MEMORY_MS = 8 * 86_400_000;
 const HOT_SPOTS_MAX = 16;
 
+const CANCELLED: Obstacle = { kind: 'cancelled', text: 'a move was cancelled recently' };
+const UNMEASURED: Obstacle = {
+  kind: 'unmeasured',
+  text: 'a shard is closed, has no leader or is not measured yet',
+};
+
 type Reports<Report> = ReadonlyMap<StoreId, Report>;
 
 export interface AutoRebalanceOptions {
   readonly now: () => number;
   readonly log: LogSink;
   readonly config: () => ClusterConfig;
+  readonly deferrals: Deferrals;
   /** The cores of this machine. */
   readonly cores: number;
   /** Undefined unless this store leads the controller group. */
@@ -94,8 +104,10 @@ export class AutoRebalance {
     const load = new ClusterLoad(config, loads);
     const busy = [...loads].flatMap(([storeId, { pressure }]) => (pressure === 'none' ? [] : storeId));
     this.#wasLoadComplete = load.isComplete;
-    if (!load.isComplete && busy.length > 0)
-      this.#logDeferral(busy, 'a shard is closed, has no leader or is not measured yet');
+    if (!load.isComplete && busy.length > 0) {
+      this.#logDeferral(busy, UNMEASURED.text);
+      this.#record(UNMEASURED);
+    }
     if (!this.#canRelieve(load, busy)) {
       if (!load.isComplete || busy.some((id) => loads.get(id)?.pressure === 'saturated')) done();
       else this.#evenSizes(load, busy, done);
@@ -143,7 +155,10 @@ export class AutoRebalance {
 
   #moveShards({ load, reports, sources }: Run): void {
     const relief = this.#planMoves(load, [...sources]);
-    if (relief === undefined || !this.startMoves(relief, reports, [...sources])) return;
+    if (relief === undefined) return;
+    const obstacle = this.startMoves(relief, reports, [...sources]);
+    this.#record(obstacle);
+    if (obstacle !== undefined) return;
     const hotSpot = { work: load.shardWork, atMs: this.#options.now() };
     this.#hotSpots = [...this.#hotSpots, hotSpot].slice(-HOT_SPOTS_MAX);
   }
@@ -166,18 +181,31 @@ export class AutoRebalance {
       return;
     }
     surveyStores((reports) => {
-      if (this.#controllerAt(load.config) !== undefined) this.startMoves(plan, reports, busy);
+      if (this.#controllerAt(load.config) !== undefined) this.#record(this.startMoves(plan, reports, busy));
       done();
     });
   }
 
-  /** Returns false if the moves must wait. */
-  startMoves(relief: ShardRelief, reports: Reports<StoreReport>, busy: readonly StoreId[]): boolean {
-    const isSuspended = this.#options.now() < this.#suspendedUntilMs;
-    const obstacle = isSuspended ? 'a move was cancelled recently' : obstacleOf(relief, reports);
-    if (obstacle !== undefined) this.#logDeferral(busy, obstacle);
-    else for (const command of relief.commands) this.#options.propose(command);
-    return obstacle === undefined;
+  /** Returns why the moves must wait, unless they have started. */
+  startMoves(
+    relief: ShardRelief,
+    reports: Reports<StoreReport>,
+    busy: readonly StoreId[],
+  ): Obstacle | undefined {
+    const { now, config, propose } = this.#options;
+    const obstacle =
+      now() < this.#suspendedUntilMs
+        ? CANCELLED
+        : obstacleTo({ kind: 'automatic-moves', change: relief }, new ClusterView(config(), reports));
+    if (obstacle !== undefined) this.#logDeferral(busy, obstacle.text);
+    else for (const command of relief.commands) propose(command);
+    return obstacle;
+  }
+
+  /** An obstacle is examined again soon, so that the status shows it only while it exists. */
+  #record(obstacle: Obstacle | undefined): void {
+    this.#options.deferrals.record('balancing', obstacle);
+    if (obstacle !== undefined) this.#dueAtMs = Math.min(this.#dueAtMs, this.#startedAtMs + PERIOD_MS);
   }
 
   #planTransfers(load: ClusterLoad, sources: readonly StoreId[]): readonly LeaderTransfer[] {
@@ -204,19 +232,7 @@ export class AutoRebalance {
   }
 }
 
-/** Whether the policy allows automatic balancing, and no other change of the data groups is in progress. */
-export function mayBalance({ policy, shards, groups, extensions }: ClusterConfig): boolean {
-  if (!policy.auto || policy.maintenance === true || extensions?.doubling !== undefined) return false;
-  return (
-    shards.every(({ intent }) => intent === undefined) && groups.every(({ change }) => change === undefined)
-  );
-}
-
-function obstacleOf(relief: ShardRelief, reports: Reports<StoreReport>): string | undefined {
-  if ([...reports.values()].some(({ hasBackup }) => hasBackup)) return 'a backup is in progress';
-  const targets = new Set(relief.moves.map(({ to }) => to));
-  const silent = relief.after.groups
-    .flatMap(({ gid, replicas }) => (targets.has(gid) ? replicas : []))
-    .find(({ storeId }) => !reports.has(storeId));
-  return silent === undefined ? moveShortage(relief, reports) : `store ${silent.storeId} does not answer`;
+/** Whether the config allows automatic moves. A survey can show further obstacles. */
+export function mayBalance(config: ClusterConfig): boolean {
+  return conflictOf('automatic-moves', new ClusterView(config)) === undefined;
 }

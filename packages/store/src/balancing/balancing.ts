@@ -8,7 +8,7 @@ import { LoadReporter, type LoadReporterOptions, loadReport } from './load-repor
 import type { LeaderTransfer } from './relief.ts';
 
 type BalancingOptions = Pick<LoadReporterOptions, 'loads' | 'busyMs'> &
-  Pick<AutoRebalanceOptions, 'surveyStores' | 'propose'>;
+  Pick<AutoRebalanceOptions, 'surveyStores' | 'propose' | 'deferrals'>;
 
 /** Carries the requests between each store's `LoadReporter` and the `AutoRebalance` of the controller's leader. */
 export class Balancing {

@@ -1,6 +1,7 @@
 import type { Host } from '@flotilla/host';
 import { localBytesOf, ShardState } from '@flotilla/kv';
-import { limits } from '@flotilla/wire';
+import { type ClusterConfig, limits } from '@flotilla/wire';
+import { hasListedMoves } from '@flotilla/wire/internal/pools';
 import {
   bool,
   enumeration,
@@ -13,6 +14,7 @@ import {
   type ValueOf,
 } from '@flotilla/wire/layout';
 import { type LoadMeter, RECENT_SAMPLES, SAMPLE_MS } from '../admin/status/load-meter.ts';
+import { splitBytesOf } from '../auto-split/policy.ts';
 import { type DataReplica, isClosed, ledGroups } from '../node/data-replicas.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
 
@@ -23,9 +25,13 @@ export const SATURATED_UTILIZATION = 0.7;
 const SATURATED_WORK_SHARE = 0.1;
 /** A load that has just grown by this factor is not yet part of the sustained work. */
 const RISE_MAX = 1.5;
-/** Groups whose sizes differ by less are not evened out. */
-export const SIZE_GAP_BYTES: number = 2 ** 30;
+const SIZE_GAP_BYTES = 2 ** 30;
 const SIZE_PERIOD_MS = 600_000;
+
+/** Groups whose sizes differ by less are not evened out. Key ranges of the usual size would move back and forth. */
+export function sizeGapOf(config: ClusterConfig): number {
+  return hasListedMoves(config) ? Math.min(SIZE_GAP_BYTES, 2 * splitBytesOf(config)) : SIZE_GAP_BYTES;
+}
 
 const pressures = ['none', 'busy', 'saturated'] as const;
 type Pressure = (typeof pressures)[number];
@@ -49,6 +55,7 @@ export type LoadReport = ValueOf<typeof loadReport>;
 
 export interface LoadReporterOptions {
   readonly host: Host;
+  readonly config: () => ClusterConfig;
   readonly loads: LoadMeter;
   readonly now: () => number;
   /** Total time that the event loop has been busy. */
@@ -83,6 +90,7 @@ export class LoadReporter {
     const checksSizes = this.#sizeTask.takeIfDue();
     if (this.#options.loads.work === 0 && !checksSizes) return;
     const { pressure, groups } = this.report();
+    const isLarge = (group: GroupLoad): boolean => bytesOf(group) >= sizeGapOf(this.#options.config());
     if (pressure !== 'none' || (checksSizes && groups.some(isLarge)))
       this.#options.onPressure(pressure === 'saturated');
   }
@@ -128,8 +136,8 @@ export class LoadReporter {
   }
 }
 
-function isLarge({ shards }: GroupLoad): boolean {
-  return shards.reduce((sum, { bytes }) => sum + bytes, 0) >= SIZE_GAP_BYTES;
+function bytesOf({ shards }: GroupLoad): number {
+  return shards.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 function sumBySample(series: readonly (readonly number[])[]): number[] {

@@ -1,4 +1,4 @@
-import type { StoreId } from '@flotilla/base';
+import { EMPTY_BYTES, type StoreId } from '@flotilla/base';
 import {
   type ControllerGroup,
   encodeLoads,
@@ -8,12 +8,13 @@ import {
   type ShardLoad,
 } from '@flotilla/controller';
 import { type ClusterConfig, isInLeaderRegion } from '@flotilla/wire';
+import { hasListedMoves } from '@flotilla/wire/internal/pools';
+import { REMAINING_SHARE_MAX } from '../background/obstacles.ts';
 import type { ClusterLoad } from './cluster-load.ts';
+import { movesForBalancing } from './range-moves.ts';
 
 /** Pure functions that choose how to relieve busy stores. */
 
-/** The stores that take part in a change must end below this share of the busy store's work. */
-export const REMAINING_SHARE_MAX = 0.9;
 /** One command moves up to 16 shards. Repeating it with the same loads saves a measurement between the rounds. */
 const ROUNDS_MAX = 8;
 const MIB = 2 ** 20;
@@ -102,7 +103,15 @@ export function planMoves(
   sources: readonly StoreId[],
   controller: Pick<ControllerGroup, 'preview'>,
 ): ShardRelief | undefined {
-  const relief = previewRebalance(load.config, workLoads(load.shardWork, load.shardBytes), controller);
+  const { config, shardWork, shardBytes } = load;
+  // Moves for size would delay the relief.
+  const relief = hasListedMoves(config)
+    ? previewListed(
+        config,
+        movesForBalancing(config, (shard) => ({ bytes: 0, work: shardWork[shard] })),
+        controller,
+      )
+    : previewRebalance(config, workLoads(shardWork, shardBytes), controller);
   return relievesAny(load, sources, relief.moves) ? relief : undefined;
 }
 
@@ -110,7 +119,7 @@ export function planMoves(
  * Real sizes would hide a hot spot among large shards. Scaled to below 1 MiB, they add no load,
  * and the planner can still prefer a small shard for an exchange.
  */
-export function workLoads(work: ClusterLoad['shardWork'], sizes: readonly number[]): ShardLoad[] {
+function workLoads(work: ClusterLoad['shardWork'], sizes: readonly number[]): ShardLoad[] {
   return sizes.map((bytes, shard) => ({ work: work[shard] ?? 0, bytes: Math.min(bytes / MIB, MIB - 1) }));
 }
 
@@ -129,6 +138,16 @@ export function previewRebalance(
     after = round.after;
   }
   return { commands, moves: movesBetween(config, after), after };
+}
+
+export function previewListed(
+  config: ClusterConfig,
+  listed: Uint8Array,
+  controller: Pick<ControllerGroup, 'preview'>,
+): ShardRelief {
+  const command: RebalanceCommand = { kind: 'rebalance', loads: EMPTY_BYTES, moves: listed };
+  const { moves, after } = controller.preview(command, config);
+  return { commands: [command], moves, after };
 }
 
 function relievesAny(load: ClusterLoad, sources: readonly StoreId[], moves: Preview['moves']): boolean {

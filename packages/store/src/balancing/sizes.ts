@@ -1,30 +1,50 @@
 import { type ControllerGroup, homeOf } from '@flotilla/controller';
 import type { ClusterConfig } from '@flotilla/wire';
+import { hasListedMoves, poolsOf } from '@flotilla/wire/internal/pools';
+import type { ShardWeight } from '../background/cluster-view.ts';
 import type { ClusterLoad } from './cluster-load.ts';
-import { SIZE_GAP_BYTES } from './load-report.ts';
-import { previewRebalance, type ShardRelief } from './relief.ts';
+import { sizeGapOf } from './load-report.ts';
+import { movesForBalancing } from './range-moves.ts';
+import { previewListed, previewRebalance, type ShardRelief } from './relief.ts';
 
 /** Pure functions that decide whether to even out the sizes of groups. */
 
-const GAIN_BYTES_MIN = SIZE_GAP_BYTES / 4;
+/** The least gain, as a share of the gap from which sizes are evened out. */
+const GAIN_SHARE_MIN = 0.25;
+/** The multiple of the mean size from which key ranges move, as hashed shards do. */
+const UNEVEN_SIZE_MIN = 1.25;
 /** The multiple of the mean work at which the planner stops balancing. */
 const EVEN_WORK_MAX = 1.1;
 
-/** Returns the moves of `rebalance` by size alone, if a group and all receivers end well below that group's size. */
+/** Returns the moves of `rebalance` by size, if a group and all receivers end well below that group's size. */
 export function planSizeMoves(
-  { config, shardBytes }: ClusterLoad,
+  { config, shardBytes, shardWork }: ClusterLoad,
   controller: Pick<ControllerGroup, 'preview'>,
 ): ShardRelief | undefined {
   const before = sumByGroup(config, shardBytes);
-  if (Math.max(...before) - Math.min(...before) < SIZE_GAP_BYTES) return undefined;
+  const gap = sizeGapOf(config);
+  if (Math.max(...before) - Math.min(...before) < gap) return undefined;
   const loads = shardBytes.map((bytes) => ({ work: 0, bytes }));
-  const plan = previewRebalance(config, loads, controller);
+  const weights = (shard: number): ShardWeight => ({ bytes: shardBytes[shard] ?? 0, work: shardWork[shard] });
+  const isListed = hasListedMoves(config);
+  if (isListed && !hasOversizedGroup(config, before)) return undefined;
+  const plan = isListed
+    ? previewListed(config, movesForBalancing(config, weights), controller)
+    : previewRebalance(config, loads, controller);
   const after = sumByGroup(plan.after, shardBytes);
   const largestReceiver = Math.max(...after.filter((bytes, at) => bytes > (before[at] ?? 0)));
   const helps = before.some(
-    (bytes, at) => bytes - Math.max(after[at] ?? 0, largestReceiver) >= GAIN_BYTES_MIN,
+    (bytes, at) => bytes - Math.max(after[at] ?? 0, largestReceiver) >= GAIN_SHARE_MIN * gap,
   );
   return helps ? plan : undefined;
+}
+
+/** `sizes` are in the order of the groups. */
+function hasOversizedGroup(config: ClusterConfig, sizes: readonly number[]): boolean {
+  return poolsOf(config).some(({ gids }) => {
+    const pool = sizes.filter((_, at) => gids.includes(config.groups[at]?.gid ?? 0));
+    return Math.max(...pool) * pool.length > UNEVEN_SIZE_MIN * pool.reduce((sum, bytes) => sum + bytes, 0);
+  });
 }
 
 /** Whether this work would be uneven in the config `after`, and more so than in `before`. */

@@ -26,6 +26,7 @@ import { serveAuth } from '../auth/auth-admin.ts';
 import { Authorizer } from '../auth/authorizer.ts';
 import { SplitCoordinator } from '../auto-split/split-coordinator.ts';
 import { SplitFinder } from '../auto-split/split-finder.ts';
+import { Deferrals } from '../background/deferrals.ts';
 import { BackupService } from '../backup/backup-service.ts';
 import { ImageLimiter } from '../backup/image-limiter.ts';
 import { JournalLimiter } from '../backup/journal-limiter.ts';
@@ -379,16 +380,18 @@ export class StoreComponents {
         measure: () => ({ ...vitals.latencies(), operations: this.loads.operations(config()) }),
       }),
     );
+    const deferrals = register(new Deferrals(context.now));
     const { rebalance } = register(
       new Balancing(context, {
         loads: this.loads,
         busyMs,
         surveyStores: reports,
+        deferrals,
         propose: (command) => changes.decided(command),
       }),
     );
     const splitCoordinator = register(
-      new SplitCoordinator(context, { changes, rebalance, surveyStores: reports }),
+      new SplitCoordinator(context, { changes, rebalance, deferrals, surveyStores: reports }),
     );
     const splitFinder = register(
       new SplitFinder(context, {

@@ -1,15 +1,14 @@
-import { EMPTY_BYTES, formatBytes, resultOf, type StoreId, type Task } from '@flotilla/base';
-import { hostTuning } from '@flotilla/host';
+import { EMPTY_BYTES, resultOf, type StoreId, type Task } from '@flotilla/base';
 import type { AdminFailure, TierStatus } from '@flotilla/wire';
 import { failure } from '../admin/replies.ts';
 import type { StoreReport } from '../admin/status/report.ts';
+import { ClusterView } from '../background/cluster-view.ts';
+import { obstacleTo } from '../background/obstacles.ts';
 import type { TierContext } from './context.ts';
 import type { GroupService } from './group-service.ts';
 import { type MeasureReply, readMeasureReply } from './messages.ts';
 import { runTierTask, sleep, TaskFailure, type TaskResult } from './task.ts';
 
-/** Bytes on disk per recalled byte, allowing for the log and for merges. */
-const STORED_PER_BYTE = 1.25;
 /** How long one request waits for a measurement. */
 const WAIT_MS = 3_000;
 const POLL_MS = 50;
@@ -66,17 +65,20 @@ export class RecallCheck {
     coldBytes: BytesByGroup,
     reports: ReadonlyMap<StoreId, StoreReport>,
   ): AdminFailure | undefined {
-    const reserve = this.#context.options.tuning?.diskLowBytes ?? hostTuning.diskLowBytes;
-    for (const [storeId, { replicas, vitals }] of reports) {
-      const needed = Math.ceil(
-        STORED_PER_BYTE * replicas.reduce((sum, { gid }) => sum + (coldBytes.get(gid) ?? 0), 0),
-      );
-      if (needed === 0 || vitals.diskFreeBytes - needed >= reserve) continue;
-      const what = `store ${storeId} has only ${formatBytes(vitals.diskFreeBytes)} free`;
-      const need = `the recall needs ${formatBytes(needed)} beyond a reserve of ${formatBytes(reserve)}`;
-      return failure('no-space', `${what}, and ${need}: add disk space, or recall a longer prefix`);
-    }
-    return undefined;
+    const { config, options } = this.#context;
+    const work = {
+      kind: 'recall',
+      coldBytesByGroup: coldBytes,
+      reserveBytes: options.tuning?.diskLowBytes,
+    } as const;
+    const obstacle = obstacleTo(work, new ClusterView(config(), reports));
+    return (
+      obstacle &&
+      failure(
+        'no-space',
+        `the recall does not fit: ${obstacle.text}. Add disk space, or recall a longer prefix`,
+      )
+    );
   }
 
   #measurementOf(prefix: string): Measurement {

@@ -10,6 +10,7 @@ import type { StoreReport } from '../status/report.ts';
 import { findAdvice } from './advice.ts';
 import type { FindingOptions } from './context.ts';
 import { findInGroups } from './groups.ts';
+import { findHotStore } from './hot-store.ts';
 import { findInLearners } from './learners.ts';
 import { findInLinks } from './links.ts';
 import { findInMoves } from './moves.ts';
@@ -49,6 +50,7 @@ export function findProblems(
   findInStandby(context);
   findInMoves(context);
   findInShards(context);
+  findHotStore(context);
   findInSessions(context);
   findInPlacement(context);
   findInReplication(context, inDownRegions);

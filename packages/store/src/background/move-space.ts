@@ -2,8 +2,8 @@ import { IncomingData, type StoreDisk, type StoreId } from '@flotilla/base';
 import { groupOf, homeOf, type Preview } from '@flotilla/controller';
 import { hostTuning } from '@flotilla/host';
 import { namedReplicas } from '@flotilla/wire';
-import type { StoreReport } from '../status/report.ts';
-import { shardReports } from './move-plan.ts';
+import { shardReports } from '../admin/moves/move-plan.ts';
+import type { StoreReport } from '../admin/status/report.ts';
 
 /**
  * Checks an operator's change, which may use more space than automatic balancing. Shards arrive as writes, so a store

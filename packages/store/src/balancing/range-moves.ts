@@ -1,0 +1,102 @@
+import { compareBytes } from '@flotilla/base';
+import { encodeMoves, type PlanShard, planPools } from '@flotilla/controller';
+import type { ClusterConfig } from '@flotilla/wire';
+import { isEmptySpan } from '@flotilla/wire/internal/extent';
+import { shardMapOf } from '@flotilla/wire/internal/shard-map';
+import type { ShardWeight } from '../background/cluster-view.ts';
+import { type Range, RangePlan } from './range-planner.ts';
+
+/** Pure functions that list the moves of key ranges for the controller's commands. Each pool is planned separately. */
+
+/** Undefined for a shard that no leader has reported. */
+export type Weights = (shard: number) => ShardWeight | undefined;
+
+/** `after` has the groups that remain. The controller removes all pins. */
+export function movesForLeave(before: ClusterConfig, after: ClusterConfig, weights: Weights): Uint8Array {
+  const homeOf = ({ owner, home }: PlanShard, groups: readonly number[]): number =>
+    groups.includes(home) ? home : owner;
+  return listMoves(withGroupsOf(before, after), weights, (plan) => plan.assignRemainder(), homeOf);
+}
+
+/** `after` has the new groups. A group that was leaving keeps the ranges that it still owns. */
+export function movesForJoin(before: ClusterConfig, after: ClusterConfig, weights: Weights): Uint8Array {
+  const wasLeaving = new Set(before.groups.filter(({ leaving }) => leaving).map(({ gid }) => gid));
+  const homeOf = ({ owner, home }: PlanShard, groups: readonly number[]): number =>
+    wasLeaving.has(owner) && groups.includes(owner) ? owner : home;
+  return listMoves(withGroupsOf(before, after), weights, balanceAll, homeOf, true);
+}
+
+/** An unmeasured range would appear idle, so only ranges outside their pools move until all are measured. */
+export function movesForRebalance(config: ClusterConfig, weights: Weights, isMeasured: boolean): Uint8Array {
+  return listMoves(config, weights, isMeasured ? balanceAll : (plan) => plan.assignRemainder());
+}
+
+/** Automatic balancing leaves empty ranges where they are. */
+export function movesForBalancing(config: ClusterConfig, weights: Weights): Uint8Array {
+  return listMoves(config, weights, (plan) => plan.balance());
+}
+
+/** Moves at most one half of each split. `uppers` are the shards that the splits have created. */
+export function movesForHalves(
+  config: ClusterConfig,
+  weights: Weights,
+  uppers: readonly number[],
+): Uint8Array {
+  const map = shardMapOf(config);
+  const bytesOf = (shard: number): number => weights(shard)?.bytes ?? 0;
+  return listMoves(config, weights, (plan, pool, groupCount) => {
+    for (const [at, upper] of pool.entries()) {
+      if (!uppers.includes(upper)) continue;
+      const lower = config.origins?.[upper - 1]?.parent ?? upper;
+      // The new shard has only replaced one that could not split again.
+      if (isEmptySpan(map.extent(lower))) continue;
+      const { from, modulus } = map.extent(upper);
+      const isSibling = (shard: number): boolean =>
+        map.extent(shard).modulus > 1 && compareBytes(map.extent(shard).from, from) === 0;
+      const isPlaced = (shard: number): boolean => shard < upper || !uppers.includes(shard);
+      const prefersLower =
+        bytesOf(lower) > 0 && bytesOf(lower) < bytesOf(upper) && !config.shards[lower]?.pinned;
+      if (modulus > 1) plan.separate(upper, pool.filter(isPlaced).filter(isSibling));
+      // Empty ranges are created for future data, so consecutive ones go to different groups.
+      else if (bytesOf(upper) === 0) plan.separate(upper, pool.slice(Math.max(0, at - groupCount + 1), at));
+      else plan.offer(prefersLower ? lower : upper);
+    }
+  });
+}
+
+function balanceAll(plan: RangePlan): void {
+  plan.assignRemainder().balance().dealEmptyRanges();
+}
+
+function withGroupsOf(config: ClusterConfig, { groups }: ClusterConfig): ClusterConfig {
+  return { ...config, groups, shards: config.shards.map((record) => ({ ...record, pinned: false })) };
+}
+
+function listMoves(
+  config: ClusterConfig,
+  weights: Weights,
+  improve: (plan: RangePlan, pool: readonly number[], groupCount: number) => void,
+  homeOf: (shard: PlanShard, groups: readonly number[]) => number = ({ home }) => home,
+  redirects = false,
+): Uint8Array {
+  const destinations = new Map<number, number>();
+  planPools(config, ({ shards, groups }, numbers) => {
+    const known = numbers.flatMap((shard) => weights(shard) ?? []);
+    const meanBytes = known.reduce((sum, { bytes }) => sum + bytes, 0) / Math.max(1, known.length);
+    const ranges = shards.map((planned, at): Range => {
+      const shard = numbers[at] as number;
+      const home = homeOf(planned, groups);
+      if (home !== planned.home) destinations.set(shard, home);
+      const weight = weights(shard);
+      // Another destination would cancel a move or a split.
+      const isBusy = planned.isMoving && !(redirects && planned.home !== planned.owner);
+      const mayMove = weight !== undefined && !planned.isPinned && !isBusy;
+      return { shard, home, bytes: weight?.bytes ?? meanBytes, work: weight?.work ?? 0, mayMove };
+    });
+    const plan = new RangePlan(ranges, groups);
+    improve(plan, numbers, groups.length);
+    for (const [shard, gid] of plan.destinations) destinations.set(shard, gid);
+    return [];
+  });
+  return encodeMoves(destinations);
+}

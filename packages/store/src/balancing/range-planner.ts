@@ -1,0 +1,193 @@
+import { BUSY_WORK } from './load-report.ts';
+
+/**
+ * Plans the groups of key ranges by size and load (decision 220). Both are measured as multiples of a group's mean, and each step
+ * lowers the sum of their squares over the groups. A size and a load therefore never undo each other's moves.
+ */
+
+export interface Range {
+  readonly shard: number;
+  /** The group that will hold it once its open move has ended. It need not be among the planned groups. */
+  readonly home: number;
+  readonly bytes: number;
+  readonly work: number;
+  readonly mayMove: boolean;
+}
+
+/** After a move, the receiver must still have this much less than the donor had. Measurements vary, and moves are expensive. */
+const GAIN_MIN = 0.1;
+/** A group that could give nothing may be able to once others have moved. */
+const ROUNDS_MAX = 4;
+
+interface Weight {
+  size: number;
+  load: number;
+}
+
+interface Item extends Weight {
+  readonly range: Range;
+}
+
+interface Group extends Weight {
+  readonly gid: number;
+  readonly items: Set<Item>;
+  /** The number of its ranges that have neither data nor load. */
+  emptyCount: number;
+}
+
+interface Step {
+  readonly item: Item;
+  readonly to: Group;
+  readonly gain: number;
+}
+
+/** The assignment of one pool's ranges to its groups, which the methods improve. */
+export class RangePlan {
+  /** The new group of each range that moves. */
+  readonly destinations: Map<number, number> = new Map();
+  readonly #groups: readonly Group[];
+  readonly #items = new Map<number, Item>();
+  readonly #homes = new Map<Item, Group>();
+  /** The mean load of a group. It is below 1 if the groups are not busy, so that a light load does not outweigh their sizes. */
+  readonly #meanLoad: number;
+
+  /** There must be at least one group. */
+  constructor(ranges: readonly Range[], gids: readonly number[]) {
+    const meanOf = (field: 'bytes' | 'work'): number =>
+      ranges.reduce((sum, range) => sum + range[field], 0) / gids.length;
+    const [meanBytes, meanWork] = [Math.max(1, meanOf('bytes')), meanOf('work')];
+    const workUnit = Math.max(BUSY_WORK, meanWork);
+    this.#meanLoad = meanWork / workUnit;
+    const groups = new Map(
+      gids.map((gid): [number, Group] => [gid, { gid, size: 0, load: 0, items: new Set(), emptyCount: 0 }]),
+    );
+    this.#groups = [...groups.values()];
+    for (const range of ranges) {
+      // The average load of an idle range approaches zero, but does not reach it.
+      const item = {
+        range,
+        size: range.bytes / meanBytes,
+        load: range.work < 0.01 ? 0 : range.work / workUnit,
+      };
+      this.#items.set(range.shard, item);
+      const home = groups.get(range.home);
+      if (home !== undefined) this.#put(item, home);
+    }
+  }
+
+  /** Assigns the ranges whose home is not among the groups, the heaviest first. */
+  assignRemainder(): this {
+    const remainder = [...this.#items.values()].filter((item) => !this.#homes.has(item));
+    for (const item of remainder.sort((left, right) => right.size + right.load - left.size - left.load)) {
+      const costAt = (group: Group): number =>
+        isEmpty(item) ? group.emptyCount : item.size * group.size + item.load * group.load;
+      this.#move(item, leastOf(this.#groups, costAt));
+    }
+    return this;
+  }
+
+  /** Moves ranges from the heaviest groups for as long as that is worth their copies. */
+  balance(): this {
+    for (let round = 0, hasMoved = true; hasMoved && round < ROUNDS_MAX; round++) {
+      hasMoved = false;
+      for (const donors = new Set(this.#groups); donors.size > 0; ) {
+        const donor = leastOf([...donors], ({ size, load }) => -(size ** 2 + load ** 2));
+        const step = this.#bestStep(donor.items, this.#lightestGroups());
+        if (step === undefined) donors.delete(donor);
+        else this.#move(step.item, step.to);
+        hasMoved ||= step !== undefined;
+      }
+    }
+    return this;
+  }
+
+  /** Evens out the numbers of ranges without data or load. Nothing is known of their future, and they cost little to move. */
+  dealEmptyRanges(): this {
+    for (const item of [...this.#items.values()].reverse()) {
+      if (!isEmpty(item) || !item.range.mayMove) continue;
+      const to = leastOf(this.#groups, ({ emptyCount }) => emptyCount);
+      if ((this.#homes.get(item)?.emptyCount ?? 0) > to.emptyCount + 1) this.#move(item, to);
+    }
+    return this;
+  }
+
+  /** Moves this range to the group that gains most from it, if any gains enough. */
+  offer(shard: number): void {
+    const item = this.#items.get(shard);
+    const step = item && this.#bestStep([item], this.#groups);
+    if (step !== undefined) this.#move(step.item, step.to);
+  }
+
+  /** Moves this range to the group with the fewest of its `peers`. Ties go to its present group, and then to the lightest. */
+  separate(shard: number, peers: readonly number[]): void {
+    const item = this.#items.get(shard);
+    if (item?.range.mayMove !== true) return;
+    const counts = new Map<Group | undefined, number>();
+    for (const peer of peers) {
+      const home = this.#homes.get(this.#items.get(peer) as Item);
+      counts.set(home, (counts.get(home) ?? 0) + 1);
+    }
+    const fewest = Math.min(...this.#groups.map((group) => counts.get(group) ?? 0));
+    const groups = this.#groups.filter((group) => (counts.get(group) ?? 0) === fewest);
+    if (groups.some((group) => group === this.#homes.get(item))) return;
+    this.#move(
+      item,
+      leastOf(groups, ({ size, load }) => size + load),
+    );
+  }
+
+  #lightestGroups(): Group[] {
+    const groups = this.#groups;
+    return [
+      leastOf(groups, ({ size }) => size),
+      leastOf(groups, ({ load }) => load),
+      leastOf(groups, ({ size, load }) => size + load),
+    ];
+  }
+
+  #bestStep(items: Iterable<Item>, receivers: readonly Group[]): Step | undefined {
+    let best: Step | undefined;
+    for (const item of items) {
+      const { size, load, range } = item;
+      const from = this.#homes.get(item);
+      if (!range.mayMove || from === undefined || isEmpty(item)) continue;
+      const gainMin = GAIN_MIN * (size + load * this.#meanLoad);
+      for (const to of receivers) {
+        const gain = size * (from.size - to.size - size) + load * (from.load - to.load - load);
+        if (gain >= gainMin && gain > (best?.gain ?? 0)) best = { item, to, gain };
+      }
+    }
+    return best;
+  }
+
+  #move(item: Item, to: Group): void {
+    const from = this.#homes.get(item);
+    if (from !== undefined) {
+      from.items.delete(item);
+      from.size -= item.size;
+      from.load -= item.load;
+      from.emptyCount -= Number(isEmpty(item));
+    }
+    this.#put(item, to);
+    const { shard, home } = item.range;
+    if (to.gid === home) this.destinations.delete(shard);
+    else this.destinations.set(shard, to.gid);
+  }
+
+  #put(item: Item, group: Group): void {
+    group.items.add(item);
+    group.size += item.size;
+    group.load += item.load;
+    group.emptyCount += Number(isEmpty(item));
+    this.#homes.set(item, group);
+  }
+}
+
+function isEmpty({ size, load }: Weight): boolean {
+  return size === 0 && load === 0;
+}
+
+/** Returns the first of the groups with the least measure. */
+function leastOf(groups: readonly Group[], measure: (group: Group) => number): Group {
+  return groups.reduce((least, group) => (measure(group) < measure(least) ? group : least));
+}

@@ -1,0 +1,89 @@
+import { shardMapOf } from '@flotilla/wire/internal/shard-map';
+import { expect, test } from 'vitest';
+import type { Db } from '../../../packages/client/src/index.ts';
+import { imbalanceOf, RangeLife } from '../../support/store/range-life.ts';
+
+function use(life: RangeLife, program: (admin: Db['admin']) => Promise<unknown>): Promise<void> {
+  return life.cluster.drive(async (cluster) => {
+    await using db = await cluster.connect();
+    await program(db.admin);
+  });
+}
+
+const keys = (prefix: string, length: number): string[] =>
+  Array.from({ length }, (_, at) => `${prefix}${at}`);
+const owners = ({ cluster }: RangeLife): number[] => cluster.config.shards.map(({ owner }) => owner);
+
+/** The ranges `a` to `f` are empty, and `g` to `l` have ten records each. */
+async function withOldEmptyRanges(groups: number): Promise<RangeLife> {
+  const life = new RangeLife({ groups });
+  await use(life, async (admin) => {
+    for (const key of 'bcdefghijkl') await admin.splitAt(key);
+  });
+  life.step(
+    12_000,
+    [...'ghijkl'].flatMap((prefix) => keys(prefix, 10)),
+  );
+  return life;
+}
+
+test('new groups receive data, and a group that leaves moves only its own', async () => {
+  const life = await withOldEmptyRanges(1);
+  life.cluster.join([2, 's2'], [3, 's3']);
+  life.cluster.settled();
+  expect(imbalanceOf(life.sizes)).toBe(1);
+  expect(life.sumByGroup(() => 1)).toEqual([4, 4, 4]);
+  const before = owners(life);
+  await use(life, (admin) => admin.leave([1]));
+  life.cluster.settled();
+  expect(imbalanceOf(life.sizes)).toBe(1);
+  expect(owners(life).filter((gid, shard) => gid !== before[shard])).toHaveLength(4);
+});
+
+test('ranges that are split by hand or spread use all groups, and move no data', async () => {
+  const life = await withOldEmptyRanges(3);
+  expect(life.sumByGroup(() => 1)).toEqual([4, 4, 4]);
+  const [before, moved] = [owners(life), life.movedBytes];
+  await use(life, (admin) => admin.spread('z/', { shards: 8 }));
+  life.cluster.run(12_000);
+  const spread = life.sumByGroup((shard) =>
+    Number(shardMapOf(life.cluster.config).extent(shard).modulus > 1),
+  );
+  expect(Math.max(...spread)).toBe(3);
+  expect(owners(life).slice(0, before.length)).toEqual(before);
+  // Empty shards have a few rows of metadata, and each of the others has 5,000 bytes.
+  expect(life.movedBytes - moved).toBeLessThan(5_000);
+});
+
+test('scale accepts uneven numbers of ranges, and rebalance waits for a measurement', async () => {
+  const life = await withOldEmptyRanges(1);
+  life.step(0, keys('l', 30));
+  await use(life, async (admin) => {
+    await admin.scale();
+    expect((await admin.rebalance()).message).toContain('not all loads are measured');
+    expect((await admin.scale({ plan: true })).steps).toEqual([]);
+  });
+  expect(new Set(life.sumByGroup(() => 1)).size).toBeGreaterThan(1);
+});
+
+test('the status names an obstacle once it has lasted for a minute, and only while it exists', () => {
+  const life = new RangeLife({ groups: 2 });
+  const { cluster } = life;
+  const findings = () =>
+    cluster.admin('status', { after: '' }).problems.filter(({ what }) => what.includes('waiting'));
+  cluster.lead(0, 's1');
+  cluster.store('s2').freeBytes = 400 * 2 ** 20;
+  life.step(40_000, keys('k', 50));
+  expect(findings()).toEqual([]);
+  cluster.run(45_000);
+  expect(findings()).toMatchObject([
+    {
+      what: 'the halves of split shards are waiting to move',
+      evidence: expect.stringContaining('store s2 has'),
+    },
+  ]);
+  cluster.store('s2').freeBytes = 1e12;
+  cluster.run(15_000);
+  expect(findings()).toEqual([]);
+  expect(owners(life)).toContain(2);
+});
