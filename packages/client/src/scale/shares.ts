@@ -28,14 +28,13 @@ export function evenShares(
   return { homes: shardsByHome(config, unplaced), gids, share: unplaced.shards.length / gids.length };
 }
 
-/** Whether a pool is uneven, or has a shard in another group. A rebalance does not move pinned shards, and ignores the numbers of key ranges. */
+/** Whether a pool is uneven, or has a shard in another group. A rebalance does not move pinned shards, and only ensures that each group has a key range. */
 export function canRebalance(config: ClusterConfig): boolean {
   return poolsOf(config).some((pool) => {
     if (pool.gids.length === 0) return false;
     const homes = shardsByHome(config, pool);
-    const least = hasListedMoves(config)
-      ? Number.POSITIVE_INFINITY
-      : Math.min(...pool.gids.map((gid) => homes.get(gid)?.length ?? 0));
+    const fewest = Math.min(...pool.gids.map((gid) => homes.get(gid)?.length ?? 0));
+    const least = hasListedMoves(config) && fewest > 0 ? Number.POSITIVE_INFINITY : fewest;
     return config.groups.some(({ gid, leaving }) => {
       const held = homes.get(gid) ?? [];
       const most = pool.gids.includes(gid) ? least + 1 : 0;

@@ -26,9 +26,13 @@ export function movesForJoin(before: ClusterConfig, after: ClusterConfig, weight
   return listMoves(withGroupsOf(before, after), weights, balanceAll, homeOf, true);
 }
 
-/** An unmeasured range would appear idle, so only ranges outside their pools move until all are measured. */
+/** An unmeasured range would appear idle, so ranges move only into their pools and to empty groups until all are measured. */
 export function movesForRebalance(config: ClusterConfig, weights: Weights, isMeasured: boolean): Uint8Array {
-  return listMoves(config, weights, isMeasured ? balanceAll : (plan) => plan.assignRemainder());
+  return listMoves(
+    config,
+    weights,
+    isMeasured ? balanceAll : (plan) => plan.assignRemainder().fillEmptyGroups(),
+  );
 }
 
 /** Automatic balancing leaves empty ranges where they are. */
@@ -65,7 +69,7 @@ export function movesForHalves(
 }
 
 function balanceAll(plan: RangePlan): void {
-  plan.assignRemainder().balance().dealEmptyRanges();
+  plan.assignRemainder().balance().dealEmptyRanges().fillEmptyGroups();
 }
 
 function withGroupsOf(config: ClusterConfig, { groups }: ClusterConfig): ClusterConfig {

@@ -101,6 +101,17 @@ export class RangePlan {
     return this;
   }
 
+  /** Gives each group without a range one from a group that has several. That is an improvement whatever their loads are. */
+  fillEmptyGroups(): this {
+    for (const to of this.#groups.filter(({ items }) => items.size === 0)) {
+      const spare = this.#groups.flatMap(({ items }) => (items.size > 1 ? [...items] : []));
+      const movable = spare.filter(({ range }) => range.mayMove);
+      const item = this.#bestStep(movable, [to])?.item ?? movable.at(-1);
+      if (item !== undefined) this.#move(item, to);
+    }
+    return this;
+  }
+
   /** Evens out the numbers of ranges without data or load. Nothing is known of their future, and they cost little to move. */
   dealEmptyRanges(): this {
     for (const item of [...this.#items.values()].reverse()) {
