@@ -69,7 +69,7 @@ test('a move that was paused during a split is resumed, even in a run without re
   const trace = (_ms: number, words: string): void => {
     isResumed ||= /^config \d+: resume move/.test(words);
   };
-  // About one seed in seven pauses a move. Only the final checks resume it.
+  // Only some seeds pause a move. Only the final checks resume it.
   for (let seed = 2; seed < 40 && !isResumed; seed++)
     run({ seed, layout: 'range', seconds: 2, clients: 1, workersPerClient: 1, faults: [], trace });
   expect(isResumed).toBe(true);

@@ -125,7 +125,7 @@ function ofMove(method: 'cancel' | 'pause' | 'resume', wanted: (paused: boolean)
 }
 
 export const cancelSome: Decision = ofMove('cancel', () => true);
-const pauseSome = ofMove('pause', (paused) => !paused);
+export const pauseSome: Decision = ofMove('pause', (paused) => !paused);
 const resumeSome = ofMove('resume', (paused) => paused);
 
 export function openMoves(config: ClusterConfig): { moveId: number; shard: number; paused: boolean }[] {

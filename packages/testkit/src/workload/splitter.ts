@@ -10,7 +10,7 @@ import {
 } from '@flotilla/wire/internal/extent';
 import { type ReadonlyShardMap, shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { pick } from '../pick.ts';
-import { moveOf } from './admin-requests.ts';
+import { moveOf, pauseSome } from './admin-requests.ts';
 import type { Decision, OperatorRequest } from './operator.ts';
 
 /** More shards only make a run slower. */
@@ -89,7 +89,8 @@ export const disturbSplit: Decision = (situation) => {
   // Most splits are left alone, so that slow ones finish too. The others are disturbed at once or after a while.
   if (open === undefined || open.id % 3 !== 0 || !random.chance(open.id % 2 === 0 ? 1 : 0.1))
     return undefined;
-  if (random.chance(0.3)) return moveOf(open.shard)(situation);
+  const move = random.chance(0.4) ? moveOf(open.shard)(situation) : undefined;
+  if (move !== undefined) return random.chance(0.5) ? { ...move, soonThen: pauseSome } : move;
   return { method: 'cancelSplit', params: { id: open.id }, words: `cancel of split ${open.id}` };
 };
 
