@@ -186,9 +186,9 @@ export class Admin {
     return this.#call('unpin', { requestId: this.#core.requestId(), shard }, options);
   }
 
-  /** Balances shard count and load across groups. */
+  /** Balances the groups: hashed shards by count and load, and key ranges by size and load. */
   rebalance(options: PlanOptions = {}): Promise<ChangeResult> {
-    return this.#call('rebalance', this.#plannedChange(options), options);
+    return this.#call('rebalance', { ...this.#plannedChange(options), byWeight: true }, options);
   }
 
   /**

@@ -349,7 +349,7 @@ export class FinalChecks {
     this.#movesEnd();
     if (hasListedMoves(this.#config)) this.#cluster.world.waitFor(() => false, MEASURE_MS);
     this.#begin();
-    this.#request('rebalance', { plan: false });
+    this.#request('rebalance', { plan: false, byWeight: true });
     this.#movesEnd();
     if (hasListedMoves(this.#config)) this.#checkSizes();
     else this.#checkBalance();

@@ -74,7 +74,7 @@ export class RangeRun {
       for (let depth = world.moves.extents.depthOf(shard); depth < INITIAL_DEPTH; depth++) split();
     }
     world.waitFor(() => false, MEASURE_MS);
-    ask('rebalance', { plan: false });
+    ask('rebalance', { plan: false, byWeight: true });
     this.#await('first rebalance', () => openMoves(config()).length === 0);
     ask('policy', { ...SAME_POLICY, auto: random.chance(0.5) });
     Object.assign(world.splits, noSplits());

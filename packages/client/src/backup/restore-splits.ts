@@ -81,11 +81,14 @@ export async function prepareShards(
 
 /** A new shard starts in the group of its parent. A load also works if the shards stay there. */
 export async function spreadShards(core: ClientCore, call: CallOptions): Promise<void> {
-  await adminCall(core, 'rebalance', { requestId: core.requestId(), plan: false }, call).catch(
-    (error: unknown) => {
-      if (!(error instanceof RefusedError)) throw error;
-    },
-  );
+  await adminCall(
+    core,
+    'rebalance',
+    { requestId: core.requestId(), plan: false, byWeight: true },
+    call,
+  ).catch((error: unknown) => {
+    if (!(error instanceof RefusedError)) throw error;
+  });
 }
 
 /** Whether an earlier run has begun to load, which it does only once all shards exist. Throws if the restore cannot continue. */

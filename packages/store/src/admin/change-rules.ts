@@ -92,7 +92,10 @@ const rules: ChangeRules = {
   leave: { ...checksSpace, command: ({ gids }, context) => leaveCommand(gids, context) },
   move: checksSpace,
   placePrefix: checksSpace,
-  rebalance: { ...checksSpace, command: (_, context) => rebalanceCommand(context) },
+  rebalance: {
+    ...checksSpace,
+    command: ({ byWeight }, context) => rebalanceCommand(byWeight === true, context),
+  },
 
   doubleShards: {
     surveys: true,

@@ -93,9 +93,10 @@ export function moveOf(shard: number): Decision {
 export const moveShard: Decision = (situation) =>
   moveOf(situation.random.below(situation.config.shards.length))(situation);
 
-const rebalance: Decision = ({ random }) => ({
+const rebalance: Decision = ({ random, config }) => ({
   method: 'rebalance',
-  params: { plan: random.chance(0.3) },
+  // Clients of version 0.6.0 do not ask for weights.
+  params: { plan: random.chance(0.3), ...(config.number % 4 > 0 && { byWeight: true }) },
   words: 'rebalance',
 });
 

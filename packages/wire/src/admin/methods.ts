@@ -90,7 +90,8 @@ export interface AdminParams {
   readonly leave: Change & Planned & { readonly gids: readonly number[] };
   readonly move: Change & Planned & { readonly shard: number; readonly gid: number };
   readonly unpin: Change & { readonly shard: number | 'all' };
-  readonly rebalance: Change & Planned;
+  /** Without `byWeight`, key ranges are balanced by count, for which the `scale` of version 0.6.0 waits. */
+  readonly rebalance: Change & Planned & { readonly byWeight?: boolean | undefined };
   /** `from` is the shard count to double. `force` disconnects protocol 1 clients. */
   readonly doubleShards: Change & Planned & { readonly from: number; readonly force: boolean };
   /** Opens the split of a key range, unless the shard is already deeper than `depth`. */
@@ -270,7 +271,7 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
     params: { ...change, shard: (value, where) => (value === 'all' ? value : shard(value, where)) },
     result: changeResult,
   },
-  rebalance: { access: 'change', params: planned, result: changeResult },
+  rebalance: { access: 'change', params: { ...planned, byWeight: optionalOf(flag) }, result: changeResult },
   doubleShards: {
     access: 'change',
     params: { ...planned, from: countUpTo(limits.shardCountMax), force: flag },
