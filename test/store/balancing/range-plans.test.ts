@@ -1,6 +1,9 @@
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { expect, test } from 'vitest';
 import type { Db } from '../../../packages/client/src/index.ts';
+import { costOf } from '../../../packages/client/src/scale/cost.ts';
+import { validMoves } from '../../../packages/controller/src/planner/listed-moves.ts';
+import { movesForJoin } from '../../../packages/store/src/balancing/range-moves.ts';
 import { imbalanceOf, RangeLife } from '../../support/store/range-life.ts';
 
 function use(life: RangeLife, program: (admin: Db['admin']) => Promise<unknown>): Promise<void> {
@@ -86,4 +89,73 @@ test('the status names an obstacle once it has lasted for a minute, and only whi
   cluster.run(15_000);
   expect(findings()).toEqual([]);
   expect(owners(life)).toContain(2);
+});
+
+test('the rebalance of a released client evens out the numbers of ranges, for which its scale waits', async () => {
+  const life = await withOldEmptyRanges(1);
+  const { cluster } = life;
+  life.step(0, keys('l', 20));
+  cluster.join([2, 's2'], [3, 's3']);
+  cluster.settled();
+  expect(life.sumByGroup(() => 1)).not.toEqual([4, 4, 4]);
+  cluster.admin('rebalance', { requestId: cluster.core.requestId(), plan: false });
+  cluster.settled();
+  expect(life.sumByGroup(() => 1)).toEqual([4, 4, 4]);
+});
+
+test('rebalance spreads empty ranges before they are measured', async () => {
+  const life = new RangeLife();
+  life.cluster.policy({ auto: false });
+  await use(life, async (admin) => {
+    for (const key of 'bcdefghi') await admin.splitAt(key);
+    await admin.rebalance();
+  });
+  life.cluster.settled();
+  expect(life.sumByGroup(() => 1)).toEqual([3, 3, 3]);
+});
+
+test('scale estimates its copies from the sizes of ranges, not from their numbers', async () => {
+  const life = await withOldEmptyRanges(1);
+  const { config } = life.cluster;
+  const shards = config.shards.map((record, shard) => ({ ...record, owner: shard < 10 ? 1 : 2 }));
+  const groups = [1, 2, 3].map((gid) => ({ gid, isNew: gid === 3, voters: [{ storeId: `s${gid}` }] }));
+  const status = { groups: [1, 2].map((gid) => ({ gid, bytes: 3_000 })) };
+  const goal = { groups, surplus: [], replacements: [], needsRebalance: false };
+  const { received } = costOf({ ...config, shards }, status as never, goal as never, undefined);
+  expect([...received]).toEqual([['s3', 2_000]]);
+});
+
+test('join gives no busy range to a group whose load is not measured', async () => {
+  const { config } = (await withOldEmptyRanges(3)).cluster;
+  const shards = config.shards.map((record, shard) => ({ ...record, owner: shard < 6 ? 1 : 2 }));
+  const after = { ...config, shards };
+  const before = { ...after, groups: config.groups.slice(0, 2) };
+  const moves = movesForJoin(before, after, (shard) => ({
+    bytes: 1_000,
+    work: shard < 6 ? 1_000 : undefined,
+  }));
+  expect(validMoves(after, moves).map(({ from, to }) => `${from} to ${to}`)).toEqual([
+    '1 to 3',
+    '1 to 3',
+    '2 to 3',
+    '2 to 3',
+  ]);
+});
+
+test('the status names a paused move for which halves wait', async () => {
+  const life = await withOldEmptyRanges(2);
+  const { cluster } = life;
+  cluster.policy({ moveBytesPerSecond: 100 });
+  await use(life, async (admin) => {
+    await admin.move(8, 3 - (owners(life)[8] ?? 0));
+    await admin.pause(cluster.config.shards[8]?.intent?.moveId ?? 0);
+    await admin.splitAt('z');
+  });
+  cluster.run(80_000);
+  expect(cluster.admin('status', { after: '' }).problems).toContainEqual(
+    expect.objectContaining({
+      what: 'the halves of split shards are waiting to move',
+      evidence: expect.stringContaining('other moves are open'),
+    }),
+  );
 });

@@ -51,7 +51,9 @@ export async function waitForConfig(
 
 export function openCreation({ extensions }: ClusterConfig): string | undefined {
   const creation = extensions?.rangeCreation;
-  return creation && `the ranges have not yet been created in group ${formatList(creation.pending)}`;
+  if (creation === undefined) return undefined;
+  // Concurrent runs can reopen a shard, whose group then never creates its ranges.
+  return `the ranges have not yet been created in group ${formatList(creation.pending)}; if that lasts although the group has a leader, restore into a new cluster`;
 }
 
 /** What must end before ranges can be created. Throws `RefusedError` for a move that does not end by itself. */

@@ -1,5 +1,6 @@
 import { formatList, groupBy, IncomingData } from '@flotilla/base';
 import type { ClusterConfig, MovePlan } from '@flotilla/wire';
+import { hasListedMoves } from '@flotilla/wire/internal/pools';
 import { RefusedError } from '../errors.ts';
 import { type Goal, goalOf, idsOf, refusal, type ScaleStatus } from './goal.ts';
 import type { LayoutStore } from './layout.ts';
@@ -55,16 +56,21 @@ function sum(flows: readonly Flow[], field: 'shards' | 'bytes'): number {
   return flows.reduce((total, flow) => total + flow[field], 0);
 }
 
-/** Assumes that the shards of one group have equal sizes. */
+/** Assumes that the shards of one group have equal sizes. Groups get equal numbers of hashed shards, or equal bytes of key ranges. */
 function estimatedFlows(config: ClusterConfig, sizes: ReadonlyMap<number, number>, goal: Goal): Flows {
   const { groups, surplus, needsRebalance } = goal;
   if (!needsRebalance && surplus.length === 0 && !groups.some(({ isNew }) => isNew))
     return { incoming: [], outgoing: [] };
   const { homes, gids, share } = evenShares(config, groups);
+  const sizeOf = (gid: number): number => sizes.get(gid) ?? 0;
+  const rangeBytes = hasListedMoves(config)
+    ? [...homes.keys()].reduce((all, gid) => all + sizeOf(gid), 0)
+    : 0;
   const excesses = [...groups, ...surplus].map(({ gid }) => {
     const held = homes.get(gid)?.length ?? 0;
-    const shards = gids.includes(gid) ? held - share : held;
-    return { gid, shards, bytes: ((sizes.get(gid) ?? 0) * shards) / Math.max(1, held) };
+    const weighted = rangeBytes > 0 ? (share * gids.length * sizeOf(gid)) / rangeBytes : held;
+    const shards = gids.includes(gid) ? weighted - share : weighted;
+    return { gid, shards, bytes: weighted === 0 ? 0 : (sizeOf(gid) * shards) / weighted };
   });
   const outgoing = excesses.filter(({ shards }) => shards > 0);
   const shardBytes = sum(outgoing, 'bytes') / (sum(outgoing, 'shards') || 1);

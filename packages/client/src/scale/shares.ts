@@ -30,15 +30,17 @@ export function evenShares(
 
 /** Whether a pool is uneven, or has a shard in another group. A rebalance does not move pinned shards, and only ensures that each group has a key range. */
 export function canRebalance(config: ClusterConfig): boolean {
+  const isListed = hasListedMoves(config);
+  const splitting = isListed ? config.shards[config.extensions?.split?.shard ?? -1] : undefined;
   return poolsOf(config).some((pool) => {
     if (pool.gids.length === 0) return false;
     const homes = shardsByHome(config, pool);
     const fewest = Math.min(...pool.gids.map((gid) => homes.get(gid)?.length ?? 0));
-    const least = hasListedMoves(config) && fewest > 0 ? Number.POSITIVE_INFINITY : fewest;
+    const least = isListed && fewest > 0 ? Number.POSITIVE_INFINITY : fewest;
     return config.groups.some(({ gid, leaving }) => {
       const held = homes.get(gid) ?? [];
       const most = pool.gids.includes(gid) ? least + 1 : 0;
-      return !leaving && held.length > most && held.some(({ pinned }) => !pinned);
+      return !leaving && held.length > most && held.some((record) => !record.pinned && record !== splitting);
     });
   });
 }

@@ -1,9 +1,9 @@
 import type { ControllerGroup } from '@flotilla/controller';
 import type { ClusterConfig } from '@flotilla/wire';
 import { hasListedMoves } from '@flotilla/wire/internal/pools';
-import { ClusterView, type ShardWeight } from '../background/cluster-view.ts';
-import { conflictOf } from '../background/conflicts.ts';
+import type { ClusterView, ShardWeight } from '../background/cluster-view.ts';
 import type { Deferrals } from '../background/deferrals.ts';
+import { conflictWith } from '../background/obstacles.ts';
 import type { AutoRebalance } from '../balancing/auto-rebalance.ts';
 import { movesForHalves } from '../balancing/range-moves.ts';
 import { previewListed } from '../balancing/relief.ts';
@@ -28,9 +28,12 @@ export class HalfPlacer {
     this.#deferrals = deferrals;
   }
 
-  /** Whether there are halves to place, and the config allows that now. */
-  isDue(config: ClusterConfig): boolean {
-    return this.#uppers.size > 0 && conflictOf('automatic-moves', new ClusterView(config)) === undefined;
+  /** Whether there are halves to place, and nothing conflicts with that now. Records a conflict. */
+  mayPlace(view: ClusterView): boolean {
+    if (this.#uppers.size === 0 || !view.config.policy.auto) return false;
+    const conflict = conflictWith('placement', view);
+    if (conflict !== undefined) this.#deferrals.record('placement', conflict);
+    return conflict === undefined;
   }
 
   /** Called with each new config. */
@@ -64,6 +67,7 @@ export class HalfPlacer {
   }
 
   place(view: ClusterView, controller: Pick<ControllerGroup, 'preview'>): void {
+    if (!this.mayPlace(view)) return;
     const { config } = view;
     this.#noteWork(view);
     const weights = (shard: number): ShardWeight | undefined => {

@@ -6,7 +6,7 @@ import type { Changes } from '../admin/changes.ts';
 import { failure, objectOf, type Respond } from '../admin/replies.ts';
 import { ClusterView, type Reports } from '../background/cluster-view.ts';
 import type { Deferrals } from '../background/deferrals.ts';
-import { obstacleTo } from '../background/obstacles.ts';
+import { conflictWith, obstacleTo } from '../background/obstacles.ts';
 import type { AutoRebalance } from '../balancing/auto-rebalance.ts';
 import type { FeatureContext } from '../node/context.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
@@ -28,7 +28,7 @@ interface SplitCoordinatorOptions {
   readonly surveyStores: (done: (reports: Reports) => void) => void;
 }
 
-const BUSY = failure('overloaded', 'the controller is handling another split', 'backoff');
+const BUSY = failure('overloaded', 'the controller cannot start a split now', 'backoff');
 
 /** Runs on the controller's leader. It opens the splits that stores request, and places the halves of each split. */
 export class SplitCoordinator {
@@ -59,7 +59,10 @@ export class SplitCoordinator {
     // Moves go first, or a steady series of splits would prevent them.
     this.tick();
     const config = this.#controller()?.config;
-    if (config === undefined || config.extensions?.split !== undefined || this.#isSurveying) reply(BUSY);
+    const kind = `${request.cause}-split` as const;
+    const conflict = config && conflictWith(kind, new ClusterView(config));
+    if (conflict !== undefined) this.#options.deferrals.record(kind, conflict);
+    if (config === undefined || conflict !== undefined || this.#isSurveying) reply(BUSY);
     else this.#survey((reports) => this.#open(request, reports, reply));
   }
 
@@ -72,9 +75,10 @@ export class SplitCoordinator {
     const controller = this.#controller();
     if (this.#context.host.replica(0)?.isLeader !== true) this.#halves.forget();
     if (controller === undefined || this.#isSurveying || !this.#check.takeIfDue()) return;
-    if (controller.config.extensions?.split !== undefined)
+    if (this.#halves.mayPlace(new ClusterView(controller.config)))
+      this.#survey((reports) => this.#placeHalves(reports));
+    else if (controller.config.extensions?.split !== undefined)
       this.#survey((reports) => this.#cancelIfFull(reports));
-    else if (this.#halves.isDue(controller.config)) this.#survey((reports) => this.#placeHalves(reports));
   }
 
   storeStats(): { readonly automaticSplits: ReadonlyMap<string, number> } {
@@ -120,11 +124,9 @@ export class SplitCoordinator {
       this.#options.changes.decided({ kind: 'cancelSplit', id: split.id, isDiskFull: true });
   }
 
-  /** Waits for an open split, which a move could cancel. */
   #placeHalves(reports: Reports): void {
     const controller = this.#controller();
-    if (controller !== undefined && controller.config.extensions?.split === undefined)
-      this.#halves.place(new ClusterView(controller.config, reports), controller);
+    if (controller !== undefined) this.#halves.place(new ClusterView(controller.config, reports), controller);
   }
 
   #survey(done: (reports: Reports) => void): void {

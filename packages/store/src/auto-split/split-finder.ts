@@ -88,7 +88,6 @@ export class SplitFinder {
       this.#heat.record({ atMs: now(), busyMs: this.#options.busyMs(), loads });
       this.#search.makeDue();
     }
-    if (config().extensions?.split !== undefined) return;
     this.#search.runIfDue((done) =>
       runTask(this.#run(), { done, schedule: (step) => isStopped() || step() }),
     );
@@ -121,7 +120,9 @@ export class SplitFinder {
   *#run(): Task {
     const { config, now } = this.#context;
     const { hotShard } = this.#heat;
-    const hot = hotShard === undefined ? undefined : this.#candidate(hotShard);
+    // Samples would be outdated when the open split ends.
+    const isSplitting = config().extensions?.split !== undefined;
+    const hot = hotShard === undefined || isSplitting ? undefined : this.#candidate(hotShard);
     if (hot !== undefined) {
       const reason = yield* this.#splitHot(hot);
       this.#hot = reason && { shard: hot.shard, reason, atMs: now() };
@@ -132,6 +133,7 @@ export class SplitFinder {
     for (const shard of this.#large.keys()) if (!numbers.has(shard)) this.#large.delete(shard);
     if (config().shards.length >= limits.shardCountMax) return;
     for (const candidate of large) {
+      if (candidate.shard === config().extensions?.split?.shard) continue;
       const known = yield* this.#examine(candidate);
       if (known?.rule === undefined) continue;
       if (known.noSpaceAtMs !== undefined && now() - known.noSpaceAtMs < REASON_MS) continue;

@@ -25,6 +25,7 @@ const STATES: Record<Conflict, ClusterView> = {
 /** The columns are the states above, in their order. The controller refuses further combinations that would be unsafe. */
 const WAITS: Record<WorkKind, string> = {
   'automatic-moves': 'x x x x x . x x',
+  placement: 'x x x x x x x x',
   'requested-moves': '. . . . . . . .',
   'size-split': 'x x x . . x . .',
   'heat-split': 'x x x x x x x x',

@@ -45,6 +45,8 @@ const OF_MOVES = [
 /** An operator's request waits for less than automatic work does. */
 const CONFLICTS = {
   'automatic-moves': OF_MOVES,
+  // The move of a half could cancel the next split.
+  placement: [...OF_MOVES, 'split'],
   'requested-moves': [],
   'size-split': ['restore', 'backup', 'maintenance', 'split'],
   // It helps only if a half can move.

@@ -3,7 +3,7 @@ import type { Preview } from '@flotilla/controller';
 import { clusterFormat, type GroupRecord, supports } from '@flotilla/wire';
 import { poolsOf } from '@flotilla/wire/internal/pools';
 import type { ClusterView } from './cluster-view.ts';
-import { type Conflict, conflictOf, conflictText } from './conflicts.ts';
+import { type Conflict, conflictOf, conflictText, type WorkKind } from './conflicts.ts';
 import { moveShortage, requestedMoveShortage } from './move-space.ts';
 import {
   growthShortage,
@@ -42,10 +42,14 @@ export interface Obstacle {
   readonly text: string;
 }
 
+/** Needs no survey for the conflicts that the config shows. */
+export function conflictWith(kind: WorkKind, view: ClusterView): Obstacle | undefined {
+  const conflict = conflictOf(kind, view);
+  return conflict && { kind: conflict, text: conflictText(conflict) };
+}
+
 export function obstacleTo(work: Work, view: ClusterView): Obstacle | undefined {
-  const conflict = conflictOf(work.kind, view);
-  if (conflict !== undefined) return { kind: conflict, text: conflictText(conflict) };
-  const unmet = unmetNeedOf(work, view);
+  const unmet = conflictWith(work.kind, view) ?? unmetNeedOf(work, view);
   if (unmet !== undefined) return unmet;
   const shortage = shortageOf(work, view);
   return shortage === undefined ? undefined : { kind: 'no-space', text: shortage };

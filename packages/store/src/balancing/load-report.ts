@@ -113,16 +113,17 @@ export class LoadReporter {
     return { pressure: this.#pressureOf(sumBySample(totals)), groups };
   }
 
-  /** Omits closed shards, which stops all balancing. */
+  /** Omits closed shards, which stops all balancing. The key ranges of a standby are balanced by size alone. */
   #measuredShards(replica: DataReplica): { shard: number; bytes: number; recent: readonly number[] }[] {
     const { machine } = replica;
+    const hasRanges = hasListedMoves(this.#options.config());
     return [...machine.shards()].flatMap((status) => {
       const { shard, state } = status;
       if (state !== ShardState.serving) return [];
+      const bytes = localBytesOf(status);
+      if (hasRanges && machine.standby(shard)?.role === 'following') return { shard, bytes, recent: [0] };
       const recent = this.#options.loads.recentWork(replica, shard);
-      return recent === undefined || isClosed(machine, shard)
-        ? []
-        : { shard, bytes: localBytesOf(status), recent };
+      return recent === undefined || isClosed(machine, shard) ? [] : { shard, bytes, recent };
     });
   }
 

@@ -26,12 +26,12 @@ export function movesForJoin(before: ClusterConfig, after: ClusterConfig, weight
   return listMoves(withGroupsOf(before, after), weights, balanceAll, homeOf, true);
 }
 
-/** An unmeasured range would appear idle, so ranges move only into their pools and to empty groups until all are measured. */
+/** Until all ranges are measured, those with data move only into their pools and to empty groups. */
 export function movesForRebalance(config: ClusterConfig, weights: Weights, isMeasured: boolean): Uint8Array {
   return listMoves(
     config,
     weights,
-    isMeasured ? balanceAll : (plan) => plan.assignRemainder().fillEmptyGroups(),
+    isMeasured ? balanceAll : (plan) => plan.assignRemainder().dealEmptyRanges().fillEmptyGroups(),
   );
 }
 
@@ -72,6 +72,10 @@ function balanceAll(plan: RangePlan): void {
   plan.assignRemainder().balance().dealEmptyRanges().fillEmptyGroups();
 }
 
+function meanOf(values: readonly number[]): number {
+  return values.reduce((sum, value) => sum + value, 0) / Math.max(1, values.length);
+}
+
 function withGroupsOf(config: ClusterConfig, { groups }: ClusterConfig): ClusterConfig {
   return { ...config, groups, shards: config.shards.map((record) => ({ ...record, pinned: false })) };
 }
@@ -86,7 +90,9 @@ function listMoves(
   const destinations = new Map<number, number>();
   planPools(config, ({ shards, groups }, numbers) => {
     const known = numbers.flatMap((shard) => weights(shard) ?? []);
-    const meanBytes = known.reduce((sum, { bytes }) => sum + bytes, 0) / Math.max(1, known.length);
+    const meanBytes = meanOf(known.map(({ bytes }) => bytes));
+    // A group with a new leader would otherwise appear idle, and receive busy ranges.
+    const meanWork = meanOf(known.flatMap(({ bytes, work }) => (bytes > 0 ? (work ?? []) : [])));
     const ranges = shards.map((planned, at): Range => {
       const shard = numbers[at] as number;
       const home = homeOf(planned, groups);
@@ -95,7 +101,8 @@ function listMoves(
       // Another destination would cancel a move or a split.
       const isBusy = planned.isMoving && !(redirects && planned.home !== planned.owner);
       const mayMove = weight !== undefined && !planned.isPinned && !isBusy;
-      return { shard, home, bytes: weight?.bytes ?? meanBytes, work: weight?.work ?? 0, mayMove };
+      const bytes = weight?.bytes ?? meanBytes;
+      return { shard, home, bytes, work: weight?.work ?? (bytes > 0 ? meanWork : 0), mayMove };
     });
     const plan = new RangePlan(ranges, groups);
     improve(plan, numbers, groups.length);

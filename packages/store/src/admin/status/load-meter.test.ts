@@ -17,7 +17,7 @@ class FakeReplica {
     const loads = (): object[] =>
       [...this.counts].map(([shard, counts]) => ({ shard, epoch: this.epoch, ...counts }));
     this.counts = new Map();
-    return Object.assign(Object.create(DataGroup.prototype), { loads });
+    return Object.assign(Object.create(DataGroup.prototype), { loads, shard: () => ({ epoch: this.epoch }) });
   }
 }
 
@@ -61,6 +61,16 @@ test('measures work per second and apportions apply time by it', () => {
   expect(meter.rate(replica, 1)).toEqual({ work: 300, operations: 300, cpuMs: 6 });
   expect(meter.rate(replica, 2)).toEqual({ work: 100, operations: 100, cpuMs: 2 });
   expect(meter.rate(replica, 3)).toEqual({ work: 0, operations: 0, cpuMs: 0 });
+});
+
+test('the lower half of a split does not report the rate of the whole shard', () => {
+  const replica = new FakeReplica();
+  const meter = meterOf(replica);
+  meter.run(10, () => count(replica, 1, 300));
+  replica.epoch++;
+  expect(meter.rate(replica, 1)).toBeUndefined();
+  meter.run(10, () => count(replica, 1, 150));
+  expect(meter.rate(replica, 1)?.work).toBe(150);
 });
 
 test('large values and long scans are more work than as many small reads', () => {

@@ -89,11 +89,12 @@ export class LoadMeter {
     return this.#work;
   }
 
-  /** Returns undefined until the shard has been measured. */
+  /** Returns undefined until the shard has been measured since its last split or move. */
   rate(replica: Replica, shard: number): ShardRate | undefined {
     const sample = this.#samples.get(replica);
     const work = sample?.workRates.get(shard);
     if (sample?.applyRate === undefined || work === undefined) return undefined;
+    if (sample.loads.get(shard)?.epoch !== sample.machine.shard(shard)?.epoch) return undefined;
     return {
       work,
       operations: sample.operationRates.get(shard) ?? 0,
