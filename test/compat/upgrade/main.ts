@@ -31,6 +31,7 @@ import {
   untilHealthy,
 } from './mixed-versions.ts';
 import { useRanges } from './old-client-on-ranges.ts';
+import { upgradeOpenSplit } from './open-split.ts';
 import {
   changeGroups,
   exerciseCommands,
@@ -219,6 +220,12 @@ async function oldVersionOnRanges(_: Cluster, release: Checkout): Promise<void> 
   else await expectRefusedByRanges(release);
 }
 
+async function upgradeDuringSplit(cluster: Cluster, release: Checkout): Promise<void> {
+  if (!supports(describeRelease(release.name).format, 'rangeLayout') || hasNewestFormat(release)) return;
+  progress(`upgrade a range cluster of ${release.name} during a split`);
+  progress(`${await upgradeOpenSplit(cluster, release, seed)} requests, none failed, linearizable`);
+}
+
 async function libraryUpgrade(_: Cluster, { name }: Checkout): Promise<void> {
   if (!recordedReleases(LIBRARY_SINCE).includes(name)) return;
   progress(`upgrade a library cluster of ${name}`);
@@ -231,6 +238,7 @@ const scenarios = [
   oldClientOnNewCluster,
   oldClientWithPlacement,
   oldVersionOnRanges,
+  upgradeDuringSplit,
   archiveThroughDoublings,
   libraryUpgrade,
 ].filter(({ name }) => name === (values.scenario ?? name));
@@ -254,7 +262,8 @@ try {
   for (const { release, scenario } of runs) {
     // Stores of 0.1.0 have no regions.
     const regions = scenario === oldClientWithPlacement ? REGIONS : {};
-    const cluster = await Cluster.allocate({ stores: STORES.length, shards: SHARDS, regions });
+    const layout = scenario === upgradeDuringSplit ? { args: ['--layout', 'range'] } : { shards: SHARDS };
+    const cluster = await Cluster.allocate({ stores: STORES.length, regions, ...layout });
     try {
       await Promise.race([scenario(cluster, release), timeout()]);
       assert.deepEqual(loggedErrors(cluster), []);
