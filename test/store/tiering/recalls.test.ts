@@ -28,10 +28,10 @@ describe('recalls', () => {
     withColdValues(async (db, cluster) => {
       const store = cluster.store('s2');
       const { freeBytes } = store;
-      store.freeBytes = 512 * 2 ** 20 + COLD_BYTES / 2;
+      store.freeBytes = 512 * 2 ** 20 + 1.2 * COLD_BYTES;
       cluster.run(1_500);
       await expect(db.admin.tierRecall('old/', { plan: true })).rejects.toThrow(
-        /store s2 has only .* needs 49 KiB/,
+        /store s2 has .* to receive 39 KiB/,
       );
       expect(coldBytes(await finished(cluster, db, await db.admin.tierRecall('old/1')))).toBe(30 * SIZE);
       store.freeBytes = freeBytes;
