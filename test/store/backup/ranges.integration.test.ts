@@ -263,7 +263,8 @@ test('a standby divides its new shards among its groups', async () => {
     await standby.reach(await primary.pointAfter(accounts('old')));
     for (const at of [10, 20, 30]) await primary.db.admin.splitAt(account(at));
     await standby.reach(await primary.pointAfter(accounts('new')));
-    await sites.sleep(5_000);
+    // A half moves once its load has been measured.
+    await sites.sleep(15_000);
     const { shards } = await standby.db.admin.config();
     expect(shards.map(({ owner }) => owner).sort()).toEqual([1, 1, 2, 2]);
     await standby.promote(primary, { acceptLoss: true });
