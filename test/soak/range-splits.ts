@@ -15,20 +15,31 @@ export async function startSplitting({ deployment, db }: Context, signal: AbortS
   await deployment.flotilla('policy', '--split-size', '256KiB');
 }
 
+/** Returns the number of shards. */
+function untilNoSplit(db: Context['db']): Promise<number> {
+  return until('the end of the split', async () => {
+    const { shards, extensions } = await db.admin.config();
+    return extensions?.split === undefined ? shards.length : undefined;
+  });
+}
+
+/** No range splits by itself until the result is disposed. */
+export async function pauseSplits({ deployment, db }: Context): Promise<AsyncDisposable | undefined> {
+  if (deployment.layout !== 'range') return undefined;
+  await deployment.flotilla('policy', '--split', 'off');
+  await untilNoSplit(db);
+  return { [Symbol.asyncDispose]: async () => void (await deployment.flotilla('policy', '--split', 'on')) };
+}
+
 /** The rate limit keeps the split open until the command has started. */
 async function cancelSplitAt({ deployment, db }: Context, key: string): Promise<void> {
-  const untilEnded = () =>
-    until('the end of the split', async () => {
-      const { shards, extensions } = await db.admin.config();
-      return extensions?.split === undefined ? shards.length : undefined;
-    });
-  const count = await untilEnded();
+  const count = await untilNoSplit(db);
   await db.admin.policy({ moveBytesPerSecond: 16_384 });
   const stop = new AbortController();
   const splitting = db.admin.splitAt(key, { signal: stop.signal, onProgress: () => stop.abort() });
   await assert.rejects(splitting, { code: 'FLOTILLA_ABORTED' });
   assert.match(await deployment.flotilla('shards', 'cancel'), /is being cancelled/);
-  assert.equal(await untilEnded(), count);
+  assert.equal(await untilNoSplit(db), count);
   await db.admin.policy({ moveBytesPerSecond: 0 });
 }
 
@@ -38,7 +49,7 @@ export async function manualSplits(context: Context, signal: AbortSignal): Promi
   const prefix = `soak/splits/${random.below(1e9)}/`;
   const keys = Array.from({ length: 500 }, (_, at) => prefix + at);
   const records = new Map(keys.map((key) => [key, makeValue(key, 4_096, false)]));
-  await deployment.flotilla('policy', '--split', 'off');
+  await using _paused = await pauseSplits(context);
   const stop = new AbortController();
   const cursor = await db.watch({ prefix, signal: AbortSignal.any([signal, stop.signal]) }).ready;
   stop.abort();
@@ -66,5 +77,4 @@ export async function manualSplits(context: Context, signal: AbortSignal): Promi
     assert(type === 'delete' && records.delete(key), `an unexpected ${type} of ${key}`);
     if (records.size === 0) break;
   }
-  await deployment.flotilla('policy', '--split', 'on');
 }

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { limits } from '@flotilla/wire';
 import { type Activity, type Context, together } from './context.ts';
 import { DELAYED_READS_FILE, SLOW_LOG_FLAG, SLOW_READS_FLAG, STORES } from './deployment.ts';
+import { pauseSplits } from './range-splits.ts';
 import { assertValue, checkRecords, makeValue } from './values.ts';
 import { wrongReads } from './wrong-reads.ts';
 
@@ -76,7 +77,10 @@ async function mixedSizes(context: Context, signal: AbortSignal): Promise<void> 
 }
 
 /** Reads and writes compacted records through a leader whose disk is as slow as a network volume. */
-async function slowReads({ deployment, db, random, scale }: Context): Promise<void> {
+async function slowReads(context: Context): Promise<void> {
+  const { deployment, db, random, scale } = context;
+  // A split would copy the records into memory.
+  await using _paused = await pauseSplits(context);
   const [flag, delays] = [deployment.pathOf(SLOW_READS_FLAG), deployment.pathOf(DELAYED_READS_FILE)];
   const tag = random.below(1e9);
   const keys = Array.from({ length: 400 * scale }, (_, at) => `${SLOW}${at % 4}/${at}`).sort();
