@@ -118,13 +118,12 @@ function joinAndLeave(context: Context): Promise<void> {
 function scaleOutAndIn(context: Context): Promise<void> {
   const { deployment, db } = context;
   return duringWrites(context, async () => {
-    const before = await db.admin.config();
     assert.match(await deployment.flotilla('scale'), /scaled to 4 groups on 4 stores/);
     const { groups, shards } = await db.admin.config();
     const sizes = groups.map(({ gid }) => shards.filter(({ owner }) => owner === gid).length);
-    // A range may have split since the last rebalance.
-    const splits = shards.length - before.shards.length;
-    assert(Math.max(...sizes) - Math.min(...sizes) <= 1 + splits, `the groups hold ${sizes.join()} shards`);
+    // Ranges are planned by size, which another activity checks.
+    const fewest = deployment.layout === 'range' ? 1 : Math.max(...sizes) - 1;
+    assert(Math.min(...sizes) >= fewest, `the groups hold ${sizes.join()} shards`);
     assert.equal(groups.filter(({ replicas }) => replicas.some(({ storeId }) => storeId === 's4')).length, 3);
     await deployment.flotilla('scale', '--without', 'node-s4', '--groups', '1');
     await deployment.flotilla('drain', 'node:node-s4', '--undo');
