@@ -35,6 +35,16 @@ test('status lists problems first, with evidence and fixes', () => {
   ]);
 });
 
+test('status names each recommendation', () => {
+  const what = 'automatic rebalancing is waiting';
+  const problems = [{ severity: 'advice', what, evidence: 'a cause', next: 'wait', command: '' } as const];
+  expect(statusLines(status({ problems })).slice(2, 5)).toEqual([
+    'Recommendations are available: see flotilla doctor.',
+    `- ${what}`,
+    '',
+  ]);
+});
+
 test('status tables list down stores first and mark leaders', () => {
   const lines = statusLines(status({ stores: [store('s1'), store('s10'), store('s2', false)] }));
   const storeLines = lines.slice(lines.findIndex((line) => line.startsWith('STORE')) + 1);

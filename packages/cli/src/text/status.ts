@@ -85,8 +85,8 @@ export function statusLines(status: StatusInput, nowMs: number = Date.now()): st
   const lines = [status.headline, ''];
   const problems = status.problems.filter(({ severity }) => severity !== 'advice');
   for (const problem of problems) lines.push(...problemLines(problem), '');
-  if (problems.length < status.problems.length)
-    lines.push('Recommendations are available: see flotilla doctor.', '');
+  const advice = status.problems.flatMap(({ severity, what }) => (severity === 'advice' ? `- ${what}` : []));
+  if (advice.length > 0) lines.push('Recommendations are available: see flotilla doctor.', ...advice, '');
   const { clusterId, configNumber, shardCount, splitShards, moves, tolerance, lastRestorePointMs } = status;
   const { layout, split } = status;
   const shards = plural(shardCount, layout === 'range' ? 'range shard' : 'shard');
