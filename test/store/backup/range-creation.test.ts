@@ -67,6 +67,21 @@ test('one config creates all ranges, and divides their bytes among the groups', 
     expect(await target.values()).toEqual({ ...VALUES, b: '6' });
   }));
 
+test('an empty spread range uses all groups, although they differ in size', () => {
+  const sites = new Sites();
+  const [source, target] = [sites.add({ layout: 'range' }), sites.add({ layout: 'range' })];
+  return sites.run(async () => {
+    const { db, store } = source;
+    await db.put('a', 'x'.repeat(20_000));
+    await db.admin.spread('u/', { shards: 8 });
+    await target.db.admin.restore({
+      from: await openBackup(store, (await db.admin.backup({ to: store })).id),
+    });
+    const spread = (await target.db.admin.shards()).filter(({ modulus }) => modulus > 1);
+    expect(spread.map(({ gid }) => gid).sort()).toEqual([1, 1, 1, 1, 2, 2, 2, 2]);
+  });
+});
+
 test('clients wait from before the ranges are created', () =>
   withBackup(async ({ from, add }) => {
     const target = add();

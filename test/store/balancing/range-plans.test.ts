@@ -58,6 +58,42 @@ test('ranges that are split by hand or spread use all groups, and move no data',
   expect(life.movedBytes - moved).toBeLessThan(5_000);
 });
 
+function spreadCounts(life: RangeLife, prefix: string): number[] {
+  const map = shardMapOf(life.cluster.config);
+  return life.sumByGroup((shard) => {
+    const { from, modulus } = map.extent(shard);
+    return Number(modulus > 1 && Buffer.from(from).toString() === prefix);
+  });
+}
+
+test('a new group receives a share of each spread range', async () => {
+  const life = new RangeLife({ groups: 2 });
+  await use(life, async (admin) => {
+    await admin.spread('p/', { shards: 8 });
+    await admin.spread('q/', { shards: 4 });
+  });
+  life.cluster.run(12_000);
+  life.cluster.join([3, 's3']);
+  life.cluster.settled();
+  expect(spreadCounts(life, 'p/').sort()).toEqual([2, 3, 3]);
+  expect(spreadCounts(life, 'q/').sort()).toEqual([1, 1, 2]);
+});
+
+test('a new leader of the controller deals out a spread range whose shards were waiting', async () => {
+  const life = new RangeLife({ groups: 2 });
+  const { cluster } = life;
+  cluster.lead(0, 's1');
+  await use(life, async (admin) => {
+    await admin.policy({ auto: false });
+    await admin.spread('p/', { shards: 8 });
+  });
+  cluster.lead(0, 's2');
+  expect(spreadCounts(life, 'p/')).toEqual([8, 0]);
+  await use(life, (admin) => admin.policy({ auto: true }));
+  cluster.run(15_000);
+  expect(spreadCounts(life, 'p/')).toEqual([4, 4]);
+});
+
 test('scale accepts uneven numbers of ranges, and rebalance waits for a measurement', async () => {
   const life = await withOldEmptyRanges(1);
   life.step(0, keys('l', 30));

@@ -5,12 +5,13 @@ import type { ClusterView, ShardWeight } from '../background/cluster-view.ts';
 import type { Deferrals } from '../background/deferrals.ts';
 import { conflictWith } from '../background/obstacles.ts';
 import type { AutoRebalance } from '../balancing/auto-rebalance.ts';
-import { movesForHalves } from '../balancing/range-moves.ts';
+import { movesForHalves, movesForSpreads } from '../balancing/range-moves.ts';
 import { previewListed } from '../balancing/relief.ts';
 
 /**
- * Runs on the controller's leader, and chooses a group for one half of each split. It keeps nothing on disk: if a new leader misses a
- * half, the balancer corrects that as any other imbalance.
+ * Runs on the controller's leader, and chooses a group for one half of each split. It keeps nothing on disk. If a new leader misses a
+ * half with data, the balancer corrects that as any other imbalance. The balancer ignores empty shards, so a new leader checks those of
+ * spread ranges itself.
  */
 export class HalfPlacer {
   readonly #rebalance: Pick<AutoRebalance, 'startMoves'>;
@@ -22,6 +23,7 @@ export class HalfPlacer {
   readonly #work = new Map<number, number>();
   /** The shard whose work was noted just before its split. */
   #measured: number | undefined;
+  #hasCheckedSpreads = false;
 
   constructor(rebalance: Pick<AutoRebalance, 'startMoves'>, deferrals: Deferrals) {
     this.#rebalance = rebalance;
@@ -30,9 +32,12 @@ export class HalfPlacer {
 
   /** Whether there are halves to place, and nothing conflicts with that now. Records a conflict. */
   mayPlace(view: ClusterView): boolean {
-    if (this.#uppers.size === 0 || !view.config.policy.auto) return false;
+    const { origins = [], policy } = view.config;
+    if (!hasListedMoves(view.config) || !origins.some(({ rule }) => rule.kind === 'hash'))
+      this.#hasCheckedSpreads = true;
+    if ((this.#uppers.size === 0 && this.#hasCheckedSpreads) || !policy.auto) return false;
     const conflict = conflictWith('placement', view);
-    if (conflict !== undefined) this.#deferrals.record('placement', conflict);
+    if (conflict !== undefined && this.#uppers.size > 0) this.#deferrals.record('placement', conflict);
     return conflict === undefined;
   }
 
@@ -64,6 +69,7 @@ export class HalfPlacer {
   forget(): void {
     this.#uppers.clear();
     this.#work.clear();
+    this.#hasCheckedSpreads = false;
   }
 
   place(view: ClusterView, controller: Pick<ControllerGroup, 'preview'>): void {
@@ -79,10 +85,17 @@ export class HalfPlacer {
       const weight = weights(upper);
       return weight?.bytes === 0 || weight?.work !== undefined || upper >= config.shards.length;
     });
-    const plan = previewListed(config, movesForHalves(config, weights, uppers), controller);
+    const moves =
+      uppers.length > 0 || this.#hasCheckedSpreads
+        ? movesForHalves(config, weights, uppers)
+        : movesForSpreads(config, weights);
+    const plan = previewListed(config, moves, controller);
     const obstacle = plan.moves.length === 0 ? undefined : this.#rebalance.startMoves(plan, view.reports, []);
     this.#deferrals.record('placement', obstacle);
-    if (obstacle === undefined) for (const upper of uppers) this.#uppers.delete(upper);
+    if (obstacle !== undefined) return;
+    for (const upper of uppers) this.#uppers.delete(upper);
+    this.#hasCheckedSpreads ||=
+      uppers.length === 0 && config.shards.every((_, shard) => weights(shard) !== undefined);
   }
 
   #noteWork(view: ClusterView): void {

@@ -1,7 +1,6 @@
-import { compareBytes } from '@flotilla/base';
 import { encodeMoves, type PlanShard, planPools } from '@flotilla/controller';
 import type { ClusterConfig } from '@flotilla/wire';
-import { isEmptySpan } from '@flotilla/wire/internal/extent';
+import { isEmptySpan, spreadOf } from '@flotilla/wire/internal/extent';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import type { ShardWeight } from '../background/cluster-view.ts';
 import { type Range, RangePlan } from './range-planner.ts';
@@ -54,18 +53,22 @@ export function movesForHalves(
       const lower = config.origins?.[upper - 1]?.parent ?? upper;
       // The new shard has only replaced one that could not split again.
       if (isEmptySpan(map.extent(lower))) continue;
-      const { from, modulus } = map.extent(upper);
-      const isSibling = (shard: number): boolean =>
-        map.extent(shard).modulus > 1 && compareBytes(map.extent(shard).from, from) === 0;
+      const spread = spreadOf(map.extent(upper));
+      const isSibling = (shard: number): boolean => spreadOf(map.extent(shard)) === spread;
       const isPlaced = (shard: number): boolean => shard < upper || !uppers.includes(shard);
       const prefersLower =
         bytesOf(lower) > 0 && bytesOf(lower) < bytesOf(upper) && !config.shards[lower]?.pinned;
-      if (modulus > 1) plan.separate(upper, pool.filter(isPlaced).filter(isSibling));
+      if (spread !== undefined) plan.separate(upper, pool.filter(isPlaced).filter(isSibling));
       // Empty ranges are created for future data, so consecutive ones go to different groups.
       else if (bytesOf(upper) === 0) plan.separate(upper, pool.slice(Math.max(0, at - groupCount + 1), at));
       else plan.offer(prefersLower ? lower : upper);
     }
   });
+}
+
+/** Moves empty shards of spread ranges, until each of those ranges uses all groups. */
+export function movesForSpreads(config: ClusterConfig, weights: Weights): Uint8Array {
+  return listMoves(config, weights, (plan) => plan.dealEmptyRanges('spread'));
 }
 
 function balanceAll(plan: RangePlan): void {
@@ -88,6 +91,7 @@ function listMoves(
   redirects = false,
 ): Uint8Array {
   const destinations = new Map<number, number>();
+  const map = shardMapOf(config);
   planPools(config, ({ shards, groups }, numbers) => {
     const known = numbers.flatMap((shard) => weights(shard) ?? []);
     const meanBytes = meanOf(known.map(({ bytes }) => bytes));
@@ -102,7 +106,8 @@ function listMoves(
       const isBusy = planned.isMoving && !(redirects && planned.home !== planned.owner);
       const mayMove = weight !== undefined && !planned.isPinned && !isBusy;
       const bytes = weight?.bytes ?? meanBytes;
-      return { shard, home, bytes, work: weight?.work ?? (bytes > 0 ? meanWork : 0), mayMove };
+      const work = weight?.work ?? (bytes > 0 ? meanWork : 0);
+      return { shard, home, bytes, work, mayMove, spread: spreadOf(map.extent(shard)) };
     });
     const plan = new RangePlan(ranges, groups);
     improve(plan, numbers, groups.length);

@@ -12,12 +12,16 @@ export interface Range {
   readonly bytes: number;
   readonly work: number;
   readonly mayMove: boolean;
+  /** Equal for the hashed shards of one range. */
+  readonly spread?: string | undefined;
 }
 
 /** After a move, the receiver must still have this much less than the donor had. Measurements vary, and moves are expensive. */
 const GAIN_MIN = 0.1;
 /** A group that could give nothing may be able to once others have moved. */
 const ROUNDS_MAX = 4;
+/** The kind of the ranges that are not spread, and have neither data nor load. */
+const EMPTY = 'empty';
 
 interface Weight {
   size: number;
@@ -26,13 +30,15 @@ interface Weight {
 
 interface Item extends Weight {
   readonly range: Range;
+  /** Ranges of one kind are counted together: the shards of a spread range, or the other empty ranges. */
+  readonly kind: string | undefined;
 }
 
 interface Group extends Weight {
   readonly gid: number;
   readonly items: Set<Item>;
-  /** The number of its ranges that have neither data nor load. */
-  emptyCount: number;
+  /** The numbers of its ranges by kind. */
+  readonly counts: Map<string | undefined, number>;
 }
 
 interface Step {
@@ -59,16 +65,16 @@ export class RangePlan {
     const workUnit = Math.max(BUSY_WORK, meanWork);
     this.#meanLoad = meanWork / workUnit;
     const groups = new Map(
-      gids.map((gid): [number, Group] => [gid, { gid, size: 0, load: 0, items: new Set(), emptyCount: 0 }]),
+      gids.map((gid): [number, Group] => [
+        gid,
+        { gid, size: 0, load: 0, items: new Set(), counts: new Map() },
+      ]),
     );
     this.#groups = [...groups.values()];
     for (const range of ranges) {
       // The average load of an idle range approaches zero, but does not reach it.
-      const item = {
-        range,
-        size: range.bytes / meanBytes,
-        load: range.work < 0.01 ? 0 : range.work / workUnit,
-      };
+      const weight = { size: range.bytes / meanBytes, load: range.work < 0.01 ? 0 : range.work / workUnit };
+      const item = { ...weight, range, kind: range.spread ?? (isEmpty(weight) ? EMPTY : undefined) };
       this.#items.set(range.shard, item);
       const home = groups.get(range.home);
       if (home !== undefined) this.#put(item, home);
@@ -80,7 +86,7 @@ export class RangePlan {
     const remainder = [...this.#items.values()].filter((item) => !this.#homes.has(item));
     for (const item of remainder.sort((left, right) => right.size + right.load - left.size - left.load)) {
       const costAt = (group: Group): number =>
-        isEmpty(item) ? group.emptyCount : item.size * group.size + item.load * group.load;
+        isEmpty(item) ? countOf(item, group) : item.size * group.size + item.load * group.load;
       this.#move(item, leastOf(this.#groups, costAt));
     }
     return this;
@@ -112,12 +118,14 @@ export class RangePlan {
     return this;
   }
 
-  /** Evens out the numbers of ranges without data or load. Nothing is known of their future, and they cost little to move. */
-  dealEmptyRanges(): this {
+  /** Evens out the numbers of each kind, by moving ranges without data or load. Nothing is known of their future, and they cost little to move. */
+  dealEmptyRanges(only?: 'spread'): this {
     for (const item of [...this.#items.values()].reverse()) {
-      if (!isEmpty(item) || !item.range.mayMove) continue;
-      const to = leastOf(this.#groups, ({ emptyCount }) => emptyCount);
-      if ((this.#homes.get(item)?.emptyCount ?? 0) > to.emptyCount + 1) this.#move(item, to);
+      const from = this.#homes.get(item);
+      if (!isEmpty(item) || !item.range.mayMove || from === undefined) continue;
+      if (only === 'spread' && item.kind === EMPTY) continue;
+      const to = leastOf(this.#groups, (group) => countOf(item, group));
+      if (countOf(item, from) > countOf(item, to) + 1) this.#move(item, to);
     }
     return this;
   }
@@ -177,7 +185,7 @@ export class RangePlan {
       from.items.delete(item);
       from.size -= item.size;
       from.load -= item.load;
-      from.emptyCount -= Number(isEmpty(item));
+      from.counts.set(item.kind, countOf(item, from) - 1);
     }
     this.#put(item, to);
     const { shard, home } = item.range;
@@ -189,9 +197,13 @@ export class RangePlan {
     group.items.add(item);
     group.size += item.size;
     group.load += item.load;
-    group.emptyCount += Number(isEmpty(item));
+    group.counts.set(item.kind, countOf(item, group) + 1);
     this.#homes.set(item, group);
   }
+}
+
+function countOf({ kind }: Item, group: Group): number {
+  return group.counts.get(kind) ?? 0;
 }
 
 function isEmpty({ size, load }: Weight): boolean {

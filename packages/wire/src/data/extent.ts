@@ -148,3 +148,8 @@ export function splitObstacle(extent: Extent, depth: number, rule: SplitRule): s
 export function cancellationCause(shard: number): string {
   return `cancel the split of shard ${shard}`;
 }
+
+/** Identifies the spread range that a shard is part of, if any. Its shards share its load, so they belong in different groups. */
+export function spreadOf({ from, modulus }: Extent): string | undefined {
+  return modulus > 1 ? `from ${hexEncode(from)}` : undefined;
+}
