@@ -440,18 +440,28 @@ describe('watches', () => {
     await expectAll({ type: 'delete', previousHex: valueHex, version: (await db.delete(key)).version });
   });
 
-  test('a stream that stops in the middle of a large value completes its line', async () => {
-    await using other = await another();
-    using stream = await other.watch({ key: 'interrupted' });
+  test('streams that stop in the middle of a large value complete their lines', async () => {
+    await using other = await another({ maxBufferBytes: 32 * MIB, timeoutMs: 60_000 });
+    const key = 'interrupted';
+    using streams = new DisposableStack();
+    const watchers = await Promise.all(
+      Array.from({ length: 12 }, async () => streams.use(await other.watch({ key }))),
+    );
+    await db.put(key, 'small');
+    await Promise.all(watchers.map((watcher) => watcher.events(1)));
     const acquire = vi.spyOn(SharedField, 'acquire');
     onTestFinished(() => acquire.mockRestore());
-    // Its JSON has 6 MiB, which exceeds the buffers of the connection.
+    // Its JSON has 6 MiB, which exceeds the buffers of a connection.
     const value = '\0'.repeat(MIB);
-    await db.put('interrupted', value);
-    await until('the start of the value', () => acquire.mock.calls.length > 0);
+    await db.put(key, value);
+    await until('the start of the value', () => acquire.mock.calls.length === watchers.length);
     const closed = other.close();
-    expect((await stream.events(1))[0].value === value).toBe(true);
-    await expect(stream.events(1)).rejects.toThrow('shutting down');
+    await Promise.all(
+      watchers.map(async (watcher) => {
+        expect((await watcher.events(1))[0].value === value).toBe(true);
+        await expect(watcher.events(1)).rejects.toThrow('shutting down');
+      }),
+    );
     await closed;
   });
 

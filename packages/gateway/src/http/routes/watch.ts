@@ -123,7 +123,7 @@ class EventStream {
     using _checks = this.#checkProgress(watch);
     if (this.#heartbeat === undefined) this.#begin();
     while (!signal.aborted) {
-      if (exchange.response.writableNeedDrain) await this.#untilDrained();
+      if (exchange.response.writableNeedDrain) await this.#untilDrained(exchange.interrupted);
       else await this.#sendNext(watch);
       // Other streams and requests run between two lines.
       await setImmediate();
@@ -155,8 +155,8 @@ class EventStream {
     if (!this.#isOnce || this.#options.cursor === undefined) this.#endLine(this.#lineOf([]));
   }
 
-  async #untilDrained(): Promise<void> {
-    const { response, interrupted: signal } = this.#call.exchange;
+  async #untilDrained(signal: AbortSignal): Promise<void> {
+    const { response } = this.#call.exchange;
     using _stall = this.#call.quota.capacity.stall(this.#current);
     // `run` reports the abort.
     await once(response, 'drain', { signal }).catch(() => {});
@@ -178,7 +178,7 @@ class EventStream {
     this.#endLine(line.slice(lastFieldEnd));
   }
 
-  /** Once the stream is interrupted, it completes the line without waiting. */
+  /** A gateway that stops completes the line too. */
   async #sendLargeValues(event: WatchEvent): Promise<void> {
     const { exchange } = this.#call;
     using held = new DisposableStack();
@@ -190,8 +190,8 @@ class EventStream {
     });
     for (const { json } of fields) {
       for (let at = 0; at < json.length && !exchange.response.destroyed; at += httpLimits.pieceBytes) {
-        if (!exchange.interrupted.aborted) await setImmediate();
-        if (exchange.response.writableNeedDrain) await this.#untilDrained();
+        await setImmediate();
+        if (exchange.response.writableNeedDrain) await this.#untilDrained(exchange.disconnected);
         exchange.write(json.subarray(at, at + httpLimits.pieceBytes));
       }
     }
