@@ -44,7 +44,8 @@ export interface Stream extends Disposable {
 async function* linesOf(response: IncomingMessage): AsyncGenerator<Json> {
   let rest = '';
   for await (const chunk of response.setEncoding('utf8')) {
-    const lines = (rest + chunk).split('\n');
+    const lines = chunk.split('\n');
+    lines[0] = rest + lines[0];
     rest = lines.pop() as string;
     for (const line of lines) yield checked('watch', response, line);
   }
