@@ -38,6 +38,11 @@ test('key ranges split beside other actions, without a refusal', async () => {
   expect(counts).toMatchObject({ pairs: 2, refusals: 0 });
 });
 
+test('a split that has waited for a spread may then be refused', async () => {
+  const { failure } = await runProgress({ seed: 27_042_127, layout: 'range' });
+  expect(failure?.report()).toBeUndefined();
+});
+
 // A restore is followed by a pair that finalizes.
 test.each([
   [3, 'split', 1],

@@ -24,6 +24,7 @@ export class Pairs {
   longestMs = 0;
   readonly #cluster: ApiCluster;
   readonly #random: Prng;
+  #spreadEndMs = 0;
 
   constructor(cluster: ApiCluster) {
     this.#cluster = cluster;
@@ -72,9 +73,12 @@ export class Pairs {
     try {
       await actions[name]({ ...operator, cluster, random: this.#random });
       cluster.tell(`${operator.name} is done: ${name}`);
+      if (name === 'spread') this.#spreadEndMs = cluster.nowMs;
     } catch (error) {
       if (error instanceof CheckFailure || !(error instanceof Error)) throw error;
-      const tookMs = Math.round(cluster.nowMs - startMs);
+      // A split waits for the splits of a spread, which can then make it impossible.
+      const sinceMs = name === 'split' ? Math.max(startMs, this.#spreadEndMs) : startMs;
+      const tookMs = Math.round(cluster.nowMs - sinceMs);
       const isRefusal = error instanceof RefusedError || error instanceof UnsupportedError;
       const words = `${name} ${isRefusal ? 'was refused' : 'failed'} after ${tookMs} ms: ${error.message}`;
       if (!isRefusal || tookMs > REFUSAL_MS_MAX) throw new CheckFailure('progress', words);
