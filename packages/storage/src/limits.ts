@@ -163,3 +163,11 @@ export function statePaceMsOf(storeId: string, hasher: Hasher): number {
   hasher.hash(new TextEncoder().encode(storeId));
   return Math.round(flushLimits.paceMs * (0.75 + (hasher.low % 1024) / 2048));
 }
+
+/**
+ * Returns the ingested bytes at which a store with this interval flushes: 0.5 to 1.5 times the default. The replicas of a copy
+ * would otherwise write each of its tables at the same time.
+ */
+export function ingestedBytesOf(paceMs: number): number {
+  return Math.round(flushLimits.ingestedBytesMax * ((2 * paceMs) / flushLimits.paceMs - 1));
+}

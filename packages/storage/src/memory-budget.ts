@@ -12,6 +12,8 @@ export interface StateSizes {
   readonly indexCacheBytes?: number;
   /** The threads that read blocks while the disk is slow. Default: 1. */
   readonly readThreadsMax?: number;
+  /** A flush is due at this size of ingested records. Default: 16 MiB. */
+  readonly ingestedBytes?: number;
   /** @deprecated Has no effect. */
   readonly checkpointPages: number;
 }

@@ -10,12 +10,12 @@ import {
 } from '@flotilla/base';
 import type { DiskSpace, Hasher, LogSink, Timers } from '@flotilla/ports';
 import { convertLog, finishConversion } from '../legacy/convert.ts';
-import { statePaceMsOf } from '../limits.ts';
+import { ingestedBytesOf, statePaceMsOf } from '../limits.ts';
 import type { LmdbEnvironment } from '../lmdb/environment.ts';
 import { DiskStateStore } from '../lsm/disk/disk-state-store.ts';
 import { workerFile } from '../lsm/jobs/job-thread.ts';
 import type { LsmTuning } from '../lsm/tuning.ts';
-import type { StateSizes } from '../memory-budget.ts';
+import { fixedStateSizes, type StateSizes } from '../memory-budget.ts';
 import type { RecoveredLog } from '../wal/recovery.ts';
 import { SegmentedLogStore } from '../wal/segmented-log-store.ts';
 import { DataLock } from './data-lock.ts';
@@ -186,7 +186,8 @@ class OpenDirectory implements DataDirectory {
     const common = { timers, hasher, space, ready: () => this.identity !== undefined };
     const vacantBytes = (): number => space.freeBytes();
     const paceMs = statePaceMsOf(expectations.storeId, hasher);
-    const stateOptions = { ...common, log: options.log, vacantBytes, paceMs, sizes: options.stateSizes };
+    const sizes = { ingestedBytes: ingestedBytesOf(paceMs), ...(options.stateSizes ?? fixedStateSizes) };
+    const stateOptions = { ...common, log: options.log, vacantBytes, paceMs, sizes };
     const storageFormat = (): number => this.identity?.formatVersion ?? INITIAL_STORAGE_FORMAT;
     try {
       this.stateStore = openOrExplain(

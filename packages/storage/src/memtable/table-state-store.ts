@@ -56,6 +56,7 @@ export class TableStateStore implements StateStore {
   readonly #cache: RecordCache;
   readonly #pace: FlushPace;
   readonly #memtableBytes: number;
+  readonly #ingestedBytesMax: number;
   readonly #memtables: TableStack;
   #releases: Release[] = [];
   /** Size of the keys and values in the open transaction. */
@@ -76,6 +77,7 @@ export class TableStateStore implements StateStore {
     this.#cache = new RecordCache(sizes.cacheBytes);
     this.#memtables = new TableStack(this.#cache, (key) => file.lengthOf?.(key), sizes.memtableBytes);
     this.#memtableBytes = sizes.memtableBytes;
+    this.#ingestedBytesMax = sizes.ingestedBytes ?? flushLimits.ingestedBytesMax;
     this.#pace = new FlushPace(timers, paceMs, () => this.#flushIfDue());
   }
 
@@ -233,7 +235,7 @@ export class TableStateStore implements StateStore {
 
   #flushIfDue(): void {
     if (this.#pendingCommits.length === 0) return;
-    const fillsTable = this.#memtables.active.batches.bytes >= flushLimits.ingestedBytesMax;
+    const fillsTable = this.#memtables.active.batches.bytes >= this.#ingestedBytesMax;
     // While a flush is in progress, the next memtable may as well keep filling.
     const isDue = this.#memtables.sealedCount === 0 && (this.#pace.isDue || fillsTable);
     // A failed file reports its failure immediately.
