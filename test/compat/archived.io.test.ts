@@ -1,6 +1,6 @@
 import { connect, type Db, encryptedBackupStore } from '@flotilla/client';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { DirectoryStore } from '../../packages/cli/src/backup/directory-store.ts';
+import { DirectoryStore } from '../../packages/cli/src/recovery/destination/directory-store.ts';
 import { workingTree } from '../support/process/checkout.ts';
 import { removeDirectories, temporaryDirectory } from '../support/process/resources.ts';
 import { settled } from '../support/process/shards.ts';

@@ -1,8 +1,8 @@
 import { type Db, encryptedBackupStore } from '@flotilla/client';
 import { followStandby } from '@flotilla/client/internal/standby';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { DirectoryStore } from '../../packages/cli/src/backup/directory-store.ts';
-import { temporaryFile } from '../../packages/cli/src/restore/temporary-file.ts';
+import { DirectoryStore } from '../../packages/cli/src/recovery/destination/directory-store.ts';
+import { temporaryFile } from '../../packages/cli/src/recovery/source/temporary-file.ts';
 import { removeDirectories } from '../support/process/resources.ts';
 import { until } from '../support/process/waits.ts';
 import { commitAtomic, ENCRYPTION_KEY, encryptionFlag } from './fixture/archived.ts';

@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { formatCount } from '@flotilla/base';
 import { type ClusterConfig, connect, type Db } from '@flotilla/client';
 import { SPLIT_BYTES_DEFAULT } from '@flotilla/wire/internal/extent';
-import { splitBytesOf } from '../../packages/store/src/auto-split/policy.ts';
+import { splitBytesOf } from '../../packages/store/src/splits/policy.ts';
 import { withCleanUp } from '../../tools/bench/lib/clean-up.ts';
 import { positiveOption, printLine, readOptions } from '../../tools/bench/lib/program.ts';
 import { nextPoint, startArchiver, timesOf } from '../support/process/archiver.ts';

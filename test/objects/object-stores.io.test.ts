@@ -8,7 +8,7 @@ import { objectStoreContract } from '@flotilla/ports/contract';
 import { MemoryObjectStore } from '@flotilla/ports/testing';
 import { NodeTimers } from '@flotilla/transport';
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { openBackupStore } from '../../packages/cli/src/backup/open-store.ts';
+import { openBackupStore } from '../../packages/cli/src/recovery/destination/open-store.ts';
 import { emptyPage, refuse, S3Mock } from '../../packages/cli/src/testing/s3-mock.ts';
 import { ObjectStores } from '../../packages/server/src/objects/object-stores.ts';
 import { removeDirectories, temporaryDirectory } from '../support/process/resources.ts';

@@ -9,7 +9,7 @@ import { networkContract } from '@flotilla/ports/contract';
 import { provenName, TlsIdentity, WsNetwork, type WsNetworkOptions } from '@flotilla/transport';
 import { realLab, TestNetwork, until } from '@flotilla/transport/contract';
 import { afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { metricsPage } from '../../packages/cli/src/debug/metrics-page.ts';
+import { metricsPage } from '../../packages/cli/src/monitor/debug/metrics-page.ts';
 import { Authority } from './certificates.ts';
 
 type Identities = () => TlsIdentity;

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { EMPTY_BYTES, must, plainBytes, prefixEnd, Writer } from '../../packages/base/src/index.ts';
-import { randomValue } from '../../packages/cli/src/bench/random.ts';
+import { randomValue } from '../../packages/cli/src/measure/bench/random.ts';
 import { PendingCommits } from '../../packages/host/src/disk/pending-commits.ts';
 import { BackgroundScheduler } from '../../packages/host/src/index.ts';
 import { generationPrefix, machinePrefix } from '../../packages/host/src/replica/layout.ts';

@@ -6,9 +6,9 @@
 // written to `--out` as a data file and a plot.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type LoadPlan, type LoadResult, runLoad } from '../../packages/cli/src/bench/load.ts';
-import { Operations } from '../../packages/cli/src/bench/operations.ts';
-import { workloads } from '../../packages/cli/src/bench/workloads.ts';
+import { type LoadPlan, type LoadResult, runLoad } from '../../packages/cli/src/measure/bench/load.ts';
+import { Operations } from '../../packages/cli/src/measure/bench/operations.ts';
+import { workloads } from '../../packages/cli/src/measure/bench/workloads.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/support/process/cluster.ts';
 import { removeDirectories } from '../../test/support/process/resources.ts';

@@ -1,7 +1,7 @@
 // Measures the cost of signed evidence, as ratios of on to off in one cluster of three stores.
 //
 //   npm run bench -- evidence [--rounds 3] [--seconds 1] [--groups 200]
-import { randomValue } from '../../packages/cli/src/bench/random.ts';
+import { randomValue } from '../../packages/cli/src/measure/bench/random.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/support/process/cluster.ts';
 import { settled } from '../../test/support/process/shards.ts';

@@ -1,7 +1,7 @@
 // Measures the cost of `backup follow`, as ratios of on to off in one cluster of three stores. The archiver runs on the same machine.
 //
 //   npm run bench -- follow [--rounds 3] [--every 10] [--shards 64]
-import { randomValue } from '../../packages/cli/src/bench/random.ts';
+import { randomValue } from '../../packages/cli/src/measure/bench/random.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/support/process/cluster.ts';
 import { temporaryDirectory } from '../../test/support/process/resources.ts';

@@ -1,7 +1,7 @@
 // Compares redis-benchmark through the gateway with the native client, on one cluster.
 //
 //   npm run bench -- gateway [--requests 200000] [--rounds 3]
-import { seededRandom } from '../../packages/cli/src/bench/random.ts';
+import { seededRandom } from '../../packages/cli/src/measure/bench/random.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/support/process/cluster.ts';
 import { outputOf, redisTool, startGateway } from '../../test/support/process/redis.ts';

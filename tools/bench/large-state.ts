@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
-import { randomValue } from '../../packages/cli/src/bench/random.ts';
+import { randomValue } from '../../packages/cli/src/measure/bench/random.ts';
 import type { StateStore } from '../../packages/ports/src/index.ts';
 import { STORAGE_FORMAT_VERSION } from '../../packages/storage/src/datadir/identity.ts';
 import { LmdbEnvironment } from '../../packages/storage/src/lmdb/environment.ts';

@@ -7,7 +7,7 @@
 //
 //   … --rate 2000 --keys 10000000 --bytes 400MB --moves 1
 //   … --rate 200 --keys 1000 --append-to 100KB --write-bytes 10 --moves 1
-import { randomValue } from '../../packages/cli/src/bench/random.ts';
+import { randomValue } from '../../packages/cli/src/measure/bench/random.ts';
 import type { Cluster } from '../../test/support/process/cluster.ts';
 import { tagOf } from '../../test/support/process/shards.ts';
 import { pause } from '../../test/support/process/waits.ts';

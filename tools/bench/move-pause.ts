@@ -9,7 +9,7 @@
 // pages and delete the old copy. That period is reported separately and excluded from the baseline.
 
 import { must } from '../../packages/base/src/index.ts';
-import { randomValue } from '../../packages/cli/src/bench/random.ts';
+import { randomValue } from '../../packages/cli/src/measure/bench/random.ts';
 import type { Db } from '../../packages/client/src/index.ts';
 import { flushLimits } from '../../packages/storage/src/limits.ts';
 import { shardOfKey, tagOf } from '../../test/support/process/shards.ts';

@@ -1,7 +1,7 @@
 // Compares the CPU time per put of the busiest process, for three machines with different values of --processes.
 //
 //   npm run bench -- processes
-import { randomValue } from '../../packages/cli/src/bench/random.ts';
+import { randomValue } from '../../packages/cli/src/measure/bench/random.ts';
 import { connect } from '../../packages/client/src/index.ts';
 import { processId } from '../../packages/server/src/config/texts.ts';
 import { freePorts, temporaryDirectory } from '../../test/support/process/resources.ts';

@@ -3,7 +3,7 @@
 //
 //   npm run bench -- restore-prefix [--records 5000000] [--value-bytes 128] [--rounds 3]
 import assert from 'node:assert/strict';
-import { DirectoryStore } from '../../packages/cli/src/backup/directory-store.ts';
+import { DirectoryStore } from '../../packages/cli/src/recovery/destination/directory-store.ts';
 import { connect } from '../../packages/client/src/index.ts';
 import { removeDirectories, temporaryDirectory } from '../../test/support/process/resources.ts';
 import { endAll } from '../../test/support/process/running.ts';

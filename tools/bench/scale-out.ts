@@ -5,7 +5,7 @@
 //
 // Local stores share the machine's cores, so each gets the same small log bandwidth, which makes the stores the limit.
 import { writeFileSync } from 'node:fs';
-import { randomValue } from '../../packages/cli/src/bench/random.ts';
+import { randomValue } from '../../packages/cli/src/measure/bench/random.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/support/process/cluster.ts';
 import { pause } from '../../test/support/process/waits.ts';

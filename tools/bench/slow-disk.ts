@@ -3,7 +3,7 @@
 //   npm run bench -- slow-disk [--rounds 3] [--callers 8]
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { randomValue } from '../../packages/cli/src/bench/random.ts';
+import { randomValue } from '../../packages/cli/src/measure/bench/random.ts';
 import { connect } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/support/process/cluster.ts';
 import { temporaryDirectory } from '../../test/support/process/resources.ts';

@@ -4,8 +4,8 @@
 //   npm run bench -- standby [--keys 100000,5000000] [--stores 3] [--every 1] [--seconds 20]
 import { readFileSync } from 'node:fs';
 import { formatCount } from '../../packages/base/src/index.ts';
-import { DirectoryStore } from '../../packages/cli/src/backup/directory-store.ts';
-import { randomValue } from '../../packages/cli/src/bench/random.ts';
+import { randomValue } from '../../packages/cli/src/measure/bench/random.ts';
+import { DirectoryStore } from '../../packages/cli/src/recovery/destination/directory-store.ts';
 import { connect } from '../../packages/client/src/index.ts';
 import { outputOf } from '../../test/support/process/application.ts';
 import { Cluster } from '../../test/support/process/cluster.ts';

@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test, vi } from 'vitest';
-import { KeyDirectory } from '../../packages/cli/src/cert/key-directory.ts';
+import { KeyDirectory } from '../../packages/cli/src/security/cert/key-directory.ts';
 import { runInProcess } from '../../packages/cli/src/testing/run-in-process.ts';
 import { version } from '../../packages/cli/src/version.ts';
 import { removeDirectories, temporaryDirectory } from '../../test/support/process/resources.ts';

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
-import { CommandFailure } from '../../packages/cli/src/failure.ts';
-import { KubernetesObjects } from '../../packages/cli/src/scale/kubernetes/objects.ts';
-import { Scaler } from '../../packages/cli/src/scale/kubernetes/scaler.ts';
+import { KubernetesObjects } from '../../packages/cli/src/cluster/scale/kubernetes/objects.ts';
+import { Scaler } from '../../packages/cli/src/cluster/scale/kubernetes/scaler.ts';
+import { CommandFailure } from '../../packages/cli/src/framework/failure.ts';
 import { runInProcess } from '../../packages/cli/src/testing/run-in-process.ts';
 import type { Db, ScaleOptions, ScalePlan } from '../../packages/client/src/index.ts';
 import { removeDirectories, temporaryDirectory } from '../../test/support/process/resources.ts';

@@ -1,12 +1,12 @@
 // Passes a mentioned command through the parser of the command line, without running it.
 import { Writable } from 'node:stream';
-import type { CommandSpec, Commands, Io } from '../../packages/cli/src/command-spec.ts';
 import { commandTable } from '../../packages/cli/src/command-table.ts';
-import { commandTree } from '../../packages/cli/src/command-tree.ts';
-import { ownConnections } from '../../packages/cli/src/connections.ts';
-import { dispatch, outputFor } from '../../packages/cli/src/dispatch.ts';
-import type { Flags } from '../../packages/cli/src/flags.ts';
-import { findOption, parseWords } from '../../packages/cli/src/words.ts';
+import type { CommandSpec, Commands, Io } from '../../packages/cli/src/framework/command-spec.ts';
+import { commandTree } from '../../packages/cli/src/framework/command-tree.ts';
+import { ownConnections } from '../../packages/cli/src/framework/connections.ts';
+import { dispatch, outputFor } from '../../packages/cli/src/framework/dispatch.ts';
+import type { Flags } from '../../packages/cli/src/framework/flags.ts';
+import { findOption, parseWords } from '../../packages/cli/src/framework/words.ts';
 import { type Mention, VALUE } from './mentions.ts';
 
 const specs: ReadonlyMap<string, CommandSpec> = new Map(

@@ -20,7 +20,7 @@ test.each([
   [
     'messages',
     '{packages/*/{src,static},examples}/**/*.{ts,js,html,py,go}',
-    'packages/cli/src/commands/scale.ts',
+    'packages/cli/src/cluster/scale/command.ts',
   ],
 ])('the commands in %s are valid', async (_, pattern, sample) => {
   const paths = globSync(pattern, { cwd: root, exclude: (path) => /(?:node_modules|dist)$/.test(path) })

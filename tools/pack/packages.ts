@@ -25,7 +25,7 @@ export const adapters: Entries = {
 const programs = {
   flotilla: 'tools/pack/launcher.ts',
   main: 'packages/cli/src/main.ts',
-  'lock-watchdog': 'packages/cli/src/lock/lock-watchdog.ts',
+  'lock-watchdog': 'packages/cli/src/data/lock/lock-watchdog.ts',
   'state-worker': 'packages/storage/src/lsm/jobs/state-worker.ts',
   'read-worker': 'packages/storage/src/lsm/prefetch/read-worker.ts',
   'script-worker': 'packages/gateway/src/scripts/script-worker.ts',

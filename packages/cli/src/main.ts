@@ -6,7 +6,7 @@ import nodeModule from 'node:module';
 const wantedMajor = 24;
 const major = Number(process.versions.node.split('.')[0]);
 if (major < wantedMajor) {
-  const { CommandFailure, failureOf, failureText } = await import('./failure.ts');
+  const { CommandFailure, failureOf, failureText } = await import('./framework/failure.ts');
   const message =
     `flotilla runs on Node ${wantedMajor} or newer, and this is Node ${process.versions.node}. ` +
     `Start it with: npx --yes node@${wantedMajor} ${process.argv.slice(1).join(' ')}`;
@@ -26,7 +26,7 @@ if (import.meta.url.endsWith('.ts')) {
 }
 
 const { run } = await import('./program.ts');
-const { withCompleteWrites } = await import('./output.ts');
+const { withCompleteWrites } = await import('./framework/output.ts');
 const { stdin, stderr, env } = process;
 const stdout = withCompleteWrites(process.stdout);
 process.exit(await run(process.argv.slice(2), { stdin, stdout, stderr, environment: env }));

@@ -1,7 +1,7 @@
 import { PassThrough, Readable, Writable } from 'node:stream';
 import { type Db, OverloadedError, UnavailableError } from '@flotilla/client';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { connector } from './connect.ts';
+import { connector } from './framework/connect.ts';
 import { inputOf, runInProcess } from './testing/run-in-process.ts';
 
 // Runs whole commands against a mock database.

@@ -1,15 +1,15 @@
 import { isService } from '@flotilla/server/internal/signal-policy';
-import type { Commands, Io } from './command-spec.ts';
-import { dataCommands } from './commands/data.ts';
-import { ownConnections } from './connections.ts';
-import { dispatch, outputFor, reported, SERVERS } from './dispatch.ts';
+import { dataCommands } from './data/commands.ts';
+import type { Commands, Io } from './framework/command-spec.ts';
+import { ownConnections } from './framework/connections.ts';
+import { dispatch, outputFor, reported, SERVERS } from './framework/dispatch.ts';
 
 const SERVICE_NOTES_WAIT_MS = 1_000;
 
 export const commands: Commands = {
   // Scripts run the key-value commands in loops, and a store keeps what it has loaded in memory.
   loadLikely: async (name) =>
-    name === 'store' ? [(await import('./commands/store.ts')).storeCommand] : dataCommands,
+    name === 'store' ? [(await import('./serve/store.ts')).storeCommand] : dataCommands,
   loadTable: async () => (await import('./command-table.ts')).commandTable,
 };
 

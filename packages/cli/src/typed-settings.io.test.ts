@@ -1,6 +1,6 @@
 import { environmentName, settingNames } from '@flotilla/server/config';
 import { expect, test } from 'vitest';
-import { misspeltVariables } from './misspelt-variables.ts';
+import { misspeltVariables } from './framework/misspelt-variables.ts';
 import { runInProcess } from './testing/run-in-process.ts';
 
 test.each([

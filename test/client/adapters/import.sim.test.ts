@@ -3,12 +3,12 @@ import type { Db, SavedRecord } from '@flotilla/client';
 import { reservedKeyOf } from '@flotilla/client/internal/part-layout';
 import { KeyvFlotilla } from '@flotilla/client/keyv';
 import { describe, expect, test } from 'vitest';
-import { reconcile } from '../../../packages/cli/src/restore/reconcile.ts';
 import {
   IncompleteValues,
   withImportLeases,
   withoutUnownedParts,
-} from '../../../packages/cli/src/transfer/large-values.ts';
+} from '../../../packages/cli/src/data/transfer/large-values.ts';
+import { reconcile } from '../../../packages/cli/src/recovery/restore/reconcile.ts';
 import { adapters, digest, intercept, large, openLevel, type Subject, withScene } from './fixture.ts';
 
 const [OLD, NEW] = [large('old'), large('new')];

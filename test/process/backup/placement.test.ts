@@ -10,7 +10,7 @@ import {
 } from '@flotilla/client';
 import { followStandby, planPromotion, promoteStandby } from '@flotilla/client/internal/standby';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
-import { temporaryFile } from '../../../packages/cli/src/restore/temporary-file.ts';
+import { temporaryFile } from '../../../packages/cli/src/recovery/source/temporary-file.ts';
 import { type PointFile, readPointFile } from '../../../packages/client/src/backup/points/point-file.ts';
 import { Cluster } from '../../support/process/cluster.ts';
 import { call } from '../../support/process/in-process.ts';

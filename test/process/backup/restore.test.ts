@@ -11,10 +11,10 @@ import {
 import { join } from 'node:path';
 import { connect } from '@flotilla/client';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { createBackup } from '../../../packages/cli/src/backup/create.ts';
-import { DirectoryStore } from '../../../packages/cli/src/backup/directory-store.ts';
-import { connector } from '../../../packages/cli/src/connect.ts';
-import { Output } from '../../../packages/cli/src/output.ts';
+import { connector } from '../../../packages/cli/src/framework/connect.ts';
+import { Output } from '../../../packages/cli/src/framework/output.ts';
+import { createBackup } from '../../../packages/cli/src/recovery/backup/create.ts';
+import { DirectoryStore } from '../../../packages/cli/src/recovery/destination/directory-store.ts';
 import { nextPoint, startArchiver, timesOf } from '../../support/process/archiver.ts';
 import { Cluster, devArgs } from '../../support/process/cluster.ts';
 import { runStep, stepsOf } from '../../support/process/guide-steps.ts';

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { openBackupStore } from '../../../packages/cli/src/backup/open-store.ts';
+import { openBackupStore } from '../../../packages/cli/src/recovery/destination/open-store.ts';
 import { removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
 import { endAll } from '../../support/process/running.ts';
 import { hasS3Server, startS3Server } from '../../support/process/s3-server.ts';

@@ -3,7 +3,7 @@ import { chmodSync, cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { shell } from '@flotilla/base';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { commandTree } from '../../../packages/cli/src/command-tree.ts';
+import { commandTree } from '../../../packages/cli/src/framework/command-tree.ts';
 import { commands } from '../../../packages/cli/src/program.ts';
 import { unpackFiles } from '../../compat/recorded-files.ts';
 import { Cluster } from '../../support/process/cluster.ts';

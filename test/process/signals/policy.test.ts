@@ -49,7 +49,7 @@ test('the manual has the table of the policy', () => {
 
 test('only the policy and separate programs listen for signals', () => {
   expect(sourcesWith(/process\.(on|once|addListener)\((?!'[a-z])|onShutdownSignal\(/)).toEqual([
-    'packages/cli/src/lock/lock-watchdog.ts',
+    'packages/cli/src/data/lock/lock-watchdog.ts',
     'packages/server/src/shutdown-signals.ts',
     'packages/server/src/signal-policy.ts',
     'packages/testkit/src/sim-main.ts',

@@ -11,7 +11,7 @@ import {
 import { promotedPolicy, promotionRefusal } from '@flotilla/wire/internal/promoted-policy';
 import { credentialsOf, revocationsOf, revokedBy } from '@flotilla/wire/internal/revocations';
 import { expect, test } from 'vitest';
-import { type RandomInt, seededRandom } from '../../../packages/cli/src/bench/random.ts';
+import { type RandomInt, seededRandom } from '../../../packages/cli/src/measure/bench/random.ts';
 import { type PolicyStep, policySteps } from '../../../packages/client/src/auth/policy-steps.ts';
 import { authCommands, changeAuth } from '../../../packages/controller/src/auth/change-auth.ts';
 import type { ControllerView } from '../../../packages/controller/src/commands/decision.ts';

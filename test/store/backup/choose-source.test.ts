@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { planRemoval, readModel } from '@flotilla/client/internal/timelines';
 import { beforeEach, expect, test } from 'vitest';
-import type { Destination } from '../../../packages/cli/src/backup/destination.ts';
+import type { Destination } from '../../../packages/cli/src/recovery/destination/destination.ts';
 import { writeManifest } from '../../../packages/client/src/backup/manifest.ts';
 import { newBackupId } from '../../../packages/client/src/backup/names.ts';
 import { newPointName, type PointName } from '../../../packages/client/src/backup/points/catalog.ts';

@@ -3,7 +3,7 @@ import { countChanges, openRestorePoint, readBackupPrefix } from '@flotilla/clie
 import { ClientCore } from '@flotilla/client/core';
 import { Op } from '@flotilla/wire';
 import { afterEach, expect, test, vi } from 'vitest';
-import { temporaryFile } from '../../../packages/cli/src/restore/temporary-file.ts';
+import { temporaryFile } from '../../../packages/cli/src/recovery/source/temporary-file.ts';
 import { Rig } from '../../support/store/archiver-rig.ts';
 
 vi.setConfig({ testTimeout: 120_000 });

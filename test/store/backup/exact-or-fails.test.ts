@@ -2,7 +2,7 @@ import { Prng } from '@flotilla/base';
 import { BackupError } from '@flotilla/client';
 import { readModel } from '@flotilla/client/internal/timelines';
 import { afterEach, expect, test, vi } from 'vitest';
-import { CommandFailure } from '../../../packages/cli/src/failure.ts';
+import { CommandFailure } from '../../../packages/cli/src/framework/failure.ts';
 import { choose, memoryDestination, prune } from '../../support/store/choose-source.ts';
 import { keysOf, openById, SharedDestination, type Site } from '../../support/store/shared-destination.ts';
 

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { type BackupStore, encryptedBackupStore } from '@flotilla/client';
 import { listBackups } from '@flotilla/client/internal/timelines';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { DirectoryStore } from '../../../packages/cli/src/backup/directory-store.ts';
-import { withKeyFile } from '../../../packages/cli/src/backup/keyed-destination.ts';
+import { DirectoryStore } from '../../../packages/cli/src/recovery/destination/directory-store.ts';
+import { withKeyFile } from '../../../packages/cli/src/recovery/destination/keyed-destination.ts';
 import { writeManifest } from '../../../packages/client/src/backup/manifest.ts';
 
 let plain: DirectoryStore;

@@ -1,8 +1,8 @@
 import { FlotillaError, Prng } from '@flotilla/base';
 import { backupStartTime, isBackupId, openBackup, openRestorePoint, readBackupInfo } from '@flotilla/client';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
-import type { Destination } from '../../../packages/cli/src/backup/destination.ts';
-import { CommandFailure } from '../../../packages/cli/src/failure.ts';
+import { CommandFailure } from '../../../packages/cli/src/framework/failure.ts';
+import type { Destination } from '../../../packages/cli/src/recovery/destination/destination.ts';
 import { readPointFile } from '../../../packages/client/src/backup/points/point-file.ts';
 import { Rig } from '../../support/store/archiver-rig.ts';
 import { choose, memoryDestination, prune } from '../../support/store/choose-source.ts';

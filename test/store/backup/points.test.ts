@@ -10,7 +10,7 @@ import { ClientCore, Journals, journalReads } from '@flotilla/client/core';
 import { hostTuning } from '@flotilla/host';
 import { limits, MoveStep } from '@flotilla/wire';
 import { afterEach, expect, test, vi } from 'vitest';
-import { temporaryFile } from '../../../packages/cli/src/restore/temporary-file.ts';
+import { temporaryFile } from '../../../packages/cli/src/recovery/source/temporary-file.ts';
 import { newPointName, type PointName } from '../../../packages/client/src/backup/points/catalog.ts';
 import { answerOf, finished } from '../../../packages/client/src/backup/points/journal-calls.ts';
 import { JournalTable } from '../../../packages/kv/src/backup/journal-table.ts';

@@ -1,6 +1,6 @@
 import { readModel } from '@flotilla/client/internal/timelines';
 import { afterEach, expect, test, vi } from 'vitest';
-import { chooseFirstPoint } from '../../../packages/cli/src/standby/first-point.ts';
+import { chooseFirstPoint } from '../../../packages/cli/src/recovery/standby/first-point.ts';
 import { choose, memoryDestination, prune } from '../../support/store/choose-source.ts';
 import { keysOf, openById } from '../../support/store/shared-destination.ts';
 import { type Site, Sites } from '../../support/store/standby-rig.ts';

@@ -3,7 +3,7 @@ import { DataGroup } from '@flotilla/kv';
 import { limits } from '@flotilla/wire';
 import { HASH_RULE, keyRule } from '@flotilla/wire/internal/extent';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { splitBytesOf } from '../../../packages/store/src/auto-split/policy.ts';
+import { splitBytesOf } from '../../../packages/store/src/splits/policy.ts';
 import { shardsOf } from '../../support/process/shards.ts';
 import { ClusterFixture } from '../../support/store/cluster.ts';
 import { DISK_BYTES } from '../../support/store/store.ts';

@@ -1,7 +1,7 @@
 import type { ControllerGroup } from '@flotilla/controller';
 import type { StatusPage } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import { automaticAction } from '../../../packages/cli/src/members/automatic-actions.ts';
+import { automaticAction } from '../../../packages/cli/src/cluster/members/automatic-actions.ts';
 import type { ClusterFixture } from '../../support/store/cluster.ts';
 import { expectMembers, sendAdmin, serving, write } from '../../support/store/membership.ts';
 

@@ -3,7 +3,7 @@ import type { Db } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { describe, expect, test, vi } from 'vitest';
-import { planLines } from '../../../packages/cli/src/text/recovery.ts';
+import { planLines } from '../../../packages/cli/src/recovery/offline/recovery-text.ts';
 import { ClusterFixture } from '../../support/store/cluster.ts';
 import { recover } from '../../support/store/recovery.ts';
 

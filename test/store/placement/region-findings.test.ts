@@ -1,7 +1,7 @@
 import type { Db } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
-import { sizeCluster } from '../../../packages/cli/src/advise/sizing.ts';
+import { sizeCluster } from '../../../packages/cli/src/monitor/advise/sizing.ts';
 
 const machines = { eu: ['s1', 's4'], us: ['s2', 's5'], ap: ['s3'], sa: ['s6'] };
 

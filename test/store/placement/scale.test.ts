@@ -1,8 +1,8 @@
 import { DISK_RESERVE_BYTES } from '@flotilla/base';
 import { testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
-import { scaleHints } from '../../../packages/cli/src/scale/advice.ts';
-import { planLines } from '../../../packages/cli/src/scale/text.ts';
+import { scaleHints } from '../../../packages/cli/src/cluster/scale/advice.ts';
+import { planLines } from '../../../packages/cli/src/cluster/scale/text.ts';
 import { type CopyStatus, StallDetector } from '../../../packages/client/src/scale/stall.ts';
 import { ClusterFixture, TWO_GROUPS } from '../../support/store/cluster.ts';
 

@@ -1,14 +1,14 @@
 import { EMPTY_CONFIG, replacementsAhead } from '@flotilla/controller';
 import { type ClusterConfig, features, newGroupRecord, type StatusProblem } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
-import { planExpansion } from '../../../packages/cli/src/advise/expansion.ts';
-import type { StoreOutlook } from '../../../packages/cli/src/advise/outlook.ts';
 import {
   placeGroups,
   placementWarnings,
   storesWithLoad,
-} from '../../../packages/cli/src/members/placement.ts';
-import { planRelocations } from '../../../packages/cli/src/members/relocations.ts';
+} from '../../../packages/cli/src/cluster/members/placement.ts';
+import { planRelocations } from '../../../packages/cli/src/cluster/members/relocations.ts';
+import { planExpansion } from '../../../packages/cli/src/monitor/advise/expansion.ts';
+import type { StoreOutlook } from '../../../packages/cli/src/monitor/advise/outlook.ts';
 import { drainTargets } from '../../../packages/client/src/scale/drain-targets.ts';
 import { goalOf, idsOf, type ScaleStatus } from '../../../packages/client/src/scale/goal.ts';
 import { ControllerHarness, storeRecord } from '../../../packages/controller/src/testing/harness.ts';

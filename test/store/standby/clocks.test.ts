@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { planLines } from '../../../packages/cli/src/standby/text.ts';
+import { planLines } from '../../../packages/cli/src/recovery/succession/text.ts';
 import { withPair } from '../../support/store/standby-rig.ts';
 
 const DAY_MS = 86_400_000;

@@ -1,7 +1,7 @@
 import { demoteCluster, followStandby, promoteStandby } from '@flotilla/client/internal/standby';
 import { readModel } from '@flotilla/client/internal/timelines';
 import { afterEach, expect, test, vi } from 'vitest';
-import { chooseFirstPoint } from '../../../packages/cli/src/standby/first-point.ts';
+import { chooseFirstPoint } from '../../../packages/cli/src/recovery/standby/first-point.ts';
 import { describeBackup } from '../../../packages/client/src/backup/ancestry.ts';
 import { SuccessionRecords } from '../../../packages/client/src/backup/succession/records.ts';
 import { choose } from '../../support/store/choose-source.ts';

@@ -1,7 +1,7 @@
 import { must } from '@flotilla/base';
 import { followStandby, planPromotion } from '@flotilla/client/internal/standby';
 import { afterEach, expect, test, vi } from 'vitest';
-import { clientProtocolMin } from '../../../packages/store/src/doubling/old-clients.ts';
+import { clientProtocolMin } from '../../../packages/store/src/splits/old-clients.ts';
 import { type Site, type SiteOptions, Sites } from '../../support/store/standby-rig.ts';
 
 afterEach(() => vi.restoreAllMocks());

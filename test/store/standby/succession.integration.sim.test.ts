@@ -3,7 +3,7 @@ import { Prng } from '@flotilla/base';
 import { demoteCluster, promoteStandby, undoDemotion } from '@flotilla/client/internal/standby';
 import { readModel } from '@flotilla/client/internal/timelines';
 import { afterEach, expect, test, vi } from 'vitest';
-import { chooseFirstPoint } from '../../../packages/cli/src/standby/first-point.ts';
+import { chooseFirstPoint } from '../../../packages/cli/src/recovery/standby/first-point.ts';
 import { memoryDestination, prune } from '../../support/store/choose-source.ts';
 import { type Site, Sites } from '../../support/store/standby-rig.ts';
 import { Bank } from '../../support/store/standby-workload.ts';

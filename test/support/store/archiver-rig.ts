@@ -12,7 +12,7 @@ import type { StoreNode } from '@flotilla/store';
 import { SimCluster } from '@flotilla/testkit/internal';
 import { entryFormats } from '@flotilla/wire';
 import { vi } from 'vitest';
-import { temporaryFile } from '../../../packages/cli/src/restore/temporary-file.ts';
+import { temporaryFile } from '../../../packages/cli/src/recovery/source/temporary-file.ts';
 import { memoryStore } from './memory-backup-store.ts';
 
 const STEP_MS = 20;

@@ -1,11 +1,11 @@
 import { PassThrough } from 'node:stream';
 import { encryptedBackupStore } from '@flotilla/client';
 import { planPrune, readModel } from '@flotilla/client/internal/timelines';
-import type { Destination } from '../../../packages/cli/src/backup/destination.ts';
-import { removeBackup } from '../../../packages/cli/src/backup/prune.ts';
-import type { Options } from '../../../packages/cli/src/flags.ts';
-import { Output } from '../../../packages/cli/src/output.ts';
-import { chooseSource } from '../../../packages/cli/src/restore/choose-source.ts';
+import type { Options } from '../../../packages/cli/src/framework/flags.ts';
+import { Output } from '../../../packages/cli/src/framework/output.ts';
+import { removeBackup } from '../../../packages/cli/src/recovery/backup/prune.ts';
+import type { Destination } from '../../../packages/cli/src/recovery/destination/destination.ts';
+import { chooseSource } from '../../../packages/cli/src/recovery/source/choose-source.ts';
 import { memoryStore } from './memory-backup-store.ts';
 
 export function memoryDestination(files: Map<string, Uint8Array>, keys?: readonly Uint8Array[]): Destination {

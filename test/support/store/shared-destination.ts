@@ -1,7 +1,7 @@
 import { must, utf8Decode } from '@flotilla/base';
 import { type Db, isBackupId, openBackup, openRestorePoint, type RestoreSource } from '@flotilla/client';
 import { vi } from 'vitest';
-import type { Destination } from '../../../packages/cli/src/backup/destination.ts';
+import type { Destination } from '../../../packages/cli/src/recovery/destination/destination.ts';
 import { runInSteps } from './archiver-rig.ts';
 import { memoryDestination } from './choose-source.ts';
 import { ClusterFixture } from './cluster.ts';

@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises';
-import { randomValue } from '../../../packages/cli/src/bench/random.ts';
+import { randomValue } from '../../../packages/cli/src/measure/bench/random.ts';
 
 export const VALUE_BYTES = 1024;
 const LINES_PER_WRITE = 1_000;

@@ -1,5 +1,5 @@
 import { must, utf8Encode } from '../../../packages/base/src/index.ts';
-import { randomValue } from '../../../packages/cli/src/bench/random.ts';
+import { randomValue } from '../../../packages/cli/src/measure/bench/random.ts';
 import { createBackup } from '../../../packages/client/src/backup/create-backup.ts';
 import type { BackupCut, BackupStore } from '../../../packages/client/src/backup/ports.ts';
 import { sharedHasher } from '../../../packages/client/src/shared-hasher.ts';

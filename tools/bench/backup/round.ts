@@ -1,6 +1,6 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { randomValue } from '../../../packages/cli/src/bench/random.ts';
+import { randomValue } from '../../../packages/cli/src/measure/bench/random.ts';
 import { connect } from '../../../packages/client/src/index.ts';
 import { outputOf } from '../../../test/support/process/application.ts';
 import { Cluster } from '../../../test/support/process/cluster.ts';

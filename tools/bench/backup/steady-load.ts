@@ -1,4 +1,4 @@
-import { randomValue, seededRandom } from '../../../packages/cli/src/bench/random.ts';
+import { randomValue, seededRandom } from '../../../packages/cli/src/measure/bench/random.ts';
 import type { Db } from '../../../packages/client/src/index.ts';
 import { atRate } from '../lib/open-loop.ts';
 import { type DataSet, VALUE_BYTES } from './data-set.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { formatCount } from '../../../packages/base/src/index.ts';
-import { benchKey } from '../../../packages/cli/src/bench/operations.ts';
+import { benchKey } from '../../../packages/cli/src/measure/bench/operations.ts';
 import type { Db } from '../../../packages/client/src/index.ts';
 import type { Checkout } from '../../../test/support/process/checkout.ts';
 import { Cluster } from '../../../test/support/process/cluster.ts';

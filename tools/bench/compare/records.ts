@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
-import { benchKey } from '../../../packages/cli/src/bench/operations.ts';
-import { randomValue } from '../../../packages/cli/src/bench/random.ts';
+import { benchKey } from '../../../packages/cli/src/measure/bench/operations.ts';
+import { randomValue } from '../../../packages/cli/src/measure/bench/random.ts';
 import type { Load } from '../lib/load.ts';
 
 /** The contents of a data set, by record number. */

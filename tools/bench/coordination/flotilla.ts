@@ -1,8 +1,8 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { Operations } from '../../../packages/cli/src/bench/operations.ts';
-import type { RandomInt } from '../../../packages/cli/src/bench/random.ts';
-import { needsPreload, workloads } from '../../../packages/cli/src/bench/workloads.ts';
+import { Operations } from '../../../packages/cli/src/measure/bench/operations.ts';
+import type { RandomInt } from '../../../packages/cli/src/measure/bench/random.ts';
+import { needsPreload, workloads } from '../../../packages/cli/src/measure/bench/workloads.ts';
 import type { Db, Watch } from '../../../packages/client/src/index.ts';
 import type { Store } from '../../../test/support/process/server.ts';
 import { shardOfKey } from '../../../test/support/process/shards.ts';

@@ -1,4 +1,4 @@
-import { Latencies } from '../../../packages/cli/src/bench/latencies.ts';
+import { Latencies } from '../../../packages/cli/src/measure/bench/latencies.ts';
 import type { Db } from '../../../packages/client/src/index.ts';
 import { closedLoop } from '../lib/closed-loop.ts';
 import type { Load, Timing } from '../lib/load.ts';

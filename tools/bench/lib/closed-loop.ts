@@ -1,5 +1,5 @@
-import { Latencies } from '../../../packages/cli/src/bench/latencies.ts';
-import { type RandomInt, seededRandom } from '../../../packages/cli/src/bench/random.ts';
+import { Latencies } from '../../../packages/cli/src/measure/bench/latencies.ts';
+import { type RandomInt, seededRandom } from '../../../packages/cli/src/measure/bench/random.ts';
 import type { Measurement, Timing } from './load.ts';
 
 /** Measures by the rules of the etcd driver. */

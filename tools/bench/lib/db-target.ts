@@ -1,6 +1,6 @@
-import type { BenchTarget } from '../../../packages/cli/src/bench/operations.ts';
-import { transfer } from '../../../packages/cli/src/bench/transfer.ts';
-import { WatchedPuts } from '../../../packages/cli/src/bench/watched-puts.ts';
+import type { BenchTarget } from '../../../packages/cli/src/measure/bench/operations.ts';
+import { transfer } from '../../../packages/cli/src/measure/bench/transfer.ts';
+import { WatchedPuts } from '../../../packages/cli/src/measure/bench/watched-puts.ts';
 import type { Db } from '../../../packages/client/src/index.ts';
 
 const EVENT_TIMEOUT_MS = 60_000;

@@ -2,7 +2,7 @@
 // writers, and moves between the groups.
 
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { randomValue } from '../../../packages/cli/src/bench/random.ts';
+import { randomValue } from '../../../packages/cli/src/measure/bench/random.ts';
 import { type ClientEvent, connect, type Db, EVENT_CHANNEL } from '../../../packages/client/src/index.ts';
 import { Cluster } from '../../../test/support/process/cluster.ts';
 import { settled, tagOf } from '../../../test/support/process/shards.ts';

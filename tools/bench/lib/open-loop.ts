@@ -1,4 +1,4 @@
-import { Latencies } from '../../../packages/cli/src/bench/latencies.ts';
+import { Latencies } from '../../../packages/cli/src/measure/bench/latencies.ts';
 import { pause } from '../../../test/support/process/waits.ts';
 
 /**

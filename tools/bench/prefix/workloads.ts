@@ -1,4 +1,4 @@
-import { randomValue, seededRandom } from '../../../packages/cli/src/bench/random.ts';
+import { randomValue, seededRandom } from '../../../packages/cli/src/measure/bench/random.ts';
 import type { Db } from '../../../packages/client/src/index.ts';
 import { expectRecords, type Records } from '../compare/records.ts';
 import type { Operation } from '../slices/generator.ts';

@@ -3,7 +3,7 @@
 //   npm run bench -- raft-backup
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { randomValue } from '../../../packages/cli/src/bench/random.ts';
+import { randomValue } from '../../../packages/cli/src/measure/bench/random.ts';
 import { openRaft, restoreRaft, type State } from '../../../packages/library/src/index.ts';
 import { temporaryDirectory } from '../../../test/support/process/resources.ts';
 import { withCleanUp } from '../lib/clean-up.ts';

@@ -1,7 +1,7 @@
 // One node of the benchmark of `flotilla/raft`. The first node leads, runs the callers and prints its results as JSON
 // events. The only argument is a `NodeTask` as JSON.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { randomValue } from '../../../packages/cli/src/bench/random.ts';
+import { randomValue } from '../../../packages/cli/src/measure/bench/random.ts';
 import type * as Library from '../../../packages/library/src/index.ts';
 import { closedLoop, type Step, warmUp } from '../lib/closed-loop.ts';
 import type { Load, Timing } from '../lib/load.ts';

@@ -1,5 +1,5 @@
-import { benchKey } from '../../../packages/cli/src/bench/operations.ts';
-import { randomValue, seededRandom } from '../../../packages/cli/src/bench/random.ts';
+import { benchKey } from '../../../packages/cli/src/measure/bench/operations.ts';
+import { randomValue, seededRandom } from '../../../packages/cli/src/measure/bench/random.ts';
 import type { Checkout } from '../../../test/support/process/checkout.ts';
 import { pause } from '../../../test/support/process/waits.ts';
 import { fill, measure } from '../compare/flotilla.ts';

@@ -1,9 +1,9 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { benchKey } from '../../../packages/cli/src/bench/operations.ts';
-import { randomValue, seededRandom } from '../../../packages/cli/src/bench/random.ts';
-import { MoveTracker } from '../../../packages/cli/src/moves/tracker.ts';
-import { combinedProgress } from '../../../packages/cli/src/text/moves.ts';
+import { combinedProgress } from '../../../packages/cli/src/cluster/config/move-text.ts';
+import { MoveTracker } from '../../../packages/cli/src/cluster/moves/tracker.ts';
+import { benchKey } from '../../../packages/cli/src/measure/bench/operations.ts';
+import { randomValue, seededRandom } from '../../../packages/cli/src/measure/bench/random.ts';
 import type { Db } from '../../../packages/client/src/index.ts';
 import { outputOf } from '../../../test/support/process/application.ts';
 import type { Checkout } from '../../../test/support/process/checkout.ts';

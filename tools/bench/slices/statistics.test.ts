@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { seededRandom } from '../../../packages/cli/src/bench/random.ts';
+import { seededRandom } from '../../../packages/cli/src/measure/bench/random.ts';
 import { percentile, type Ratio, ratioOf, type Series, sum, tQuantile } from './statistics.ts';
 
 const seriesOf = (...rounds: number[][]): Series => rounds.map((rates) => rates.map((rate) => [rate, 1]));

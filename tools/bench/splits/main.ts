@@ -3,7 +3,7 @@
 //   npm run bench -- splits [--size 64MiB] [--rounds 3] [--rate 1000] [--clients 4]
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
-import { randomValue, seededRandom } from '../../../packages/cli/src/bench/random.ts';
+import { randomValue, seededRandom } from '../../../packages/cli/src/measure/bench/random.ts';
 import { type ClusterConfig, connect, type Db } from '../../../packages/client/src/index.ts';
 import { Cluster } from '../../../test/support/process/cluster.ts';
 import { pause, until } from '../../../test/support/process/waits.ts';

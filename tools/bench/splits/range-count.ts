@@ -2,7 +2,7 @@
 //
 //   npm run bench -- range-count [--rounds 3] [--uncached]
 import assert from 'node:assert/strict';
-import { randomValue, seededRandom } from '../../../packages/cli/src/bench/random.ts';
+import { randomValue, seededRandom } from '../../../packages/cli/src/measure/bench/random.ts';
 import { connect, type Db } from '../../../packages/client/src/index.ts';
 import { Cluster } from '../../../test/support/process/cluster.ts';
 import { withCleanUp } from '../lib/clean-up.ts';

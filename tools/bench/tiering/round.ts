@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { must } from '../../../packages/base/src/index.ts';
-import { randomValue } from '../../../packages/cli/src/bench/random.ts';
+import { randomValue } from '../../../packages/cli/src/measure/bench/random.ts';
 import { connect, type Db } from '../../../packages/client/src/index.ts';
 import { Cluster, type ClusterOptions } from '../../../test/support/process/cluster.ts';
 import { Destination } from '../../../test/support/process/destination.ts';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { benchKey } from '../../../packages/cli/src/bench/operations.ts';
-import { randomValue } from '../../../packages/cli/src/bench/random.ts';
+import { benchKey } from '../../../packages/cli/src/measure/bench/operations.ts';
+import { randomValue } from '../../../packages/cli/src/measure/bench/random.ts';
 import { expectRecords } from '../compare/records.ts';
 import { serveJobs } from '../slices/generator.ts';
 import { keyAfter, RECORD_BYTES, type Request, recordKey, requestAt, SMALL_VALUE_BYTES } from './trace.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { randomValue } from '../../../packages/cli/src/bench/random.ts';
+import { randomValue } from '../../../packages/cli/src/measure/bench/random.ts';
 import { ownedCounts, settled } from '../../../test/support/process/shards.ts';
 import { loadOnce } from '../compare/data-set.ts';
 import { fill, fillAndCompact } from '../compare/flotilla.ts';

@@ -1,4 +1,4 @@
-import { seededRandom } from '../../../packages/cli/src/bench/random.ts';
+import { seededRandom } from '../../../packages/cli/src/measure/bench/random.ts';
 import { scrambledZipfian, zipfian } from './distributions.ts';
 
 /** Generates the requests of the YCSB core workloads. replay.ts sends them to Flotilla, and etcd/replay.go to etcd. */

@@ -1,11 +1,11 @@
 import { readdir } from 'node:fs/promises';
 import type { KeyInfo } from '@flotilla/client';
 import { resolvePath } from '@flotilla/server/texts';
-import type { Context } from '../command-spec.ts';
-import { candidatesFor } from '../completion/candidates.ts';
-import type { Connections } from '../connections.ts';
-import type { Globals } from '../globals.ts';
-import { printable } from '../text/bytes.ts';
+import type { Context } from '../framework/command-spec.ts';
+import type { Connections } from '../framework/connections.ts';
+import type { Globals } from '../framework/globals.ts';
+import { printable } from '../framework/text/bytes.ts';
+import { candidatesFor } from './completion/candidates.ts';
 import { escapeText, splitLine, withoutProgram } from './split-line.ts';
 
 const KEYS_MAX = 100;

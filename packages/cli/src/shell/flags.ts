@@ -1,4 +1,4 @@
-import type { Flags, OptionsOf } from '../flags.ts';
+import type { Flags, OptionsOf } from '../framework/flags.ts';
 
 export const shellFlags = {
   history: ['--no-history', 'do not read or write the history file'],

@@ -10,12 +10,12 @@ import {
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { shellWord, withPath } from '@flotilla/base';
-import { readTokens } from '../auth/token-files.ts';
-import type { Context } from '../command-spec.ts';
-import { commandTree } from '../command-tree.ts';
-import { messageOf } from '../failure.ts';
-import { variable } from '../globals.ts';
-import { parseWords } from '../words.ts';
+import type { Context } from '../framework/command-spec.ts';
+import { commandTree } from '../framework/command-tree.ts';
+import { messageOf } from '../framework/failure.ts';
+import { variable } from '../framework/globals.ts';
+import { readTokens } from '../framework/token-files.ts';
+import { parseWords } from '../framework/words.ts';
 
 export const HISTORY_LINES = 1_000;
 const MODE = 0o600;

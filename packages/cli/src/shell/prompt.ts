@@ -1,5 +1,5 @@
 import { createInterface, type Interface } from 'node:readline/promises';
-import type { Io } from '../command-spec.ts';
+import type { Io } from '../framework/command-spec.ts';
 import { HISTORY_LINES } from './history.ts';
 
 /** Returns the completions of a line, and the end of the line that they replace. */

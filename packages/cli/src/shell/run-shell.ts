@@ -1,9 +1,9 @@
 import { exitCodeAfter, forwardStopSignals } from '@flotilla/server/internal/signal-policy';
-import type { Context } from '../command-spec.ts';
-import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
-import type { GlobalOptions } from '../globals.ts';
-import { openInput, STANDARD_INPUT } from '../stdin.ts';
-import { readLines } from '../transfer/line-reader.ts';
+import { readLines } from '../data/transfer/line-reader.ts';
+import type { Context } from '../framework/command-spec.ts';
+import { CommandFailure, ExitCode, QuietExit } from '../framework/failure.ts';
+import type { GlobalOptions } from '../framework/globals.ts';
+import { openInput, STANDARD_INPUT } from '../framework/stdin.ts';
 import { completeLine } from './complete-line.ts';
 import type { ShellOptions } from './flags.ts';
 import { History } from './history.ts';

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Db } from '@flotilla/client';
-import { type Connections, ownConnections } from '../connections.ts';
-import type { Globals } from '../globals.ts';
+import { type Connections, ownConnections } from '../framework/connections.ts';
+import type { Globals } from '../framework/globals.ts';
 
 function settingsOf(
   { endpoints, clusterId, access, region, timeoutGiven }: Globals,

@@ -5,14 +5,14 @@ import { Writable } from 'node:stream';
 import { shellWord } from '@flotilla/base';
 import { ClosedError, type Db, UnavailableError } from '@flotilla/client';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { Context } from '../command-spec.ts';
 import { commandTable } from '../command-table.ts';
-import { answerScript } from '../completion/answer.ts';
-import { connector } from '../connect.ts';
-import { readGlobals } from '../globals.ts';
+import type { Context } from '../framework/command-spec.ts';
+import { connector } from '../framework/connect.ts';
+import { readGlobals } from '../framework/globals.ts';
 import { commands } from '../program.ts';
 import { inputOf, runInProcess } from '../testing/run-in-process.ts';
 import { completeLine } from './complete-line.ts';
+import { answerScript } from './completion/answer.ts';
 import { History } from './history.ts';
 import { argumentsOf, escapeText } from './split-line.ts';
 

@@ -1,4 +1,4 @@
-import { CommandFailure } from '../failure.ts';
+import { CommandFailure } from '../framework/failure.ts';
 
 /** Splits a line into words with the quoting rules of a POSIX shell, but expands nothing. */
 

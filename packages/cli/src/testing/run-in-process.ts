@@ -1,5 +1,5 @@
 import { Readable, Writable } from 'node:stream';
-import type { Io } from '../command-spec.ts';
+import type { Io } from '../framework/command-spec.ts';
 import { run } from '../program.ts';
 
 /** The result of a command run inside the test process. */

@@ -1,4 +1,4 @@
-import type { StatusInput } from '../text/status.ts';
+import type { StatusInput } from '../monitor/health/status-text.ts';
 
 /** Status fixtures for a healthy cluster with three stores and two data groups. */
 

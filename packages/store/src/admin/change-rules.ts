@@ -10,7 +10,7 @@ import {
 } from '@flotilla/wire';
 import { ClusterView } from '../background/cluster-view.ts';
 import { obstacleTo } from '../background/obstacles.ts';
-import { doublingEstimate, doublingProblem, splitProblem } from '../doubling/doubling-check.ts';
+import { doublingEstimate, doublingProblem, splitProblem } from '../splits/doubling-check.ts';
 import { creationProblem } from './creation-check.ts';
 import { drainCommand } from './drain-command.ts';
 import { learnerRemovalProblem } from './learners-check.ts';

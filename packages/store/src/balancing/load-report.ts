@@ -14,9 +14,9 @@ import {
   type ValueOf,
 } from '@flotilla/wire/layout';
 import { type LoadMeter, RECENT_SAMPLES, SAMPLE_MS } from '../admin/status/load-meter.ts';
-import { splitBytesOf } from '../auto-split/policy.ts';
 import { type DataReplica, isClosed, ledGroups } from '../node/data-replicas.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
+import { splitBytesOf } from '../splits/policy.ts';
 
 /** Small operations per second. Less is no burden for a store, however uneven. */
 export const BUSY_WORK = 500;

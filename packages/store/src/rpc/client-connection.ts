@@ -29,8 +29,8 @@ import { PongTag } from '@flotilla/wire/internal/pongs';
 import type { Access } from '../auth/access.ts';
 import { assignSession } from '../auth/session-owner.ts';
 import type { ConfigChange } from '../config/holder.ts';
-import { clientProtocolMin, oldClientRefusal } from '../doubling/old-clients.ts';
 import type { ClientEnd, RelayedClient } from '../relay/tunnel-ends.ts';
+import { clientProtocolMin, oldClientRefusal } from '../splits/old-clients.ts';
 import type { Backlog, BackloggedClient } from './backlog.ts';
 import { allocateReply, isUnshared, recycleReply } from './reply-buffers.ts';
 

@@ -1,12 +1,7 @@
 import { formatBytes, formatCount, formatList } from '@flotilla/base';
 import { limits, type StatusProblem } from '@flotilla/wire';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
-import {
-  HEAT_SHARDS_MAX,
-  splitBytesOf,
-  type UnsplitReason,
-  unsplitReasons,
-} from '../../auto-split/policy.ts';
+import { HEAT_SHARDS_MAX, splitBytesOf, type UnsplitReason, unsplitReasons } from '../../splits/policy.ts';
 import { shardReports } from '../moves/move-plan.ts';
 import { unsplitShards } from '../status/unsplit.ts';
 import type { FindingContext } from './context.ts';

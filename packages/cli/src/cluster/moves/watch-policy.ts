@@ -1,0 +1,50 @@
+import { type ClusterConfig, type ClusterPolicy, watchPolicyOf } from '@flotilla/client';
+import { durationText, parseBytes, parseDuration, sizeText } from '@flotilla/server/texts';
+import { positive } from '../../framework/arguments.ts';
+import type { Flags, OptionsOf } from '../../framework/flags.ts';
+
+/** The part of `flotilla policy` that concerns watches. */
+
+/** The first format with these settings. */
+const FORMAT_MIN = 3;
+
+export const watchFlags = {
+  watchRetention: [
+    '--watch-retention <time>',
+    'how long the events of watches are kept',
+    { parse: positive(parseDuration, '15m') },
+  ],
+  watchHistory: [
+    '--watch-history <size>',
+    'maximum size of the events that each group keeps',
+    { parse: positive(parseBytes, '1GiB') },
+  ],
+  watchFeeds: [
+    '--watch-feeds <n>',
+    'maximum keys, and likewise prefixes, that one user watches in a shard',
+    { parse: positive(Number, '20000') },
+  ],
+} as const satisfies Flags;
+
+export function watchSettingsOf({
+  watchRetention,
+  watchHistory,
+  watchFeeds,
+}: OptionsOf<typeof watchFlags>): Partial<ClusterPolicy> {
+  return {
+    ...(watchRetention === undefined ? {} : { watchRetentionMs: watchRetention }),
+    ...(watchHistory === undefined ? {} : { watchRetentionBytes: watchHistory }),
+    ...(watchFeeds === undefined ? {} : { watchFeeds }),
+  };
+}
+
+/** The settings in force, including defaults. A cluster of an earlier format has fixed limits, and no lines. */
+export function watchPolicyLines(config: ClusterConfig): readonly string[] {
+  if ((config.format ?? 1) < FORMAT_MIN) return [];
+  const { retentionMs, retentionBytes, prefixFeeds } = watchPolicyOf(config);
+  return [
+    `watch-retention ${durationText(retentionMs)}`,
+    `watch-history ${sizeText(retentionBytes)}`,
+    `watch-feeds ${prefixFeeds}`,
+  ];
+}

@@ -1,0 +1,93 @@
+import { formatBytes, formatList } from '@flotilla/base';
+import type { Db, ScalePlan, ScaleTarget } from '@flotilla/client';
+import { storesOrNodesOf } from '../../framework/arguments.ts';
+import { type Context, defineCommand } from '../../framework/command-spec.ts';
+import { rejectFlags } from '../../framework/flags.ts';
+import { interrupted, untilSignal } from '../../framework/signals/until-signal.ts';
+import { WaitProgress } from '../../framework/text/wait-progress.ts';
+import { type ScaleOptions, scaleFlags, scalerFlags } from './flags.ts';
+import { outcomeText, planLines, replicationLines, stepText } from './text.ts';
+
+function targetOf(options: ScaleOptions): ScaleTarget {
+  return {
+    without: storesOrNodesOf(options.without ?? [], '--without'),
+    groups: options.groups,
+  };
+}
+
+async function follow(
+  { output }: Context,
+  { admin }: Db,
+  target: ScaleTarget,
+  signal: AbortSignal,
+): Promise<ScalePlan> {
+  const progress = new WaitProgress(output, 'move');
+  let [total, totalBytes] = [0, 0];
+  try {
+    return await admin.scale({
+      ...target,
+      signal,
+      onStep(step) {
+        progress.clear();
+        output.note(stepText(step));
+      },
+      onProgress({ copies, bytes, obstacle }) {
+        if (totalBytes === 0 && bytes > 0) progress.note(`about ${formatBytes(bytes)} to copy`);
+        total = Math.max(total, copies);
+        totalBytes = Math.max(totalBytes, bytes);
+        const done = total - copies;
+        const share = done / Math.max(1, total);
+        progress.update({
+          done,
+          total,
+          share,
+          bytes: Math.round(share * totalBytes),
+          obstacle: obstacle && `waiting: ${obstacle}`,
+        });
+      },
+    });
+  } catch (error) {
+    throw signal.aborted
+      ? interrupted('started steps continue: run the same command again to finish')
+      : error;
+  } finally {
+    progress.clear();
+  }
+}
+
+function resultLines(result: ScalePlan): string[] {
+  const { steps, emptied, notes } = result;
+  const state = outcomeText(result);
+  const stop = `empty: ${formatList(emptied)}. Shut down each, then run: flotilla forget ${emptied.join(' ')}`;
+  return [
+    ...replicationLines(result, 'gave'),
+    steps.length === 0 ? `nothing left to change: ${state}` : `scaled to ${state}`,
+    ...(emptied.length === 0 ? [] : [stop]),
+    ...notes.map((note) => `note: ${note}`),
+  ];
+}
+
+export const scaleCommand = defineCommand({
+  usage: 'scale',
+  summary: 'spread data and leaders evenly over all stores, or empty some of them',
+  examples: ['scale --plan', 'scale --without s4'],
+  flags: scaleFlags,
+  ignores: (name, _args, { statefulset, groups }) =>
+    statefulset !== undefined && name === 'groups' && groups === '',
+  async run(context, _args, options) {
+    if (options.statefulset !== undefined) {
+      const { serveScaler } = await import('./kubernetes/serve.ts');
+      return serveScaler(context, options.statefulset, options);
+    }
+    rejectFlags(options, scalerFlags, 'needs --statefulset');
+    const { output } = context;
+    const target = targetOf(options);
+    const isDryRun = options.plan;
+    const database = await context.database();
+    const result = isDryRun
+      ? await database.admin.scale({ ...target, plan: true })
+      : await untilSignal((signal) => follow(context, database, target, signal));
+    if (output.json) await output.value(result);
+    else await output.line((isDryRun ? planLines : resultLines)(result).join('\n'));
+  },
+});

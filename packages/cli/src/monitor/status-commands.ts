@@ -1,0 +1,120 @@
+import { parseDuration } from '@flotilla/server/texts';
+import { scaleAdvice } from '../cluster/scale/advice.ts';
+import { type CommandSpec, defineCommand } from '../framework/command-spec.ts';
+import { CommandFailure, ExitCode, QuietExit } from '../framework/failure.ts';
+import { untilSignal } from '../framework/signals/until-signal.ts';
+import { backupAdvice } from './health/backup-advice.ts';
+import { balancingAdvice } from './health/balancing-advice.ts';
+import { contentionAdvice } from './health/contended-keys.ts';
+import { doctorLines } from './health/doctor-text.ts';
+import { hotShardAdvice } from './health/hot-shard.ts';
+import { pinAdvice } from './health/pin-advice.ts';
+import { exitCodes, type StatusInput, statusLines } from './health/status-text.ts';
+import { topLines } from './health/top-text.ts';
+import { watchTop } from './health/watch-top.ts';
+
+/** Commands that report cluster health. */
+
+function exitAs({ health }: Pick<StatusInput, 'health'>): void {
+  if (exitCodes[health] !== ExitCode.done) throw new QuietExit(exitCodes[health]);
+}
+
+const status = defineCommand({
+  usage: 'status',
+  summary: 'show cluster health, stores and groups; exits 2 if degraded, 3 if unavailable',
+  examples: ['status', 'status --json'],
+  async run(context) {
+    const { output } = context;
+    const database = await context.database();
+    const { checkedStatus } = await import('./health/checked-status.ts');
+    const found = await checkedStatus(context, database);
+    if (output.json) await output.value(found);
+    else for (const line of statusLines(found)) await output.line(line);
+    exitAs(found);
+  },
+});
+
+const doctor = defineCommand({
+  usage: 'doctor',
+  summary: 'diagnose problems and suggest fixes',
+  examples: ['doctor', 'doctor --json'],
+  async run(context) {
+    const { output } = context;
+    const database = await context.database();
+    const { checkedStatus } = await import('./health/checked-status.ts');
+    const cluster = await checkedStatus(context, database);
+    const advice = await hotShardAdvice(cluster, (shard) => database.admin.sampleKeys(shard));
+    // Stores of 0.2.0 have no such method, and the other findings do not depend on it.
+    const contended = await database.admin.contendedKeys().catch(() => []);
+    const { ownExpiryProblems } = await import('./health/own-expiry.ts');
+    const own = ownExpiryProblems(context.globals.access);
+    const found = {
+      ...cluster,
+      problems: [
+        ...cluster.problems,
+        ...own,
+        ...advice,
+        ...(await balancingAdvice(database.admin, cluster)),
+        ...(await pinAdvice(database.admin, cluster)),
+        ...contentionAdvice(contended),
+        ...(await scaleAdvice(database, cluster)),
+        ...(await backupAdvice(database, cluster)),
+      ],
+    };
+    if (output.json) for (const problem of found.problems) await output.value(problem);
+    else for (const line of doctorLines(found)) await output.line(line);
+    exitAs(found);
+  },
+});
+
+const INTERVAL_MS_MIN = 100;
+/** A timer with a longer delay fires immediately. */
+const INTERVAL_MS_MAX = 2 ** 31 - 1;
+
+function intervalOf(text: string): number {
+  const ms = parseDuration(text);
+  if (ms > INTERVAL_MS_MAX) throw new CommandFailure(`--interval: "${text}" is too long: use 24d or less`);
+  if (ms >= INTERVAL_MS_MIN) return ms;
+  throw new CommandFailure(`--interval: "${text}" is too short: use ${INTERVAL_MS_MIN}ms or more`);
+}
+
+const top = defineCommand({
+  usage: 'top',
+  summary: 'monitor stores, users, groups and the busiest shards; with --json, one line per refresh',
+  examples: ['top', 'top --interval 5s --json'],
+  flags: { interval: ['--interval <time>', 'refresh interval', { default: '1s', parse: intervalOf }] },
+  async run(context, _args, options) {
+    const { output } = context;
+    const intervalMs = options.interval;
+    const database = await context.database();
+    const { terminal, json } = output;
+    if (terminal === undefined && !json) {
+      // The output is redirected, so print once.
+      const found = await database.admin.status();
+      for (const line of topLines(found, {
+        columns: Number.POSITIVE_INFINITY,
+        rows: Number.POSITIVE_INFINITY,
+      })) {
+        await output.line(line);
+      }
+      return;
+    }
+    await untilSignal((signal) =>
+      watchTop(
+        {
+          signal,
+          poll: () => database.admin.status({ signal }),
+          intervalMs,
+          isOutputOpen: () => !output.closed,
+        },
+        terminal ??
+          (async (found) => {
+            await output.value({ atMs: Date.now(), ...found });
+            await output.flush();
+          }),
+      ),
+    );
+  },
+});
+
+export const healthCommands: readonly CommandSpec[] = [status, top, doctor];

@@ -1,0 +1,26 @@
+import { IncompleteValues } from '../../data/transfer/large-values.ts';
+import { dumpFields } from '../../data/transfer/record.ts';
+import type { Output } from '../../framework/output.ts';
+import { readSource } from '../source/read-source.ts';
+import { RecordSorter } from '../source/record-sorter.ts';
+import type { SourceSelection } from '../source/source-flags.ts';
+
+/** Prints the records of a backup as `dump` would have at its instant. A corrupt backup prints nothing. */
+export async function dumpFromBackup(
+  dest: string,
+  prefix: Uint8Array,
+  options: SourceSelection,
+  output: Output,
+): Promise<void> {
+  using sorter = new RecordSorter();
+  await readSource(output, dest, options, { prefix, take: (records) => sorter.add(records) });
+  const incomplete = new IncompleteValues();
+  for await (const batch of sorter.sorted()) {
+    for (const record of batch) {
+      if (output.closed) return;
+      incomplete.add(record.key, record.value, record.expiresAt);
+      await output.value(dumpFields(record));
+    }
+  }
+  incomplete.checkDump();
+}

@@ -1,0 +1,93 @@
+import type { Db, KeyRecord, ReadOptions, SavedRecord } from '@flotilla/client';
+import { IncompleteValues, withoutUnownedParts } from '../../data/transfer/large-values.ts';
+import { dumpFields } from '../../data/transfer/record.ts';
+import type { Context } from '../../framework/command-spec.ts';
+import { failureOf } from '../../framework/failure.ts';
+
+/** The expiry times of one batch are read concurrently. */
+const BATCH_RECORDS = 512;
+const BATCH_BYTES = 4 * 1024 * 1024;
+
+/** Scans with TTLs. If a store is too old to report them, continues without. */
+async function* dumpedRecords(
+  database: Db,
+  prefix: Uint8Array,
+  { globals, output }: Context,
+): AsyncGenerator<KeyRecord> {
+  let after: Uint8Array | undefined;
+  try {
+    for await (const record of database.scan({ prefix, withTtl: true, ...globals.read })) {
+      after = record.keyBytes;
+      yield record;
+    }
+  } catch (error) {
+    if (failureOf(error).report.code !== 'FLOTILLA_UNSUPPORTED') throw error;
+    const message = 'the dump omits expiry times, because some stores are too old to report them';
+    output.warn(message);
+    yield* database.scan({ prefix, ...(after === undefined ? {} : { after }), ...globals.read });
+  }
+}
+
+function endOf(ttl: number | undefined, now: number): number {
+  return ttl !== undefined && Number.isFinite(ttl) ? now + ttl : 0;
+}
+
+/** Reads a value and its TTL atomically. This asks every shard, and the expiry is early by up to the duration of the call. */
+async function scanOne(database: Db, key: Uint8Array, read: ReadOptions): Promise<SavedRecord | undefined> {
+  const now = Date.now();
+  for await (const { keyBytes, value, ttl } of database.scan({
+    prefix: key,
+    limit: 1,
+    withTtl: true,
+    ...read,
+  }))
+    if (keyBytes.length === key.length) return { key, value, expiresAt: endOf(ttl, now) };
+  return undefined;
+}
+
+/**
+ * Reads the time at which a scanned record expires. Its TTL counts from the read of its page, which can be long ago if the
+ * output is slow. Returns undefined if the record is gone.
+ */
+async function withExpiry(
+  database: Db,
+  scanned: KeyRecord,
+  read: ReadOptions,
+): Promise<SavedRecord | undefined> {
+  const key = scanned.keyBytes;
+  if (!Number.isFinite(scanned.ttl)) return { key, value: scanned.value, expiresAt: 0 };
+  const expiry = await database.expiry(key, read);
+  if (expiry === undefined) return undefined;
+  // A value must not get the expiry of another version.
+  const record = expiry.version === scanned.version ? scanned : await database.get(key, read);
+  if (record === undefined) return undefined;
+  if (record.version !== expiry.version) return scanOne(database, key, read);
+  return { key, value: record.value, expiresAt: expiry.at ?? endOf(expiry.ttl, Date.now()) };
+}
+
+/** Prints the records of a prefix in key order. */
+export async function dumpFromCluster(database: Db, prefix: Uint8Array, context: Context): Promise<void> {
+  const { output, globals } = context;
+  const batch: KeyRecord[] = [];
+  const incomplete = new IncompleteValues();
+  const isDumped = withoutUnownedParts();
+  let bytes = 0;
+  const print = async (): Promise<void> => {
+    bytes = 0;
+    const records = await Promise.all(
+      batch.splice(0).map((each) => withExpiry(database, each, globals.read)),
+    );
+    for (const record of records) {
+      if (record === undefined || !isDumped(record.key)) continue;
+      incomplete.add(record.key, record.value, record.expiresAt);
+      await output.value(dumpFields(record));
+    }
+  };
+  for await (const record of dumpedRecords(database, prefix, context)) {
+    bytes += record.value.length;
+    if (batch.push(record) === BATCH_RECORDS || bytes >= BATCH_BYTES) await print();
+    if (output.closed) return;
+  }
+  await print();
+  incomplete.checkDump();
+}

@@ -1,0 +1,37 @@
+import { startsWithBytes } from '@flotilla/base';
+import { exportRecords, withColdValues, withOfflineDirectory } from '@flotilla/server/recovery';
+import { resolveDataPath } from '@flotilla/server/texts';
+import { dumpFields } from '../../data/transfer/record.ts';
+import { ExitCode, QuietExit } from '../../framework/failure.ts';
+import { warnOfOtherDirectories } from '../../framework/other-directories.ts';
+import type { Output } from '../../framework/output.ts';
+
+/** Prints the records of a stopped store as `dump` does. Exits with 2 if corruption or the object store withheld any. */
+export async function dumpFromDisk(
+  directory: string,
+  prefix: Uint8Array,
+  includeStale: boolean,
+  output: Output,
+): Promise<void> {
+  let isCorrupt = false;
+  const note = (message: string): void => output.warn(message);
+  const damage = (message: string): void => {
+    isCorrupt = true;
+    note(message);
+  };
+  await withOfflineDirectory(resolveDataPath(directory), async ({ path, store }) => {
+    warnOfOtherDirectories(path, output);
+    const nowMs = Date.now();
+    function* selected(): ReturnType<typeof exportRecords> {
+      for (const record of exportRecords(store, { note, damage }, { includeStale })) {
+        const isLive = record.expiresAt === 0 || record.expiresAt > nowMs;
+        if (isLive && startsWithBytes(record.key, prefix)) yield record;
+      }
+    }
+    for await (const record of withColdValues(selected(), store, damage)) {
+      if (output.closed) break;
+      await output.value(dumpFields(record));
+    }
+  });
+  if (isCorrupt) throw new QuietExit(ExitCode.degraded);
+}

@@ -1,0 +1,561 @@
+import { PassThrough, Readable } from 'node:stream';
+import { gzipSync } from 'node:zlib';
+import { ConflictError, type Db, KeyRecord, UnsupportedError, type WriteOptions } from '@flotilla/client';
+import fc from 'fast-check';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { LINE_BYTES_MAX } from '../../data/transfer/line-reader.ts';
+import { connector } from '../../framework/connect.ts';
+import { runInProcess } from '../../testing/run-in-process.ts';
+
+const NOW = Date.parse('2030-01-01T00:00:00Z');
+const values = new Map<string, string>();
+const ttls = new Map<string, number | undefined>();
+const scan = vi.fn<Db['scan']>();
+const get = vi.fn<Db['get']>();
+const expiry = vi.fn<Db['expiry']>();
+
+async function put(key: Uint8Array, value: Uint8Array, conditions: WriteOptions = {}): Promise<void> {
+  const name = Buffer.from(key).toString();
+  if (conditions.ifAbsent && values.has(name)) throw new ConflictError(name, 0, 1);
+  values.set(name, Buffer.from(value).toString());
+  ttls.set(name, conditions.ttl);
+}
+
+beforeEach(() => {
+  vi.spyOn(Date, 'now').mockReturnValue(NOW);
+  vi.spyOn(connector, 'open').mockResolvedValue({
+    put,
+    scan,
+    get,
+    expiry,
+    close: async () => {},
+  } as unknown as Db);
+});
+afterEach(() => void vi.restoreAllMocks());
+
+async function load(input: string | Buffer, flags: readonly string[] = [], chunkBytes = 65_536) {
+  values.clear();
+  ttls.clear();
+  const bytes = Buffer.from(input);
+  const chunks = [];
+  for (let at = 0; at < bytes.length; at += chunkBytes) chunks.push(bytes.subarray(at, at + chunkBytes));
+  const result = await runInProcess(['load', '-', ...flags], { stdin: Readable.from(chunks) });
+  return { ...result, stored: Object.fromEntries(values) };
+}
+
+const records = [
+  { key: '007', value: 'Zoë, "Z"\r\n€' },
+  { key: 'b', value: '1.50' },
+];
+const expected = Object.fromEntries(records.map(({ key, value }) => [key, value]));
+const jsonLines = records.map((record) => `${JSON.stringify(record)}\n`).join('');
+const csv = 'key,value\r\n007,"Zoë, ""Z""\r\n€"\r\nb,1.50\r\n';
+const kvs = records.map(({ key, value }) => ({
+  key: Buffer.from(key).toString('base64'),
+  create_revision: 2,
+  mod_revision: 2,
+  version: 1,
+  value: Buffer.from(value).toString('base64'),
+}));
+const etcd = { header: { cluster_id: 1, revision: 3 }, kvs, count: 2 };
+const consul = records.map(({ key }, at) => ({ key, flags: 0, value: kvs[at]?.value }));
+const consulLines = consul.map((entry) => JSON.stringify(entry)).join('\n');
+const border = '+------+-------+\n';
+const box = `${border}| key  | value |\n${border}| a    | "x"   |\n${border}`;
+const copy = 'key\tvalue\ttime\na\t"1\\t2\\r\\n"\t\\N\nb\\\\\t\\\\N\t\\N\n';
+const etcdLines = kvs.map((pair) => JSON.stringify(pair)).join('\n');
+
+test.each<[string, string | Buffer, ...string[]]>([
+  ['JSON Lines', jsonLines],
+  ['an array', JSON.stringify(records)],
+  ['an indented array with a byte order mark', `\ufeff${JSON.stringify(records, undefined, 2)}`],
+  ['indented objects', records.map((record) => JSON.stringify(record, undefined, 2)).join('\n')],
+  ['CSV', csv],
+  ['CSV with semicolons', 'sep=;\nValue;Key;\n"Zoë, ""Z""\r\n€";007;\n;;\n1.50;b'],
+  ['CSV with spaces', 'key, value\n007, "Zoë, ""Z""\r\n€"\nb, 1.50\n'],
+  ['TSV in UTF-16', Buffer.from('\ufeffkey\tvalue\r007\t"Zoë, ""Z""\r\n€"\rb\t1.50', 'utf16le')],
+  ['big-endian UTF-16 without a mark', Buffer.from(jsonLines, 'utf16le').swap16()],
+  ['Windows-1252', Buffer.from(csv.replace('€', '\x80'), 'latin1'), '--encoding', 'windows-1252'],
+  ['gzip', gzipSync(csv)],
+  [
+    'named columns',
+    csv.replace('key,value', 'ID,Full name'),
+    '--key-field',
+    'id',
+    '--value-field',
+    'full_name',
+  ],
+  ['an etcd response', JSON.stringify(etcd)],
+  ['an indented etcd response', JSON.stringify(etcd, undefined, 2)],
+  ['a map', JSON.stringify(expected), '--format', 'map'],
+  ['a Consul export', JSON.stringify(consul, undefined, '\t'), '--format', 'consul'],
+  ['records from Consul', consulLines, '--format', 'consul'],
+  ['records from etcd', etcdLines, '--format', 'etcd'],
+])('%s is loaded whatever the chunk size', async (_name, input, ...flags) => {
+  for (const chunkBytes of [1, 7, 65_536]) {
+    const { code, err, stored } = await load(input, flags, chunkBytes);
+    expect({ code, err, stored }).toEqual({ code: 0, err: '', stored: expected });
+  }
+});
+
+test('a record is stored identically from an array and from JSON Lines', async () => {
+  const value = fc.oneof(
+    fc.json({ stringUnit: 'binary', maxDepth: 1 }),
+    fc.constantFrom('12345678901234567890', '["\\u00e9\\ud83d\\ude00\\/\\n", 1.0e5]', '"\ufeff]"'),
+  );
+  await fc.assert(
+    fc.asyncProperty(
+      fc.array(value, { minLength: 1, maxLength: 4 }),
+      fc.integer({ min: 1, max: 40 }),
+      async (texts, chunkBytes) => {
+        const lines = texts.map((text, at) => `{"key":"k${at}","value":${text}}`);
+        const { stored } = await load(lines.join('\n'));
+        expect(Object.keys(stored)).toHaveLength(lines.length);
+        expect((await load(`[${lines.join(' ,\n')}]`, [], chunkBytes)).stored).toEqual(stored);
+        const members = texts.map((text, at) => `"k${at}" : ${text}`);
+        expect((await load(`{${members.join(',')}}`, [], chunkBytes)).stored).toEqual(stored);
+      },
+    ),
+    { seed: 1, numRuns: 25 },
+  );
+});
+
+test.each<[string | Buffer, RegExp]>([
+  [etcdLines, /:1: this looks like a record from etcdctl.*--format etcd/],
+  [JSON.stringify({ kvs, count: 2 }), /For etcdctl output, use --format etcd/],
+  ['a,1\nb,2\n', /:1: not JSON.*use --format csv/],
+  ['{"id":1,"name":"Ada"}\n{"id":2,"name":"Alan"}', /:1: "key" is missing.*--key-field/],
+  ['{"Key":"a","Value":"b"}', /:1: "key" is missing.*--format map/],
+  ['{"key":"a","name":"b"}', /:1: "value" is missing.*--whole-record.*--format map/],
+  [JSON.stringify({ records }), /:1: "key" is missing.*found "records".*jq \.records /],
+  [JSON.stringify({ 'my list': records }, undefined, 2), /jq '\."my list"' /],
+  ['{"key":"a","value":1,}', /:1: not JSON: remove the comma/],
+  [jsonLines.replaceAll('\n', '\r'), /CR alone/],
+  ['export HOSTS=a,b\n', /looks like a \.env/],
+  ['hosts: a, b\n', /looks like YAML/],
+  ['{"a":"1" "b":"2"}', /:1: record 1: not JSON/],
+  ['{"a":"1", 2:"b"}', /:1: record 2: not JSON/],
+  ['{"a":"1","b":', /:1: not JSON/],
+  ['{\n"a":1,\n"":2}', /:3: record 2: the key is empty/],
+  ['key,value,ttl\na,1,1.2345E+03', /:2: "ttl" is "1.2345E\+03": use a whole number/],
+  ['key,value,ttl\na,1,5.000', /:2: "ttl" is "5.000"/],
+  ['key,value,ttl\na,1,1E+20', /:2: "ttl" is "1E\+20"/],
+  ['key\tvalue\na\t"1\n', /line 2: a quote .* --quotes literal/],
+  ['key,value,Key\n', /line 1: two columns are named "key"/],
+  ['key,value\r\na,"1\r\n2"\r\nb,1,5\r\n', /:4: the header has 2 columns and this row has 3/],
+  ['key,value\na\n', /:2: the header has 2 columns and this row has 1/],
+  ['key,value\na,"1\nb,"2"\n', /line 2: a quote that opens a cell is not closed/],
+  ['key,value\na,1\nb,"2\n', /line 3: a quote that opens a cell is not closed/],
+  [Buffer.from('key,value\na,é\n', 'latin1'), /:2: not UTF-8.*--encoding/],
+  [Buffer.from('[{"key":"a","value":"é  "}]', 'latin1'), /line 1: not UTF-8.*--encoding/],
+  ['[\n{"key":"a","value":1},\n\n{"key":"b"}]', /:4: record 2: "value" is missing/],
+  ['[{"key":"a","value":1} {"key":"b","value":1}]', /:1: record 1: not JSON/],
+  ['[\n{"key":"a","value":1},\n{"key":', /line 3: .* truncated/],
+  [gzipSync(jsonLines).subarray(0, 30), /gzip data is truncated/],
+  ['{"key":["a","b"],"value":1}', /:1: "key" is a list.*--key-separator/],
+  [`${box}| b    | x|y   |\n`, /:6: this row does not match the header.*mysql --batch/],
+  [`${box}| b    | x|    |\n`, /:6: this row does not match the header/],
+  [`${box}| b    | x\ny |\n`, /:6: this row does not match the header/],
+  ['| key | value |\n|---|---|\n| a | x|y |\n', /:3: this row has more cells than the header/],
+  ['┌─────┬───────┐\n│ key │ value │\n', /export it as CSV/],
+  ['PK\x03\x04', /save the sheet as CSV/],
+  ['{"key":"a","value":1,"ttl":"soon"}', /:1: "ttl": "soon" is not a duration/],
+  ['{"key":"a","value":1,"ifAbsent":"maybe"}', /:1: "ifAbsent" is "maybe"/],
+])('invalid input %# names its cause', async (input, cause) => {
+  const { code, err } = await load(input);
+  expect([code, err]).toEqual([1, expect.stringMatching(cause)]);
+});
+
+test.each([
+  ['key\tvalue\na\tC:\\x', '--escapes backslash', /:2: "\\\\x" is not an escape.*--escapes literal/],
+  ['key\tvalue\na\t1\\\n2', '--escapes backslash', /:2: a cell ends with a backslash/],
+  ['key\tvalue\n\\N\t1', '--escapes backslash', /:2: "key" is null/],
+  ['{"key":["a",{}],"value":1}', '--key-separator /', /:1: a part of "key" is \{\}/],
+  ['{"key":"","value":1}', '--prefix a', /:1: the key is empty/],
+  [
+    `key,value\n${'k'.repeat(1023)},1\n${'k'.repeat(1024)},1`,
+    '--prefix a',
+    /^error: [^\n]*:3: with --prefix, the key has 1025/,
+  ],
+  ['key\tvalue\tttl\na\t1\n2\t\\N', '--escapes backslash', /:2: the header has 3 columns.*line break as \\n/],
+  [jsonLines, '--hex', /--hex needs --prefix/],
+  [jsonLines, '--time-zone Europe/Atlantis', /--time-zone: .* is unknown/],
+  [jsonLines, '--time-zone BST', /--time-zone: .* is ambiguous/],
+])('invalid input %# with options names its cause', async (input, flags, cause) => {
+  const { code, err } = await load(input, flags.split(' '));
+  expect([code, err]).toEqual([1, expect.stringMatching(cause)]);
+});
+
+test('a table without the columns names the flags that select them', async () => {
+  const { err } = await load('id,name\n1,Ada\n', ['--format', 'csv']);
+  expect(err).toMatch(/starts with "id,name".*--key-field and --value-field/);
+});
+
+test.each(['[{"key":"a","value":"', '{\n"a":"', 'key,value\na,"'])(
+  'an endless record after %j is not buffered',
+  async (start) => {
+    const filler = Buffer.alloc(1024 * 1024, 'x');
+    let bytes = 0;
+    function* endless() {
+      yield Buffer.from(start);
+      for (; ; bytes += filler.length) yield filler;
+    }
+    const { err } = await runInProcess(['load', '-'], {
+      stdin: Readable.from(endless(), { objectMode: false }),
+    });
+    expect(err).toContain(`longer than ${LINE_BYTES_MAX} bytes`);
+    expect(bytes).toBeLessThan(2 * LINE_BYTES_MAX);
+  },
+);
+
+const bareQuotes = 'key\tvalue\na\t"x" y\nb\t{"x":"y"}\nc\t"z"\n';
+const people = 'ID;Full name;2024;\n007;"Ada ""A""";;\n';
+
+test.each<[string, string, string, Record<string, string>, RegExp]>([
+  ['a Consul export', JSON.stringify(consul), '', expected, /Consul export.*--format json/],
+  [
+    "Consul's API",
+    '[{"LockIndex":0,"Key":"a/","Flags":0,"Value":null},{"Key":"a/b","Flags":0,"Value":"YWJj"}]',
+    '',
+    { 'a/': '', 'a/b': 'abc' },
+    /Consul export/,
+  ],
+  ['flags as text', '[{"key":"a","flags":"0","value":"YQ=="}]', '', { a: 'a' }, /Consul export/],
+  ['Consul flags', '[{"key":"a","flags":7,"value":"YQ=="}]', '--format consul', { a: 'a' }, /flags are not/],
+  ['base64 as written', '[{"key":"a","flags":0,"value":"YQ=="}]', '--format json', { a: 'YQ==' }, /"flags"/],
+  ['flags beside a word', '[{"key":"a","flags":0,"value":"test"}]', '', { a: 'test' }, /--format consul/],
+  ['base64 without flags', '[{"key":"a","value":"YQ=="}]', '', { a: 'YQ==' }, /--format consul decodes/],
+  ['Consul without flags', '[{"key":"a","value":"YQ=="}]', '--format consul', { a: 'a' }, /^$/],
+  ['confirmed base64', '[{"key":"a","value":"YQ=="}]', '--format json', { a: 'YQ==' }, /^$/],
+  [
+    'words without flags',
+    '[{"key":"a","value":"test"},{"key":"b","value":""}]',
+    '',
+    { a: 'test', b: '' },
+    /^$/,
+  ],
+  ['base64 in a dump', '{"key":"a","value":"YQ=="}', '', { a: 'YQ==' }, /^$/],
+  ['a numeric key', '{"key":12345678901234567890,"value":1}', '', { '12345678901234567890': '1' }, /^$/],
+  [
+    'a key in parts',
+    '{"key":["a\\u00e9", 12345678901234567890, true],"value":1}',
+    '--key-separator :',
+    { 'aé:12345678901234567890:true': '1' },
+    /^$/,
+  ],
+  [
+    'a prefix',
+    'id,name\n1,Ada',
+    '--key-field id --prefix user/',
+    { 'user/1': '{"id":"1","name":"Ada"}' },
+    /^$/,
+  ],
+  ['a prefix in hexadecimal', '{"keyHex":"62","value":1}', '--prefix 61 --hex', { ab: '1' }, /^$/],
+  ['mysql', `${box}1 row in set (0.00 sec)\n`, '', { a: '"x"' }, /^$/],
+  ['NULL from mysql', box.replace('"x" ', 'NULL'), '', { a: 'NULL' }, /NULL cannot be told from text/],
+  [
+    'COPY',
+    `${copy}\\.\n`,
+    '--escapes backslash --ignore-fields time',
+    { a: '"1\t2\r\n"', 'b\\': '\\N' },
+    /^$/,
+  ],
+  [
+    'NULL from COPY',
+    'key\tvalue\tttl\na\t\\N\t\\N',
+    '--escapes backslash',
+    { a: 'null' },
+    /null value is stored/,
+  ],
+  [
+    'NULL in a whole row',
+    'id\tname\n1\t\\N',
+    '--escapes backslash --key-field id',
+    { 1: '{"id":"1","name":null}' },
+    /^$/,
+  ],
+  ['escapes in quoted cells', '"key"\t"value"\n"a"\t"1\\n2"', '--escapes backslash', { a: '1\n2' }, /^$/],
+  ['possible escapes', 'key\tvalue\na\t1\\n2', '', { a: '1\\n2' }, /--escapes backslash decodes/],
+  ['a possible NULL in CSV', 'key,value\na,\\N', '', { a: '\\N' }, /--escapes backslash decodes/],
+  ['confirmed backslashes', 'key\tvalue\na\t\\N', '--escapes literal', { a: '\\N' }, /^$/],
+  ['a Windows path', 'key\tvalue\na\tC:\\temp\\x', '', { a: 'C:\\temp\\x' }, /^$/],
+  ['flags in JSON Lines', '{"key":"a","flags":0,"value":"YQ=="}', '', { a: 'YQ==' }, /--format consul/],
+  [
+    'flags beside other text',
+    '[{"key":"a","flags":0,"value":"YQ=="},{"key":"b","flags":0,"value":"b c"}]',
+    '',
+    { a: 'YQ==', b: 'b c' },
+    /^[^\n]*"flags" is ignored\n$/,
+  ],
+  [
+    'a repeated key',
+    'key,value\na,1\nb,2\na,3\nb,4',
+    '',
+    { a: '3', b: '4' },
+    /^.*"a" is repeated in line 4.*\n$/,
+  ],
+  ['a repeated field', '{"key":"a","value":1,"key":"b"}', '', { b: '1' }, /"key" appears twice/],
+  ['a repeated member', '{"a":1,"a":2}', '--format map', { a: '2' }, /"a" is repeated/],
+  ['a repeat inside a value', '{"key":"a","value":{"b":1,"b":2}}', '', { a: '{"b":1,"b":2}' }, /^$/],
+  ['Markdown', '| key | value |\n|:--|--:|\n| a | 1 \\| 2 |\n| - | - |', '', { a: '1 | 2', '-': '-' }, /^$/],
+  ['psql', ' key | value \n-----+-------\n a   | 1\n(1 row)\n', '', { a: '1' }, /^$/],
+  ['a code fence', '```csv\nkey,value\na,1\n```', '--format csv', { a: '1' }, /above the header/],
+  ['a row like a rule', 'key|value\n-|-\na|1', '', { a: '1' }, /dashes is ignored/],
+  ['sqlcmd', 'key,value\n---,-----\na,1\n\n(1 rows affected)', '', { a: '1' }, /dashes is ignored/],
+  ['quoted dashes and comments', 'key,value\n"---",---\n"#a",1', '', { '---': '---', '#a': '1' }, /^$/],
+  ['a comment', 'key,value\r\n# note\r\na,1', '', { a: '1' }, /comment lines are ignored/],
+  ['a possible comment', 'key,value\n#fff,white', '', { '#fff': 'white' }, /loaded as records/],
+  ['TTL in JSON', '{"key":"a","value":1,"TTL":5}', '', { a: '1' }, /rename it to "ttl"/],
+  ['expires_at in JSON', '{"key":"a","value":1,"expires_at":5}', '', { a: '1' }, /rename it to "expiresAt"/],
+  [
+    'an ambiguous zone',
+    'key,value,expiresAt\na,1,2020-01-01 00:00:00 CST',
+    '',
+    { a: '1' },
+    /will not expire/,
+  ],
+  ['no zone', 'key,value,expiresAt\na,1,2020-01-01 00:00:00', '', { a: '1' }, /will not expire.*--time-zone/],
+  ['a small number as a time', 'key,value,expiresAt\na,1,3600', '', { a: '1' }, /neither Unix time/],
+  ['a rounded time', 'key,value,expiresAt\na,1,1.9E+09', '', { a: '1' }, /neither Unix time/],
+  ['a null value', '{"key":"a","value":null}', '', { a: 'null' }, /null value is stored as the text/],
+  ['a wrapped list', '{"users":[{"id":1}]}', '', { users: '[{"id":1}]' }, /as one value.*--format map/],
+  ['a confirmed list', '{"users":[{"id":1}]}', '--format map', { users: '[{"id":1}]' }, /^$/],
+  ['other nesting', '{"a":[1],"b":{"c":{"d":1}}}', '', { a: '[1]', b: '{"c":{"d":1}}' }, /each member/],
+  ['a map', JSON.stringify(expected), '', expected, /^[^\n]*each member becomes a key.*--key-field\n$/],
+  ['an indented map', JSON.stringify(expected, undefined, 2), '--format json', expected, /each member/],
+  ['a null in a map', '{"a":null,"ttl":5}', '', { a: 'null', ttl: '5' }, /null value is stored as the text/],
+  [
+    'a map with the names of fields',
+    '{"key":"a","value":"b"}',
+    '--format map',
+    { key: 'a', value: 'b' },
+    /^$/,
+  ],
+  ['TSV with bare quotes', bareQuotes, '', { a: '"x" y', b: '{"x":"y"}', c: '"z"' }, /kept.*--quotes csv/],
+  [
+    'TSV with a bare quote, and cells that need quoting beyond the sample',
+    `key\tvalue\r\n${'a\t5"\r\n'.repeat(20)}b\t"1\n2"\r\nc\t"x\t""y"\r\n`,
+    '',
+    { a: '5"', b: '1\n2', c: 'x\t"y' },
+    /removed.*--quotes literal/,
+  ],
+  ['TSV with doubled bare quotes', 'key\tvalue\r\na\t"x""y" z\r\n', '', { a: '"x""y" z' }, /^$/],
+  ['TSV with --quotes csv', bareQuotes, '--quotes csv', { a: '"x" y', b: '{"x":"y"}', c: 'z' }, /^$/],
+  ['TSV with needless quotes', 'key\tvalue\na\t"z"', '', { a: 'z' }, /removed.*--quotes literal/],
+  ['TSV with --quotes literal', 'key\tvalue\na\t"z"\nb\t"', '--quotes literal', { a: '"z"', b: '"' }, /^$/],
+  ['TSV with a quoted header', '"key"\t"value"\n"a"\t"z"', '', { a: 'z' }, /^$/],
+  ['TSV with both kinds of quotes', 'key\tvalue\na\t5"\nb\t"1\n2"', '', { a: '5"', b: '1\n2' }, /^$/],
+  [
+    'whole rows',
+    people,
+    '--key-field id',
+    { '007': '{"ID":"007","Full name":"Ada \\"A\\"","2024":""}' },
+    /^$/,
+  ],
+  ['part of each row', people, '--key-field id --ignore-fields id,full_name', { '007': '{"2024":""}' }, /^$/],
+  ['rows with a ttl', 'id,ttl\na,5', '--key-field id', { a: '{"id":"a","ttl":"5"}' }, /"ttl" has no effect/],
+  ['rows with a value', 'id,value,x\na,1,2', '--key-field id', { a: '1' }, /"x" is ignored/],
+  ['whole rows with a value', 'key,value\na,1', '--whole-record', { a: '{"key":"a","value":"1"}' }, /^$/],
+  ['whole objects', '{"id": 7, "n": 1.0}', '--key-field id --whole-record', { 7: '{"id":7,"n":1.0}' }, /^$/],
+  ['exponents in keys and values', 'key,value\n1.2E+11,1E+03', '', { '1.2E+11': '1E+03' }, /have rounded/],
+])('%s: the values and warnings', async (_name, input, flags, values, warning) => {
+  for (const chunkBytes of [1, 65_536]) {
+    const { code, err, stored } = await load(input, flags.split(' ').filter(Boolean), chunkBytes);
+    expect({ code, err, stored }).toEqual({ code: 0, err: expect.stringMatching(warning), stored: values });
+  }
+});
+
+test("a line with Consul's fields is stored while the pipe is idle", async () => {
+  values.clear();
+  const stdin = new PassThrough();
+  stdin.write('{"key":"a","flags":0,"value":"YQ=="}\n');
+  const loading = runInProcess(['load', '-'], { stdin });
+  await expect.poll(() => values.get('a'), { timeout: 4_000 }).toBe('YQ==');
+  stdin.end();
+  expect((await loading).code).toBe(0);
+});
+
+test('an unclosed first line does not turn JSON Lines into a map', async () => {
+  expect((await load(`{"a":\n${jsonLines}}`, ['--continue-on-error'])).stored).toEqual(expected);
+});
+
+test.each<[string, string, number, (key: string, value: string) => string]>([
+  ['map', '{"key":"a"', 16_384, (key, value) => `,"${key}":"${value}"`],
+  ['Consul export', '[', 64, (key, value) => `{"key":"${key}","flags":0,"value":"${value}"},`],
+])('an endless %s is stored while it is read', async (_name, start, repeats, recordOf) => {
+  const value = 'YWJj'.repeat(repeats);
+  values.clear();
+  let bytes = 0;
+  function* untilStored() {
+    yield Buffer.from(start);
+    for (; values.size === 0 && bytes < 2 * LINE_BYTES_MAX; bytes += value.length)
+      yield Buffer.from(recordOf(`k${bytes}`, value));
+  }
+  const { err } = await runInProcess(['load', '-'], {
+    stdin: Readable.from(untilStored(), { objectMode: false }),
+  });
+  expect([err, values.size]).toEqual([
+    expect.stringContaining('truncated'),
+    expect.toSatisfy((size) => size >= 100),
+  ]);
+  expect(bytes).toBeLessThan(2 * LINE_BYTES_MAX);
+});
+
+test('quotes inside an unquoted cell are data', async () => {
+  expect((await load('key\tvalue\na\t{"b":"c"}\n')).stored).toEqual({ a: '{"b":"c"}' });
+});
+
+test.each<[string, string, ...string[]]>([
+  ['{"key":"a","value":1,"note":1}\n{"key":"b","value":1,"note":2}', 'the field "note" is ignored'],
+  [`\n> app@1.0.0 dump\n> flotilla dump ""\n\n${jsonLines}`, 'the npm banner'],
+  [`Report\n\n${csv}`, 'the text above the header in line 3', '--format', 'csv'],
+  ['key,value\na,1\nkey,value\nb,2', 'rows that repeat the header'],
+  [JSON.stringify({ ...etcd, more: true }), 'etcd has more keys'],
+  [JSON.stringify({ ...etcd, kvs: kvs.map((pair) => ({ ...pair, lease: 7 })) }), 'will not expire'],
+])('skipped input %# causes one warning', async (input, warning, ...flags) => {
+  const { code, err, stored } = await load(input, flags, 3);
+  expect([code, Object.keys(stored).length]).toEqual([0, 2]);
+  expect(err.trimEnd().split('\n')).toEqual([expect.stringContaining(warning)]);
+});
+
+describe('conditions and expiry', () => {
+  test('ifAbsent keeps the existing value and is not a failure', async () => {
+    const { code, out, stored } = await load('key,value,if_absent\na,1,\na,2,TRUE\nb,3,true\n', ['--json']);
+    expect([code, stored]).toEqual([0, { a: '1', b: '3' }]);
+    expect(JSON.parse(out)).toMatchObject({ stored: 2, existing: 1, failed: 0 });
+  });
+
+  test('ttl and expiresAt set the TTL, and an expired record is skipped', async () => {
+    const rows = [
+      'a,,1500,',
+      'b,,7d,',
+      'c,,-1,',
+      'd,,1h,2030-01-01T01:00:05+01:00',
+      'e,,,2029-12-31T00:00:00Z',
+    ];
+    const { out } = await load(['key,value,ttl,expiresAt', ...rows].join('\n'));
+    expect(Object.fromEntries(ttls)).toStrictEqual({ a: 1_500, b: 604_800_000, c: undefined, d: 5_000 });
+    expect(out).toContain('skipped 1 expired record');
+  });
+
+  test.each([
+    '2030-01-01 00:00:05+00',
+    '2029-12-31 16:00:05.000123-08',
+    '2030-01-01 05:30:05.0000000 +05:30',
+    '2030-01-01 00:00:05 UTC',
+    '2029-12-31 16:00:05 GMT -0800',
+    '2030-01-01 02:00:05 UTC +02',
+    '2029-12-31 16:00:05 GMT-8',
+    '2030-01-01 05:30:05 UTC +5:30',
+    '2030-01-01 05:45:05 +0545 +0545',
+    '2030-01-01 01:00:05 +0100 CET',
+    '2030-01-01T01:00:05+01:00[Europe/Paris]',
+    '2030-01-01t00:00:05,000z',
+    '20300101T000005Z',
+    '1893456005',
+    '1893456005.0004',
+    '1893456005000',
+    '1893456005000000',
+    '1893456005000000000',
+    '1.893456005E+09',
+    'Tue, 01 Jan 2030 00:00:05 GMT',
+    'Tue Jan 01 2030 01:00:05 GMT+0100 (Central European Standard Time)',
+  ])('expiresAt may be %s', async (time) => {
+    const { err } = await load(`key;value;expires_at\na;1;${time}`);
+    expect([err, ttls.get('a')]).toEqual(['', 5_000]);
+  });
+
+  test.each([
+    '"0001-01-01T00:00:00Z"',
+    '"0001-01-01 00:00:00 +0000 UTC"',
+    '"0000-12-31T16:07:02-07:52"',
+    '"0000-00-00 00:00:00"',
+    '-62135596800',
+    '0',
+    '-1',
+  ])('expiresAt %s means no expiry', async (time) => {
+    const { err } = await load(`{"key":"a","value":1,"expiresAt":${time}}`);
+    expect([err, [...ttls]]).toEqual(['', [['a', undefined]]]);
+  });
+
+  test.each([
+    ['2030-01-02', 'UTC', '2030-01-02T00:00Z'],
+    ['2030/01/02 9:00', '-03:30', '2030-01-02T12:30Z'],
+    ['2030-07-01T12:00:00.250', 'Europe/Paris', '2030-07-01T10:00:00.250Z'],
+    ['2030-07-01T12:00:00Z', 'Europe/Paris', '2030-07-01T12:00Z'],
+    // The clocks skip 02:30 on 31 March, and repeat it on 27 October.
+    ['2030-03-31 02:30', 'Europe/Paris', '2030-03-31T01:30Z'],
+    ['2030-03-31 03:30', 'Europe/Paris', '2030-03-31T01:30Z'],
+    ['2030-10-27 01:30', 'Europe/Paris', '2030-10-26T23:30Z'],
+    ['2030-10-27 02:30', 'Europe/Paris', '2030-10-27T01:30Z'],
+  ])('expiresAt %s with --time-zone %s is %s', async (time, zone, instant) => {
+    const { err } = await load(`key,value,expiresAt\na,1,${time}`, ['--time-zone', zone]);
+    expect([err, ttls.get('a')]).toEqual(['', Date.parse(instant) - NOW]);
+  });
+
+  test('a ttl may be a whole number as a spreadsheet writes it', async () => {
+    await load('key;value;ttl\na;;3.600000E+06\nb;;8,64E+07\nc;;5000.00\nd;;1e3\ne;;0.00E+00\nf;;-1.0');
+    expect([...ttls.values()]).toStrictEqual([3_600_000, 86_400_000, 5_000, 1_000, undefined, undefined]);
+  });
+
+  test('--ignore-fields disables a field', async () => {
+    const { err } = await load('{"key":"a","value":1,"ttl":300,"x":1}', ['--ignore-fields', 'ttl,x']);
+    expect([err, [...ttls]]).toEqual(['', [['a', undefined]]]);
+  });
+
+  const found = (key: string, ttl?: number): KeyRecord =>
+    Object.assign(new KeyRecord(key, Buffer.from(key), Buffer.from('v'), 1, 1), { ttl });
+
+  test('the time between dump and load counts against the TTL', async () => {
+    scan.mockImplementation(
+      () => Readable.from([found('a', 60_000), found('b', Number.POSITIVE_INFINITY)]) as never,
+    );
+    expiry.mockResolvedValue({ ttl: 60_000, at: undefined, version: 1 });
+    const { out } = await runInProcess(['dump', '']);
+    vi.spyOn(Date, 'now').mockReturnValue(NOW + 10_000);
+    await load(out);
+    expect(Object.fromEntries(ttls)).toStrictEqual({ a: 50_000, b: undefined });
+  });
+
+  test.each([
+    [
+      'is unchanged',
+      { ttl: 1, at: NOW + 7, version: 1 },
+      '{"key":"a","value":"v","expiresAt":"2030-01-01T00:00:00.007Z"}\n',
+    ],
+    [
+      'was replaced',
+      { ttl: Number.POSITIVE_INFINITY, at: undefined, version: 2 },
+      '{"key":"a","value":"new"}\n',
+    ],
+    ['has expired', undefined, ''],
+  ])('dump ignores the TTL of an old page if the record %s', async (_, current, line) => {
+    scan.mockImplementation(() => Readable.from([found('a', 60_000)]) as never);
+    expiry.mockResolvedValue(current);
+    get.mockResolvedValue(new KeyRecord('a', Buffer.from('a'), Buffer.from('new'), 2, 1));
+    expect(await runInProcess(['dump', ''])).toMatchObject({ code: 0, out: line });
+  });
+
+  test.each([
+    ['a', '{"key":"a","value":"v","expiresAt":"2030-01-01T00:00:00.009Z"}\n'],
+    ['ab', ''],
+  ])('dump scans a key again if it keeps changing, and finds %s', async (key, line) => {
+    scan.mockImplementation(
+      ({ limit } = {}) => Readable.from([limit === 1 ? found(key, 9) : found('a', 60_000)]) as never,
+    );
+    expiry.mockResolvedValue({ ttl: 7, at: NOW + 7, version: 2 });
+    get.mockResolvedValue(new KeyRecord('a', Buffer.from('a'), Buffer.from('new'), 3, 1));
+    expect(await runInProcess(['dump', ''])).toMatchObject({ code: 0, out: line });
+  });
+
+  test('dump continues with a warning when it meets a store that does not report TTLs', async () => {
+    scan.mockImplementation(async function* ({ withTtl, after } = {}) {
+      if (after === undefined) yield found('a');
+      if (withTtl) throw new UnsupportedError('too old');
+      yield found('b');
+    } as Db['scan']);
+    const { code, out, err } = await runInProcess(['dump', '']);
+    expect([code, out]).toEqual([0, '{"key":"a","value":"v"}\n{"key":"b","value":"v"}\n']);
+    expect(err).toMatch(/^warning: the dump omits expiry times/);
+  });
+});

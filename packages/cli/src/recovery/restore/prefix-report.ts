@@ -1,0 +1,109 @@
+import { formatCount, formatDuration, plural } from '@flotilla/base';
+import type { Output } from '../../framework/output.ts';
+import { jsonField, printable } from '../../framework/text/bytes.ts';
+import { LoggedProgress } from '../../framework/text/logged-progress.ts';
+import type { KeyOutcome, ReconcileOptions } from './reconcile.ts';
+
+/** The keys of each action that a plan lists as text. */
+const PLANNED_KEYS_SHOWN = 10;
+
+const actions: Partial<Record<KeyOutcome, string>> = {
+  created: 'create',
+  overwritten: 'overwrite',
+  deleted: 'delete',
+};
+
+type Mode = Pick<ReconcileOptions, 'plan' | 'overwrite' | 'deleteExtra'> & { readonly hex: boolean };
+
+/** Counts and prints what the restore of a prefix does. */
+export class PrefixReport {
+  readonly counts: Record<KeyOutcome, number> = {
+    created: 0,
+    overwritten: 0,
+    deleted: 0,
+    existing: 0,
+    unchanged: 0,
+    extra: 0,
+    expired: 0,
+    locks: 0,
+    conflicts: 0,
+  };
+  readonly #output: Output;
+  readonly #mode: Mode;
+  readonly #total: number;
+  readonly #progress: LoggedProgress;
+  #keys = 0;
+
+  /** `total` is the number of records from the backup. */
+  constructor(output: Output, mode: Mode, total: number) {
+    this.#output = output;
+    this.#mode = mode;
+    this.#total = total;
+    this.#progress = new LoggedProgress(output, mode.plan ? 'comparing' : 'restoring');
+  }
+
+  add(outcome: KeyOutcome, key: Uint8Array): Promise<void> | undefined {
+    const { counts } = this;
+    const output = this.#output;
+    const { plan, hex } = this.#mode;
+    const count = ++counts[outcome];
+    const done = ++this.#keys - counts.deleted - counts.extra;
+    this.#progress.update(Math.min(done, this.#total), this.#total, this.#keys);
+    if (outcome === 'conflicts') {
+      return output.json
+        ? output.value({ event: 'conflict', ...jsonField('key', key, hex) })
+        : output.line(`conflict: ${printable(key, hex)}`);
+    }
+    if (outcome === 'locks' || outcome === 'expired')
+      return this.#skipped(outcome === 'locks' ? 'lock' : outcome, key);
+    const action = plan ? actions[outcome] : undefined;
+    if (action === undefined) return undefined;
+    if (output.json) return output.value({ event: 'planned', action, ...jsonField('key', key, hex) });
+    return count > PLANNED_KEYS_SHOWN ? undefined : output.line(`would ${action} ${printable(key, hex)}`);
+  }
+
+  #skipped(reason: 'lock' | 'expired', key: Uint8Array): Promise<void> {
+    const output = this.#output;
+    const { hex } = this.#mode;
+    this.#progress.clear();
+    output.note(
+      output.json
+        ? JSON.stringify({ event: 'skipped', reason, ...jsonField('key', key, hex) })
+        : `skipped ${reason === 'lock' ? 'lock' : 'expired record'}: ${printable(key, hex)}`,
+    );
+    return output.notesFlushed();
+  }
+
+  async finish(id: string, complete: boolean, elapsedMs: number): Promise<void> {
+    const { counts } = this;
+    const output = this.#output;
+    const { plan, overwrite, deleteExtra } = this.#mode;
+    this.#progress.clear();
+    if (output.json)
+      return output.value({
+        event: 'restored-prefix',
+        id,
+        plan,
+        complete,
+        ...counts,
+        seconds: elapsedMs / 1000,
+      });
+    const { created, overwritten, deleted, existing, unchanged, extra, expired, locks } = counts;
+    if (plan && Math.max(created, overwritten, deleted) > PLANNED_KEYS_SHOWN)
+      await output.line('further keys are not shown: --json lists all');
+    const changes = [
+      `${plan ? 'would create' : 'created'} ${plural(created, 'key')}`,
+      overwrite && `${plan ? 'overwrite' : 'overwrote'} ${formatCount(overwritten)}`,
+      deleteExtra && `${plan ? 'delete' : 'deleted'} ${formatCount(deleted)}`,
+    ];
+    const parts = [
+      changes.filter(Boolean).join(', ') + (plan ? '' : ` in ${formatDuration(elapsedMs)}`),
+      unchanged > 0 && `${formatCount(unchanged)} unchanged`,
+      existing > 0 && `kept ${plural(existing, 'existing key')}`,
+      extra > 0 && `kept ${plural(extra, 'key')} that the backup lacks`,
+      expired > 0 && `skipped ${plural(expired, 'expired record')}`,
+      locks > 0 && `skipped ${plural(locks, 'lock')}`,
+    ];
+    await output.line(`backup ${id}: ${parts.filter(Boolean).join('; ')}`);
+  }
+}

@@ -1,0 +1,175 @@
+import { compareBytes, equalBytes } from '@flotilla/base';
+import {
+  AbortedError,
+  ConflictError,
+  type Db,
+  isLockKey,
+  type KeyInfo,
+  type SavedRecord,
+} from '@flotilla/client';
+import { type ReservedKey, reservedKeyOf } from '@flotilla/client/internal/part-layout';
+import { leaseForImport } from '../../data/transfer/large-values.ts';
+import type { Batches } from '../source/record-sorter.ts';
+import { WriteWindow } from './write-window.ts';
+
+/** Compares sorted records with a scan of the cluster, and writes the differences, each on the condition of the version seen. */
+
+export type KeyOutcome =
+  | 'created'
+  | 'overwritten'
+  | 'deleted'
+  /** The key exists, and was not compared. */
+  | 'existing'
+  | 'unchanged'
+  /** The key is not in the backup, and was kept. */
+  | 'extra'
+  | 'expired'
+  | 'locks'
+  /** Another client changed the key after the scan had read it. */
+  | 'conflicts';
+
+export interface ReconcileOptions {
+  /** All records have this prefix. */
+  readonly prefix: Uint8Array;
+  readonly overwrite: boolean;
+  readonly deleteExtra: boolean;
+  /** Reports the outcomes without writing. */
+  readonly plan: boolean;
+  /** Stops sending, and waits for the writes in flight. */
+  readonly signal: AbortSignal;
+  /** Called once per key. It is awaited, so that a slow consumer applies backpressure. */
+  readonly report: (outcome: KeyOutcome, key: Uint8Array) => Promise<void> | undefined;
+}
+
+/** It has a value and a TTL only with `overwrite`. */
+type LiveRecord = KeyInfo & { readonly value?: Uint8Array };
+
+/** Before format 4, an expiry can be neither read nor written exactly. */
+const EXPIRY_TOLERANCE_MS = 1_000;
+/** A record with an expiry counts as this much larger. Few are then in flight, because a write that waits a second expires late. */
+const EXPIRY_BYTES = 32 * 1024;
+
+async function isSame(
+  database: Db,
+  { key, value, expiresAt }: SavedRecord,
+  live: LiveRecord,
+): Promise<boolean> {
+  if (live.value === undefined || !equalBytes(live.value, value)) return false;
+  if (expiresAt === 0) return !Number.isFinite(live.ttl);
+  // The TTL from the scan counts from an unknown time.
+  const expiry = await database.expiry(key);
+  return (
+    expiry !== undefined &&
+    Math.abs((expiry.at ?? Date.now() + expiry.ttl) - expiresAt) <= EXPIRY_TOLERANCE_MS
+  );
+}
+
+function put(database: Db, { key, value, expiresAt }: SavedRecord, version: number): Promise<unknown> {
+  if (expiresAt === 0) return database.put(key, value, { ifVersion: version });
+  // Only a transaction can name the time of an expiry.
+  return database.transaction(async (tx) => {
+    tx.check({ key, version });
+    tx.put(key, value, { ttl: Math.max(1, expiresAt - Date.now()), alignTo: expiresAt });
+  });
+}
+
+/** Locks and receipts always expire, so a record with such a key and no expiry is ordinary data. */
+async function isLiveLock(database: Db, key: Uint8Array): Promise<boolean> {
+  return isLockKey(key) && (await database.ttl(key)) !== Number.POSITIVE_INFINITY;
+}
+
+/** Restores a reserved record of an adapter's large value. Such a record is never modified. */
+async function restoreReserved(
+  database: Db,
+  saved: SavedRecord,
+  reserved: ReservedKey,
+  { overwrite, plan }: ReconcileOptions,
+): Promise<KeyOutcome> {
+  if (reserved.kind === 'lease') return 'unchanged';
+  if (!plan) await leaseForImport(database, reserved);
+  // An adapter may have collected the record since the scan.
+  if (await database.exists(saved.key)) return overwrite ? 'unchanged' : 'existing';
+  if (!plan) await put(database, saved, 0);
+  return 'created';
+}
+
+async function restoreKey(
+  database: Db,
+  saved: SavedRecord,
+  live: LiveRecord | undefined,
+  options: ReconcileOptions,
+): Promise<KeyOutcome> {
+  const { overwrite, plan } = options;
+  if (saved.expiresAt !== 0 && isLockKey(saved.key)) return 'locks';
+  // A key that was renewed after the backup is therefore neither overwritten nor deleted.
+  if (saved.expiresAt !== 0 && saved.expiresAt <= Date.now()) return 'expired';
+  const reserved = reservedKeyOf(saved.key);
+  if (reserved !== undefined) return restoreReserved(database, saved, reserved, options);
+  if (live !== undefined && !overwrite) return 'existing';
+  if (live !== undefined && (await isLiveLock(database, saved.key))) return 'locks';
+  if (live !== undefined && (await isSame(database, saved, live))) return 'unchanged';
+  if (!plan) await put(database, saved, live?.version ?? 0);
+  return live === undefined ? 'created' : 'overwritten';
+}
+
+async function removeKey(
+  database: Db,
+  { keyBytes, version }: LiveRecord,
+  { deleteExtra, plan }: ReconcileOptions,
+): Promise<KeyOutcome> {
+  if (await isLiveLock(database, keyBytes)) return 'locks';
+  if (!deleteExtra) return 'extra';
+  try {
+    if (!plan) await database.delete(keyBytes, { ifVersion: version });
+  } catch (error) {
+    const isGone = error instanceof ConflictError && error.actual === 0;
+    if (!isGone) throw error;
+  }
+  return 'deleted';
+}
+
+/** When it settles, no write is in flight. A key is written only after the scan has passed it, so the scan sees no own write. */
+export async function reconcile(database: Db, records: Batches, options: ReconcileOptions): Promise<void> {
+  const { prefix, overwrite, signal, report } = options;
+  const scan: AsyncGenerator<LiveRecord, void> = overwrite
+    ? database.scan({ prefix, signal, withTtl: true })
+    : database.keys({ prefix, signal });
+  const nextLive = async (): Promise<LiveRecord | undefined> => (await scan.next()).value ?? undefined;
+  const window = new WriteWindow();
+  const start = async (
+    key: Uint8Array,
+    valueBytes: number,
+    work: () => Promise<KeyOutcome>,
+  ): Promise<void> => {
+    if (window.isClosed) await window.room();
+    if (signal.aborted) throw new AbortedError('stopped by a signal');
+    const reported = work().then(
+      (outcome) => report(outcome, key),
+      (error: unknown) => (error instanceof ConflictError ? report('conflicts', key) : Promise.reject(error)),
+    );
+    window.add(reported, key.length + valueBytes);
+  };
+  const remove = async (extra: LiveRecord): Promise<void> => {
+    // Only an adapter deletes parts. These may belong to a key that was written after the scan had passed it.
+    if (reservedKeyOf(extra.keyBytes) === undefined)
+      await start(extra.keyBytes, extra.value?.length ?? 0, () => removeKey(database, extra, options));
+  };
+  try {
+    let live = await nextLive();
+    for await (const batch of records) {
+      for (const saved of batch) {
+        for (; live !== undefined && compareBytes(live.keyBytes, saved.key) < 0; live = await nextLive())
+          await remove(live);
+        const match = live !== undefined && equalBytes(live.keyBytes, saved.key) ? live : undefined;
+        const bytes =
+          saved.value.length + (match?.value?.length ?? 0) + (saved.expiresAt === 0 ? 0 : EXPIRY_BYTES);
+        await start(saved.key, bytes, () => restoreKey(database, saved, match, options));
+        if (match !== undefined) live = await nextLive();
+      }
+    }
+    for (; live !== undefined; live = await nextLive()) await remove(live);
+  } finally {
+    await scan.return();
+    await window.drain();
+  }
+}

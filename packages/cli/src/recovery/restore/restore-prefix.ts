@@ -1,0 +1,135 @@
+import { concatBytes, equalBytes, plural, startsWithBytes } from '@flotilla/base';
+import type { SavedRecord } from '@flotilla/client';
+import { checkPrefixPlacement } from '@flotilla/client/internal/backups';
+import { isHashedKeyvKey } from '@flotilla/client/internal/part-layout';
+import { checkPartsWithin } from '../../data/transfer/large-values.ts';
+import { KEY_BYTES_MAX } from '../../data/transfer/record.ts';
+import type { Context } from '../../framework/command-spec.ts';
+import { CommandFailure, ExitCode, failureOf } from '../../framework/failure.ts';
+import { untilSignal } from '../../framework/signals/until-signal.ts';
+import { bytesOfArgument, printable } from '../../framework/text/bytes.ts';
+import { readSource } from '../source/read-source.ts';
+import { RecordSorter } from '../source/record-sorter.ts';
+import type { PrefixOptions } from './flags.ts';
+import { historyAdvice } from './history-advice.ts';
+import { PrefixReport } from './prefix-report.ts';
+import { reconcile } from './reconcile.ts';
+
+/** `restore --prefix`. */
+
+interface Request {
+  readonly from: Uint8Array;
+  readonly to: Uint8Array;
+  readonly overwrite: boolean;
+  readonly deleteExtra: boolean;
+  readonly plan: boolean;
+  readonly hex: boolean;
+}
+
+function requestOf(options: PrefixOptions): Request {
+  const { hex, overwrite, deleteExtra, plan } = options;
+  const from = bytesOfArgument(options.prefix, '--prefix', hex);
+  const to = bytesOfArgument(options.toPrefix ?? options.prefix, '--to-prefix', hex);
+  // An unset shell variable yields an empty argument.
+  if ((from.length === 0 || to.length === 0) && !options.all && !plan)
+    throw new CommandFailure('a prefix is empty, and matches every key: add --all if that is intended');
+  if (deleteExtra && from.length > to.length && startsWithBytes(from, to)) {
+    throw new CommandFailure(
+      '--delete-extra would delete the keys of --prefix, because they also start with --to-prefix: omit it, or choose another --to-prefix',
+    );
+  }
+  return { from, to, overwrite, deleteExtra, plan, hex };
+}
+
+function renamed(record: SavedRecord, { from, to, hex }: Request): SavedRecord {
+  if (to.length < from.length && isHashedKeyvKey(record.key)) {
+    throw new CommandFailure(
+      `nothing was written, because the Keyv adapter may not find its long keys under a shorter prefix: choose a --to-prefix of ${from.length} bytes, and give the adapter that namespace`,
+    );
+  }
+  const key = concatBytes(to, record.key.subarray(from.length));
+  if (key.length > 0 && key.length <= KEY_BYTES_MAX) return { ...record, key };
+  throw new CommandFailure(
+    `nothing was written, because the key "${printable(record.key, hex)}" would have ${key.length} bytes, and a key has 1 to ${KEY_BYTES_MAX}: choose another --to-prefix`,
+  );
+}
+
+function changedKeys({ counts }: PrefixReport): number {
+  return counts.created + counts.overwritten + counts.deleted;
+}
+
+/** The error of one call would describe only its own key. */
+function unfinished(error: unknown, changed: number, again: string): CommandFailure {
+  const { exitCode, report } = failureOf(error);
+  const outcome = changed > 0 ? 'unknown' : report.outcome;
+  const message = `the restore is unfinished: ${report.message}. To continue, ${again}`;
+  return new CommandFailure(message, exitCode, report.code, { retry: report.retry, outcome });
+}
+
+export async function restorePrefix(
+  context: Context,
+  dest: string,
+  options: PrefixOptions,
+  timeoutMs: number,
+): Promise<void> {
+  const { output } = context;
+  const request = requestOf(options);
+  const { from, to, plan, hex } = request;
+  const startedAt = performance.now();
+  const database = await context.database(timeoutMs);
+  using sorter = new RecordSorter();
+  const take = (records: readonly SavedRecord[]): Promise<void> => {
+    for (const { key, value } of records) checkPartsWithin(from, key, value, hex);
+    return sorter.add(equalBytes(from, to) ? records : records.map((record) => renamed(record, request)));
+  };
+  await untilSignal(async (signal) => {
+    // Finds a missing permission before the backup is read, which can take long.
+    await database.count({ prefix: to, limit: 1, signal });
+    const { backupId } = await readSource(output, dest, options, {
+      prefix: from,
+      take,
+      signal,
+      liveId: database.clusterId,
+      check: async ({ prefixPlacements = [] }) => {
+        if (options.skipPlacement || prefixPlacements.length === 0) return;
+        checkPrefixPlacement(await database.admin.config(undefined, { signal }), prefixPlacements, from, to);
+      },
+    });
+    if (sorter.count === 0) {
+      throw new CommandFailure(
+        `backup ${backupId} has no key with the prefix "${printable(from, hex)}", so nothing was changed: check the prefix. ${historyAdvice(dest, options)}`,
+      );
+    }
+    // A relative time, or the latest backup, would select a later state in the next run.
+    const again = `run the command again with --id ${backupId}${options.at === undefined ? '' : ' in place of --at'}`;
+    const report = new PrefixReport(output, request, sorter.count);
+    let isComplete = false;
+    try {
+      await reconcile(database, sorter.sorted(), {
+        ...request,
+        prefix: to,
+        signal,
+        report: (outcome, key) => report.add(outcome, key),
+      });
+      isComplete = report.counts.conflicts === 0;
+    } catch (error) {
+      throw plan ? error : unfinished(error, changedKeys(report), again);
+    } finally {
+      await report.finish(backupId, isComplete, performance.now() - startedAt);
+    }
+    if (isComplete && changedKeys(report) === 0 && !output.json) {
+      await output.flush();
+      const why =
+        report.counts.existing > 0
+          ? 'no key of this state is missing. To reset the values of existing keys, add --overwrite'
+          : 'there is nothing to restore from this state';
+      output.note(`note: ${why}. ${historyAdvice(dest, options)}`);
+    }
+    if (isComplete) return;
+    throw new CommandFailure(
+      `skipped ${plural(report.counts.conflicts, 'key')} that other clients changed during the restore. All other keys are done. Check the listed keys, or stop their writers and ${again}`,
+      ExitCode.refused,
+      'FLOTILLA_CONFLICT',
+    );
+  });
+}

@@ -1,0 +1,77 @@
+import { rejectOtherOptions } from '../../framework/action-options.ts';
+import { type ActionSpec, defineCommand } from '../../framework/command-spec.ts';
+import { CommandFailure } from '../../framework/failure.ts';
+import { untilSignal } from '../../framework/signals/until-signal.ts';
+import { destinationFlags } from '../destination/destination-flags.ts';
+import { type StandbyCommandOptions, standbyFlags } from './flags.ts';
+
+function actionSpec(summary: string, ...options: (keyof StandbyCommandOptions)[]): ActionSpec {
+  return { argument: '<dest>', summary, options: [...options, ...Object.keys(destinationFlags)] };
+}
+
+const actions = {
+  follow: actionSpec(
+    "apply another cluster's restore points until stopped",
+    'timeline',
+    'resync',
+    'former',
+    'primary',
+    'verifyKey',
+    'skipAuth',
+    'skipPlacement',
+  ),
+  promote: actionSpec(
+    'open a standby to clients',
+    'plan',
+    'acceptLoss',
+    'takeOver',
+    'force',
+    'signKey',
+    'id',
+    'revisionFloor',
+    'keepUsers',
+    'verifyKey',
+    'skipAuth',
+    'skipPlacement',
+  ),
+  demote: actionSpec(
+    'close a primary to clients, and wait for its last restore point',
+    'undo',
+    'force',
+    'signKey',
+  ),
+  'take-over': actionSpec(
+    'record that this cluster, which already serves, replaces another',
+    'replaces',
+    'force',
+    'signKey',
+  ),
+} satisfies Record<string, ActionSpec>;
+
+export const standbyCommand = defineCommand({
+  usage: 'standby <action> <dest>',
+  summary: 'keep a copy of a cluster at a second site, and switch to it',
+  examples: ['standby follow s3://backups/flotilla', 'standby promote s3://backups/flotilla --plan'],
+  choices: Object.keys(actions),
+  actions,
+  flags: standbyFlags,
+  check([action], options) {
+    if (!Object.hasOwn(actions, action))
+      throw new CommandFailure(
+        `unknown action "${action}": use standby follow, promote, demote or take-over`,
+      );
+    rejectOtherOptions('standby', actions, action, options);
+    if (!options.resync && (options.former ?? options.primary) !== undefined)
+      throw new CommandFailure('--former and --primary need --resync');
+    if (options.force && !options.undo && !options.takeOver && action !== 'take-over')
+      throw new CommandFailure(`--force needs ${action === 'demote' ? '--undo' : '--take-over'}`);
+  },
+  async run(context, [action, location], options) {
+    // Loaded lazily, because it imports the client.
+    const { standbyActions } = await import('./actions.ts');
+    const { openSession } = await import('./session.ts');
+    const stop = new AbortController();
+    const session = await openSession(context, location, options, stop.signal);
+    await untilSignal(() => standbyActions[action as keyof typeof actions](session, options), stop);
+  },
+});

@@ -1,0 +1,32 @@
+import type { Flags, OptionsOf } from '../../framework/flags.ts';
+import { destinationFlags } from '../destination/destination-flags.ts';
+import { clusterFlags, placementFlags } from '../restore/flags.ts';
+import { sourceFlags } from '../source/source-flags.ts';
+
+export const standbyFlags = {
+  timeline: sourceFlags.timeline,
+  resync: [
+    '--resync',
+    'empty a demoted cluster, or a standby that cannot continue, and load the latest restore point',
+  ],
+  former: ['--former <dest>', "with --resync: the former primary's destination, if it is another one"],
+  primary: ['--primary <cluster-id>', 'with --resync: the cluster to follow, if it is no recorded successor'],
+  plan: ['--plan', 'dry run; show the restore point, and what would be lost'],
+  acceptLoss: ['--accept-loss', 'promote although the primary may have later writes'],
+  takeOver: ['--take-over', 'record a takeover, so that the archiver of the former primary demotes it'],
+  replaces: ['--replaces <cluster-id>', 'the former primary (default: the cluster that the data came from)'],
+  signKey: ['--sign-key <file>', 'sign the succession record with the private key of the backups'],
+  id: ['--id <id>', 'promote at this restore point (default: the last that can be applied)'],
+  revisionFloor: clusterFlags.revisionFloor,
+  verifyKey: sourceFlags.verifyKey,
+  skipAuth: ['--skip-auth', "omit the primary's users and roles, and do not require access control"],
+  keepUsers: ['--keep-users', "keep the standby's own users although the primary may have revoked them"],
+  ...placementFlags,
+  undo: ['--undo', 'open a demoted cluster again; safe only if no standby has been promoted'],
+  force: [
+    '--force',
+    'take over from a primary that may be running, or undo although the destination is unreachable or records a takeover',
+  ],
+  ...destinationFlags,
+} as const satisfies Flags;
+export type StandbyCommandOptions = OptionsOf<typeof standbyFlags>;

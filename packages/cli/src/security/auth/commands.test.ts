@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest';
+import type { CommandSpec, Context } from '../../framework/command-spec.ts';
+import { type Options, parseFlags } from '../../framework/flags.ts';
+import { roleCommand } from './role.ts';
+import { userCommand } from './user.ts';
+
+test.each<[string, CommandSpec, string, Options]>([
+  ['use --all-keys', roleCommand, 'add app', { prefix: [''] }],
+  ['is not read, write or read-write', roleCommand, 'add app', { prefix: ['a'], access: 'ro' }],
+  ['is not a pattern', roleCommand, 'add app', { prefix: ['orders/*'] }],
+  ['not a file or URI', userCommand, 'add web', { cert: ['web.crt'] }],
+  ['not a file or URI', userCommand, 'grant web', { cert: ['flotilla://shop/client/web'] }],
+  ['needs something to revoke', roleCommand, 'revoke app', {}],
+  ['use user revoke', userCommand, 'remove web', { role: ['app'] }],
+  ['only for user revoke', userCommand, 'grant web', { tokenId: ['00'] }],
+  ['needs the name of a user', userCommand, 'add', {}],
+  ['needs --operations, --bytes or both', userCommand, 'limit web', {}],
+  ['is not a size', userCommand, 'limit web', { bytes: '10' }],
+  ['only for user limit', userCommand, 'add web', { operations: '5' }],
+  ['unknown action', userCommand, 'delete web', {}],
+])('a mistake is reported before connecting: %s', async (message, command, line, texts) => {
+  const run = async (): Promise<void> => {
+    const options = parseFlags(texts, command.flags);
+    command.check?.(line.split(' '), options);
+    await command.run({} as Context, line.split(' '), options);
+  };
+  await expect(run()).rejects.toThrow(message);
+});
