@@ -4,7 +4,10 @@ import { limits } from '../limits.ts';
 
 const roles = ['primary', 'standby', 'demoted'] as const;
 
-/** Tells clients why shards are closed, and restricts doublings. It does not open or close any shard. */
+/**
+ * Tells clients why shards are closed, and restricts doublings. It does not open or close any shard: the `StandbyRole` of each
+ * shard does. `standby` stands for the shard roles `following`, `promoting` and `opening`.
+ */
 export type ClusterRole = {
   readonly role: 'primary' | 'standby' | 'demoted';
   /** The claim of the command that set it. A lower one cannot replace it. */

@@ -56,7 +56,18 @@ const name = checked(
   (text) => /[^ -~]/.test(text) && 'a name is not ASCII',
 );
 
-/** Only `primary` is open to clients. Shard 0 is `opening` from the commit point of a promotion until all others are open. */
+/**
+ * The role of one shard. Only `primary` is open to clients. Shard 0 closes first and opens last, so the status reports its role.
+ *
+ * - `primary`: an ordinary shard. A shard without a marker has this role.
+ * - `following`: a follower loads the first restore point, or replays later ones.
+ * - `promoting`: a promotion has replaced the follower, and replays the remaining points. A follower can still take the shard back.
+ * - `opening`: the promotion has passed its commit point, and no claim can follow until it ends. Only shard 0 has this role, until
+ *   all others are open.
+ * - `demoted`: a former primary, which keeps its data. An undo opens it again, and a resync empties it.
+ *
+ * `StandbyApplier` makes all transitions. ARCHITECTURE.md has their table, under "Roles of a standby".
+ */
 const role = enumeration(['primary', 'following', 'promoting', 'opening', 'demoted']);
 export type StandbyRole = ValueOf<typeof role>;
 
