@@ -115,6 +115,9 @@ importers:
       '@flotilla/testkit':
         specifier: workspace:*
         version: link:../testkit
+      '@flotilla/wire':
+        specifier: workspace:*
+        version: link:../wire
       '@peculiar/x509':
         specifier: 3.1.0
         version: 3.1.0(@peculiar/asn1-schema@3.1.0(asn1js@4.1.0))(asn1js@4.1.0)

@@ -39,7 +39,7 @@ export const layers: Readonly<Record<string, LayerRow>> = {
   library: impure(['base', 'ports', 'wire', 'transport', 'host', 'store', 'server'], ['msgpackr']),
   console: impure(['wire'], []),
   cli: impure(
-    ['base', 'client', 'server', 'gateway', 'console', 'testkit'],
+    ['base', 'wire', 'client', 'server', 'gateway', 'console', 'testkit'],
     [
       '@aws-sdk/client-s3',
       '@aws-sdk/lib-storage',

@@ -1,10 +1,8 @@
-import { formatChoices, NODE_PREFIX } from '@flotilla/base';
+import { formatChoices, GID_MAX, NODE_PREFIX } from '@flotilla/base';
+import { limits } from '@flotilla/wire';
 import { CommandFailure } from './failure.ts';
 
 /** Parsers for arguments that several commands share. */
-
-const GID_MAX = 0xffff_fffe;
-const REPLICAS_MAX = 7;
 
 export function gidOf(text: string, lowest = 1): number {
   const gid = Number(text);
@@ -63,8 +61,10 @@ export function storeListOf(text: string, place: string): string[] {
   const twice = ids.find((id, at) => ids.indexOf(id) !== at);
   if (twice !== undefined)
     throw new CommandFailure(`${place} names ${twice} twice: each store holds one replica`);
-  if (ids.length > REPLICAS_MAX) {
-    throw new CommandFailure(`too many replicas (${ids.length}): a group has 1 to ${REPLICAS_MAX}`);
+  if (ids.length > limits.replicasPerGroup) {
+    throw new CommandFailure(
+      `too many replicas (${ids.length}): a group has 1 to ${limits.replicasPerGroup}`,
+    );
   }
   return ids;
 }

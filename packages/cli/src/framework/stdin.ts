@@ -3,6 +3,7 @@ import { stat } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { withPath } from '@flotilla/base';
 import { resolvePath } from '@flotilla/server/texts';
+import { limits } from '@flotilla/wire';
 import type { Io } from './command-spec.ts';
 import { CommandFailure } from './failure.ts';
 import { checkStandardInputUnused, namesStandardInput } from './secret-path.ts';
@@ -12,7 +13,6 @@ import { checkStandardInputUnused, namesStandardInput } from './secret-path.ts';
 export const STANDARD_INPUT = '-';
 
 /** Reading stops once the input exceeds the value size limit. */
-const VALUE_BYTES_MAX = 1_048_576;
 
 export function inputName(file: string): string {
   return file === STANDARD_INPUT ? 'standard input' : file;
@@ -50,8 +50,10 @@ export async function readAll(file: string, io: Io): Promise<Uint8Array> {
   for await (const part of openInput(file, io)) {
     parts.push(part);
     bytes += part.length;
-    if (bytes > VALUE_BYTES_MAX) {
-      throw new CommandFailure(`${inputName(file)} exceeds the value size limit (${VALUE_BYTES_MAX} bytes)`);
+    if (bytes > limits.valueBytes) {
+      throw new CommandFailure(
+        `${inputName(file)} exceeds the value size limit (${limits.valueBytes} bytes)`,
+      );
     }
   }
   return new Uint8Array(Buffer.concat(parts));

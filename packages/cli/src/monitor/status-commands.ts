@@ -1,3 +1,4 @@
+import type { ClusterStatus } from '@flotilla/client';
 import { parseDuration } from '@flotilla/server/texts';
 import { scaleAdvice } from '../cluster/scale/advice.ts';
 import { type CommandSpec, defineCommand } from '../framework/command-spec.ts';
@@ -9,13 +10,13 @@ import { contentionAdvice } from './health/contended-keys.ts';
 import { doctorLines } from './health/doctor-text.ts';
 import { hotShardAdvice } from './health/hot-shard.ts';
 import { pinAdvice } from './health/pin-advice.ts';
-import { exitCodes, type StatusInput, statusLines } from './health/status-text.ts';
+import { exitCodes, statusLines } from './health/status-text.ts';
 import { topLines } from './health/top-text.ts';
 import { watchTop } from './health/watch-top.ts';
 
 /** Commands that report cluster health. */
 
-function exitAs({ health }: Pick<StatusInput, 'health'>): void {
+function exitAs({ health }: Pick<ClusterStatus, 'health'>): void {
   if (exitCodes[health] !== ExitCode.done) throw new QuietExit(exitCodes[health]);
 }
 

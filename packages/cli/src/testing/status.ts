@@ -1,12 +1,11 @@
-import type { StatusInput } from '../monitor/health/status-text.ts';
+import type { ClusterStatus, GroupStatus, StoreStatus } from '@flotilla/client';
 
 /** Status fixtures for a healthy cluster with three stores and two data groups. */
 
-type Group = StatusInput['groups'][number];
-
-export const store = (storeId: string, up = true): StatusInput['stores'][number] => ({
+export const store = (storeId: string, up = true): StoreStatus => ({
   storeId,
   address: `127.0.0.1:740${storeId.slice(1)}`,
+  incarnation: storeId,
   zone: '',
   up,
   replicas: 3,
@@ -18,14 +17,17 @@ export const store = (storeId: string, up = true): StatusInput['stores'][number]
   writeMs: 5,
   readMs: 0.5,
   diskFreeBytes: 2 ** 30,
+  diskTotalBytes: 2 ** 31,
 });
 
-export const group = (gid: number, change: Partial<Group> = {}): Group => ({
+export const group = (gid: number, change: Partial<GroupStatus> = {}): GroupStatus => ({
   gid,
+  incarnation: gid,
   leader: 's1',
   term: 2,
   replicas: ['s1', 's2', 's3'].map((storeId, at) => ({
     storeId,
+    raftId: at + 1,
     role: at === 0 ? 'leader' : 'follower',
     match: 10,
   })),
@@ -37,7 +39,7 @@ export const group = (gid: number, change: Partial<Group> = {}): Group => ({
   ...change,
 });
 
-export const status = (change: Partial<StatusInput> = {}): StatusInput => ({
+export const status = (change: Partial<ClusterStatus> = {}): ClusterStatus => ({
   health: 'healthy',
   headline: 'Healthy: 3 stores up.',
   clusterId: 'c',

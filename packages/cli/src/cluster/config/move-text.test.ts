@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { liveLines, type MoveInput, planLines, snapshotLines, summaryLine } from './move-text.ts';
+import { liveLines, planLines, type ShownMove, snapshotLines, summaryLine } from './move-text.ts';
 
 const MIB = 1_048_576;
 
-const move = (shard: number, change: Partial<MoveInput> = {}): MoveInput => ({
+const move = (shard: number, change: Partial<ShownMove> = {}): ShownMove => ({
   moveId: 17,
   shard,
   source: 1,
@@ -19,10 +19,10 @@ const move = (shard: number, change: Partial<MoveInput> = {}): MoveInput => ({
   ...change,
 });
 
-const waiting = (shard: number): MoveInput =>
+const waiting = (shard: number): ShownMove =>
   move(shard, { state: 'waiting', bytes: 0, totalBytes: 0, bytesPerSecond: 0, etaMs: undefined });
 
-const done = (shard: number, pauseMs: number): MoveInput =>
+const done = (shard: number, pauseMs: number): ShownMove =>
   move(shard, { state: 'done', bytes: 42 * MIB, bytesPerSecond: 0, etaMs: undefined, pauseMs });
 
 describe('a snapshot of moves', () => {
@@ -97,7 +97,7 @@ describe('the summary of moves', () => {
       move(1),
       move(2),
       waiting(3),
-      { ...waiting(4), state: 'paused' },
+      { ...waiting(4), state: 'paused' as const },
       done(5, 12),
       done(6, 38),
     ];
@@ -179,7 +179,7 @@ describe('the live view', () => {
   test('lists idle moves with a problem first, and counts paused ones separately', () => {
     const moves = [
       ...Array.from({ length: 30 }, (_, at) => waiting(at)),
-      { ...waiting(30), state: 'paused' },
+      { ...waiting(30), state: 'paused' as const },
       { ...waiting(31), problem: 'group 2 has no leader' },
     ];
     const lines = liveLines(moves, 0, '', { columns: 80, rows: 24 });

@@ -1,4 +1,5 @@
 import { formatBytes, formatDuration, plural } from '@flotilla/base';
+import type { MovePlan, MoveProgress } from '@flotilla/client';
 import { barText } from '../../framework/text/progress.ts';
 import { alignedLines, tableLines, width } from '../../framework/text/table.ts';
 import type { WorkState } from '../../framework/text/wait-progress.ts';
@@ -6,49 +7,25 @@ import { rangesText } from './text.ts';
 
 /** Renders planned and active shard moves. */
 
-export interface MoveInput {
-  readonly moveId: number;
-  readonly shard: number;
-  /** 0 if the shard was unassigned. */
-  readonly source: number;
-  readonly target: number;
-  /** The state reported by the cluster, or `ended` if the move finished with an unknown result. */
-  readonly state: string;
-  readonly bytes: number;
-  readonly totalBytes: number;
-  readonly bytesPerSecond: number;
-  readonly etaMs: number | undefined;
-  readonly pauseMs: number | undefined;
-  readonly ageMs: number;
-  readonly problem: string;
-}
-
-export interface PlanInput {
-  readonly moves: readonly {
-    readonly shard: number;
-    readonly from: number;
-    readonly to: number;
-    readonly bytes: number;
-  }[];
-  readonly count: number;
-  readonly bytes: number;
-  readonly seconds: number;
+export interface ShownMove extends Omit<MoveProgress, 'state'> {
+  /** `ended` if the move has finished with an unknown result. */
+  readonly state: MoveProgress['state'] | 'ended';
 }
 
 const endedStates: readonly string[] = ['done', 'cancelled', 'ended'];
 const idleStates: readonly string[] = ['waiting', 'paused'];
 const servedStates: readonly string[] = ['serving', 'done'];
 
-export function hasEnded({ state }: MoveInput): boolean {
+export function hasEnded({ state }: ShownMove): boolean {
   return endedStates.includes(state);
 }
 
-function isIdle({ state }: MoveInput): boolean {
+function isIdle({ state }: ShownMove): boolean {
   return idleStates.includes(state);
 }
 
 /** Formats a move ID as commands accept it: `17/4`. */
-export function moveName({ moveId, shard }: MoveInput): string {
+export function moveName({ moveId, shard }: ShownMove): string {
   return `${moveId}/${shard}`;
 }
 
@@ -57,13 +34,13 @@ function groupsText(source: number, target: number): string {
 }
 
 /** Stays below 100 % until the target serves the shard, since writes may outpace the copy. */
-function shareOf(move: MoveInput): number | undefined {
+function shareOf(move: ShownMove): number | undefined {
   if (servedStates.includes(move.state)) return 1;
   if (move.totalBytes === 0) return undefined;
   return Math.min(0.99, move.bytes / move.totalBytes);
 }
 
-function percentText(move: MoveInput): string {
+function percentText(move: ShownMove): string {
   const share = shareOf(move);
   return share === undefined || hasEnded(move) ? '' : `${Math.floor(share * 100)} %`;
 }
@@ -77,23 +54,23 @@ function pauseText(ms: number): string {
 }
 
 /** The remaining time or, after the cutover, the measured write pause. */
-function timesText(move: MoveInput): string {
+function timesText(move: ShownMove): string {
   if (move.pauseMs !== undefined) return `writes paused ${pauseText(move.pauseMs)}`;
   return hasEnded(move) || move.etaMs === undefined ? '' : `${formatDuration(move.etaMs)} left`;
 }
 
 /** Why the move is stalled. */
-function problemText({ problem }: MoveInput): string {
+function problemText({ problem }: ShownMove): string {
   return problem.replace(/\p{Cc}/gu, ' ');
 }
 
-function amountText(move: MoveInput): string {
+function amountText(move: ShownMove): string {
   if (hasEnded(move)) return formatBytes(move.bytes);
   return move.totalBytes === 0 ? '' : `${formatBytes(move.bytes)} of ${formatBytes(move.totalBytes)}`;
 }
 
 /** One line per move and no header, for use with wc and cut. */
-export function snapshotLines(moves: readonly MoveInput[]): string[] {
+export function snapshotLines(moves: readonly ShownMove[]): string[] {
   return alignedLines(
     ['right', 'right', 'left', 'right', 'right', 'right', 'left'],
     moves.map((move) => [
@@ -109,7 +86,7 @@ export function snapshotLines(moves: readonly MoveInput[]): string[] {
 }
 
 /** One row per source and target group. */
-export function planLines(plan: PlanInput): string[] {
+export function planLines(plan: MovePlan): string[] {
   const routes = new Map<string, { from: number; to: number; shards: number[]; bytes: number }>();
   for (const { shard, from, to, bytes } of plan.moves) {
     const name = `${from} ${to}`;
@@ -140,7 +117,7 @@ export function planLines(plan: PlanInput): string[] {
   return [...table, '', `${whole}, about ${formatDuration(plan.seconds * 1000)} on lightly loaded stores`];
 }
 
-function meanSize(moves: readonly MoveInput[]): number {
+function meanSize(moves: readonly ShownMove[]): number {
   const known = moves.filter(({ totalBytes }) => totalBytes > 0);
   return known.reduce((sum, { totalBytes }) => sum + totalBytes, 0) / Math.max(1, known.length);
 }
@@ -149,11 +126,11 @@ function meanSize(moves: readonly MoveInput[]): number {
  * Returns the bytes that a move copies. The size of a waiting shard may be unknown, in which case the mean is
  * assumed.
  */
-function sizeOf(move: MoveInput, meanBytes: number): number {
+function sizeOf(move: ShownMove, meanBytes: number): number {
   return move.state !== 'waiting' || move.totalBytes > 0 ? move.totalBytes : meanBytes;
 }
 
-function countsText(moves: readonly MoveInput[]): string {
+function countsText(moves: readonly ShownMove[]): string {
   const count = (...states: readonly string[]): number =>
     moves.filter(({ state }) => states.includes(state)).length;
   const running = moves.length - count(...endedStates, ...idleStates);
@@ -169,7 +146,7 @@ function countsText(moves: readonly MoveInput[]): string {
   return parts.join(', ');
 }
 
-export function summaryLine(moves: readonly MoveInput[], elapsedMs: number): string {
+export function summaryLine(moves: readonly ShownMove[], elapsedMs: number): string {
   const open = moves.filter((move) => !hasEnded(move));
   const parts = [`${plural(moves.length, 'move')}: ${countsText(moves)}`];
   const rate = open.reduce((sum, { bytesPerSecond }) => sum + bytesPerSecond, 0);
@@ -180,19 +157,19 @@ export function summaryLine(moves: readonly MoveInput[], elapsedMs: number): str
   return `${parts.join('; ')}${longestPauseText(moves)}`;
 }
 
-function longestPauseText(moves: readonly MoveInput[]): string {
+function longestPauseText(moves: readonly ShownMove[]): string {
   const pauses = moves.flatMap(({ pauseMs }) => (pauseMs === undefined ? [] : [pauseMs]));
   return pauses.length === 0 ? '' : `; longest write pause ${pauseText(Math.max(...pauses))}`;
 }
 
 /** The end of the summary of finished moves. */
-export function outcomeText(moves: readonly MoveInput[]): string {
+export function outcomeText(moves: readonly ShownMove[]): string {
   const cancelled = moves.filter(({ state }) => state === 'cancelled').length;
   return `${cancelled === 0 ? '' : `; ${plural(cancelled, 'move')} cancelled`}${longestPauseText(moves)}`;
 }
 
 /** Returns the problem that delays the open moves. Queued moves wait for the others, so their problems come last. */
-function obstacleOf(open: readonly MoveInput[]): string | undefined {
+function obstacleOf(open: readonly ShownMove[]): string | undefined {
   const delayed = open.filter(({ problem }) => problem !== '');
   const move = delayed.find((each) => !isIdle(each)) ?? delayed[0];
   if (move !== undefined) return problemText(move);
@@ -201,13 +178,13 @@ function obstacleOf(open: readonly MoveInput[]): string | undefined {
 }
 
 /** Adds up the moves that were not cancelled. A shard whose size is not reported yet counts as an average one. */
-export function combinedProgress(all: readonly MoveInput[]): WorkState {
+export function combinedProgress(all: readonly ShownMove[]): WorkState {
   const moves = all.filter(({ state }) => state !== 'cancelled');
   const open = moves.filter((move) => !hasEnded(move));
   const meanBytes = Math.max(1, meanSize(moves));
-  const sum = (of: readonly MoveInput[], term: (move: MoveInput) => number): number =>
+  const sum = (of: readonly ShownMove[], term: (move: ShownMove) => number): number =>
     of.reduce((total, move) => total + term(move), 0);
-  const weight = (move: MoveInput): number => move.totalBytes || meanBytes;
+  const weight = (move: ShownMove): number => move.totalBytes || meanBytes;
   const left = sum(open, (move) => weight(move) * (1 - Math.min(0.99, shareOf(move) ?? 0)));
   return {
     done: moves.length - open.length,
@@ -221,7 +198,7 @@ export function combinedProgress(all: readonly MoveInput[]): WorkState {
 const BAR_WIDTH_MAX = 30;
 const BAR_WIDTH_MIN = 5;
 
-function withBars(moves: readonly MoveInput[], columns: number): string[] {
+function withBars(moves: readonly ShownMove[], columns: number): string[] {
   const left = alignedLines(
     ['right', 'right', 'left', 'right'],
     moves.map((move) => [
@@ -262,7 +239,7 @@ export interface Screen {
  * a problem, then other idle moves. The remainder is summarized.
  */
 export function liveLines(
-  moves: readonly MoveInput[],
+  moves: readonly ShownMove[],
   elapsedMs: number,
   note: string,
   screen: Screen,

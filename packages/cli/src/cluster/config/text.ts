@@ -1,43 +1,8 @@
 import { plural } from '@flotilla/base';
+import type { ClusterConfig, ConfigSummary } from '@flotilla/client';
 import { tableLines } from '../../framework/text/table.ts';
 
 /** Text and JSON rendering of a cluster config. */
-
-export interface ConfigInput {
-  readonly number: number;
-  readonly cause: string;
-  readonly author: string;
-  readonly atMs: number;
-  readonly shards: readonly {
-    readonly owner: number;
-    readonly epoch: number;
-    readonly intent: { readonly moveId: number; readonly target: number } | undefined;
-  }[];
-  readonly groups: readonly GroupInput[];
-  readonly controller: GroupInput;
-  readonly stores: readonly {
-    readonly storeId: string;
-    readonly incarnation: string;
-    readonly address: string;
-    readonly zone: string;
-    readonly region?: string | undefined;
-  }[];
-}
-
-interface GroupInput {
-  readonly gid: number;
-  readonly incarnation: number;
-  readonly replicas: readonly { readonly raftId: number; readonly storeId: string }[];
-  readonly learners?: readonly { readonly raftId: number; readonly storeId: string }[];
-  readonly leaving: boolean;
-}
-
-export interface ConfigSummaryInput {
-  readonly number: number;
-  readonly cause: string;
-  readonly author: string;
-  readonly atMs: number;
-}
 
 /** `0-3,7,9-10` */
 export function rangesText(numbers: readonly number[]): string {
@@ -67,7 +32,7 @@ function causeText({ cause, author }: { readonly cause: string; readonly author:
   return author === '' ? cause : `${cause}, by ${author}`;
 }
 
-function shardsOf(config: ConfigInput, gid: number): number[] {
+function shardsOf(config: ClusterConfig, gid: number): number[] {
   return config.shards.flatMap((shard, number) => (shard.owner === gid ? [number] : []));
 }
 
@@ -75,7 +40,7 @@ function shardsText(shards: readonly number[]): string {
   return shards.length === 0 ? 'none' : `${shards.length}: ${rangesText(shards)}`;
 }
 
-function groupRow(config: ConfigInput, group: GroupInput): string[] {
+function groupRow(config: ClusterConfig, group: ClusterConfig['controller']): string[] {
   const shards = shardsOf(config, group.gid);
   const voters = group.replicas.map((replica) => replica.storeId).join(',');
   const learners = group.learners?.map((replica) => replica.storeId).join(',');
@@ -86,7 +51,7 @@ function groupRow(config: ConfigInput, group: GroupInput): string[] {
   return [String(group.gid), stores, owned, notes.filter((note) => note !== '').join(', ')];
 }
 
-export function configLines(config: ConfigInput): string[] {
+export function configLines(config: ClusterConfig): string[] {
   const head = `config ${config.number}: ${causeText(config)} at ${timestampText(config.atMs)}`;
   const groups = tableLines(
     [{ title: 'GROUP', align: 'right' }, { title: 'STORES' }, { title: 'SHARDS' }, { title: '' }],
@@ -112,12 +77,12 @@ export function configLines(config: ConfigInput): string[] {
   return [head, '', ...groups, ...unowned, '', ...stores];
 }
 
-export function summaryLine(summary: ConfigSummaryInput): string {
+export function summaryLine(summary: ConfigSummary): string {
   return `${summary.number}\t${timestampText(summary.atMs)}\t${causeText(summary)}`;
 }
 
 /** Keeps the config's field names. A shard's number is its array index. */
-export function configJson(config: ConfigInput): Record<string, unknown> {
+export function configJson(config: ClusterConfig): Record<string, unknown> {
   return {
     ...config,
     shards: config.shards.map(({ owner, epoch, intent }) =>

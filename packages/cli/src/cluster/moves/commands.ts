@@ -1,12 +1,13 @@
 import type { ClusterPolicy } from '@flotilla/client';
 import { durationText, parseBytes, parseDuration, sizeText } from '@flotilla/server/texts';
+import { limits } from '@flotilla/wire';
+import { SPLIT_BYTES_DEFAULT } from '@flotilla/wire/internal/extent';
 import { gidOf, integerIn, moveOf, numberOf, positive, switchOf } from '../../framework/arguments.ts';
 import { type CommandSpec, defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure } from '../../framework/failure.ts';
 import type { Flags, OptionsOf } from '../../framework/flags.ts';
 import { planFlag, printChange } from '../config/change.ts';
 import { scaleHints } from '../scale/advice.ts';
-import { SPLIT_BYTES_DEFAULT } from '../shards/limits.ts';
 import { followMoves, printMoves } from './follow.ts';
 import { watchFlags, watchPolicyLines, watchSettingsOf } from './watch-policy.ts';
 
@@ -96,8 +97,6 @@ function rateOf(text: string): number {
   );
 }
 
-const MOVES_PER_STORE_MAX = 64;
-
 function policyOf({
   auto,
   moveRate,
@@ -138,7 +137,7 @@ const policyFlags = {
   movesPerStore: [
     '--moves-per-store <n>',
     'maximum concurrent moves to each store',
-    { parse: integerIn(1, MOVES_PER_STORE_MAX) },
+    { parse: integerIn(1, limits.movesPerStoreMax) },
   ],
   autoCompact: [
     '--auto-compact <switch>',

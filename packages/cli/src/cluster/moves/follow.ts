@@ -1,10 +1,10 @@
 import type { Db } from '@flotilla/client';
 import type { Output } from '../../framework/output.ts';
 import { interrupted, untilSignal } from '../../framework/signals/until-signal.ts';
-import { type MoveInput, snapshotLines } from '../config/move-text.ts';
+import { type ShownMove, snapshotLines } from '../config/move-text.ts';
 import { type WatchSource, watchChanges, watchLive } from './watch.ts';
 
-export async function printMoves(output: Output, moves: readonly MoveInput[]): Promise<void> {
+export async function printMoves(output: Output, moves: readonly ShownMove[]): Promise<void> {
   if (output.json) for (const move of moves) await output.value(move);
   else for (const line of snapshotLines(moves)) await output.line(line);
 }

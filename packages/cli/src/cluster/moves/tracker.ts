@@ -1,11 +1,11 @@
-import { hasEnded, type MoveInput, moveName } from '../config/move-text.ts';
+import { hasEnded, moveName, type ShownMove } from '../config/move-text.ts';
 
 /**
  * Tracks moves across polls. Each poll returns the active and recently finished moves. A move that disappears
  * has finished with an unknown result.
  */
 export class MoveTracker {
-  readonly #moves = new Map<string, MoveInput>();
+  readonly #moves = new Map<string, ShownMove>();
   /** Moves that finished before the watch began. */
   readonly #old = new Set<string>();
   readonly #endedSince: number;
@@ -17,7 +17,7 @@ export class MoveTracker {
   }
 
   /** Ordered by config, then by shard. */
-  get moves(): readonly MoveInput[] {
+  get moves(): readonly ShownMove[] {
     return [...this.#moves.values()].sort(
       (left, right) => left.moveId - right.moveId || left.shard - right.shard,
     );
@@ -28,10 +28,10 @@ export class MoveTracker {
   }
 
   /** Merges a poll result and returns the moves that changed. */
-  update(polled: readonly MoveInput[]): MoveInput[] {
+  update(polled: readonly ShownMove[]): ShownMove[] {
     const gone = new Set(this.#moves.keys());
-    const changed: MoveInput[] = [];
-    const note = (move: MoveInput): void => {
+    const changed: ShownMove[] = [];
+    const note = (move: ShownMove): void => {
       const name = moveName(move);
       const before = this.#moves.get(name);
       this.#moves.set(name, move);
@@ -54,7 +54,7 @@ export class MoveTracker {
 }
 
 /** Ignores age, rate and ETA, which change on every poll. */
-function isUnchanged(left: MoveInput, right: MoveInput): boolean {
+function isUnchanged(left: ShownMove, right: ShownMove): boolean {
   return (
     left.state === right.state &&
     left.bytes === right.bytes &&

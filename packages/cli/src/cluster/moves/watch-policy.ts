@@ -1,12 +1,10 @@
 import { type ClusterConfig, type ClusterPolicy, watchPolicyOf } from '@flotilla/client';
 import { durationText, parseBytes, parseDuration, sizeText } from '@flotilla/server/texts';
+import { supports } from '@flotilla/wire';
 import { positive } from '../../framework/arguments.ts';
 import type { Flags, OptionsOf } from '../../framework/flags.ts';
 
 /** The part of `flotilla policy` that concerns watches. */
-
-/** The first format with these settings. */
-const FORMAT_MIN = 3;
 
 export const watchFlags = {
   watchRetention: [
@@ -40,7 +38,7 @@ export function watchSettingsOf({
 
 /** The settings in force, including defaults. A cluster of an earlier format has fixed limits, and no lines. */
 export function watchPolicyLines(config: ClusterConfig): readonly string[] {
-  if ((config.format ?? 1) < FORMAT_MIN) return [];
+  if (!supports(config.format ?? 1, 'watchPolicy')) return [];
   const { retentionMs, retentionBytes, prefixFeeds } = watchPolicyOf(config);
   return [
     `watch-retention ${durationText(retentionMs)}`,

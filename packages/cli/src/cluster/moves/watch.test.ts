@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import type { Output } from '../../framework/output.ts';
 import { FakeTerminal } from '../../testing/fake-terminal.ts';
-import type { MoveInput } from '../config/move-text.ts';
+import type { ShownMove } from '../config/move-text.ts';
 import { watchCombined } from './wait.ts';
 import { type WatchSource, watchChanges, watchLive } from './watch.ts';
 
-const move = (shard: number, change: Partial<MoveInput> = {}): MoveInput => ({
+const move = (shard: number, change: Partial<ShownMove> = {}): ShownMove => ({
   moveId: 17,
   shard,
   source: 1,
@@ -21,7 +21,7 @@ const move = (shard: number, change: Partial<MoveInput> = {}): MoveInput => ({
   ...change,
 });
 
-const done = (shard: number, pauseMs = 38): MoveInput => move(shard, { state: 'done', bytes: 100, pauseMs });
+const done = (shard: number, pauseMs = 38): ShownMove => move(shard, { state: 'done', bytes: 100, pauseMs });
 
 /** Returns scripted poll results in order. An error is a failed poll. */
 class Script implements WatchSource {
@@ -32,17 +32,17 @@ class Script implements WatchSource {
   polls = 0;
   pauses = 0;
   onPause: (pauses: number) => void = () => {};
-  readonly #lists: readonly (readonly MoveInput[] | Error)[];
+  readonly #lists: readonly (readonly ShownMove[] | Error)[];
 
-  constructor(lists: readonly (readonly MoveInput[] | Error)[], all = false) {
+  constructor(lists: readonly (readonly ShownMove[] | Error)[], all = false) {
     this.#lists = lists;
     this.all = all;
   }
 
   nowMs = (): number => this.pauses * 300;
 
-  poll = async (): Promise<readonly MoveInput[]> => {
-    const list = this.#lists[Math.min(this.polls++, this.#lists.length - 1)] as readonly MoveInput[] | Error;
+  poll = async (): Promise<readonly ShownMove[]> => {
+    const list = this.#lists[Math.min(this.polls++, this.#lists.length - 1)] as readonly ShownMove[] | Error;
     if (list instanceof Error) throw list;
     return list;
   };
@@ -209,7 +209,7 @@ describe('a stream of changes', () => {
   });
 
   test('is empty without moves', async () => {
-    const reported: MoveInput[] = [];
+    const reported: ShownMove[] = [];
     await watchChanges(new Script([[]]), async (each) => void reported.push(each));
     expect(reported).toEqual([]);
   });
@@ -244,7 +244,7 @@ describe('the combined view', () => {
     ]);
   });
 
-  test.each(['copying', 'paused'])(
+  test.each(['copying', 'paused'] as const)(
     'assumes the mean size for a %s shard whose size is unknown',
     async (state) => {
       const unknown = [5, 6, 7].map((shard) => move(shard, { state, totalBytes: 0 }));

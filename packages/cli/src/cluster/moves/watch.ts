@@ -1,7 +1,7 @@
 import type { Terminal } from '../../framework/output.ts';
 import { type PollSource, polls, type Tolerance, transientFailures } from '../../framework/poll.ts';
 import { Frame } from '../../framework/text/frame.ts';
-import { liveLines, type MoveInput } from '../config/move-text.ts';
+import { liveLines, type ShownMove } from '../config/move-text.ts';
 import { MoveTracker } from './tracker.ts';
 
 /** Polls moves until all finish or the user interrupts. */
@@ -11,7 +11,7 @@ const POLL_MS = 300;
 const FAILURES_MAX = 5;
 
 /** `poll` returns active and recently finished moves. */
-export interface WatchSource extends PollSource<readonly MoveInput[]> {
+export interface WatchSource extends PollSource<readonly ShownMove[]> {
   readonly nowMs: () => number;
   /** Include moves that finished before the watch began. */
   readonly all: boolean;
@@ -22,7 +22,7 @@ export interface WatchSource extends PollSource<readonly MoveInput[]> {
 interface PollResult {
   readonly tracker: MoveTracker;
   /** Moves that changed in this poll. */
-  readonly changed: readonly MoveInput[];
+  readonly changed: readonly ShownMove[];
   readonly elapsedMs: number;
   /** Why the poll failed; empty on success. */
   readonly pollError: string;
@@ -47,7 +47,7 @@ export async function* pollMoves(source: WatchSource): AsyncGenerator<PollResult
 /** Reports each move's initial state and every change. Returns false if interrupted. */
 export async function watchChanges(
   source: WatchSource,
-  onChange: (move: MoveInput) => Promise<void>,
+  onChange: (move: ShownMove) => Promise<void>,
 ): Promise<boolean> {
   for await (const { changed, isOver } of pollMoves(source)) {
     for (const move of changed) await onChange(move);

@@ -1,4 +1,5 @@
 import { formatChoices } from '@flotilla/base';
+import { limits } from '@flotilla/wire';
 import { rejectOtherOptions } from '../../framework/action-options.ts';
 import { integerIn } from '../../framework/arguments.ts';
 import { type ActionSpec, type Context, defineCommand } from '../../framework/command-spec.ts';
@@ -7,7 +8,6 @@ import type { Flags, OptionsOf } from '../../framework/flags.ts';
 import { bytesOfArgument } from '../../framework/text/bytes.ts';
 import { printChange } from '../config/change.ts';
 import { followDoubling } from './follow-doubling.ts';
-import { SHARD_COUNT_MAX } from './limits.ts';
 import { listShards } from './list.ts';
 import { splitAt, spread } from './split.ts';
 
@@ -31,13 +31,13 @@ const shardsFlags = {
   shards: [
     '--shards <n>',
     'the number of shards, a power of two',
-    { parse: integerIn(2, SHARD_COUNT_MAX / 2) },
+    { parse: integerIn(2, limits.shardCountMax / 2) },
   ],
   hex: ['--hex', 'keys are hexadecimal'],
   from: [
     '--from <n>',
     'only this shard count, which makes the command safe to repeat',
-    { parse: integerIn(1, SHARD_COUNT_MAX) },
+    { parse: integerIn(1, limits.shardCountMax) },
   ],
   plan: ['--plan', 'dry run: check the cluster and show the cost'],
   force: ['--force', 'start even if protocol 1 clients may be connected; they cannot reconnect'],

@@ -1,13 +1,16 @@
 import { plainBytes } from '@flotilla/base';
+import { limits } from '@flotilla/wire';
 import { CommandFailure } from '../../framework/failure.ts';
-import { KEY_BYTES_MAX, type LoadRecord } from './record.ts';
+import type { LoadRecord } from './record.ts';
 import { type Entries, mapRecords } from './source.ts';
 
 /** Puts a prefix before the key of each record. */
 export function withPrefix(entries: Entries, prefix: Uint8Array): Entries {
   return mapRecords(entries, (record): LoadRecord => {
     const key = plainBytes(Buffer.concat([prefix, record.key]));
-    if (key.length <= KEY_BYTES_MAX) return { ...record, key };
-    throw new CommandFailure(`with --prefix, the key has ${key.length} bytes: the limit is ${KEY_BYTES_MAX}`);
+    if (key.length <= limits.keyBytes) return { ...record, key };
+    throw new CommandFailure(
+      `with --prefix, the key has ${key.length} bytes: the limit is ${limits.keyBytes}`,
+    );
   });
 }

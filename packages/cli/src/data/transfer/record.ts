@@ -1,6 +1,7 @@
 import { type Child, childrenOf, shellWord } from '@flotilla/base';
 import type { SavedRecord } from '@flotilla/client';
 import { parseDuration } from '@flotilla/server/texts';
+import { limits } from '@flotilla/wire';
 import { CommandFailure } from '../../framework/failure.ts';
 import { parseOption } from '../../framework/globals.ts';
 import { bytesOfHex, bytesOfText, jsonField } from '../../framework/text/bytes.ts';
@@ -9,8 +10,6 @@ import { isNoTime, parseTimestamp } from './timestamp.ts';
 
 /** The fields of a record in `load` and `dump`, whatever the file format. */
 
-export const KEY_BYTES_MAX = 1024;
-const VALUE_BYTES_MAX = 1_048_576;
 const NAMES_SHOWN_MAX = 10;
 const WRAPPERS_MAX = 3;
 const SETTINGS = ['ttl', 'expiresAt', 'ifAbsent'];
@@ -78,9 +77,9 @@ export function warnOfUnknownFields(fields: Fields, known: readonly string[], op
 }
 
 export function checkSizes(key: Uint8Array, value: Uint8Array): void {
-  checkSize('key', key.length, KEY_BYTES_MAX);
+  checkSize('key', key.length, limits.keyBytes);
   if (key.length === 0) throw new CommandFailure('the key is empty: a key has at least one byte');
-  checkSize('value', value.length, VALUE_BYTES_MAX);
+  checkSize('value', value.length, limits.valueBytes);
 }
 
 function checkSize(what: string, bytes: number, max: number): void {

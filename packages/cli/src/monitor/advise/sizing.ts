@@ -1,4 +1,5 @@
 import { formatBytes, formatCount, plural } from '@flotilla/base';
+import { limits } from '@flotilla/wire';
 import { CommandFailure } from '../../framework/failure.ts';
 import { defaultSetup, type Measurement } from './measurement.ts';
 
@@ -11,9 +12,7 @@ const MIB = 2 ** 20;
 const GIB = 2 ** 30;
 /** A benchmark runs at saturation. The rest is for bursts, moves and backups. */
 const TARGET_LOAD = 0.6;
-const STORES_MAX = 1_024;
 const SHARDS_MIN = 64;
-const SHARDS_MAX = 4_096;
 const SHARDS_PER_GROUP = 10;
 const BENCH_KEY_BYTES = 16;
 /** Record header and hash 25, lengths 4, index and filter 3. Neighbouring keys share their prefix. */
@@ -160,9 +159,9 @@ function groupsForData({ dataBytes, storeDataBytes }: Requirements): Step {
 function storeCount(groups: number, replicas: number): Step {
   const value = groups * replicas;
   const arithmetic = `${plural(groups, 'dedicated group')} x ${plural(replicas, 'replica')}`;
-  if (value <= STORES_MAX) return { name: 'stores', value, unit: 'count', arithmetic };
+  if (value <= limits.storesMax) return { name: 'stores', value, unit: 'count', arithmetic };
   throw new CommandFailure(
-    `${arithmetic} exceed the limit of ${plural(STORES_MAX, 'store')}: use faster machines, ` +
+    `${arithmetic} exceed the limit of ${plural(limits.storesMax, 'store')}: use faster machines, ` +
       'a larger --store-data or several clusters',
   );
 }
@@ -174,9 +173,9 @@ function groupCount(stores: number): Step {
 
 function shardCount(groups: number, { dataBytes }: Requirements): Step {
   const least = Math.max(SHARDS_MIN, SHARDS_PER_GROUP * groups, dataBytes / GIB);
-  const value = Math.min(SHARDS_MAX, 2 ** Math.ceil(Math.log2(least)));
+  const value = Math.min(limits.shardCountMax, 2 ** Math.ceil(Math.log2(least)));
   const terms = `${SHARDS_PER_GROUP} x ${plural(groups, 'group')}, ${formatBytes(dataBytes)} / 1 GiB`;
-  const arithmetic = `max(${terms}), as a power of two from ${SHARDS_MIN} to ${formatCount(SHARDS_MAX)}`;
+  const arithmetic = `max(${terms}), as a power of two from ${SHARDS_MIN} to ${formatCount(limits.shardCountMax)}`;
   return { name: 'shards', value, unit: 'count', arithmetic };
 }
 

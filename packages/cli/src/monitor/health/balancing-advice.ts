@@ -1,21 +1,23 @@
-import type { Db } from '@flotilla/client';
+import type { ClusterStatus, Db, StatusProblem } from '@flotilla/client';
+import { supports } from '@flotilla/wire';
 import { withoutAdvice } from '../../cluster/scale/advice.ts';
-import type { ProblemInput, StatusInput } from './status-text.ts';
 
 type Admin = Pick<Db['admin'], 'config'>;
 
 const TURN_ON = 'flotilla policy --auto on';
-/** The first format whose new clusters balance by default. */
-const DEFAULT_SINCE_FORMAT = 5;
 
 /** Reports an upgraded cluster that does not balance automatically. */
-export async function balancingAdvice(admin: Admin, status: StatusInput): Promise<readonly ProblemInput[]> {
+export async function balancingAdvice(
+  admin: Admin,
+  status: ClusterStatus,
+): Promise<readonly StatusProblem[]> {
   const groups = status.groups.filter(({ gid }) => gid !== 0);
   const voters = new Set(groups.flatMap(({ replicas }) => replicas.map(({ storeId }) => storeId)));
   if (status.health !== 'healthy' || Math.min(groups.length, voters.size) < 2) return [];
   if (status.moves.length > 0 || status.problems.some(({ command }) => command === TURN_ON)) return [];
   const config = await admin.config().catch(withoutAdvice);
-  if (config === undefined || config.policy.auto || (config.format ?? 1) < DEFAULT_SINCE_FORMAT) return [];
+  if (config === undefined || config.policy.auto || !supports(config.format ?? 1, 'defaultBalancing'))
+    return [];
   // In a cluster that started with balancing, an operator has turned it off.
   if ((await admin.config(1).catch(withoutAdvice))?.policy.auto !== false) return [];
   return [

@@ -1,14 +1,13 @@
 import { formatCount, formatRoundedDuration } from '@flotilla/base';
-import type { ContendedKey } from '@flotilla/client';
+import type { ContendedKey, StatusProblem } from '@flotilla/client';
 import { printable } from '../../framework/text/bytes.ts';
-import type { ProblemInput } from './status-text.ts';
 
 /** Fewer waits in a minute are ordinary. */
 const WAITS_MIN = 20;
 const KEYS_SHOWN_MAX = 5;
 
 /** Names the keys for which transactions wait most. The stores omit those that the user may not read. */
-export function contentionAdvice(keys: readonly ContendedKey[]): readonly ProblemInput[] {
+export function contentionAdvice(keys: readonly ContendedKey[]): readonly StatusProblem[] {
   const shown = keys.filter(({ waits }) => waits >= WAITS_MIN).slice(0, KEYS_SHOWN_MAX);
   if (shown.length === 0) return [];
   const counts = shown.map(

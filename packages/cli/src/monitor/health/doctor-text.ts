@@ -1,9 +1,10 @@
 import { formatBytes, plural } from '@flotilla/base';
-import { problemLines, type StatusInput, standbyLines } from './status-text.ts';
+import type { ClusterStatus } from '@flotilla/client';
+import { problemLines, standbyLines } from './status-text.ts';
 import { latencyText } from './top-text.ts';
 
 /** Renders each finding with its details and fix, followed by the measurements. */
-export function doctorLines(status: StatusInput): string[] {
+export function doctorLines(status: ClusterStatus): string[] {
   const { headline, problems } = status;
   const lines = [headline, ''];
   for (const problem of problems) {
@@ -20,7 +21,7 @@ function syncText({ storeId, syncMs }: { readonly storeId: string; readonly sync
   return `the slowest log commit takes ${latencyText(syncMs)}, on ${storeId}`;
 }
 
-function measured({ stores, groups, moves }: StatusInput): string[] {
+function measured({ stores, groups, moves }: ClusterStatus): string[] {
   const up = stores.filter((store) => store.up);
   const extreme = (fact: (store: (typeof up)[number]) => number): (typeof up)[number] | undefined =>
     up.toSorted((one, other) => fact(other) - fact(one))[0];

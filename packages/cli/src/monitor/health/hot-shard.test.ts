@@ -1,11 +1,10 @@
 import { utf8Encode } from '@flotilla/base';
-import type { KeySample } from '@flotilla/client';
+import type { ClusterStatus, KeySample } from '@flotilla/client';
 import { expect, test } from 'vitest';
 import { group, status } from '../../testing/status.ts';
 import { hotShardAdvice } from './hot-shard.ts';
-import type { StatusInput } from './status-text.ts';
 
-const loaded = (hot: number, rest: number): StatusInput =>
+const loaded = (hot: number, rest: number): ClusterStatus =>
   status({
     groups: [group(1, { operations: hot }), group(2, { operations: rest })],
     hottest: [{ shard: 7, gid: 1, operations: hot, cpuMs: 0, bytes: 0 }],
@@ -39,7 +38,7 @@ test('a light or balanced load needs no advice', async () => {
 });
 
 test('the advice for a key range mentions no doubling, and does not repeat the status', async () => {
-  const advice = async (more: Partial<StatusInput>, keyCount = 10): Promise<string[]> => {
+  const advice = async (more: Partial<ClusterStatus>, keyCount = 10): Promise<string[]> => {
     const found = await hotShardAdvice(
       { ...loaded(9_000, 0), layout: 'range', ...more },
       sample(keyCount, keyCount),

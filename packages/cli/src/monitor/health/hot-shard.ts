@@ -1,8 +1,7 @@
 import { formatCount } from '@flotilla/base';
-import type { KeySample } from '@flotilla/client';
-import { SHARD_COUNT_MAX } from '../../cluster/shards/limits.ts';
+import type { ClusterStatus, KeySample, StatusProblem } from '@flotilla/client';
+import { limits } from '@flotilla/wire';
 import { printable } from '../../framework/text/bytes.ts';
-import type { ProblemInput, StatusInput } from './status-text.ts';
 
 /** Operations per second. Less is no burden for a leader, however uneven. */
 export const HOT_OPERATIONS = 1_000;
@@ -10,16 +9,16 @@ export const HOT_OPERATIONS = 1_000;
 export const TOLERANCE = 1.25;
 const SAMPLE_SIZE_MIN = 50;
 
-type Remedy = Pick<ProblemInput, 'next' | 'command'>;
+type Remedy = Pick<StatusProblem, 'next' | 'command'>;
 
 /**
  * Finds a shard whose load no assignment to groups can balance. The advice is not part of the status, because it names
  * keys, which a monitoring user may not see.
  */
 export async function hotShardAdvice(
-  { hottest, groups, shardCount, splitShards, layout, split, unsplit = [] }: StatusInput,
+  { hottest, groups, shardCount, splitShards, layout, split, unsplit = [] }: ClusterStatus,
   sampleKeys: (shard: number) => Promise<KeySample>,
-): Promise<readonly ProblemInput[]> {
+): Promise<readonly StatusProblem[]> {
   const [hot] = hottest;
   const dataGroups = groups.filter(({ gid }) => gid !== 0);
   const total = dataGroups.reduce((sum, { operations }) => sum + operations, 0);
@@ -45,7 +44,7 @@ export async function hotShardAdvice(
 function remedyFor(
   { size, key, keyCount, tag, tagCount }: KeySample,
   shardCount: number,
-  layout: StatusInput['layout'],
+  layout: ClusterStatus['layout'],
 ): Remedy {
   const indivisible = (name: string, count: number, advice: string): Remedy => ({
     next: `${name} has ${count} of ${size} sampled requests, and a ${layout === 'range' ? 'split' : 'doubling'} cannot divide it: ${advice}`,
@@ -56,12 +55,12 @@ function remedyFor(
   if (2 * keyCount > size)
     return indivisible(`the key ${printable(key)}`, keyCount, 'use several keys, or follower reads');
   if (2 * tagCount > size) return indivisible(`the hash tag {${printable(tag)}}`, tagCount, 'use more tags');
-  if (layout === 'range' && shardCount < SHARD_COUNT_MAX)
+  if (layout === 'range' && shardCount < limits.shardCountMax)
     return {
       next: 'it splits automatically only when its store is saturated and another group has room; you can split it now, or spread its prefix if the keys ascend',
       command: 'flotilla help shards',
     };
-  if (2 * shardCount > SHARD_COUNT_MAX)
+  if (2 * shardCount > limits.shardCountMax)
     return {
       next: 'the shard count is at its limit: give the shard a group of its own',
       command: 'flotilla help move',

@@ -1,13 +1,11 @@
 import { formatBytes, formatCount, formatList } from '@flotilla/base';
-import type { ClusterConfig, Db, ShardInfo } from '@flotilla/client';
+import type { ClusterConfig, ClusterStatus, Db, ShardInfo, StatusProblem } from '@flotilla/client';
 import { poolsOf } from '@flotilla/client/internal/shares';
+import { supports } from '@flotilla/wire';
+import { SPLIT_BYTES_DEFAULT } from '@flotilla/wire/internal/extent';
 import { withoutAdvice } from '../../cluster/scale/advice.ts';
-import { SPLIT_BYTES_DEFAULT } from '../../cluster/shards/limits.ts';
 import { HOT_OPERATIONS, TOLERANCE } from './hot-shard.ts';
-import type { ProblemInput, StatusInput } from './status-text.ts';
 
-/** The first format with the command `unpin`. */
-const UNPIN_SINCE_FORMAT = 6;
 /** A smaller difference in size moves no hashed shard. */
 const UNEVEN_BYTES = 2 ** 30;
 
@@ -28,8 +26,8 @@ interface PoolUsage {
 /** Reports the pins that keep the groups uneven. */
 export async function pinAdvice(
   admin: Pick<Db['admin'], 'config' | 'shards'>,
-  status: StatusInput,
-): Promise<readonly ProblemInput[]> {
+  status: ClusterStatus,
+): Promise<readonly StatusProblem[]> {
   // Open moves may be about to even out the groups.
   if (status.health !== 'healthy' || status.moves.length > 0) return [];
   const config = await admin.config().catch(withoutAdvice);
@@ -69,7 +67,7 @@ function unevenGroup(
   config: ClusterConfig,
   { gids, shards }: PoolUsage,
   gid: number,
-): ProblemInput | undefined {
+): StatusProblem | undefined {
   const pinned = shards.filter((shard) => shard.gid === gid && shard.pinned);
   for (const { of, limit, text } of measuresOf(config)) {
     const [amounts, total] = [pinned.map(of), sum(shards.map(of))];
@@ -90,7 +88,7 @@ function unevenGroup(
 }
 
 function upgradeFirst({ format = 1 }: ClusterConfig): string {
-  return format < UNPIN_SINCE_FORMAT ? 'run flotilla upgrade finalize, then ' : '';
+  return supports(format, 'unpinning') ? '' : 'run flotilla upgrade finalize, then ';
 }
 
 function sum(amounts: readonly number[]): number {

@@ -1,3 +1,5 @@
+import type { SlowCopy } from '@flotilla/client';
+
 const limitTexts = {
   rate: 'the move rate: see flotilla policy',
   clients: 'client requests, which go first',
@@ -10,16 +12,11 @@ const limitTexts = {
 
 const kindTexts = { move: 'moves to', split: 'splits on', snapshot: 'snapshots from' } as const;
 
-export interface SlowCopyInput {
-  readonly kind: keyof typeof kindTexts;
-  readonly limit: keyof typeof limitTexts;
-}
-
 /** Says what limits the copies that are running. Stores with the same limit share a line. */
 export function slowCopyLines(
-  stores: readonly { readonly storeId: string; readonly slowCopies?: readonly SlowCopyInput[] | undefined }[],
+  stores: readonly { readonly storeId: string; readonly slowCopies?: readonly SlowCopy[] | undefined }[],
 ): string[] {
-  const found = new Map<string, SlowCopyInput & { readonly storeIds: string[] }>();
+  const found = new Map<string, SlowCopy & { readonly storeIds: string[] }>();
   for (const { storeId, slowCopies = [] } of stores) {
     for (const copy of slowCopies) {
       const name = `${copy.kind} ${copy.limit}`;

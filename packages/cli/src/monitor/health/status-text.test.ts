@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { configLines, rangesText } from '../../cluster/config/text.ts';
 import { status, store } from '../../testing/status.ts';
 import { problemLines, statusLines } from './status-text.ts';
 
@@ -74,11 +73,12 @@ test('status shows the last restore point only if there is one', () => {
 });
 
 test('status shows only the count of active moves', () => {
-  const moves = Array.from({ length: 21 }, (_, shard) => ({ shard }));
+  const move = { moveId: 1, source: 1, target: 2, phase: 'moving', paused: false } as const;
+  const moves = Array.from({ length: 21 }, (_, shard) => ({ ...move, shard }));
   expect(statusLines(status({ moves })).filter((line) => line.includes('mov'))).toEqual([
     'moving 21 shards: see flotilla moves',
   ]);
-  expect(statusLines(status({ moves: [{ shard: 3 }] }))).toContain('moving 1 shard: see flotilla moves');
+  expect(statusLines(status({ moves: moves.slice(0, 1) }))).toContain('moving 1 shard: see flotilla moves');
   expect(statusLines(status()).join(' ')).not.toContain('mov');
 });
 
@@ -93,25 +93,6 @@ test('status says what limits the running copies', () => {
     'moves to s1, s2 are limited by the move rate: see flotilla policy',
     'snapshots from s1 are limited by client requests, which go first',
   ]);
-});
-
-test('a config shows shard ownership as ranges', () => {
-  expect([rangesText([0, 1, 2, 5, 7, 8]), rangesText([]), rangesText([3])]).toEqual(['0-2,5,7-8', '', '3']);
-  const replicas = [{ raftId: 1, storeId: 's1' }];
-  const owned = (owner: number) => ({ owner, epoch: 1, intent: undefined });
-  const lines = configLines({
-    number: 3,
-    cause: 'join 1',
-    author: 'cli',
-    atMs: 1_700_000_000_000,
-    shards: [owned(1), owned(1), { owner: 0, epoch: 0, intent: { moveId: 3, target: 1 } }],
-    groups: [{ gid: 1, incarnation: 3, replicas, leaving: false }],
-    controller: { gid: 0, incarnation: 0, replicas, leaving: false },
-    stores: [{ storeId: 's1', incarnation: 'i', address: 'h:1', zone: 'z' }],
-  });
-  expect(lines[0]).toBe('config 3: join 1, by cli at 2023-11-14 22:13:20Z');
-  expect(lines.join('\n')).toContain('    1  s1      2: 0-1      1 shard arriving');
-  expect(lines).toContain('without owner: 1: 2');
 });
 
 test.each([

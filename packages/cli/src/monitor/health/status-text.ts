@@ -1,87 +1,18 @@
 import { formatBytes, formatChoices, formatRoundedDuration, groupBy, plural } from '@flotilla/base';
-import type { FaultTolerance, StandbyStatus, UserLoad } from '@flotilla/client';
+import type { ClusterStatus, FaultTolerance, StatusProblem } from '@flotilla/client';
 import { ExitCode } from '../../framework/failure.ts';
 import { tableLines } from '../../framework/text/table.ts';
-import { type SlowCopyInput, slowCopyLines } from './slow-copies.ts';
+import { slowCopyLines } from './slow-copies.ts';
 
 /** Renders the cluster status: a summary and problems first, then tables. */
 
-export interface ProblemInput {
-  readonly severity: 'critical' | 'warning' | 'advice';
-  readonly what: string;
-  readonly evidence: string;
-  readonly next: string;
-  readonly command: string;
-}
-
-interface ReplicaInput {
-  readonly storeId: string;
-  readonly role: string;
-  readonly match: number;
-}
-
-export interface StatusInput {
-  readonly health: 'healthy' | 'degraded' | 'unavailable';
-  readonly headline: string;
-  readonly clusterId: string;
-  readonly configNumber: number;
-  readonly shardCount: number;
-  readonly splitShards?: number | undefined;
-  readonly layout?: 'range' | undefined;
-  readonly split?: { readonly shard: number; readonly cancelling: boolean } | undefined;
-  readonly tolerance?: FaultTolerance | undefined;
-  readonly lastRestorePointMs?: number | undefined;
-  readonly standby?: StandbyStatus | undefined;
-  readonly problems: readonly ProblemInput[];
-  readonly users?: readonly UserLoad[] | undefined;
-  readonly stores: readonly {
-    readonly storeId: string;
-    readonly address: string;
-    readonly zone: string;
-    readonly region?: string | undefined;
-    readonly node?: string | undefined;
-    readonly up: boolean;
-    readonly replicas: number;
-    readonly leaders: number;
-    readonly version: string;
-    readonly clockAheadMs: number;
-    readonly roundTripMs: number;
-    readonly syncMs: number;
-    readonly writeMs: number;
-    readonly readMs: number;
-    readonly diskFreeBytes: number;
-    readonly slowCopies?: readonly SlowCopyInput[] | undefined;
-  }[];
-  readonly groups: readonly {
-    readonly gid: number;
-    readonly leader: string;
-    readonly term: number;
-    readonly replicas: readonly ReplicaInput[];
-    readonly learners?: readonly ReplicaInput[] | undefined;
-    readonly shards: number;
-    readonly operations: number;
-    readonly commitIndex: number;
-    readonly appliedIndex: number;
-    readonly shardsNotServing: readonly number[];
-  }[];
-  readonly moves: readonly unknown[];
-  readonly unsplit?: readonly { readonly shard: number; readonly reason: string }[] | undefined;
-  readonly hottest: readonly {
-    readonly shard: number;
-    readonly gid: number;
-    readonly operations: number;
-    readonly cpuMs: number;
-    readonly bytes: number;
-  }[];
-}
-
-export const exitCodes: Readonly<Record<StatusInput['health'], ExitCode>> = {
+export const exitCodes: Readonly<Record<ClusterStatus['health'], ExitCode>> = {
   healthy: ExitCode.done,
   degraded: ExitCode.degraded,
   unavailable: ExitCode.unavailable,
 };
 
-export function statusLines(status: StatusInput, nowMs: number = Date.now()): string[] {
+export function statusLines(status: ClusterStatus, nowMs: number = Date.now()): string[] {
   const lines = [status.headline, ''];
   const problems = status.problems.filter(({ severity }) => severity !== 'advice');
   for (const problem of problems) lines.push(...problemLines(problem), '');
@@ -107,7 +38,7 @@ export function statusLines(status: StatusInput, nowMs: number = Date.now()): st
   return lines;
 }
 
-export function standbyLines({ standby }: StatusInput): string[] {
+export function standbyLines({ standby }: ClusterStatus): string[] {
   if (standby?.point === undefined) return [];
   const { sourceClusterId, point, lagMs = 0, promotionRefusal } = standby;
   const time = new Date(point.time).toISOString();
@@ -130,7 +61,7 @@ function doublingText(shardCount: number, splitShards: number): string {
 }
 
 /** Renders a finding, its details and its fix. The command gets its own line for copying. */
-export function problemLines({ what, evidence, next, command }: ProblemInput): string[] {
+export function problemLines({ what, evidence, next, command }: StatusProblem): string[] {
   const lines = [sentence(what)];
   if (evidence !== '') lines.push(`  ${sentence(evidence)}`);
   lines.push(command === '' ? `  ${sentence(next)}` : `  ${sentence(next).slice(0, -1)}:`);
@@ -145,7 +76,7 @@ function sentence(text: string): string {
 }
 
 /** Lists down stores first, then sorts by ID in natural order. The other stores of a node follow its first one. */
-function storeTable(status: StatusInput): string[] {
+function storeTable(status: ClusterStatus): string[] {
   const sorted = [...status.stores].sort(
     (left, right) =>
       Number(left.up) - Number(right.up) ||
@@ -181,7 +112,7 @@ function storeTable(status: StatusInput): string[] {
   );
 }
 
-function groupTable(status: StatusInput): string[] {
+function groupTable(status: ClusterStatus): string[] {
   return tableLines(
     [
       { title: 'GROUP', align: 'right' },

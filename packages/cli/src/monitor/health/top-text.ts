@@ -1,6 +1,6 @@
 import { formatBytes, formatCount } from '@flotilla/base';
+import type { ClusterStatus } from '@flotilla/client';
 import { type Column, tableLines } from '../../framework/text/table.ts';
-import type { StatusInput } from './status-text.ts';
 
 /** Renders the `top` screen: cluster health, then the load of stores, users, groups and shards. */
 
@@ -15,7 +15,7 @@ interface Section {
 }
 
 /** Truncates the longest lists to fit, leaving one row for the cursor. */
-export function topLines(status: StatusInput, { columns, rows }: ScreenSize, pollError = ''): string[] {
+export function topLines(status: ClusterStatus, { columns, rows }: ScreenSize, pollError = ''): string[] {
   const { headline, problems, groups } = status;
   const operations = groups.reduce((sum, group) => sum + group.operations, 0);
   const head = [pollError === '' ? headline : pollError];
@@ -61,7 +61,7 @@ export function latencyText(ms: number): string {
 }
 
 /** Builds the table of stores. READS and WRITES are p99 latencies over the last few seconds. */
-function storeSection({ stores, groups }: StatusInput): Section {
+function storeSection({ stores, groups }: ClusterStatus): Section {
   const load = (storeId: string): number =>
     groups.reduce((sum, group) => sum + (group.leader === storeId ? group.operations : 0), 0);
   return section(
@@ -87,7 +87,7 @@ function storeSection({ stores, groups }: StatusInput): Section {
   );
 }
 
-function userSection({ users = [] }: StatusInput): Section {
+function userSection({ users = [] }: ClusterStatus): Section {
   return section(
     [
       { title: 'USER' },
@@ -113,7 +113,7 @@ function printable(text: string): string {
   return text.replace(/\p{C}/gu, '?');
 }
 
-function groupSection({ groups }: StatusInput): Section {
+function groupSection({ groups }: ClusterStatus): Section {
   return section(
     [
       ...right('GROUP'),
@@ -135,7 +135,7 @@ function groupSection({ groups }: StatusInput): Section {
   );
 }
 
-function shardSection({ hottest }: StatusInput): Section {
+function shardSection({ hottest }: ClusterStatus): Section {
   return section(
     right('SHARD', 'GROUP', 'OPS/S', 'CPU', 'SIZE'),
     hottest.map(({ shard, gid, operations, cpuMs, bytes }) => [

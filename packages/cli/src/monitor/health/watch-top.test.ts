@@ -1,11 +1,11 @@
+import type { ClusterStatus } from '@flotilla/client';
 import { expect, test } from 'vitest';
 import { FakeTerminal } from '../../testing/fake-terminal.ts';
 import { status } from '../../testing/status.ts';
-import type { StatusInput } from './status-text.ts';
 import { watchTop } from './watch-top.ts';
 
 /** Returns scripted poll results in order, then aborts. An error is a failed poll. */
-function sourceOf(results: readonly (StatusInput | Error)[], onPause: () => void = () => {}) {
+function sourceOf(results: readonly (ClusterStatus | Error)[], onPause: () => void = () => {}) {
   const stop = new AbortController();
   let at = 0;
   return {
@@ -13,7 +13,7 @@ function sourceOf(results: readonly (StatusInput | Error)[], onPause: () => void
     intervalMs: 1_000,
     isOutputOpen: () => true,
     poll: async () => {
-      const result = results[at++] as StatusInput | Error;
+      const result = results[at++] as ClusterStatus | Error;
       if (result instanceof Error) throw result;
       return result;
     },

@@ -1,12 +1,12 @@
+import type { ClusterStatus } from '@flotilla/client';
 import type { Terminal } from '../../framework/output.ts';
 import { type PollSource, polls } from '../../framework/poll.ts';
 import { Frame } from '../../framework/text/frame.ts';
-import type { StatusInput } from './status-text.ts';
 import { topLines } from './top-text.ts';
 
 /** Polls the cluster status, and keeps polling through outages. */
 
-export interface TopSource extends PollSource<StatusInput> {
+export interface TopSource extends PollSource<ClusterStatus> {
   readonly intervalMs: number;
   /** Returns false once the output is closed. */
   readonly isOutputOpen: () => boolean;
@@ -15,7 +15,7 @@ export interface TopSource extends PollSource<StatusInput> {
 /** Redraws a terminal, or passes each status to a callback. Rejects only if the first poll fails. */
 export async function watchTop(
   source: TopSource,
-  to: Terminal | ((status: StatusInput) => Promise<void>),
+  to: Terminal | ((status: ClusterStatus) => Promise<void>),
 ): Promise<void> {
   const frame = typeof to === 'function' ? undefined : new Frame(to);
   let hasStatus = false;

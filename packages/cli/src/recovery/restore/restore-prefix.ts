@@ -2,8 +2,8 @@ import { concatBytes, equalBytes, plural, startsWithBytes } from '@flotilla/base
 import type { SavedRecord } from '@flotilla/client';
 import { checkPrefixPlacement } from '@flotilla/client/internal/backups';
 import { isHashedKeyvKey } from '@flotilla/client/internal/part-layout';
+import { limits } from '@flotilla/wire';
 import { checkPartsWithin } from '../../data/transfer/large-values.ts';
-import { KEY_BYTES_MAX } from '../../data/transfer/record.ts';
 import type { Context } from '../../framework/command-spec.ts';
 import { CommandFailure, ExitCode, failureOf } from '../../framework/failure.ts';
 import { untilSignal } from '../../framework/signals/until-signal.ts';
@@ -48,9 +48,9 @@ function renamed(record: SavedRecord, { from, to, hex }: Request): SavedRecord {
     );
   }
   const key = concatBytes(to, record.key.subarray(from.length));
-  if (key.length > 0 && key.length <= KEY_BYTES_MAX) return { ...record, key };
+  if (key.length > 0 && key.length <= limits.keyBytes) return { ...record, key };
   throw new CommandFailure(
-    `nothing was written, because the key "${printable(record.key, hex)}" would have ${key.length} bytes, and a key has 1 to ${KEY_BYTES_MAX}: choose another --to-prefix`,
+    `nothing was written, because the key "${printable(record.key, hex)}" would have ${key.length} bytes, and a key has 1 to ${limits.keyBytes}: choose another --to-prefix`,
   );
 }
 

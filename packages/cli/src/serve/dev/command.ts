@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { plural } from '@flotilla/base';
 import { DEFAULT_HOST, isLoopback, resolveDataPath } from '@flotilla/server/texts';
-import { SHARD_COUNT_MAX } from '../../cluster/shards/limits.ts';
+import { limits } from '@flotilla/wire';
 import { integerIn } from '../../framework/arguments.ts';
 import { defineCommand } from '../../framework/command-spec.ts';
 import { connector } from '../../framework/connect.ts';
@@ -101,7 +101,7 @@ const devFlags = {
   shards: [
     '--shards <n>',
     `number of shards in a new cluster (default: ${newCluster.shards})`,
-    { parse: integerIn(1, SHARD_COUNT_MAX) },
+    { parse: integerIn(1, limits.shardCountMax) },
   ],
   layout: [
     '--layout <layout>',
