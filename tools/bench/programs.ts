@@ -18,7 +18,6 @@ export const programs: readonly Program[] = [
     'CPU time of computations on the config of a large cluster',
   ],
   ['coordination', 'coordination.ts', 'Transactions, locks and watches, against etcd'],
-  ['curves', 'curves.ts', 'Throughput by callers, value size and groups; latency by offered load'],
   ['doubling', 'doubling.ts', 'Client latency during a doubling'],
   ['evidence', 'evidence.ts', 'Puts with and without signed evidence'],
   ['failover', 'failover.ts', "The gap in writes after a leader's SIGKILL"],
@@ -33,7 +32,6 @@ export const programs: readonly Program[] = [
   ['large-state', 'large-state.ts', 'Overwrites and uncached reads of the state engine alone'],
   ['move-hot', 'move-hot.ts', 'The duration and write pause of a move, by write rate'],
   ['move-pause', 'move-pause.ts', 'The duration and write pause of a move, by shard size'],
-  ['placement', 'placement.ts', 'The balance of fixed shards against consistent hashing'],
   [
     'prefix',
     'prefix/main.ts',

@@ -169,7 +169,6 @@ function report(rows: readonly Row[], changes: readonly string[][]): void {
       x: 'stores',
       y: 'operations per second',
       series,
-      isLinear: true,
     }),
   );
 }

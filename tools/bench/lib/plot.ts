@@ -1,17 +1,15 @@
 /** Renders line and bar charts as SVG, legible on light and dark backgrounds. */
 
-export interface Series {
+interface Series {
   readonly name: string;
   readonly points: readonly (readonly [number, number])[];
 }
 
-export interface Plot {
+interface Plot {
   readonly title: string;
   readonly x: string;
   readonly y: string;
   readonly series: readonly Series[];
-  /** Both axes are logarithmic unless this is set. */
-  readonly isLinear?: boolean;
 }
 
 const WIDTH = 640;
@@ -23,17 +21,6 @@ const COLOURS = ['#0072b2', '#d55e00', '#009e73', '#cc79a7'];
 interface Axis {
   readonly ticks: readonly number[];
   at(value: number): number;
-}
-
-/** From the power of ten below the smallest value to the one above the largest. */
-function logAxis(values: readonly number[], from: number, to: number): Axis {
-  const positive = values.filter((value) => value > 0);
-  const low = Math.floor(Math.log10(Math.min(...positive)));
-  const high = Math.max(low + 1, Math.ceil(Math.log10(Math.max(...positive))));
-  return {
-    ticks: Array.from({ length: high - low + 1 }, (_, step) => 10 ** (low + step)),
-    at: (value) => from + ((Math.log10(value) - low) / (high - low)) * (to - from),
-  };
 }
 
 /** From zero, in steps of a power of ten. */
@@ -83,15 +70,14 @@ function svgOf(title: string, elements: readonly string[]): string {
   ].join('\n');
 }
 
-export function plotSvg({ title, x, y, series, isLinear }: Plot): string {
-  const axis = isLinear ? linearAxis : logAxis;
+export function plotSvg({ title, x, y, series }: Plot): string {
   const points = series.flatMap((each) => each.points);
-  const across = axis(
+  const across = linearAxis(
     points.map(([at]) => at),
     EDGE.left,
     WIDTH - EDGE.right,
   );
-  const up = axis(
+  const up = linearAxis(
     points.map(([, value]) => value),
     HEIGHT - EDGE.bottom,
     EDGE.top,
