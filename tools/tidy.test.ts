@@ -5,6 +5,7 @@ import { join, posix } from 'node:path';
 import { expect, test } from 'vitest';
 import { checkReferences } from './tidy/doc-references.ts';
 import { checkSnippets } from './tidy/doc-snippets.ts';
+import { checkFolderCycles } from './tidy/folder-cycles.ts';
 import { checkCycles } from './tidy/import-cycles.ts';
 import { layers } from './tidy/layers.ts';
 import {
@@ -91,6 +92,13 @@ test('every import is allowed by the layer table', () => {
 
 test('no package has an import cycle, even through a dynamic import', () => {
   expectNone(checkCycles(sources.filter(({ path }) => path.startsWith('packages/'))));
+});
+
+test('the folders of the cli do not depend on each other in a cycle', () => {
+  const isProduct = (path: string): boolean => !/\.test\.ts$|\/testing\//.test(path);
+  expectNone(
+    checkFolderCycles(sources.filter(({ path }) => path.startsWith('packages/cli/') && isProduct(path))),
+  );
 });
 
 test('pure packages use no system clock, unseeded randomness, timers, promises or globals', () => {
