@@ -1,3 +1,4 @@
+import { MovePhase } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { configLines, rangesText } from './text.ts';
 
@@ -6,7 +7,7 @@ test('a config shows shard ownership as ranges', () => {
   const replicas = [{ raftId: 1, storeId: 's1', storeIncarnation: 'i' }];
   const owned = (owner: number) => ({ owner, epoch: 1, pinned: false, intent: undefined });
   const group = { replicas, founders: replicas, nextRaftId: 2, change: undefined, leaving: false };
-  const intent = { moveId: 3, target: 1, phase: 'moving', paused: false, next: 0 } as const;
+  const intent = { moveId: 3, target: 1, phase: MovePhase.moving, paused: false, next: 0 } as const;
   const lines = configLines({
     number: 3,
     cause: 'join 1',
