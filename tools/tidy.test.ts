@@ -173,6 +173,17 @@ test('every decision record has a unique number that matches its title', () => {
   expect(records.filter((path, at) => !read(path).startsWith(`# ${numbers[at]}. `))).toEqual([]);
 });
 
+test('every version in the changelog opens with one to five highlights', () => {
+  const versions = read('CHANGELOG.md').split(/^## /m).slice(1);
+  expect(versions).not.toEqual([]);
+  const wrong = versions.flatMap((text) => {
+    const [heading = '', first = ''] = text.split(/^### /m);
+    const count = first.startsWith('Highlights\n') ? (first.match(/^- /gm)?.length ?? 0) : 0;
+    return count >= 1 && count <= 5 ? [] : `${heading.trim()} opens with ${count} highlights`;
+  });
+  expect(wrong).toEqual([]);
+});
+
 test('every snippet in the programming guides appears verbatim in a test', () => {
   const tests = files.filter((path) => /^examples\/.*\.ts$/.test(path)).map(read);
   for (const document of files.filter((path) => path.startsWith('docs/guide/'))) {
