@@ -14,6 +14,21 @@ export function writeWorkspace(directory: string): void {
   cpSync(join(import.meta.dirname, 'overlays-of-0.5.0'), join(directory, 'shop'), { recursive: true });
 }
 
+/** Turns a directory of `kubernetes init` for the namespace `shop` into what version 0.6.0 wrote, except for `deploy/`. */
+export function revertToVersion060(directory: string): void {
+  cpSync(join(import.meta.dirname, 'overlay-of-0.6.0'), directory, { recursive: true });
+  const secrets = join(directory, 'secrets');
+  writeFileSync(
+    join(secrets, 'namespace.yaml'),
+    'apiVersion: v1\nkind: Namespace\nmetadata:\n  name: "shop"\n',
+  );
+  const file = join(secrets, 'kustomization.yaml');
+  writeFileSync(
+    file,
+    readFileSync(file, 'utf8').replace('generatorOptions:', 'resources: [namespace.yaml]\n$&'),
+  );
+}
+
 /** The guide's examples of entries in `patches`. */
 export function examplePatches(): string[] {
   return [...guide.matchAll(/^```yaml\n(- .*?)^```$/gms)].map(([, text = '']) => text);

@@ -16,10 +16,10 @@ import { runInProcess } from '../../packages/cli/src/testing/run-in-process.ts';
 import { version } from '../../packages/cli/src/version.ts';
 import { removeDirectories, temporaryDirectory } from '../../test/support/process/resources.ts';
 import { commandLine } from '../../test/support/process/running.ts';
-import { examplePatches } from './guide.ts';
+import { examplePatches, revertToVersion060 } from './guide.ts';
 import { hasKubectl, render } from './kustomize.ts';
 import { checkManifests } from './policies.ts';
-import { jobsOf, ofKind, type PodSpec, type Resource } from './resources.ts';
+import { jobsOf, nameOf, ofKind, type PodSpec, type Resource } from './resources.ts';
 
 // `flotilla kubernetes`, and what kustomize makes of its files.
 
@@ -200,7 +200,7 @@ describe.skipIf(!hasKubectl)('the rendered installation', () => {
       'ALLOW_PLAINTEXT',
       'FLOTILLA_SHARDS',
       'role-arn',
-      'reader-no',
+      'reader.no',
     ])
       expect(text).toContain(part);
     // A Job could not be applied again after a change.
@@ -287,3 +287,56 @@ test.skipIf(!hasKubectl)(
     expect(named('flotilla-promote')).toMatchObject({ spec: { suspend: true } });
   },
 );
+
+describe.skipIf(!hasKubectl)('the objects without a namespace', () => {
+  const clusterWide = (directory: string): Resource[] =>
+    [directory, join(directory, 'secrets')]
+      .flatMap(render)
+      .filter(({ kind }) => /^(Cluster|Validating|Namespace)/.test(kind));
+  const namesOf = (directory: string): string[] => clusterWide(directory).map(nameOf);
+
+  test.each(['shop', 'no'])('belong to the installation in %s alone', async (namespace) => {
+    const objects = clusterWide(await init(`--namespace=${namespace}`));
+    expect(objects).toHaveLength(12);
+    for (const object of objects) {
+      const { name, namespace: field } = object.metadata;
+      expect([name?.split('.')[1], field]).toEqual([namespace, undefined]);
+      const namespaceSelector = { matchExpressions: [{ values: [namespace] }] };
+      if (object.kind === 'ValidatingAdmissionPolicyBinding')
+        expect(object).toMatchObject({ spec: { policyName: name, matchResources: { namespaceSelector } } });
+      if (object.kind === 'ClusterRoleBinding')
+        expect(object).toMatchObject({ roleRef: { name }, subjects: [{ namespace }] });
+    }
+  });
+
+  test('remain in a directory of 0.6.0 until the user removes them, so that nothing is pruned', async () => {
+    const directory = await init();
+    revertToVersion060(directory);
+    expect((await kubernetes('upgrade', directory)).err).toMatch(
+      /shares its admission.*contains the namespace/s,
+    );
+    expect(await kubernetes('renew', directory)).toMatchObject({
+      out: expect.stringContaining('-l app.kubernetes.io/name=flotilla'),
+      err: expect.stringContaining('contains the namespace'),
+    });
+    const policies = ['delete', 'keep-pods', 'recreate', 'scale-down', 'size'];
+    expect(namesOf(directory)).toEqual([
+      'ClusterRole flotilla-node-reader',
+      'ClusterRoleBinding flotilla-node-reader-shop',
+      ...policies.map((name) => `ValidatingAdmissionPolicy flotilla-${name}`),
+      ...policies.map((name) => `ValidatingAdmissionPolicyBinding flotilla-${name}`),
+      'Namespace shop',
+    ]);
+    const unselected = render(join(directory, 'secrets')).filter(({ metadata }) => !metadata.labels);
+    expect(unselected.map(nameOf)).toEqual(['Namespace shop']);
+
+    appendFileSync(
+      join(directory, 'kustomization.yaml'),
+      'transformers: [deploy/transformers/per-namespace]\n',
+    );
+    const secrets = join(directory, 'secrets', 'kustomization.yaml');
+    writeFileSync(secrets, read(secrets).replace('resources: [namespace.yaml]\n', ''));
+    for (const action of ['upgrade', 'renew']) expect((await kubernetes(action, directory)).err).toBe('');
+    expect(namesOf(directory).filter((name) => !name.endsWith('.shop'))).toEqual([]);
+  });
+});

@@ -8,6 +8,7 @@ export interface Resource {
 
 interface Metadata {
   readonly name?: string;
+  readonly namespace?: string;
   readonly labels?: Labels;
   readonly annotations?: Labels;
 }

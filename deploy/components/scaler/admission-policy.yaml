@@ -1,4 +1,4 @@
-# All installations in a Kubernetes cluster share these policies. They do not affect a namespace without a scaler.
+# Without transformers/per-namespace, all installations share these policies. They do not affect a namespace without a scaler.
 # Each refusal is `Forbidden`. After the default, `Invalid`, tools with a force option delete the object.
 
 # Only the scaler may remove pods. An autoscaler may not add any, because the scaler would remove them again.

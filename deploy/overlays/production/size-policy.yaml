@@ -1,5 +1,5 @@
 # Refuses a number of stores that the scaler could never reach. The ConfigMap is applied together with the certificates.
-# All installations in a Kubernetes cluster share this policy.
+# Without transformers/per-namespace, all installations share this policy.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

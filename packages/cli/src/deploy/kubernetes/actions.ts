@@ -12,8 +12,8 @@ import { parseBackupEnvironment } from './backup-environment.ts';
 import { exists } from './exists.ts';
 import type { KubernetesOptions } from './flags.ts';
 import { copyManifests, hasManifests, versionOfManifests } from './manifests.ts';
-import { overlayText } from './overlay.ts';
-import { createSecrets, issueCertificates, readScope } from './secrets.ts';
+import { overlayText, PER_NAMESPACE } from './overlay.ts';
+import { createSecrets, issueCertificates, listsNamespace, readScope } from './secrets.ts';
 import { DAYS_DEFAULT, maxStoresOption, settingsOf } from './settings.ts';
 
 /** The actions of `flotilla kubernetes` (decision 176). None of them contacts a cluster. */
@@ -50,6 +50,23 @@ function certificatesText(maxStores: number, expires: string): string {
   return `certificates for the gateways and up to ${maxStores} stores, valid until ${expires.slice(0, 10)}`;
 }
 
+const ADVICE_FOR_0_6 = 'see "Directories of version 0.6.0" in docs/operations/kubernetes-overlays.md';
+
+function namespaceWarnings(secrets: string): string[] {
+  if (!listsNamespace(secrets)) return [];
+  return [
+    `${secrets} contains the namespace, so kubectl apply can remove its labels unless you add -l app.kubernetes.io/name=flotilla: ${ADVICE_FOR_0_6}`,
+  ];
+}
+
+function* overlayWarnings(path: string, text: string): Generator<string> {
+  const settings = text.replaceAll(/#.*/g, '');
+  if (/\b(?:newTag|digest):/.test(settings))
+    yield `${path} sets the tag or digest of an image: change it to that of version ${version}`;
+  if (!settings.includes(PER_NAMESPACE))
+    yield `${path} shares its admission policies and its cluster role with any other installation, so kubectl delete -k would delete theirs too: ${ADVICE_FOR_0_6}`;
+}
+
 const init: Action = async (directory, options) => {
   const settings = settingsOf(options);
   if (exists(directory))
@@ -73,8 +90,8 @@ const init: Action = async (directory, options) => {
     writeFileSync(join(partial, 'kustomization.yaml'), overlayText(settings));
     copyManifests(join(partial, 'deploy'));
     await createSecrets(join(partial, 'secrets'), settings, variables, encryptionKeys);
-    const installationId = randomBytes(8).toString('hex');
-    return issueCertificates(join(partial, 'secrets'), { ...settings, installationId }, settings.days);
+    const scope = { ...settings, installationId: randomBytes(8).toString('hex'), hasNamespaceObject: false };
+    return issueCertificates(join(partial, 'secrets'), scope, settings.days);
   });
   const { namespace, maxStores } = settings;
   const secrets = join(directory, 'secrets');
@@ -86,6 +103,7 @@ const init: Action = async (directory, options) => {
     '  without ca.key, the certificates cannot be renewed',
     '',
     'To install a new cluster, run:',
+    `  kubectl get namespace ${namespace} 2>/dev/null || kubectl create namespace ${namespace}`,
     shell`  kubectl apply -k ${secrets}`,
     shell`  kubectl apply -k ${directory}`,
     `  kubectl rollout status -n ${namespace} deployment -l app.kubernetes.io/name=flotilla`,
@@ -100,9 +118,9 @@ const renew: Action = async (directory, options) => {
   const expires = await issueCertificates(secrets, { ...scope, maxStores }, options.days ?? DAYS_DEFAULT);
   const lines = [
     `wrote ${certificatesText(maxStores, expires)}`,
-    shell`Update your copy of the secrets, and run: kubectl apply -k ${secrets}`,
+    shell`Update your copy of the secrets, and run: kubectl apply -k ${secrets} -l app.kubernetes.io/name=flotilla`,
   ];
-  return { result: { directory, secrets, maxStores, expires }, lines };
+  return { result: { directory, secrets, maxStores, expires }, lines, warnings: namespaceWarnings(secrets) };
 };
 
 const upgrade: Action = async (directory) => {
@@ -129,9 +147,7 @@ const upgrade: Action = async (directory) => {
     ...(previous === undefined ? [] : [`The previous ones are in ${previous}, which you may delete.`]),
     shell`Review the changes, and run: kubectl apply -k ${directory}`,
   ];
-  const warnings = /^[^#\n]*\b(?:newTag|digest):/m.test(text)
-    ? [`${overlay} sets the tag or digest of an image: change it to that of version ${version}`]
-    : [];
+  const warnings = [...overlayWarnings(overlay, text), ...namespaceWarnings(join(directory, 'secrets'))];
   return { result: { directory, version, previous }, lines, warnings };
 };
 

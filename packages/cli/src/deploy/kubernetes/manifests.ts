@@ -5,7 +5,16 @@ import { CommandFailure } from '../../framework/failure.ts';
 
 /** An installation has its own copy of the manifests, so that its directory can be rendered on any machine. */
 
-const FOLDERS = ['base', 'components', 'grafana', 'jobs', 'overlays', 'prometheus', 'recovery'];
+const FOLDERS = [
+  'base',
+  'components',
+  'grafana',
+  'jobs',
+  'overlays',
+  'prometheus',
+  'recovery',
+  'transformers',
+];
 
 export function hasManifests(directory: string): boolean {
   return existsSync(join(directory, 'deploy', 'overlays', 'production'));

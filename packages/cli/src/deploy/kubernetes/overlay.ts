@@ -1,5 +1,8 @@
 import type { Settings } from './settings.ts';
 
+/** Without this transformer, an overlay shares its admission policies and its cluster role with other installations. */
+export const PER_NAMESPACE = 'transformers/per-namespace';
+
 /** Returns the text of the user's `kustomization.yaml`. Values are quoted, because YAML reads `1.10` and `no` as other types. */
 export function overlayText(settings: Settings): string {
   const { namespace, backup, stores, layout, cpu, memory, storage, storageClass } = settings;
@@ -29,6 +32,8 @@ components:
   - deploy/components/gateway-http
   ${settings.hasPrometheusOperator ? '' : '# '}- deploy/components/prometheus-operator
   # - deploy/components/tiering
+transformers:
+  - deploy/${PER_NAMESPACE}
 images:
   - name: flotilla
     ${image.join('\n    ')}
@@ -53,9 +58,5 @@ patches:
           - metadata: { name: data }
             spec:
               ${claim.join('\n              ')}
-  # This object has no namespace, so each installation needs its own name for it.
-  - target: { kind: ClusterRoleBinding, name: flotilla-node-reader }
-    patch: |
-      - { op: replace, path: /metadata/name, value: flotilla-node-reader-${namespace} }
 `;
 }

@@ -19,6 +19,8 @@ import type { Settings } from './settings.ts';
 interface Scope extends Pick<Settings, 'namespace' | 'maxStores'> {
   /** Part of the type of each Secret. A type is immutable, so Kubernetes refuses the secrets of another installation. */
   readonly installationId: string;
+  /** Only in a directory of 0.6.0. A renewal keeps the object, because a tool that prunes would otherwise delete the namespace. */
+  readonly hasNamespaceObject: boolean;
 }
 
 const KUSTOMIZATION = 'kustomization.yaml';
@@ -43,8 +45,7 @@ function kustomizationText(scope: Scope): string {
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: "${scope.namespace}"
-resources: [namespace.yaml]
-generatorOptions:
+${scope.hasNamespaceObject ? 'resources: [namespace.yaml]\n' : ''}generatorOptions:
   disableNameSuffixHash: true
   labels: { app.kubernetes.io/name: flotilla }
 configMapGenerator:
@@ -119,10 +120,11 @@ export async function createSecrets(
     join(path, 'backup.env'),
     `# Lines of NAME=VALUE, without quotes or "export".\n${lines.join('')}`,
   );
-  writeWhole(
-    join(path, 'namespace.yaml'),
-    `apiVersion: v1\nkind: Namespace\nmetadata:\n  name: "${namespace}"\n`,
-  );
+}
+
+export function listsNamespace(path: string): boolean {
+  const file = join(path, KUSTOMIZATION);
+  return exists(file) && /^[^#\n]*\bnamespace\.yaml/m.test(readTextFile(file));
 }
 
 /** Returns what the certificates were last issued for. Throws unless they can be issued again. */
@@ -138,7 +140,12 @@ export function readScope(path: string): Scope {
   const maxStores = /maxStores=(\d+)/.exec(text)?.[1];
   const installationId = /flotilla\/installation-(\w+)/.exec(text)?.[1];
   if (namespace !== undefined && maxStores !== undefined && installationId !== undefined)
-    return { namespace, maxStores: Number(maxStores), installationId };
+    return {
+      namespace,
+      maxStores: Number(maxStores),
+      installationId,
+      hasNamespaceObject: listsNamespace(path),
+    };
   throw new CommandFailure(
     `${file} lacks namespace, maxStores or type: restore it from your copy of the secrets`,
   );
