@@ -128,7 +128,7 @@ const rows: readonly Row[] = [
     'point-replays-journals-in-reverse',
     'the journal of a new shard is applied after those of the shards that held its keys',
     ['two doublings'],
-    { test: 'test/store/backup/points-and-doublings.test.ts' },
+    { test: 'test/store/backup/points-and-doublings.integration.test.ts' },
     merge('merge(spool, runs)', 'merge(spool, runs.toReversed())'),
   ],
   [

@@ -9,7 +9,7 @@ const service = changeOf('store/transactions/key-queue-service.ts');
 const bank: World = { seconds: 4, thinkMs: 15, faults: [], workload: 'bank' };
 const append: World = { ...bank, workload: 'append' };
 const moving: Progress = { pairs: [['move', 'double']] };
-const tickets: Script = { test: 'test/store/transactions/contention.test.ts' };
+const tickets: Script = { test: 'test/store/transactions/contention.integration.test.ts' };
 
 /** Increments and appends in transactions, and the queues of contended keys. */
 export const contention: readonly Sabotage[] = sabotagesOf([

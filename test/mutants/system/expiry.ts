@@ -5,7 +5,7 @@ const locks = changeOf('kv/transactions/shard-transactions.ts');
 const readBatch = changeOf('store/rpc/read-batch.ts');
 const validator = changeOf('kv/transactions/validator.ts');
 
-const reads: Script = { test: 'test/store/time/expiry-reads.test.ts' };
+const reads: Script = { test: 'test/store/time/expiry-reads.integration.test.ts' };
 const records: Script = { test: 'packages/kv/src/transactions/expired-records.test.ts' };
 
 /** What reads and transactions see of expired records. */

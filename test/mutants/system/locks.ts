@@ -3,7 +3,7 @@ import { type Row, type Sabotage, type Script, sabotagesOf, type World } from '.
 
 const lease = changeOf('client/leases/lease.ts');
 
-const cluster: Script = { test: 'test/store/locks/leases.test.ts' };
+const cluster: Script = { test: 'test/store/locks/leases.integration.test.ts' };
 
 const waiter = changeOf('client/core/locks/lock-waiter.ts');
 const queues = changeOf('kv/locks/shard-queues.ts');

@@ -5,7 +5,7 @@ const cache = changeOf('kv/scans/range-cache.ts');
 const writer = changeOf('kv/items/item-writer.ts');
 
 const quiet: World = { seconds: 4, stores: 3, groups: 2, thinkMs: 10, faults: [] };
-const script: Script = { test: 'packages/kv/src/scans/range-cache.test.ts' };
+const script: Script = { test: 'packages/kv/src/scans/range-cache.integration.test.ts' };
 /** Simulated stores assert that each cached scan equals the stored records. */
 const COMPARISON = ['no error'];
 const PROPERTY = ['cached and uncached reads agree'];

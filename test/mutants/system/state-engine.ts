@@ -33,14 +33,14 @@ const rows: readonly Row[] = [
     'table-removed-under-a-snapshot',
     'a table is kept while an open snapshot names it',
     ['a snapshot keeps its tables until it is closed'],
-    { test: 'packages/storage/src/lsm/space.test.ts' },
+    { test: 'packages/storage/src/lsm/space.integration.test.ts' },
     tree('[this.version, ...this.#pins.versions]', '[this.version]'),
   ],
   [
     'table-merge-drops-a-corrupt-range',
     'a merge keeps the range of a corrupt block',
     ['gives no wrong answer before or after a merge'],
-    { test: 'packages/storage/src/lsm/corruption.test.ts' },
+    { test: 'packages/storage/src/lsm/corruption.integration.test.ts' },
     dropsUnreadable,
   ],
   [
@@ -54,7 +54,7 @@ const rows: readonly Row[] = [
     'table-io-error-keeps-partial-entry',
     'a replica that cannot read a block returns to its last commit',
     ['a rollback undoes the open puts'],
-    { test: 'packages/storage/src/lsm/read-errors.test.ts' },
+    { test: 'packages/storage/src/lsm/read-errors.integration.test.ts' },
     changeOf('storage/memtable/table-state-store.ts')('this.#memtables.rollBack(range);', ''),
   ],
   [

@@ -18,8 +18,8 @@ const moving: World = { ...watch, stores: 3, groups: 3, movesMs: 100 };
 
 const stateMachine: Script = { test: 'packages/kv/src/watch/watch.test.ts' };
 const cluster: Script = { test: 'test/store/watches/confirmation.test.ts' };
-const policy: Script = { test: 'packages/kv/src/watch/policy.test.ts' };
-const scale: Script = { test: 'test/store/watches/scale.test.ts' };
+const policy: Script = { test: 'packages/kv/src/watch/policy.integration.test.ts' };
+const scale: Script = { test: 'test/store/watches/scale.integration.test.ts' };
 const cursors: Script = { test: 'packages/client/src/core/watch/cursor.test.ts' };
 
 const rows: readonly Row[] = [

@@ -8,7 +8,7 @@ import { endAll } from '../../support/process/running.ts';
 import { until } from '../../support/process/waits.ts';
 import { RespClient } from './resp-client.ts';
 
-// test/store/tiering/outage.test.ts has the commands other than scripts.
+// test/store/tiering/outage.integration.test.ts has the commands other than scripts.
 
 const VALUE = 'v'.repeat(300);
 

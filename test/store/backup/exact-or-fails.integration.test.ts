@@ -7,7 +7,7 @@ import { choose, memoryDestination, prune } from '../../support/store/choose-sou
 import { keysOf, openById, SharedDestination, type Site } from '../../support/store/shared-destination.ts';
 
 // Each round adds new keys and none is deleted, so one state continues another exactly if it has all its keys.
-// `newest-state.test.ts` covers wrong clocks, key rotations and failing writes.
+// `newest-state.integration.test.ts` covers wrong clocks, key rotations and failing writes.
 
 afterEach(() => vi.restoreAllMocks());
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { type RunCounts, runSeed, stateKinds } from './run.ts';
 
-// To replay one seed: FLOTILLA_SEED=N FLOTILLA_LIBRARY_SEEDS=1 FLOTILLA_TRACE=1 npm test -- test/sim/library
+// To replay one seed: FLOTILLA_SEED=N FLOTILLA_LIBRARY_SEEDS=1 FLOTILLA_TRACE=1 npm run test:integration -- test/sim/library
 const first = Number(process.env.FLOTILLA_SEED ?? 1);
 const seeds = Array.from({ length: Number(process.env.FLOTILLA_LIBRARY_SEEDS ?? 3) }, (_, at) => first + at);
 
