@@ -1,15 +1,11 @@
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
+import { lacksTls } from '../tls/tls-errors.ts';
 
 /** Lets stores with and without TLS work together while a cluster enables it (decision 179). */
 
 /** The first byte of a TLS handshake. No HTTP request starts with it. */
 const HANDSHAKE_RECORD = 0x16;
-
-/** Whether the other end answered a TLS handshake in another protocol. */
-export function lacksTls(error: NodeJS.ErrnoException): boolean {
-  return error.code === 'ERR_SSL_WRONG_VERSION_NUMBER';
-}
 
 /** Makes an HTTPS server also serve HTTP, with the same handlers and limits. */
 export function acceptPlaintext(server: Server, firstByteTimeoutMs: number): void {

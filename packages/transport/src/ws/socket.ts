@@ -5,7 +5,7 @@ import type { WebSocket } from 'ws';
 import { ReadThrottle, type ReadThrottleOptions } from '../admission/read-throttle.ts';
 import { realTimers } from '../platform/real-timers.ts';
 import { provenName } from '../tls/peer-verification.ts';
-import { lacksTls } from './plaintext.ts';
+import { isUntrusted, lacksTls } from '../tls/tls-errors.ts';
 import {
   IMMEDIATE_MESSAGE_BYTES_MAX,
   SMALL_MESSAGE_BYTES_MAX,
@@ -207,10 +207,6 @@ export class WsSocket implements Socket {
   }
 }
 
-/** OpenSSL's codes for a chain that ends at none of the trusted CAs. */
-const UNTRUSTED =
-  /SELF_SIGNED_CERT|UNABLE_TO_GET_ISSUER_CERT|UNABLE_TO_VERIFY_LEAF_SIGNATURE|CERT_SIGNATURE_FAILURE/;
-
 function failureText(error: NodeJS.ErrnoException): string {
   // Raised for a host with several addresses; it has no message of its own.
   if (error instanceof AggregateError) return error.errors.map(failureText).join('; ');
@@ -219,7 +215,7 @@ function failureText(error: NodeJS.ErrnoException): string {
   if (lacksTls(error)) return 'there is no TLS at the other end';
   if (error.message.includes('alert handshake failure'))
     return 'the two ends have no TLS algorithm in common; one may require post-quantum TLS, which needs OpenSSL 3.5';
-  if (UNTRUSTED.test(error.code ?? ''))
+  if (isUntrusted(error))
     return `its certificate was not issued by a trusted CA, or its chain lacks an intermediate certificate (${error.message})`;
   if (error.message !== 'socket hang up') return error.message;
   return 'the other end closed the connection without a response; it may require TLS, or lack file descriptors';
