@@ -1,14 +1,19 @@
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { privateCertificate } from '../../packages/cli/src/testing/private-certificate.ts';
 import { emptyPage, refuse, S3Mock } from '../../packages/cli/src/testing/s3-mock.ts';
 import type { Context } from './context.ts';
 
 const LOCATION = 's3://bucket/backups';
 const THROTTLE_PERIOD = 10;
 
-/** Creates and verifies a backup on an S3 server that throttles some requests, and starts each listing with an empty page. */
+/** Creates and verifies a backup on an S3 server with a private CA. It throttles some requests, and starts each listing with an empty page. */
 export async function throttledBackup({ deployment }: Context): Promise<void> {
-  const mock = new S3Mock();
-  const environment = await mock.start();
+  const { ca, ...tls } = await privateCertificate();
+  const bundle = deployment.pathOf('s3-ca.pem');
+  writeFileSync(bundle, ca);
+  const mock = new S3Mock(tls);
+  const environment = { ...(await mock.start()), AWS_CA_BUNDLE: bundle };
   try {
     for (const command of ['create', 'verify']) {
       let [requests, emptyPages] = [0, 0];

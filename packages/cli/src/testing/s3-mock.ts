@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer as createHttpsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { devNull } from 'node:os';
 import { buffer } from 'node:stream/consumers';
@@ -26,13 +27,21 @@ export class S3Mock {
   readonly requests: IncomingMessage[] = [];
   fault: Fault | undefined;
   #parts: Buffer[] = [];
-  readonly #server = createServer((request, response) => {
-    this.requests.push(request);
-    buffer(request).then(
-      (body) => this.fault?.(request, response) === true || this.#answer(request, body, response),
-      () => response.destroy(),
-    );
-  });
+  readonly #server: Server;
+  readonly #scheme: string;
+
+  /** With a certificate and its key, it serves HTTPS. */
+  constructor(tls?: { readonly cert: string; readonly key: string }) {
+    this.#scheme = tls === undefined ? 'http' : 'https';
+    this.#server = tls === undefined ? createServer() : createHttpsServer(tls);
+    this.#server.on('request', (request, response) => {
+      this.requests.push(request);
+      buffer(request).then(
+        (body) => this.fault?.(request, response) === true || this.#answer(request, body, response),
+        () => response.destroy(),
+      );
+    });
+  }
 
   /** Returns the environment of a client that can reach nothing else. */
   async start(): Promise<Record<string, string | undefined>> {
@@ -40,7 +49,7 @@ export class S3Mock {
     const inherited = Object.keys(process.env).filter((name) => /^(AWS|FLOTILLA_S3)_/.test(name));
     return {
       ...Object.fromEntries(inherited.map((name) => [name, undefined])),
-      AWS_ENDPOINT_URL: `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`,
+      AWS_ENDPOINT_URL: `${this.#scheme}://127.0.0.1:${(this.#server.address() as AddressInfo).port}`,
       AWS_ACCESS_KEY_ID: 'test-access-key',
       AWS_SECRET_ACCESS_KEY: 'test-secret-key',
       AWS_EC2_METADATA_DISABLED: 'true',

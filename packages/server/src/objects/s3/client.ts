@@ -1,5 +1,6 @@
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
 import { UsageError } from '@flotilla/base';
+import { caBundleContext } from './ca-bundle.ts';
 import { reloadRejectedCredentials } from './credentials.ts';
 
 const ADDRESSING = 'FLOTILLA_S3_ADDRESSING';
@@ -10,6 +11,15 @@ function isPathStyle(flag: string | undefined): boolean | undefined {
   if (style === 'path' || style === 'virtual') return style === 'path';
   const place = flag === undefined ? ADDRESSING : '--s3-addressing';
   throw new UsageError(`${place}: "${style}" is not an addressing style: use path or virtual`);
+}
+
+/** A handler or an agent of the caller keeps its own CAs. */
+function withCaBundle(config: S3ClientConfig): S3ClientConfig {
+  const { requestHandler = {} } = config;
+  if ('handle' in requestHandler) return config;
+  const secureContext = caBundleContext();
+  if (secureContext === undefined) return config;
+  return { ...config, requestHandler: { httpsAgent: { secureContext }, ...requestHandler } };
 }
 
 /** The AWS SDK finds the credentials, region and endpoint. `addressing` is the value of `--s3-addressing`. */
@@ -27,7 +37,7 @@ export function newS3Client(config: S3ClientConfig, addressing?: string): S3Clie
     ...(process.env.AWS_REQUEST_CHECKSUM_CALCULATION ? {} : { requestChecksumCalculation: checksums }),
     // Manifests and stubs have their own checksums.
     responseChecksumValidation: 'WHEN_REQUIRED',
-    ...config,
+    ...withCaBundle(config),
   });
   reloadRejectedCredentials(client);
   return client;

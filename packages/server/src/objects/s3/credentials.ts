@@ -22,8 +22,10 @@ async function identityOf(provider: Provider): Promise<string> {
  * itself, the SDK reads a profile once, and renews only credentials that state their expiry.
  */
 export function reloadRejectedCredentials({ config, middlewareStack }: S3Client): void {
+  // The handler has the trusted CAs. The client for STS would inherit it, but that for single sign-on would not.
+  const clientConfig = { requestHandler: config.requestHandler };
   const newProvider = (): Provider =>
-    config.credentialDefaultProvider({ parentClientConfig: config, ignoreCache: true });
+    config.credentialDefaultProvider({ parentClientConfig: config, clientConfig, ignoreCache: true });
   let reloading: Promise<void> | undefined;
   let nextReloadAtMs = 0;
   const reload = async (): Promise<void> => {
