@@ -162,6 +162,7 @@ export function encryptedBackupStore<Store extends BackupStore>(
     files: archive.files?.bind(store),
     delete: archive.delete?.bind(store),
     deleteDirectory: archive.deleteDirectory?.bind(store),
+    isReplica: archive.isReplica?.bind(store),
     write: (name, data) => store.write(name, encrypt(current, name, data)),
     read: (name) => decrypt(known, name, store.read(name)),
     async hasOldKey(name) {

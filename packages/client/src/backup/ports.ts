@@ -27,6 +27,8 @@ export interface ArchiveStore extends BackupStore {
   /** Deletes a file durably. An absent file is not an error. */
   delete(name: string): Promise<void>;
   deleteDirectory(directory: string): Promise<void>;
+  /** Whether the storage reports a file as replicated from another location. Later files of that location may be missing here. */
+  isReplica?(name: string): Promise<boolean>;
 }
 
 /** An earlier backup that the cluster had recorded as its own. */

@@ -25,6 +25,7 @@ export class PointCache {
         files: (directory, range) => from.files(directory, range),
         delete: (name) => from.delete(name),
         deleteDirectory: (directory) => from.deleteDirectory(directory),
+        isReplica: async (name) => (await from.isReplica?.(name)) === true,
       },
       temporaryFile: () => this.#withPriority(temporaryFile()),
     };

@@ -37,7 +37,7 @@ export async function findLaterBackup(
 }
 
 export function checkLoss(
-  { isLossless, point, problem, successorClusterId, finding }: PromotionPlan,
+  { isLossless, isReplica, point, problem, successorClusterId, finding }: PromotionPlan,
   { acceptLoss }: PromoteOptions,
 ): void {
   if (isLossless || acceptLoss === true) return;
@@ -45,6 +45,11 @@ export function checkLoss(
     throw refusal(
       'loss-not-accepted',
       `cluster ${successorClusterId} has already taken over from this standby's primary, and a promotion would lose all its writes: follow its destination with --resync, or stop it and add --accept-loss`,
+    );
+  if (isReplica === true)
+    throw refusal(
+      'loss-not-accepted',
+      `a promotion may lose writes after ${new Date(point.time).toISOString()} (${finding}): promote with the bucket that the demotion used. If that is lost, make sure that the primary is demoted or stopped, and add --accept-loss --take-over`,
     );
   const advice =
     problem === undefined

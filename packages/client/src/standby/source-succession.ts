@@ -18,7 +18,13 @@ import { checksumOf } from './positions.ts';
 import { StandbyStop } from './problems.ts';
 import type { PromotionPlan, StandbyOptions } from './types.ts';
 
-type Assessment = Pick<PromotionPlan, 'isLossless' | 'demotedAt' | 'successorClusterId' | 'finding'>;
+type Assessment = Pick<
+  PromotionPlan,
+  'isLossless' | 'isReplica' | 'demotedAt' | 'successorClusterId' | 'finding'
+>;
+
+/** See decision 228. */
+const REPLICA = 'the demotion was replicated from another bucket, so this one may lack a later undo';
 
 /** What a standby learns from the succession records about its primary. */
 export class SourceSuccession {
@@ -56,6 +62,8 @@ export class SourceSuccession {
     try {
       const state = await this.#read(point);
       const isLossless = isDemotedAt(state, point.time, checksumOf(point.header.shards));
+      if (isLossless && state.kind === 'demoted' && (await this.#records.isReplica(state.demotion)))
+        return { isLossless: false, isReplica: true, demotedAt: state.demotion.point.time, finding: REPLICA };
       return {
         isLossless,
         demotedAt: state.kind === 'demoted' ? state.demotion.point.time : undefined,

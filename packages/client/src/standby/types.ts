@@ -104,6 +104,8 @@ export interface PromotionPlan {
   readonly isLossless: boolean;
   /** The time of the primary's last point, if the records end with its demotion. */
   readonly demotedAt?: number | undefined;
+  /** Whether the demotion proves nothing, because it was replicated from another destination. */
+  readonly isReplica?: boolean | undefined;
   /** Why the succession records prove nothing. */
   readonly finding?: string | undefined;
   /** Whether the last point is so recent that the primary may still be running. */

@@ -74,6 +74,7 @@ export async function withKeyFile(plain: Destination, keyFile: string | undefine
     },
     read: (name) => store.read(name),
     hasOldKey: async (name) => (await store.hasOldKey?.(name)) === true,
+    isReplica: async (name) => (await plain.isReplica?.(name)) === true,
     directories: plain.directories.bind(plain),
     files: plain.files.bind(plain),
     delete: plain.delete.bind(plain),

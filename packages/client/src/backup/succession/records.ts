@@ -61,6 +61,14 @@ export class SuccessionRecords {
     );
   }
 
+  /** Whether a record was written to another copy of the destination. */
+  isReplica({ name }: RecordName): Promise<boolean> {
+    return callStore(
+      `read the status of ${name}`,
+      async () => (await this.#store.isReplica?.(name)) === true,
+    );
+  }
+
   /** Rejects unless the store accepts a file beside the records. */
   async checkWritable(): Promise<void> {
     const name = `${DIRECTORY}/write-check-${randomUUID()}`;

@@ -1,10 +1,10 @@
-import type { Demotion, Entry, Period, SuccessionRecord, Takeover } from './record.ts';
+import type { Demotion, Entry, Period, RecordName, SuccessionRecord, Takeover } from './record.ts';
 
 /** Decides what the records about one cluster mean. Every reader uses these functions, which do no I/O. */
 
 export type SuccessionState =
   | { readonly kind: 'primary' }
-  | { readonly kind: 'demoted'; readonly demotion: Demotion }
+  | { readonly kind: 'demoted'; readonly demotion: Demotion & RecordName }
   | { readonly kind: 'replaced'; readonly takeover: Takeover }
   /** The last records conflict, or cannot be read. They prove nothing, and close nothing. */
   | { readonly kind: 'unknown'; readonly finding: string; readonly hasTakeover: boolean };

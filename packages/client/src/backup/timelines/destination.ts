@@ -1,4 +1,4 @@
-import type { BackupStore } from '../ports.ts';
+import type { ArchiveStore, BackupStore } from '../ports.ts';
 
 export interface StoredFile {
   /** As passed to `read`: `DIRECTORY/FILE`. */
@@ -14,7 +14,7 @@ export interface NameRange {
 }
 
 /** A backup store that can also be listed and pruned. It has one level of directories. */
-export interface Destination extends BackupStore {
+export interface Destination extends BackupStore, Pick<ArchiveStore, 'isReplica'> {
   /** The path or URL, for messages. */
   readonly location: string;
   directories(): Promise<string[]>;
