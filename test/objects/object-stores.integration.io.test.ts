@@ -102,7 +102,7 @@ describe('S3', () => {
   test.each([
     [404, 'NoSuchKey', 'missing'],
     [404, 'NoSuchBucket', 'denied'],
-    [403, 'AccessDenied', 'denied'],
+    [403, 'SignatureDoesNotMatch', 'denied'],
     [400, 'RequestTimeout', 'unavailable'],
     [429, 'TooManyRequests', 'unavailable'],
     [503, 'SlowDown', 'unavailable'],
@@ -111,6 +111,15 @@ describe('S3', () => {
     const message = kind === 'missing' ? 'the object does not exist' : code;
     expect(await read(open())).toEqual({ ok: false, kind, message });
     expect(mock.requests).toHaveLength(kind === 'unavailable' ? 6 : 1);
+  });
+
+  test('reports a denied read as missing only if a listing lacks the key', async () => {
+    mock.fault = ({ url = '' }, response) =>
+      !url.includes('list-type=') && refuse(response, 403, 'AccessDenied');
+    expect(await read(open(), 'a/absent')).toMatchObject({ kind: 'missing' });
+    expect(await read(open())).toEqual({ ok: false, kind: 'denied', message: 'AccessDenied' });
+    mock.fault = (_, response) => refuse(response, 403, 'AccessDenied');
+    expect(await read(open(), 'a/absent')).toMatchObject({ kind: 'denied' });
   });
 
   test('repeats each kind of request after throttling and after a reset', async () => {

@@ -8,6 +8,7 @@ import {
 import type { ObjectPage } from '@flotilla/ports';
 import { type ObjectDriver, ObjectError, PAGE_OBJECTS } from '../driver.ts';
 import type { S3Location } from '../location.ts';
+import { isKeyAbsent, type ObjectName } from './absent-key.ts';
 import { newS3Client } from './client.ts';
 import { isAbsent, reasonOf, statusOf } from './errors.ts';
 import { rangeOf } from './range.ts';
@@ -18,9 +19,11 @@ const transientStatuses = [408, 409, 429];
 
 const ignore = (): void => {};
 
+const missing = (): ObjectError => new ObjectError('missing', 'the object does not exist');
+
 /** Classifies an error of S3. A missing bucket is a wrong setting, and says nothing about the object. */
 function objectErrorOf(error: unknown): ObjectError {
-  if (isAbsent(error)) return new ObjectError('missing', 'the object does not exist');
+  if (isAbsent(error)) return missing();
   const status = statusOf(error);
   const isTransient = transientStatuses.includes(status) || transientNames.includes((error as Error).name);
   const isDenied = status >= 300 && status < 500 && !isTransient;
@@ -56,6 +59,7 @@ export class S3Driver implements ObjectDriver {
       return bytes.subarray(0, length);
     } catch (error) {
       if (statusOf(error) === 416) return new Uint8Array();
+      if (await isKeyAbsent(this.#client, this.#object(name), error, abortSignal)) throw missing();
       throw objectErrorOf(error);
     }
   }
@@ -94,7 +98,7 @@ export class S3Driver implements ObjectDriver {
     }
   }
 
-  #object(name: string): { Bucket: string; Key: string } {
+  #object(name: string): ObjectName {
     return { Bucket: this.#location.bucket, Key: this.#location.prefix + name };
   }
 }

@@ -1,4 +1,5 @@
 import { GetObjectCommand, type S3Client, S3ServiceException } from '@aws-sdk/client-s3';
+import type { ObjectName } from '@flotilla/server/internal/s3-absent-key';
 import { type Range, RangeMismatch, rangeOf } from '@flotilla/server/s3';
 
 const MIB = 1024 * 1024;
@@ -8,11 +9,6 @@ const AHEAD_RANGE_BYTES = 4 * MIB;
 const AHEAD_RANGES_PER_FILE = 4;
 /** For all files together. */
 const AHEAD_RANGES_MAX = 8;
-
-interface ObjectName {
-  readonly Bucket: string;
-  readonly Key: string;
-}
 
 function changed(): RangeMismatch {
   return new RangeMismatch('the file changed during the download');

@@ -11,6 +11,7 @@ import { runInProcess } from '../../../testing/run-in-process.ts';
 import { emptyPage, refuse, S3Mock } from '../../../testing/s3-mock.ts';
 import { removeBackup } from '../../backup/prune.ts';
 import type { StoreOptions } from '../destination.ts';
+import { withKeyFile } from '../keyed-destination.ts';
 import { openBackupStore } from '../open-store.ts';
 
 const MIB = 1024 * 1024;
@@ -57,6 +58,39 @@ test('a listing of a range has its first name but not its last, in S3 and in a d
   }
   expect(mock.requests.at(-1)?.url).toContain('start-after=prefix%2Fb%2F1');
 });
+
+test('a read that is denied counts as absent only if a listing lacks the key, as older versions of Ceph require', async () => {
+  const store = await open();
+  const read = (name: string): Promise<Buffer> => buffer(store.read(name));
+  mock.fault = ({ url = '' }, response) =>
+    !url.includes('list-type=') && refuse(response, 403, 'AccessDenied');
+  for (const name of ['a/absent', 'a/lar'])
+    await expect(read(name)).rejects.toMatchObject({ code: 'ENOENT' });
+  await expect(read('a/large')).rejects.toMatchObject({ reason: 'storage' });
+  // The manifest of an unfinished backup is absent.
+  mock.objects.set('20270102T224703.767Z-d316798d/shard-0000.records', large);
+  expect(await runInProcess(['backup', 'list', 's3://bucket'])).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('incomplete'),
+  });
+  mock.fault = ({ url = '' }, response) =>
+    url.includes('list-type=') ? emptyPage(response, 'next') : refuse(response, 403, 'AccessDenied');
+  await expect(read('a/large')).rejects.toMatchObject({ reason: 'storage' });
+  mock.fault = (_, response) => refuse(response, 403, 'AccessDenied');
+  await expect(read('a/absent')).rejects.toMatchObject({ reason: 'storage' });
+});
+
+test.for([undefined, 'PENDING', 'COMPLETED', 'REPLICA'])(
+  'a file is a replica only if S3 says so: %s',
+  async (status) => {
+    mock.fault = (_, response) => {
+      if (status !== undefined) response.setHeader('x-amz-replication-status', status);
+      return false;
+    };
+    const store = await withKeyFile(await open(), undefined);
+    expect(await store.isReplica?.('a/large')).toBe(status === 'REPLICA');
+  },
+);
 
 describe('a download', () => {
   const headers = (range = ''): Record<string, string> => ({

@@ -2,6 +2,7 @@ import { Readable } from 'node:stream';
 import {
   AbortMultipartUploadCommand,
   DeleteObjectCommand,
+  HeadObjectCommand,
   type ListObjectsV2CommandOutput,
   paginateListObjectsV2,
   type S3Client,
@@ -9,6 +10,7 @@ import {
 import { Upload } from '@aws-sdk/lib-storage';
 import { FlotillaError } from '@flotilla/base';
 import { AbortedError, BackupError } from '@flotilla/client';
+import { isKeyAbsent, type ObjectName } from '@flotilla/server/internal/s3-absent-key';
 import { isAbsent, newS3Client, RangeMismatch, reasonOf } from '@flotilla/server/s3';
 import PQueue from 'p-queue';
 import {
@@ -82,7 +84,20 @@ export class S3Store implements Destination {
     try {
       yield* this.#downloads.read(this.#object(name));
     } catch (cause) {
-      throw isAbsent(cause) ? Object.assign(cause, { code: 'ENOENT' }) : this.#failure('read', name, cause);
+      if (await isKeyAbsent(this.#client, this.#object(name), cause, this.#signal))
+        throw Object.assign(new Error(`${this.location}${name} does not exist`, { cause }), {
+          code: 'ENOENT',
+        });
+      throw this.#failure('read', name, cause);
+    }
+  }
+
+  async isReplica(name: string): Promise<boolean> {
+    try {
+      const { ReplicationStatus } = await this.#client.send(new HeadObjectCommand(this.#object(name)));
+      return ReplicationStatus === 'REPLICA';
+    } catch (cause) {
+      throw this.#failure('read', name, cause);
     }
   }
 
@@ -152,7 +167,7 @@ export class S3Store implements Destination {
     }
   }
 
-  #object(name: string): { Bucket: string; Key: string } {
+  #object(name: string): ObjectName {
     return { Bucket: this.#bucket, Key: this.#prefix + name };
   }
 
