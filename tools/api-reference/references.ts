@@ -114,7 +114,8 @@ export const clientReference: Reference = {
   entryPoint: 'packages/client/src/index.ts',
   directory: 'docs/reference/client',
   introduction: `The exports of \`@flotilla/client\` and \`flotilla/client\`. Durations are in milliseconds. A type without a link is
-not exported by name; an editor shows its fields. For examples, see [Using the client](../../guide/client.md).
+not exported by name; an editor shows its fields. In the examples, \`db\` is the result of \`connect\`.
+For longer examples, see [Using the client](../../guide/client.md).
 
 ${GENERATED}`,
   pages: clientPages,

@@ -89,6 +89,18 @@ export function parseEndpoints(given: string | readonly string[]): string[] {
 /**
  * Connects to a cluster. Call it once and share the result. A string is short for `{ endpoints }`. Resolves when one
  * store has accepted the connection. If none does, the error lists the reason for each endpoint.
+ *
+ * @example
+ * ```ts
+ * import { connect } from 'flotilla/client';
+ *
+ * const db = await connect('127.0.0.1:7401');
+ * try {
+ *   await db.put('greeting', 'hello');
+ * } finally {
+ *   await db.close();
+ * }
+ * ```
  */
 export async function connect(target: string | ConnectOptions): Promise<Db> {
   const isOptions = typeof target === 'object' && target !== null && !Array.isArray(target);

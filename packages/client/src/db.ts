@@ -96,6 +96,12 @@ export class Db implements AsyncDisposable {
   /**
    * Returns a view of the keys that start with `prefix`. It adds the prefix to the keys that it is given and
    * removes it from those that it returns. The view shares this client's connections; closing it does nothing.
+   *
+   * @example
+   * ```ts
+   * const shop = db.namespace('shop/');
+   * await shop.put('status', 'open'); // Writes the key shop/status.
+   * ```
    */
   namespace(prefix: Bytes): Db {
     const { core, keys } = this.#scope;
@@ -114,7 +120,16 @@ export class Db implements AsyncDisposable {
 
   /** Returns a typed view of the keys that start with `prefix`, whose values are JSON. The schema determines the types. */
   json<T, Input = T>(prefix: Bytes, options: JsonOptions<T, Input>): JsonView<T, Input>;
-  /** Returns a typed view that reads and writes values of the given type. */
+  /**
+   * Returns a typed view that reads and writes values of the given type.
+   *
+   * @example
+   * ```ts
+   * const users = db.json<{ name: string }>('users/');
+   * await users.put('ada', { name: 'Ada' });
+   * console.log((await users.get('ada'))?.value.name); // Ada
+   * ```
+   */
   json<T = unknown>(prefix: Bytes, options?: JsonOptions<T, unknown>): JsonView<T>;
   json<T>(prefix: Bytes, options: JsonOptions<T, unknown> = {}): JsonView<T> {
     const raw = this.namespace(bytesOf(prefix, 'a prefix', ': use json(prefix, { schema })'));
@@ -126,7 +141,18 @@ export class Db implements AsyncDisposable {
     return adminCall(this.#scope.core, 'whoami', {}, options);
   }
 
-  /** Sets the value of a key. Throws `ConflictError` if a condition in `options` does not hold. For objects, use `json`. */
+  /**
+   * Sets the value of a key. Throws `ConflictError` if a condition in `options` does not hold. For objects, use `json`.
+   *
+   * @example
+   * ```ts
+   * const { version } = await db.put('greeting', 'hello');
+   * // Writes only if the key has not changed since.
+   * await db.put('greeting', 'hi', { ifVersion: version });
+   * // Expires after one minute.
+   * await db.put('sessions/42', 'ada', { ttl: 60_000 });
+   * ```
+   */
   put(key: Bytes, value: Bytes, options?: WriteOptions): Promise<WriteResult> {
     return (
       refusal(this.#scope.core) ??
@@ -134,7 +160,17 @@ export class Db implements AsyncDisposable {
     );
   }
 
-  /** Sets many keys, in no particular order. Not atomic: after an error, some may be written. */
+  /**
+   * Sets many keys, in no particular order. Not atomic: after an error, some may be written.
+   *
+   * @example
+   * ```ts
+   * await db.putMany([
+   *   ['colors/sky', 'blue'],
+   *   ['colors/grass', 'green'],
+   * ]);
+   * ```
+   */
   putMany(entries: Entries, options: PutManyOptions = {}): Promise<void> {
     return this.#call('putMany', () => putMany(this.#scope, entries, options), entries);
   }
@@ -147,7 +183,16 @@ export class Db implements AsyncDisposable {
     );
   }
 
-  /** Deletes a key. Succeeds if the key is absent. */
+  /**
+   * Deletes a key. Succeeds if the key is absent.
+   *
+   * @example
+   * ```ts
+   * await db.delete('greeting');
+   * // Throws ConflictError unless the key has this value.
+   * await db.delete('jobs/7', { ifValue: 'done' });
+   * ```
+   */
   delete(key: Bytes, options?: Omit<WriteOptions, 'ttl' | 'keepTtl'>): Promise<WriteResult> {
     return (
       refusal(this.#scope.core) ??
@@ -164,7 +209,15 @@ export class Db implements AsyncDisposable {
     );
   }
 
-  /** Atomically adds `by` (default: 1) to a value that is a decimal 64-bit integer. An absent key counts as 0. */
+  /**
+   * Atomically adds `by` (default: 1) to a value that is a decimal 64-bit integer. An absent key counts as 0.
+   *
+   * @example
+   * ```ts
+   * const { value } = await db.increment('visits');
+   * console.log(value); // 1, if the key was absent
+   * ```
+   */
   increment(
     key: Bytes,
     by: number | bigint = 1,
@@ -217,7 +270,15 @@ export class Db implements AsyncDisposable {
     return this.#call('ttl', () => expiryOf(this.#scope, key, options), key);
   }
 
-  /** Returns the record of a key, or undefined if it is absent. */
+  /**
+   * Returns the record of a key, or undefined if it is absent.
+   *
+   * @example
+   * ```ts
+   * const record = await db.get('greeting');
+   * if (record !== undefined) console.log(record.text(), record.version);
+   * ```
+   */
   get(key: Bytes, options?: ReadOptions): Promise<KeyRecord | undefined> {
     return refusal(this.#scope.core) ?? traced(this.#scope, 'get', get(this.#scope, key, options), key);
   }
@@ -235,7 +296,15 @@ export class Db implements AsyncDisposable {
     return refusal(this.#scope.core) ?? valueSize(this.#scope, key, options);
   }
 
-  /** Returns the records in the order of `keys`. Not a snapshot: each key is read independently. */
+  /**
+   * Returns the records in the order of `keys`. Not a snapshot: each key is read independently.
+   *
+   * @example
+   * ```ts
+   * const [sky, grass] = await db.getMany(['colors/sky', 'colors/grass']);
+   * console.log(sky?.text(), grass?.text());
+   * ```
+   */
   getMany(keys: Iterable<Bytes>, options: ReadOptions = {}): Promise<(KeyRecord | undefined)[]> {
     return this.#call('getMany', () => getMany(this.#scope, keys, options), keys);
   }
@@ -256,6 +325,14 @@ export class Db implements AsyncDisposable {
   /**
    * Iterates over a range in key order, across all shards. Pages are fetched on demand, each within
    * `timeout`. Leaving the loop ends the scan. Not a snapshot.
+   *
+   * @example
+   * ```ts
+   * for await (const record of db.scan({ prefix: 'users/' })) {
+   *   console.log(record.key, record.text());
+   * }
+   * const firstTen = await db.scan({ prefix: 'users/', limit: 10 }).toArray();
+   * ```
    */
   scan(options: ScanRange = {}): Scan<KeyRecord> {
     return asScan(
@@ -280,6 +357,11 @@ export class Db implements AsyncDisposable {
   /**
    * Deletes all keys in a range; an empty prefix matches every key. Not atomic: after an error, part of the
    * range may be deleted, and a retry deletes the rest. `timeout` applies to each step of at most 1,000 keys.
+   *
+   * @example
+   * ```ts
+   * const { deleted } = await db.deleteRange({ prefix: 'sessions/' });
+   * ```
    */
   deleteRange(options: DeleteRangeOptions): Promise<DeletedRange> {
     return this.#call(
@@ -295,6 +377,17 @@ export class Db implements AsyncDisposable {
    * Runs `body` as a strictly serializable transaction and returns its result. If something that it read has changed
    * by the commit, `body` runs again. A run that will be repeated may see inconsistent data, so `body` must have no
    * side effects. `timeout` covers all runs.
+   *
+   * @example
+   * ```ts
+   * const isSold = await db.transaction(async (tx) => {
+   *   const stock = Number((await tx.get('stock/tea'))?.text() ?? 0);
+   *   if (stock === 0) return false;
+   *   tx.put('stock/tea', String(stock - 1));
+   *   tx.put('orders/17', 'tea');
+   *   return true;
+   * });
+   * ```
    */
   transaction<T>(body: (tx: ListingTx) => Promise<T>, options?: CallOptions): Promise<T>;
   transaction<T>(body: (tx: ListingTx) => Promise<T>, options: CallOptions = {}): Promise<unknown> {
@@ -314,7 +407,20 @@ export class Db implements AsyncDisposable {
    * `RequestIdReusedError` if a different request was applied with the ID.
    */
   atomic(request: AtomicRequest, options: CommitOptions): Promise<CommitResult>;
-  /** Applies all writes if all checks hold, and otherwise throws `ConflictError`. */
+  /**
+   * Applies all writes if all checks hold, and otherwise throws `ConflictError`.
+   *
+   * @example
+   * ```ts
+   * await db.atomic({
+   *   checks: [{ key: 'users/ada', version: 0 }], // The key must be absent.
+   *   writes: [
+   *     { type: 'put', key: 'users/ada', value: 'Ada' },
+   *     { type: 'increment', key: 'user-count', by: 1 },
+   *   ],
+   * });
+   * ```
+   */
   atomic(request: AtomicRequest, options?: CallOptions): Promise<void>;
   atomic(request: AtomicRequest, options: CallOptions = {}): Promise<unknown> {
     return this.#call('atomic', () => runAtomic(this.#scope, request, options));
@@ -331,6 +437,15 @@ export class Db implements AsyncDisposable {
   /**
    * Delivers every change of a key or prefix once, in order within each shard. Leaving the loop ends the watch.
    * Throws at once if the options are invalid.
+   *
+   * @example
+   * ```ts
+   * const watch = db.watch({ prefix: 'config/' });
+   * await watch.ready; // Every later change is delivered.
+   * for await (const event of watch) {
+   *   console.log(event.type, event.key, event.text());
+   * }
+   * ```
    */
   watch(options: WatchOptions): Watch {
     return watch(this.#scope, options);
@@ -345,7 +460,19 @@ export class Db implements AsyncDisposable {
     return watch(this.#scope, options, bufferBytes);
   }
 
-  /** Loads the keys with a prefix into memory and keeps them current, until the mirror is closed. */
+  /**
+   * Loads the keys with a prefix into memory and keeps them current, until the mirror is closed.
+   *
+   * @example
+   * ```ts
+   * const config = await db.mirror({ prefix: 'config/' });
+   * try {
+   *   console.log(config.get('config/mode')?.text()); // Sends no request.
+   * } finally {
+   *   config.close();
+   * }
+   * ```
+   */
   mirror(options: MirrorOptions): Promise<Mirror> {
     return traced(this.#scope, 'mirror', Mirror.open(this.#scope, options), options?.prefix);
   }
@@ -359,6 +486,12 @@ export class Db implements AsyncDisposable {
   /**
    * Like `lease`, but acquires the lease again after each loss, with a new token. For announcing that a service is up,
    * not for mutual exclusion.
+   *
+   * @example
+   * ```ts
+   * // If this process dies, the record expires within about 10 s.
+   * const registration = await db.register('services/web/1', '10.0.0.7:8080', { ttl: 10_000 });
+   * ```
    */
   register(key: Bytes, value: Bytes, options: KeyLeaseOptions): Promise<Registration> {
     return traced(this.#scope, 'register', Registration.open(this.#scope, key, value, options), key);
@@ -367,6 +500,20 @@ export class Db implements AsyncDisposable {
   /**
    * Acquires a lock, which is a lease on the key `flotilla/lock/NAME`. Callers wait for it in order of arrival:
    * indefinitely, unless the options have a `timeout`.
+   *
+   * @example
+   * ```ts
+   * const lock = await db.lock('report', { ttl: 10_000 });
+   * try {
+   *   // The write fails if the lock has been lost.
+   *   await db.atomic({
+   *     checks: [lock.check],
+   *     writes: [{ type: 'put', key: 'report', value: 'done' }],
+   *   });
+   * } finally {
+   *   await lock.release();
+   * }
+   * ```
    */
   async lock(name: Bytes, options: LeaseOptions): Promise<Lease> {
     const lock = new NamedLock(this.#scope, 'lock', name);
@@ -379,7 +526,17 @@ export class Db implements AsyncDisposable {
     return traced(this.#scope, 'tryLock', lock.attempt(options), name);
   }
 
-  /** Returns the election with this name, whose key is `flotilla/election/NAME`. It sends no request. */
+  /**
+   * Returns the election with this name, whose key is `flotilla/election/NAME`. It sends no request.
+   *
+   * @example
+   * ```ts
+   * const election = db.election('scheduler');
+   * // Waits until this process is the leader.
+   * const lease = await election.campaign('worker-1', { ttl: 10_000 });
+   * lease.signal.addEventListener('abort', () => console.log('no longer the leader'));
+   * ```
+   */
   election(name: Bytes): Election {
     return new Election(this.#scope, name);
   }
@@ -395,6 +552,12 @@ export class Db implements AsyncDisposable {
   /**
    * Closes all connections. Without `drain`, pending calls fail with `ClosedError`, and leases remain until they expire. It tells
    * the stores to free the client's sessions and its places in queues, but waits for no reply.
+   *
+   * @example
+   * ```ts
+   * // Completes the pending calls first.
+   * await db.close({ drain: true, timeout: 5_000 });
+   * ```
    */
   close(options: CloseOptions = {}): Promise<void> {
     return this.#scope.keys === KeySpace.root ? close(this.#scope.core, options) : Promise.resolve();

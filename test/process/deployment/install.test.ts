@@ -137,6 +137,30 @@ test('each example of the guides compiles by itself against the installed packag
   await full.run(process.execPath, join(modules, 'typescript', 'bin', 'tsc'), '--project', 'guides.json');
 });
 
+test('the declarations show an example of each main method, which compiles', async () => {
+  const declarations = [...filesOf(clientOnly, '@flotilla/client')]
+    .filter(([path]) => path.endsWith('.d.cts'))
+    .map(([, text]) => text)
+    .join('\n');
+  const examples = [...declarations.matchAll(/@example\n([\s\S]*?)\*\/\s*(?:[a-z ]*function )?(\w+)/g)];
+  const main = ['connect', 'get', 'put', 'delete', 'scan', 'transaction', 'watch', 'mirror', 'lock'];
+  expect(examples.map(([, , name]) => name)).toEqual(expect.arrayContaining(main));
+  const files = examples.flatMap(([, comment = '', method], at) =>
+    snippetsOf(comment.replaceAll(/^ *\* ?/gm, '')).map(({ line, code }) => {
+      const name = `${method}-${at}-${line}.mts`;
+      full.write(name, `${code}export {};\n`);
+      return name;
+    }),
+  );
+  expect(files.length).toBeGreaterThanOrEqual(examples.length);
+  // The examples of methods call them on `db`.
+  full.write('db.d.ts', "declare const db: import('flotilla/client').Db;");
+  const compilerOptions = { module: 'nodenext', target: 'es2022', strict: true, noEmit: true, types: [] };
+  full.write('comments.json', JSON.stringify({ compilerOptions, files: ['db.d.ts', ...files] }));
+  const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
+  await full.run(process.execPath, tsc, '--project', 'comments.json');
+});
+
 test('the examples compile with --strict against the installed client', async () => {
   const files = [...filesOf(full, 'flotilla')]
     .filter(([path]) => /^examples\/[\w-]+\.ts$/.test(path))

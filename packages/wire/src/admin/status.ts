@@ -36,7 +36,10 @@ export type StatusProblem = {
   readonly next: string;
   /** A command for that action, with placeholders in capitals; empty if there is none. */
   readonly command: string;
-  /** Identifies the problems that programs react to. So far there is only `doubling-paused`. */
+  /**
+   * A stable name for the kind of problem, such as `doubling-paused` or `foreign-cluster`. Only some problems have one.
+   * The runbook "A store has a lasting problem" lists those that stores report.
+   */
   readonly code?: string | undefined;
 };
 
