@@ -18,7 +18,7 @@ export default {
     // The root package's runtime dependencies are native modules, which its generated bundle imports.
     'package.json': ['dependencies'],
     // Tools load these by path.
-    '{*.config.ts,test/support/process/bundle.ts}': ['exports'],
+    '{*.config.ts,test/support/process/bundle.ts,tools/docs-site/generator/config.ts}': ['exports'],
     // These programs are only compiled.
     'test/compat/consumers/*.ts': ['exports'],
     // Applications import the published libraries.
