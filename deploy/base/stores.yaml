@@ -19,7 +19,10 @@ spec:
     whenDeleted: Retain
     whenScaled: Retain
   volumeClaimTemplates:
-    - metadata:
+    # Kubernetes adds the type if it is missing, which Argo CD can report as a difference.
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         name: data
       spec:
         accessModes: [ReadWriteOnce]
@@ -30,6 +33,8 @@ spec:
     metadata:
       labels: *labels
       annotations:
+        # A service mesh may put its proxy first.
+        kubectl.kubernetes.io/default-container: store
         prometheus.io/scrape: "true"
         prometheus.io/port: "7401"
         prometheus.io/path: /metrics

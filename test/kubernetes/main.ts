@@ -23,7 +23,10 @@ async function runInNewCluster(names: readonly string[]): Promise<void> {
   const provider = process.env.FLOTILLA_KUBERNETES || 'lab';
   if (provider !== 'kind' && provider !== 'lab') refuse('FLOTILLA_KUBERNETES must be kind or lab');
   const self = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
-  const env = { ...process.env, FLOTILLA_KUBERNETES_RELEASE: names.includes('upgrade') ? releaseCommit : '' };
+  const env = {
+    ...process.env,
+    FLOTILLA_KUBERNETES_RELEASE: names.some((name) => name.startsWith('upgrade')) ? releaseCommit : '',
+  };
   const child = spawn(join(root, '.ci', `with-${provider}`), self, { env, stdio: 'inherit' });
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => child.kill(signal));
   const [code] = await once(child, 'exit');

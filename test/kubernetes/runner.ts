@@ -1,6 +1,8 @@
 import { failedJob, restore } from './scenarios/backups.ts';
+import { drain } from './scenarios/drain.ts';
 import { enableTls } from './scenarios/enable-tls.ts';
-import { checkInstallation, install } from './scenarios/install.ts';
+import { firstAttempt } from './scenarios/first-attempt.ts';
+import { checkInstallation, install, startBucket } from './scenarios/install.ts';
 import { jobs } from './scenarios/jobs.ts';
 import { lostNode } from './scenarios/lost-node.ts';
 import { lostQuorum } from './scenarios/lost-quorum.ts';
@@ -8,7 +10,8 @@ import { policies } from './scenarios/policies.ts';
 import { renewal } from './scenarios/renewal.ts';
 import { rollout } from './scenarios/rollout.ts';
 import { scaling } from './scenarios/scaling.ts';
-import { upgrade } from './scenarios/upgrade.ts';
+import { standby } from './scenarios/standby.ts';
+import { upgrade, upgradeInit } from './scenarios/upgrade.ts';
 import { Workspace } from './workspace.ts';
 
 type Scenario = (workspace: Workspace) => Promise<void>;
@@ -29,6 +32,7 @@ const groups: readonly Group[] = [
     scenarios: {
       install: checkInstallation,
       rollout,
+      drain,
       renewal,
       scaling,
       'lost-node': lostNode,
@@ -37,10 +41,13 @@ const groups: readonly Group[] = [
       'lost-quorum': lostQuorum,
     },
   },
+  { namespace: 'first-attempt', setUp: startBucket, scenarios: { 'first-attempt': firstAttempt } },
+  { namespace: 'primary', setUp: startBucket, scenarios: { standby } },
+  { namespace: 'upgrade-init', setUp: startBucket, scenarios: { 'upgrade-init': upgradeInit } },
   { namespace: 'upgrade', setUp: createNamespace, scenarios: { upgrade } },
   { namespace: 'jobs', setUp: createNamespace, scenarios: { jobs } },
   { namespace: 'enable-tls', setUp: createNamespace, scenarios: { 'enable-tls': enableTls } },
-  // Last, because it deletes the admission policies, which all namespaces share.
+  // Last, because it deletes the admission policies, which overlays without the transformer share.
   { namespace: 'policies', setUp: createNamespace, scenarios: { policies } },
 ];
 

@@ -19,6 +19,13 @@ export async function eventually(what: string, isTrue: () => boolean | Promise<b
   await until(what, async () => (await isTrue()) || pause(2_000), 1_000 * TIMEOUT_SECONDS);
 }
 
+/** Selects a block of a section, and its commands from `from` to before `to`. All count from 0. */
+interface RecipePart {
+  readonly block?: number;
+  readonly from?: number;
+  readonly to?: number;
+}
+
 /** An operator's shell: a directory with a copy of `deploy/`, the command `flotilla`, and kubectl for one namespace. */
 export class Workspace {
   readonly namespace: string;
@@ -63,6 +70,11 @@ export class Workspace {
     writeFileSync(file, typeof content === 'string' ? content : JSON.stringify(content), { mode });
   }
 
+  /** Replaces texts in a file. Each of them must occur. */
+  edit(path: string, values: Readonly<Record<string, string>>): void {
+    this.write(path, substitute(this.read(path), values));
+  }
+
   /** Starts a shell script. `timeout` passes a signal on to all of its processes. */
   start(script: string, variables: Environment = {}): Running {
     const env = {
@@ -88,9 +100,14 @@ export class Workspace {
   }
 
   /** Runs a recipe of the manual, with this namespace and `values` in place of its examples. */
-  async follow(heading: string, values: Readonly<Record<string, string>> = {}): Promise<string> {
+  async follow(
+    heading: string,
+    values: Readonly<Record<string, string>> = {},
+    { block, from, to }: RecipePart = {},
+  ): Promise<string> {
     const startedMs = performance.now();
-    const output = await this.run(substitute(recipe(heading), values).replace(/\bshop\b/g, this.namespace));
+    const commands = substitute(recipe(heading, block), values).split(' &&\n').slice(from, to);
+    const output = await this.run(commands.join(' &&\n').replace(/\bshop\b/g, this.namespace));
     console.log(`${heading}: ${Math.round((performance.now() - startedMs) / 1_000)} s`);
     return output;
   }

@@ -14,13 +14,14 @@ export function writeWorkspace(directory: string): void {
   cpSync(join(import.meta.dirname, 'overlays-of-0.5.0'), join(directory, 'shop'), { recursive: true });
 }
 
-/** Turns a directory of `kubernetes init` for the namespace `shop` into what version 0.6.0 wrote, except for `deploy/`. */
-export function revertToVersion060(directory: string): void {
-  cpSync(join(import.meta.dirname, 'overlay-of-0.6.0'), directory, { recursive: true });
+/** Turns a directory of `kubernetes init` into what version 0.6.0 wrote, except for `deploy/`. */
+export function revertToVersion060(directory: string, namespace: string): void {
+  const overlay = readFileSync(join(import.meta.dirname, 'overlay-of-0.6.0', 'kustomization.yaml'), 'utf8');
+  writeFileSync(join(directory, 'kustomization.yaml'), overlay.replaceAll('shop', namespace));
   const secrets = join(directory, 'secrets');
   writeFileSync(
     join(secrets, 'namespace.yaml'),
-    'apiVersion: v1\nkind: Namespace\nmetadata:\n  name: "shop"\n',
+    `apiVersion: v1\nkind: Namespace\nmetadata:\n  name: "${namespace}"\n`,
   );
   const file = join(secrets, 'kustomization.yaml');
   writeFileSync(

@@ -70,6 +70,11 @@ test.each([
   ['--storage-class="', '--storage-class'],
   ['--backup-env=missing.env', 'missing.env'],
   ['--encryption-key=missing.key', 'missing.key'],
+  ['--image-pull-secret=a"b', '--image-pull-secret'],
+  ['--monitor-labels=release', 'like release=prometheus'],
+  ['--monitor-labels=a=b,c="', '--monitor-labels'],
+  ['--s3-ca=missing.crt', 'missing.crt'],
+  ['--s3-ca=package.json', 'has no certificate'],
 ])('init refuses %j, and writes nothing', async (option, problem) => {
   const parent = temporaryDirectory();
   expect(await kubernetes('init', join(parent, 'new'), ...REQUIRED, option)).toMatchObject(refusal(problem));
@@ -207,6 +212,76 @@ describe.skipIf(!hasKubectl)('the rendered installation', () => {
     expect(ofKind(resources, 'Job')).toEqual([]);
   });
 
+  test('gives every pod the pull secret, and the monitors their labels', async () => {
+    const resources = render(
+      await init('--image-pull-secret=1.10', '--monitor-labels=release=no,example.com/on=1.10'),
+    );
+    expect(podsOf(resources)).toMatchObject(Array(6).fill({ imagePullSecrets: [{ name: '1.10' }] }));
+    const labels = { 'app.kubernetes.io/name': 'flotilla', release: 'no', 'example.com/on': '1.10' };
+    expect(resources.filter(({ apiVersion }) => apiVersion.startsWith('monitoring.'))).toMatchObject(
+      Array(3).fill({ metadata: { labels } }),
+    );
+  });
+
+  test('mounts only the certificates of the S3 CA in every pod that may use S3, also in a standby', async () => {
+    const { 'ca.crt': certificate = '', 'ca.key': key } = secretFiles(await init());
+    const pem = join(temporaryDirectory(), 'my ca.pem');
+    writeFileSync(pem, `${key}${certificate}`);
+    writeFileSync(`${pem}.env`, `AWS_CA_BUNDLE=${pem}\n`);
+    const directory = await init('--backup-env', `${pem}.env`);
+    expect(secretFiles(directory)['backup.env']).not.toContain('AWS_CA_BUNDLE');
+    const overlay = join(directory, 'kustomization.yaml');
+    const trusting = (): string[] => {
+      const resources = render(directory);
+      expect(checkManifests(resources)).toEqual([]);
+      expect(resources.find(({ metadata }) => metadata.name === 'flotilla-s3-ca')).toMatchObject({
+        data: { 'ca.crt': new X509Certificate(certificate).toString() },
+      });
+      return podsOf(resources)
+        .flatMap(({ containers }) => containers)
+        .filter(({ volumeMounts }) => volumeMounts?.some(({ mountPath }) => mountPath === '/etc/flotilla-s3'))
+        .filter(({ env }) =>
+          env?.some(({ name, value }) => `${name}=${value}` === 'AWS_CA_BUNDLE=/etc/flotilla-s3/ca.crt'),
+        )
+        .map(({ name }) => name);
+    };
+    expect(trusting()).toEqual(['store', 'archiver', 'prune', 'restore']);
+    writeFileSync(overlay, read(overlay).replace('components:\n', '$&  - deploy/components/standby\n'));
+    expect(trusting()).toEqual(['store', 'follower', 'promote']);
+
+    const fitting = Math.floor((240 * 1024) / read(directory, 's3-ca.crt').length);
+    writeFileSync(pem, `${certificate}\n`.repeat(fitting));
+    await init('--s3-ca', pem);
+    appendFileSync(pem, certificate);
+    expect(await kubernetes('init', `${directory}2`, ...REQUIRED, '--s3-ca', pem)).toMatchObject(
+      refusal('240 KiB'),
+    );
+  });
+
+  test('schedules the gateways and the archiver after the stores, and suits a service mesh', async () => {
+    const resources = render(await init());
+    const waiting = podsOf(resources).filter((pod) => JSON.stringify(pod).includes('"podAffinity"'));
+    expect(waiting.map(({ containers }) => containers[0]?.name)).toEqual(['archiver', 'gateway']);
+    for (const { spec } of [...ofKind(resources, 'StatefulSet'), ...ofKind(resources, 'Deployment')])
+      expect(spec.template.metadata.annotations).toMatchObject({
+        'kubectl.kubernetes.io/default-container': spec.template.spec.containers[0]?.name,
+      });
+    expect(ofKind(resources, 'Service').flatMap(({ spec }) => spec.ports)).toContainEqual(
+      expect.objectContaining({ port: 7400, appProtocol: 'https' }),
+    );
+  });
+
+  test('has no fixed user or group with the component openshift', async () => {
+    const directory = await init();
+    const overlay = join(directory, 'kustomization.yaml');
+    writeFileSync(overlay, read(overlay).replace('transformers:\n', '  - deploy/components/openshift\n$&'));
+    const resources = render(directory);
+    expect(checkManifests(resources)).toEqual([]);
+    expect(podsOf(resources)).toHaveLength(6);
+    expect(JSON.stringify(resources)).not.toContain('65532');
+    expect(JSON.stringify(ofKind(resources, 'NetworkPolicy'))).toContain('5353');
+  });
+
   test('passes the layout to the stores, without a shard count', async () => {
     const resources = render(await init('--layout=range'));
     expect(checkManifests(resources)).toEqual([]);
@@ -311,7 +386,7 @@ describe.skipIf(!hasKubectl)('the objects without a namespace', () => {
 
   test('remain in a directory of 0.6.0 until the user removes them, so that nothing is pruned', async () => {
     const directory = await init();
-    revertToVersion060(directory);
+    revertToVersion060(directory, 'shop');
     expect((await kubernetes('upgrade', directory)).err).toMatch(
       /shares its admission.*contains the namespace/s,
     );

@@ -19,6 +19,8 @@ spec:
         app.kubernetes.io/name: flotilla
         app.kubernetes.io/component: archiver
         flotilla-client: "true"
+      annotations:
+        kubectl.kubernetes.io/default-container: archiver
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false

@@ -16,6 +16,7 @@ spec:
         app.kubernetes.io/component: gateway
         flotilla-client: "true"
       annotations:
+        kubectl.kubernetes.io/default-container: gateway
         prometheus.io/scrape: "true"
         prometheus.io/port: "7402"
         prometheus.io/path: /metrics

@@ -25,6 +25,8 @@ spec:
         app.kubernetes.io/name: flotilla
         app.kubernetes.io/component: scaler
         flotilla-client: "true"
+      annotations:
+        kubectl.kubernetes.io/default-container: scaler
     spec:
       serviceAccountName: flotilla-scaler
       automountServiceAccountToken: false

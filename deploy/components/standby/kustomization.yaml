@@ -10,6 +10,7 @@ patches:
       - { op: replace, path: /spec/selector/matchLabels/app.kubernetes.io~1component, value: standby }
       - { op: replace, path: /spec/template/metadata/labels/app.kubernetes.io~1component, value: standby }
       - { op: replace, path: /spec/template/spec/containers/0/name, value: follower }
+      - { op: add, path: /spec/template/metadata/annotations/kubectl.kubernetes.io~1default-container, value: follower }
       - { op: replace, path: /spec/template/spec/containers/0/args/0, value: standby }
       # With millions of keys, the follower needs almost all of the archiver's 512Mi.
       - { op: replace, path: /spec/template/spec/containers/0/resources/requests/memory, value: 1Gi }

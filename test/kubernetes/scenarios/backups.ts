@@ -12,9 +12,29 @@ export async function waitForRestorePoint(workspace: Workspace): Promise<void> {
   await eventually('a restore point', async () => {
     // An idle cluster gets no restore point.
     await flotilla(workspace, 'put marker 1');
-    const list = await workspace.run(`${recipe('Restore points')} --json`);
+    const list = await workspace.follow('Restore points', { 'backup list': 'backup list --json' });
     return (list.match(/.+/g) ?? []).some((row) => JSON.parse(row).to > nowMs);
   });
+}
+
+/** A prefix is deleted, and returns from the restore point before the delete. */
+export async function restoreDeletedKeys(workspace: Workspace): Promise<void> {
+  const heading = 'Restoring deleted keys';
+  const expectRecords = await writeRecords(workspace, 'orders');
+  await waitForRestorePoint(workspace);
+  await flotilla(workspace, 'del --prefix orders/ --yes');
+  await waitForRestorePoint(workspace);
+
+  const history = await workspace.follow(heading);
+  const example = '2026-01-15T14:30:02.118Z';
+  const time = { [example]: /use --at (\S+)/.exec(history)?.[1] ?? assert.fail(history) };
+  assert.match(await workspace.follow(heading, time, { block: 1 }), /512/);
+  assert.equal(await flotilla(workspace, 'count orders/'), '0');
+  await workspace.follow(heading, { ...time, ',"--plan"': '' }, { block: 1 });
+  await expectRecords();
+  const verify = { '["restore"': '["backup","verify"', [`${example}","--prefix=orders/","--plan`]: 'latest' };
+  await workspace.follow(heading, verify, { block: 1 });
+  await workspace.follow(heading, {}, { block: 2 });
 }
 
 /** With a wrong S3 key, the recipe of a job ends and prints the cause. The log remains afterwards. */

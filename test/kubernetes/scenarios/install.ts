@@ -17,9 +17,13 @@ export function initValues(): Record<string, string> {
   return { 'registry.example/flotilla': `${input('FLOTILLA_KUBERNETES_IMAGE')} --cpu 200m --memory 1280Mi` };
 }
 
-/** Installs the production overlay, with SeaweedFS as its backup destination. */
-export async function install(workspace: Workspace): Promise<void> {
+/** Starts SeaweedFS as the backup destination. */
+export async function startBucket(workspace: Workspace): Promise<void> {
   workspace.exported = (await runS3Server('backups', input('FLOTILLA_KUBERNETES_HOST'))).environment;
+}
+
+export async function install(workspace: Workspace): Promise<void> {
+  await startBucket(workspace);
   await workspace.follow('Installing', initValues());
 }
 

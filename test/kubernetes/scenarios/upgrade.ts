@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { revertToVersion060 } from '../../../tools/deploy/guide.ts';
 import { readManifest, root } from '../../../tools/pack/manifests.ts';
 import { describeRelease, recordedReleases } from '../../compat/releases.ts';
-import { underLoad } from '../load.ts';
+import { input } from '../inputs.ts';
+import { asApp, underLoad } from '../load.ts';
+import { applyLabelledNamespace } from '../namespace.ts';
 import { smallStores, writeOverlay } from '../overlays.ts';
 import { writeRecords } from '../records.ts';
-import { expectSpread, flotilla, waitForScaler } from '../stores.ts';
+import { expectSpread, flotilla, podIds, waitForScaler } from '../stores.ts';
 import type { Workspace } from '../workspace.ts';
 
 const release = recordedReleases().at(-1) as string;
@@ -39,4 +43,48 @@ export async function upgrade(workspace: Workspace): Promise<void> {
   await expectVersion(workspace, readManifest(root).version);
   await expectRecords();
   await flotilla(workspace, 'verify');
+}
+
+/** Upgrades a directory as `kubernetes init` of 0.6.0 wrote it, and then gives it its own cluster-wide objects. */
+export async function upgradeInit(workspace: Workspace): Promise<void> {
+  await workspace.follow('Installing', {}, { to: 1 });
+  revertToVersion060(join(workspace.directory, 'production'), workspace.namespace);
+  workspace.edit('production/kustomization.yaml', {
+    'registry.example/flotilla': input('FLOTILLA_KUBERNETES_IMAGE'),
+  });
+  await workspace.run(
+    `rm -r production/deploy && git -C "$ROOT" archive ${releaseCommit} deploy | tar -x -C production`,
+    {
+      ROOT: root,
+    },
+  );
+  await workspace.follow('Installing', {}, { from: 2 });
+  const expectNamespace = await applyLabelledNamespace(workspace);
+  await expectVersion(workspace, release);
+  const expectRecords = await writeRecords(workspace, 'upgrade');
+  const objects = (): Promise<string> =>
+    workspace.run('kubectl create -k production --dry-run=client --output=name');
+  const before = await objects();
+
+  await underLoad(workspace, { ...asApp, version: release }, async () => {
+    await workspace.follow('Upgrading');
+    await workspace.follow('Renewing certificates');
+    // A tool that prunes would delete any object that has left the overlay.
+    assert.equal(await objects(), before);
+    await assert.rejects(workspace.follow('Uninstalling'), /^the overlay shares objects/m);
+    const pods = await podIds(workspace);
+    await workspace.follow('Directories of version 0.6.0');
+    await workspace.run('kubectl rollout status statefulset/flotilla');
+    assert.deepEqual(await podIds(workspace), pods);
+  });
+  await expectVersion(workspace, readManifest(root).version);
+  await expectRecords();
+  await expectNamespace();
+
+  await workspace.follow('Uninstalling');
+  await workspace.follow('Deleting the data');
+  await workspace.run(
+    'kubectl get clusterrole/flotilla-node-reader validatingadmissionpolicy/flotilla-delete',
+  );
+  await expectNamespace();
 }

@@ -12,7 +12,8 @@ import { parseBackupEnvironment } from './backup-environment.ts';
 import { exists } from './exists.ts';
 import type { KubernetesOptions } from './flags.ts';
 import { copyManifests, hasManifests, versionOfManifests } from './manifests.ts';
-import { overlayText, PER_NAMESPACE } from './overlay.ts';
+import { overlayText, PER_NAMESPACE, S3_AUTHORITY_FILE } from './overlay.ts';
+import { readS3Authority } from './s3-authority.ts';
 import { createSecrets, issueCertificates, listsNamespace, readScope } from './secrets.ts';
 import { DAYS_DEFAULT, maxStoresOption, settingsOf } from './settings.ts';
 
@@ -78,16 +79,20 @@ const init: Action = async (directory, options) => {
     throw new CommandFailure(
       '--backup-env and --encryption-key cannot both read standard input: name a file for one',
     );
-  const { variables, warnings } = parseBackupEnvironment(
+  const { variables, caBundle, warnings } = parseBackupEnvironment(
     backupEnv === undefined
       ? ''
       : readTextFile(parseOption('--backup-env', () => secretPathOf('--backup-env', backupEnv))),
   );
+  const caFile = options.s3Ca ?? caBundle;
+  const caSource = options.s3Ca === undefined ? 'AWS_CA_BUNDLE in --backup-env' : '--s3-ca';
+  const authority = caFile === undefined ? undefined : readS3Authority(caSource, caFile);
   const encryptionKeys = encryptionKey === undefined ? undefined : await readEncryptionKeys(encryptionKey);
   const expires = await createDirectory(directory, async (partial) => {
     // First, so that Git also ignores the secrets of a command that was killed.
     writeFileSync(join(partial, '.gitignore'), '/secrets\n/safety-copy\n/deploy.*\n');
-    writeFileSync(join(partial, 'kustomization.yaml'), overlayText(settings));
+    writeFileSync(join(partial, 'kustomization.yaml'), overlayText(settings, authority !== undefined));
+    if (authority !== undefined) writeFileSync(join(partial, S3_AUTHORITY_FILE), authority);
     copyManifests(join(partial, 'deploy'));
     await createSecrets(join(partial, 'secrets'), settings, variables, encryptionKeys);
     const scope = { ...settings, installationId: randomBytes(8).toString('hex'), hasNamespaceObject: false };

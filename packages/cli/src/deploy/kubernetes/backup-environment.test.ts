@@ -37,3 +37,11 @@ test('warns of settings with which a pod would have no lasting access', () => {
   expect([...variables.keys()]).toEqual(['AWS_SESSION_TOKEN']);
   expect(warnings.join()).toMatch(/ignored AWS_PROFILE.*no S3 key.*expires/);
 });
+
+test.each([
+  ['/home/zoë/my certs/ca.pem', '/home/zoë/my certs/ca.pem'],
+  ['"ca.pem" # note', 'ca.pem'],
+  ['', undefined],
+])('keeps the path of AWS_CA_BUNDLE=%s out of the variables', (value, caBundle) => {
+  expect(parseBackupEnvironment(`AWS_CA_BUNDLE=${value}`)).toMatchObject({ caBundle, variables: new Map() });
+});

@@ -26,6 +26,8 @@ const VALUE = /^(?:\s*(?:"([^"]*)"|'([^']*)'|([^\s"'#]\S*))|(#\S*))?(?:\s+#.*)?$
 
 interface BackupEnvironment {
   readonly variables: ReadonlyMap<string, string>;
+  /** The path in `AWS_CA_BUNDLE`. Pods get a copy of the file instead. */
+  readonly caBundle: string | undefined;
   readonly warnings: readonly string[];
 }
 
@@ -44,15 +46,26 @@ function parseValue(text: string, place: string): string {
   return value;
 }
 
+/** `env` prints a path with spaces without quotes. */
+function parsePath(text: string): string | undefined {
+  const match = VALUE.exec(text);
+  return (match === null ? text.trim() : (match[1] ?? match[2] ?? match[3])) || undefined;
+}
+
 /** Unlike `util.parseEnv`, skips no malformed line and does not end a secret at a `#`. */
 export function parseBackupEnvironment(text: string): BackupEnvironment {
   const variables = new Map<string, string>();
   const ignored: string[] = [];
+  let caBundle: string | undefined;
   for (const [at, line] of text.split(/\r\n?|\n/).entries()) {
     if (/^\s*(?:#|$)/.test(line)) continue;
     const [, spelling, rest = ''] = ASSIGNMENT.exec(line.trim()) ?? [];
     if (spelling === undefined) throw invalid(`line ${at + 1} does not have the form AWS_NAME=VALUE`);
     const name = spelling.toUpperCase();
+    if (name === 'AWS_CA_BUNDLE') {
+      caBundle = parsePath(rest);
+      continue;
+    }
     if (!USABLE.includes(name)) {
       ignored.push(name);
       continue;
@@ -70,7 +83,7 @@ export function parseBackupEnvironment(text: string): BackupEnvironment {
   // The AWS CLI reads both names, but the S3 client only the first.
   const region = variables.get('AWS_REGION') ?? variables.get('AWS_DEFAULT_REGION');
   if (region !== undefined) variables.set('AWS_REGION', region);
-  return { variables, warnings: [...warningsOf(variables, ignored)] };
+  return { variables, caBundle, warnings: [...warningsOf(variables, ignored)] };
 }
 
 function* warningsOf(variables: ReadonlyMap<string, string>, ignored: readonly string[]): Generator<string> {

@@ -12,6 +12,8 @@ export const CA_DAYS = 3_650;
 
 const NAMESPACE = /^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/;
 const OBJECT_NAME = /^[a-z\d](?:[a-z\d.-]{0,251}[a-z\d])?$/;
+const LABEL =
+  /^((?:[a-z\d](?:[a-z\d.-]{0,251}[a-z\d])?\/)?[A-Za-z\d](?:[\w.-]{0,61}[A-Za-z\d])?)=([A-Za-z\d](?:[\w.-]{0,61}[A-Za-z\d])?)$/;
 const IMAGE =
   /^((?:[\w.-]+(?::\d+)?\/)?[a-z\d][a-z\d._-]*(?:\/[a-z\d][a-z\d._-]*)*)(?::(\w[\w.-]{0,127}))?(?:@(sha256:[\da-f]{64}))?$/;
 const CORES = /^(?=.*[1-9])(?:\d+m|\d+(?:\.\d{1,3})?)$/;
@@ -41,6 +43,13 @@ function imageOf(text: string, flag: string): Record<'newName' | 'newTag' | 'dig
   return { newName, newTag, digest };
 }
 
+function labelsOf(text: string, flag: string): Record<string, string> {
+  const pairs = text
+    .split(',')
+    .map((label) => matchOf(label, flag, LABEL, 'labels like release=prometheus,team=shop'));
+  return Object.fromEntries(pairs.map(([, name, value]) => [name, value]));
+}
+
 export const initFlags = {
   namespace: [
     '--namespace <name>',
@@ -52,11 +61,17 @@ export const initFlags = {
     'the container image (required); without a tag, the version of the manifests',
     { parse: imageOf },
   ],
+  imagePullSecret: [
+    '--image-pull-secret <name>',
+    'a secret in the namespace with the credentials of the registry',
+    { parse: matching(OBJECT_NAME, 'the name of a secret') },
+  ],
   backup: ['--backup <url>', 'the destination of restore points, as s3://BUCKET/PREFIX (required)'],
   backupEnv: [
     '--backup-env <file>',
     'AWS_ variables for the destination, as lines of NAME=VALUE; - is standard input',
   ],
+  s3Ca: ['--s3-ca <file>', 'CA certificates of the S3 server (default: AWS_CA_BUNDLE in --backup-env)'],
   encryptionKey: ['--encryption-key <file>', 'the key of existing backups (default: a new key)'],
   stores: [
     '--stores <n>',
@@ -89,6 +104,11 @@ export const initFlags = {
     { parse: matching(OBJECT_NAME, 'a name from kubectl get storageclass') },
   ],
   prometheusOperator: ['--prometheus-operator', 'add PodMonitors and a PrometheusRule'],
+  monitorLabels: [
+    '--monitor-labels <labels>',
+    'labels by which Prometheus selects those objects, like release=prometheus; implies --prometheus-operator',
+    { parse: labelsOf },
+  ],
 } as const satisfies Flags;
 
 export const certificateFlags = {

@@ -3,8 +3,43 @@ import type { Settings } from './settings.ts';
 /** Without this transformer, an overlay shares its admission policies and its cluster role with other installations. */
 export const PER_NAMESPACE = 'transformers/per-namespace';
 
+export const S3_AUTHORITY_FILE = 's3-ca.crt';
+
+/** The name has no hash, so that a new certificate does not restart the stores. */
+const S3_AUTHORITY = `  - deploy/components/s3-ca
+configMapGenerator:
+  - name: flotilla-s3-ca
+    files: [ca.crt=${S3_AUTHORITY_FILE}]
+    options:
+      disableNameSuffixHash: true
+      labels: { app.kubernetes.io/name: flotilla }
+`;
+
+function pullSecretPatches({ imagePullSecret }: Settings): string {
+  if (imagePullSecret === undefined) return '';
+  const value = `[{ name: "${imagePullSecret}" }]`;
+  return `  - target: { kind: StatefulSet|Deployment }
+    patch: |
+      - { op: add, path: /spec/template/spec/imagePullSecrets, value: ${value} }
+  - target: { kind: CronJob }
+    patch: |
+      - { op: add, path: /spec/jobTemplate/spec/template/spec/imagePullSecrets, value: ${value} }
+`;
+}
+
+function monitorPatch({ monitorLabels }: Settings): string {
+  if (monitorLabels === undefined) return '';
+  const operations = Object.entries(monitorLabels).map(
+    ([name, value]) =>
+      `      - { op: add, path: /metadata/labels/${name.replace('/', '~1')}, value: "${value}" }\n`,
+  );
+  return `  - target: { kind: PodMonitor|PrometheusRule }
+    patch: |
+${operations.join('')}`;
+}
+
 /** Returns the text of the user's `kustomization.yaml`. Values are quoted, because YAML reads `1.10` and `no` as other types. */
-export function overlayText(settings: Settings): string {
+export function overlayText(settings: Settings, hasS3Authority: boolean): string {
   const { namespace, backup, stores, layout, cpu, memory, storage, storageClass } = settings;
   const image = Object.entries(settings.image).flatMap(([field, value]) =>
     value === undefined ? [] : `${field}: "${value}"`,
@@ -29,10 +64,11 @@ resources:
 components:
   - deploy/components/gateway-tls
   - deploy/components/gateway-prefix
-  - deploy/components/gateway-http
+  - deploy/components/gateway-https
+  - deploy/components/stores-first
   ${settings.hasPrometheusOperator ? '' : '# '}- deploy/components/prometheus-operator
   # - deploy/components/tiering
-transformers:
+${hasS3Authority ? S3_AUTHORITY : ''}transformers:
   - deploy/${PER_NAMESPACE}
 images:
   - name: flotilla
@@ -55,8 +91,10 @@ patches:
                   requests: { cpu: "${cpu}", memory: "${memory}" }
                   limits: { memory: "${memory}" }
         volumeClaimTemplates:
-          - metadata: { name: data }
+          - apiVersion: v1
+            kind: PersistentVolumeClaim
+            metadata: { name: data }
             spec:
               ${claim.join('\n              ')}
-`;
+${pullSecretPatches(settings)}${monitorPatch(settings)}`;
 }

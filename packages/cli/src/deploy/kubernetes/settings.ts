@@ -14,6 +14,7 @@ export interface Settings {
   readonly namespace: string;
   /** In the terms of kustomize. */
   readonly image: Readonly<Record<'newName' | 'newTag' | 'digest', string | undefined>>;
+  readonly imagePullSecret: string | undefined;
   readonly backup: string;
   readonly stores: number;
   readonly layout: KubernetesOptions['layout'];
@@ -24,6 +25,7 @@ export interface Settings {
   readonly storage: string;
   readonly storageClass: string | undefined;
   readonly hasPrometheusOperator: boolean;
+  readonly monitorLabels: KubernetesOptions['monitorLabels'];
 }
 
 function backupOption(text: string): string {
@@ -45,6 +47,7 @@ export function settingsOf(options: KubernetesOptions): Settings {
   return {
     namespace,
     image,
+    imagePullSecret: options.imagePullSecret,
     backup: backupOption(backup),
     stores,
     layout: options.layout,
@@ -54,6 +57,7 @@ export function settingsOf(options: KubernetesOptions): Settings {
     memory: options.memory ?? '4Gi',
     storage: options.storage ?? '50Gi',
     storageClass: options.storageClass,
-    hasPrometheusOperator: options.prometheusOperator,
+    hasPrometheusOperator: options.prometheusOperator || options.monitorLabels !== undefined,
+    monitorLabels: options.monitorLabels,
   };
 }

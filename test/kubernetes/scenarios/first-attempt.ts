@@ -1,0 +1,91 @@
+import assert from 'node:assert/strict';
+import { input } from '../inputs.ts';
+import { codeBlock } from '../manual.ts';
+import { applyLabelledNamespace } from '../namespace.ts';
+import { expectSpread, flotilla, podIds, waitForScaler } from '../stores.ts';
+import { Workspace } from '../workspace.ts';
+import { restoreDeletedKeys } from './backups.ts';
+import { initValues } from './install.ts';
+
+const START_AGAIN = 'If the installation does not finish';
+const OVERLAY = 'production/kustomization.yaml';
+const CLUSTER_WIDE =
+  'validatingadmissionpolicies,validatingadmissionpolicybindings,clusterroles,clusterrolebindings';
+
+/** While no store has a node, no other pod but the scaler takes one. */
+async function expectPendingStores(workspace: Workspace): Promise<void> {
+  await workspace.run('kubectl wait --for=create --timeout=5m pod/flotilla-2');
+  assert.equal(
+    await workspace.get("pods -l 'app.kubernetes.io/component!=scaler'", '.items[*].spec.nodeName'),
+    '',
+  );
+}
+
+async function installWithMistakes(workspace: Workspace): Promise<void> {
+  const mistakes = '--cpu 999 --memory 1280Mi --storage-class absent --image-pull-secret registry';
+  const values = { 'registry.example/flotilla': `${input('FLOTILLA_KUBERNETES_IMAGE')} ${mistakes}` };
+  await workspace.follow('Installing', values, { to: 4 });
+  workspace.write('docker.json', { auths: {} });
+  await workspace.follow('Private registries', { '$HOME/.docker/config.json': 'docker.json' });
+  await expectPendingStores(workspace);
+
+  workspace.edit(OVERLAY, { '"999"': '"200m"' });
+  await workspace.follow(START_AGAIN);
+  await expectPendingStores(workspace);
+
+  workspace.edit(OVERLAY, { 'storageClassName: "absent"': '' });
+  await workspace.follow(START_AGAIN);
+  await workspace.follow('Installing', {}, { from: 4 });
+  await assert.rejects(workspace.follow(START_AGAIN), /^the cluster is running with 3 stores/m);
+}
+
+/** Neither uninstalling nor starting again deletes a volume. */
+async function addAndRemoveInstallation(first: Workspace): Promise<void> {
+  const second = await Workspace.create('second');
+  second.exported = first.exported;
+  await second.follow('Installing', initValues(), { to: 4 });
+  await waitForScaler(second, 3);
+  await flotilla(second, 'put kept 1');
+  await assert.rejects(second.follow('Deleting the data'), /^the cluster is still installed/m);
+  await second.follow('Uninstalling');
+  assert.equal(await second.run('kubectl get all --output=name'), '');
+
+  await second.follow(START_AGAIN);
+  await waitForScaler(second, 3);
+  assert.equal(await flotilla(second, 'get kept'), '1');
+
+  await second.follow('Uninstalling');
+  await second.follow('Deleting the data');
+  assert.equal(await second.run('kubectl get all,secrets,persistentvolumeclaims --output=name'), '');
+  assert.doesNotMatch(await second.run(`kubectl get ${CLUSTER_WIDE} --output=name`), /\.second$/m);
+  await second.run('kubectl get namespace second');
+  await second.deleteNamespace();
+}
+
+/** A user installs into the namespace of an application with a wrong size and storage class, and corrects both. */
+export async function firstAttempt(workspace: Workspace): Promise<void> {
+  const expectNamespace = await applyLabelledNamespace(workspace);
+  await installWithMistakes(workspace);
+  workspace.write(
+    'web.yaml',
+    codeBlock('Connecting an application', 'yaml').replace('shop', workspace.namespace),
+  );
+  await workspace.run('kubectl create --dry-run=server -f web.yaml');
+
+  const pods = await podIds(workspace);
+  await addAndRemoveInstallation(workspace);
+  // This fails if an object is missing or differs.
+  await workspace.run('kubectl diff -k production');
+  await assert.rejects(
+    workspace.run('kubectl scale statefulset/flotilla --replicas=1 --dry-run=server'),
+    /Flotilla uses 3 pods/,
+  );
+  await workspace.run(
+    `kubectl auth can-i get nodes --as=system:serviceaccount:${workspace.namespace}:flotilla`,
+  );
+
+  await restoreDeletedKeys(workspace);
+  assert.deepEqual(await podIds(workspace), pods);
+  await expectSpread(workspace, 3);
+  await expectNamespace();
+}

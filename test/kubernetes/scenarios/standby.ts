@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { codeBlock } from '../manual.ts';
+import { writeRecords } from '../records.ts';
+import { flotilla } from '../stores.ts';
+import { Workspace } from '../workspace.ts';
+import { initValues } from './install.ts';
+
+const HEADING = 'On Kubernetes';
+const OVERLAY = 'standby/kustomization.yaml';
+const COMPONENT = '  - deploy/components/standby\n';
+
+async function installPrimary(primary: Workspace): Promise<void> {
+  await primary.follow('Installing', initValues(), { to: 1 });
+  const heartbeat = codeBlock(HEADING, 'yaml').replaceAll(/^/gm, '  ');
+  primary.edit('production/kustomization.yaml', { 'patches:\n': `patches:\n${heartbeat}\n` });
+  await primary.follow('Installing', {}, { from: 1 });
+}
+
+async function installStandby(primary: Workspace): Promise<Workspace> {
+  const site = await Workspace.create('standby');
+  site.exported = primary.exported;
+  site.write('primary.key', primary.read('production/secrets/backup-encryption.key'));
+  const destination = `s3://backups/${primary.namespace} --encryption-key primary.key`;
+  await site.follow(
+    'Installing',
+    { production: 'standby', 's3://backups/shop': destination, ...initValues() },
+    { to: 1 },
+  );
+  site.edit(OVERLAY, { 'components:\n': `components:\n${COMPONENT}` });
+  await site.follow(HEADING);
+  await site.run('kubectl rollout status deployment/flotilla-standby');
+  return site;
+}
+
+/** A planned switch to a standby in a second namespace keeps the data, and the application's tokens of both sites work. */
+export async function standby(primary: Workspace): Promise<void> {
+  await installPrimary(primary);
+  const site = await installStandby(primary);
+  await writeRecords(primary, 'orders');
+  const digest = (workspace: Workspace): Promise<string> =>
+    flotilla(workspace, 'dump orders/ | sort | sha256sum');
+  const before = await digest(primary);
+
+  await primary.follow(HEADING, {}, { block: 1 });
+  await site.follow(HEADING, {}, { block: 2 });
+  // A planned switch omits the line that adds a flag.
+  const patchLine =
+    /^kubectl patch .*\n/m.exec(codeBlock(HEADING, 'console', 2))?.[0] ?? assert.fail('no patch');
+  await site.follow(HEADING, { [patchLine]: '' }, { block: 2 });
+  await site.follow(HEADING, {}, { block: 3 });
+  site.edit(OVERLAY, { [COMPONENT]: '' });
+  await site.run(
+    'kubectl apply -k standby && kubectl delete deployment/flotilla-standby cronjob/flotilla-promote',
+  );
+  await site.run('kubectl rollout status deployment/flotilla-archiver');
+
+  assert.equal(await digest(site), before);
+  site.write('primary.token', primary.read('production/secrets/app.token'));
+  for (const token of ['primary.token', 'standby/secrets/app.token'])
+    await flotilla(site, `put app/promoted 1 --token-file - <${token}`);
+  await site.deleteNamespace();
+}
