@@ -58,7 +58,13 @@ export async function upgradeInit(workspace: Workspace): Promise<void> {
       ROOT: root,
     },
   );
-  await workspace.follow('Installing', {}, { from: 2 });
+  await workspace.follow('Installing', {}, { from: 2, to: 4 });
+  // The scaler of 0.6.0 would wait forever if the cluster has started at format 1.
+  await workspace.run(
+    'kubectl wait --for=jsonpath={.status.readyReplicas}=3 --timeout=5m statefulset/flotilla',
+  );
+  await flotilla(workspace, 'upgrade finalize');
+  await workspace.follow('Installing', {}, { from: 4 });
   const expectNamespace = await applyLabelledNamespace(workspace);
   await expectVersion(workspace, release);
   const expectRecords = await writeRecords(workspace, 'upgrade');
