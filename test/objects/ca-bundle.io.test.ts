@@ -1,8 +1,10 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import type { ObjectResult } from '@flotilla/ports';
-import { afterAll, afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { openBackupStore } from '../../packages/cli/src/recovery/destination/open-store.ts';
 import { privateCertificate } from '../../packages/cli/src/testing/private-certificate.ts';
 import { S3Mock } from '../../packages/cli/src/testing/s3-mock.ts';
@@ -56,18 +58,38 @@ test.for<[string, string | Uint8Array]>([
   ['has no certificate in PEM form', tls.key],
   ['has a corrupt certificate (2 of 2)', ca + otherCa.slice(0, 200)],
   ['has a corrupt certificate (1 of 2)', otherCa.replace(/\n.*\n/, '\n') + ca],
-])('a bundle is refused that %s', async ([problem, contents]) => {
+])('an untrusted certificate is explained by a bundle that %s', async ([problem, contents]) => {
   setFile('AWS_CA_BUNDLE', contents);
   const message = expect.stringContaining(`AWS_CA_BUNDLE: "${process.env.AWS_CA_BUNDLE}" ${problem}`);
-  await expect(listBackups()).rejects.toMatchObject({ code: 'FLOTILLA_USAGE', message });
-  expect(await listTier()).toMatchObject({ kind: 'denied', message });
+  await expect(listBackups()).rejects.toMatchObject({ message });
+  expect(await listTier()).toMatchObject({ ok: false, message });
 });
 
-test('a bundle is refused that is absent or a directory', async () => {
+test('an untrusted certificate is explained by a bundle that is absent or a directory', async () => {
   for (const path of [join(directory, 'absent'), directory]) {
     vi.stubEnv('AWS_CA_BUNDLE', path);
-    await expect(listBackups()).rejects.toThrow(/^AWS_CA_BUNDLE: .* cannot be read \(E/);
+    await expect(listBackups()).rejects.toThrow(/AWS_CA_BUNDLE: .* cannot be read \(E/);
   }
+});
+
+test.for([otherCa, 'no certificate'])('the default CAs stay trusted beside bundle %#', async (contents) => {
+  const defaults = getCACertificates();
+  setDefaultCACertificates([ca]);
+  onTestFinished(() => setDefaultCACertificates(defaults));
+  setFile('AWS_CA_BUNDLE', contents);
+  expect(await listBackups()).toEqual([]);
+  expect(await listTier()).toMatchObject({ ok: true });
+});
+
+test('an upload that waits for "100 Continue" trusts the bundle', async () => {
+  setFile('AWS_CA_BUNDLE', ca);
+  const bytes = Buffer.alloc(3 * 2 ** 20, 1);
+  await (await openBackupStore('s3://bucket')).write('backup/file', Readable.from([bytes]));
+  const put = await new Promise((resolve) =>
+    new ObjectStores().open('s3://bucket').put('object', bytes, resolve),
+  );
+  expect(put).toMatchObject({ ok: true });
+  expect(mock.requests.filter(({ headers }) => headers.expect === '100-continue')).toHaveLength(2);
 });
 
 test('an untrusted certificate is reported with the variable, and without the flags of Node.js', async () => {

@@ -1,7 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { createSecureContext, type SecureContext } from 'node:tls';
-import { UsageError } from '@flotilla/base';
+import { createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
 import { normalizePem } from '@flotilla/base/internal/secret-text';
 
 /** The CAs of `AWS_CA_BUNDLE`. The AWS command line reads this variable, but the SDK does not. */
@@ -9,7 +8,7 @@ import { normalizePem } from '@flotilla/base/internal/secret-text';
 /** Also matches a block without its end, which OpenSSL would skip together with all later ones. */
 const BLOCK = /-----BEGIN (?:TRUSTED )?CERTIFICATE-----[^-]*(?:-----END (?:TRUSTED )?CERTIFICATE-----)?/g;
 
-export function caBundlePath(): string | undefined {
+function caBundlePath(): string | undefined {
   return process.env.AWS_CA_BUNDLE || undefined;
 }
 
@@ -22,38 +21,46 @@ function isCertificate(data: string | Buffer): boolean {
   }
 }
 
-function unusable(path: string, problem: string): UsageError {
-  return new UsageError(`AWS_CA_BUNDLE: ${JSON.stringify(path)} ${problem}`);
-}
-
-function readBundle(path: string): Buffer {
+/** Returns the certificates of a file, or what is wrong with it. */
+function readBundle(path: string): readonly string[] | string {
+  let bytes: Buffer;
   try {
-    return readFileSync(path);
+    bytes = readFileSync(path);
   } catch (error) {
     const [cause] = (error as Error).message.split(',');
-    throw unusable(path, `cannot be read (${cause}): name a readable PEM file of CA certificates`);
+    return `cannot be read (${cause}): name a readable PEM file of CA certificates`;
   }
-}
-
-function certificatesIn(path: string): string[] {
-  const bytes = readBundle(path);
   const text = normalizePem(bytes.toString());
   const blocks = text.match(BLOCK) ?? [];
   const corrupt = blocks.findIndex((block) => !isCertificate(block));
   if (corrupt >= 0)
-    throw unusable(
-      path,
-      `has a corrupt certificate (${corrupt + 1} of ${blocks.length}): copy the file again`,
-    );
+    return `has a corrupt certificate (${corrupt + 1} of ${blocks.length}): copy the file again`;
   if (blocks.length > 0) return blocks;
-  if (text.trim() === '') throw unusable(path, "is empty: add the certificate of the S3 server's CA");
+  if (text.trim() === '') return "is empty: add the certificate of the S3 server's CA";
   if (isCertificate(bytes))
-    throw unusable(path, 'is in DER form: convert it with `openssl x509 -inform der -in FILE -out ca.pem`');
-  throw unusable(path, 'has no certificate in PEM form: it must hold a line "-----BEGIN CERTIFICATE-----"');
+    return 'is in DER form: convert it with `openssl x509 -inform der -in FILE -out ca.pem`';
+  return 'has no certificate in PEM form: it must hold a line "-----BEGIN CERTIFICATE-----"';
 }
 
-/** Returns a context that trusts only the CAs of the bundle, or undefined without the variable. */
+/**
+ * Returns a context that trusts the default CAs and those of the bundle, or undefined without a usable bundle.
+ * The variable is often set for other programs, so it must not break a connection that works without it.
+ */
 export function caBundleContext(): SecureContext | undefined {
   const path = caBundlePath();
-  return path === undefined ? undefined : createSecureContext({ ca: certificatesIn(path) });
+  if (path === undefined) return undefined;
+  const bundle = readBundle(path);
+  return typeof bundle === 'string'
+    ? undefined
+    : createSecureContext({ ca: [...getCACertificates(), ...bundle] });
+}
+
+/** Says what to do about a server whose certificate is not trusted. */
+export function caBundleAdvice(): string {
+  const path = caBundlePath();
+  if (path === undefined) return 'set AWS_CA_BUNDLE to a PEM file with its root CA';
+  const bundle = readBundle(path);
+  return typeof bundle === 'string'
+    ? `AWS_CA_BUNDLE: ${JSON.stringify(path)} ${bundle}`
+    : `add its root CA and any intermediate ones to ${JSON.stringify(path)}, which AWS_CA_BUNDLE names, and start again`;
 }

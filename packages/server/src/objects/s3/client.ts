@@ -1,9 +1,11 @@
+import { Agent } from 'node:https';
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
 import { UsageError } from '@flotilla/base';
 import { caBundleContext } from './ca-bundle.ts';
 import { reloadRejectedCredentials } from './credentials.ts';
 
 const ADDRESSING = 'FLOTILLA_S3_ADDRESSING';
+const SDK_SOCKETS_MAX = 50;
 
 function isPathStyle(flag: string | undefined): boolean | undefined {
   const style = flag ?? (process.env[ADDRESSING] || undefined);
@@ -19,7 +21,9 @@ function withCaBundle(config: S3ClientConfig): S3ClientConfig {
   if ('handle' in requestHandler) return config;
   const secureContext = caBundleContext();
   if (secureContext === undefined) return config;
-  return { ...config, requestHandler: { httpsAgent: { secureContext }, ...requestHandler } };
+  // Given only options, the SDK sends uploads of 2 MiB or more through another agent, which lacks them.
+  const httpsAgent = new Agent({ secureContext, keepAlive: true, maxSockets: SDK_SOCKETS_MAX });
+  return { ...config, requestHandler: { httpsAgent, ...requestHandler } };
 }
 
 /** The AWS SDK finds the credentials, region and endpoint. `addressing` is the value of `--s3-addressing`. */

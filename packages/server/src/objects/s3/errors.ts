@@ -1,5 +1,5 @@
 import { isUntrusted } from '@flotilla/transport/internal/tls-errors';
-import { caBundlePath } from './ca-bundle.ts';
+import { caBundleAdvice } from './ca-bundle.ts';
 
 export function isAbsent(error: unknown): error is Error {
   return error instanceof Error && error.name === 'NoSuchKey';
@@ -7,12 +7,7 @@ export function isAbsent(error: unknown): error is Error {
 
 /** Drops the advice of Node.js after the semicolon, which names one of its own flags. */
 function untrustedText(message: string): string {
-  const path = caBundlePath();
-  const advice =
-    path === undefined
-      ? 'set AWS_CA_BUNDLE to a PEM file with its root CA'
-      : `add its root CA and any intermediate ones to ${JSON.stringify(path)}, which AWS_CA_BUNDLE names`;
-  return `the server's certificate is not trusted (${message.split(';')[0]}): ${advice}`;
+  return `the server's certificate is not trusted (${message.split(';')[0]}): ${caBundleAdvice()}`;
 }
 
 /** The cause of a failed request, as part of a sentence. */
