@@ -1,8 +1,12 @@
-# From the repository root: docker build -f deploy/Dockerfile -t flotilla:0.7.0 .
+# In a checkout, or in the directory of the package: docker build -f deploy/Dockerfile -t flotilla:0.7.0 .
 FROM node:24-trixie-slim AS build
+ARG TARGETARCH
 WORKDIR /source
 COPY . .
-RUN npm run image -- /image
+# A checkout must first build the package. The image's user must be able to read files that were created with any umask.
+RUN set -- /image ${TARGETARCH:+--arch=$TARGETARCH} \
+  && if [ -d packages ]; then npm run image -- "$@"; else node dist/bundle/esm/assemble-image.js "$@"; fi \
+  && chmod -R u=rwX,go=rX /image
 
 # Provides libc without a shell or package manager. The pinned Node binary comes from the build stage.
 FROM gcr.io/distroless/cc-debian13:nonroot

@@ -11,7 +11,7 @@ function binaryPackage(): string {
 }
 
 /** Installs the package of that Node version below `directory`, and returns the package's directory. */
-export function installNodePackage(version: string, directory: string): string {
+function installNodePackage(version: string, directory: string): string {
   const name = binaryPackage();
   const spec = `${name}@${version}`;
   const flags = ['--global=false', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];

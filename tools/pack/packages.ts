@@ -3,6 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { IMAGE_PACKAGES } from '../image/contents.ts';
+import { imagePackages } from '../image/locked-packages.ts';
 import { type Entries, writeBundle } from './bundle.ts';
 import { thirdPartyLicenses } from './licenses.ts';
 import { clientManifest, flotillaManifest, type Manifest, root } from './manifests.ts';
@@ -21,9 +23,10 @@ export const adapters: Entries = {
   level: 'packages/client/src/adapters/level.ts',
 };
 
-/** Apart from the launcher, these keep the names of their sources, by which the code finds them. */
+/** Apart from the first two, these keep the names of their sources, by which the code finds them. */
 const programs = {
   flotilla: 'tools/pack/launcher.ts',
+  'assemble-image': 'tools/image/assemble.ts',
   main: 'packages/cli/src/main.ts',
   'lock-watchdog': 'packages/cli/src/data/lock/lock-watchdog.ts',
   'state-worker': 'packages/storage/src/lsm/jobs/state-worker.ts',
@@ -40,6 +43,7 @@ export async function bundleFlotilla(packageDirectory: string, { isEsmOnly = fal
   const dependencies = Object.keys(flotillaManifest().dependencies ?? {});
   const files = await writeBundle({ directory, libraries, adapters, programs, dependencies, isEsmOnly });
   writeFileSync(join(directory, 'THIRD-PARTY-LICENSES.txt'), thirdPartyLicenses(files));
+  writeFileSync(join(directory, IMAGE_PACKAGES), `${JSON.stringify(imagePackages(), undefined, 2)}\n`);
   // The Lua runtime looks for these files beside the module that contains it.
   const lua = join(root, 'packages', 'gateway', 'node_modules', 'lua-redis-wasm', 'dist');
   for (const file of ['redis_lua.mjs', 'redis_lua.wasm'])
@@ -50,7 +54,24 @@ export async function bundleFlotilla(packageDirectory: string, { isEsmOnly = fal
   });
 }
 
-async function bundleClient(packageDirectory: string): Promise<void> {
+function writeDocuments(manifest: Manifest, readme: string, packageDirectory: string): void {
+  writeFileSync(join(packageDirectory, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
+  cpSync(join(root, readme), join(packageDirectory, 'README.md'));
+  const documents = (manifest.files ?? []).filter((pattern) => pattern !== 'dist/bundle');
+  for (const path of globSync(['LICENSE', ...documents], { cwd: root })) {
+    cpSync(join(root, path), join(packageDirectory, path), { recursive: true });
+  }
+}
+
+export async function writeFlotillaPackage(
+  packageDirectory: string,
+  { isEsmOnly = false } = {},
+): Promise<void> {
+  await bundleFlotilla(packageDirectory, { isEsmOnly });
+  writeDocuments(flotillaManifest(), 'README.md', packageDirectory);
+}
+
+async function writeClientPackage(packageDirectory: string): Promise<void> {
   const directory = join(packageDirectory, 'dist', 'bundle');
   const files = await writeBundle({
     directory,
@@ -60,23 +81,16 @@ async function bundleClient(packageDirectory: string): Promise<void> {
     dependencies: [],
   });
   writeFileSync(join(directory, 'THIRD-PARTY-LICENSES.txt'), thirdPartyLicenses(files));
+  writeDocuments(clientManifest(), 'tools/pack/client-readme.md', packageDirectory);
 }
 
 async function writeTarball(
-  manifest: Manifest,
-  bundle: (packageDirectory: string) => Promise<void>,
-  readme: string,
+  writePackage: (packageDirectory: string) => Promise<void>,
   destination: string,
 ): Promise<void> {
   const cwd = mkdtempSync(join(tmpdir(), 'flotilla-pack-'));
   try {
-    await bundle(cwd);
-    writeFileSync(join(cwd, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
-    cpSync(join(root, readme), join(cwd, 'README.md'));
-    const documents = (manifest.files ?? []).filter((pattern) => pattern !== 'dist/bundle');
-    for (const path of globSync(['LICENSE', ...documents], { cwd: root })) {
-      cpSync(join(root, path), join(cwd, path), { recursive: true });
-    }
+    await writePackage(cwd);
     execFileSync('npm', ['pack', '--loglevel=error', '--pack-destination', destination], { cwd });
   } finally {
     rmSync(cwd, { recursive: true, force: true });
@@ -97,7 +111,7 @@ export function tarballsIn(directory: string): Tarballs {
 
 export async function writeTarballs(destination: string): Promise<Tarballs> {
   mkdirSync(destination, { recursive: true });
-  await writeTarball(flotillaManifest(), bundleFlotilla, 'README.md', destination);
-  await writeTarball(clientManifest(), bundleClient, 'tools/pack/client-readme.md', destination);
+  await writeTarball(writeFlotillaPackage, destination);
+  await writeTarball(writeClientPackage, destination);
   return tarballsIn(destination);
 }

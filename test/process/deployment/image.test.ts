@@ -2,7 +2,6 @@ import { chmodSync, chownSync, existsSync, lstatSync, mkdirSync, readdirSync, re
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { entrypoint, healthcheck } from '../../../tools/deploy/dockerfile.ts';
-import { buildImage } from '../../../tools/image.ts';
 import { outputOf } from '../../support/process/application.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
 import { endAll, Running } from '../../support/process/running.ts';
@@ -18,7 +17,11 @@ const BASE_BYTES = 30 * MB;
 const directory = temporaryDirectory();
 const image = join(directory, 'image');
 
-beforeAll(() => buildImage(image), 300_000);
+function assemble(...args: readonly string[]): Running {
+  return new Running(['run', '-s', 'image', '--', ...args], { file: 'npm' });
+}
+
+beforeAll(() => outputOf(assemble(image)), 300_000);
 afterAll(async () => {
   await endAll();
   removeDirectories();
@@ -30,18 +33,38 @@ function bytesIn(path: string): number {
   return readdirSync(path).reduce((sum, name) => sum + bytesIn(join(path, name)), 0);
 }
 
-test('the image is smaller than 250 MB and contains no build tools', () => {
-  expect(bytesIn(image) + BASE_BYTES).toBeLessThan(250 * MB);
-  const packages = readdirSync(join(image, 'app', 'node_modules', '.pnpm')).map((name) => name.split('@')[0]);
+test('the image is smaller than 200 MB and contains no build tools', () => {
+  expect(bytesIn(image) + BASE_BYTES).toBeLessThan(200 * MB);
+  const packages = readdirSync(join(image, 'app', 'node_modules'));
   expect(packages).toContain('lmdb');
-  for (const tool of ['node', 'typescript', 'vitest']) expect(packages).not.toContain(tool);
+  for (const tool of ['node', `node-linux-${process.arch}`, 'typescript', 'vitest'])
+    expect(packages).not.toContain(tool);
 });
 
-test('the image contains the licenses of Flotilla and Node.js', () => {
-  const license = (name: string): string =>
-    readFileSync(join(image, 'usr/share/licenses', name, 'LICENSE'), 'utf8');
+test('the image contains the licenses of Flotilla, its bundled libraries and Node.js', () => {
+  const license = (name: string, file = 'LICENSE'): string =>
+    readFileSync(join(image, 'usr/share/licenses', name, file), 'utf8');
+  expect(license('flotilla', 'THIRD-PARTY-LICENSES.txt')).toContain('===== commander');
   expect(license('flotilla')).toContain('Apache License');
   expect(license('node')).toMatch(/^Node\.js is licensed for use as follows/);
+});
+
+test('an unknown architecture is refused before anything is written', async () => {
+  const other = join(directory, 'other');
+  const running = assemble(other, '--arch', 's390x');
+  expect(await running.exit).toMatchObject({ code: 2 });
+  expect(running.err).toContain('Usage: npm run image -- DIRECTORY [--arch amd64|arm64]');
+  expect(existsSync(other)).toBe(false);
+});
+
+test('a program below /app can import the client', async () => {
+  const program = "console.log(typeof (await import('@flotilla/client')).connect)";
+  const options = { file: join(image, 'usr/local/bin/node'), cwd: join(image, 'app') };
+  expect(await outputOf(new Running(['--input-type=module', '--eval', program], options))).toBe('function');
+});
+
+test('the image has the manifests for `kubernetes init`', () => {
+  expect(readdirSync(join(image, 'app/deploy/overlays'))).toContain('production');
 });
 
 test('the flotilla launcher refers to files that exist in the image', () => {
