@@ -75,6 +75,8 @@ const suites = {
   machines: [bootstrap('test/machines/main.ts')],
   // The Kubernetes manual under real kubelets.
   kubernetes: [bootstrap('test/kubernetes/main.ts')],
+  // The scripts of the release workflow, with substitutes for the base images and the destinations.
+  release: [vitest('test/process/deployment/release.long')],
   // Both client packages through webpack and Rollup, and in production builds of Next.js.
   bundlers: [vitest('test/process/applications/bundlers.long')],
   next: [vitest('test/process/applications/next.long')],
