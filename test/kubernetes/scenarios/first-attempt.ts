@@ -36,7 +36,7 @@ async function installWithMistakes(workspace: Workspace): Promise<void> {
   workspace.edit(OVERLAY, { 'storageClassName: "absent"': '' });
   await workspace.follow(START_AGAIN);
   await workspace.follow('Installing', {}, { from: 4 });
-  await assert.rejects(workspace.follow(START_AGAIN), /^the cluster is running with 3 stores/m);
+  await assert.rejects(workspace.follow(START_AGAIN), /^the cluster has started/m);
 }
 
 /** Neither uninstalling nor starting again deletes a volume. */
