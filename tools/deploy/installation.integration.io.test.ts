@@ -256,6 +256,10 @@ describe.skipIf(!hasKubectl)('the rendered installation', () => {
     expect(await kubernetes('init', `${directory}2`, ...REQUIRED, '--s3-ca', pem)).toMatchObject(
       refusal('240 KiB'),
     );
+    writeFileSync(pem, `${certificate}\n${certificate.slice(0, 200)}`);
+    expect(await kubernetes('init', `${directory}2`, ...REQUIRED, '--s3-ca', pem)).toMatchObject(
+      refusal('corrupt certificate (2 of 2)'),
+    );
   });
 
   test('schedules the gateways and the archiver after the stores, and suits a service mesh', async () => {

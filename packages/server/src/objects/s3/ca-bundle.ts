@@ -22,7 +22,7 @@ function isCertificate(data: string | Buffer): boolean {
 }
 
 /** Returns the certificates of a file, or what is wrong with it. */
-function readBundle(path: string): readonly string[] | string {
+export function readCaBundle(path: string): readonly string[] | string {
   let bytes: Buffer;
   try {
     bytes = readFileSync(path);
@@ -49,7 +49,7 @@ function readBundle(path: string): readonly string[] | string {
 export function caBundleContext(): SecureContext | undefined {
   const path = caBundlePath();
   if (path === undefined) return undefined;
-  const bundle = readBundle(path);
+  const bundle = readCaBundle(path);
   return typeof bundle === 'string'
     ? undefined
     : createSecureContext({ ca: [...getCACertificates(), ...bundle] });
@@ -59,8 +59,8 @@ export function caBundleContext(): SecureContext | undefined {
 export function caBundleAdvice(): string {
   const path = caBundlePath();
   if (path === undefined) return 'set AWS_CA_BUNDLE to a PEM file with its root CA';
-  const bundle = readBundle(path);
+  const bundle = readCaBundle(path);
   return typeof bundle === 'string'
     ? `AWS_CA_BUNDLE: ${JSON.stringify(path)} ${bundle}`
-    : `add its root CA and any intermediate ones to ${JSON.stringify(path)}, which AWS_CA_BUNDLE names, and start again`;
+    : `add its root CA and any intermediate ones to ${JSON.stringify(path)}, which AWS_CA_BUNDLE names, and restart this process`;
 }
