@@ -8,6 +8,7 @@ import { restoreDeletedKeys } from './backups.ts';
 import { initValues } from './install.ts';
 
 const START_AGAIN = 'If the installation does not finish';
+const RECREATE = 'Recreating the StatefulSet';
 const OVERLAY = 'production/kustomization.yaml';
 const CLUSTER_WIDE =
   'validatingadmissionpolicies,validatingadmissionpolicybindings,clusterroles,clusterrolebindings';
@@ -22,7 +23,7 @@ async function expectPendingStores(workspace: Workspace): Promise<void> {
 }
 
 async function installWithMistakes(workspace: Workspace): Promise<void> {
-  const mistakes = '--cpu 999 --memory 1280Mi --storage-class absent --image-pull-secret registry';
+  const mistakes = '--stores 4 --cpu 999 --memory 1280Mi --storage-class absent --image-pull-secret registry';
   const values = { 'registry.example/flotilla': `${input('FLOTILLA_KUBERNETES_IMAGE')} ${mistakes}` };
   await workspace.follow('Installing', values, { to: 4 });
   workspace.write('docker.json', { auths: {} });
@@ -33,10 +34,25 @@ async function installWithMistakes(workspace: Workspace): Promise<void> {
   await workspace.follow(START_AGAIN);
   await expectPendingStores(workspace);
 
-  workspace.edit(OVERLAY, { 'storageClassName: "absent"': '' });
+  workspace.edit(OVERLAY, {
+    'storageClassName: "absent"': '',
+    'flotilla/stores: "4"': 'flotilla/stores: "3"',
+  });
   await workspace.follow(START_AGAIN);
   await workspace.follow('Installing', {}, { from: 4 });
+  assert.doesNotMatch(await workspace.get('pvc', '.items[*].metadata.name'), /flotilla-3/);
   await assert.rejects(workspace.follow(START_AGAIN), /^the cluster has started/m);
+}
+
+/** A user names the second namespace, but is in the directory of the first installation. */
+async function expectMismatchRefused(first: Workspace): Promise<void> {
+  for (const heading of [START_AGAIN, 'Uninstalling', 'Deleting the data'])
+    await assert.rejects(
+      first.follow(heading, { shop: 'second' }),
+      /^production does not belong to the namespace second/m,
+    );
+  await assert.rejects(first.follow(RECREATE, { shop: 'second' }), /does not match the namespace "second"/);
+  await first.follow(RECREATE, {}, { to: 1 });
 }
 
 /** Neither uninstalling nor starting again deletes a volume. */
@@ -46,6 +62,7 @@ async function addAndRemoveInstallation(first: Workspace): Promise<void> {
   await second.follow('Installing', initValues(), { to: 4 });
   await waitForScaler(second, 3);
   await flotilla(second, 'put kept 1');
+  await expectMismatchRefused(first);
   await assert.rejects(second.follow('Deleting the data'), /^the cluster is still installed/m);
   await second.follow('Uninstalling');
   assert.equal(await second.run('kubectl get all --output=name'), '');
