@@ -61,6 +61,7 @@ const reads: Uses = {
   'kubernetes dir': ['kubernetes renew PATH', 'kubernetes upgrade PATH'],
   'kubernetes --backup-env': [`${INIT} WORK/overlay --backup-env PATH`],
   'kubernetes --encryption-key': [`${INIT} WORK/overlay --encryption-key PATH`],
+  'kubernetes --s3-ca': [`${INIT} WORK/overlay --s3-ca PATH`],
   'user --tokens-from': ['user add alice --tokens-from PATH'],
   'cert --dir': ['cert store s1 --dir PATH', 'cert renew s1 --dir PATH'],
   'backup dest': [

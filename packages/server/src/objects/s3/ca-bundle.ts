@@ -22,14 +22,7 @@ function isCertificate(data: string | Buffer): boolean {
 }
 
 /** Returns the certificates of a file, or what is wrong with it. */
-export function readCaBundle(path: string): readonly string[] | string {
-  let bytes: Buffer;
-  try {
-    bytes = readFileSync(path);
-  } catch (error) {
-    const [cause] = (error as Error).message.split(',');
-    return `cannot be read (${cause}): name a readable PEM file of CA certificates`;
-  }
+export function parseCaBundle(bytes: Buffer): readonly string[] | string {
   const text = normalizePem(bytes.toString());
   const blocks = text.match(BLOCK) ?? [];
   const corrupt = blocks.findIndex((block) => !isCertificate(block));
@@ -40,6 +33,15 @@ export function readCaBundle(path: string): readonly string[] | string {
   if (isCertificate(bytes))
     return 'is in DER form: convert it with `openssl x509 -inform der -in FILE -out ca.pem`';
   return 'has no certificate in PEM form: it must hold a line "-----BEGIN CERTIFICATE-----"';
+}
+
+function readCaBundle(path: string): readonly string[] | string {
+  try {
+    return parseCaBundle(readFileSync(path));
+  } catch (error) {
+    const [cause] = (error as Error).message.split(',');
+    return `cannot be read (${cause}): name a readable PEM file of CA certificates`;
+  }
 }
 
 /**
