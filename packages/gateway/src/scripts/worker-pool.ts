@@ -17,7 +17,8 @@ class ScriptThread {
   constructor() {
     this.#worker = new Worker(new URL(`script-worker${extname(import.meta.url)}`, import.meta.url), {
       env: {},
-      execArgv: [],
+      // Without the condition, a checkout would load compiled packages, which may be outdated or absent.
+      execArgv: import.meta.url.endsWith('.ts') ? ['--conditions=flotilla-source'] : [],
       // The runtime prints a line when its memory is full.
       stderr: true,
       resourceLimits: { maxOldGenerationSizeMb: 256, maxYoungGenerationSizeMb: 8, codeRangeSizeMb: 32 },
