@@ -9,6 +9,14 @@ import { initValues } from './install.ts';
 
 const START_AGAIN = 'If the installation does not finish';
 const RECREATE = 'Recreating the StatefulSet';
+const GUARDED = [
+  START_AGAIN,
+  'Uninstalling',
+  'Deleting the data',
+  'Adding a user',
+  'Rotating a token',
+  'Revoking the old token',
+];
 const OVERLAY = 'production/kustomization.yaml';
 const CLUSTER_WIDE =
   'validatingadmissionpolicies,validatingadmissionpolicybindings,clusterroles,clusterrolebindings';
@@ -44,13 +52,17 @@ async function installWithMistakes(workspace: Workspace): Promise<void> {
   await assert.rejects(workspace.follow(START_AGAIN), /^the cluster has started/m);
 }
 
-/** A user names the second namespace, but is in the directory of the first installation. */
+/** A user names the second namespace, but is in the first directory, or in another one that was written for that namespace. */
 async function expectMismatchRefused(first: Workspace): Promise<void> {
-  for (const heading of [START_AGAIN, 'Uninstalling', 'Deleting the data'])
-    await assert.rejects(
-      first.follow(heading, { shop: 'second' }),
-      /^production does not belong to the namespace second/m,
-    );
+  await first.run(
+    'flotilla kubernetes init foreign --namespace second --image flotilla --backup s3://backups/foreign',
+  );
+  for (const heading of GUARDED)
+    for (const directory of ['production', 'foreign'])
+      await assert.rejects(
+        first.follow(heading, { shop: 'second', production: directory }),
+        new RegExp(`^cannot confirm that ${directory} is the installation in the namespace second`, 'm'),
+      );
   await assert.rejects(first.follow(RECREATE, { shop: 'second' }), /does not match the namespace "second"/);
   await first.follow(RECREATE, {}, { to: 1 });
 }
