@@ -7,6 +7,7 @@ import { temporaryDirectory } from '../support/process/resources.ts';
 const RECORDINGS = join(import.meta.dirname, 'releases');
 
 const VERSIONS_PAGE = 'docs/operations/upgrading.md';
+const COMMITS_PAGE = 'docs/internals/releasing.md';
 
 /** The versions whose public surface and data have been recorded, oldest first. `since` omits older ones. */
 export function recordedReleases(since = '0.1.0'): string[] {
@@ -21,13 +22,18 @@ export function compareVersions(left: string, right: string): number {
   return left.localeCompare(right, 'en', { numeric: true });
 }
 
-/** The commit and the storage format of a release, from the table in the manual. */
-export function describeRelease(release: string): { readonly commit: string; readonly format: number } {
-  const page = readFileSync(join(workingTree.root, VERSIONS_PAGE), 'utf8');
-  for (const [, version, commit = '', format] of page.matchAll(/^\| (\S+) +\| `(\w+)` +\| (\d+) /gm)) {
-    if (version === release) return { commit, format: Number(format) };
+/** Returns the second cell in the row of a release, without backquotes. */
+function cellOf(page: string, release: string): string {
+  const text = readFileSync(join(workingTree.root, page), 'utf8');
+  for (const [, version, cell = ''] of text.matchAll(/^\| (\S+) +\| `?(\w+)`? +\|/gm)) {
+    if (version === release) return cell;
   }
-  throw new Error(`${VERSIONS_PAGE} lists no commit for version ${release}`);
+  throw new Error(`${page} does not list version ${release}`);
+}
+
+/** The commit and the storage format of a release, from the tables in the manual. */
+export function describeRelease(release: string): { readonly commit: string; readonly format: number } {
+  return { commit: cellOf(COMMITS_PAGE, release), format: Number(cellOf(VERSIONS_PAGE, release)) };
 }
 
 export function recordingOf(release: string): string {
