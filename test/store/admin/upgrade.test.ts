@@ -82,6 +82,25 @@ describe('bootstrap', () => {
     expect([...firstKinds.values()]).toEqual([EntryBody.upgrade, EntryBody.upgrade]);
   });
 
+  test('a leader that has not reached a bootstrap store waits for it, and the policy is that of the newest format', () => {
+    const cluster = new ClusterFixture({ count: 5 });
+    const bootstrap = cluster.stores.map(({ id }) => id);
+    cluster.block(/s[23]/, /s[23]/);
+    cluster.block(/s[45]/, /s[45]/);
+    for (const store of cluster.stores) Object.assign(store, { bootstrap }).start();
+    cluster.until(() => cluster.stores.every(({ node }) => node.host.replica(0) !== undefined));
+    // Only s1 has reached all others, so it must not win the election.
+    cluster.block(/s1/, /s/);
+    cluster.run(15_000);
+    expect(cluster.lines('bootstrap-blocked')).toContainEqual({
+      why: expect.stringMatching(/^this store has not connected to s[2-5]: /),
+    });
+    cluster.unblock();
+    cluster.until(() => cluster.stores.every(({ node }) => node.config.number > 0));
+    expect(cluster.config.format).toBe(NEWEST);
+    expect(cluster.config.policy).toEqual(new ClusterFixture().bootstrap().config.policy);
+  });
+
   test.each(ALL.flatMap((id) => [1, 2, 3].map((from) => [id, from] as const)))(
     'with an old binary on %s it starts at format %i',
     (id, from) => {

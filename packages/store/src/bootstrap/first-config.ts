@@ -1,4 +1,4 @@
-import type { StoreId } from '@flotilla/base';
+import { formatList, type StoreId } from '@flotilla/base';
 import {
   type ControllerCommand,
   ControllerGroup,
@@ -6,13 +6,13 @@ import {
   stampControllerEntry,
 } from '@flotilla/controller';
 import type { Host, Replica } from '@flotilla/host';
-import { entryFormats, features, type ReplicaPlace, type StoreInfo } from '@flotilla/wire';
+import type { ReplicaPlace, StoreInfo } from '@flotilla/wire';
 import { propose } from '../calls/propose.ts';
+import { PeriodicTask } from '../node/periodic-task.ts';
 import type { StoreOptions, StorePorts } from '../ports.ts';
 import type { LayoutAgreement } from './layout-agreement.ts';
 
-/** How long the leader waits to learn the formats of a bootstrap store before it assumes the oldest. */
-const HANDSHAKE_WAIT_MS = 3_000;
+const WARNING_MS = 5_000;
 
 export interface FirstConfigOptions {
   readonly ports: StorePorts;
@@ -24,40 +24,48 @@ export interface FirstConfigOptions {
   readonly stampFor: (replica: Replica) => number;
 }
 
-/** Proposes the first config of a cluster on the controller's leader, in the newest format that all stores support. */
+/**
+ * Proposes the first config of a cluster on the controller's leader, in the newest format that all stores support. It waits
+ * for a connection to every bootstrap store, because a cluster that starts in an older format keeps that format's policy.
+ */
 export class FirstConfig {
   readonly #options: FirstConfigOptions;
   /** The newest format that each store has announced during the bootstrap. */
   readonly #announced: Map<StoreId, number>;
-  #waitUntilMs: number | undefined;
+  readonly #warnings: PeriodicTask;
   #isProposed = false;
 
   constructor(options: FirstConfigOptions) {
     this.#options = options;
     this.#announced = new Map([[options.store.storeId, options.formatMax]]);
+    this.#warnings = new PeriodicTask(() => options.ports.clock.monoMs(), WARNING_MS, WARNING_MS);
   }
 
   tick(): void {
-    const { host, layouts } = this.#options;
+    const { host, layouts, ports } = this.#options;
     const replica = host.replica(0);
     if (!(replica?.machine instanceof ControllerGroup) || replica.machine.config.number > 0) return;
     for (const { storeId, formats } of host.connectedPeers()) this.#announced.set(storeId, formats[1]);
-    if (!replica.isServing || this.#isProposed || layouts.conflict() !== undefined) return;
-    const format = this.#commonFormat(replica.members);
-    if (format !== undefined) this.#propose(replica, format);
+    if (!replica.isServing || this.#isProposed || layouts.conflict() !== undefined) {
+      this.#warnings.postpone();
+      return;
+    }
+    const unknown = replica.members.map(({ storeId }) => storeId).filter((id) => !this.#announced.has(id));
+    if (unknown.length === 0) {
+      this.#propose(replica, this.#commonFormat(replica.members));
+    } else if (this.#warnings.takeIfDue()) {
+      const why = `this store has not connected to ${formatList(unknown)}: start all bootstrap stores, and check their addresses`;
+      ports.log.log('warn', 'bootstrap-blocked', { why });
+    }
   }
 
-  #commonFormat(members: readonly ReplicaPlace[]): number | undefined {
-    if (this.#options.store.layout === 'range') {
-      // Every member has asked for key ranges. An older store that is no member cannot join, so its format does not count.
-      return Math.min(...members.map(({ storeId }) => this.#announced.get(storeId) ?? features.rangeLayout));
-    }
-    if (members.every(({ storeId }) => this.#announced.has(storeId))) {
-      return Math.min(...this.#announced.values());
-    }
-    const nowMs = this.#options.ports.clock.monoMs();
-    this.#waitUntilMs ??= nowMs + HANDSHAKE_WAIT_MS;
-    return nowMs < this.#waitUntilMs ? undefined : entryFormats.min;
+  #commonFormat(members: readonly ReplicaPlace[]): number {
+    // An older store that is no member cannot join a cluster with key ranges, so its format does not count.
+    const counts = (storeId: StoreId): boolean =>
+      this.#options.store.layout !== 'range' || members.some((member) => member.storeId === storeId);
+    return Math.min(
+      ...[...this.#announced].filter(([storeId]) => counts(storeId)).map(([, format]) => format),
+    );
   }
 
   #propose(replica: Replica, format: number): void {

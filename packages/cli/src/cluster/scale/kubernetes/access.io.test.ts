@@ -9,17 +9,10 @@ import { checkAdmin, secureNewCluster } from './access.ts';
 const named = (...names: string[]) => names.map((name) => ({ name }));
 
 test.each([
-  ['a new cluster', { groups: [], format: 6 }, [], [], ['user jobs', 'enable', 'role app', 'user app']],
-  [
-    'a new cluster at format 1',
-    { groups: [] },
-    [],
-    [],
-    ['finalize', 'user jobs', 'enable', 'role app', 'user app'],
-  ],
-  ['an interrupted setup', { groups: [], format: 6 }, named('jobs'), named('app'), ['enable', 'user app']],
-  ['a cluster in use', { groups: [{}] }, [], [], []],
-])('the changes of access control in %s', async (_, config, users, roles, expected) => {
+  ['a new cluster', [], [], [], ['user jobs', 'enable', 'role app', 'user app']],
+  ['an interrupted setup', [], named('jobs'), named('app'), ['enable', 'user app']],
+  ['a cluster in use', [{}], [], [], []],
+])('the changes of access control in %s', async (_, groups, users, roles, expected) => {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const files = { jobs: join(directory, 'jobs'), app: join(directory, 'app') };
@@ -31,8 +24,7 @@ test.each([
     addRole: (name: string) => changes.push(`role ${name}`),
     enable: () => changes.push('enable'),
   };
-  const admin = { auth, config: () => config, finalizeUpgrade: () => changes.push('finalize') };
-  await secureNewCluster({ admin } as unknown as Db, files, () => {});
+  await secureNewCluster({ admin: { auth, config: () => ({ groups }) } } as unknown as Db, files, () => {});
   expect(changes).toEqual(expected);
 });
 

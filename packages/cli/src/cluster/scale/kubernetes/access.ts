@@ -23,13 +23,7 @@ export async function secureNewCluster(
   files: TokenFiles,
   log: (text: string) => void,
 ): Promise<void> {
-  const { groups, format = 1 } = await admin.config();
-  if (groups.length > 0) return;
-  // A cluster starts at format 1, which has no users, if its first leader could not reach every store, as after a cached DNS failure.
-  if (format === 1) {
-    await admin.finalizeUpgrade();
-    log('switched the new cluster to the newest format');
-  }
+  if ((await admin.config()).groups.length > 0) return;
   const { auth } = admin;
   const { users, roles } = await auth.list();
   const addUser = async (user: keyof TokenFiles, role: string): Promise<void> => {
