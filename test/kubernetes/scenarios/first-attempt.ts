@@ -16,6 +16,7 @@ const GUARDED = [
   'Adding a user',
   'Rotating a token',
   'Revoking the old token',
+  'Tiered storage',
 ];
 const OVERLAY = 'production/kustomization.yaml';
 const CLUSTER_WIDE =

@@ -15,6 +15,10 @@ export async function lostNode(workspace: Workspace): Promise<void> {
     await workspace.run(input('FLOTILLA_KUBERNETES_STOP_NODE'), { NODE });
     await workspace.run('kubectl wait --for=jsonpath={.status.currentHealthy}=2 --timeout=5m pdb/flotilla');
     await assert.rejects(workspace.evict('flotilla-1'), /disruption budget/);
+    await assert.rejects(
+      workspace.follow('Replacing a lost node', { 'flotilla-2': 'flotilla-1' }),
+      /keep the data of flotilla-1: .*wait for flotilla-2/,
+    );
     await workspace.follow('Replacing a lost node');
     await settledStatus(workspace);
     assert.match(await workspace.follow('Checking the cluster'), /Advice: Losing (zone|node) /);
@@ -29,6 +33,7 @@ export async function lostNode(workspace: Workspace): Promise<void> {
       'kubectl delete pod flotilla-2 && kubectl wait --for=create --timeout=5m pod/flotilla-2',
     );
     await workspace.run('kubectl wait --for=jsonpath={.status.phase}=Running --timeout=5m pod/flotilla-2');
+    await workspace.run(`kubectl wait --for=condition=Ready --timeout=5m pods ${STORES}`);
     await workspace.follow('Replacing a lost node', { ' --force': '' });
     await expectSpread(workspace, 3);
   });

@@ -10,6 +10,7 @@ export async function lostQuorum(workspace: Workspace): Promise<void> {
   // The survivor has applied every record once its replicas equal the others.
   await flotilla(workspace, 'verify');
   const { clusterId } = await expectSpread(workspace, 3);
+  await assert.rejects(workspace.follow('Stopping the stores'), /this cluster needs no recovery/);
   await workspace.run(
     'kubectl delete pvc data-flotilla-{1,2} --wait=false && kubectl delete pod flotilla-{1,2}',
   );
@@ -17,7 +18,13 @@ export async function lostQuorum(workspace: Workspace): Promise<void> {
     /lost the disks of a quorum/.test(await flotilla(workspace, 'status').catch(String)),
   );
 
+  await assert.rejects(
+    workspace.follow('Stopping the stores', { 'flotilla-1': 'flotilla-0' }),
+    /replicas still run on flotilla-0/,
+  );
+  const volume = await workspace.get('pvc/data-flotilla-1', '.spec.volumeName');
   await workspace.follow('Stopping the stores');
+  assert.equal(await workspace.get(`pv/${volume}`, '.spec.persistentVolumeReclaimPolicy'), 'Retain');
   assert.match(await workspace.follow('Copying the survivors'), /rebuild from flotilla-0/);
   assert.match(workspace.read('production/safety-copy/flotilla-0.jsonl'), /"lost-quorum\/0"/);
   await workspace.follow('Rebuilding the cluster');

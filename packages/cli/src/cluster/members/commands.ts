@@ -5,6 +5,7 @@ import { type CommandSpec, type Context, defineCommand } from '../../framework/c
 import { CommandFailure } from '../../framework/failure.ts';
 import type { Flags } from '../../framework/flags.ts';
 import { printChange } from '../config/change.ts';
+import { canDiscard } from './can-discard.ts';
 import { placementAfter, placementWarnings, type Topology } from './placement.ts';
 import { placement } from './placement-policy.ts';
 import { actions, maintenance } from './repair.ts';
@@ -262,6 +263,7 @@ export const memberCommands: readonly CommandSpec[] = [
   placement,
   drain,
   forget,
+  canDiscard,
   maintenance,
   actions,
 ];

@@ -1,0 +1,35 @@
+import { formatList } from '@flotilla/base';
+import { storeIdOf } from '../../framework/arguments.ts';
+import { defineCommand } from '../../framework/command-spec.ts';
+import { CommandFailure, ExitCode } from '../../framework/failure.ts';
+import { missingQuorum, survivingData } from './discard-check.ts';
+
+export const canDiscard = defineCommand({
+  usage: 'can-discard <stores...>',
+  summary: 'check that every group keeps a quorum if the data of these stores is deleted; changes nothing',
+  examples: ['can-discard s3', 'can-discard s2 s3 --lost-quorum'],
+  flags: {
+    lostQuorum: [
+      '--lost-quorum',
+      'instead check that a quorum is lost, and that no replica runs on these stores',
+    ],
+  },
+  async run(context, args, { lostQuorum }) {
+    const { output } = context;
+    const stores = args.flatMap((list) => list.split(',')).map((id) => storeIdOf(id.trim(), 'can-discard'));
+    const status = await (await context.database()).admin.status();
+    const known = status.stores.map(({ storeId }) => storeId);
+    const unknown = stores.filter((storeId) => !known.includes(storeId));
+    if (unknown.length > 0)
+      throw new CommandFailure(
+        `the cluster has no store ${formatList(unknown)}: its stores are ${formatList(known)}`,
+      );
+    const names = formatList(stores);
+    const reason = lostQuorum ? survivingData(status, stores) : missingQuorum(status, stores);
+    if (reason !== undefined)
+      throw new CommandFailure(`keep the data of ${names}: ${reason}`, ExitCode.refused, 'FLOTILLA_REFUSED');
+    if (output.json) await output.value({ stores, canDiscard: true });
+    else if (lostQuorum) await output.line(`a quorum is lost, and no replica runs on ${names}`);
+    else await output.line(`every group keeps a quorum without ${names}`);
+  },
+});

@@ -1,0 +1,63 @@
+import { expect, test } from 'vitest';
+import { group, status } from '../../testing/status.ts';
+import { missingQuorum, survivingData } from './discard-check.ts';
+
+const roles = {
+  L: 'leader',
+  F: 'follower',
+  C: 'candidate',
+  '-': 'unknown',
+  S: 'follower',
+  N: 'learner',
+} as const;
+
+/** One letter for each store from s1 on. `S` receives a snapshot, and the replica after `+` is incoming. */
+function cluster(...groups: string[]) {
+  const replica = (letter: string, at: number) => ({
+    storeId: `s${at + 1}`,
+    raftId: at + 1,
+    role: roles[letter as keyof typeof roles],
+    match: 0,
+    snapshot: letter === 'S' ? { bytes: 0, totalBytes: 1 } : undefined,
+  });
+  return status({
+    groups: groups.map((letters, gid) => {
+      const all = [...letters.replace('+', '')].map(replica);
+      const incoming = letters.includes('+') ? all.at(-1) : undefined;
+      const leader = all.find(({ role }) => role === 'leader')?.storeId ?? '';
+      return group(gid, { leader, replicas: all.filter((each) => each !== incoming), incoming });
+    }),
+  });
+}
+
+test.each([
+  [['LFF'], 's1', undefined],
+  [['LF-'], 's3', undefined],
+  [['LFF--'], 's4,s5', undefined],
+  [['LF-+N'], 's3', undefined],
+  [['LFFFF', '-'], 's4', undefined],
+  [['L-F'], 's3', /^the controller group would keep 1 of its 3 replicas.*wait for s2$/],
+  [['LFF', 'LSF'], 's3', /^group 1 would keep 1 of its 3 replicas.*wait for s2$/],
+  [['LFF', 'L'], 's1', /^group 1 would keep 0 of its 1 replicas.*flotilla drain$/],
+  [['LFF'], 's2,s3', /would keep 1 of its 3 replicas.*name fewer stores/],
+  [['LFFF'], 's3,s4', /would keep 2 of its 4 replicas/],
+  [['L-F+F'], 's4', /would keep 2 of its 4 replicas/],
+  [['FF-'], 's3', /has no leader/],
+])('the quorums of %j without %s', (groups, stores, reason) => {
+  expect(missingQuorum(cluster(...groups), stores.split(','))).toEqual(
+    reason && expect.stringMatching(reason),
+  );
+});
+
+test.each([
+  [['C--'], 's2,s3', undefined],
+  [['LFF--', 'F--'], 's4,s5', undefined],
+  [['LFF'], 's2,s3', /needs no recovery/],
+  [['CF-'], 's3', /needs no recovery/],
+  [['-F-'], 's2,s3', /^replicas still run on s2,/],
+  [['F--+N'], 's2,s3,s4', /^replicas still run on s4,/],
+])('a recovery of %j without %s', (groups, stores, reason) => {
+  expect(survivingData(cluster(...groups), stores.split(','))).toEqual(
+    reason && expect.stringMatching(reason),
+  );
+});

@@ -1,0 +1,49 @@
+import { formatList, type StoreId } from '@flotilla/base';
+import type { ClusterStatus, GroupStatus } from '@flotilla/client';
+
+/** Decides from the status whether the data of some stores may be deleted. Each function returns why not, or undefined. */
+
+type Replica = GroupStatus['replicas'][number];
+
+const groupName = ({ gid }: GroupStatus): string => (gid === 0 ? 'the controller group' : `group ${gid}`);
+
+const canVote = ({ role, snapshot }: Replica): boolean =>
+  (role === 'leader' || role === 'follower') && snapshot === undefined;
+
+function allReplicas({ replicas, incoming, learners = [] }: GroupStatus): readonly Replica[] {
+  return [...replicas, ...(incoming === undefined ? [] : [incoming]), ...learners];
+}
+
+/** Every committed write is on a quorum, so a quorum on the other stores has a copy of it. */
+export function missingQuorum({ groups }: ClusterStatus, stores: readonly StoreId[]): string | undefined {
+  for (const group of groups) {
+    if (!allReplicas(group).some(({ storeId }) => stores.includes(storeId))) continue;
+    const { replicas, incoming, leader } = group;
+    // The new replica of a replacement votes before the status lists it as a member.
+    const voters = incoming !== undefined && canVote(incoming) ? [...replicas, incoming] : replicas;
+    const others = voters.filter(({ storeId }) => !stores.includes(storeId));
+    const missing = others.filter((replica) => !canVote(replica)).map(({ storeId }) => storeId);
+    const left = others.length - missing.length;
+    if (left <= voters.length / 2) {
+      const advice =
+        missing.length > 0
+          ? `check that you have named the right store, or wait for ${formatList(missing)}`
+          : 'name fewer stores, or first move the replicas with flotilla drain';
+      return `${groupName(group)} would keep ${left} of its ${voters.length} replicas, which is no quorum: ${advice}`;
+    }
+    if (leader === '') return `${groupName(group)} has no leader: see flotilla doctor`;
+  }
+  return undefined;
+}
+
+/** A recovery needs every replica that is left. */
+export function survivingData({ groups }: ClusterStatus, stores: readonly StoreId[]): string | undefined {
+  const hasQuorum = ({ replicas }: GroupStatus): boolean =>
+    replicas.filter(({ role }) => role !== 'unknown').length > replicas.length / 2;
+  if (groups.every(hasQuorum))
+    return 'every group has a quorum, so this cluster needs no recovery: check that you have chosen the right cluster';
+  const running = groups.flatMap(allReplicas).filter(({ role }) => role !== 'unknown');
+  const survivors = stores.filter((storeId) => running.some((replica) => replica.storeId === storeId));
+  if (survivors.length === 0) return undefined;
+  return `replicas still run on ${formatList(survivors)}, and the recovery needs them: name only the lost stores`;
+}
