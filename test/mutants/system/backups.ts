@@ -17,7 +17,7 @@ const writer = changeOf('kv/items/item-writer.ts');
 /** Three stores and two groups. Only the clients have faults. */
 const backup: World = { workload: 'backup', seconds: 3, thinkMs: 20, faults: [] };
 
-const cluster: Script = { test: 'test/store/backup/cut.test.ts' };
+const cluster: Script = { test: 'test/store/backup/cut.integration.test.ts' };
 
 const rows: readonly Row[] = [
   [

@@ -142,7 +142,7 @@ const rows: readonly Row[] = [
     'checkpoint-answered-as-it-begins',
     'a state commit is durable when its checkpoint is',
     ['the store agrees with a map'],
-    { test: 'packages/storage/src/lsm/model.test.ts' },
+    { test: 'packages/storage/src/lsm/model.integration.test.ts' },
     tables(
       '    this.#pace.begun();',
       '    for (const done of commits.splice(0)) done(undefined);\n    this.#pace.begun();',

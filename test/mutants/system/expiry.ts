@@ -6,7 +6,7 @@ const readBatch = changeOf('store/rpc/read-batch.ts');
 const validator = changeOf('kv/transactions/validator.ts');
 
 const reads: Script = { test: 'test/store/time/expiry-reads.integration.test.ts' };
-const records: Script = { test: 'packages/kv/src/transactions/expired-records.test.ts' };
+const records: Script = { test: 'packages/kv/src/transactions/expired-records.integration.test.ts' };
 
 /** What reads and transactions see of expired records. */
 export const expiry: readonly Sabotage[] = sabotagesOf([

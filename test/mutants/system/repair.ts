@@ -11,7 +11,7 @@ const replacements = changeOf('controller/membership/replacements.ts');
 const repairing: World = { seconds: 10, stores: 5, clients: 1, thinkMs: 200, repairPercent: 100 };
 
 const selfRepair: Script = { test: 'test/store/membership/self-repair.test.ts' };
-const replicaCount: Script = { test: 'test/store/membership/replica-count.test.ts' };
+const replicaCount: Script = { test: 'test/store/membership/replica-count.integration.test.ts' };
 const decisions: Script = { test: 'packages/store/src/repair/repair-plan.test.ts' };
 
 const rows: readonly Row[] = [
