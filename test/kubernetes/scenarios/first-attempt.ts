@@ -54,7 +54,7 @@ async function installWithMistakes(workspace: Workspace): Promise<void> {
 }
 
 /** A user names the second namespace, but is in the first directory, or in another one that was written for that namespace. */
-async function expectMismatchRefused(first: Workspace): Promise<void> {
+async function expectMismatchRefused(first: Workspace, second: Workspace): Promise<void> {
   await first.run(
     'flotilla kubernetes init foreign --namespace second --image flotilla --backup s3://backups/foreign',
   );
@@ -64,6 +64,15 @@ async function expectMismatchRefused(first: Workspace): Promise<void> {
         first.follow(heading, { shop: 'second', production: directory }),
         new RegExp(`^cannot confirm that ${directory} is the installation in the namespace second`, 'm'),
       );
+  // These secrets belong to the second installation, but the overlay does not.
+  await first.run(
+    `cp -r production mixed && rm -r mixed/secrets && cp -r ${second.directory}/production/secrets mixed`,
+  );
+  for (const heading of [START_AGAIN, 'Uninstalling'])
+    await assert.rejects(
+      first.follow(heading, { shop: 'second', production: 'mixed' }),
+      /^the overlay in mixed does not have the namespace second/m,
+    );
   await assert.rejects(first.follow(RECREATE, { shop: 'second' }), /does not match the namespace "second"/);
   await first.follow(RECREATE, {}, { to: 1 });
 }
@@ -75,7 +84,7 @@ async function addAndRemoveInstallation(first: Workspace): Promise<void> {
   await second.follow('Installing', initValues(), { to: 4 });
   await waitForScaler(second, 3);
   await flotilla(second, 'put kept 1');
-  await expectMismatchRefused(first);
+  await expectMismatchRefused(first, second);
   await assert.rejects(second.follow('Deleting the data'), /^the cluster is still installed/m);
   await second.follow('Uninstalling');
   assert.equal(await second.run('kubectl get all --output=name'), '');

@@ -11,6 +11,7 @@ export async function lostNode(workspace: Workspace): Promise<void> {
   const NODE = await workspace.get('pod/flotilla-2', '.spec.nodeName');
   const start = input('FLOTILLA_KUBERNETES_START_NODE');
   await workspace.run(`kubectl wait --for=condition=Ready --timeout=5m pods ${STORES}`);
+  await assert.rejects(workspace.follow('Replacing a lost node'), /flotilla-2 is up/);
   await underLoad(workspace, asApp, async () => {
     await workspace.run(input('FLOTILLA_KUBERNETES_STOP_NODE'), { NODE });
     await workspace.run('kubectl wait --for=jsonpath={.status.currentHealthy}=2 --timeout=5m pdb/flotilla');
@@ -34,7 +35,7 @@ export async function lostNode(workspace: Workspace): Promise<void> {
     );
     await workspace.run('kubectl wait --for=jsonpath={.status.phase}=Running --timeout=5m pod/flotilla-2');
     await workspace.run(`kubectl wait --for=condition=Ready --timeout=5m pods ${STORES}`);
-    await workspace.follow('Replacing a lost node', { ' --force': '' });
+    await workspace.follow('Replacing a lost node', { ' --down': '', ' --force': '' });
     await expectSpread(workspace, 3);
   });
   await expectRecords();

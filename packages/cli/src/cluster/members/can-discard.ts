@@ -2,19 +2,20 @@ import { formatList } from '@flotilla/base';
 import { storeIdOf } from '../../framework/arguments.ts';
 import { defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure, ExitCode } from '../../framework/failure.ts';
-import { missingQuorum, survivingData } from './discard-check.ts';
+import { missingQuorum, runningStore, survivingData } from './discard-check.ts';
 
 export const canDiscard = defineCommand({
   usage: 'can-discard <stores...>',
   summary: 'check that every group keeps a quorum if the data of these stores is deleted; changes nothing',
   examples: ['can-discard s3', 'can-discard s2 s3 --lost-quorum'],
   flags: {
+    down: ['--down', 'also check that these stores are down'],
     lostQuorum: [
       '--lost-quorum',
       'instead check that a quorum is lost, and that no replica runs on these stores',
     ],
   },
-  async run(context, args, { lostQuorum }) {
+  async run(context, args, { down, lostQuorum }) {
     const { output } = context;
     const stores = args.flatMap((list) => list.split(',')).map((id) => storeIdOf(id.trim(), 'can-discard'));
     const status = await (await context.database()).admin.status();
@@ -25,7 +26,8 @@ export const canDiscard = defineCommand({
         `the cluster has no store ${formatList(unknown)}: its stores are ${formatList(known)}`,
       );
     const names = formatList(stores);
-    const reason = lostQuorum ? survivingData(status, stores) : missingQuorum(status, stores);
+    const check = lostQuorum ? survivingData : missingQuorum;
+    const reason = check(status, stores) ?? (down ? runningStore(status, stores) : undefined);
     if (reason !== undefined)
       throw new CommandFailure(`keep the data of ${names}: ${reason}`, ExitCode.refused, 'FLOTILLA_REFUSED');
     if (output.json) await output.value({ stores, canDiscard: true });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { group, status } from '../../testing/status.ts';
-import { missingQuorum, survivingData } from './discard-check.ts';
+import { group, status, store } from '../../testing/status.ts';
+import { missingQuorum, runningStore, survivingData } from './discard-check.ts';
 
 const roles = {
   L: 'leader',
@@ -42,6 +42,7 @@ test.each([
   [['LFF'], 's2,s3', /would keep 1 of its 3 replicas.*name fewer stores/],
   [['LFFF'], 's3,s4', /would keep 2 of its 4 replicas/],
   [['L-F+F'], 's4', /would keep 2 of its 4 replicas/],
+  [['LF+F'], 's2', /would keep 1 of its 2 replicas/],
   [['FF-'], 's3', /has no leader/],
 ])('the quorums of %j without %s', (groups, stores, reason) => {
   expect(missingQuorum(cluster(...groups), stores.split(','))).toEqual(
@@ -60,4 +61,10 @@ test.each([
   expect(survivingData(cluster(...groups), stores.split(','))).toEqual(
     reason && expect.stringMatching(reason),
   );
+});
+
+test('a store that is up does not count as lost', () => {
+  const found = status({ stores: [store('s1'), store('s2', false)] });
+  expect(runningStore(found, ['s2'])).toBeUndefined();
+  expect(runningStore(found, ['s1', 's2'])).toMatch(/^s1 is up/);
 });

@@ -19,21 +19,36 @@ export function missingQuorum({ groups }: ClusterStatus, stores: readonly StoreI
   for (const group of groups) {
     if (!allReplicas(group).some(({ storeId }) => stores.includes(storeId))) continue;
     const { replicas, incoming, leader } = group;
-    // The new replica of a replacement votes before the status lists it as a member.
-    const voters = incoming !== undefined && canVote(incoming) ? [...replicas, incoming] : replicas;
-    const others = voters.filter(({ storeId }) => !stores.includes(storeId));
-    const missing = others.filter((replica) => !canVote(replica)).map(({ storeId }) => storeId);
-    const left = others.length - missing.length;
-    if (left <= voters.length / 2) {
-      const advice =
-        missing.length > 0
-          ? `check that you have named the right store, or wait for ${formatList(missing)}`
-          : 'name fewer stores, or first move the replicas with flotilla drain';
-      return `${groupName(group)} would keep ${left} of its ${voters.length} replicas, which is no quorum: ${advice}`;
-    }
+    // The status does not show whether the new replica of a replacement has become a voter, so both cases must hold.
+    const mayVote = incoming !== undefined && canVote(incoming);
+    const reason =
+      shortfall(group, replicas, stores) ??
+      (mayVote ? shortfall(group, [...replicas, incoming], stores) : undefined);
+    if (reason !== undefined) return reason;
     if (leader === '') return `${groupName(group)} has no leader: see flotilla doctor`;
   }
   return undefined;
+}
+
+function shortfall(
+  group: GroupStatus,
+  voters: readonly Replica[],
+  stores: readonly StoreId[],
+): string | undefined {
+  const others = voters.filter(({ storeId }) => !stores.includes(storeId));
+  const missing = others.filter((replica) => !canVote(replica)).map(({ storeId }) => storeId);
+  const left = others.length - missing.length;
+  if (left > voters.length / 2) return undefined;
+  const advice =
+    missing.length > 0
+      ? `check that you have named the right store, or wait for ${formatList(missing)}`
+      : 'name fewer stores, or first move the replicas with flotilla drain';
+  return `${groupName(group)} would keep ${left} of its ${voters.length} replicas, which is no quorum: ${advice}`;
+}
+
+export function runningStore(status: ClusterStatus, stores: readonly StoreId[]): string | undefined {
+  const running = status.stores.find(({ storeId, up }) => up && stores.includes(storeId));
+  return running && `${running.storeId} is up: check that you have named the right store and cluster`;
 }
 
 /** A recovery needs every replica that is left. */
