@@ -64,6 +64,15 @@ async function expectMismatchRefused(first: Workspace, second: Workspace): Promi
         first.follow(heading, { shop: 'second', production: directory }),
         new RegExp(`^cannot confirm that ${directory} is the installation in the namespace second`, 'm'),
       );
+  // The namespace could hold an installation that has no secrets.
+  await first.run(
+    'flotilla kubernetes init unapplied --namespace default --image flotilla --backup s3://backups/unapplied',
+  );
+  for (const heading of GUARDED)
+    await assert.rejects(
+      first.follow(heading, { shop: 'default', production: 'unapplied' }),
+      /^cannot confirm/m,
+    );
   // These secrets belong to the second installation, but the overlay does not.
   await first.run(
     `cp -r production mixed && rm -r mixed/secrets && cp -r ${second.directory}/production/secrets mixed`,

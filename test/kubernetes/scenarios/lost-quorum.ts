@@ -23,6 +23,7 @@ export async function lostQuorum(workspace: Workspace): Promise<void> {
     /replicas still run on flotilla-0/,
   );
   const volume = await workspace.get('pvc/data-flotilla-1', '.spec.volumeName');
+  await workspace.run(`kubectl patch pv ${volume} -p '{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}'`);
   await workspace.follow('Stopping the stores');
   assert.equal(await workspace.get(`pv/${volume}`, '.spec.persistentVolumeReclaimPolicy'), 'Retain');
   assert.match(await workspace.follow('Copying the survivors'), /rebuild from flotilla-0/);

@@ -21,6 +21,7 @@ function cluster(...groups: string[]) {
     snapshot: letter === 'S' ? { bytes: 0, totalBytes: 1 } : undefined,
   });
   return status({
+    stores: ['s1', 's2', 's3', 's4', 's5'].map((id) => store(id)),
     groups: groups.map((letters, gid) => {
       const all = [...letters.replace('+', '')].map(replica);
       const incoming = letters.includes('+') ? all.at(-1) : undefined;
@@ -36,8 +37,8 @@ test.each([
   [['LFF--'], 's4,s5', undefined],
   [['LF-+N'], 's3', undefined],
   [['LFFFF', '-'], 's4', undefined],
-  [['L-F'], 's3', /^the controller group would keep 1 of its 3 replicas.*wait for s2$/],
-  [['LFF', 'LSF'], 's3', /^group 1 would keep 1 of its 3 replicas.*wait for s2$/],
+  [['L-F'], 's3', /^the controller group would keep 1 of its 3 replicas.*about s2$/],
+  [['LFF', 'LSF'], 's3', /^group 1 would keep 1 of its 3 replicas.*about s2$/],
   [['LFF', 'L'], 's1', /^group 1 would keep 0 of its 1 replicas.*flotilla drain$/],
   [['LFF'], 's2,s3', /would keep 1 of its 3 replicas.*name fewer stores/],
   [['LFFF'], 's3,s4', /would keep 2 of its 4 replicas/],
@@ -67,4 +68,10 @@ test('a store that is up does not count as lost', () => {
   const found = status({ stores: [store('s1'), store('s2', false)] });
   expect(runningStore(found, ['s2'])).toBeUndefined();
   expect(runningStore(found, ['s1', 's2'])).toMatch(/^s1 is up/);
+});
+
+test('a store with a full disk does not count towards a quorum', () => {
+  const found = status({ stores: [store('s1'), { ...store('s2'), isDiskFull: true }, store('s3')] });
+  expect(missingQuorum(found, ['s3'])).toMatch(/would keep 1 of its 3 replicas.*about s2$/);
+  expect(missingQuorum(found, ['s2'])).toBeUndefined();
 });

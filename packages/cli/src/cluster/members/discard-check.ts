@@ -1,5 +1,6 @@
 import { formatList, type StoreId } from '@flotilla/base';
 import type { ClusterStatus, GroupStatus } from '@flotilla/client';
+import { isWorkingVoter } from '@flotilla/wire/internal/redundancy';
 
 /** Decides from the status whether the data of some stores may be deleted. Each function returns why not, or undefined. */
 
@@ -7,43 +8,34 @@ type Replica = GroupStatus['replicas'][number];
 
 const groupName = ({ gid }: GroupStatus): string => (gid === 0 ? 'the controller group' : `group ${gid}`);
 
-const canVote = ({ role, snapshot }: Replica): boolean =>
-  (role === 'leader' || role === 'follower') && snapshot === undefined;
-
 function allReplicas({ replicas, incoming, learners = [] }: GroupStatus): readonly Replica[] {
   return [...replicas, ...(incoming === undefined ? [] : [incoming]), ...learners];
 }
 
 /** Every committed write is on a quorum, so a quorum on the other stores has a copy of it. */
-export function missingQuorum({ groups }: ClusterStatus, stores: readonly StoreId[]): string | undefined {
-  for (const group of groups) {
+export function missingQuorum(status: ClusterStatus, stores: readonly StoreId[]): string | undefined {
+  const byId = new Map(status.stores.map((store) => [store.storeId, store]));
+  const works = (replica: Replica): boolean => isWorkingVoter(replica, byId.get(replica.storeId));
+  for (const group of status.groups) {
     if (!allReplicas(group).some(({ storeId }) => stores.includes(storeId))) continue;
     const { replicas, incoming, leader } = group;
     // The status does not show whether the new replica of a replacement has become a voter, so both cases must hold.
-    const mayVote = incoming !== undefined && canVote(incoming);
-    const reason =
-      shortfall(group, replicas, stores) ??
-      (mayVote ? shortfall(group, [...replicas, incoming], stores) : undefined);
-    if (reason !== undefined) return reason;
+    const memberships =
+      incoming !== undefined && works(incoming) ? [replicas, [...replicas, incoming]] : [replicas];
+    for (const voters of memberships) {
+      const others = voters.filter(({ storeId }) => !stores.includes(storeId));
+      const missing = others.filter((replica) => !works(replica)).map(({ storeId }) => storeId);
+      const left = others.length - missing.length;
+      if (left > voters.length / 2) continue;
+      const advice =
+        missing.length > 0
+          ? `check that you have named the right store, and see flotilla doctor about ${formatList(missing)}`
+          : 'name fewer stores, or first move the replicas with flotilla drain';
+      return `${groupName(group)} would keep ${left} of its ${voters.length} replicas, which is no quorum: ${advice}`;
+    }
     if (leader === '') return `${groupName(group)} has no leader: see flotilla doctor`;
   }
   return undefined;
-}
-
-function shortfall(
-  group: GroupStatus,
-  voters: readonly Replica[],
-  stores: readonly StoreId[],
-): string | undefined {
-  const others = voters.filter(({ storeId }) => !stores.includes(storeId));
-  const missing = others.filter((replica) => !canVote(replica)).map(({ storeId }) => storeId);
-  const left = others.length - missing.length;
-  if (left > voters.length / 2) return undefined;
-  const advice =
-    missing.length > 0
-      ? `check that you have named the right store, or wait for ${formatList(missing)}`
-      : 'name fewer stores, or first move the replicas with flotilla drain';
-  return `${groupName(group)} would keep ${left} of its ${voters.length} replicas, which is no quorum: ${advice}`;
 }
 
 export function runningStore(status: ClusterStatus, stores: readonly StoreId[]): string | undefined {

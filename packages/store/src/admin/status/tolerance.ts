@@ -1,20 +1,21 @@
 import { groupBy, type StoreLocation } from '@flotilla/base';
-import type { FaultTolerance, GroupStatus } from '@flotilla/wire';
+import type { FaultTolerance, GroupStatus, StoreStatus } from '@flotilla/wire';
+import { isWorkingVoter } from '@flotilla/wire/internal/redundancy';
 
 type Group = Pick<GroupStatus, 'gid' | 'shards' | 'leader' | 'replicas'>;
 
-/** Counts the failures that the weakest group survives. `writable` are the stores that can append to their logs. */
+/** Counts the failures that the weakest group survives. */
 export function faultTolerance(
   groups: readonly Group[],
-  writable: readonly StoreLocation[],
+  all: readonly (StoreLocation & Pick<StoreStatus, 'isDiskFull'>)[],
 ): FaultTolerance | undefined {
   if (groups.every(({ shards }) => shards === 0)) return undefined;
-  const stores = new Map(writable.map((store) => [store.storeId, store]));
+  const stores = new Map(all.map((store) => [store.storeId, store]));
   const needed = groups
     .filter(({ gid, shards }) => gid === 0 || shards > 0)
     .map(({ leader, replicas }) => {
       const working = replicas
-        .filter(({ role, snapshot }) => (role === 'leader' || role === 'follower') && snapshot === undefined)
+        .filter((replica) => isWorkingVoter(replica, stores.get(replica.storeId)))
         .flatMap(({ storeId }) => stores.get(storeId) ?? []);
       const quorum = Math.floor(replicas.length / 2) + 1;
       return { working, spare: leader === '' ? 0 : working.length - quorum };
