@@ -150,7 +150,10 @@ function restart(context: Context, signal: AbortSignal): Promise<void> {
   return duringWrites(context, async () => {
     await deployment.server('s3').stop(random.below(2) === 0 ? 'SIGTERM' : 'SIGKILL');
     await sleep(random.below(3_000));
-    await assert.rejects(deployment.flotilla('can-discard', 's1'), /keep the data of s1: .*about s3/);
+    await assert.rejects(
+      deployment.flotilla('can-discard', 's1'),
+      /keep the data of s1: .*(as on s3|no leader)/,
+    );
     await deployment.server('s3').start();
     await deployment.untilHealthy(signal);
     assert.match(await deployment.flotilla('can-discard', 's1'), /every group keeps a quorum without s1/);

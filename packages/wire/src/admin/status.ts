@@ -95,8 +95,6 @@ export type StoreStatus = {
   readonly readMs: number;
   readonly diskFreeBytes: number;
   readonly diskTotalBytes: number;
-  /** True if the store has no space to append to its logs. Absent otherwise, and before version 0.7.0. */
-  readonly isDiskFull?: boolean | undefined;
   /** Absent if there are none. */
   readonly slowCopies?: readonly SlowCopy[] | undefined;
 };
@@ -238,7 +236,6 @@ const storeStatus = record<StoreStatus>({
   zone: text,
   region: optionalOf(text),
   node: optionalOf(text),
-  isDiskFull: optionalOf(flag),
   slowCopies: optionalOf(readSlowCopies),
   up: flag,
   replicas: count,

@@ -1,4 +1,3 @@
-import type { ReplicaStatus, StoreStatus } from '../admin/status.ts';
 import { recoveryCount } from './cluster-id.ts';
 import type { ClusterConfig, GroupRecord } from './config.ts';
 
@@ -27,13 +26,4 @@ export function groupsReducedByRecovery(clusterId: string, config: ClusterConfig
     ({ nextRaftId }) => nextRaftId > recoveries + 2,
   );
   return wasReplicated ? underReplicatedGroups(config) : [];
-}
-
-/** Whether a replica can acknowledge a write now, and so counts towards a quorum. */
-export function isWorkingVoter(
-  { role, snapshot }: ReplicaStatus,
-  store: Pick<StoreStatus, 'isDiskFull'> | undefined,
-): boolean {
-  const isVoter = role === 'leader' || role === 'follower';
-  return isVoter && snapshot === undefined && store !== undefined && store.isDiskFull !== true;
 }

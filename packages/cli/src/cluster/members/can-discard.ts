@@ -1,8 +1,12 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { formatList } from '@flotilla/base';
 import { storeIdOf } from '../../framework/arguments.ts';
 import { defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure, ExitCode } from '../../framework/failure.ts';
 import { missingQuorum, runningStore, survivingData } from './discard-check.ts';
+
+/** The time in which a follower must receive what was committed. */
+const CATCH_UP_MS = 1_000;
 
 export const canDiscard = defineCommand({
   usage: 'can-discard <stores...>',
@@ -18,7 +22,10 @@ export const canDiscard = defineCommand({
   async run(context, args, { down, lostQuorum }) {
     const { output } = context;
     const stores = args.flatMap((list) => list.split(',')).map((id) => storeIdOf(id.trim(), 'can-discard'));
-    const status = await (await context.database()).admin.status();
+    const { admin } = await context.database();
+    const earlier = await admin.status();
+    await sleep(CATCH_UP_MS);
+    const status = await admin.status();
     const known = status.stores.map(({ storeId }) => storeId);
     const unknown = stores.filter((storeId) => !known.includes(storeId));
     if (unknown.length > 0)
@@ -26,8 +33,8 @@ export const canDiscard = defineCommand({
         `the cluster has no store ${formatList(unknown)}: its stores are ${formatList(known)}`,
       );
     const names = formatList(stores);
-    const check = lostQuorum ? survivingData : missingQuorum;
-    const reason = check(status, stores) ?? (down ? runningStore(status, stores) : undefined);
+    const needed = lostQuorum ? survivingData(status, stores) : missingQuorum(status, stores, earlier);
+    const reason = needed ?? (down ? runningStore(status, stores) : undefined);
     if (reason !== undefined)
       throw new CommandFailure(`keep the data of ${names}: ${reason}`, ExitCode.refused, 'FLOTILLA_REFUSED');
     if (output.json) await output.value({ stores, canDiscard: true });

@@ -11,14 +11,13 @@ const roles = {
   N: 'learner',
 } as const;
 
-/** One letter for each store from s1 on. `S` receives a snapshot, and the replica after `+` is incoming. */
+/** One letter for each store from s1 on. `S` is behind, and the replica after `+` is incoming. */
 function cluster(...groups: string[]) {
   const replica = (letter: string, at: number) => ({
     storeId: `s${at + 1}`,
     raftId: at + 1,
     role: roles[letter as keyof typeof roles],
-    match: 0,
-    snapshot: letter === 'S' ? { bytes: 0, totalBytes: 1 } : undefined,
+    match: letter === 'S' ? 9 : 10,
   });
   return status({
     stores: ['s1', 's2', 's3', 's4', 's5'].map((id) => store(id)),
@@ -37,8 +36,8 @@ test.each([
   [['LFF--'], 's4,s5', undefined],
   [['LF-+N'], 's3', undefined],
   [['LFFFF', '-'], 's4', undefined],
-  [['L-F'], 's3', /^the controller group would keep 1 of its 3 replicas.*about s2$/],
-  [['LFF', 'LSF'], 's3', /^group 1 would keep 1 of its 3 replicas.*about s2$/],
+  [['L-F'], 's3', /^the controller group would keep 1 of its 3 replicas.*as on s2$/],
+  [['LFF', 'LSF'], 's3', /^group 1 would keep 1 of its 3 replicas.*as on s2$/],
   [['LFF', 'L'], 's1', /^group 1 would keep 0 of its 1 replicas.*flotilla drain$/],
   [['LFF'], 's2,s3', /would keep 1 of its 3 replicas.*name fewer stores/],
   [['LFFF'], 's3,s4', /would keep 2 of its 4 replicas/],
@@ -46,7 +45,7 @@ test.each([
   [['LF+F'], 's2', /would keep 1 of its 2 replicas/],
   [['FF-'], 's3', /has no leader/],
 ])('the quorums of %j without %s', (groups, stores, reason) => {
-  expect(missingQuorum(cluster(...groups), stores.split(','))).toEqual(
+  expect(missingQuorum(cluster(...groups), stores.split(','), cluster(...groups))).toEqual(
     reason && expect.stringMatching(reason),
   );
 });
@@ -70,8 +69,15 @@ test('a store that is up does not count as lost', () => {
   expect(runningStore(found, ['s1', 's2'])).toMatch(/^s1 is up/);
 });
 
-test('a store with a full disk does not count towards a quorum', () => {
-  const found = status({ stores: [store('s1'), { ...store('s2'), isDiskFull: true }, store('s3')] });
-  expect(missingQuorum(found, ['s3'])).toMatch(/would keep 1 of its 3 replicas.*about s2$/);
-  expect(missingQuorum(found, ['s2'])).toBeUndefined();
+test('a store with little space does not count towards a quorum', () => {
+  const found = status({
+    stores: [store('s1'), { ...store('s2'), diskFreeBytes: 2 ** 29 - 1 }, store('s3')],
+  });
+  expect(missingQuorum(found, ['s3'], found)).toMatch(/would keep 1 of its 3 replicas.*as on s2$/);
+  expect(missingQuorum(found, ['s2'], found)).toBeUndefined();
+});
+
+test('a follower need not have the writes since the earlier status', () => {
+  const busy = status({ groups: [group(0, { commitIndex: 500 })] });
+  expect(missingQuorum(busy, ['s3'], status())).toBeUndefined();
 });

@@ -1,6 +1,5 @@
-import { formatList, type StoreId } from '@flotilla/base';
+import { DISK_RESERVE_BYTES, formatBytes, formatList, type StoreId } from '@flotilla/base';
 import type { ClusterStatus, GroupStatus } from '@flotilla/client';
-import { isWorkingVoter } from '@flotilla/wire/internal/redundancy';
 
 /** Decides from the status whether the data of some stores may be deleted. Each function returns why not, or undefined. */
 
@@ -12,13 +11,24 @@ function allReplicas({ replicas, incoming, learners = [] }: GroupStatus): readon
   return [...replicas, ...(incoming === undefined ? [] : [incoming]), ...learners];
 }
 
-/** Every committed write is on a quorum, so a quorum on the other stores has a copy of it. */
-export function missingQuorum(status: ClusterStatus, stores: readonly StoreId[]): string | undefined {
-  const byId = new Map(status.stores.map((store) => [store.storeId, store]));
-  const works = (replica: Replica): boolean => isWorkingVoter(replica, byId.get(replica.storeId));
+/**
+ * Every committed write is on a quorum, so a quorum on the other stores has a copy of it. A replica counts only if it has all
+ * that was committed in the `earlier` status, and has space for more.
+ */
+export function missingQuorum(
+  status: ClusterStatus,
+  stores: readonly StoreId[],
+  earlier: ClusterStatus,
+): string | undefined {
+  const freeBytes = new Map(status.stores.map((store) => [store.storeId, store.diskFreeBytes]));
   for (const group of status.groups) {
     if (!allReplicas(group).some(({ storeId }) => stores.includes(storeId))) continue;
-    const { replicas, incoming, leader } = group;
+    const { gid, replicas, incoming, leader } = group;
+    if (leader === '') return `${groupName(group)} has no leader: see flotilla doctor`;
+    const committed = earlier.groups.find((each) => each.gid === gid)?.commitIndex || group.commitIndex;
+    const works = ({ storeId, role, match }: Replica): boolean =>
+      (role === 'leader' || (role === 'follower' && match >= committed)) &&
+      (freeBytes.get(storeId) ?? 0) >= DISK_RESERVE_BYTES;
     // The status does not show whether the new replica of a replacement has become a voter, so both cases must hold.
     const memberships =
       incoming !== undefined && works(incoming) ? [replicas, [...replicas, incoming]] : [replicas];
@@ -29,11 +39,10 @@ export function missingQuorum(status: ClusterStatus, stores: readonly StoreId[])
       if (left > voters.length / 2) continue;
       const advice =
         missing.length > 0
-          ? `check that you have named the right store, and see flotilla doctor about ${formatList(missing)}`
+          ? `check that you have named the right store; a replica does not count if it is down, is behind or has less than ${formatBytes(DISK_RESERVE_BYTES)} free, as on ${formatList(missing)}`
           : 'name fewer stores, or first move the replicas with flotilla drain';
       return `${groupName(group)} would keep ${left} of its ${voters.length} replicas, which is no quorum: ${advice}`;
     }
-    if (leader === '') return `${groupName(group)} has no leader: see flotilla doctor`;
   }
   return undefined;
 }

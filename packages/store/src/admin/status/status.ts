@@ -76,6 +76,7 @@ export function wholeStatus({
   const standby = reportedStandby(config, groups, reports);
   const unsplit = unsplitShards(reports);
   const split = config.extensions?.split;
+  const writable = stores.filter(({ storeId, up }) => up && reports.get(storeId)?.vitals.diskRoom !== 'none');
   return {
     ...summarizeHealth({ config, groups, stores, problems, observer, standby }),
     clusterId,
@@ -85,7 +86,7 @@ export function wholeStatus({
     ...doublingProgress(config, reports),
     ...(config.origins && { layout: 'range' }),
     ...(split && { split: { shard: split.shard, cancelling: split.cancelling } }),
-    tolerance: faultTolerance(groups, stores),
+    tolerance: faultTolerance(groups, writable),
     ...lastRestorePoint(reports),
     ...(standby && { standby }),
     problems: problems.slice(0, PROBLEMS_SHOWN_MAX),
@@ -235,7 +236,6 @@ function storeStatus(
     readMs: vitals?.readMs ?? 0,
     diskFreeBytes: vitals?.diskFreeBytes ?? 0,
     diskTotalBytes: vitals?.diskTotalBytes ?? 0,
-    ...(vitals?.diskRoom === 'none' && { isDiskFull: true }),
   };
 }
 

@@ -1,21 +1,20 @@
 import { groupBy, type StoreLocation } from '@flotilla/base';
-import type { FaultTolerance, GroupStatus, StoreStatus } from '@flotilla/wire';
-import { isWorkingVoter } from '@flotilla/wire/internal/redundancy';
+import type { FaultTolerance, GroupStatus } from '@flotilla/wire';
 
 type Group = Pick<GroupStatus, 'gid' | 'shards' | 'leader' | 'replicas'>;
 
-/** Counts the failures that the weakest group survives. */
+/** Counts the failures that the weakest group survives. `writable` are the stores that can append to their logs. */
 export function faultTolerance(
   groups: readonly Group[],
-  all: readonly (StoreLocation & Pick<StoreStatus, 'isDiskFull'>)[],
+  writable: readonly StoreLocation[],
 ): FaultTolerance | undefined {
   if (groups.every(({ shards }) => shards === 0)) return undefined;
-  const stores = new Map(all.map((store) => [store.storeId, store]));
+  const stores = new Map(writable.map((store) => [store.storeId, store]));
   const needed = groups
     .filter(({ gid, shards }) => gid === 0 || shards > 0)
     .map(({ leader, replicas }) => {
       const working = replicas
-        .filter((replica) => isWorkingVoter(replica, stores.get(replica.storeId)))
+        .filter(({ role, snapshot }) => (role === 'leader' || role === 'follower') && snapshot === undefined)
         .flatMap(({ storeId }) => stores.get(storeId) ?? []);
       const quorum = Math.floor(replicas.length / 2) + 1;
       return { working, spare: leader === '' ? 0 : working.length - quorum };
