@@ -156,7 +156,7 @@ function restart(context: Context, signal: AbortSignal): Promise<void> {
     );
     await deployment.server('s3').start();
     await deployment.untilHealthy(signal);
-    assert.match(await deployment.flotilla('can-discard', 's1'), /every group keeps a quorum without s1/);
+    assert.match(await deployment.flotilla('can-discard', 's3'), /every group keeps a quorum without s3/);
   });
 }
 
