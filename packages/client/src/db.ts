@@ -32,6 +32,7 @@ import type { IncrementBounds, UpdateOptions } from './options/update.ts';
 import { checkWriteOptions, type WriteOptions } from './options/write.ts';
 import type { CallOptions, IncrementResult, ReadOptions, WriteResult } from './promise-operations.ts';
 import { signalOf } from './sites/signal.ts';
+import { Snapshot, type SnapshotOptions } from './snapshots/snapshot.ts';
 import { type OperationMessage, traced, tracedScan } from './telemetry.ts';
 import { settle } from './transactions/receipt.ts';
 import { OpenTransaction, runAtomic, runTransaction } from './transactions/run.ts';
@@ -324,7 +325,7 @@ export class Db implements AsyncDisposable {
 
   /**
    * Iterates over a range in key order, across all shards. Pages are fetched on demand, each within
-   * `timeout`. Leaving the loop ends the scan. Not a snapshot.
+   * `timeout`. Leaving the loop ends the scan. For the state of one instant, use `snapshot`.
    *
    * @example
    * ```ts
@@ -352,6 +353,26 @@ export class Db implements AsyncDisposable {
   /** Counts the keys in a range, without transferring them. Not a snapshot. */
   count(options: ScanRange = {}): Promise<number> {
     return this.#call('count', () => count(this.#scope, options), options?.prefix);
+  }
+
+  /**
+   * Opens a snapshot, which reads the keys with some prefixes as they were at one instant. It is for reports and exports, not
+   * for each request: opening it holds the writes of the whole cluster for a moment. Once open, it delays nothing.
+   *
+   * @example
+   * ```ts
+   * const snapshot = await db.snapshot({ prefix: 'balance/' });
+   * try {
+   *   let total = 0;
+   *   for await (const record of snapshot.scan()) total += Number(record.text());
+   *   console.log(total);
+   * } finally {
+   *   await snapshot.close();
+   * }
+   * ```
+   */
+  snapshot(options: SnapshotOptions): Promise<Snapshot> {
+    return this.#call('snapshot', () => Snapshot.open(this.#scope, options), options?.prefix);
   }
 
   /**

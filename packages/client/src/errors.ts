@@ -269,6 +269,21 @@ export class CursorExpiredError extends ClientError {
 }
 
 /**
+ * A snapshot can no longer be read, for example because a store has restarted. Open a new snapshot, and read again from
+ * the start.
+ */
+export class SnapshotLostError extends ClientError {
+  override readonly code = 'FLOTILLA_SNAPSHOT_LOST';
+  override readonly retry = 'never';
+  /** The cause: `replica`, `unreachable`, `memory`, `disk`, `silence`, `age` or `closed`. */
+  readonly reason: string;
+  constructor(message: string, options: ClientErrorOptions = {}) {
+    super(message, options);
+    this.reason = typeof options.details?.reason === 'string' ? options.details.reason : '';
+  }
+}
+
+/**
  * The keys of a mirror exceed its `maxKeys` or `maxBytes`, so it has stopped. Raise the limit, or mirror a longer
  * prefix.
  */
@@ -305,6 +320,7 @@ const classOf = {
   'cluster-mismatch': ClusterMismatchError,
   'cluster-closed': ClusterClosedError,
   'cursor-expired': CursorExpiredError,
+  'snapshot-lost': SnapshotLostError,
   aborted: AbortedError,
   closed: ClosedError,
 } as const;

@@ -120,6 +120,7 @@ export {
   RequestCancelledError,
   RequestIdReusedError,
   SessionExpiredError,
+  SnapshotLostError,
   UnavailableError,
   UnsupportedError,
   type ValueIssue,
@@ -158,6 +159,7 @@ export type {
 export type { DrainOptions } from './scale/drain.ts';
 export type { ScaleOptions } from './scale/run.ts';
 export type { ScalePlan, ScaleStep, ScaleTarget } from './scale/steps.ts';
+export type { Snapshot, SnapshotOptions, SnapshotRange } from './snapshots/snapshot.ts';
 export type { SplitOptions, SplitProgress, SplitResult, SpreadOptions } from './splits/run-splits.ts';
 export { EVENT_CHANNEL, OPERATION_CHANNEL, type OperationMessage } from './telemetry.ts';
 export type {

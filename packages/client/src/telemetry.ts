@@ -35,6 +35,7 @@ export interface OperationMessage {
     | 'scan'
     | 'keys'
     | 'mirror'
+    | 'snapshot'
     | 'lease'
     | 'register'
     | 'lock'

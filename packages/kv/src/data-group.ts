@@ -29,6 +29,7 @@ import { CopyReader } from './moves/copy-reader.ts';
 import { Purge } from './moves/purge.ts';
 import { MoveSource } from './moves/source.ts';
 import { MoveTarget } from './moves/target.ts';
+import { PinTable } from './pins/pin-table.ts';
 import { findNextDue } from './records/expiry.ts';
 import { KeySpace } from './records/keys.ts';
 import { RecordTable } from './records/record-table.ts';
@@ -102,6 +103,7 @@ export class DataGroup {
   readonly locks: LockTable;
   readonly backups: BackupTable;
   readonly journals: JournalTable;
+  readonly pins: PinTable;
   readonly prefetcher: Prefetcher;
   readonly ranges: RangeCache | undefined;
   readonly tier: TierReader;
@@ -227,6 +229,7 @@ export class DataGroup {
     this.locks = locks;
     this.backups = backups;
     this.journals = journals;
+    this.pins = new PinTable({ store, hasher, group, shards, items, purge });
     this.ranges = options.rangeCaches && new RangeCache(gid, options.rangeCaches, store, hasher, shards);
     this.#reader = new GroupReader(store, group, lookup, records, this.ranges, hasher, writer.recentWrites);
     this.#recentWrites = writer.recentWrites;

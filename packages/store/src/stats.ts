@@ -15,6 +15,7 @@ import type { LogClock } from './log-clock.ts';
 import type { Moves } from './moves/moves.ts';
 import type { MoveStats } from './moves/stats.ts';
 import { isDataReplica } from './node/data-replicas.ts';
+import type { PinStats } from './pins/pin-registry.ts';
 import type { ClientRouter } from './rpc/client-router.ts';
 import type { RpcService } from './rpc/service.ts';
 import type { ServiceStats } from './rpc/service-stats.ts';
@@ -45,6 +46,7 @@ export interface StoreStats {
   readonly watches?: WatchStats;
   readonly backups?: BackupStats;
   readonly journals?: JournalStats;
+  readonly pins?: PinStats;
   readonly standby?: StandbyStats;
   readonly integrity: Readonly<IntegrityStats>;
   readonly compaction?: CompactionStats;

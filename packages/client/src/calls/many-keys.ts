@@ -14,7 +14,7 @@ import {
   timeoutOf,
 } from '../promise-operations.ts';
 import { type Bytes, type ColdRecord, type KeyRecord, valueBytes, wholeNumber } from '../values.ts';
-import type { Scope } from './scope.ts';
+import type { ReadScope, Scope } from './scope.ts';
 
 /** Calls that take a list of keys. They validate the whole list before they send anything. */
 
@@ -61,7 +61,7 @@ export function pairsOf<V>(
 }
 
 export function getMany(
-  scope: Scope,
+  scope: ReadScope,
   given: Iterable<Bytes>,
   options: ReadOptions,
 ): Promise<(KeyRecord | undefined)[]> {
@@ -78,7 +78,7 @@ export function peekMany(
 
 async function readKeys(
   call: string,
-  { core, keys }: Scope,
+  { core, keys }: ReadScope,
   given: Iterable<Bytes>,
   options: ReadOptions,
   kind: ReadKind,

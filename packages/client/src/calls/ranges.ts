@@ -23,7 +23,7 @@ import {
   textOf,
   wholeNumber,
 } from '../values.ts';
-import type { Scope } from './scope.ts';
+import type { ReadScope, Scope } from './scope.ts';
 
 /** Calls that read a range of keys. */
 
@@ -50,13 +50,13 @@ function scanOptions(options: ScanRange, keysOnly: boolean): ScanOptions {
   };
 }
 
-function rangeOf({ keys }: Scope, options: ScanRange): KeyRange {
+export function rangeOf({ keys }: ReadScope, options: ScanRange): KeyRange {
   checkOptions('a scan', options, scanRules);
   const whole = keys.range(options);
   return options.after === undefined ? whole : keys.after(whole, options.after, options.reverse === true);
 }
 
-function openCursor(scope: Scope, options: ScanRange, keysOnly: boolean): ScanCursor {
+function openCursor(scope: ReadScope, options: ScanRange, keysOnly: boolean): ScanCursor {
   return new ScanCursor(scope.core, rangeOf(scope, options), scanOptions(options, keysOnly));
 }
 
@@ -92,9 +92,14 @@ export async function* iterate<T>(
   }
 }
 
-export function scan(scope: Scope, options: ScanRange): AsyncGenerator<KeyRecord, void, undefined> {
+/** `resolve` checks and completes the options at the first iteration. */
+export function scan(
+  scope: ReadScope,
+  options: ScanRange,
+  resolve?: () => ScanRange,
+): AsyncGenerator<KeyRecord, void, undefined> {
   return iterate(
-    () => openCursor(scope, options, false),
+    () => openCursor(scope, resolve?.() ?? options, false),
     options,
     (found) => {
       const record = recordOf(scope.keys.visible(found.key).slice(), undefined, found);
@@ -103,9 +108,13 @@ export function scan(scope: Scope, options: ScanRange): AsyncGenerator<KeyRecord
   );
 }
 
-export function scanKeys(scope: Scope, options: ScanRange): AsyncGenerator<KeyInfo, void, undefined> {
+export function scanKeys(
+  scope: ReadScope,
+  options: ScanRange,
+  resolve?: () => ScanRange,
+): AsyncGenerator<KeyInfo, void, undefined> {
   return iterate(
-    () => openCursor(scope, options, true),
+    () => openCursor(scope, resolve?.() ?? options, true),
     options,
     ({ key, version, createVersion, ttl }) => {
       const keyBytes = scope.keys.visible(key).slice();
@@ -115,7 +124,7 @@ export function scanKeys(scope: Scope, options: ScanRange): AsyncGenerator<KeyIn
   );
 }
 
-export async function count(scope: Scope, options: ScanRange): Promise<number> {
+export async function count(scope: ReadScope, options: ScanRange): Promise<number> {
   const range = rangeOf(scope, options);
   const choice = scanOptions(options, true);
   const { total } = await runToEnd(options.signal, (done) => new RangeCount(scope.core, range, choice, done));

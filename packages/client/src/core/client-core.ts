@@ -196,6 +196,11 @@ export class ClientCore implements LinkOwner {
     }
   }
 
+  /** Fetches the config soon, because the caller has found it outdated. */
+  refreshConfig(): void {
+    this.#needConfig();
+  }
+
   /** Returns a session that has a free sequence number, or undefined if the caller must try again later. */
   openSession(): Session | undefined {
     const nowMs = this.ports.clock.monoMs();

@@ -15,6 +15,7 @@ export type FailureCode =
   | 'cluster-mismatch'
   | 'cluster-closed'
   | 'cursor-expired'
+  | 'snapshot-lost'
   | 'aborted'
   | 'closed';
 
@@ -45,6 +46,7 @@ const retryOf: { readonly [code in FailureCode]: Retry } = {
   'cluster-mismatch': 'never',
   'cluster-closed': 'never',
   'cursor-expired': 'never',
+  'snapshot-lost': 'never',
   aborted: 'never',
   closed: 'never',
 };

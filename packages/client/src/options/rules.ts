@@ -172,6 +172,17 @@ export const mirrorRules: OptionRules = {
   suggest: () => 'use { prefix }',
 };
 
+export const snapshotRules: OptionRules = {
+  names: ['prefix', 'prefixes', ...call],
+  essential: ['prefix', 'prefixes'],
+  harmful: adviceByName({
+    'use "prefix", and give the range to the snapshot\'s scan': 'from to key keys range',
+    'a snapshot has the current state; a restore point has an earlier one':
+      'at time timestamp revision version',
+  }),
+  suggest: (given) => `use { prefix: ${typeof given === 'string' ? JSON.stringify(given) : '...'} }`,
+};
+
 export const jsonRules: OptionRules = {
   names: ['schema'],
   essential: ['schema'],

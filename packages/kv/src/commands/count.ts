@@ -3,8 +3,15 @@ import type { StateView } from '@flotilla/ports';
 import { limits, type Read, writeCounted } from '@flotilla/wire';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
 import { isExpired, recordExpiresAt } from '../records/record-format.ts';
-import type { Shard } from '../shards/shard.ts';
-import { cutoffOf, locksOf, noteExpired, type ReadContext, scannedSpan, writeLocked } from './shard-reads.ts';
+import {
+  cutoffOf,
+  locksOf,
+  noteExpired,
+  type ReadContext,
+  type ScannedCopy,
+  scannedSpan,
+  writeLocked,
+} from './shard-reads.ts';
 
 /**
  * Counts the records of a serving shard from the start of a range, and reports where to resume. Expired records count
@@ -12,7 +19,7 @@ import { cutoffOf, locksOf, noteExpired, type ReadContext, scannedSpan, writeLoc
  */
 export function executeCount(
   store: StateView,
-  shard: Shard,
+  shard: ScannedCopy,
   read: Read,
   now: number,
   context: ReadContext | undefined,

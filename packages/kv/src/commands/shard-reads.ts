@@ -38,6 +38,9 @@ export const EXPIRED_MAX = 4_096;
 /** Maximum bytes of expired records skipped. At least one record is skipped, so that scans make progress. */
 const EXPIRED_BYTES_MAX = 4_194_304;
 
+/** A serving shard, or a copy that a snapshot has pinned. */
+export type ScannedCopy = Pick<Shard, 'recordHead'> & Partial<Pick<Shard, 'transactions'>>;
+
 export interface ReadContext {
   /** The current log time, from which remaining TTLs are counted: the time of an idle shard stands still. */
   readonly clock: () => number;
@@ -93,7 +96,7 @@ export function noteExpired(context: ReadContext | undefined, expiresAt: number,
 
 /** The locks that a read must respect, or undefined if there are none. */
 export function locksOf(
-  { transactions }: Shard,
+  { transactions }: ScannedCopy,
   context: ReadContext | undefined,
 ): ShardTransactions | undefined {
   return transactions?.isUncontended === false && context?.isStale !== true ? transactions : undefined;
@@ -139,7 +142,7 @@ export function executeGet(
  */
 export function executeScan(
   store: StateView,
-  shard: Shard,
+  shard: ScannedCopy,
   read: Read,
   now: number,
   context: ReadContext | undefined,

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@flotilla/base';
+import { binaryText, EMPTY_BYTES } from '@flotilla/base';
 import { type Hasher, ingest, RecordCursor, type SortedRecords, type StateStore } from '@flotilla/ports';
 import { ItemKind, type LiveItemKind, supports } from '@flotilla/wire';
 import type { ChangeIndex } from '../moves/change-index.ts';
@@ -33,7 +33,8 @@ import { ItemHandle } from './item-handle.ts';
  *
  * 1. Move (`openExport`). The item's entry in the change index moves to the new revision. The former entry is found by the
  *    former revision, so this comes before step 3.
- * 2. Backup (`mark`). The former bytes are saved as an image. They are read from the store, so this too comes before step 3.
+ * 2. Backup (`mark`) and snapshots (`pins`). The former bytes are saved as an image. They are read from the store, so this too
+ *    comes before step 3.
  * 3. The item is stored or deleted. The digests, the counts, the expiry index, the handle, the range cache and the recent writes are
  *    updated with it.
  * 4. Split (`split`). If the copy has passed the item, step 3 is repeated in the halves. The other steps are not: a half has
@@ -129,10 +130,14 @@ export class ItemWriter {
    */
   replace(shard: Shard, item: ItemHandle, stored: Uint8Array | undefined): void {
     if (stored === undefined && !item.exists) return;
-    const { openExport, mark, split } = shard;
+    const { openExport, mark, pins, split } = shard;
     shard.dirty = true;
     if (openExport !== undefined) this.#changes.record(openExport, item, stored, shard.revision);
     if (mark !== undefined) mark.saveImage(this.#store, item);
+    if (pins !== undefined && item.kind === ItemKind.record) {
+      const name = binaryText(item.name);
+      for (const copy of pins) copy.saveImage(name, item.key, item.exists);
+    }
     if (split !== undefined) this.#mirror(shard, split, item, stored);
     this.#replaceIn(shard, item, stored);
     if (item.kind === ItemKind.record) shard.ranges?.set(shard, item.name, stored);
@@ -153,7 +158,7 @@ export class ItemWriter {
 
   /** Like `replace` for each record, where the shard has none in their range. */
   insert(shard: Shard, sorted: SortedRecords): void {
-    if (shard.openExport === undefined && shard.mark === undefined && shard.split === undefined) {
+    if ((shard.openExport ?? shard.mark ?? shard.pins ?? shard.split) === undefined) {
       shard.dirty = true;
       shard.ranges = undefined;
       if (shard.state === ShardState.serving) this.recentWrites.forget();

@@ -1,4 +1,4 @@
-import { assert } from '@flotilla/base';
+import { assert, must } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
 import { getOrdered } from '../records/fields.ts';
 import { GROUP_SHARD, type KeySpace } from '../records/keys.ts';
@@ -16,6 +16,8 @@ export class Purge {
   readonly #keys: KeySpace;
   /** In ascending log index order. */
   #dropped: { readonly shard: number; readonly generation: number; readonly index: number }[] = [];
+  /** The generations that snapshots read, by shard and generation. `isDue` once nothing else delays the deletion. */
+  readonly #kept = new Map<string, { pins: number; isDue: boolean }>();
 
   constructor(store: StateStore, keys: KeySpace) {
     this.#store = store;
@@ -38,6 +40,20 @@ export class Purge {
     if (split !== undefined && shard.split === undefined && !after.includes(split.lower.generation))
       for (const half of [split.lower, split.upper]) this.drop(half.number, half.generation, index);
     return result;
+  }
+
+  /** Delays the deletion of a generation until the matching call of `unkeep`. A dropped generation never changes again. */
+  keep(shard: number, generation: number): void {
+    const kept = this.#kept.get(`${shard} ${generation}`) ?? { pins: 0, isDue: false };
+    kept.pins++;
+    this.#kept.set(`${shard} ${generation}`, kept);
+  }
+
+  unkeep(shard: number, generation: number): void {
+    const kept = must(this.#kept.get(`${shard} ${generation}`), 'a kept generation');
+    if (--kept.pins > 0) return;
+    this.#kept.delete(`${shard} ${generation}`);
+    if (kept.isDue) this.#release(shard, generation);
   }
 
   get isWaiting(): boolean {
@@ -83,6 +99,9 @@ export class Purge {
   }
 
   #release(shard: number, generation: number): void {
-    this.#store.release(this.#keys.copyHead(shard, generation), this.#keys.copyHead(shard, generation + 1));
+    const kept = this.#kept.get(`${shard} ${generation}`);
+    if (kept !== undefined) kept.isDue = true;
+    else
+      this.#store.release(this.#keys.copyHead(shard, generation), this.#keys.copyHead(shard, generation + 1));
   }
 }

@@ -14,6 +14,11 @@ const EXPIRES_AT = 17;
 export const RECORD_BYTES_MIN: number = EXPIRES_AT + HASH_BYTES;
 export const RECORD_OVERHEAD_BYTES_MAX: number = RECORD_BYTES_MIN + 8;
 
+/** An empty record that has expired at any log time. It is not valid in storage. */
+export const EXPIRED_RECORD: Uint8Array = new Uint8Array(RECORD_OVERHEAD_BYTES_MAX);
+EXPIRED_RECORD[0] = HAS_EXPIRY;
+setU53(EXPIRED_RECORD, EXPIRES_AT, 1);
+
 const itemScratch = new Scratch();
 
 /** Returns the stored record, which is valid until the next call. Its value is `head` followed by `tail`. */

@@ -6,6 +6,7 @@ import type { StandbyMarker } from '@flotilla/wire/internal/standby';
 import type { Journal } from '../backup/journal.ts';
 import { Mark, type MarkFields } from '../backup/mark.ts';
 import type { ShardQueues } from '../locks/shard-queues.ts';
+import type { PinnedCopy } from '../pins/pinned-copy.ts';
 import { GROUP_SHARD, GroupKind, type KeySpace, Kind } from '../records/keys.ts';
 import type { RangeSplit } from '../split/range-split.ts';
 import { Split } from '../split/split.ts';
@@ -163,6 +164,8 @@ export class Shard extends ShardCopy {
   frozenDepth = 0;
   /** The range cache of the group, if it is valid for this copy. Otherwise the next scan of the shard resets the cache. */
   ranges: RecordObserver | undefined = undefined;
+  /** The snapshots that read this generation. Undefined if there are none. */
+  pins: readonly PinnedCopy[] | undefined = undefined;
   /** The number of the last read of the range cache that named the shard. */
   lastCachedRead = 0;
   /** Whether the stored shard record is out of date. Every change of a replicated field must set it. */
@@ -450,6 +453,7 @@ export class Shard extends ShardCopy {
     this.backupAttempt = 0;
     this.frozenJournal = undefined;
     this.ranges = undefined;
+    this.pins = undefined;
     this.openExport = undefined;
     this.staging = undefined;
     this.nextDue = Number.POSITIVE_INFINITY;

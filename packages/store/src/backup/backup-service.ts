@@ -64,7 +64,8 @@ export class BackupService {
     const { replica } = call;
     const { attempt } = step;
     const isMark = step.step === BackupStep.mark;
-    if (step.step !== BackupStep.renew) holds.release(replica, attempt);
+    if (isMark) holds.releaseAll(replica, attempt);
+    else if (step.step !== BackupStep.renew) holds.release(replica, attempt);
     let hasFailed = false;
     // A cluster whose disks are full can still be backed up.
     propose(this.#options, replica, backupEntry(step), (outcome) => {

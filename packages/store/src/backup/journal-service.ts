@@ -99,8 +99,7 @@ export class JournalService {
     for (const call of this.#pausing) {
       const { replica } = call;
       if (replica.broken !== undefined || !replica.isServing) call.refuse({ kind: 'not-leader' });
-      else if (hasAppliedAll(replica) || !this.#options.holds.has(replica))
-        call.respond(this.#report(replica));
+      else if (this.#options.holds.hasSettled(replica)) call.respond(this.#report(replica));
       else continue;
       this.#pausing.delete(call);
       call.connection.flush();
@@ -152,8 +151,4 @@ export class JournalService {
     const { archivedAt } = replica.machine.journals.usage();
     return archivedAt === 0 ? 0 : Math.max(archivedAt, this.#unchangedUntil.get(replica) ?? 0);
   }
-}
-
-function hasAppliedAll({ proposals, applied, raft }: Replica): boolean {
-  return proposals.waiting.length === 0 && applied.index === raft.lastIndex;
 }

@@ -8,7 +8,7 @@ import type { ClientConnection } from '../rpc/client-connection.ts';
 const READ_MS = 3_000;
 export const RETRY_MS = 50;
 
-/** A step of a backup or of an archiver that awaits its reply. */
+/** A step of a backup, an archiver or a snapshot that awaits its reply. */
 export class StepCall {
   readonly connection: ClientConnection;
   readonly request: number;

@@ -58,6 +58,8 @@ import { LockWaitService } from '../locks/lock-wait-service.ts';
 import { LogClock } from '../log-clock.ts';
 import { Moves } from '../moves/moves.ts';
 import { moveTuning } from '../moves/tuning.ts';
+import { PinRegistry } from '../pins/pin-registry.ts';
+import { PinService } from '../pins/pin-service.ts';
 import { KnownNodes } from '../placement/known-nodes.ts';
 import { LeaderPlacementDriver } from '../placement/leader-placement-driver.ts';
 import { LearnerDriver } from '../placement/learner-driver.ts';
@@ -307,6 +309,7 @@ export class StoreComponents {
       }),
     );
     const sampler = new KeySampler(context);
+    const pins = register(new PinRegistry(context));
     this.service = register(
       new RpcService({
         ...context,
@@ -314,6 +317,7 @@ export class StoreComponents {
         waitingReads,
         coldReads: tiering.reads,
         recalls: tiering.recalls,
+        pins,
         logTime,
         observer: sampler,
         stampFeeds: (connection, replica, entry) => polls.stamp(connection, replica, entry),
@@ -335,6 +339,7 @@ export class StoreComponents {
     register(new ImageLimiter(context));
     const journals = register(new JournalService({ ...context, logTime, holds }));
     register(new JournalLimiter(context));
+    register(new PinService({ ...context, logTime, holds, pins }));
 
     // Monitoring and administration
     this.loads = register(new LoadMeter(host, now));

@@ -36,6 +36,9 @@ const INITIAL_BYTES_MAX = 16_384;
 /** A batch in flight delays the later ones of its client, so it waits only briefly for cold values. */
 const COLD_WAIT_MS = 100;
 
+/** Executes one read on a snapshot instead of the applied state, and writes one result. */
+export type PinnedReader = (read: Read, out: Writer, holes: ColdHole[]) => void;
+
 /** An evaluation, which may take several steps. */
 interface Evaluation {
   readonly from: Reader;
@@ -77,6 +80,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
   readonly #bodyAt: number;
   readonly #bytesMax: number;
   readonly #limiter: RateLimiter | undefined;
+  readonly #pinned: PinnedReader | undefined;
   readonly #arrivedAt: number;
   #evaluation: Evaluation | undefined;
   #leaderTime: number | undefined;
@@ -98,6 +102,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
       readonly account: Account;
       /** The limiter that has charged the batch. */
       readonly limiter?: RateLimiter | undefined;
+      readonly pinned?: PinnedReader | undefined;
     },
     nowMs: number,
   ) {
@@ -111,6 +116,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
     this.#arrivedAt = nowMs;
     this.account = request.account;
     this.#limiter = request.limiter;
+    this.#pinned = request.pinned;
     this.deadlineMs = nowMs + request.head.timeLeftMs;
     this.#cutoff = request.head.level === ReadLevel.stale ? 0 : Number.POSITIVE_INFINITY;
   }
@@ -211,7 +217,8 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
     const { holes } = context;
     while (evaluation.remaining > 0) {
       const isAdmitted = this.paused !== undefined || this.#nextRead(evaluation);
-      if (isAdmitted) machine.read(read, out, context);
+      if (isAdmitted && this.#pinned !== undefined) this.#pinned(read, out, holes);
+      else if (isAdmitted) machine.read(read, out, context);
       if (this.paused !== undefined) return;
       evaluation.remaining--;
       if (!isAdmitted) continue;
@@ -274,8 +281,10 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
     recycleReply(buffer);
     const replica = this.#replica;
     // Only a leader knows that the stub of a stale read is current. Elsewhere the client is sent to the next replica.
+    // The stub of a snapshot may be outdated on any replica.
     const isCurrent =
-      this.#head.level !== ReadLevel.stale || (replica.isLeader && this.#owner.isSureToLead(replica));
+      this.#pinned === undefined &&
+      (this.#head.level !== ReadLevel.stale || (replica.isLeader && this.#owner.isSureToLead(replica)));
     const reply = {
       out,
       results: results.map(({ holes }) => holes),

@@ -16,6 +16,7 @@ import {
   writeBatchWait,
   writeMalformed,
 } from '@flotilla/wire';
+import { pinId } from '@flotilla/wire/internal/pins';
 import type { Account } from '../admission/accounts.ts';
 import type { Admission } from '../admission/admission.ts';
 import { COMMAND_WEIGHT, type Rejection } from '../admission/request.ts';
@@ -26,6 +27,7 @@ import type { WaitingReads } from '../expiry/waiting-reads.ts';
 import type { WriteThrottle } from '../moves/throttle/write-throttle.ts';
 import type { FeatureContext } from '../node/context.ts';
 import type { DataReplica } from '../node/data-replicas.ts';
+import type { PinRegistry } from '../pins/pin-registry.ts';
 import type { ColdReads } from '../tiering/cold-reads.ts';
 import type { Recalls } from '../tiering/recall.ts';
 import type { ClientConnection } from './client-connection.ts';
@@ -52,6 +54,7 @@ export interface ServiceOptions extends FeatureContext {
   readonly waitingReads: WaitingReads;
   readonly coldReads: ColdReads;
   readonly recalls: Recalls;
+  readonly pins: PinRegistry;
   /** The count before any doubling. */
   readonly shardCount: () => number;
   /** The count when the open doubling, if any, has ended. */
@@ -104,7 +107,8 @@ export class RpcService implements BatchOwner {
     this.admission = options.admission;
     options.clients.onClosed((connection) => this.admission.accounts.close(connection));
     options.clients.serve(FrameKind.write, (connection, body) => this.#write(connection, body));
-    options.clients.serve(FrameKind.read, (connection, body) => this.#read(connection, body));
+    options.clients.serve(FrameKind.read, (connection, body) => this.#read(connection, body, false));
+    options.clients.serve(FrameKind.pinnedRead, (connection, body) => this.#read(connection, body, true));
   }
 
   budgetsTaken(): Readonly<Record<string, number>> {
@@ -282,9 +286,12 @@ export class RpcService implements BatchOwner {
     );
   }
 
-  #read(connection: ClientConnection, body: Uint8Array): void {
+  #read(connection: ClientConnection, body: Uint8Array, isPinned: boolean): void {
     const from = new Reader(body);
     const head = readReadHead(from);
+    const pinned = isPinned
+      ? this.#options.pins.readerOf({ gid: head.gid, userId: connection.access.userId, id: pinId.read(from) })
+      : undefined;
     connection.inFlight++;
     const replica = this.#options.clients.admit(connection, head.request, head.gid, head.timeLeftMs);
     if (typeof replica === 'string') return;
@@ -294,7 +301,7 @@ export class RpcService implements BatchOwner {
       connection.replied();
       return;
     }
-    const isServedHere = replica.isLeader || head.level !== ReadLevel.linearizable;
+    const isServedHere = replica.isLeader || isPinned || head.level !== ReadLevel.linearizable;
     if (!isServedHere && !checkRedirect(connection, head.request, 'read')) return;
     const account = this.admission.accounts.open(connection);
     const limiter = isServedHere ? account.user.limiter : undefined;
@@ -313,10 +320,11 @@ export class RpcService implements BatchOwner {
       this,
       replica,
       connection,
-      { head, body, at: from.at, bytesMax, account, limiter },
+      { head, body, at: from.at, bytesMax, account, limiter, pinned },
       now,
     );
-    if (isServedHere && replica.machine.prefetcher.isActive) this.#prefetch(replica, work, head, from);
+    if (isPinned) this.#options.host.readNow(replica, work);
+    else if (isServedHere && replica.machine.prefetcher.isActive) this.#prefetch(replica, work, head, from);
     else this.#serve(replica, work, head);
   }
 

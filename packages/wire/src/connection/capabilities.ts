@@ -1,6 +1,6 @@
 /**
  * The bits with which a store's welcome announces requests that not every store of its protocol understands. A client
- * must also work without each of them.
+ * must also work without each of them, or refuse the call that needs it.
  */
 export const Capability = {
   /** A merged scan can name all shards of a group by their digest. */
@@ -9,6 +9,8 @@ export const Capability = {
   scanStamps: 2,
   /** A standing poll can stay open after a reply, and its replies name only the shards that have changed. */
   openPolls: 4,
+  /** The store serves snapshot reads. */
+  pins: 8,
 } as const;
 
 /** What the stores of this version announce. */

@@ -94,6 +94,10 @@ export function spansOverlap(left: KeySpan, right: KeySpan): boolean {
   return isBefore(start, left.to) && isBefore(start, right.to);
 }
 
+export function spanContains(outer: KeySpan, { from, to }: KeySpan): boolean {
+  return !isBefore(from, outer.from) && (outer.to === undefined || !isBefore(outer.to, to));
+}
+
 /** The extent that the old number keeps, and that of the new one. */
 export function halvesOf(extent: Extent, rule: SplitRule): [Extent, Extent] {
   const key = boundaryOf(rule);

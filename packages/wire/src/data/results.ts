@@ -75,6 +75,8 @@ export const Status = {
   tooManyFeeds: 73,
   /** The events of a shard, in the results of a poll; see `watch.ts`. */
   events: 74,
+  /** A read of a snapshot whose pin has ended: reason u8; see `pins.ts`. */
+  pinLost: 75,
 } as const;
 export type Status = (typeof Status)[keyof typeof Status];
 
@@ -157,6 +159,7 @@ export type Result =
       readonly stamp?: ScanStamp;
     }
   | { readonly status: typeof Status.counted; readonly count: number; readonly next: Uint8Array }
+  | { readonly status: typeof Status.pinLost; readonly reason: number }
   | { readonly status: typeof Status.gap; readonly next: Uint8Array }
   | {
       readonly status:
@@ -400,6 +403,8 @@ export function readResult(from: Reader): Result {
       return { status, depth: from.u8(), epoch: from.u32(), revision: from.u53() };
     case Status.counted:
       return { status, count: from.u32(), next: from.bytes16(limits.keyBytes) };
+    case Status.pinLost:
+      return { status, reason: from.u8() };
     case Status.gap:
       return { status, next: from.bytes16(limits.keyBytes) };
     case Status.sessionExpired:

@@ -11,6 +11,8 @@ import {
   readBackupStatus,
   writeBackupRequest,
 } from '@flotilla/wire';
+import { Capability } from '@flotilla/wire/internal/capabilities';
+import { type PinRequest, pinRequest } from '@flotilla/wire/internal/pins';
 import type { ClientCore } from '../client-core.ts';
 import type { Link } from '../connection/link.ts';
 import { UnbatchedCall } from '../connection/unbatched-call.ts';
@@ -29,13 +31,13 @@ export type Answer<T> =
 
 export interface GroupCallOptions<T> {
   readonly gid: number;
-  readonly request: BackupRequest | { readonly journal: JournalRequest };
+  readonly request: BackupRequest | { readonly journal: JournalRequest } | { readonly pin: PinRequest };
   readonly timeoutMs: number;
   /** Decodes what follows the status. */
   readonly decode: (from: Reader) => T;
 }
 
-/** Sends the steps of a backup or an archiver to groups, and remembers which store answered for each. */
+/** Sends the steps of a backup, an archiver or a snapshot to groups, and remembers which store answered for each. */
 export class GroupCalls {
   readonly #core: ClientCore;
   readonly #targets = new Map<number, StoreId>();
@@ -52,6 +54,11 @@ export class GroupCalls {
       if (answer !== undefined) done(answer);
     });
     this.#open.add(call);
+  }
+
+  /** By group, the store that has answered or is being asked. */
+  storesOf(gids: readonly number[]): Map<number, StoreId> {
+    return new Map([...this.#targets].filter(([gid]) => gids.includes(gid)));
   }
 
   /** Ends all open calls with the failure, or silently. */
@@ -123,13 +130,20 @@ class GroupCall<T> extends UnbatchedCall {
 
   #send(link: Link): void {
     const step = this.#options.request;
+    if ('pin' in step && (link.capabilities & Capability.pins) === 0) {
+      const message = `store ${this.#storeId} does not serve snapshots: upgrade all stores to version 0.7.0 or later`;
+      this.end({ failure: failure('unsupported', message) });
+      return;
+    }
     const write = (out: Writer, request: number): void => {
       out.u32(request);
       out.u32(this.#options.gid);
-      if ('journal' in step) journalRequest.write(out, step.journal);
+      if ('pin' in step) pinRequest.write(out, step.pin);
+      else if ('journal' in step) journalRequest.write(out, step.journal);
       else writeBackupRequest(out, step);
     };
-    this.send(link, 'journal' in step ? FrameKind.journal : FrameKind.backup, write, {
+    const kind = 'journal' in step ? FrameKind.journal : FrameKind.backup;
+    this.send(link, 'pin' in step ? FrameKind.pin : kind, write, {
       ms: REPLY_MS * (1 + this.#failures),
       onTimeout: () => this.#skip(`store ${this.#storeId} did not reply`),
     });

@@ -7,6 +7,8 @@ const WINDOW_OPERATIONS = 4_096;
 const WINDOW_BYTES = 16_777_216;
 const SHARE = 1 / 4;
 
+type BulkCore<Item> = Pick<ClientCore, 'settings' | 'deadlineMs' | 'giveUp'> & { submit(item: Item): void };
+
 /**
  * Runs any number of operations, a window at a time. The first failure cancels the rest. An item's `settled`
  * method must call {@link itemSettled}.
@@ -15,7 +17,7 @@ export abstract class Bulk<Item extends WriteOperation | ReadOperation> {
   failure: ClientFailure | undefined;
   /** Set if the call has no timeout of its own. */
   waitsForTransfers = false;
-  readonly #core: ClientCore;
+  readonly #core: BulkCore<Item>;
   readonly #count: number;
   readonly #timeoutMs: number;
   readonly #open = new Set<Item>();
@@ -24,7 +26,7 @@ export abstract class Bulk<Item extends WriteOperation | ReadOperation> {
   #isDone = false;
 
   /** Each item has `timeoutMs` from its own start, so the size of the call does not matter. */
-  constructor(core: ClientCore, count: number, timeoutMs: number) {
+  constructor(core: BulkCore<Item>, count: number, timeoutMs: number) {
     this.#core = core;
     this.#count = count;
     this.#timeoutMs = timeoutMs;

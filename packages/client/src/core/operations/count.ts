@@ -1,13 +1,13 @@
 import { isTooLate, keyAfter, usableMs } from '@flotilla/base';
 import { limits, ReadKind, Status, supports } from '@flotilla/wire';
 import { TRIM_EVERY_MS } from '../batching/overload.ts';
-import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure, SHARDS_MERGED } from '../failure.ts';
 import { advisedDelayMs } from '../retry/backoff.ts';
 import type { ShardId } from '../routing/routes.ts';
 import { unexpectedStatus } from './get-many.ts';
 import { ReadOperation } from './operation.ts';
 import { isEmptyRange, type KeyRange, taggedPrefix } from './range.ts';
+import type { ReadCore } from './read-core.ts';
 import type { ScanOptions } from './scan.ts';
 
 /** Reads in flight, and their largest share of the client's limit. */
@@ -43,7 +43,7 @@ class CountRead extends ReadOperation {
 export class RangeCount {
   total = 0;
   failure: ClientFailure | undefined;
-  readonly #core: ClientCore;
+  readonly #core: ReadCore;
   readonly #range: KeyRange;
   readonly #options: CountOptions;
   readonly #done: () => void;
@@ -56,7 +56,7 @@ export class RangeCount {
   #mergeEpoch = 0;
   #isDone = false;
 
-  constructor(core: ClientCore, range: KeyRange, options: CountOptions, done: () => void) {
+  constructor(core: ReadCore, range: KeyRange, options: CountOptions, done: () => void) {
     this.#core = core;
     this.#range = range;
     this.#options = options;

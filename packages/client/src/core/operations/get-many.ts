@@ -3,6 +3,7 @@ import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, failure } from '../failure.ts';
 import { Bulk } from './bulk.ts';
 import { ReadOperation } from './operation.ts';
+import type { ReadCore } from './read-core.ts';
 
 /** One key of a `GetMany`. Reads for the same group share frames. The first failure fails them all. */
 
@@ -41,7 +42,7 @@ export class GetMany extends Bulk<Item> {
 
   /** `deadlineMs` applies to the first window of keys; later ones get the same time. */
   constructor(
-    core: ClientCore,
+    core: ReadCore,
     keys: readonly Uint8Array[],
     choice: ReadChoice,
     deadlineMs: number,

@@ -2,7 +2,6 @@ import { groupBy, keyAfter, must } from '@flotilla/base';
 import { limits, type PageRecord, ReadKind, Status } from '@flotilla/wire';
 import { ALL_KEYS, isEmptySpan, type KeySpan } from '@flotilla/wire/internal/extent';
 import type { ScanStamp } from '@flotilla/wire/internal/scan-stamps';
-import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure, SHARDS_MERGED } from '../failure.ts';
 import type { ShardId } from '../routing/routes.ts';
 import { type ShardSet, setOfOne, singlesOf } from '../routing/shard-sets.ts';
@@ -10,6 +9,7 @@ import { type ReadChoice, unexpectedStatus } from './get-many.ts';
 import { MergeHeap } from './merge-heap.ts';
 import { ReadOperation } from './operation.ts';
 import { intersection, isEmptyRange, type KeyRange, taggedPrefix } from './range.ts';
+import type { ReadCore } from './read-core.ts';
 
 /**
  * Scans a range in key order. The boundaries of the shards divide it into sections; the hash layout has only one. The cursor
@@ -105,7 +105,7 @@ interface Stream {
 
 export class ScanCursor {
   failure: ClientFailure | undefined;
-  readonly #core: ClientCore;
+  readonly #core: ReadCore;
   readonly #range: KeyRange;
   readonly #options: ScanOptions;
   /** The part of the range beyond the window. */
@@ -129,7 +129,7 @@ export class ScanCursor {
   #shardRecordsMax = 0;
   #shardBytesMax = 0;
 
-  constructor(core: ClientCore, range: KeyRange, options: ScanOptions) {
+  constructor(core: ReadCore, range: KeyRange, options: ScanOptions) {
     this.#core = core;
     this.#range = range;
     this.#unopened = range;
@@ -192,7 +192,7 @@ export class ScanCursor {
     });
   }
 
-  /** See {@link ClientCore.sendEarly}. */
+  /** See `ClientCore.sendEarly`. */
   sendEarly(): void {
     this.#core.sendEarly();
   }

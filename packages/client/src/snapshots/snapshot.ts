@@ -1,0 +1,182 @@
+import { EMPTY_BYTES, prefixEnd, startsWithBytes } from '@flotilla/base';
+import { spanContains } from '@flotilla/wire/internal/extent';
+import { pinLimits } from '@flotilla/wire/internal/pins';
+import { getMany, listOf } from '../calls/many-keys.ts';
+import { admitted } from '../calls/pending.ts';
+import { count, rangeOf, type ScanRange, scan, scanKeys } from '../calls/ranges.ts';
+import { asScan, type Scan } from '../calls/scan.ts';
+import type { ReadScope, Scope } from '../calls/scope.ts';
+import { failure, isEmptyRange } from '../core/index.ts';
+import { SnapshotOpening } from '../core/snapshots/opening.ts';
+import type { PinnedReads } from '../core/snapshots/pinned-reads.ts';
+import { InvalidArgumentError } from '../errors.ts';
+import { checkOptions, typeName } from '../options/check.ts';
+import { snapshotRules } from '../options/rules.ts';
+import { type CallOptions, runToEnd, timeoutOf } from '../promise-operations.ts';
+import { traced, tracedScan } from '../telemetry.ts';
+import { type Bytes, type KeyInfo, type KeyRecord, textOf } from '../values.ts';
+
+/** The options of `snapshot`. Give either `prefix` or `prefixes`. `timeout` and `signal` apply only to the opening. */
+export interface SnapshotOptions extends CallOptions {
+  /** The keys that the snapshot can read. An empty prefix matches every key. */
+  readonly prefix?: Bytes;
+  /** Up to 64 prefixes, in place of `prefix`. */
+  readonly prefixes?: readonly Bytes[];
+}
+
+/** The options of a snapshot's `scan`, `keys` and `count`. The range must lie within one of its prefixes. */
+export type SnapshotRange = Omit<ScanRange, 'read' | 'maxAge'>;
+
+function prefixesOf(options: SnapshotOptions): readonly Bytes[] {
+  checkOptions('snapshot', options, snapshotRules);
+  const { prefix, prefixes } = options;
+  if ((prefix === undefined) === (prefixes === undefined))
+    throw new InvalidArgumentError(
+      "a snapshot needs either prefix or prefixes: use { prefix: '' } for all keys",
+    );
+  if (prefixes === undefined) return [prefix as Bytes];
+  if (Array.isArray(prefixes) && prefixes.length > 0 && prefixes.length <= pinLimits.prefixes)
+    return prefixes;
+  const given = Array.isArray(prefixes) ? prefixes.length : typeName(prefixes);
+  throw new InvalidArgumentError(
+    `prefixes must be an array of 1 to ${pinLimits.prefixes} prefixes, not ${given}`,
+  );
+}
+
+/**
+ * The keys with some prefixes, as they were at one instant. Created by `db.snapshot`. A read returns that state, or fails:
+ * after a `SnapshotLostError`, open another snapshot and start again. Close it, or declare it with `await using`.
+ */
+export class Snapshot implements AsyncDisposable {
+  readonly #scope: Scope;
+  readonly #pinned: ReadScope & { readonly core: PinnedReads };
+  /** With the namespace. */
+  readonly #prefixes: readonly Uint8Array[];
+  /** The range of a scan that names none. */
+  readonly #defaultPrefix: Bytes | undefined;
+
+  private constructor(
+    scope: Scope,
+    reads: PinnedReads,
+    prefixes: readonly Uint8Array[],
+    defaultPrefix?: Bytes,
+  ) {
+    this.#scope = scope;
+    this.#pinned = { core: reads, keys: scope.keys };
+    this.#prefixes = prefixes;
+    this.#defaultPrefix = defaultPrefix;
+  }
+
+  /** @internal */
+  static async open(scope: Scope, options: SnapshotOptions): Promise<Snapshot> {
+    const prefixes = prefixesOf(options).map((prefix) => {
+      if (prefix === undefined)
+        throw new InvalidArgumentError('a prefix must be a string or bytes, not undefined');
+      return new Uint8Array(scope.keys.range({ prefix }).prefix ?? EMPTY_BYTES);
+    });
+    const timeoutMs = timeoutOf(options);
+    const { snapshot } = await runToEnd(
+      options.signal,
+      (done) => new SnapshotOpening(scope.core, prefixes, timeoutMs, done),
+    );
+    const only = prefixes.length === 1 ? scope.keys.visible(prefixes[0] as Uint8Array) : undefined;
+    return new Snapshot(scope, snapshot as PinnedReads, prefixes, only);
+  }
+
+  /**
+   * Returns the same snapshot for the keys of another namespace, or undefined if that belongs to another client.
+   * @internal
+   */
+  within(scope: Scope): Snapshot | undefined {
+    return scope.core === this.#scope.core
+      ? new Snapshot(scope, this.#pinned.core, this.#prefixes)
+      : undefined;
+  }
+
+  /** Returns the record of a key, or undefined if it was absent. */
+  async get(key: Bytes, options: CallOptions = {}): Promise<KeyRecord | undefined> {
+    const [record] = await traced(this.#scope, 'get', this.#read([key], options), key);
+    return record;
+  }
+
+  /** Returns the records in the order of `keys`. */
+  getMany(keys: Iterable<Bytes>, options: CallOptions = {}): Promise<(KeyRecord | undefined)[]> {
+    return traced(this.#scope, 'getMany', this.#read(keys, options), keys);
+  }
+
+  /**
+   * Iterates over a range in key order. If the snapshot has one prefix, that is the default range.
+   *
+   * @example
+   * ```ts
+   * const snapshot = await db.snapshot({ prefixes: ['balance/', 'orders/'] });
+   * try {
+   *   for await (const record of snapshot.scan({ prefix: 'orders/' })) console.log(record.key);
+   * } finally {
+   *   await snapshot.close();
+   * }
+   * ```
+   */
+  scan(options: SnapshotRange = {}): Scan<KeyRecord> {
+    const records = scan(this.#pinned, options, () => this.#checked(options));
+    return asScan(tracedScan(this.#scope, 'scan', records, options?.prefix), this.#scope.core);
+  }
+
+  /** Like `scan`, without transferring the values. */
+  keys(options: SnapshotRange = {}): Scan<KeyInfo> {
+    const keys = scanKeys(this.#pinned, options, () => this.#checked(options));
+    return asScan(tracedScan(this.#scope, 'keys', keys, options?.prefix), this.#scope.core);
+  }
+
+  /** Counts the keys in a range, without transferring them. */
+  count(options: SnapshotRange = {}): Promise<number> {
+    const counted = admitted(this.#scope.core, async () => await count(this.#pinned, this.#checked(options)));
+    return traced(this.#scope, 'count', counted, options?.prefix);
+  }
+
+  /** Frees the snapshot's memory in the stores. Pending and later reads fail with `ClosedError`. Closing it again does nothing. */
+  close(): Promise<void> {
+    this.#pinned.core.end(failure('closed', 'the snapshot was closed'));
+    return Promise.resolve();
+  }
+
+  /** Calls `close` at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #read(given: Iterable<Bytes>, options: CallOptions): Promise<(KeyRecord | undefined)[]> {
+    return admitted(this.#scope.core, async () => {
+      const keys = listOf('getMany', given);
+      for (const key of keys) {
+        const stored = this.#scope.keys.stored(key);
+        if (!this.#prefixes.some((prefix) => startsWithBytes(stored, prefix)))
+          throw this.#outside(`the key ${JSON.stringify(textOf(stored))}`);
+      }
+      return await getMany(this.#pinned, keys, options);
+    });
+  }
+
+  #checked(options: SnapshotRange): ScanRange {
+    const isUnbounded =
+      typeName(options) === 'an object' && !['prefix', 'from', 'to'].some((name) => name in options);
+    const bounded =
+      isUnbounded && this.#defaultPrefix !== undefined
+        ? { ...options, prefix: this.#defaultPrefix }
+        : options;
+    const range = rangeOf(this.#pinned, bounded);
+    if (
+      isEmptyRange(range) ||
+      this.#prefixes.some((from) => spanContains({ from, to: prefixEnd(from) }, range))
+    )
+      return bounded;
+    throw this.#outside('the range');
+  }
+
+  #outside(what: string): InvalidArgumentError {
+    const prefixes = this.#prefixes.map((prefix) => JSON.stringify(textOf(prefix))).join(', ');
+    return new InvalidArgumentError(
+      `${what} is not within one of the snapshot's prefixes (${prefixes}): read within one, or open a snapshot with a shorter prefix`,
+    );
+  }
+}

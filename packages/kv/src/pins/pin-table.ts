@@ -1,0 +1,144 @@
+import { assert, binaryText, EMPTY_BYTES, groupBy, must, prefixEnd } from '@flotilla/base';
+import type { Hasher, StateStore } from '@flotilla/ports';
+import { type Attempt, foldWrites, type TransactionWrite } from '@flotilla/wire';
+import { spansOverlap } from '@flotilla/wire/internal/extent';
+import type { PinReport } from '@flotilla/wire/internal/pins';
+import type { GroupRecord } from '../group/group-record.ts';
+import type { Purge } from '../moves/purge.ts';
+import { keyUnder } from '../records/keys.ts';
+import { encodeRecord, recordCreateVersion, recordExpiresAt } from '../records/record-format.ts';
+import { type Shard, ShardState } from '../shards/shard.ts';
+import type { ShardTable } from '../shards/shard-table.ts';
+import { SystemItemType } from '../system/system-format.ts';
+import type { SystemItems } from '../system/system-items.ts';
+import { valueOrPlaceholder } from '../tiering/stub.ts';
+import { rangeSpan } from '../transactions/spans.ts';
+import { idOf, prepareIn } from '../transactions/transaction-table.ts';
+import { Pin } from './pin.ts';
+import { PinnedCopy } from './pinned-copy.ts';
+
+export interface PinTableOptions {
+  readonly store: StateStore;
+  readonly hasher: Hasher;
+  readonly group: GroupRecord;
+  readonly shards: ShardTable;
+  readonly items: SystemItems;
+  readonly purge: Purge;
+}
+
+/** Opens and closes the pins of one replica (decision 232). Pins are not replicated, and no result of apply depends on them. */
+export class PinTable {
+  readonly #options: PinTableOptions;
+
+  constructor(options: PinTableOptions) {
+    this.#options = options;
+  }
+
+  get hasClosedShard(): boolean {
+    return this.#serving().some(({ isClosed }) => isClosed);
+  }
+
+  /** Every change of a record, an intent or a decision advances the revision of its shard. */
+  positions(): PinReport['shards'] {
+    return this.#serving().map(({ number, depth, epoch, revision }) => ({
+      shard: number,
+      depth,
+      epoch,
+      revision,
+    }));
+  }
+
+  /** Lists the intents that write a key of the prefixes, and all decisions. */
+  transactions(prefixes: readonly Uint8Array[]): Pick<PinReport, 'intents' | 'decisions'> {
+    const spans = prefixes.map((prefix) => rangeSpan(prefix, prefixEnd(prefix)));
+    const tables = this.#serving().flatMap(({ transactions }) => transactions ?? []);
+    const intents = tables
+      .flatMap((table) => [...table.intents.values()])
+      .filter(({ exclusive }) => spans.some((span) => exclusive.overlaps(span)));
+    const decisions = tables.flatMap((table) => [...table.decisions.values()]);
+    return {
+      intents: [...new Set(intents.map(({ attempt }) => this.#hashOf(attempt)))],
+      decisions: decisions.map(({ attempt }) => this.#hashOf(attempt)),
+    };
+  }
+
+  /** Pins the applied state, with the writes of the `committed` intents. Records expire by `logTime`, unless a shard is ahead of it. */
+  open(prefixes: readonly Uint8Array[], committed: readonly string[], logTime: number): Pin {
+    const { store, group, shards, purge } = this.#options;
+    const pin = new Pin(prefixes);
+    const hashes = new Set(committed);
+    const wanted = this.#serving().filter((shard) =>
+      pin.spans.some((span) => spansOverlap(span, shards.extentOf(shard))),
+    );
+    for (const shard of wanted) {
+      const copy = new PinnedCopy(store, shard, Math.max(logTime, group.timeOf(shard)), pin);
+      for (const [name, writes] of this.#committedWrites(shard, hashes))
+        if (pin.covers(name)) copy.setImage(name, this.#install(copy, writes));
+      pin.copies.set(shard.number, copy);
+      shard.pins = [...(shard.pins ?? []), copy];
+      purge.keep(shard.number, shard.generation);
+    }
+    return pin;
+  }
+
+  close(pin: Pin): void {
+    const { shards, purge } = this.#options;
+    for (const [number, copy] of pin.copies) {
+      const shard = must(shards.get(number), 'a pinned shard');
+      const others = shard.pins?.filter((each) => each !== copy);
+      shard.pins = others?.length === 0 ? undefined : others;
+      purge.unkeep(number, copy.generation);
+    }
+    pin.copies.clear();
+  }
+
+  /** Whether the pin takes disk space, because a move or a split has dropped one of its generations. */
+  keepsDropped({ copies }: Pin): boolean {
+    return [...copies].some(([number, { generation }]) => !this.#options.shards.uses(number, generation));
+  }
+
+  #serving(): Shard[] {
+    return this.#options.shards.known.filter(({ state }) => state === ShardState.serving);
+  }
+
+  #hashOf(attempt: Attempt): string {
+    const { hasher } = this.#options;
+    hasher.hash(idOf(attempt));
+    return [hasher.high, hasher.low].map((half) => (half >>> 0).toString(16).padStart(8, '0')).join('');
+  }
+
+  /** By key. Several intents share a key only if all of them increment it. */
+  #committedWrites(shard: Shard, committed: ReadonlySet<string>): Map<string, TransactionWrite[]> {
+    const writes = [...(shard.transactions?.intents.values() ?? [])]
+      .filter(({ attempt }) => committed.has(this.#hashOf(attempt)))
+      .flatMap(({ attempt }) => {
+        const payload = this.#options.items.get(shard, SystemItemType.intent, idOf(attempt));
+        return prepareIn(new Uint8Array(must(payload, 'the stored intent'))).part.writes;
+      });
+    return groupBy(writes, ({ key }) => binaryText(key));
+  }
+
+  /** Returns the record after the writes of its key, with version 0. The locks of the writes have postponed its expiry. */
+  #install(copy: PinnedCopy, writes: readonly TransactionWrite[]): Uint8Array | undefined {
+    const { store, hasher } = this.#options;
+    const { key } = writes[0] as TransactionWrite;
+    const stored = store.get(keyUnder(copy.recordHead, key));
+    const result = foldWrites(key, stored && valueOrPlaceholder(stored), writes);
+    assert(!('reason' in result), 'the writes of an intent can be installed');
+    if (result.value === undefined) return undefined;
+    const { ttl } = result;
+    const formerExpiry = stored === undefined ? 0 : recordExpiresAt(stored);
+    const expiresAt =
+      ttl === 'keep' ? formerExpiry : ttl && Math.min(copy.time + ttl, Number.MAX_SAFE_INTEGER);
+    const isNew = stored === undefined || (formerExpiry !== 0 && formerExpiry <= copy.time);
+    return encodeRecord(
+      hasher,
+      key,
+      0,
+      isNew ? 0 : recordCreateVersion(stored),
+      expiresAt,
+      EMPTY_BYTES,
+      result.value,
+    );
+  }
+}

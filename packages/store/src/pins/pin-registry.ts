@@ -1,0 +1,181 @@
+import { DISK_RESERVE_BYTES, groupBy, must } from '@flotilla/base';
+import type { DataGroup, Pin } from '@flotilla/kv';
+import { type PinLoss, pinLimits, pinLosses, writePinLost } from '@flotilla/wire/internal/pins';
+import type { StoreContext } from '../node/context.ts';
+import type { DataReplica } from '../node/data-replicas.ts';
+import { PeriodicTask } from '../node/periodic-task.ts';
+import type { PinnedReader } from '../rpc/read-batch.ts';
+
+const PERIOD_MS = 1_000;
+const ENDED_MAX = 1_024;
+
+/** A pin belongs to its user, not to a connection. Under another user's name it does not exist. */
+export interface PinName {
+  readonly gid: number;
+  readonly userId: number;
+  readonly id: string;
+}
+
+export interface PinStats {
+  /** One for each snapshot and group. */
+  readonly open: number;
+  readonly imageBytes: number;
+  /** The pins that ended before their client closed them. */
+  readonly lost: ReadonlyMap<PinLoss, number>;
+}
+
+interface OpenPin extends PinName {
+  readonly pin: Pin;
+  readonly replica: DataReplica;
+  readonly machine: DataGroup;
+  readonly openedAtMs: number;
+  heardAtMs: number;
+}
+
+export function keyOfPin({ gid, userId, id }: PinName): string {
+  return `${gid} ${userId} ${id}`;
+}
+
+function bytesOf(pins: Iterable<OpenPin>): number {
+  let bytes = 0;
+  for (const { pin } of pins) bytes += pin.bytes;
+  return bytes;
+}
+
+/** The open pins of a store. It ends those that exceed a limit, and remembers why. */
+export class PinRegistry {
+  readonly #context: StoreContext;
+  readonly #bytesMax: number;
+  readonly #task: PeriodicTask;
+  readonly #open = new Map<string, OpenPin>();
+  /** The latest that have ended, with the reason unless their client closed them. */
+  readonly #ended = new Map<string, PinLoss | undefined>();
+  readonly #lost = new Map<PinLoss, number>(pinLosses.map((reason) => [reason, 0]));
+
+  constructor(context: StoreContext) {
+    this.#context = context;
+    this.#bytesMax = pinLimits.imageBytes * (context.options.queueScale ?? 1);
+    this.#task = new PeriodicTask(context.now, PERIOD_MS);
+  }
+
+  /** Returns why the pin would exceed a limit, if it would. */
+  excess(name: PinName): string | undefined {
+    const { gid, userId, id } = name;
+    const others = [...this.#open.values()].filter((each) => each.gid === gid && each.id !== id);
+    if (others.length >= pinLimits.perGroup) return `group ${gid} has ${others.length} open snapshots`;
+    const own = others.filter((each) => each.userId === userId);
+    return userId !== 0 && own.length >= pinLimits.perUser
+      ? `this user has ${own.length} open snapshots`
+      : undefined;
+  }
+
+  /** A close can overtake the step that would open the pin. */
+  hasEnded(name: PinName): boolean {
+    return this.#ended.has(keyOfPin(name));
+  }
+
+  /** Replaces the pin of an earlier copy of the request. */
+  add(name: PinName, replica: DataReplica, pin: Pin): void {
+    const key = keyOfPin(name);
+    const nowMs = this.#context.now();
+    this.#remove(key);
+    if (pin.copies.size === 0) return;
+    this.#open.set(key, {
+      ...name,
+      pin,
+      replica,
+      machine: replica.machine,
+      openedAtMs: nowMs,
+      heardAtMs: nowMs,
+    });
+    this.applied();
+  }
+
+  renew(name: PinName): void {
+    const open = this.#open.get(keyOfPin(name));
+    if (open !== undefined) open.heardAtMs = this.#context.now();
+  }
+
+  close(name: PinName): void {
+    this.#end(keyOfPin(name), undefined);
+  }
+
+  /** The pin can end between two reads of a batch, so each read looks it up. */
+  readerOf(name: PinName): PinnedReader {
+    const key = keyOfPin(name);
+    this.renew(name);
+    return (read, out, holes) => {
+      const open = this.#open.get(key);
+      if (open !== undefined && this.#isCurrent(open)) open.pin.read(read, out, holes);
+      else writePinLost(out, this.#ended.get(key) ?? 'replica');
+    };
+  }
+
+  /** Keeps the images within their limit, at the expense of the user who has most. */
+  applied(): void {
+    while (this.#open.size > 0 && bytesOf(this.#open.values()) > this.#bytesMax) {
+      const byUser = [...groupBy(this.#open.values(), ({ userId }) => userId).values()];
+      const [pins] = byUser.sort((left, right) => bytesOf(right) - bytesOf(left));
+      const largest = pins?.sort((left, right) => right.pin.bytes - left.pin.bytes)[0];
+      this.#end(keyOfPin(must(largest, 'an open pin')), 'memory');
+    }
+  }
+
+  tick(): void {
+    if (this.#open.size === 0 || !this.#task.takeIfDue()) return;
+    for (const [key, open] of this.#open) {
+      const loss = this.#lossOf(open);
+      if (loss !== undefined) this.#end(key, loss);
+    }
+  }
+
+  storeStats(): { readonly pins: PinStats } {
+    return {
+      pins: { open: this.#open.size, imageBytes: bytesOf(this.#open.values()), lost: new Map(this.#lost) },
+    };
+  }
+
+  budgetsTaken(): Readonly<Record<string, number>> {
+    return { pins: this.#open.size };
+  }
+
+  #lossOf(open: OpenPin): PinLoss | undefined {
+    const { now, ports } = this.#context;
+    const { pins } = open.machine;
+    if (!this.#isCurrent(open)) return 'replica';
+    if (now() - open.heardAtMs >= pinLimits.silence) return 'silence';
+    if (now() - open.openedAtMs >= pinLimits.age) return 'age';
+    if (pins.hasClosedShard) return 'closed';
+    return ports.disk.freeBytes() < DISK_RESERVE_BYTES && pins.keepsDropped(open.pin) ? 'disk' : undefined;
+  }
+
+  /** After a Raft snapshot or a removal, the host deletes the state of the former state machine. */
+  #isCurrent({ gid, replica, machine }: OpenPin): boolean {
+    return (
+      this.#context.host.replica(gid) === replica &&
+      replica.machine === machine &&
+      replica.broken === undefined
+    );
+  }
+
+  #end(key: string, loss: PinLoss | undefined): void {
+    const open = this.#remove(key);
+    if (!this.#ended.has(key)) this.#ended.set(key, loss);
+    if (this.#ended.size > ENDED_MAX) this.#ended.delete(this.#ended.keys().next().value as string);
+    if (open === undefined || loss === undefined) return;
+    this.#lost.set(loss, (this.#lost.get(loss) ?? 0) + 1);
+    this.#context.log.log('info', 'read-snapshot-lost', {
+      gid: open.gid,
+      reason: loss,
+      imageBytes: open.pin.bytes,
+    });
+  }
+
+  /** The state of a stopped replica stays as it is. Its next load deletes the generations that a pin has kept. */
+  #remove(key: string): OpenPin | undefined {
+    const open = this.#open.get(key);
+    this.#open.delete(key);
+    if (open !== undefined && this.#isCurrent(open)) open.machine.pins.close(open.pin);
+    return open;
+  }
+}

@@ -1,0 +1,163 @@
+import { prefixEnd, Reader, Writer } from '@flotilla/base';
+import type { Replica } from '@flotilla/host';
+import { BackupStatus, backupLimits, FrameKind, writeBatchDenied } from '@flotilla/wire';
+import { type PinReply, PinStep, pinLimits, pinReply, pinRequest } from '@flotilla/wire/internal/pins';
+import { StepCall } from '../backup/step-call.ts';
+import { POINT_ATTEMPT, type WriteHolds } from '../backup/write-holds.ts';
+import type { FeatureContext } from '../node/context.ts';
+import type { ClientConnection } from '../rpc/client-connection.ts';
+import { HoldBudget } from './hold-budget.ts';
+import { keyOfPin, type PinName, type PinRegistry } from './pin-registry.ts';
+
+/** A running hold is charged for its limit and mostly ends much earlier, so a client asks again soon. */
+const RETRY_MS_MAX = 100;
+
+export interface PinServiceOptions extends FeatureContext {
+  readonly logTime: () => number;
+  readonly holds: WriteHolds;
+  readonly pins: PinRegistry;
+}
+
+interface Step {
+  readonly call: StepCall;
+  readonly name: PinName;
+  readonly prefixes: readonly Uint8Array[];
+}
+
+function respond({ call }: Step, reply: PinReply): void {
+  const out = new Writer(1_024);
+  out.u8(BackupStatus.ok);
+  pinReply.write(out, reply);
+  call.respond(out.take());
+}
+
+function positionsOf({ call }: Step): PinReply {
+  return { kind: 'report', shards: call.replica.machine.pins.positions(), intents: [], decisions: [] };
+}
+
+/** Serves the steps with which clients open, renew and close snapshots. */
+export class PinService {
+  readonly #options: PinServiceOptions;
+  readonly #budgets = new WeakMap<Replica, HoldBudget>();
+  /** The pauses whose leader has yet to apply its log. */
+  readonly #pausing = new Set<Step>();
+
+  constructor(options: PinServiceOptions) {
+    this.#options = options;
+    options.clients.serve(FrameKind.pin, (connection, body) => this.#onRequest(connection, body));
+  }
+
+  tick(): void {
+    this.#answerPauses();
+  }
+
+  endTurn(): void {
+    if (this.#pausing.size > 0) this.#answerPauses();
+  }
+
+  #onRequest(connection: ClientConnection, body: Uint8Array): void {
+    const { host, pins, holds } = this.#options;
+    const from = new Reader(body);
+    const [request, gid, { id, action }] = [from.u32(), from.u32(), pinRequest.read(from)];
+    const name = { gid, userId: connection.access.userId, id };
+    if (action.step === PinStep.renew || action.step === PinStep.close) {
+      if (connection.access.has('user')) pins[action.step === PinStep.renew ? 'renew' : 'close'](name);
+      const replica = action.step === PinStep.close ? host.replica(gid) : undefined;
+      if (replica !== undefined) holds.release(replica, POINT_ATTEMPT, keyOfPin(name));
+      return;
+    }
+    const call = StepCall.admit(this.#options, connection, request, gid);
+    if (call === undefined || !this.#authorize(call, action.prefixes)) return;
+    const step = { call, name, prefixes: action.prefixes };
+    if (connection.isCrowded()) call.defer('the client has not read its earlier replies');
+    else if (!call.replica.isServing) call.redirect();
+    else if (action.step === PinStep.pause) this.#pause(step, Math.min(action.holdMs, backupLimits.hold));
+    else call.read(false, { evaluate: () => {}, deliver: () => this.#confirm(step, action.committed) });
+  }
+
+  #authorize({ connection, request }: StepCall, prefixes: readonly Uint8Array[]): boolean {
+    const { access } = connection;
+    if (
+      prefixes.length > 0 &&
+      prefixes.every((prefix) => access.rights.read.hasRange(prefix, prefixEnd(prefix)))
+    ) {
+      connection.vouch();
+      return true;
+    }
+    writeBatchDenied(connection.replies, request, access.deny('snapshot', 'read'));
+    connection.replied();
+    return false;
+  }
+
+  /** Returns the reply if the group cannot take the pin. */
+  #refusal({ call, name }: Step): PinReply | undefined {
+    const { pins } = this.#options;
+    if (call.replica.machine.pins.hasClosedShard) return { kind: 'closed' };
+    const why = pins.hasEnded(name) ? 'this snapshot has been closed' : pins.excess(name);
+    return why === undefined ? undefined : { kind: 'full', why };
+  }
+
+  /** A pause without a hold gets the same refusals, so that a client finds them before it holds any group. */
+  #pause(step: Step, holdMs: number): void {
+    const { holds, now } = this.#options;
+    const { call, name } = step;
+    const budget = this.#budgets.get(call.replica) ?? new HoldBudget(now);
+    this.#budgets.set(call.replica, budget);
+    const holder = keyOfPin(name);
+    const isRepeated = holds.has(call.replica, holder);
+    const waitMs = isRepeated ? 0 : budget.waitMs(name.userId);
+    const refusal = this.#refusal(step);
+    if (refusal !== undefined) {
+      respond(step, refusal);
+    } else if (waitMs > 0) {
+      const why = `snapshots have used their share of the time of group ${name.gid}`;
+      respond(step, { kind: 'busy', retryAfterMs: Math.ceil(Math.min(waitMs, RETRY_MS_MAX)), why });
+    } else if (holdMs === 0) {
+      respond(step, positionsOf(step));
+    } else {
+      if (!isRepeated)
+        holds.begin(call.replica, POINT_ATTEMPT, holdMs, holder, budget.begin(name.userId, holdMs));
+      this.#pausing.add(step);
+      this.#answerPauses();
+    }
+  }
+
+  #answerPauses(): void {
+    for (const step of this.#pausing) {
+      const { call, name } = step;
+      const { replica } = call;
+      if (replica.broken !== undefined || !replica.isServing) call.refuse({ kind: 'not-leader' });
+      else if (this.#options.holds.hasSettled(replica, keyOfPin(name))) respond(step, this.#report(step));
+      else continue;
+      this.#pausing.delete(step);
+      call.connection.flush();
+    }
+  }
+
+  #report({ call, name, prefixes }: Step): PinReply {
+    const { pins } = call.replica.machine;
+    const { intents, decisions } = pins.transactions(prefixes);
+    if (Math.max(intents.length, decisions.length) <= pinLimits.transactions)
+      return { kind: 'report', shards: pins.positions(), intents, decisions };
+    return {
+      kind: 'busy',
+      retryAfterMs: RETRY_MS_MAX,
+      why: `group ${name.gid} has too many unfinished transactions`,
+    };
+  }
+
+  /** The applied state is at least as new as the confirmation. The client compares its positions with those of the pause. */
+  #confirm(step: Step, committed: readonly string[]): void {
+    const { host, pins, holds, logTime } = this.#options;
+    const { call, name, prefixes } = step;
+    const { replica } = call;
+    const refusal = this.#refusal(step);
+    if (refusal === undefined)
+      host.attempt(replica, () =>
+        pins.add(name, replica, replica.machine.pins.open(prefixes, committed, logTime())),
+      );
+    if (replica.broken === undefined) respond(step, refusal ?? positionsOf(step));
+    else call.refuse({ kind: 'not-leader' });
+    holds.release(replica, POINT_ATTEMPT, keyOfPin(name));
+  }
+}
