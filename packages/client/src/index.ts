@@ -129,6 +129,7 @@ export {
 export { type EvidenceReport, type Proof, verifyProof } from './evidence.ts';
 export type { JsonChange, JsonMirror, JsonMirrorOptions } from './json/mirror.ts';
 export type { SchemaResult, StandardSchema } from './json/schema.ts';
+export type { JsonSnapshot, JsonSnapshotRange } from './json/snapshot.ts';
 export type { JsonTx } from './json/transaction.ts';
 export type {
   JsonIncrementOptions,

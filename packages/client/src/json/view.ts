@@ -10,12 +10,15 @@ import { checkOptions, typeName } from '../options/check.ts';
 import { updateRules, viewIncrementRules } from '../options/rules.ts';
 import type { WriteOptions } from '../options/write.ts';
 import type { CallOptions, ReadOptions, WriteResult } from '../promise-operations.ts';
+import type { Snapshot } from '../snapshots/snapshot.ts';
 import { traced } from '../telemetry.ts';
 import type { CommitOptions, TransactionResult, Tx } from '../transactions/types.ts';
 import type { Bytes, KeyInfo, KeyRecord } from '../values.ts';
 import type { Watch, WatchOptions } from '../watch/watch.ts';
-import { JsonCodec, orThrow } from './codec.ts';
+import { JsonCodec } from './codec.ts';
 import { JsonMirror, type JsonMirrorOptions } from './mirror.ts';
+import { splitHandler, typedRecord, typedScan } from './reads.ts';
+import { JsonSnapshot } from './snapshot.ts';
 import { JsonTx } from './transaction.ts';
 import type {
   JsonIncrementOptions,
@@ -44,20 +47,7 @@ interface UntypedCalls {
   count(options?: ScanRange): Promise<number>;
 }
 
-type OnInvalid = ((error: InvalidValueError) => void) | undefined;
-
-// These helpers pass on options that are not an object, for the untyped call to reject.
-
-function splitHandler<O extends { readonly onInvalid?: OnInvalid }>(
-  options: O,
-): [OnInvalid, Omit<O, 'onInvalid'>] {
-  if (typeName(options) !== 'an object') return [undefined, options];
-  const { onInvalid, ...rest } = options;
-  if (onInvalid === undefined || typeof onInvalid === 'function') return [onInvalid, rest];
-  throw new InvalidArgumentError(`onInvalid must be a function, not ${typeName(onInvalid)}`);
-}
-
-/** Makes options without a filter cover the whole view. A `key` or `prefix` that is undefined stays an error. */
+/** Makes options without a filter cover the whole view. A `key` or `prefix` that is undefined stays an error, as do options that are not an object. */
 function orWholeView<O extends object>(options: O): O & { readonly prefix: Bytes } {
   const isWhole = typeName(options) === 'an object' && !('key' in options);
   return (isWhole ? { prefix: '', ...options } : options) as O & { readonly prefix: Bytes };
@@ -90,8 +80,7 @@ export class JsonView<T, Input = T> {
 
   /** Returns the record of a key, or undefined if it is absent. */
   async get(key: Bytes, options?: ReadOptions): Promise<JsonRecord<T> | undefined> {
-    const record = await this.#raw.get(key, options);
-    return record && orThrow(await this.#codec.decode(record));
+    return await typedRecord(this.#codec, await this.#raw.get(key, options));
   }
 
   /** Returns whether a key exists, even if its value is invalid. */
@@ -102,9 +91,7 @@ export class JsonView<T, Input = T> {
   /** Returns the records in the order of `keys`. Not a snapshot. */
   async getMany(keys: Iterable<Bytes>, options?: ReadOptions): Promise<(JsonRecord<T> | undefined)[]> {
     const records = await this.#raw.getMany(keys, options);
-    const decode = async (record: KeyRecord | undefined) =>
-      record && orThrow(await this.#codec.decode(record));
-    return Promise.all(records.map(decode));
+    return await Promise.all(records.map((record) => typedRecord(this.#codec, record)));
   }
 
   /** Validates a value and stores it as given, not as the schema's output. */
@@ -173,7 +160,8 @@ export class JsonView<T, Input = T> {
 
   /** Iterates over a range in key order; by default, over the whole view. Not a snapshot. */
   scan(options: JsonScanRange = {}): Scan<JsonRecord<T>> {
-    return asScan(this.#scan(options), this.#scope.core);
+    const records = typedScan(this.#codec, options, (range) => this.#raw.scan(range));
+    return asScan(records, this.#scope.core);
   }
 
   /** Like `scan`, without reading or validating the values. */
@@ -229,6 +217,24 @@ export class JsonView<T, Input = T> {
     return new JsonTx(tx, this.#scope, this.#codec);
   }
 
+  /**
+   * Returns this view at the instant of a snapshot. One of the snapshot's prefixes must cover the whole view.
+   *
+   * @example
+   * ```ts
+   * const orders = db.json<{ total: number }>('orders/');
+   * const snapshot = await db.snapshot({ prefix: 'orders/' });
+   * try {
+   *   for await (const { key, value } of orders.at(snapshot).scan()) console.log(key, value.total);
+   * } finally {
+   *   await snapshot.close();
+   * }
+   * ```
+   */
+  at(snapshot: Snapshot): JsonSnapshot<T> {
+    return new JsonSnapshot(snapshot, this.#scope, this.#codec);
+  }
+
   /** Delivers every change once, like `db.watch`. */
   watch(options: JsonWatchOptions = {}): JsonWatch<T> {
     return typedWatch(this.#raw.watch(orWholeView(options) as WatchOptions), this.#codec);
@@ -238,15 +244,6 @@ export class JsonView<T, Input = T> {
   async mirror(options: JsonMirrorOptions = {}): Promise<JsonMirror<T>> {
     const [onInvalid, rest] = splitHandler(options);
     return await JsonMirror.open(this.#scope, this.#codec, orWholeView(rest), onInvalid);
-  }
-
-  async *#scan(options: JsonScanRange): AsyncGenerator<JsonRecord<T>, void, undefined> {
-    const [onInvalid, range] = splitHandler(options);
-    for await (const record of this.#raw.scan(range)) {
-      const decoded = await this.#codec.decode(record);
-      if (decoded instanceof InvalidValueError && onInvalid !== undefined) onInvalid(decoded);
-      else yield orThrow(decoded);
-    }
   }
 
   /** Decodes the result of a write. The write was applied, so an invalid previous record must not look like a failure. */

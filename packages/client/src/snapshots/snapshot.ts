@@ -84,13 +84,17 @@ export class Snapshot implements AsyncDisposable {
   }
 
   /**
-   * Returns the same snapshot for the keys of another namespace, or undefined if that belongs to another client.
+   * Returns the same snapshot for the keys of a typed view.
    * @internal
    */
-  within(scope: Scope): Snapshot | undefined {
-    return scope.core === this.#scope.core
-      ? new Snapshot(scope, this.#pinned.core, this.#prefixes)
-      : undefined;
+  within(scope: Scope): Snapshot {
+    if (scope.core !== this.#scope.core)
+      throw new InvalidArgumentError(
+        'the snapshot belongs to another client: create the view and the snapshot from the same db',
+      );
+    const prefix = scope.keys.range({ prefix: '' }).prefix ?? EMPTY_BYTES;
+    if (!this.#covers(prefix)) throw this.#outside(`the view ${JSON.stringify(textOf(prefix))}`);
+    return new Snapshot(scope, this.#pinned.core, this.#prefixes);
   }
 
   /** Returns the record of a key, or undefined if it was absent. */
@@ -150,11 +154,14 @@ export class Snapshot implements AsyncDisposable {
       const keys = listOf('getMany', given);
       for (const key of keys) {
         const stored = this.#scope.keys.stored(key);
-        if (!this.#prefixes.some((prefix) => startsWithBytes(stored, prefix)))
-          throw this.#outside(`the key ${JSON.stringify(textOf(stored))}`);
+        if (!this.#covers(stored)) throw this.#outside(`the key ${JSON.stringify(textOf(stored))}`);
       }
       return await getMany(this.#pinned, keys, options);
     });
+  }
+
+  #covers(stored: Uint8Array): boolean {
+    return this.#prefixes.some((prefix) => startsWithBytes(stored, prefix));
   }
 
   #checked(options: SnapshotRange): ScanRange {
