@@ -31,6 +31,8 @@ import { Registration } from './leases/registration.ts';
 import type { IncrementBounds, UpdateOptions } from './options/update.ts';
 import { checkWriteOptions, type WriteOptions } from './options/write.ts';
 import type { CallOptions, IncrementResult, ReadOptions, WriteResult } from './promise-operations.ts';
+import { Queue } from './queue/queue.ts';
+import type { QueueOptions } from './queue/types.ts';
 import { signalOf } from './sites/signal.ts';
 import { Snapshot, type SnapshotOptions } from './snapshots/snapshot.ts';
 import { type OperationMessage, traced, tracedScan } from './telemetry.ts';
@@ -135,6 +137,25 @@ export class Db implements AsyncDisposable {
   json<T>(prefix: Bytes, options: JsonOptions<T, unknown> = {}): JsonView<T> {
     const raw = this.namespace(bytesOf(prefix, 'a prefix', ': use json(prefix, { schema })'));
     return new JsonView(this, raw, raw.#scope, options);
+  }
+
+  /** Returns the work queue with this name. The schema determines the type of its jobs' data. */
+  queue<T, Input = T>(name: string, options: QueueOptions<T, Input>): Queue<T, Input>;
+  /**
+   * Returns the work queue with this name, whose keys start with `queue/{NAME}/`. It sends no request. A name has 1 to 128 bytes,
+   * without braces or control characters.
+   *
+   * @example
+   * ```ts
+   * const mail = db.queue<{ to: string }>('mail');
+   * await mail.add({ to: 'ada@example.com' });
+   * const worker = mail.work(async (job) => console.log(job.data.to));
+   * await worker.close();
+   * ```
+   */
+  queue<T = unknown>(name: string, options?: QueueOptions<T, unknown>): Queue<T>;
+  queue<T>(name: string, options: QueueOptions<T, unknown> = {}): Queue<T> {
+    return new Queue(this.#scope, name, options);
   }
 
   /** Returns the user that this client's token or certificate identifies. It needs no role. */

@@ -157,6 +157,19 @@ export type {
   ReadOptions,
   WriteResult,
 } from './promise-operations.ts';
+export type { Queue } from './queue/queue.ts';
+export type {
+  Job,
+  JobInfo,
+  JobOptions,
+  JobState,
+  ListJobsOptions,
+  QueueOptions,
+  QueueStats,
+  QueueTx,
+  QueueWorker,
+  WorkOptions,
+} from './queue/types.ts';
 export type { DrainOptions } from './scale/drain.ts';
 export type { ScaleOptions } from './scale/run.ts';
 export type { ScalePlan, ScaleStep, ScaleTarget } from './scale/steps.ts';

@@ -94,6 +94,16 @@ export class TransactionBuffer implements ListingTx {
     this.validations.push(validation);
   }
 
+  /** Adds puts whose keys or values are not known yet. The commit waits for them, also after the body has returned. */
+  putLater(prepare: (options: CallOptions) => Promise<readonly (readonly [Bytes, Bytes])[]>): void {
+    this.#checkOpen();
+    const prepared = prepare(this.#callOptions()).then((entries) => {
+      for (const [key, value] of entries)
+        this.#write({ key: this.#scope.keys.stored(key), value: valueBytes(value), ttl: 0 });
+    });
+    this.require(prepared);
+  }
+
   async get(key: Bytes): Promise<KeyRecord | undefined> {
     const stored = this.#stored(key);
     const known = this.#find(stored);

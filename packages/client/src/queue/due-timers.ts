@@ -1,0 +1,106 @@
+import { scan } from '../calls/ranges.ts';
+import type { Scope } from '../calls/scope.ts';
+import { decodeTimer, isUnreadable, type Timer, timerKey, type Unreadable } from './layout.ts';
+import { clusterNow } from './time.ts';
+
+/** How many timers a worker chooses among, for each job that it wants. */
+const SPREAD_MAX = 64;
+const SCAN_LIMIT_MAX = 512;
+/** A timer is committed a little after its time was read. */
+const LOOKBACK_MS = 100;
+/** The interval of scans from the beginning is this multiple of their duration, within the bounds. */
+const FULL_SCAN = { factor: 200, minMs: 1_000, maxMs: 30_000 };
+/** How long a due job is skipped while the stores still count it as running. */
+const SKIP_MS = 500;
+
+/**
+ * Finds due jobs for one worker. Deleted timers slow a scan until the stores compact them, so most scans start where the
+ * last one found its first timer. Occasional scans from the beginning find the timers that were written behind that point.
+ */
+export class DueTimers {
+  readonly #scope: Scope;
+  readonly #signal: AbortSignal;
+  readonly #onUnreadable: (error: Unreadable) => void;
+  /** By ID, the monotonic time until which a job is skipped. */
+  readonly #skipped = new Map<string, number>();
+  #spread = 1;
+  #from = 0;
+  #fullScanAtMs = 0;
+  #lastFullScanMs = 0;
+
+  constructor(scope: Scope, signal: AbortSignal, onUnreadable: (error: Unreadable) => void) {
+    this.#scope = scope;
+    this.#signal = signal;
+    this.#onUnreadable = onUnreadable;
+  }
+
+  /** Chooses up to `wanted` of the first due timers. `hasMore` is false if the scan saw all that are due at `now`. */
+  async choose(wanted: number): Promise<{ timers: Timer[]; hasMore: boolean; now: number }> {
+    const { clock, random } = this.#scope.core.ports;
+    const now = await clusterNow(this.#scope, { signal: this.#signal });
+    const startMs = clock.monoMs();
+    for (const [id, untilMs] of this.#skipped) if (untilMs <= startMs) this.#skipped.delete(id);
+    const isFull = startMs >= this.#fullScanAtMs;
+    const from = isFull ? 0 : Math.min(this.#from, now);
+    const limit = Math.min(SCAN_LIMIT_MAX, Math.round(this.#spread * wanted));
+    // `rewind` may lower it during the scan.
+    this.#from = now - LOOKBACK_MS;
+    const timers = await this.#scan(from, now, limit).catch((error) => {
+      this.rewind(from);
+      throw error;
+    });
+    if (isFull) this.#planFullScan(clock.monoMs() - startMs);
+    const hasMore = timers.length === limit;
+    while (timers.length > wanted) timers.splice(random.below(timers.length), 1);
+    return { timers, hasMore, now };
+  }
+
+  /** Returns the time of the first timer after `now`, if there is one within `withinMs`. */
+  async nextAfter(now: number, withinMs: number): Promise<number | undefined> {
+    return (await this.#scan(now + 1, now + withinMs, 1))[0]?.at;
+  }
+
+  /** Makes the next scan include the timers of this time. */
+  rewind(at: number): void {
+    this.#from = Math.min(this.#from, at);
+  }
+
+  /** Workers that compete spread their choices. A lone worker takes the jobs in order. */
+  noteRace(isWon: boolean): void {
+    this.#spread = isWon ? Math.max(1, 0.9 * this.#spread) : Math.min(SPREAD_MAX, 4 * this.#spread);
+  }
+
+  skip(id: string): void {
+    this.#skipped.set(id, this.#scope.core.ports.clock.monoMs() + SKIP_MS);
+  }
+
+  /** Uses the shorter of two durations, because one scan may have waited for an election. */
+  #planFullScan(tookMs: number): void {
+    const { factor, minMs, maxMs } = FULL_SCAN;
+    const intervalMs = factor * Math.min(tookMs, this.#lastFullScanMs);
+    this.#lastFullScanMs = tookMs;
+    this.#fullScanAtMs = this.#scope.core.deadlineMs(Math.min(maxMs, Math.max(minMs, intervalMs)));
+  }
+
+  /** Reads past the timers that cannot be claimed, so that they block no other job. */
+  async #scan(from: number, until: number, limit: number): Promise<Timer[]> {
+    const timers: Timer[] = [];
+    const range = { from: timerKey(from), to: timerKey(until + 1), signal: this.#signal };
+    let page: { readonly limit: number; readonly after?: Uint8Array } = { limit };
+    for (;;) {
+      let left = page.limit;
+      for await (const record of scan(this.#scope, { ...range, ...page })) {
+        left--;
+        page = { limit: SCAN_LIMIT_MAX, after: record.keyBytes };
+        const timer = decodeTimer(this.#scope, record);
+        if (isUnreadable(timer)) {
+          this.#onUnreadable(timer);
+          continue;
+        }
+        this.rewind(timer.at);
+        if (!this.#skipped.has(timer.id) && timers.push(timer) === limit) return timers;
+      }
+      if (left > 0) return timers;
+    }
+  }
+}

@@ -1,0 +1,131 @@
+import { InvalidArgumentError } from '../errors.ts';
+import { TIMER_MS_MAX } from '../leases/lease.ts';
+import { adviceByName, checkOptions, type OptionRules, typeName } from '../options/check.ts';
+import type { CallOptions } from '../promise-operations.ts';
+import { bytesOf, wholeNumber } from '../values.ts';
+import type { JobOptions, WorkOptions } from './types.ts';
+
+/** Checks the arguments of a queue's calls, and applies their defaults. */
+
+const NAME_BYTES_MAX = 128;
+const ID_BYTES_MAX = 256;
+/** 100 years. A due time must fit the digits of a timer's key. */
+const DELAY_MS_MAX = 100 * 365 * 86_400_000;
+const CONCURRENCY_MAX = 1_000;
+
+export const DEFAULT_RETRIES = { attempts: 5, backoff: 1_000 } as const;
+
+const call = ['timeout', 'signal'];
+const job = ['id', 'delay', 'attempts', 'backoff'];
+
+export const queueRules: OptionRules = {
+  names: ['schema'],
+  essential: ['schema'],
+  harmful: adviceByName({
+    'pass it to add()': 'delay attempts backoff defaultJobOptions',
+    'pass it to work()': 'concurrency ttl onError',
+  }),
+  suggest: () => 'use queue(name, { schema })',
+};
+
+export const txAddRules: OptionRules = {
+  names: job,
+  essential: job,
+  harmful: adviceByName({
+    'use "id"': 'jobId key',
+    'use "delay", in ms': 'at runAt startAfter',
+    'use "attempts"': 'retries maxAttempts retryLimit',
+    'a queue has no priorities, schedules or expiry': 'priority repeat cron ttl',
+  }),
+  suggest: () => 'use add(data, { id, delay })',
+};
+
+export const addRules: OptionRules = { ...txAddRules, names: [...job, ...call] };
+
+export const callRules: OptionRules = {
+  names: call,
+  harmful: adviceByName({ 'this call has no dry run': 'plan dryRun' }),
+};
+
+export const listRules: OptionRules = {
+  names: ['limit', ...call],
+  essential: ['limit'],
+  suggest: () => 'use list(state, { limit })',
+};
+
+const workRules: OptionRules = {
+  names: ['concurrency', 'ttl', 'onError'],
+  essential: ['concurrency', 'ttl'],
+  harmful: adviceByName({
+    'pass it to add()': 'attempts backoff',
+    'call close() on the worker': 'signal',
+    'limit the time in the handler': 'timeout',
+  }),
+  suggest: () => 'use work(handler, { concurrency })',
+};
+
+function within(given: number, what: string, least: number, most: number): number {
+  if (wholeNumber(given, what, least) <= most) return given;
+  throw new InvalidArgumentError(`${what} must be at most ${most}, not ${given}`);
+}
+
+function checkText(given: string, what: string, bytesMax: number): void {
+  if (typeof given !== 'string')
+    throw new InvalidArgumentError(`${what} must be a string, not ${typeName(given)}`);
+  const { length } = bytesOf(given, what);
+  if (length === 0 || length > bytesMax)
+    throw new InvalidArgumentError(`${what} must have 1 to ${bytesMax} bytes, not ${length}`);
+}
+
+/** A brace would change the hash tag, and could put one queue's keys inside another's prefix. */
+export function checkName(name: string): void {
+  checkText(name, 'the name of a queue', NAME_BYTES_MAX);
+  if (/[{}\p{Cc}]/u.test(name))
+    throw new InvalidArgumentError('the name of a queue must not contain braces or control characters');
+}
+
+export function checkId(id: string): void {
+  checkText(id, 'the ID of a job', ID_BYTES_MAX);
+}
+
+export interface JobSettings {
+  readonly id: string | undefined;
+  readonly delay: number;
+  readonly attempts: number;
+  readonly backoff: number;
+}
+
+export function jobSettingsOf(options: JobOptions, rules: OptionRules): JobSettings {
+  checkOptions('add', options, rules);
+  const { id, delay = 0, attempts = DEFAULT_RETRIES.attempts, backoff = DEFAULT_RETRIES.backoff } = options;
+  if (id !== undefined) checkId(id);
+  return {
+    id,
+    delay: within(delay, 'delay', 0, DELAY_MS_MAX),
+    attempts: wholeNumber(attempts, 'attempts', 1),
+    backoff: within(backoff, 'backoff', 0, DELAY_MS_MAX),
+  };
+}
+
+export interface WorkSettings {
+  readonly concurrency: number;
+  readonly ttl: number;
+  readonly onError: WorkOptions['onError'];
+}
+
+export function workSettingsOf(options: WorkOptions): WorkSettings {
+  checkOptions('work', options, workRules);
+  const { concurrency = 1, ttl = 30_000, onError } = options;
+  if (onError !== undefined && typeof onError !== 'function')
+    throw new InvalidArgumentError(`onError must be a function, not ${typeName(onError)}`);
+  return {
+    concurrency: within(concurrency, 'concurrency', 1, CONCURRENCY_MAX),
+    ttl: within(ttl, 'ttl', 2_000, TIMER_MS_MAX),
+    onError,
+  };
+}
+
+/** Returns only the options that every call accepts. */
+export function limitsOf({ timeout, signal }: CallOptions): CallOptions {
+  return { timeout, signal } as CallOptions;
+}

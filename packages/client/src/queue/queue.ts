@@ -1,0 +1,175 @@
+import { formatChoices } from '@flotilla/base';
+import { admitted } from '../calls/pending.ts';
+import { asScan, type Scan } from '../calls/scan.ts';
+import type { Scope } from '../calls/scope.ts';
+import { ClosedError, InvalidArgumentError } from '../errors.ts';
+import { JsonCodec } from '../json/codec.ts';
+import { checkOptions, typeName } from '../options/check.ts';
+import type { CallOptions } from '../promise-operations.ts';
+import { traced } from '../telemetry.ts';
+import { runTransaction } from '../transactions/run.ts';
+import type { Tx } from '../transactions/types.ts';
+import { wholeNumber } from '../values.ts';
+import { adderIn } from './add.ts';
+import { listJobs, readJob, readStats } from './inspect.ts';
+import { prefixOf, timerKey } from './layout.ts';
+import {
+  addRules,
+  callRules,
+  checkId,
+  checkName,
+  jobSettingsOf,
+  limitsOf,
+  listRules,
+  queueRules,
+  txAddRules,
+  workSettingsOf,
+} from './options.ts';
+import { removeJob, retryJob } from './records.ts';
+import type {
+  Job,
+  JobInfo,
+  JobOptions,
+  JobState,
+  ListJobsOptions,
+  QueueOptions,
+  QueueStats,
+  QueueTx,
+  QueueWorker,
+  WorkOptions,
+} from './types.ts';
+import { Worker } from './worker.ts';
+
+const STATES: readonly JobState[] = ['due', 'delayed', 'running', 'failed', 'incomplete'];
+
+/**
+ * A work queue whose jobs have JSON data of the type `T`. Created by `db.queue`. A job's handler can run more than once, but the
+ * writes of `job.complete` commit at most once. `Input` differs from `T` if the schema has defaults or transforms values.
+ */
+export class Queue<T, Input = T> {
+  /** The name that was passed to `db.queue`. */
+  readonly name: string;
+  readonly #outer: Scope;
+  readonly #scope: Scope;
+  readonly #codec: JsonCodec<T>;
+
+  /** @internal */
+  constructor(outer: Scope, name: string, options: QueueOptions<T, unknown>) {
+    checkName(name);
+    if ('~standard' in Object(options))
+      throw new InvalidArgumentError('a schema is an option of queue: use queue(name, { schema })');
+    checkOptions('queue', options, queueRules);
+    const keys = outer.keys.nested(prefixOf(name));
+    // The namespace must leave space for a timer.
+    keys.stored(timerKey(0, '-'));
+    this.name = name;
+    this.#outer = outer;
+    this.#scope = { ...outer, keys };
+    this.#codec = new JsonCodec(keys, { schema: options.schema });
+  }
+
+  /**
+   * Adds a job and returns its ID. Throws `ConflictError` if the ID is still in the queue.
+   *
+   * @example
+   * ```ts
+   * await db.queue('reminders').add({ order: 17 }, { id: 'order-17', delay: 60_000 });
+   * ```
+   */
+  add(data: Input, options: JobOptions & CallOptions = {}): Promise<string> {
+    const outer = this.#outer;
+    const add = async (): Promise<string> => {
+      const settings = jobSettingsOf(options, addRules);
+      const body = async (tx: Tx): Promise<string> => adderIn(tx, this.#scope, this.#codec)(data, settings);
+      return (await runTransaction(outer, body, limitsOf(options))) as string;
+    };
+    return traced(outer, 'transaction', admitted(outer.core, add));
+  }
+
+  /** Returns this queue within a transaction of `db.transaction`, `db.begin` or `job.complete`. */
+  in(tx: Tx): QueueTx<Input> {
+    const add = adderIn(tx, this.#scope, this.#codec);
+    return { add: (data, options = {}) => add(data, jobSettingsOf(options, txAddRules)) };
+  }
+
+  /**
+   * Starts a worker. A handler that returns completes its job. One that throws schedules the next attempt, or fails the job
+   * after the last.
+   *
+   * @example
+   * ```ts
+   * const worker = db.queue('reminders').work(async (job) => console.log(job.data), { concurrency: 8 });
+   * // Waits for the running jobs.
+   * await worker.close();
+   * ```
+   */
+  work(handler: (job: Job<T>) => unknown, options: WorkOptions = {}): QueueWorker {
+    if (typeof handler !== 'function')
+      throw new InvalidArgumentError(
+        `work needs a function, not ${typeName(handler)}: use work(async (job) => ...)`,
+      );
+    const settings = workSettingsOf(options);
+    const { core } = this.#scope;
+    if (core.isEnded || core.work.isDraining)
+      throw new ClosedError('the client was closed, and starts no worker');
+    return new Worker({ outer: this.#outer, scope: this.#scope, codec: this.#codec, handler }, settings);
+  }
+
+  /** Counts the jobs by their state. */
+  stats(options: CallOptions = {}): Promise<QueueStats> {
+    return admitted(this.#scope.core, async () => {
+      checkOptions('stats', options, callRules);
+      return await readStats(this.#scope, limitsOf(options));
+    });
+  }
+
+  /**
+   * Iterates over the jobs in a state: due and delayed ones by time, running and failed ones by ID. Not a snapshot.
+   * To find the incomplete jobs, it reads the whole queue.
+   */
+  list(state: JobState, options: ListJobsOptions = {}): Scan<JobInfo> {
+    return asScan(this.#list(state, options), this.#scope.core);
+  }
+
+  /** Returns a job, or undefined if it is not in the queue. A completed job leaves no record. */
+  get(id: string, options: CallOptions = {}): Promise<JobInfo | undefined> {
+    return this.#withJob('get', id, options, readJob);
+  }
+
+  /** Makes a failed job, or one that has lost its timer, due with all its attempts. Returns false for any other job. */
+  retry(id: string, options: CallOptions = {}): Promise<boolean> {
+    return this.#withJob('retry', id, options, retryJob);
+  }
+
+  /** Deletes a job in any state, and returns whether it existed. If it is running, its `complete` fails and its signal soon aborts. */
+  remove(id: string, options: CallOptions = {}): Promise<boolean> {
+    return this.#withJob('remove', id, options, removeJob);
+  }
+
+  #withJob<R>(
+    name: string,
+    id: string,
+    options: CallOptions,
+    call: (scope: Scope, id: string, options: CallOptions) => Promise<R>,
+  ): Promise<R> {
+    const start = async (): Promise<R> => {
+      checkId(id);
+      checkOptions(name, options, callRules);
+      return await call(this.#scope, id, limitsOf(options));
+    };
+    return traced(this.#scope, 'transaction', admitted(this.#scope.core, start));
+  }
+
+  async *#list(state: JobState, options: ListJobsOptions): AsyncGenerator<JobInfo, void, undefined> {
+    if (!STATES.includes(state))
+      throw new InvalidArgumentError(`list needs a state: use ${formatChoices(STATES)}`);
+    checkOptions('list', options, listRules);
+    let left =
+      options.limit === undefined ? Number.POSITIVE_INFINITY : wholeNumber(options.limit, 'limit', 0);
+    if (left === 0) return;
+    for await (const job of listJobs(this.#scope, state, limitsOf(options))) {
+      yield job;
+      if (--left === 0) return;
+    }
+  }
+}

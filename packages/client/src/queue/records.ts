@@ -1,0 +1,74 @@
+import type { Scope } from '../calls/scope.ts';
+import { UnsupportedError } from '../errors.ts';
+import type { CallOptions } from '../promise-operations.ts';
+import { runTransaction } from '../transactions/run.ts';
+import type { Tx } from '../transactions/types.ts';
+import type { KeyRecord } from '../values.ts';
+import {
+  decodePointer,
+  encode,
+  FAILURES,
+  isUnreadable,
+  newTimer,
+  PAYLOADS,
+  POINTERS,
+  RUNNING,
+  timerKey,
+} from './layout.ts';
+import { clusterNow } from './time.ts';
+
+/** Finds and changes the records of one job by its ID. */
+
+type JobRecords = Readonly<
+  Record<'payload' | 'pointer' | 'running' | 'failure' | 'timer', KeyRecord | undefined>
+>;
+
+export function timerKeyOf(scope: Scope, id: string, pointer: KeyRecord | undefined): string | undefined {
+  const decoded = pointer && decodePointer(scope, pointer);
+  return decoded === undefined || isUnreadable(decoded) ? undefined : timerKey(decoded.at, id);
+}
+
+export async function locate(tx: Tx, scope: Scope, id: string): Promise<JobRecords> {
+  const keys = [PAYLOADS, POINTERS, RUNNING, FAILURES].map((kind) => kind + id);
+  const [payload, pointer, running, failure] = await tx.getMany(keys);
+  const key = timerKeyOf(scope, id, pointer);
+  return { payload, pointer, running, failure, timer: key === undefined ? undefined : await tx.get(key) };
+}
+
+/** Runs `change` in a transaction, unless a record of the job has a newer version. */
+function changeJob(
+  scope: Scope,
+  id: string,
+  options: CallOptions,
+  change: (tx: Tx, records: JobRecords) => Promise<boolean>,
+): Promise<boolean> {
+  const body = async (tx: Tx): Promise<boolean> => {
+    const records = await locate(tx, scope, id);
+    for (const record of Object.values(records)) {
+      // Every decoder checks the version first.
+      const decoded = record && decodePointer(scope, record);
+      if (decoded instanceof UnsupportedError) throw decoded;
+    }
+    return await change(tx, records);
+  };
+  return runTransaction(scope, body, options) as Promise<boolean>;
+}
+
+export function retryJob(scope: Scope, id: string, options: CallOptions): Promise<boolean> {
+  return changeJob(scope, id, options, async (tx, { payload, timer }) => {
+    if (payload === undefined || timer !== undefined) return false;
+    const { key, value, at } = newTimer(scope, id, await clusterNow(scope, options), { attempt: 0 });
+    tx.delete(FAILURES + id);
+    tx.put(key, value);
+    tx.put(POINTERS + id, encode({ at }));
+    return true;
+  });
+}
+
+export function removeJob(scope: Scope, id: string, options: CallOptions): Promise<boolean> {
+  return changeJob(scope, id, options, async (tx, records) => {
+    const present = Object.values(records).filter((record) => record !== undefined);
+    for (const { keyBytes } of present) tx.delete(keyBytes);
+    return present.length > 0;
+  });
+}

@@ -1,0 +1,59 @@
+import { sessionLimits, sessionOpenedAt } from '@flotilla/wire';
+import type { Scope } from '../calls/scope.ts';
+import { exists } from '../calls/single-key.ts';
+import type { ClientCore } from '../core/index.ts';
+import { UnavailableError } from '../errors.ts';
+import { type CallOptions, timeoutOf } from '../promise-operations.ts';
+import { TIMERS } from './layout.ts';
+
+/** Resolves after `ms`, or sooner if the signal aborts or the client closes. */
+export function sleep(core: ClientCore, ms: number, signal?: AbortSignal): Promise<void> {
+  if (core.isEnded || signal?.aborted === true) return Promise.resolve();
+  return new Promise((resolve) => {
+    const end = (): void => {
+      core.ports.timers.clear(timer);
+      ignoreClose();
+      signal?.removeEventListener('abort', end);
+      resolve();
+    };
+    const timer = core.ports.timers.set(ms, end);
+    const ignoreClose = core.onClosed(end);
+    signal?.addEventListener('abort', end);
+  });
+}
+
+/**
+ * A session ID holds the cluster's time at its handshake. The age of a session includes the handshake, so the lowest estimate
+ * is the most exact. One that is far behind the others dates from before a suspension of this machine.
+ */
+function estimate(core: ClientCore): number | undefined {
+  // This renews an old session in the background.
+  core.openSession();
+  const monoMs = core.ports.clock.monoMs();
+  const times = core.links
+    .all()
+    .flatMap(({ session }) =>
+      session?.isFresh(monoMs) === true ? [sessionOpenedAt(session.id) + monoMs - session.bornMs] : [],
+    );
+  if (times.length === 0) return undefined;
+  const oldest = Math.max(...times) - sessionLimits.skewMax;
+  return Math.floor(Math.min(...times.filter((time) => time >= oldest)));
+}
+
+/** Returns the cluster's time as a Unix time in ms. It sends requests only while the client has no session. */
+export async function clusterNow(scope: Scope, options: CallOptions = {}): Promise<number> {
+  const { core } = scope;
+  const deadlineMs = core.deadlineMs(timeoutOf(options));
+  for (let pauseMs = 0; ; pauseMs = Math.min(2 * pauseMs + 5, 250)) {
+    const now = core.isEnded ? undefined : estimate(core);
+    if (now !== undefined) return now;
+    if (pauseMs > 0) await sleep(core, pauseMs, options.signal);
+    const timeout = Math.ceil(deadlineMs - core.ports.clock.monoMs());
+    if (timeout <= 0)
+      throw new UnavailableError(
+        "no store has reported the cluster's time: see `flotilla status` for skewed clocks",
+      );
+    // A read connects, or reports why the client cannot.
+    await exists(scope, TIMERS, { ...options, timeout });
+  }
+}
