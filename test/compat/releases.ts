@@ -46,6 +46,11 @@ export function installRelease(release: string, place?: string): Checkout {
   const checkouts = (process.env.FLOTILLA_RELEASE_CHECKOUT ?? '').split(delimiter).filter(Boolean);
   const existing = checkouts.find((path) => commitOf(path, 'HEAD') === commit);
   if (existing !== undefined) return new Checkout(release, realpathSync(existing));
+  return installCommit(release, commit, place);
+}
+
+/** Installs a commit of this repository in `place` or a temporary directory. */
+export function installCommit(name: string, commit: string, place?: string): Checkout {
   if (place !== undefined) mkdirSync(place, { recursive: true });
   const directory = realpathSync(place ?? temporaryDirectory());
   const archive = join(temporaryDirectory(), 'release.tar');
@@ -56,10 +61,10 @@ export function installRelease(release: string, place?: string): Checkout {
     cwd: directory,
     stdio: ['ignore', 'ignore', 'inherit'],
   });
-  return new Checkout(release, directory);
+  return new Checkout(name, directory);
 }
 
-function commitOf(repository: string, revision: string): string {
+export function commitOf(repository: string, revision: string): string {
   const args = ['-C', repository, 'rev-parse', '--verify', `${revision}^{commit}`];
   const { status, stdout } = spawnSync('git', args, { encoding: 'utf8' });
   if (status === 0) return stdout.trim();

@@ -45,6 +45,7 @@ export const programs: readonly Program[] = [
   ['scale', 'scale/main.ts', 'Joins, doublings, repair, restore and loading'],
   ['scale-out', 'scale-out.ts', 'Throughput by store count'],
   ['slow-disk', 'slow-disk.ts', "Puts while one store's log writes are delayed"],
+  ['snapshots', 'snapshots/main.ts', 'Scans of a snapshot, and puts beside snapshots'],
   ['range-count', 'splits/range-count.ts', 'The cost of calls on 256 key ranges and on one'],
   ['range-restore', 'splits/range-restore.ts', 'The restore of 512 nearly empty key ranges, against 0.6.0'],
   ['splits', 'splits/main.ts', 'The relief of a hot key range, and puts during a split'],

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Db } from '../../../packages/client/src/index.ts';
-import { installRelease, recordedReleases } from '../../../test/compat/releases.ts';
+import { commitOf, installCommit, installRelease, recordedReleases } from '../../../test/compat/releases.ts';
 import { Checkout, workingTree } from '../../../test/support/process/checkout.ts';
 import { freePorts } from '../../../test/support/process/resources.ts';
 import { Store } from '../../../test/support/process/server.ts';
@@ -20,6 +20,7 @@ export const DEFAULT_SHARDS = 256;
 const IDS = ['s1', 's2', 's3'];
 /** The share of a container's limit that a store takes as its budget. */
 const BUDGET_SHARE = 0.75;
+const COMMIT = /^[0-9a-f]{7,40}$/;
 
 export interface FlotillaSetup {
   /** The number of hashed shards, or the range layout. */
@@ -42,16 +43,18 @@ export interface ClientSettings {
 
 /** Ends the program unless `checkoutOf` accepts the name. */
 export function requireCheckout(name: string): void {
-  if (name === 'this' || recordedReleases().includes(name)) return;
+  if (name === 'this' || recordedReleases().includes(name) || COMMIT.test(name)) return;
   if (name !== '' && existsSync(join(name, 'node_modules/node'))) return;
   refuse(
-    `"${name}" is neither a release nor an installed checkout: see --help, or run "npm run flotilla -- --version" in that directory`,
+    `"${name}" is not a release, a commit or an installed checkout: see --help, or run "npm run flotilla -- --version" in that directory`,
   );
 }
 
 /** A release runs from its sources, like the working tree. A bundle would differ in its use of memory. */
 export function checkoutOf(name: string, data: string): Checkout {
   if (name === 'this') return new Checkout('Flotilla', workingTree.root);
+  if (COMMIT.test(name))
+    return installCommit(name, commitOf(workingTree.root, name), join(data, `commit-${name}`));
   if (!recordedReleases().includes(name)) return new Checkout(basename(name), realpathSync(name));
   return installRelease(name, join(data, `release-${name}`));
 }
@@ -89,6 +92,13 @@ function endpointsOf({ stores }: LocalCluster): string[] {
   return stores.map(({ address }) => address);
 }
 
+export function clientSettingsOf(cluster: LocalCluster): ClientSettings {
+  return {
+    library: cluster.checkout.entryPoints.get('@flotilla/client') as string,
+    options: { endpoints: endpointsOf(cluster), timeoutMs: TIMEOUT_MS },
+  };
+}
+
 async function createData(checkout: Checkout, directory: string, setup: FlotillaSetup): Promise<void> {
   await using running = new AsyncDisposableStack();
   const port = await freePorts(IDS.length, ports.loading);
@@ -120,12 +130,11 @@ export async function flotillaSubject(
       const flags = [...memory, ...(setup.flags ?? [])];
       const cluster = await startCluster(checkout, { directory, port, flags }, running, limit);
       await placeLeaders(cluster.db, settings.leaders);
-      const client: ClientSettings = {
-        library: checkout.entryPoints.get('@flotilla/client') as string,
-        options: { endpoints: endpointsOf(cluster), timeoutMs: TIMEOUT_MS },
-      };
       const generator = running.use(
-        await LoadGenerator.startScript(setup.script, { ...client, ...setup.scriptSettings }),
+        await LoadGenerator.startScript(setup.script, {
+          ...clientSettingsOf(cluster),
+          ...setup.scriptSettings,
+        }),
       );
       return { serverPids: cluster.stores.map(({ pid }) => pid), generator, cluster };
     },
