@@ -14,6 +14,7 @@ import { members } from './members.ts';
 import { moves } from './moves.ts';
 import { placements } from './placement.ts';
 import { progress } from './progress.ts';
+import { queue } from './queue.ts';
 import { rangeCache } from './range-cache.ts';
 import { repairs } from './repair.ts';
 import type { Sabotage } from './sabotage.ts';
@@ -52,6 +53,7 @@ export const sabotages: readonly Sabotage[] = [
   ...standby,
   ...tiering,
   ...locks,
+  ...queue,
   ...upgrades,
   ...progress,
 ];

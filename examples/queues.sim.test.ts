@@ -1,0 +1,76 @@
+import type { Db, QueueWorker } from '@flotilla/client';
+import { testCluster } from '@flotilla/testkit';
+import { expect, test, vi } from 'vitest';
+
+// Runs the programs of docs/guide/queues.md.
+
+type Mail = { to: string };
+type Send = (mail: Mail, options: { idempotencyKey: string; signal: AbortSignal }) => Promise<void>;
+
+// The order and its job are stored together, or not at all.
+async function placeOrder(db: Db, id: string, to: string): Promise<void> {
+  await db.transaction(async (tx) => {
+    tx.put(`orders/${id}`, to);
+    db.queue<Mail>('mail').in(tx).add({ to }, { id });
+  });
+}
+
+function startMailer(db: Db, send: Send): QueueWorker {
+  const mail = db.queue<Mail>('mail');
+  return mail.work((job) => send(job.data, { idempotencyKey: job.id, signal: job.signal }), {
+    concurrency: 8,
+    onError: (error, job) => console.error(job?.id, error),
+  });
+}
+
+function startPayments(db: Db): QueueWorker {
+  return db.queue<{ account: string; cents: number }>('payments').work(async (job) => {
+    await job.complete(async (tx) => {
+      tx.increment(`balances/${job.data.account}`, job.data.cents);
+      db.queue('receipts').in(tx).add(job.data);
+    });
+  });
+}
+
+async function retryFailedMail(db: Db): Promise<void> {
+  const mail = db.queue('mail');
+  for await (const job of mail.list('failed')) {
+    console.log(job.id, job.error);
+    await mail.retry(job.id);
+  }
+}
+
+test('a mail that has failed is sent after a retry', async () => {
+  using cluster = testCluster({ stores: 1, groups: 1, shards: 1 });
+  using errors = vi.spyOn(console, 'error').mockImplementation(() => {});
+  using log = vi.spyOn(console, 'log').mockImplementation(() => {});
+  await cluster.run(async () => {
+    const db = cluster.client();
+    const sent: string[] = [];
+    let isDown = true;
+    await using _ = startMailer(db, async ({ to }, { idempotencyKey }) => {
+      if (isDown) throw new Error('the mail service is down');
+      sent.push(`${idempotencyKey} to ${to}`);
+    });
+    await placeOrder(db, '17', 'ada');
+    await cluster.advance(20_000);
+    isDown = false;
+    await retryFailedMail(db);
+    await cluster.advance(100);
+    expect(errors).toHaveBeenCalledTimes(5);
+    expect(log.mock.calls).toEqual([['17', 'Error: the mail service is down']]);
+    expect(sent).toEqual(['17 to ada']);
+  });
+});
+
+test('a payment changes the balance and adds its receipt', async () => {
+  using cluster = testCluster({ stores: 1 });
+  await cluster.run(async () => {
+    const db = cluster.client();
+    await db.queue('payments').add({ account: 'ada', cents: 250 });
+    await using _ = startPayments(db);
+    await cluster.advance(500);
+    expect((await db.get('balances/ada'))?.text()).toBe('250');
+    expect((await db.queue('receipts').stats()).due).toBe(1);
+  });
+});
