@@ -13,6 +13,31 @@ async function textOf(db: Db, key: string): Promise<string | undefined> {
   return (await db.get(key))?.text();
 }
 
+test('a job that kills its workers ends as failed', () =>
+  withScene(async (scene) => {
+    const mail = scene.client('app').db.queue('mail');
+    await mail.add(1, { id: 'a', attempts: 2 });
+    let runs = 0;
+    for (const name of ['w1', 'w2', 'w3', 'w4']) {
+      const handler = (): Promise<never> => {
+        runs++;
+        scene.process(name).crash();
+        return new Promise(() => {});
+      };
+      scene
+        .client(name)
+        .db.queue('mail')
+        .work(handler, { ttl, onError() {} });
+    }
+    await scene.sleep(12_000);
+    expect(runs).toBe(2);
+    expect(await mail.get('a')).toMatchObject({
+      state: 'failed',
+      attempt: 2,
+      error: expect.stringContaining('its worker died'),
+    });
+  }));
+
 test('a frozen worker that returns cannot complete a job that another worker runs', () =>
   withScene(async (scene) => {
     const { db } = scene.client('app');
@@ -38,31 +63,6 @@ test('a frozen worker that returns cannot complete a job that another worker run
       ['FLOTILLA_LEASE_LOST'],
       [],
     ]);
-  }));
-
-test('a job that kills its workers ends as failed', () =>
-  withScene(async (scene) => {
-    const mail = scene.client('app').db.queue('mail');
-    await mail.add(1, { id: 'a', attempts: 2 });
-    let runs = 0;
-    for (const name of ['w1', 'w2', 'w3', 'w4']) {
-      const handler = (): Promise<never> => {
-        runs++;
-        scene.process(name).crash();
-        return new Promise(() => {});
-      };
-      scene
-        .client(name)
-        .db.queue('mail')
-        .work(handler, { ttl, onError() {} });
-    }
-    await scene.sleep(12_000);
-    expect(runs).toBe(2);
-    expect(await mail.get('a')).toMatchObject({
-      state: 'failed',
-      attempt: 2,
-      error: expect.stringContaining('its worker died'),
-    });
   }));
 
 test('a job with two timers commits its effect once', () =>
