@@ -29,13 +29,17 @@ function adviceFor(contended: Uint8Array, run: Footprint | undefined): string {
   return hasUpdates(writes) ? 'do not read or check the key in this transaction, ' : 'use increment(), ';
 }
 
-/** Adds the contended key to the timeout of a transaction. An earlier timeout is that of another call in its body. */
-export function withContendedKey({ core, keys }: Scope, contender: Contender, error: unknown): unknown {
-  const { contendedKey } = contender.tickets;
+/** Whether the transaction itself has timed out. An earlier timeout is that of another call in its body. */
+export function isOwnTimeout({ core }: Scope, contender: Contender, error: unknown): error is DeadlineError {
   // A timer can fire a moment early.
-  const isOver = core.ports.clock.monoMs() >= contender.waitsUntilMs - 2;
-  if (!(error instanceof DeadlineError) || contendedKey === undefined || !isOver) return error;
-  const key = keys.nameOf(contendedKey);
+  return error instanceof DeadlineError && core.ports.clock.monoMs() >= contender.waitsUntilMs - 2;
+}
+
+/** Adds the contended key to the timeout of a transaction. */
+export function withContendedKey(scope: Scope, contender: Contender, error: unknown): unknown {
+  const { contendedKey } = contender.tickets;
+  if (contendedKey === undefined || !isOwnTimeout(scope, contender, error)) return error;
+  const key = scope.keys.nameOf(contendedKey);
   return new DeadlineError(
     `the transaction timed out under contention for "${key}", after ${plural(contender.conflicts, 'conflict')}: ` +
       `${error.message}; ${adviceFor(contendedKey, contender.lastRun)}spread the load over more keys, or increase the timeout`,

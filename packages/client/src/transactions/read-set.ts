@@ -32,6 +32,11 @@ export class ReadSet {
   readonly #keyChecks: PlacedCheck[] = [];
   readonly #scans: ScanLog[] = [];
 
+  /** The number of keys whose values, or absence, it has read. */
+  get size(): number {
+    return this.#known.size;
+  }
+
   /** Returns undefined if the key has not been read. */
   find(key: Uint8Array): Known | undefined {
     const known = this.#known.get(binaryText(key));

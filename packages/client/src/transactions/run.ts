@@ -13,6 +13,7 @@ import { TransactionBuffer } from './buffer.ts';
 import { commit, conflictError, validate } from './commit.ts';
 import { waitOf, withContendedKey } from './contention.ts';
 import { digestOf, Receipt } from './receipt.ts';
+import { SlowReads } from './slow-reads.ts';
 import type {
   AtomicRequest,
   CommitOptions,
@@ -135,13 +136,14 @@ async function contend<T>(
   const timeoutMs = timeoutOf(options) ?? scope.core.settings.timeoutMs;
   if (isTooLate(ROUND_TRIPS * scope.core.backlogMs, timeoutMs) && !isPaused(scope)) await refuse(scope);
   const contender = new Contender(scope.core, timeoutMs);
+  const slowReads = new SlowReads();
   try {
-    const { value, run, tx } = await runUntilValid(scope, body, options, contender, receipt);
+    const { value, run, tx } = await runUntilValid(scope, body, options, contender, receipt, slowReads);
     contender.end(run);
     return { ...resultOf(scope, tx), value };
   } catch (error) {
     contender.end(undefined);
-    throw withContendedKey(scope, contender, error);
+    throw slowReads.explain(scope, contender, withContendedKey(scope, contender, error));
   }
 }
 
@@ -151,6 +153,7 @@ async function runUntilValid<T>(
   options: Options,
   contender: Contender,
   receipt: Receipt | undefined,
+  slowReads: SlowReads,
 ): Promise<{ readonly tx: TransactionBuffer; readonly value: T; readonly run: Footprint }> {
   const limit = new TimeLimit(
     scope.core,
@@ -171,6 +174,7 @@ async function runUntilValid<T>(
     }
     tx.isOpen = false;
     const run = footprintOf(tx);
+    slowReads.addRun(tx.reads.size, run.writes.length);
     let conflict: Conflict | undefined;
     if ('value' in end) {
       conflict = await finish(scope, tx, run, contender, limit.next(), receipt);

@@ -46,7 +46,7 @@ import { Step } from './step.ts';
 import type { Tickets } from './tickets.ts';
 
 export const SNAPSHOT_ADVICE =
-  'to read a larger snapshot, take a backup and run `flotilla dump --from-backup DEST`';
+  'to read more as of one instant, use db.snapshot() or `flotilla dump --snapshot`';
 
 const TOO_LARGE =
   `the transaction examines more than ${transactionLimits.examinedRecords} records or 16 MiB in one group, ` +
