@@ -54,6 +54,8 @@ interface RangeWrite<Note> extends Span {
  * starts synchronously (decision 208).
  */
 export class CallOrder<Note> {
+  /** The number of writes that it has accepted, apart from those that have joined another. */
+  writeCount = 0;
   #lastTurns = new Map<string, Turn<Note>>();
   readonly #rangeWrites: RangeWrite<Note>[] = [];
   readonly #onBusy: (isBusy: boolean) => void;
@@ -104,6 +106,7 @@ export class CallOrder<Note> {
 
   #enqueue(target: string | string[] | Span, isWrite: boolean): Call<Note> {
     if (this.#calls++ === 0) this.#onBusy(true);
+    if (isWrite) this.writeCount++;
     const number = ++this.#lastNumber;
     if (number % MAP_CALLS_MAX === 0 && this.#lastTurns.size < MAP_CALLS_MAX)
       this.#lastTurns = new Map(this.#lastTurns);

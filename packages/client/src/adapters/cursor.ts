@@ -1,8 +1,8 @@
 import type { ScanRange } from '../calls/ranges.ts';
+import type { Snapshot } from '../snapshots/snapshot.ts';
 import type { KeyInfo, KeyRecord } from '../values.ts';
 import { explained } from './errors.ts';
 import { referenceIn } from './part-layout.ts';
-import type { Records } from './records.ts';
 import { type StoredRange, startsWith } from './shared.ts';
 
 export interface CursorOptions {
@@ -12,23 +12,31 @@ export interface CursorOptions {
   readonly values: boolean;
 }
 
-type Source = Pick<Records<unknown>, 'db' | 'parts' | 'hasParts' | 'withoutParts' | 'resolve'>;
+/** The records of an adapter: the current ones, or those of a snapshot. */
+export interface CursorSource {
+  readonly db: Pick<Snapshot, 'scan' | 'keys'>;
+  readonly parts: { readonly range: StoredRange };
+  hasParts: boolean;
+  withoutParts(range: StoredRange): StoredRange[];
+  resolve(record: KeyRecord): Promise<Uint8Array | undefined>;
+}
+
 type Convert<T> = (record: KeyInfo, value: Uint8Array | undefined) => T;
 
 /** Reads the entries of a range. It skips the reserved keys, and loads a large value only when that is next. */
 export class Cursor<T> {
-  readonly #ready: Promise<Source>;
+  readonly #ready: Promise<CursorSource>;
   readonly #range: StoredRange;
   readonly #options: CursorOptions;
   readonly #convert: Convert<T>;
-  #source: Source | undefined;
+  #source: CursorSource | undefined;
   #sections: StoredRange[] = [];
   #scan: AsyncGenerator<KeyInfo | KeyRecord, void, undefined> | undefined;
   #remaining: number;
   /** A scan ends when it fails, which a caller that tries again must not take for the end of the range. */
   #failure: Error | undefined;
 
-  constructor(ready: Promise<Source>, range: StoredRange, options: CursorOptions, convert: Convert<T>) {
+  constructor(ready: Promise<CursorSource>, range: StoredRange, options: CursorOptions, convert: Convert<T>) {
     // `next` reports the error, but may never be called.
     ready.catch(() => {});
     this.#ready = ready;
@@ -75,7 +83,7 @@ export class Cursor<T> {
     await this.#scan?.return();
   }
 
-  #begin(source: Source, after?: Uint8Array): Source {
+  #begin(source: CursorSource, after?: Uint8Array): CursorSource {
     this.#source = source;
     this.#sections = source.hasParts ? source.withoutParts(this.#range) : [this.#range];
     if (this.#options.reverse) this.#sections.reverse();
@@ -87,7 +95,7 @@ export class Cursor<T> {
     return source;
   }
 
-  #openSection({ db }: Source, after?: Uint8Array): void {
+  #openSection({ db }: CursorSource, after?: Uint8Array): void {
     const { reverse, limit, values } = this.#options;
     const section = this.#sections.shift();
     const range: ScanRange = {

@@ -112,6 +112,16 @@ export class Entries<V extends Bytes> {
     return this.#order.run(spanOf(range), false, () => Promise.resolve(this.#records));
   }
 
+  /** Runs an action after all earlier calls, and before all later ones. It counts as a write. */
+  exclusively<T>(action: (records: Records<V>) => Promise<T>): Promise<T> {
+    return this.#order.run(spanOf(this.range), true, () => action(this.#records));
+  }
+
+  /** Increases with the first write after `exclusively`. */
+  get writeCount(): number {
+    return this.#order.writeCount;
+  }
+
   /** Waits for the earlier calls, and collects unused parts. Further calls remain possible. */
   async close(): Promise<void> {
     await this.#orderOnceUsed?.ended(spanOf(this.range));

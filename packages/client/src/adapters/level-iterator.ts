@@ -2,6 +2,7 @@ import { AbstractIterator } from 'abstract-level';
 import { Cursor } from './cursor.ts';
 import type { Entries } from './entries.ts';
 import type { LevelKeys, LevelRange } from './level-keys.ts';
+import type { IteratorSnapshot, LevelSnapshots } from './level-snapshots.ts';
 import { PART_BYTES } from './part-layout.ts';
 import type { StoredRange } from './shared.ts';
 
@@ -12,19 +13,28 @@ export interface IteratorOptions extends LevelRange {
 
 type Entry = [key: Uint8Array | undefined, value: Uint8Array | undefined];
 
-/** Reads a cursor, and starts another after each seek. */
+/** Reads a cursor, and starts another after each seek. With `snapshots`, all its cursors read the same snapshot. */
 export class LevelIterator extends AbstractIterator<object, Uint8Array, Uint8Array> {
   readonly #entries: Entries<Uint8Array>;
   readonly #keys: LevelKeys;
   readonly #options: IteratorOptions;
+  readonly #snapshot: IteratorSnapshot | undefined;
   #cursor: Cursor<Entry> | undefined;
 
-  constructor(level: object, entries: Entries<Uint8Array>, keys: LevelKeys, options: IteratorOptions) {
+  constructor(
+    level: object,
+    entries: Entries<Uint8Array>,
+    keys: LevelKeys,
+    options: IteratorOptions,
+    snapshots: LevelSnapshots | undefined,
+  ) {
     super(level, options);
     this.#entries = entries;
     this.#keys = keys;
     this.#options = options;
-    this.#start(keys.range(options));
+    const range = keys.range(options);
+    this.#snapshot = range && snapshots?.take();
+    this.#start(range);
   }
 
   _next(): Promise<Entry | undefined> {
@@ -44,20 +54,23 @@ export class LevelIterator extends AbstractIterator<object, Uint8Array, Uint8Arr
   }
 
   _seek(target: Uint8Array): void {
-    void this._close();
+    void this.#cursor?.close();
     this.#start(this.#keys.rangeFrom(target, this.#options));
   }
 
   async _close(): Promise<void> {
     await this.#cursor?.close();
+    await this.#snapshot?.release();
   }
 
   #start(range: StoredRange | undefined): void {
     this.#cursor =
       range &&
-      new Cursor<Entry>(this.#entries.afterWrites(range), range, this.#options, ({ keyBytes }, value) => [
-        this.#options.keys ? this.#keys.visible(keyBytes) : undefined,
-        value,
-      ]);
+      new Cursor<Entry>(
+        this.#snapshot?.ready ?? this.#entries.afterWrites(range),
+        range,
+        this.#options,
+        ({ keyBytes }, value) => [this.#options.keys ? this.#keys.visible(keyBytes) : undefined, value],
+      );
   }
 }
