@@ -305,6 +305,24 @@ export const metricAreas: readonly MetricArea[] = [
       ({ stats }) => stats.watches?.historyBytes ?? 0,
     ],
   ]),
+  area('Snapshot reads', [
+    [
+      'read_snapshots_open',
+      "Clients' open snapshots, counted once for each group that this store serves them from.",
+      ({ stats }) => stats.pins?.open ?? 0,
+    ],
+    [
+      'read_snapshot_image_bytes',
+      'Memory of the overwritten records that this store keeps for them.',
+      ({ stats }) => stats.pins?.imageBytes ?? 0,
+    ],
+    [
+      'read_snapshots_lost_total',
+      'Those that this store has ended before their clients closed them.',
+      ({ stats }) => [...(stats.pins?.lost ?? [])],
+      'reason',
+    ],
+  ]),
   area('Backups', [
     [
       'backup_last_success_timestamp_seconds',
