@@ -92,6 +92,7 @@ const unavailableCodes: readonly string[] = [
   'FLOTILLA_OVERLOADED',
   'FLOTILLA_CLOSED',
   'FLOTILLA_CLUSTER_CLOSED',
+  'FLOTILLA_SNAPSHOT_LOST',
 ];
 
 function exitCodeOf(error: Coded): ExitCode {

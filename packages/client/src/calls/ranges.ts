@@ -23,7 +23,7 @@ import {
   textOf,
   wholeNumber,
 } from '../values.ts';
-import type { ReadScope, Scope } from './scope.ts';
+import type { ReadScope } from './scope.ts';
 
 /** Calls that read a range of keys. */
 
@@ -143,7 +143,7 @@ export interface Expiry {
 
 /** Scans the range of one key, because a get does not report the TTL. */
 export async function expiryOf(
-  { core, keys }: Scope,
+  { core, keys }: ReadScope,
   key: Bytes,
   options: ReadOptions,
 ): Promise<Expiry | undefined> {

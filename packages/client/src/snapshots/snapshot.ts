@@ -3,7 +3,7 @@ import { spanContains } from '@flotilla/wire/internal/extent';
 import { pinLimits } from '@flotilla/wire/internal/pins';
 import { getMany, listOf } from '../calls/many-keys.ts';
 import { admitted } from '../calls/pending.ts';
-import { count, rangeOf, type ScanRange, scan, scanKeys } from '../calls/ranges.ts';
+import { count, type Expiry, expiryOf, rangeOf, type ScanRange, scan, scanKeys } from '../calls/ranges.ts';
 import { asScan, type Scan } from '../calls/scan.ts';
 import type { ReadScope, Scope } from '../calls/scope.ts';
 import { failure, isEmptyRange } from '../core/index.ts';
@@ -136,6 +136,14 @@ export class Snapshot implements AsyncDisposable {
   count(options: SnapshotRange = {}): Promise<number> {
     const counted = admitted(this.#scope.core, async () => await count(this.#pinned, this.#checked(options)));
     return traced(this.#scope, 'count', counted, options?.prefix);
+  }
+
+  /**
+   * Returns when a record expires, for `flotilla dump`.
+   * @internal
+   */
+  expiry(key: Bytes): Promise<Expiry | undefined> {
+    return admitted(this.#scope.core, () => expiryOf(this.#pinned, key, {}));
   }
 
   /** Frees the snapshot's memory in the stores. Pending and later reads fail with `ClosedError`. Closing it again does nothing. */

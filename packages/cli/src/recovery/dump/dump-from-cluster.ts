@@ -1,12 +1,7 @@
 import type { Db, KeyRecord, ReadOptions, SavedRecord } from '@flotilla/client';
-import { IncompleteValues, withoutUnownedParts } from '../../data/transfer/large-values.ts';
-import { dumpFields } from '../../data/transfer/record.ts';
 import type { Context } from '../../framework/command-spec.ts';
 import { failureOf } from '../../framework/failure.ts';
-
-/** The expiry times of one batch are read concurrently. */
-const BATCH_RECORDS = 512;
-const BATCH_BYTES = 4 * 1024 * 1024;
+import { endOf, RecordPrinter } from './record-printer.ts';
 
 /** Scans with TTLs. If a store is too old to report them, continues without. */
 async function* dumpedRecords(
@@ -26,10 +21,6 @@ async function* dumpedRecords(
     output.warn(message);
     yield* database.scan({ prefix, ...(after === undefined ? {} : { after }), ...globals.read });
   }
-}
-
-function endOf(ttl: number | undefined, now: number): number {
-  return ttl !== undefined && Number.isFinite(ttl) ? now + ttl : 0;
 }
 
 /** Reads a value and its TTL atomically. This asks every shard, and the expiry is early by up to the duration of the call. */
@@ -68,26 +59,7 @@ async function withExpiry(
 /** Prints the records of a prefix in key order. */
 export async function dumpFromCluster(database: Db, prefix: Uint8Array, context: Context): Promise<void> {
   const { output, globals } = context;
-  const batch: KeyRecord[] = [];
-  const incomplete = new IncompleteValues();
-  const isDumped = withoutUnownedParts();
-  let bytes = 0;
-  const print = async (): Promise<void> => {
-    bytes = 0;
-    const records = await Promise.all(
-      batch.splice(0).map((each) => withExpiry(database, each, globals.read)),
-    );
-    for (const record of records) {
-      if (record === undefined || !isDumped(record.key)) continue;
-      incomplete.add(record.key, record.value, record.expiresAt);
-      await output.value(dumpFields(record));
-    }
-  };
-  for await (const record of dumpedRecords(database, prefix, context)) {
-    bytes += record.value.length;
-    if (batch.push(record) === BATCH_RECORDS || bytes >= BATCH_BYTES) await print();
-    if (output.closed) return;
-  }
-  await print();
-  incomplete.checkDump();
+  const printer = new RecordPrinter(output, (record) => withExpiry(database, record, globals.read));
+  await printer.print(dumpedRecords(database, prefix, context));
+  printer.checkLargeValues();
 }

@@ -15,6 +15,7 @@ import { bytesOfArgument } from '../../framework/text/bytes.ts';
 import { Progress } from '../../framework/text/progress.ts';
 import { sourceFlags } from '../source/source-flags.ts';
 import { dumpFromCluster } from './dump-from-cluster.ts';
+import { dumpFromSnapshot } from './dump-from-snapshot.ts';
 
 /** Bulk import and export. */
 
@@ -254,12 +255,22 @@ const load = defineCommand({
   },
 });
 
+function checkSnapshotSource(otherSource: string | undefined, readLevel: string): void {
+  if (otherSource !== undefined)
+    throw new CommandFailure(
+      '--snapshot reads a running cluster, but --from-disk and --from-backup read files: use one of them',
+    );
+  if (readLevel !== 'linearizable')
+    throw new CommandFailure(`--snapshot reads from the leaders: omit --read ${readLevel}`);
+}
+
 const dump = defineCommand({
   usage: 'dump [prefix]',
   summary: 'export the records with a key prefix as JSON Lines, for load',
-  examples: ['dump user: > users.jsonl', 'dump "" | gzip > everything.jsonl.gz'],
+  examples: ['dump user: > users.jsonl', 'dump "" --snapshot | gzip > everything.jsonl.gz'],
   flags: {
     hex: ['--hex', 'the prefix is hexadecimal'],
+    snapshot: ['--snapshot', 'export the state of one instant; holds all writes for a moment at the start'],
     fromDisk: [
       '--from-disk <dir>',
       'read the data directory of a stopped store; the prefix is then optional',
@@ -274,6 +285,7 @@ const dump = defineCommand({
   async run(context, args, options) {
     const { output, globals } = context;
     const prefix = bytesOfArgument(args[0] ?? '', 'the prefix', options.hex);
+    if (options.snapshot) checkSnapshotSource(options.fromDisk ?? options.fromBackup, globals.read.read);
     if (options.fromBackup === undefined) rejectFlags(options, sourceFlags, 'needs --from-backup DEST');
     else if (options.fromDisk !== undefined)
       throw new CommandFailure('--from-backup and --from-disk both select the source: use one of them');
@@ -289,7 +301,8 @@ const dump = defineCommand({
     if (args.length === 0)
       throw new CommandFailure('missing required argument \'prefix\': use "" for all keys');
     const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : LOAD_TIMEOUT_MS);
-    await dumpFromCluster(database, prefix, context);
+    if (options.snapshot) await dumpFromSnapshot(database, prefix, output);
+    else await dumpFromCluster(database, prefix, context);
   },
 });
 
