@@ -40,6 +40,7 @@ import { ResourceSamples } from './resources.ts';
 import { restingCluster } from './resting-cluster.ts';
 import { scanningTransactions } from './scanning-transactions.ts';
 import { shellActivities } from './shell-activities.ts';
+import { snapshotReads } from './snapshots.ts';
 import { Standby } from './standby.ts';
 import { Levels } from './steady/levels.ts';
 import { requestsToGateway, requestsToStore, storeFiller } from './steady/requests.ts';
@@ -129,6 +130,7 @@ function allActivities(): [string, Activity][] {
     ...shellActivities,
     ...typedActivities,
     'Keyv and Level': keyvAndLevel,
+    'snapshot reads': snapshotReads,
     'cached scans': cachedScans,
     'scanning transactions': scanningTransactions,
     'a placed prefix': placedPrefix,
