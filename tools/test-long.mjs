@@ -108,6 +108,20 @@ const suites = {
       'off',
     ),
   ],
+  // Snapshots of the bank, mostly on slow disks. Small clusters keep the seeds short.
+  snapshots: [
+    bootstrap(
+      sim,
+      '--seed',
+      seed,
+      ...'--seeds 500 --workload snapshot --seconds 2 --moves 400 --stores 3 --groups 2 --clients 2 --think 40'.split(
+        ' ',
+      ),
+      ...'--tables off --tiering 0 --evidence 0 --repair 0 --learners 0 --regions 0 --progress off'.split(
+        ' ',
+      ),
+    ),
+  ],
   // With two voters, a quorum needs both. With five, the leader and one follower are still a minority.
   'two-voters': [
     bootstrap(

@@ -17,6 +17,7 @@ const sample = [
   'progress-backup-keeps-its-marks',
   'progress-expired-records-deadlock',
   'range-cache-misses-writes',
+  'snapshot-omits-intents',
   'tier-offload-any-version',
   'tier-command-on-a-stub',
   'tier-collect-without-events',

@@ -44,6 +44,16 @@ test('transactions, watches and backups keep their guarantees through faults, mo
   expect(missing).toEqual([]);
 });
 
+test('snapshots are right or lost through faults, moves and splits', () => {
+  const missing = uncovered(FIRST, ['readSnapshots', 'lostSnapshots', 'moves', 'splits'], (seed) => {
+    const layout = layoutOfSeed(seed);
+    const shape = { seconds: 2, stores: 3, groups: 2, clients: 2, movesMs: 400, thinkMs: 40 };
+    const { coordination, moves, splits } = run({ seed, layout, workload: 'snapshot', ...shape });
+    return { ...coordination, moves: moves.done, splits: splits?.done ?? 0 };
+  });
+  expect(missing).toEqual([]);
+});
+
 test('a seed determines every event of a run with client crashes', () => {
   const options = { seed: FIRST, workload: 'coordination', seconds: 2 } as const;
   expect(run(options).hash).toBe(run(options).hash);

@@ -104,6 +104,11 @@ export function formatCoordination(counts: ReportedCounts): string {
     `${counts.watchEvents} watch events (${counts.resumedWatches} resumptions, ${counts.expiredWatches ?? 0} expired)`,
     `${counts.backups} backups (${counts.backupIntents} intents in them, ${counts.failedBackups} more failed)`,
     `${counts.points ?? 0} restore points`,
+    ...(counts.readSnapshots
+      ? [
+          `${counts.readSnapshots} snapshots read (${counts.lostSnapshots} more lost, ${counts.unopenedSnapshots} not opened)`,
+        ]
+      : []),
     `${counts.clientCrashes} client crashes`,
     `${counts.clientPauses} client pauses`,
   ].join(', ');

@@ -28,6 +28,8 @@ export interface ClusterOptions {
   readonly checkpointMs?: number | undefined;
   readonly hasTinyTables?: SimStoreOptions['hasTinyTables'];
   readonly verifiesCache?: SimStoreOptions['verifiesCache'];
+  /** The mean time of a disk's sync. Default: derived from the seed. */
+  readonly syncMs?: number | undefined;
   readonly sabotage?: DiskSabotage | undefined;
   /** Spreads the stores over this many zones, in turn. Default: none. */
   readonly zones?: number | undefined;
@@ -69,7 +71,7 @@ export class SimCluster {
     const ids = Array.from({ length: options.stores }, (_, at) => `s${at + 1}`);
     const initialStores = ids.slice(0, this.replicas);
     const random = this.world.random.fork('machines');
-    const syncMs = [0.02, 0.3, 2][random.below(3)] as number;
+    const syncMs = options.syncMs ?? ([0.02, 0.3, 2][random.below(3)] as number);
     const jitterMs = 0.05 + random.unit() * 2;
     const diskOf = (factor: number): DiskQuality => ({
       syncMs: syncMs * factor,

@@ -40,7 +40,9 @@ async function runSeeds(options: SimOptions): Promise<void> {
   const finish = (): never => {
     isOver = true;
     if (options.seeds > 1) printTotals();
-    process.exit(totals.failed > 0 ? 1 : 0);
+    const shortfall = totals.shortfall();
+    if (shortfall !== undefined) console.error(shortfall);
+    process.exit(totals.failed > 0 || shortfall !== undefined ? 1 : 0);
   };
   const onResult = (at: number, run: SeedRun): void => {
     if (isOver) return;

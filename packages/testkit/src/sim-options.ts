@@ -15,8 +15,8 @@ const usage = `usage: ${simCommand} [options]
   --seed N      first seed (default: from the clock)
   --seeds N     number of consecutive seeds (default 1)
   --seconds S   simulated seconds of load and faults per seed (default 30)
-  --workload W  plain (default): calls outside transactions; coordination: a mix of ${workloads.slice(2).join(', ')};
-                or one of those
+  --workload W  plain (default): calls outside transactions; coordination: a mix of ${workloads.slice(2, -1).join(', ')};
+                one of those; or snapshot
   --layout L    hash or range (default: range in a third of the seeds, or hash with --doublings)
   --progress P  on (default): each seed also checks that, without faults, transactions and pairs of operator actions end
                 promptly; only: just that run, which ignores the options for load and faults; off

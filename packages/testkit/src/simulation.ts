@@ -114,6 +114,8 @@ export interface SimulationResult {
 }
 
 const TRACE_EVENTS = 30;
+/** On faster disks, a snapshot rarely meets a transaction that is committed but not yet installed. */
+const SLOW_SYNC_MS = 4;
 /** Interval between operations that start, end or pause moves, as a multiple of `movesMs`. */
 const SHUFFLE_INTERVAL_FACTOR = 1.5;
 /**
@@ -202,6 +204,7 @@ class Simulation {
       ...shape,
       layout: shape.ranges === undefined ? 'hash' : 'range',
       hasTinyTables: true,
+      syncMs: options.workload === 'snapshot' && options.seed % 4 !== 0 ? SLOW_SYNC_MS : undefined,
       regions: regionsOf(shape, options.clients),
       tuning: {
         logKeepBytes: shape.logKeepBytes,
@@ -374,7 +377,7 @@ class Simulation {
     const { clients = CLIENTS, workersPerClient = CALLERS, sabotage } = this.#options;
     const { thinkMs, bursts } = this.#schedule.shape;
     const few = sequentialKeySpace(this.#schedule.shape);
-    this.#workers.push(...(this.#coordination?.startBackups() ?? []));
+    this.#workers.push(...(this.#coordination?.startCopiers() ?? []));
     for (let number = 1; number <= clients; number++) {
       if (this.#coordination !== undefined) {
         this.#workers.push(this.#coordination.startClient(`c${number}`, workersPerClient, thinkMs));

@@ -25,6 +25,9 @@ const names = [
 
 /** Columns in the fault table. */
 const COLUMNS = 4;
+/** The faults of a few seeds can prevent most snapshots. */
+const SNAPSHOT_SEEDS_MIN = 20;
+const SNAPSHOT_SHARE_MIN = 0.5;
 
 /** Aggregate stats over many seeds. */
 export class Totals {
@@ -72,6 +75,14 @@ export class Totals {
     this.#add('constrained', result.regions?.constrained ?? 0);
     for (const [kind, count] of Object.entries(result.faultCounts ?? {})) add(this.#faults, kind, count);
     for (const [point, count] of Object.entries(result.rare ?? {})) add(this.#failpoints, point, count);
+  }
+
+  /** Describes a run of many seeds that has checked too few snapshots to be a test of them. */
+  shortfall(): string | undefined {
+    const { readSnapshots, lostSnapshots, unopenedSnapshots } = this.#coordination;
+    const attempts = readSnapshots + lostSnapshots + unopenedSnapshots;
+    if (this.#seeds < SNAPSHOT_SEEDS_MIN || readSnapshots >= SNAPSHOT_SHARE_MIN * attempts) return undefined;
+    return `only ${readSnapshots} of ${attempts} snapshots were read, and at least ${100 * SNAPSHOT_SHARE_MIN}% must be`;
   }
 
   words(realMs: number): string {

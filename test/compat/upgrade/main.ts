@@ -10,7 +10,7 @@ import { Cluster } from '../../support/process/cluster.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll } from '../../support/process/running.ts';
 import { LIBRARY_SINCE } from '../fixture/library.ts';
-import { describeRelease, installRelease, recordedReleases } from '../releases.ts';
+import { compareVersions, describeRelease, installRelease, recordedReleases } from '../releases.ts';
 import { CheckedLoad } from './checked-load.ts';
 import { CheckedLocks } from './checked-locks.ts';
 import { CheckedTransfers } from './checked-transfers.ts';
@@ -42,6 +42,7 @@ import {
 } from './operations.ts';
 import { REGIONS, usePlacedPrefixes } from './placed-prefixes.ts';
 import { expectRefusedByRanges } from './range-refusals.ts';
+import { openSnapshotsDuringUpgrade, SNAPSHOTS_SINCE } from './snapshots.ts';
 
 const { values } = parseArgs({
   options: {
@@ -226,6 +227,12 @@ async function upgradeDuringSplit(cluster: Cluster, release: Checkout): Promise<
   progress(`${await upgradeOpenSplit(cluster, release, seed)} requests, none failed, linearizable`);
 }
 
+async function snapshotsDuringUpgrade(cluster: Cluster, release: Checkout): Promise<void> {
+  if (compareVersions(release.name, SNAPSHOTS_SINCE) >= 0) return;
+  progress(`open snapshots while stores of ${release.name} lead`);
+  await openSnapshotsDuringUpgrade(cluster, release);
+}
+
 async function libraryUpgrade(_: Cluster, { name }: Checkout): Promise<void> {
   if (!recordedReleases(LIBRARY_SINCE).includes(name)) return;
   progress(`upgrade a library cluster of ${name}`);
@@ -239,6 +246,7 @@ const scenarios = [
   oldClientWithPlacement,
   oldVersionOnRanges,
   upgradeDuringSplit,
+  snapshotsDuringUpgrade,
   archiveThroughDoublings,
   libraryUpgrade,
 ].filter(({ name }) => name === (values.scenario ?? name));

@@ -19,6 +19,7 @@ import {
   writeReadHead,
   writeWriteHead,
 } from '@flotilla/wire';
+import { PinStep, pinId, pinRequest } from '@flotilla/wire/internal/pins';
 import { HostCluster, type HostStore } from '../../host/cluster.ts';
 import type { Sent } from '../../host/fake-links.ts';
 import { ClusterFixture } from '../../support/store/cluster.ts';
@@ -64,6 +65,7 @@ const hello = {
 } as const;
 
 const key = utf8Encode('key');
+const PIN_ID = '0a'.repeat(10);
 const shard = new Xxh64().hash(key) % SHARDS;
 const encodeControl = (method: string, params: object): Uint8Array =>
   new PlainControlCodec().encode({ method, params } as never);
@@ -112,6 +114,28 @@ const clientFrames: Target = {
     framed(FrameKind.read, (out) => {
       const level = ReadLevel.linearizable;
       writeReadHead(out, { request: 2, gid: 1, level, maxAgeMs: 0, timeLeftMs: 5_000, count: 1 });
+      writeRead(out, { ...emptyRead(), shard, epoch: 1, key });
+    }),
+    ...[
+      { step: PinStep.pause, prefixes: [key], holdMs: 1 },
+      { step: PinStep.confirm, prefixes: [key], committed: [] },
+    ].map((action) =>
+      framed(FrameKind.pin, (out) => {
+        out.u32(6);
+        out.u32(1);
+        pinRequest.write(out, { id: PIN_ID, action });
+      }),
+    ),
+    framed(FrameKind.pinnedRead, (out) => {
+      writeReadHead(out, {
+        request: 7,
+        gid: 1,
+        level: ReadLevel.stale,
+        maxAgeMs: 0,
+        timeLeftMs: 5_000,
+        count: 1,
+      });
+      pinId.write(out, PIN_ID);
       writeRead(out, { ...emptyRead(), shard, epoch: 1, key });
     }),
     framed(FrameKind.admin, (out) => writeAdmin(out, 3, encodeControl('status', {}))),

@@ -19,6 +19,7 @@ import { rangeCache } from './range-cache.ts';
 import { repairs } from './repair.ts';
 import type { Sabotage } from './sabotage.ts';
 import { sessions } from './sessions.ts';
+import { snapshots } from './snapshots.ts';
 import { standby } from './standby.ts';
 import { stateEngine } from './state-engine.ts';
 import { tiering } from './tiering.ts';
@@ -50,6 +51,7 @@ export const sabotages: readonly Sabotage[] = [
   ...rangeCache,
   ...watches,
   ...backups,
+  ...snapshots,
   ...standby,
   ...tiering,
   ...locks,

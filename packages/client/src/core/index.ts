@@ -19,6 +19,8 @@ export { type BulkWrite, WriteMany } from './operations/write-many.ts';
 export { type ClientOptions, type ClientPorts, type Settings, settingsOf } from './options.ts';
 export { conflictDelayMs } from './retry/backoff.ts';
 export { Routes } from './routing/routes.ts';
+export { SnapshotOpening } from './snapshots/opening.ts';
+export type { PinnedReads } from './snapshots/pinned-reads.ts';
 export { type Conflict, TransactionCommit } from './transactions/commit.ts';
 export { Contender, type Footprint } from './transactions/contender.ts';
 export {

@@ -69,7 +69,7 @@ export class Snapshot implements AsyncDisposable {
 
   /** @internal */
   static async open(scope: Scope, options: SnapshotOptions): Promise<Snapshot> {
-    const prefixes = prefixesOf(options).map((prefix) => {
+    const prefixes = Array.from(prefixesOf(options), (prefix) => {
       if (prefix === undefined)
         throw new InvalidArgumentError('a prefix must be a string or bytes, not undefined');
       return new Uint8Array(scope.keys.range({ prefix }).prefix ?? EMPTY_BYTES);

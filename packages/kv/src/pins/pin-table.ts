@@ -1,17 +1,21 @@
 import { assert, binaryText, EMPTY_BYTES, groupBy, must, prefixEnd } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
-import { type Attempt, foldWrites, type TransactionWrite } from '@flotilla/wire';
+import { foldWrites, RestorePhase, type TransactionWrite } from '@flotilla/wire';
 import { spansOverlap } from '@flotilla/wire/internal/extent';
-import type { PinReport } from '@flotilla/wire/internal/pins';
+import type { PinReport, Positions } from '@flotilla/wire/internal/pins';
 import type { GroupRecord } from '../group/group-record.ts';
 import type { Purge } from '../moves/purge.ts';
 import { keyUnder } from '../records/keys.ts';
 import { encodeRecord, recordCreateVersion, recordExpiresAt } from '../records/record-format.ts';
+import { readMarker } from '../restore/marker.ts';
 import { type Shard, ShardState } from '../shards/shard.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
+import { storedDepth } from '../split/split-points.ts';
+import { readStandbyMarker } from '../standby/marker.ts';
 import { SystemItemType } from '../system/system-format.ts';
 import type { SystemItems } from '../system/system-items.ts';
 import { valueOrPlaceholder } from '../tiering/stub.ts';
+import type { Intent } from '../transactions/shard-transactions.ts';
 import { rangeSpan } from '../transactions/spans.ts';
 import { idOf, prepareIn } from '../transactions/transaction-table.ts';
 import { Pin } from './pin.ts';
@@ -35,40 +39,54 @@ export class PinTable {
   }
 
   get hasClosedShard(): boolean {
-    return this.#serving().some(({ isClosed }) => isClosed);
+    return this.#options.shards.known.some(({ isClosed }) => isClosed);
   }
 
   /** Every change of a record, an intent or a decision advances the revision of its shard. */
-  positions(): PinReport['shards'] {
-    return this.#serving().map(({ number, depth, epoch, revision }) => ({
-      shard: number,
-      depth,
-      epoch,
-      revision,
-    }));
+  positions(): Positions {
+    const { known } = this.#options.shards;
+    return {
+      shards: this.#readable().map((shard) => {
+        const { number, state, depth, epoch, revision, moveId } = shard;
+        const isFrozen = state === ShardState.frozen;
+        return {
+          shard: number,
+          depth: isFrozen ? storedDepth(this.#options.store, shard) : depth,
+          epoch,
+          revision,
+          frozenBy: isFrozen ? moveId : 0,
+        };
+      }),
+      imports: known
+        .filter(({ state }) => state === ShardState.importing)
+        .map(({ number, moveId }) => ({ shard: number, moveId })),
+    };
   }
 
-  /** Lists the intents that write a key of the prefixes, and all decisions. */
+  /** Lists the intents that may write a key of the prefixes, and all decisions. */
   transactions(prefixes: readonly Uint8Array[]): Pick<PinReport, 'intents' | 'decisions'> {
     const spans = prefixes.map((prefix) => rangeSpan(prefix, prefixEnd(prefix)));
-    const tables = this.#serving().flatMap(({ transactions }) => transactions ?? []);
-    const intents = tables
-      .flatMap((table) => [...table.intents.values()])
-      .filter(({ exclusive }) => spans.some((span) => exclusive.overlaps(span)));
-    const decisions = tables.flatMap((table) => [...table.decisions.values()]);
+    const hashes = (idsOf: (shard: Shard) => Uint8Array[]): string[] => [
+      ...new Set(this.#readable().flatMap((shard) => idsOf(shard).map((id) => this.#hashOf(id)))),
+    ];
     return {
-      intents: [...new Set(intents.map(({ attempt }) => this.#hashOf(attempt)))],
-      decisions: decisions.map(({ attempt }) => this.#hashOf(attempt)),
+      intents: hashes((shard) =>
+        this.#intentIds(shard, ({ exclusive }) => spans.some((span) => exclusive.overlaps(span))),
+      ),
+      decisions: hashes((shard) => this.#decisionIds(shard)),
     };
   }
 
   /** Pins the applied state, with the writes of the `committed` intents. Records expire by `logTime`, unless a shard is ahead of it. */
   open(prefixes: readonly Uint8Array[], committed: readonly string[], logTime: number): Pin {
     const { store, group, shards, purge } = this.#options;
-    const pin = new Pin(prefixes);
+    const pin = new Pin(prefixes, this.positions());
     const hashes = new Set(committed);
-    const wanted = this.#serving().filter((shard) =>
-      pin.spans.some((span) => spansOverlap(span, shards.extentOf(shard))),
+    // A frozen shard does not know its extent.
+    const wanted = this.#readable().filter(
+      (shard) =>
+        shard.state === ShardState.frozen ||
+        pin.spans.some((span) => spansOverlap(span, shards.extentOf(shard))),
     );
     for (const shard of wanted) {
       const copy = new PinnedCopy(store, shard, Math.max(logTime, group.timeOf(shard)), pin);
@@ -97,22 +115,49 @@ export class PinTable {
     return [...copies].some(([number, { generation }]) => !this.#options.shards.uses(number, generation));
   }
 
-  #serving(): Shard[] {
-    return this.#options.shards.known.filter(({ state }) => state === ShardState.serving);
+  /** A frozen copy is current until its target activates it. During a rebalancing, some shard is nearly always frozen. */
+  #readable(): Shard[] {
+    const { shards, items } = this.#options;
+    return shards.known.filter(
+      (shard) =>
+        shard.state === ShardState.serving || (shard.state === ShardState.frozen && !wasClosed(items, shard)),
+    );
   }
 
-  #hashOf(attempt: Attempt): string {
+  #hashOf(id: Uint8Array): string {
     const { hasher } = this.#options;
-    hasher.hash(idOf(attempt));
+    hasher.hash(id);
     return [hasher.high, hasher.low].map((half) => (half >>> 0).toString(16).padStart(8, '0')).join('');
+  }
+
+  /** A frozen shard has no index of its transactions, so the filter does not apply to it. */
+  #intentIds(shard: Shard, isWanted: (intent: Intent) => boolean = () => true): Uint8Array[] {
+    if (shard.state === ShardState.frozen) return this.#storedIds(shard, SystemItemType.intent);
+    return [...(shard.transactions?.intents.values() ?? [])]
+      .filter(isWanted)
+      .map(({ attempt }) => idOf(attempt));
+  }
+
+  #decisionIds(shard: Shard): Uint8Array[] {
+    if (shard.state === ShardState.frozen) return this.#storedIds(shard, SystemItemType.decision);
+    return [...(shard.transactions?.decisions.values() ?? [])].map(({ attempt }) => idOf(attempt));
+  }
+
+  #storedIds(shard: Shard, type: SystemItemType): Uint8Array[] {
+    const ids: Uint8Array[] = [];
+    this.#options.items.scan(shard, type, EMPTY_BYTES, (id) => {
+      ids.push(new Uint8Array(id));
+      return true;
+    });
+    return ids;
   }
 
   /** By key. Several intents share a key only if all of them increment it. */
   #committedWrites(shard: Shard, committed: ReadonlySet<string>): Map<string, TransactionWrite[]> {
-    const writes = [...(shard.transactions?.intents.values() ?? [])]
-      .filter(({ attempt }) => committed.has(this.#hashOf(attempt)))
-      .flatMap(({ attempt }) => {
-        const payload = this.#options.items.get(shard, SystemItemType.intent, idOf(attempt));
+    const writes = this.#intentIds(shard)
+      .filter((id) => committed.has(this.#hashOf(id)))
+      .flatMap((id) => {
+        const payload = this.#options.items.get(shard, SystemItemType.intent, id);
         return prepareIn(new Uint8Array(must(payload, 'the stored intent'))).part.writes;
       });
     return groupBy(writes, ({ key }) => binaryText(key));
@@ -141,4 +186,10 @@ export class PinTable {
       result.value,
     );
   }
+}
+
+/** Like `Shard.isClosed`, whose fields a freeze clears. */
+function wasClosed(items: SystemItems, shard: Shard): boolean {
+  const phase = readMarker(items, shard)?.phase ?? RestorePhase.finished;
+  return phase !== RestorePhase.finished || readStandbyMarker(items, shard)?.role === 'demoted';
 }

@@ -10,6 +10,7 @@ import {
   writeStatus,
 } from '@flotilla/wire';
 import { type KeySpan, spanContains } from '@flotilla/wire/internal/extent';
+import type { Positions } from '@flotilla/wire/internal/pins';
 import { executeCount } from '../commands/count.ts';
 import { executeScan, type ReadContext } from '../commands/shard-reads.ts';
 import { keyUnder } from '../records/keys.ts';
@@ -24,9 +25,12 @@ export class Pin implements PinScope {
   readonly spans: readonly KeySpan[];
   /** By shard number. Only shards that can hold keys of the prefixes have one. */
   readonly copies: Map<number, PinnedCopy> = new Map();
+  /** Those of the whole group, at its instant. */
+  readonly positions: Positions;
   readonly #prefixes: readonly string[];
 
-  constructor(prefixes: readonly Uint8Array[]) {
+  constructor(prefixes: readonly Uint8Array[], positions: Positions) {
+    this.positions = positions;
     this.spans = prefixes.map((prefix) => ({ from: prefix, to: prefixEnd(prefix) }));
     this.#prefixes = prefixes.map(binaryText);
   }

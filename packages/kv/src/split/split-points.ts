@@ -30,12 +30,26 @@ const rangeItem = message(
 
 /** Sets the shard's split points and extents from the item. */
 export function loadSplitPoints(state: StateView, shard: Shard): void {
+  setFrom(shard, storedPayload(state, shard));
+}
+
+/** Like `Shard.depth`, also for a frozen copy, which has no split points in memory. */
+export function storedDepth(state: StateView, shard: Shard): number {
+  const payload = storedPayload(state, shard);
+  return (rangeIn(payload)?.points ?? hashItem.decode(payload)).length;
+}
+
+function storedPayload(state: StateView, shard: Shard): Uint8Array {
   const stored = state.get(systemItemKey(shard, SystemItemType.splits, EMPTY_BYTES));
-  setFrom(shard, stored === undefined ? EMPTY_BYTES : payloadOf(stored));
+  return stored === undefined ? EMPTY_BYTES : payloadOf(stored);
+}
+
+function rangeIn(payload: Uint8Array): ReturnType<typeof rangeItem.decode> | undefined {
+  return payload.length > 0 && u32At(payload, 0) === RANGE_TAG ? rangeItem.decode(payload) : undefined;
 }
 
 function setFrom(shard: Shard, payload: Uint8Array): void {
-  const range = payload.length > 0 && u32At(payload, 0) === RANGE_TAG ? rangeItem.decode(payload) : undefined;
+  const range = rangeIn(payload);
   const points = range?.points ?? hashItem.decode(payload);
   shard.splitPoints = points.map((point, at) => ({ depth: at + 1, ...point }));
   shard.firstExtent = range?.firstExtent;

@@ -11,10 +11,14 @@ export const standbyItems: Readonly<Record<'marker' | 'header' | 'auth', Uint8Ar
   auth: Uint8Array.of(2),
 };
 
+export function readStandbyMarker(items: SystemItems, shard: Shard): StandbyMarker | undefined {
+  const payload = items.get(shard, SystemItemType.standby, standbyItems.marker);
+  return payload && standbyMarker.decode(payload);
+}
+
 /** Sets `Shard.standby` from the marker. */
 export function loadStandbyMarker(items: SystemItems, shard: Shard): void {
-  const payload = items.get(shard, SystemItemType.standby, standbyItems.marker);
-  shard.standby = payload && standbyMarker.decode(payload);
+  shard.standby = readStandbyMarker(items, shard);
 }
 
 /** Replaces the marker, at a new revision. It is never removed, because its claim fences delayed steps. */

@@ -60,8 +60,10 @@ export class PinRegistry {
 
   /** Returns why the pin would exceed a limit, if it would. */
   excess(name: PinName): string | undefined {
-    const { gid, userId, id } = name;
-    const others = [...this.#open.values()].filter((each) => each.gid === gid && each.id !== id);
+    const { gid, userId } = name;
+    const others = [...this.#open.values()].filter(
+      (each) => each.gid === gid && keyOfPin(each) !== keyOfPin(name),
+    );
     if (others.length >= pinLimits.perGroup) return `group ${gid} has ${others.length} open snapshots`;
     const own = others.filter((each) => each.userId === userId);
     return userId !== 0 && own.length >= pinLimits.perUser
@@ -74,12 +76,14 @@ export class PinRegistry {
     return this.#ended.has(keyOfPin(name));
   }
 
-  /** Replaces the pin of an earlier copy of the request. */
-  add(name: PinName, replica: DataReplica, pin: Pin): void {
+  /** Opens a pin, unless an earlier copy of the request has. The client may already be reading that one. */
+  open(name: PinName, replica: DataReplica, create: () => Pin): Pin {
     const key = keyOfPin(name);
     const nowMs = this.#context.now();
-    this.#remove(key);
-    if (pin.copies.size === 0) return;
+    const earlier = this.#open.get(key);
+    if (earlier !== undefined) return earlier.pin;
+    const pin = create();
+    if (pin.copies.size === 0) return pin;
     this.#open.set(key, {
       ...name,
       pin,
@@ -89,6 +93,7 @@ export class PinRegistry {
       heardAtMs: nowMs,
     });
     this.applied();
+    return pin;
   }
 
   renew(name: PinName): void {

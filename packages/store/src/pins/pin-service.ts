@@ -1,7 +1,14 @@
 import { prefixEnd, Reader, Writer } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
 import { BackupStatus, backupLimits, FrameKind, writeBatchDenied } from '@flotilla/wire';
-import { type PinReply, PinStep, pinLimits, pinReply, pinRequest } from '@flotilla/wire/internal/pins';
+import {
+  type PinReply,
+  PinStep,
+  type Positions,
+  pinLimits,
+  pinReply,
+  pinRequest,
+} from '@flotilla/wire/internal/pins';
 import { StepCall } from '../backup/step-call.ts';
 import { POINT_ATTEMPT, type WriteHolds } from '../backup/write-holds.ts';
 import type { FeatureContext } from '../node/context.ts';
@@ -31,8 +38,8 @@ function respond({ call }: Step, reply: PinReply): void {
   call.respond(out.take());
 }
 
-function positionsOf({ call }: Step): PinReply {
-  return { kind: 'report', shards: call.replica.machine.pins.positions(), intents: [], decisions: [] };
+function reportOf(positions: Positions): PinReply {
+  return { kind: 'report', ...positions, intents: [], decisions: [] };
 }
 
 /** Serves the steps with which clients open, renew and close snapshots. */
@@ -93,7 +100,9 @@ export class PinService {
   #refusal({ call, name }: Step): PinReply | undefined {
     const { pins } = this.#options;
     if (call.replica.machine.pins.hasClosedShard) return { kind: 'closed' };
-    const why = pins.hasEnded(name) ? 'this snapshot has been closed' : pins.excess(name);
+    if (pins.hasEnded(name))
+      return { kind: 'busy', retryAfterMs: 0, why: `group ${name.gid} has ended the snapshot` };
+    const why = pins.excess(name);
     return why === undefined ? undefined : { kind: 'full', why };
   }
 
@@ -113,7 +122,7 @@ export class PinService {
       const why = `snapshots have used their share of the time of group ${name.gid}`;
       respond(step, { kind: 'busy', retryAfterMs: Math.ceil(Math.min(waitMs, RETRY_MS_MAX)), why });
     } else if (holdMs === 0) {
-      respond(step, positionsOf(step));
+      respond(step, reportOf(call.replica.machine.pins.positions()));
     } else {
       if (!isRepeated)
         holds.begin(call.replica, POINT_ATTEMPT, holdMs, holder, budget.begin(name.userId, holdMs));
@@ -138,7 +147,7 @@ export class PinService {
     const { pins } = call.replica.machine;
     const { intents, decisions } = pins.transactions(prefixes);
     if (Math.max(intents.length, decisions.length) <= pinLimits.transactions)
-      return { kind: 'report', shards: pins.positions(), intents, decisions };
+      return { kind: 'report', ...pins.positions(), intents, decisions };
     return {
       kind: 'busy',
       retryAfterMs: RETRY_MS_MAX,
@@ -151,12 +160,13 @@ export class PinService {
     const { host, pins, holds, logTime } = this.#options;
     const { call, name, prefixes } = step;
     const { replica } = call;
-    const refusal = this.#refusal(step);
-    if (refusal === undefined)
-      host.attempt(replica, () =>
-        pins.add(name, replica, replica.machine.pins.open(prefixes, committed, logTime())),
-      );
-    if (replica.broken === undefined) respond(step, refusal ?? positionsOf(step));
+    let reply = this.#refusal(step);
+    if (reply === undefined)
+      host.attempt(replica, () => {
+        const pin = pins.open(name, replica, () => replica.machine.pins.open(prefixes, committed, logTime()));
+        reply = reportOf(pin.positions);
+      });
+    if (reply !== undefined && replica.broken === undefined) respond(step, reply);
     else call.refuse({ kind: 'not-leader' });
     holds.release(replica, POINT_ATTEMPT, keyOfPin(name));
   }

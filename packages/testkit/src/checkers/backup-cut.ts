@@ -22,6 +22,7 @@ export function checkInstant(
   records: ReadonlyMap<string, CutRecord>,
   history: readonly RecordChange[],
   { invokedAt, openedAt }: { readonly invokedAt: number; readonly openedAt: number },
+  checker = 'backup',
 ): void {
   const state = new Map<string, CutRecord>(history.slice(0, invokedAt).map((change) => [change.key, change]));
   const differs = (key: string): boolean => describe(records.get(key)) !== describe(state.get(key));
@@ -40,7 +41,7 @@ export function checkInstant(
   if (closest.length === 0) return;
   const message =
     'the records of a cut match no instant between its request and its opening; the closest differs in:';
-  throw new CheckFailure('backup', message, closest);
+  throw new CheckFailure(checker, message, closest);
 }
 
 /** Returns the values that a restore produces: the records, and the writes of the intents that have a decision. */

@@ -77,9 +77,14 @@ export type PinRequest = ValueOf<typeof pinRequest>;
 
 export const pinReply = variants('kind', enumeration(['report', 'busy', 'full', 'closed']), {
   report: {
-    /** The serving shards. */
-    shards: list(struct({ shard: u16, depth: u8, epoch: u32, revision: u53 }), limits.shardCountMax),
-    /** Both are empty except after a hold. Only the intents that lock a key of the prefixes are listed. */
+    /** The serving and the frozen shards. `frozenBy` is the ID of the move, or 0 for a serving shard. */
+    shards: list(
+      struct({ shard: u16, depth: u8, epoch: u32, revision: u53, frozenBy: u53 }),
+      limits.shardCountMax,
+    ),
+    /** The moves whose copy this group has not yet activated. */
+    imports: list(struct({ shard: u16, moveId: u53 }), limits.shardCountMax),
+    /** Both are empty except after a hold. Of a serving shard, only the intents that lock a key of the prefixes are listed. */
     intents: transactions,
     decisions: transactions,
   },
@@ -92,6 +97,7 @@ export const pinReply = variants('kind', enumeration(['report', 'busy', 'full', 
 });
 export type PinReply = ValueOf<typeof pinReply>;
 export type PinReport = Extract<PinReply, { kind: 'report' }>;
+export type Positions = Pick<PinReport, 'shards' | 'imports'>;
 
 /** Why a pin has ended. A `pinLost` result has the index. A store that has no record of a pin answers `replica`. */
 export const pinLosses = ['replica', 'memory', 'disk', 'silence', 'age', 'closed'] as const;

@@ -42,6 +42,7 @@ import {
 } from '../connection/relay.ts';
 import { emptyCommand, Op, readCommand, writeCommand } from '../data/commands.ts';
 import { readLockWaitRequest, writeLockWaitRequest } from '../data/locks.ts';
+import { PinStep, pinReply, pinRequest } from '../data/pins.ts';
 import { emptyRead, ReadKind, readRead, readReadHead, writeRead, writeReadHead } from '../data/reads.ts';
 import {
   BatchStatus,
@@ -495,6 +496,27 @@ export const decoders: readonly Decoder[] = [
     'journal request',
     journalRequest.decode,
     journalRequest.encode({ step: JournalStep.read, ranges: [{ shard: 1, from: 2, bytes: 3, checksum: 4 }] }),
+  ],
+  [
+    'pin request',
+    pinRequest.decode,
+    pinRequest.encode({
+      id: '0a'.repeat(10),
+      action: { step: PinStep.confirm, prefixes: [utf8Encode('k')], committed: ['0b'.repeat(8)] },
+    }),
+  ],
+  [
+    'pin reply',
+    (bytes) => pinReply.read(new Reader(bytes)),
+    written((out) =>
+      pinReply.write(out, {
+        kind: 'report',
+        shards: [{ shard: 1, depth: 2, epoch: 3, revision: 4, frozenBy: 5 }],
+        imports: [{ shard: 6, moveId: 7 }],
+        intents: ['0b'.repeat(8)],
+        decisions: ['0c'.repeat(8)],
+      }),
+    ),
   ],
   [
     'backup request',

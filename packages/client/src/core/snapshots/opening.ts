@@ -115,7 +115,9 @@ export class SnapshotOpening {
     // No group is held until all have a leader that accepts the snapshot. The other group of a move need not answer.
     const surveyed = yield* this.#step([...candidates], () => ({ step: PinStep.pause, prefixes, holdMs: 0 }));
     if (this.#map(surveyed.reports) === undefined) return surveyed.obstacle ?? this.#incomplete();
-    const gids = [...surveyed.reports].flatMap(([gid, report]) => (report.shards.length > 0 ? [gid] : []));
+    const gids = [...surveyed.reports].flatMap(([gid, { shards, imports }]) =>
+      shards.length + imports.length > 0 ? [gid] : [],
+    );
 
     this.#held = gids;
     const holdMs = this.#holdMs();

@@ -7,8 +7,8 @@ import type { PinnedShards } from './pinned-reads.ts';
 export type Reports = ReadonlyMap<number, PinReport>;
 
 /**
- * Returns the map of the reported shards, or undefined unless they divide all keys among them. A moving shard can be
- * missing or reported twice, and the split of a range is unknown until the config has it.
+ * Returns the map of the reported shards, or undefined unless they divide all keys among them. A frozen copy counts only while
+ * the target of its move is still importing it. The split of a range is unknown until the config has it.
  */
 export function mapReported(
   config: ClusterConfig,
@@ -16,7 +16,12 @@ export function mapReported(
 ): Pick<PinnedShards, 'routes' | 'gids'> | undefined {
   const routes = new Routes();
   routes.take(config);
-  const reported = [...reports].flatMap(([gid, { shards }]) => shards.map((shard) => ({ ...shard, gid })));
+  const importing = new Set(
+    [...reports.values()].flatMap(({ imports }) => imports.map(({ shard, moveId }) => `${shard} ${moveId}`)),
+  );
+  const reported = [...reports]
+    .flatMap(([gid, { shards }]) => shards.map((shard) => ({ ...shard, gid })))
+    .filter(({ shard, frozenBy }) => frozenBy === 0 || importing.has(`${shard} ${frozenBy}`));
   for (const { shard, depth, epoch, gid } of reported) {
     // The halves of a doubling follow from the number of their parent.
     const hasDoubled =
@@ -33,7 +38,7 @@ export function mapReported(
 
 /** Whether no shard has changed, moved or split between two steps. Revisions and epochs never decrease. */
 export function isUnchanged(before: Reports, after: Reports): boolean {
-  const positions = (report: PinReport | undefined): string | undefined =>
-    report?.shards.map(({ shard, epoch, revision }) => `${shard} ${epoch} ${revision}`).join();
+  const positions = (report: PinReport | undefined): string =>
+    JSON.stringify([report?.shards, report?.imports]);
   return [...before].every(([gid, report]) => positions(report) === positions(after.get(gid)));
 }

@@ -22,11 +22,21 @@ export interface CoordinationCounts {
   /** Intents of unfinished transactions in the completed backups. */
   backupIntents: number;
   points: number;
+  /** Snapshots that were read and checked, that failed in a read, and that could not be opened. */
+  readSnapshots: number;
+  lostSnapshots: number;
+  unopenedSnapshots: number;
   clientCrashes: number;
   clientPauses: number;
 }
 
-type AddedCount = 'lockHandovers' | 'expiredWatches' | 'points';
+type AddedCount =
+  | 'lockHandovers'
+  | 'expiredWatches'
+  | 'points'
+  | 'readSnapshots'
+  | 'lostSnapshots'
+  | 'unopenedSnapshots';
 
 /** The counts in a result. One that was written for 0.2.0 lacks those added since. */
 export type ReportedCounts = Omit<CoordinationCounts, AddedCount> &
@@ -48,6 +58,9 @@ export function emptyCounts(): CoordinationCounts {
     failedBackups: 0,
     backupIntents: 0,
     points: 0,
+    readSnapshots: 0,
+    lostSnapshots: 0,
+    unopenedSnapshots: 0,
     clientCrashes: 0,
     clientPauses: 0,
   };

@@ -14,12 +14,16 @@ import { Lists } from './lists.ts';
 import { Locks } from './locks.ts';
 import { Points } from './points.ts';
 import { Shifts } from './shifts.ts';
+import { Snapshots, SnapshotWrites } from './snapshots.ts';
 import { Watches } from './watches.ts';
 import type { Workload } from './workloads.ts';
 
 type ActivityMaker = (options: CoordinationLoadOptions) => Activity;
 
-const activityOf: Record<Exclude<Workload, 'plain' | 'coordination' | 'backup'>, ActivityMaker> = {
+const activityOf: Record<
+  Exclude<Workload, 'plain' | 'coordination' | 'backup' | 'snapshot'>,
+  ActivityMaker
+> = {
   bank: () => new Bank(),
   append: () => new Lists(),
   skew: () => new Shifts(),
@@ -32,9 +36,11 @@ const activityOf: Record<Exclude<Workload, 'plain' | 'coordination' | 'backup'>,
 /** Mean pause between two backups of one caller. */
 const BACKUP_PAUSE_MS = 500;
 const POINT_PAUSE_MS = 100;
+const SNAPSHOT_PAUSE_MS = 100;
 
 function makersOf(workload: Exclude<Workload, 'plain'>): readonly ActivityMaker[] {
   if (workload === 'coordination') return Object.values(activityOf);
+  if (workload === 'snapshot') return [activityOf.bank, ({ cluster }) => new SnapshotWrites(cluster.world)];
   // Transfers, and every kind of plain write.
   return workload === 'backup' ? [activityOf.bank, activityOf.watch] : [activityOf[workload]];
 }
@@ -62,6 +68,7 @@ export class CoordinationLoad {
   /** Empty if the workload takes no backups. */
   readonly #backups: readonly Activity[];
   readonly #points: readonly Activity[];
+  readonly #snapshots: readonly Activity[];
 
   constructor(options: CoordinationLoadOptions) {
     const { workload, cluster, recorder, upgrades, lacksUpdates, hasLargeValues, clockSpreadMs } = options;
@@ -81,6 +88,9 @@ export class CoordinationLoad {
         ? [new Backups(cluster.world, options.skipsBackup)]
         : [];
     this.#points = this.#backups.map(() => new Points(cluster.world, options.skipsBackup));
+    this.#snapshots = this.#activities.flatMap((each) =>
+      each instanceof SnapshotWrites ? [new Snapshots(each)] : [],
+    );
   }
 
   /** Some of the keys that the workload will write. */
@@ -93,10 +103,11 @@ export class CoordinationLoad {
   }
 
   /**
-   * Starts the applications that take backups and restore points. Each has its own client, which crashes less often than the
+   * Starts the applications that take backups, restore points or snapshots. Each has its own client, which crashes less often than the
    * others.
    */
-  startBackups(): readonly Application[] {
+  startCopiers(): readonly Application[] {
+    if (this.#snapshots.length > 0) return [this.#start('reporter', this.#snapshots, 3, SNAPSHOT_PAUSE_MS)];
     if (this.#backups.length === 0) return [];
     return [
       this.#start('backup', this.#backups, 2, BACKUP_PAUSE_MS),
@@ -119,7 +130,7 @@ export class CoordinationLoad {
 
   /** Starts the final checks of all activities. Returns a function that counts the unfinished ones. */
   finish(client: SimClient): () => number {
-    return this.#finish(client, [...this.#activities, ...this.#backups, ...this.#points]);
+    return this.#finish(client, [...this.#activities, ...this.#backups, ...this.#points, ...this.#snapshots]);
   }
 
   /** Like {@link finish}, for backups only. */

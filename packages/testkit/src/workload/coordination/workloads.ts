@@ -1,4 +1,4 @@
-/** `plain` has only calls outside transactions. `coordination` mixes all the workloads that follow it. */
+/** `plain` has only calls outside transactions. `coordination` mixes all the workloads that follow it, except `snapshot`. */
 export const workloads = [
   'plain',
   'coordination',
@@ -9,5 +9,6 @@ export const workloads = [
   'locks',
   'watch',
   'backup',
+  'snapshot',
 ] as const;
 export type Workload = (typeof workloads)[number];

@@ -1,0 +1,63 @@
+import { changeOf } from '../named/mutant.ts';
+import { type Row, type Sabotage, sabotagesOf, type World } from './sabotage.ts';
+
+const opening = changeOf('client/core/snapshots/opening.ts');
+const purge = changeOf('kv/moves/purge.ts');
+const shards = changeOf('client/core/snapshots/pinned-shards.ts');
+const service = changeOf('store/pins/pin-service.ts');
+const table = changeOf('kv/pins/pin-table.ts');
+const writer = changeOf('kv/items/item-writer.ts');
+
+/** Three stores and two groups. Only the clients have faults. */
+const reading: World = { workload: 'snapshot', seconds: 3, thinkMs: 20, faults: [] };
+const moving: World = { ...reading, stores: 3, groups: 2, movesMs: 100 };
+const checkers = ['bank', 'snapshot'];
+
+const rows: readonly Row[] = [
+  [
+    'snapshot-not-held-or-confirmed',
+    'a snapshot opens only if no shard has changed between the pause and the confirmation',
+    checkers,
+    reading,
+    service('if (!isRepeated)', 'if (false)'),
+    opening('if (!isUnchanged(paused.reports, confirmed.reports))', 'if (false)'),
+  ],
+  [
+    'snapshot-omits-intents',
+    'a snapshot has the writes of the intents that have a decision',
+    checkers,
+    reading,
+    table('new Set(committed)', 'new Set()'),
+  ],
+  [
+    'snapshot-saves-no-images',
+    'a write to a pinned key saves the former record',
+    checkers,
+    reading,
+    writer('if (pins !== undefined && item.kind === ItemKind.record)', 'if (false)'),
+  ],
+  [
+    'snapshot-keeps-no-generation',
+    'a dropped generation is deleted only after its last pin',
+    checkers,
+    moving,
+    purge('if (kept !== undefined) kept.isDue = true;', 'if (false);'),
+  ],
+  [
+    'snapshot-omits-frozen-decisions',
+    'the decisions in a frozen shard count',
+    checkers,
+    { ...moving, movesMs: 30 },
+    table('return this.#storedIds(shard, SystemItemType.decision);', 'return [];'),
+  ],
+  [
+    'snapshot-waits-for-frozen-shards',
+    'a snapshot opens during a rebalancing',
+    ['some shard is always frozen'],
+    { test: 'test/store/snapshots/progress.integration.test.ts' },
+    shards('frozenBy === 0 || importing.has(', 'frozenBy === 0 || false && importing.has('),
+  ],
+];
+
+/** A snapshot is one instant of the cluster. */
+export const snapshots: readonly Sabotage[] = sabotagesOf(rows);
