@@ -1,10 +1,11 @@
 import { channel } from 'node:diagnostics_channel';
 import { ConflictError, type Db, type Job, OPERATION_CHANNEL, type OperationMessage } from '@flotilla/client';
-import { testCluster } from '@flotilla/testkit';
+import { type TestCluster, testCluster } from '@flotilla/testkit';
 import { describe, expect, test } from 'vitest';
 import { KeySpace } from '../../../packages/client/src/key-space.ts';
 import { clusterNow } from '../../../packages/client/src/queue/time.ts';
 import { tokenOf } from '../../../packages/testkit/src/progress/api-cluster.ts';
+import { memoryStore } from '../../support/store/memory-backup-store.ts';
 import { codeOf, errorLog, keysOf, PREFIX, sleepIn, withScene } from './fixture.ts';
 
 const ttl = 2_000;
@@ -153,6 +154,39 @@ describe('a reply that is lost for longer than the timeout of the client', () =>
       );
     }),
   );
+});
+
+test('a backup that was taken in mid-run restores jobs and effects of one instant', async () => {
+  const files = memoryStore();
+  const ids = Array.from({ length: 12 }, (_, number) => `job ${10 + number}`);
+  const run = async (cluster: TestCluster, db: Db): Promise<void> => {
+    const handler = async (job: Job<unknown>): Promise<void> => {
+      await cluster.advance(300);
+      await job.complete(async (tx) => tx.increment(`sent/${job.id}`));
+    };
+    await using _ = db.queue('mail').work(handler, { concurrency: 2, ttl });
+    await cluster.advance(6_000);
+    const sent = await db.namespace('sent/').scan().toArray();
+    expect(sent.map((record) => [record.key, record.text()])).toEqual(ids.map((id) => [id, '1']));
+    expect(await keysOf(db)).toEqual([]);
+  };
+  using source = testCluster({ stores: 1, shards: 4 });
+  const { id } = await source.run(async () => {
+    const db = source.client();
+    for (const id of ids) await db.queue('mail').add(1, { id });
+    const backup = source.advance(800).then(() => db.admin.backup({ to: files }));
+    await run(source, db);
+    return await backup;
+  });
+  using target = testCluster({ stores: 1, shards: 4, seed: 2 });
+  await target.run(async () => {
+    const db = target.client();
+    await db.admin.restore({ from: files, id });
+    expect(await db.count({ prefix: `${PREFIX}j/` })).toSatisfy(
+      (left: number) => left > 0 && left < ids.length,
+    );
+    await run(target, db);
+  });
 });
 
 test('clocks that are an hour off change no delay', () =>

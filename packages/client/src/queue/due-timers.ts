@@ -14,7 +14,7 @@ const FULL_SCAN = { factor: 200, minMs: 1_000, maxMs: 30_000 };
 const SKIP_MS = 500;
 
 /**
- * Finds due jobs for one worker. Deleted timers slow a scan until the stores compact them, so most scans start where the
+ * Finds due jobs for one worker. Deleted timers can slow a scan until the stores compact them, so most scans start where the
  * last one found its first timer. Occasional scans from the beginning find the timers that were written behind that point.
  */
 export class DueTimers {
