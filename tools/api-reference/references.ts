@@ -50,6 +50,7 @@ const clientPages: readonly Page[] = [
       Transactions: /client\/src\/transactions\//,
       'Watches and mirrors': /client\/src\/watch\//,
       'Locks, leases and elections': /client\/src\/leases\//,
+      'Work queues': /client\/src\/queue\//,
       Telemetry: /client\/src\/(telemetry|core\/)/,
     },
   },
