@@ -64,6 +64,8 @@ const suites = {
   'scale-out': [vitest('test/process/sharding/scale-out.long'), { FLOTILLA_SEED: seed }],
   // One key range grows to five million records and spreads over three groups by itself.
   growth: [bootstrap('test/growth/main.ts')],
+  // 100,000 jobs and reports over a million balances, through killed and frozen workers, a killed store and a shard move.
+  'jobs-and-reports': [bootstrap('test/jobs-and-reports/main.ts')],
   // Stores in control groups of 512 MiB, through a snapshot, shard moves and overload.
   'small-container': [bootstrap('test/small-container/main.ts')],
   'scaling-seeds': [vitest('test/sim/scaling'), { FLOTILLA_SEED: seed, FLOTILLA_SCALING_SEEDS: '300' }],

@@ -12,10 +12,10 @@ import { withCleanUp } from '../../tools/bench/lib/clean-up.ts';
 import { positiveOption, printLine, readOptions } from '../../tools/bench/lib/program.ts';
 import { MemoryLimit } from '../../tools/bench/slices/memory-limit.ts';
 import { bundledCommand } from '../support/process/bundled-command.ts';
+import { createCertificates } from '../support/process/certificates.ts';
 import { Cluster } from '../support/process/cluster.ts';
 import { leaderOf, settled } from '../support/process/shards.ts';
 import { health, pause } from '../support/process/waits.ts';
-import { createCertificates } from './certificates.ts';
 import { Containers } from './containers.ts';
 import { Writers } from './writers.ts';
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { call } from '../support/process/in-process.ts';
-import { temporaryDirectory } from '../support/process/resources.ts';
-import type { Environment } from '../support/process/running.ts';
+import { call } from './in-process.ts';
+import { temporaryDirectory } from './resources.ts';
+import type { Environment } from './running.ts';
 
 export interface Certificates {
   readonly envOf: (storeId: string) => Environment;
