@@ -73,3 +73,20 @@ test('npm run example runs the program of the README, which prints the documente
   const { code } = await running.exit;
   expect([code, running.out], running.err.join('\n')).toEqual([0, ['7', "{ item: 'tea', count: 3 }"]]);
 });
+
+test('the shop prints the output of its guide, stops gracefully, and repeats nothing in a second run', async () => {
+  const guide = readFileSync(join(root, 'docs/guide/shop.md'), 'utf8');
+  const [, output = ''] =
+    /^\$ node tools\/bootstrap.mjs examples\/shop.ts\n([\s\S]*?)\n```$/m.exec(guide) ?? [];
+  const lines = output.split('\n');
+  const args = ['--conditions=flotilla-source', join(root, 'examples/shop.ts')];
+  const env = { FLOTILLA_ENDPOINTS: cluster.endpoints.join(',') };
+
+  const first = new Running(args, { file: process.execPath, env });
+  await first.line(/^to /);
+  expect([(await first.stop('SIGINT')).code, first.out, first.err]).toEqual([0, lines, []]);
+  const second = new Running(args, { file: process.execPath, env });
+  await second.line(/^sending mail/);
+  expect([(await second.stop()).code, second.out, second.err]).toEqual([0, lines.slice(0, -1), []]);
+  expect((await cluster.run(['get', 'examples/shop/mails-sent'])).out).toBe('1');
+});
