@@ -9,6 +9,7 @@ import { tierCommand } from './cluster/tier/command.ts';
 import { upgradeCommand } from './cluster/upgrade/command.ts';
 import { dataCommands } from './data/commands.ts';
 import { lockCommands } from './data/lock/commands.ts';
+import { queueCommand } from './data/queue/command.ts';
 import { txnCommand } from './data/txn.ts';
 import { watchCommand } from './data/watch.ts';
 import { kubernetesCommand } from './deploy/kubernetes/command.ts';
@@ -39,7 +40,7 @@ import { completionCommand } from './shell/completion/command.ts';
 export const commandTable: readonly Section[] = [
   { heading: 'Run servers', commands: [devCommand, storeCommand, gatewayCommand, kubernetesCommand] },
   { heading: 'Read and write keys', commands: [...dataCommands, txnCommand] },
-  { heading: 'Watch and coordinate', commands: [watchCommand, ...lockCommands] },
+  { heading: 'Watch and coordinate', commands: [watchCommand, ...lockCommands, queueCommand] },
   {
     heading: 'Import, export and back up',
     commands: [...transferCommands, backupCommand, restoreCommand, standbyCommand],

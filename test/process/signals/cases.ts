@@ -54,6 +54,7 @@ export const waitingCommands: readonly string[] = [
   'move 0 1',
   'moves --watch',
   'placement',
+  'queue retry mail --failed',
   'rebalance',
   'replace 1 --from=s1 --to=s2',
   'replicas 1 --stores=s1',

@@ -89,5 +89,18 @@ export function jsonRecord(
 export function printable(bytes: Uint8Array, forceHex = false): string {
   const text = forceHex ? undefined : textOf(bytes);
   if (text === undefined) return `0x${hexOf(bytes)}`;
-  return /[\p{Cc}\u2028\u2029]/u.test(text) ? JSON.stringify(text) : text;
+  return printableText(text);
+}
+
+const CONTROLS = /[\p{Cc}\u2028\u2029]/gu;
+
+/** Quotes text that contains control characters. */
+export function printableText(text: string): string {
+  return text.search(CONTROLS) === -1 ? text : printableJson(text);
+}
+
+/** Returns JSON without control characters. `JSON.stringify` keeps those above U+001F, which terminals also obey. */
+export function printableJson(value: unknown): string {
+  const escaped = (control: string): string => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return JSON.stringify(value).replace(CONTROLS, escaped);
 }
