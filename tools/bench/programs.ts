@@ -38,6 +38,7 @@ export const programs: readonly Program[] = [
     'Transactions, watches and cached scans of a prefix, by version and shard count',
   ],
   ['processes', 'processes.ts', 'CPU per put of the busiest process, by --processes'],
+  ['queue', 'queue/main.ts', 'Jobs per second, lost claims, and the cost of a job as a queue ages'],
   ['raft', 'raft/main.ts', 'The Raft library, against the store and hashicorp/raft'],
   ['raft-backup', 'raft/backup.ts', 'Memory and proposals during a backup of the Raft library'],
   ['regions', 'regions.ts', 'Three simulated regions'],

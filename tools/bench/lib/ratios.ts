@@ -1,8 +1,11 @@
 import { formatCount } from '../../../packages/base/src/index.ts';
 import { median, printTable } from './program.ts';
 
-/** `none` is for a count, which must be 0 in every round. */
-export type Target = { readonly least: number } | { readonly most: number } | 'none';
+/** `none` is for a count, which must be 0 in every round. `mayBeZero` is for a frequency, such as errors per call. */
+export type Target =
+  | { readonly least: number }
+  | { readonly most: number; readonly mayBeZero?: true }
+  | 'none';
 
 export interface RatioRow {
   readonly name: string;
@@ -38,7 +41,7 @@ function verdict(values: readonly number[], target: Target | undefined): string[
   if (target === 'none') return ['None', values.every((count) => count === 0) ? 'Met' : 'Not met'];
   const value = median(values);
   // A ratio of 0 or infinity means that one side completed no operation.
-  const isValid = value > 0 && Number.isFinite(value);
+  const isValid = (value > 0 || 'mayBeZero' in target) && Number.isFinite(value);
   const [text, isMet] =
     'least' in target
       ? [`At least ${target.least}`, value >= target.least]
