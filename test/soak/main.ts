@@ -50,6 +50,7 @@ import { storageActivities } from './storage-activities.ts';
 import { startTiering, tierActivities } from './tier-activities.ts';
 import { typedActivities } from './typed-activities.ts';
 import { watchActivities } from './watch-activities.ts';
+import { workQueue } from './work-queue.ts';
 
 /** Generous, because the machine may be running other tests. */
 const STUCK_MS = 240_000;
@@ -133,6 +134,7 @@ function allActivities(): [string, Activity][] {
     'snapshot reads': snapshotReads,
     'cached scans': cachedScans,
     'scanning transactions': scanningTransactions,
+    'a work queue': workQueue,
     'a placed prefix': placedPrefix,
     ...(layout === 'range' && { 'manual splits': manualSplits, 'ranges by size': rangesBySize }),
     'request IDs': requestIds,
