@@ -42,6 +42,7 @@ export const endlessCommands: readonly EndlessCommand[] = [
 export const waitingCommands: readonly string[] = [
   'advise',
   'backup create backups',
+  'can-discard s1',
   'compact s1',
   'count key',
   'debug bundle',
