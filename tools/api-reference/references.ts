@@ -48,6 +48,7 @@ const clientPages: readonly Page[] = [
       'Records, options and results': /client\/src\/(values|promise-operations|options\/|calls\/)/,
       'Typed views': /client\/src\/json\//,
       Transactions: /client\/src\/transactions\//,
+      Snapshots: /client\/src\/snapshots\//,
       'Watches and mirrors': /client\/src\/watch\//,
       'Locks, leases and elections': /client\/src\/leases\//,
       'Work queues': /client\/src\/queue\//,
