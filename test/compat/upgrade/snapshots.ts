@@ -6,7 +6,7 @@ import { placeLeaders } from './operations.ts';
 
 export const SNAPSHOTS_SINCE = '0.7.0';
 
-/** A leader of an earlier release makes an opening fail at once. Its followers do not matter. */
+/** A store of an earlier release makes an opening fail at once. The same client succeeds after the upgrade, without finalization. */
 export async function openSnapshotsDuringUpgrade(cluster: Cluster, release: Checkout): Promise<void> {
   await bootstrap(cluster, release);
   await using db = await clientOf(cluster, workingTree);
@@ -15,15 +15,17 @@ export async function openSnapshotsDuringUpgrade(cluster: Cluster, release: Chec
   const refusal = { code: 'FLOTILLA_UNSUPPORTED', message: /upgrade all stores/ };
   await assert.rejects(db.snapshot({ prefix: 'key/' }), refusal);
 
-  await cluster.store('s1').stop();
-  await cluster.store('s1').start(storeBinary(workingTree));
-  await untilHealthy(cluster, workingTree);
+  const upgrade = async (id: string): Promise<void> => {
+    await cluster.store(id).stop();
+    await cluster.store(id).start(storeBinary(workingTree));
+    await untilHealthy(cluster, workingTree);
+  };
+  await upgrade('s1');
   await placeLeaders(db, ['s1', 's1', 's2']);
   await assert.rejects(db.snapshot({ prefix: 'key/' }), refusal);
 
-  await placeLeaders(db, ['s1', 's1', 's1']);
+  for (const id of ['s2', 's3']) await upgrade(id);
   await using snapshot = await db.snapshot({ prefix: 'key/' });
-  await placeLeaders(db, ['s2', 's2', 's2']);
   await db.putMany(keys.map((key) => [key, 'new']));
   const values = await Array.fromAsync(snapshot.scan(), (record) => record.text());
   assert.deepEqual(
