@@ -46,8 +46,8 @@ const rows: readonly Row[] = [
   [
     'snapshot-omits-frozen-decisions',
     'the decisions in a frozen shard count',
-    checkers,
-    { ...moving, movesMs: 30 },
+    ['of a frozen shard count'],
+    { test: 'packages/kv/src/pins/pin.test.ts' },
     table('return this.#storedIds(shard, SystemItemType.decision);', 'return [];'),
   ],
   [

@@ -3,20 +3,25 @@ import {
   Flag,
   limits,
   makeObjectId,
+  NO_SESSION,
   Op,
   type Read,
   ReadKind,
   type Result,
   readResult,
   Status,
+  stampEntry,
   TierStep,
+  type TransactionCommand,
+  transactionFields,
 } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { EXPIRED_MAX } from '../commands/shard-reads.ts';
 import { splitEntry, tierEntry, upgradeEntry } from '../entries.ts';
+import { ShardState } from '../shards/shard.ts';
 import { storedUnder } from '../testing/contents.ts';
 import { Move } from '../testing/move.ts';
-import { bytes, Rig, read } from '../testing/rig.ts';
+import { batchOf, bytes, command, Rig, read, sessionOf } from '../testing/rig.ts';
 import type { ColdHole } from '../tiering/stub.ts';
 import type { Pin } from './pin.ts';
 
@@ -253,6 +258,46 @@ test('a frozen shard reports its depth and its move, also after a restart', () =
   source.restart();
   expect(source.group.pins.positions().shards[0]).toMatchObject({ shard: 0, depth: 1, frozenBy: 10 });
   expect(target.group.pins.positions()).toEqual({ shards: [], imports: [{ shard: 0, moveId: 10 }] });
+});
+
+test('the intents and decisions of a frozen shard count as before its freeze', () => {
+  const [source, target] = [group(), group([], 8)];
+  const session = sessionOf(source.now);
+  const attempt = (seq: number) => ({ session, floor: 0, seq });
+  const part = (key: string) => ({
+    shard: 0,
+    checks: [],
+    writes: [{ key: bytes(key), value: bytes(key), ttl: 0 }],
+  });
+  const run = (step: TransactionCommand): void => {
+    const entry = batchOf([command(transactionFields(0, step))], NO_SESSION, 0, 3);
+    stampEntry(entry, source.now);
+    expect(readResult(source.apply(entry))).toMatchObject({ status: Status.ok });
+  };
+  for (const seq of [1, 2])
+    run({
+      op: Op.prepare,
+      attempt: attempt(seq),
+      priority: seq,
+      home: 1,
+      patienceMs: 1_000,
+      part: part(`p${seq}`),
+    });
+  run({ op: Op.commit, attempt: attempt(3), priority: 3, participants: [1], parts: [part('p3')] });
+  const { pins } = source.group;
+  const serving = pins.transactions([bytes('p')]);
+  const move = new Move(source, target);
+  move.begin();
+  move.copy();
+  move.freeze();
+  expect([serving.intents.length, serving.decisions.length, source.group.shard(0)?.state]).toEqual([
+    2,
+    1,
+    ShardState.frozen,
+  ]);
+  expect(pins.transactions([bytes('p')])).toEqual(serving);
+  const reader = new PinReader(pins.open([bytes('p')], serving.intents.slice(0, 1), source.now));
+  expect(reader.scan('p', 'q').map(([key]) => key)).toEqual(['p1', 'p3']);
 });
 
 test('the generation of a moved shard is deleted after its last pin, and delays nothing else', () => {
