@@ -165,7 +165,7 @@ export type {
   JobState,
   ListJobsOptions,
   QueueOptions,
-  QueueStats,
+  QueueSummary,
   QueueTx,
   QueueWorker,
   WorkOptions,

@@ -244,3 +244,31 @@ test('a queue works in namespaces with hash tags and stray braces', async () => 
     }
   });
 });
+
+test('the claim is renewed while complete runs its body again', () =>
+  withClient(async (db, cluster) => {
+    const mail = db.queue('mail');
+    await mail.add(1);
+    const { codes, onError } = errorLog();
+    const attempts: number[] = [];
+    const handler = (job: Job<unknown>) =>
+      job.complete(async (tx) => {
+        await tx.get('changed');
+        if (attempts.push(job.attempt) === 1) await db.put('changed', 'yes');
+        await cluster.advance(1_800);
+        tx.increment('effects');
+      });
+    await using _ = mail.work(handler, { ttl: 2_000, onError });
+    await cluster.advance(6_000);
+    expect([attempts, codes, (await db.get('effects'))?.text()]).toEqual([[1, 1], [], '1']);
+  }));
+
+test('removeFailed leaves a job that is not failed', () =>
+  withClient(async (db, cluster) => {
+    const mail = db.queue('mail');
+    await mail.add(1, { id: 'a', attempts: 1 });
+    expect(await mail.removeFailed('a')).toBe(false);
+    await using _ = mail.work(() => Promise.reject(new Error('no')), { onError() {} });
+    await cluster.advance(200);
+    expect([await mail.removeFailed('a'), await keysOf(db)]).toEqual([true, []]);
+  }));

@@ -14,6 +14,7 @@ import { withProject } from '../surface/project.ts';
  * - Methods become properties, because the compiler lets a method narrow its parameters.
  * - A reference to an exported class or union means the current one, as it does in a program after an upgrade. These
  *   may gain members and alternatives, and each is checked on its own.
+ * - The inherited `hooks` of a Level class become `any`. Their type is invariant in `this`, so it differs for every two classes.
  * - A reference to a class that is not exported becomes `any`, because no program can construct one.
  */
 
@@ -176,6 +177,10 @@ function rewrite(file: DeclarationFile, resolve: Resolve): string {
     }
   };
   new Visitor({
+    ClassDeclaration: ({ superClass, body }) => {
+      if (superClass?.type === 'Identifier' && superClass.name === 'AbstractLevel')
+        replace(body.end - 1, body.end - 1, 'hooks: any;');
+    },
     ClassBody: ({ body }) => rewriteMembers(body),
     TSInterfaceBody: ({ body }) => rewriteMembers(body),
     TSTypeLiteral: ({ members }) => rewriteMembers(members),

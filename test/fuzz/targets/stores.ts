@@ -118,7 +118,7 @@ const clientFrames: Target = {
     }),
     ...[
       { step: PinStep.pause, prefixes: [key], holdMs: 1 },
-      { step: PinStep.confirm, prefixes: [key], committed: [] },
+      { step: PinStep.confirm, prefixes: [key], committed: [], time: 1 },
     ].map((action) =>
       framed(FrameKind.pin, (out) => {
         out.u32(6);

@@ -6,7 +6,7 @@ import type { ClusterFixture } from '../../support/store/cluster.ts';
 import { afterStep } from '../../support/store/moves.ts';
 import { withPair } from '../../support/store/standby-rig.ts';
 import * as cold from '../tiering/cold-cluster.ts';
-import { expectAll, fill, lost, openPins, withKeys } from './fixture.ts';
+import { expectAll, fill, KEYS, lost, openPins, withKeys } from './fixture.ts';
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -195,4 +195,37 @@ test('a read of a value whose object has been collected fails, and returns nothi
     cluster.objectStore.objects.clear();
     await expect(snapshot.get(cold.FIRST, { timeout: 3_000 })).rejects.toThrow(/cold|object/);
     expect(await snapshot.count()).toBe(cold.KEYS.length);
+  }));
+
+test('a key that expires while the confirmation travels to its group is still alive', () =>
+  withKeys(async (writer, cluster) => {
+    cluster.lead(1, 's1');
+    cluster.lead(2, 's2');
+    const gids = await Promise.all(KEYS.map(async (key) => (await writer.admin.where(key)).gid));
+    const [counter, lease] = [KEYS[gids.indexOf(1)] as string, KEYS[gids.indexOf(2)] as string];
+    const names = new Set<string>();
+    cluster.delayMs = (from) => {
+      names.add(from);
+      return 0.3;
+    };
+    await writer.getMany(KEYS);
+    const others = new Set(names);
+    const reader = await cluster.connect();
+    cluster.delayMs = (from, to) => (from.startsWith('app') && !others.has(from) && to === 's2' ? 40 : 0.3);
+    await reader.getMany(KEYS);
+    for (let ttl = 70; ttl < 150; ttl += 10) {
+      await writer.put(counter, '0');
+      await writer.put(lease, 'held', { ttl });
+      const countWhileHeld = async (): Promise<number> => {
+        for (let count = 0; ; count++) {
+          await writer.put(counter, `${count + 1}`);
+          if (!(await writer.exists(lease))) return count;
+        }
+      };
+      const [lastHeld, snapshot] = await Promise.all([countWhileHeld(), reader.snapshot({ prefix: 'a/' })]);
+      const [count, held] = await snapshot.getMany([counter, lease]);
+      await snapshot.close();
+      expect(held !== undefined || Number(count?.text()) >= lastHeld, `with a TTL of ${ttl} ms`).toBe(true);
+      await new Promise<void>((resolve) => writer.setTimer(3_000, resolve));
+    }
   }));

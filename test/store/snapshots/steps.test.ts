@@ -18,7 +18,12 @@ import { openPins } from './fixture.ts';
 // The store's side of the protocol, with frames in orders that the client library does not choose.
 
 const ID = '0a'.repeat(10);
-const confirm = (prefix = 'a/') => ({ step: PinStep.confirm, prefixes: [utf8Encode(prefix)], committed: [] });
+const confirm = (prefix = 'a/') => ({
+  step: PinStep.confirm,
+  prefixes: [utf8Encode(prefix)],
+  committed: [],
+  time: 0,
+});
 
 let requests = 0;
 

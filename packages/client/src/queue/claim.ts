@@ -174,6 +174,7 @@ export class Claim {
     const inner = this.#scope.keys.within(outer.keys) as KeySpace;
     const payloadKey = inner.stored(PAYLOADS + this.id);
     const run = async (tx: ListingTx): Promise<R> => {
+      this.#resumeRenewals();
       // These come first, so that the body can add a job with the same ID.
       for (const kind of [PAYLOADS, POINTERS, RUNNING]) tx.delete(inner.stored(kind + this.id));
       const result = await body(tx);
@@ -196,8 +197,7 @@ export class Claim {
         this.abandon(TAKEN);
         throw this.#lostError(TAKEN, error);
       }
-      this.#isRenewing = true;
-      this.#schedule();
+      this.#resumeRenewals();
       throw error;
     }
   }
@@ -276,6 +276,13 @@ export class Claim {
   async #pauseRenewals(): Promise<void> {
     this.#isRenewing = false;
     await this.#renewal;
+  }
+
+  /** If an earlier commit was applied after all, the next renewal fails its check and changes nothing. */
+  #resumeRenewals(): void {
+    if (this.#isRenewing) return;
+    this.#isRenewing = true;
+    this.#schedule();
   }
 
   async #renew(): Promise<void> {

@@ -20,14 +20,14 @@ import {
 } from './layout.ts';
 import { locate, timerKeyOf } from './records.ts';
 import { clusterNow } from './time.ts';
-import type { JobInfo, JobState, QueueStats } from './types.ts';
+import type { JobInfo, JobState, QueueSummary } from './types.ts';
 
 /** Reads the state of a queue and its jobs, without a schema. */
 
 /** Jobs whose payloads are read at once. Each can have 1 MiB. */
 const PAGE_JOBS = 64;
 
-export async function readStats(scope: Scope, options: CallOptions): Promise<QueueStats> {
+export async function readStats(scope: Scope, options: CallOptions): Promise<QueueSummary> {
   const now = await clusterNow(scope, options);
   const dueRange = { ...options, from: TIMERS, to: timerKey(now + 1) };
   const [due, later, running, failed, oldest] = await Promise.all([

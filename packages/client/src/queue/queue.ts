@@ -33,7 +33,7 @@ import type {
   JobState,
   ListJobsOptions,
   QueueOptions,
-  QueueStats,
+  QueueSummary,
   QueueTx,
   QueueWorker,
   WorkOptions,
@@ -116,7 +116,7 @@ export class Queue<T, Input = T> {
   }
 
   /** Counts the jobs by their state. */
-  stats(options: CallOptions = {}): Promise<QueueStats> {
+  stats(options: CallOptions = {}): Promise<QueueSummary> {
     return admitted(this.#scope.core, async () => {
       checkOptions('stats', options, callRules);
       return await readStats(this.#scope, limitsOf(options));
@@ -143,7 +143,12 @@ export class Queue<T, Input = T> {
 
   /** Deletes a job in any state, and returns whether it existed. If it is running, its `complete` fails and its signal soon aborts. */
   remove(id: string, options: CallOptions = {}): Promise<boolean> {
-    return this.#withJob('remove', id, options, removeJob);
+    return this.#withJob('remove', id, options, (...job) => removeJob(...job, false));
+  }
+
+  /** Like `remove`, but only for a failed job. It leaves a job that someone has retried meanwhile. */
+  removeFailed(id: string, options: CallOptions = {}): Promise<boolean> {
+    return this.#withJob('removeFailed', id, options, (...job) => removeJob(...job, true));
   }
 
   #withJob<R>(

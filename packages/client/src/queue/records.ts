@@ -65,8 +65,14 @@ export function retryJob(scope: Scope, id: string, options: CallOptions): Promis
   });
 }
 
-export function removeJob(scope: Scope, id: string, options: CallOptions): Promise<boolean> {
+export function removeJob(
+  scope: Scope,
+  id: string,
+  options: CallOptions,
+  ifFailed: boolean,
+): Promise<boolean> {
   return changeJob(scope, id, options, async (tx, records) => {
+    if (ifFailed && records.failure === undefined) return false;
     const present = Object.values(records).filter((record) => record !== undefined);
     for (const { keyBytes } of present) tx.delete(keyBytes);
     return present.length > 0;

@@ -104,7 +104,7 @@ export interface ListJobsOptions extends CallOptions {
 }
 
 /** The result of `stats`. Its numbers are read one after another, so a job that changes its state may be missed or counted twice. */
-export interface QueueStats {
+export interface QueueSummary {
   /** Jobs that wait for a worker. */
   readonly due: number;
   /** Jobs that wait for their delay or backoff. */

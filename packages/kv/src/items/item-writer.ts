@@ -1,7 +1,8 @@
-import { binaryText, EMPTY_BYTES } from '@flotilla/base';
+import { EMPTY_BYTES } from '@flotilla/base';
 import { type Hasher, ingest, RecordCursor, type SortedRecords, type StateStore } from '@flotilla/ports';
 import { ItemKind, type LiveItemKind, supports } from '@flotilla/wire';
 import type { ChangeIndex } from '../moves/change-index.ts';
+import { PinnedCopy } from '../pins/pinned-copy.ts';
 import { expiryKey } from '../records/keys.ts';
 import {
   encodeRecord,
@@ -134,10 +135,7 @@ export class ItemWriter {
     shard.dirty = true;
     if (openExport !== undefined) this.#changes.record(openExport, item, stored, shard.revision);
     if (mark !== undefined) mark.saveImage(this.#store, item);
-    if (pins !== undefined && item.kind === ItemKind.record) {
-      const name = binaryText(item.name);
-      for (const copy of pins) copy.saveImage(name, item.key, item.exists);
-    }
+    if (pins !== undefined && item.kind === ItemKind.record) PinnedCopy.saveImages(pins, this.#store, item);
     if (split !== undefined) this.#mirror(shard, split, item, stored);
     this.#replaceIn(shard, item, stored);
     if (item.kind === ItemKind.record) shard.ranges?.set(shard, item.name, stored);

@@ -6,7 +6,14 @@ import type { PinReport, Positions } from '@flotilla/wire/internal/pins';
 import type { GroupRecord } from '../group/group-record.ts';
 import type { Purge } from '../moves/purge.ts';
 import { keyUnder } from '../records/keys.ts';
-import { encodeRecord, recordCreateVersion, recordExpiresAt } from '../records/record-format.ts';
+import {
+  encodeRecord,
+  isCold,
+  recordCreateVersion,
+  recordExpiresAt,
+  withExpiry,
+} from '../records/record-format.ts';
+import { expiryAfter } from '../records/record-table.ts';
 import { readMarker } from '../restore/marker.ts';
 import { type Shard, ShardState } from '../shards/shard.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
@@ -17,7 +24,7 @@ import type { SystemItems } from '../system/system-items.ts';
 import { valueOrPlaceholder } from '../tiering/stub.ts';
 import type { Intent } from '../transactions/shard-transactions.ts';
 import { rangeSpan } from '../transactions/spans.ts';
-import { idOf, prepareIn } from '../transactions/transaction-table.ts';
+import { idOf, preparedAtOf, prepareIn } from '../transactions/transaction-table.ts';
 import { Pin } from './pin.ts';
 import { PinnedCopy } from './pinned-copy.ts';
 
@@ -91,7 +98,9 @@ export class PinTable {
     for (const shard of wanted) {
       const copy = new PinnedCopy(store, shard, Math.max(logTime, group.timeOf(shard)), pin);
       for (const [name, writes] of this.#committedWrites(shard, hashes))
-        if (pin.covers(name)) copy.setImage(name, this.#install(copy, writes));
+        if (pin.covers(name)) copy.setImage(name, this.#install(copy, writes)?.slice());
+      if (shard.state === ShardState.frozen || shard.nextDue <= copy.time)
+        this.#postponeExpiries(shard, pin, copy, hashes);
       pin.copies.set(shard.number, copy);
       shard.pins = [...(shard.pins ?? []), copy];
       purge.keep(shard.number, shard.generation);
@@ -156,11 +165,30 @@ export class PinTable {
   #committedWrites(shard: Shard, committed: ReadonlySet<string>): Map<string, TransactionWrite[]> {
     const writes = this.#intentIds(shard)
       .filter((id) => committed.has(this.#hashOf(id)))
-      .flatMap((id) => {
-        const payload = this.#options.items.get(shard, SystemItemType.intent, id);
-        return prepareIn(new Uint8Array(must(payload, 'the stored intent'))).part.writes;
-      });
+      .flatMap((id) => prepareIn(this.#intent(shard, id)).part.writes);
     return groupBy(writes, ({ key }) => binaryText(key));
+  }
+
+  #intent(shard: Shard, id: Uint8Array): Uint8Array {
+    return new Uint8Array(
+      must(this.#options.items.get(shard, SystemItemType.intent, id), 'the stored intent'),
+    );
+  }
+
+  /** An undecided write postpones the expiry of its record, which it may renew. The pin therefore keeps that record alive. */
+  #postponeExpiries(shard: Shard, pin: Pin, copy: PinnedCopy, committed: ReadonlySet<string>): void {
+    for (const id of this.#intentIds(shard).filter((each) => !committed.has(this.#hashOf(each)))) {
+      const payload = this.#intent(shard, id);
+      for (const { key } of prepareIn(payload).part.writes) {
+        const name = binaryText(key);
+        const record = pin.covers(name) ? copy.get(keyUnder(copy.recordHead, key)) : undefined;
+        // The hash that verifies a cold value covers the expiry time, so a stub cannot change.
+        if (record === undefined || isCold(record)) continue;
+        const expiresAt = recordExpiresAt(record);
+        if (preparedAtOf(payload) < expiresAt && expiresAt <= copy.time)
+          copy.setImage(name, withExpiry(record, copy.time + 1));
+      }
+    }
   }
 
   /** Returns the record after the writes of its key, with version 0. The locks of the writes have postponed its expiry. */
@@ -171,10 +199,9 @@ export class PinTable {
     const result = foldWrites(key, stored && valueOrPlaceholder(stored), writes);
     assert(!('reason' in result), 'the writes of an intent can be installed');
     if (result.value === undefined) return undefined;
-    const { ttl } = result;
+    const { ttl, alignTo } = result;
     const formerExpiry = stored === undefined ? 0 : recordExpiresAt(stored);
-    const expiresAt =
-      ttl === 'keep' ? formerExpiry : ttl && Math.min(copy.time + ttl, Number.MAX_SAFE_INTEGER);
+    const expiresAt = ttl === 'keep' ? formerExpiry : expiryAfter(copy.time, ttl, alignTo);
     const isNew = stored === undefined || (formerExpiry !== 0 && formerExpiry <= copy.time);
     return encodeRecord(
       hasher,

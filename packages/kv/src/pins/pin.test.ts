@@ -300,6 +300,26 @@ test('the intents and decisions of a frozen shard count as before its freeze', (
   expect(reader.scan('p', 'q').map(([key]) => key)).toEqual(['p1', 'p3']);
 });
 
+test('a record whose expiry an undecided write postpones is alive', () => {
+  const rig = group();
+  for (const key of ['p1', 'p2']) rig.put(key, 'lease', { flags: Flag.ttl, ttl: 500 });
+  const part = { shard: 0, checks: [], writes: [{ key: bytes('p1'), value: bytes('renewed'), ttl: 500 }] };
+  const attempt = { session: sessionOf(rig.now), floor: 0, seq: 900 };
+  const prepare = transactionFields(0, {
+    op: Op.prepare,
+    attempt,
+    priority: 1,
+    home: 1,
+    patienceMs: 1_000,
+    part,
+  });
+  const entry = batchOf([command(prepare)], NO_SESSION, 0, 3);
+  stampEntry(entry, rig.now);
+  expect(readResult(rig.apply(entry))).toMatchObject({ status: Status.ok });
+  const reader = new PinReader(rig.group.pins.open([bytes('p')], [], rig.now + 600));
+  expect(reader.scan('p', 'q')).toEqual([['p1', 'lease']]);
+});
+
 test('the generation of a moved shard is deleted after its last pin, and delays nothing else', () => {
   const [source, target] = [group(), group([], 8)];
   source.put('p', 'first');

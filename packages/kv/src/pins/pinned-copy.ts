@@ -1,5 +1,6 @@
 import { binaryText, compareBytes } from '@flotilla/base';
 import type { ScanOptions, StateView } from '@flotilla/ports';
+import type { ItemHandle } from '../items/item-handle.ts';
 import { keyUnder } from '../records/keys.ts';
 import { EXPIRED_RECORD, isExpired, recordExpiresAt } from '../records/record-format.ts';
 import type { ShardCopy } from '../shards/shard-copy.ts';
@@ -40,20 +41,23 @@ export class PinnedCopy implements StateView {
     this.#scope = scope;
   }
 
-  /** Must be called before the stored record under `key` changes. */
-  saveImage(name: string, key: Uint8Array, exists: boolean): void {
-    if (!this.#scope.covers(name) || this.#images.has(name)) return;
-    this.setImage(name, exists ? this.#store.get(key) : undefined);
+  /** Must be called before a record changes. The copies share one image, so that an entry allocates no more than it replaces. */
+  static saveImages(copies: readonly PinnedCopy[], store: StateView, item: ItemHandle): void {
+    const name = binaryText(item.name);
+    const wanting = copies.filter((copy) => copy.#scope.covers(name) && !copy.#images.has(name));
+    const stored = wanting.length > 0 && item.exists ? store.get(item.key) : undefined;
+    const record = stored && new Uint8Array(stored);
+    for (const copy of wanting) copy.setImage(name, record);
   }
 
-  /** Copies the record. */
+  /** Retains the record. */
   setImage(name: string, record: Uint8Array | undefined): void {
     const isAbsent = record === undefined || isExpired(recordExpiresAt(record), this.time);
     if (!this.#images.has(name)) {
       this.#names.push(name);
       this.#isSorted = false;
     }
-    this.#images.set(name, isAbsent ? EXPIRED_RECORD : new Uint8Array(record));
+    this.#images.set(name, isAbsent ? EXPIRED_RECORD : record);
     this.#scope.addBytes(IMAGE_OVERHEAD_BYTES + name.length + (isAbsent ? 0 : record.length));
   }
 

@@ -57,6 +57,13 @@ export function recordExpiresAt(record: Uint8Array): number {
   return ((record[0] as number) & HAS_EXPIRY) === 0 ? 0 : getU53(record, EXPIRES_AT);
 }
 
+/** Copies a record that expires, with another expiry time. The copy's hash is wrong, so it must not be stored. */
+export function withExpiry(record: Uint8Array, expiresAt: number): Uint8Array {
+  const copy = new Uint8Array(record);
+  setU53(copy, EXPIRES_AT, expiresAt);
+  return copy;
+}
+
 export function valueAt(record: Uint8Array): number {
   return ((record[0] as number) & HAS_EXPIRY) === 0 ? EXPIRES_AT : EXPIRES_AT + 8;
 }

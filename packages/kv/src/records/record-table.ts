@@ -102,9 +102,7 @@ export class RecordTable {
   /** The expiry that a transaction gives the found record. A kept one may have passed while the key was locked. */
   expiryOf(ttl: number | 'keep', alignTo = 0): number {
     if (ttl === 'keep') return this.storedExpiresAt;
-    if (alignTo > this.#now && Math.abs(alignTo - this.#now - ttl) <= transactionLimits.expiryAlignment)
-      return alignTo;
-    return ttl === 0 ? 0 : Math.min(this.#now + ttl, Number.MAX_SAFE_INTEGER);
+    return expiryAfter(this.#now, ttl, alignTo);
   }
 
   /**
@@ -137,4 +135,10 @@ export class RecordTable {
  */
 function assertLength(stored: Uint8Array): void {
   assert(stored.length >= RECORD_BYTES_MIN, () => `stored record is too short: ${stored.length} bytes`);
+}
+
+/** The expiry time that a transaction's TTL gives a record at `now`. */
+export function expiryAfter(now: number, ttl: number, alignTo = 0): number {
+  if (alignTo > now && Math.abs(alignTo - now - ttl) <= transactionLimits.expiryAlignment) return alignTo;
+  return ttl === 0 ? 0 : Math.min(now + ttl, Number.MAX_SAFE_INTEGER);
 }

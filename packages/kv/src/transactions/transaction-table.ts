@@ -49,6 +49,10 @@ export function prepareIn(payload: Uint8Array, format?: number): Prepare {
   return decodeTransactionCommand(Op.prepare, payload.subarray(BODY_AT), format) as Prepare;
 }
 
+export function preparedAtOf(payload: Uint8Array): number {
+  return getU53(payload, 0);
+}
+
 /** Decodes the payload of a decision. */
 export function decisionIn(payload: Uint8Array): Pick<Decision, 'attempt' | 'participants'> {
   const from = new Reader(payload);
@@ -91,7 +95,7 @@ export class TransactionTable {
     shard.transactions = undefined;
     if (shard.restoring !== undefined) return;
     this.#items.scan(shard, SystemItemType.intent, EMPTY_BYTES, (_, payload) => {
-      this.#indexIntent(shard, prepareIn(payload), getU53(payload, 0), payload.length);
+      this.#indexIntent(shard, prepareIn(payload), preparedAtOf(payload), payload.length);
       return true;
     });
     this.#items.scan(shard, SystemItemType.decision, EMPTY_BYTES, (_, payload) => {

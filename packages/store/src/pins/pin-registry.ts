@@ -42,14 +42,19 @@ function bytesOf(pins: Iterable<OpenPin>): number {
   return bytes;
 }
 
+function trim(ended: Set<string> | Map<string, PinLoss>): void {
+  if (ended.size > ENDED_MAX) ended.delete(ended.keys().next().value as string);
+}
+
 /** The open pins of a store. It ends those that exceed a limit, and remembers why. */
 export class PinRegistry {
   readonly #context: StoreContext;
   readonly #bytesMax: number;
   readonly #task: PeriodicTask;
   readonly #open = new Map<string, OpenPin>();
-  /** The latest that have ended, with the reason unless their client closed them. */
-  readonly #ended = new Map<string, PinLoss | undefined>();
+  /** The latest pins that have ended. Closes are frequent, and must not displace the reasons of losses. */
+  readonly #closed = new Set<string>();
+  readonly #losses = new Map<string, PinLoss>();
   readonly #lost = new Map<PinLoss, number>(pinLosses.map((reason) => [reason, 0]));
 
   constructor(context: StoreContext) {
@@ -73,7 +78,7 @@ export class PinRegistry {
 
   /** A close can overtake the step that would open the pin. */
   hasEnded(name: PinName): boolean {
-    return this.#ended.has(keyOfPin(name));
+    return this.#closed.has(keyOfPin(name)) || this.#losses.has(keyOfPin(name));
   }
 
   /** Opens a pin, unless an earlier copy of the request has. The client may already be reading that one. */
@@ -102,7 +107,8 @@ export class PinRegistry {
   }
 
   close(name: PinName): void {
-    this.#end(keyOfPin(name), undefined);
+    this.#remove(keyOfPin(name));
+    trim(this.#closed.add(keyOfPin(name)));
   }
 
   /** The pin can end between two reads of a batch, so each read looks it up. */
@@ -112,7 +118,7 @@ export class PinRegistry {
     return (read, out, holes) => {
       const open = this.#open.get(key);
       if (open !== undefined && this.#isCurrent(open)) open.pin.read(read, out, holes);
-      else writePinLost(out, this.#ended.get(key) ?? 'replica');
+      else writePinLost(out, this.#losses.get(key) ?? 'replica');
     };
   }
 
@@ -122,7 +128,7 @@ export class PinRegistry {
       const byUser = [...groupBy(this.#open.values(), ({ userId }) => userId).values()];
       const [pins] = byUser.sort((left, right) => bytesOf(right) - bytesOf(left));
       const largest = pins?.sort((left, right) => right.pin.bytes - left.pin.bytes)[0];
-      this.#end(keyOfPin(must(largest, 'an open pin')), 'memory');
+      this.#lose(keyOfPin(must(largest, 'an open pin')), 'memory');
     }
   }
 
@@ -130,7 +136,7 @@ export class PinRegistry {
     if (this.#open.size === 0 || !this.#task.takeIfDue()) return;
     for (const [key, open] of this.#open) {
       const loss = this.#lossOf(open);
-      if (loss !== undefined) this.#end(key, loss);
+      if (loss !== undefined) this.#lose(key, loss);
     }
   }
 
@@ -163,11 +169,9 @@ export class PinRegistry {
     );
   }
 
-  #end(key: string, loss: PinLoss | undefined): void {
-    const open = this.#remove(key);
-    if (!this.#ended.has(key)) this.#ended.set(key, loss);
-    if (this.#ended.size > ENDED_MAX) this.#ended.delete(this.#ended.keys().next().value as string);
-    if (open === undefined || loss === undefined) return;
+  #lose(key: string, loss: PinLoss): void {
+    const open = must(this.#remove(key), 'an open pin');
+    trim(this.#losses.set(key, loss));
     this.#lost.set(loss, (this.#lost.get(loss) ?? 0) + 1);
     this.#context.log.log('info', 'read-snapshot-lost', {
       gid: open.gid,

@@ -1,5 +1,6 @@
 import { prefixEnd, Reader, Writer } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
+import type { Pin } from '@flotilla/kv';
 import { BackupStatus, backupLimits, FrameKind, writeBatchDenied } from '@flotilla/wire';
 import {
   type PinReply,
@@ -39,7 +40,7 @@ function respond({ call }: Step, reply: PinReply): void {
 }
 
 function reportOf(positions: Positions): PinReply {
-  return { kind: 'report', ...positions, intents: [], decisions: [] };
+  return { kind: 'report', ...positions, intents: [], decisions: [], time: 0 };
 }
 
 /** Serves the steps with which clients open, renew and close snapshots. */
@@ -79,7 +80,11 @@ export class PinService {
     if (connection.isCrowded()) call.defer('the client has not read its earlier replies');
     else if (!call.replica.isServing) call.redirect();
     else if (action.step === PinStep.pause) this.#pause(step, Math.min(action.holdMs, backupLimits.hold));
-    else call.read(false, { evaluate: () => {}, deliver: () => this.#confirm(step, action.committed) });
+    else
+      call.read(false, {
+        evaluate: () => {},
+        deliver: () => this.#confirm(step, action.committed, action.time),
+      });
   }
 
   #authorize({ connection, request }: StepCall, prefixes: readonly Uint8Array[]): boolean {
@@ -122,7 +127,7 @@ export class PinService {
       const why = `snapshots have used their share of the time of group ${name.gid}`;
       respond(step, { kind: 'busy', retryAfterMs: Math.ceil(Math.min(waitMs, RETRY_MS_MAX)), why });
     } else if (holdMs === 0) {
-      respond(step, reportOf(call.replica.machine.pins.positions()));
+      this.#answer(step, () => reportOf(call.replica.machine.pins.positions()));
     } else {
       if (!isRepeated)
         holds.begin(call.replica, POINT_ATTEMPT, holdMs, holder, budget.begin(name.userId, holdMs));
@@ -136,18 +141,32 @@ export class PinService {
       const { call, name } = step;
       const { replica } = call;
       if (replica.broken !== undefined || !replica.isServing) call.refuse({ kind: 'not-leader' });
-      else if (this.#options.holds.hasSettled(replica, keyOfPin(name))) respond(step, this.#report(step));
+      else if (this.#options.holds.hasSettled(replica, keyOfPin(name)))
+        this.#answer(step, () => this.#report(step));
       else continue;
       this.#pausing.delete(step);
       call.connection.flush();
     }
   }
 
+  /** A report can read the store. If that is corrupt, only this replica stops. */
+  #answer(step: Step, replyOf: () => PinReply): void {
+    const { call } = step;
+    this.#options.host.attempt(call.replica, () => respond(step, replyOf()));
+    if (call.replica.broken !== undefined) call.refuse({ kind: 'not-leader' });
+  }
+
   #report({ call, name, prefixes }: Step): PinReply {
     const { pins } = call.replica.machine;
     const { intents, decisions } = pins.transactions(prefixes);
     if (Math.max(intents.length, decisions.length) <= pinLimits.transactions)
-      return { kind: 'report', ...pins.positions(), intents, decisions };
+      return {
+        kind: 'report',
+        ...pins.positions(),
+        intents,
+        decisions,
+        time: Math.floor(this.#options.logTime()),
+      };
     return {
       kind: 'busy',
       retryAfterMs: RETRY_MS_MAX,
@@ -156,18 +175,12 @@ export class PinService {
   }
 
   /** The applied state is at least as new as the confirmation. The client compares its positions with those of the pause. */
-  #confirm(step: Step, committed: readonly string[]): void {
-    const { host, pins, holds, logTime } = this.#options;
+  #confirm(step: Step, committed: readonly string[], time: number): void {
+    const { pins, holds, logTime } = this.#options;
     const { call, name, prefixes } = step;
     const { replica } = call;
-    let reply = this.#refusal(step);
-    if (reply === undefined)
-      host.attempt(replica, () => {
-        const pin = pins.open(name, replica, () => replica.machine.pins.open(prefixes, committed, logTime()));
-        reply = reportOf(pin.positions);
-      });
-    if (reply !== undefined && replica.broken === undefined) respond(step, reply);
-    else call.refuse({ kind: 'not-leader' });
+    const create = (): Pin => replica.machine.pins.open(prefixes, committed, Math.min(time, logTime()));
+    this.#answer(step, () => this.#refusal(step) ?? reportOf(pins.open(name, replica, create).positions));
     holds.release(replica, POINT_ATTEMPT, keyOfPin(name));
   }
 }

@@ -66,7 +66,7 @@ export const pinRequest = message(
       code(PinStep, (step) => `pin step ${step} is not known here`),
       {
         [PinStep.pause]: { prefixes, holdMs: u16 },
-        [PinStep.confirm]: { prefixes, committed: transactions },
+        [PinStep.confirm]: { prefixes, committed: transactions, time: u53 },
         [PinStep.renew]: {},
         [PinStep.close]: {},
       },
@@ -87,6 +87,8 @@ export const pinReply = variants('kind', enumeration(['report', 'busy', 'full', 
     /** Both are empty except after a hold. Of a serving shard, only the intents that lock a key of the prefixes are listed. */
     intents: transactions,
     decisions: transactions,
+    /** The leader's log time after a hold, or 0. Records expire by it, because a confirmation can be later than the instant. */
+    time: u53,
   },
   /** The client may try again after the delay. */
   busy: { retryAfterMs: u16, why: text16(1024) },

@@ -502,7 +502,7 @@ export const decoders: readonly Decoder[] = [
     pinRequest.decode,
     pinRequest.encode({
       id: '0a'.repeat(10),
-      action: { step: PinStep.confirm, prefixes: [utf8Encode('k')], committed: ['0b'.repeat(8)] },
+      action: { step: PinStep.confirm, prefixes: [utf8Encode('k')], committed: ['0b'.repeat(8)], time: 9 },
     }),
   ],
   [
@@ -511,6 +511,7 @@ export const decoders: readonly Decoder[] = [
     written((out) =>
       pinReply.write(out, {
         kind: 'report',
+        time: 9,
         shards: [{ shard: 1, depth: 2, epoch: 3, revision: 4, frozenBy: 5 }],
         imports: [{ shard: 6, moveId: 7 }],
         intents: ['0b'.repeat(8)],

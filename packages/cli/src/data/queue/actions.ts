@@ -152,9 +152,7 @@ async function remove(request: Request): Promise<void> {
   }
   if (!options.yes) await confirmRemoval(request);
   // The list reads ahead, and someone may have retried a job since.
-  const removeIfFailed = async (each: string): Promise<boolean> =>
-    (await queue.get(each))?.state === 'failed' && (await queue.remove(each));
-  await changeFailed(request, 'removed', removeIfFailed);
+  await changeFailed(request, 'removed', (each) => queue.removeFailed(each));
 }
 
 export const queueActions: Readonly<

@@ -1,5 +1,5 @@
 import { formatCount, formatDuration } from '@flotilla/base';
-import type { JobInfo, QueueStats } from '@flotilla/client';
+import type { JobInfo, QueueSummary } from '@flotilla/client';
 import { printableJson, printableText } from '../../framework/text/bytes.ts';
 import { alignedLines } from '../../framework/text/table.ts';
 
@@ -24,7 +24,7 @@ function timeText({ at }: JobInfo): string {
   return at === undefined ? '' : new Date(Math.min(at, TIME_MS_MAX)).toISOString().replace(/\.\d+/, '');
 }
 
-export function statsLines({ due, delayed, running, failed, oldestDueMs }: QueueStats): string[] {
+export function statsLines({ due, delayed, running, failed, oldestDueMs }: QueueSummary): string[] {
   const oldest = due === 0 ? '' : `, the oldest for ${formatDuration(oldestDueMs)}`;
   return fieldLines([
     ['Due', formatCount(due) + oldest],

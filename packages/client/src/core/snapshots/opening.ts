@@ -127,8 +127,9 @@ export class SnapshotOpening {
 
     const decisions = new Set([...paused.reports.values()].flatMap((report) => report.decisions));
     const confirmed = yield* this.#step(gids, (gid) => {
-      const committed = (paused.reports.get(gid) as PinReport).intents.filter((hash) => decisions.has(hash));
-      return { step: PinStep.confirm, prefixes, committed };
+      const { intents, time } = paused.reports.get(gid) as PinReport;
+      const committed = intents.filter((hash) => decisions.has(hash));
+      return { step: PinStep.confirm, prefixes, committed, time };
     });
     if (confirmed.obstacle !== undefined) return confirmed.obstacle;
     if (!isUnchanged(paused.reports, confirmed.reports)) {
@@ -184,7 +185,11 @@ export class SnapshotOpening {
 
   #obstacleOf(reply: Exclude<PinReply, PinReport>): Obstacle {
     if (reply.kind === 'full')
-      return { failure: failure('overloaded', `${reply.why}: close one, or try again later`) };
+      return {
+        failure: failure('overloaded', `${reply.why}: close one, or try again later`, 'not-applied', {
+          reason: 'too-many-snapshots',
+        }),
+      };
     if (reply.kind === 'busy') {
       const { why, retryAfterMs } = reply;
       return {
