@@ -57,7 +57,7 @@ test('a report starts again after a restart has lost its snapshot', async () => 
     let runs = 0;
     const count = await repeatIfLost(async () => {
       const snapshot = await db.snapshot({ prefix: 'balance/' });
-      if (++runs === 1) cluster.restart(cluster.leaderOf('balance/ada'));
+      if (++runs === 1) cluster.restart(cluster.leaderOf('balance/ada') as string);
       return await snapshot.count().finally(() => snapshot.close());
     });
     expect([count, runs]).toEqual([1, 2]);

@@ -184,7 +184,8 @@ async function writeDeclarations(bundle: Bundle): Promise<void> {
 async function writeAdapters(bundle: Bundle, format: 'esm' | 'cjs'): Promise<void> {
   for (const [name, source] of Object.entries(bundle.adapters)) {
     const file = join(bundle.directory, format, `${name}.${format === 'esm' ? 'js' : 'cjs'}`);
-    await build({ ...inputOptions({ [name]: source }, bundle), output: { file, format, strict: true } });
+    const output = { ...compactSources, file, format, strict: true };
+    await build({ ...inputOptions({ [name]: source }, bundle), output });
   }
 }
 
