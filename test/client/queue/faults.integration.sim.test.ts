@@ -70,7 +70,7 @@ test('a job with two timers commits its effect once', () =>
   withScene(async (scene) => {
     const { db } = scene.client('app');
     await db.queue('mail').add(1, { id: 'a' });
-    const saved = await db.scan({ prefix: `${PREFIX}t/` }).toArray();
+    const saved = await db.scan({ from: `${PREFIX}t/`, to: `${PREFIX}x` }).toArray();
     const { codes, onError } = errorLog();
     const start = (ms: number): void => {
       const handler = (job: Job<unknown>) =>
@@ -79,7 +79,7 @@ test('a job with two timers commits its effect once', () =>
     };
     start(1_000);
     await scene.sleep(200);
-    // This is what a restore of the prefix does before it deletes the newer timer.
+    // A restore of the prefix can reset the timer and the pointer before it deletes the newer timer.
     await db.delete(`${PREFIX}r/a`);
     await db.putMany(saved.map(({ key, value }) => [key, value]));
     start(0);

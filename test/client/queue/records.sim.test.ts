@@ -1,3 +1,5 @@
+import type { Db, Queue } from '@flotilla/client';
+import type { TestCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
 import { withClient } from '../fixture.ts';
 import { codeOf, errorLog, keysOf, PREFIX } from './fixture.ts';
@@ -127,4 +129,59 @@ test('records of a newer version and foreign records are reported, kept, and blo
     });
     expect(await mail.get('invalid payload')).toMatchObject({ state: 'failed', data: undefined });
     expect(await mail.remove('invalid payload')).toBe(true);
+  }));
+
+/** Adds the job `a`, fails its first attempt, and writes the former records that are missing, as a restore of the prefix does. */
+async function restoreAfterAttempt(db: Db, cluster: TestCluster, attempts: number): Promise<Queue<unknown>> {
+  const mail = db.queue('mail');
+  await mail.add('old', { id: 'a', attempts, backoff: 60_000 });
+  const saved = await db.scan({ prefix: PREFIX }).toArray();
+  const worker = mail.work(() => Promise.reject({ code: 451 }), { onError() {} });
+  await cluster.advance(200);
+  await worker.close();
+  expect((await mail.get('a'))?.error).toBe('{"code":451}');
+  for (const { key, value } of saved) if (!(await db.exists(key))) await db.put(key, value);
+  return mail;
+}
+
+test.each([
+  ['keeps its later timer', 2, [], ['j/a', 't/TIME/a', 'w/a']],
+  ['has failed runs again, and leaves no failure record', 1, ['old'], []],
+])('after a restore of its first timer, a job that %s', (_name, attempts, runs, keys) =>
+  withClient(async (db, cluster) => {
+    const mail = await restoreAfterAttempt(db, cluster, attempts);
+    const seen: unknown[] = [];
+    await using _ = mail.work((job) => seen.push(job.data));
+    await cluster.advance(1_000);
+    expect([seen, await keysOf(db)]).toEqual([runs, keys]);
+  }),
+);
+
+test('a restored timer does not start a new job with the same ID', () =>
+  withClient(async (db, cluster) => {
+    const mail = await restoreAfterAttempt(db, cluster, 2);
+    await mail.remove('a');
+    await mail.add('new', { id: 'a', delay: 86_400_000 });
+    const seen: unknown[] = [];
+    await using _ = mail.work((job) => seen.push(job.data));
+    await cluster.advance(1_000);
+    expect([seen, await keysOf(db)]).toEqual([[], ['j/a', 't/TIME/a', 'w/a']]);
+  }));
+
+test('remove reaches a restored timer that no pointer names', () =>
+  withClient(async (db, cluster) => {
+    const mail = await restoreAfterAttempt(db, cluster, 2);
+    const results = [await mail.remove('a'), await mail.remove('a'), await mail.remove('a')];
+    expect([results, await keysOf(db)]).toEqual([[true, true, false], []]);
+  }));
+
+test('a job without its pointer runs', () =>
+  withClient(async (db, cluster) => {
+    const mail = db.queue('mail');
+    await mail.add(1, { id: 'a' });
+    await db.delete(`${PREFIX}w/a`);
+    const seen: unknown[] = [];
+    await using _ = mail.work((job) => seen.push(job.data));
+    await cluster.advance(2_000);
+    expect([seen, await keysOf(db)]).toEqual([[1], []]);
   }));

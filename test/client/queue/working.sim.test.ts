@@ -222,7 +222,7 @@ test('errors become warnings without onError, or if it fails', () =>
   withClient(async (db, cluster) => {
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     for (const name of ['one', 'two']) await db.queue(name).add(1);
-    const handler = () => Promise.reject(Object.create(null));
+    const handler = () => Promise.reject({ notJson: 1n });
     await using _one = db.queue('one').work(handler);
     await using _two = db.queue('two').work(handler, { onError: () => Promise.reject(new Error('no log')) });
     await cluster.advance(200);

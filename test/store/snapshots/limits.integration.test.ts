@@ -2,7 +2,7 @@ import { must } from '@flotilla/base';
 import { type Db, OverloadedError, type Snapshot } from '@flotilla/client';
 import { pinLimits } from '@flotilla/wire/internal/pins';
 import { afterEach, expect, test } from 'vitest';
-import { credentialOf, DENIED, secure } from '../../support/store/auth.ts';
+import { credentialOf, DENIED, secure, tokenOf } from '../../support/store/auth.ts';
 import type { ClusterFixture } from '../../support/store/cluster.ts';
 import { expectAll, fill, KEYS, lost, openPins, withKeys } from './fixture.ts';
 
@@ -124,4 +124,20 @@ test('a client that opens snapshots too often is told so, and another user is st
     });
     await using snapshot = await bob.snapshot({ prefix: 'b/', timeout: 300 });
     expect(await snapshot.count()).toBe(0);
+  }));
+
+test('an idle snapshot survives the rotation of its token', () =>
+  withKeys(async (_, cluster) => {
+    const { root } = await users(cluster);
+    let token = 'alice';
+    const alice = await cluster.connectWith(
+      () => credentialOf(token),
+      () => {},
+    );
+    await using snapshot = await alice.snapshot({ prefix: 'a/' });
+    await root.admin.auth.grantUser('alice', { tokens: [tokenOf('alice2')] });
+    token = 'alice2';
+    await root.admin.auth.revokeUser('alice', { tokens: [tokenOf('alice')] });
+    cluster.run(pinLimits.silence + 5_000);
+    await expectAll(snapshot);
   }));

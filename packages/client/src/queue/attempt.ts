@@ -25,7 +25,9 @@ export interface AttemptContext<T> {
 /** Describes anything that a handler can throw. */
 export function errorText(thrown: unknown): string {
   try {
-    return String(thrown).slice(0, ERROR_LENGTH_MAX);
+    const isPlain = typeName(thrown) === 'an object' && !(thrown instanceof Error);
+    const inner = thrown instanceof AggregateError ? ` (${thrown.errors.join('; ')})` : '';
+    return `${isPlain ? JSON.stringify(thrown) : String(thrown)}${inner}`.slice(0, ERROR_LENGTH_MAX);
   } catch {
     return `${typeName(thrown)} was thrown`;
   }

@@ -19,6 +19,7 @@ import {
   type Timer,
   type TimerState,
 } from './layout.ts';
+import { reconcileTimer } from './records.ts';
 import { clusterNow, sleep } from './time.ts';
 
 /** A claimed job is due this long after its running record should have expired. */
@@ -112,7 +113,7 @@ export class Claim {
 
   /**
    * Claims a due job, which counts an attempt. Returns `taken` if its timer has changed, and `running` if an earlier
-   * claim has not expired by the clock of the stores.
+   * claim has not expired by the clock of the stores, or if the job's pointer did not name the timer.
    */
   static async take(
     scope: Scope,
@@ -128,12 +129,12 @@ export class Claim {
     const sentAtMs = clock.monoMs();
     const isWanted = (isInDoubt: boolean): boolean =>
       isInDoubt && !stopped.aborted && clock.monoMs() < sentAtMs + ttl;
-    const conflict = await replace(
-      scope,
-      timer,
-      { ...next, checks: [{ key: running, version: 0 }] },
-      isWanted,
-    );
+    const pointer = { key: POINTERS + timer.id, value: encode({ at: timer.at }) };
+    const checks = [pointer, { key: running, version: 0 }];
+    // A restore can bring back a timer beside a failure record.
+    const writes: Write[] = [...next.writes, { type: 'delete', key: FAILURES + timer.id }];
+    const conflict = await replace(scope, timer, { ...next, checks, writes }, isWanted);
+    if (conflict?.key === pointer.key) return (await reconcileTimer(scope, timer)) ? 'running' : 'taken';
     if (conflict !== undefined) return conflict.key === running ? 'running' : 'taken';
     return new Claim(scope, next.successor, ttl, sentAtMs);
   }

@@ -1,3 +1,4 @@
+import { scanKeys } from '../calls/ranges.ts';
 import type { Scope } from '../calls/scope.ts';
 import { UnsupportedError } from '../errors.ts';
 import type { CallOptions } from '../promise-operations.ts';
@@ -12,7 +13,10 @@ import {
   newTimer,
   PAYLOADS,
   POINTERS,
+  parseTimerKey,
   RUNNING,
+  TIMERS,
+  type Timer,
   timerKey,
 } from './layout.ts';
 import { clusterNow } from './time.ts';
@@ -54,6 +58,22 @@ function changeJob(
   return runTransaction(scope, body, options) as Promise<boolean>;
 }
 
+/**
+ * Handles a timer that its job's pointer does not name, as after a restore of the queue's prefix. It is deleted only if
+ * the job has another timer, and otherwise becomes the job's timer. Returns false if it no longer exists.
+ */
+export function reconcileTimer(scope: Scope, { id, at, key }: Timer): Promise<boolean> {
+  const body = async (tx: Tx): Promise<boolean> => {
+    const [own, { pointer, timer }] = await Promise.all([tx.get(key), locate(tx, scope, id)]);
+    if (own === undefined) return false;
+    if (pointer !== undefined && decodePointer(scope, pointer) instanceof UnsupportedError) return true;
+    if (timer !== undefined && timer.key !== own.key) tx.delete(key);
+    else tx.put(POINTERS + id, encode({ at }));
+    return true;
+  };
+  return runTransaction(scope, body, {}) as Promise<boolean>;
+}
+
 export function retryJob(scope: Scope, id: string, options: CallOptions): Promise<boolean> {
   return changeJob(scope, id, options, async (tx, { payload, timer }) => {
     if (payload === undefined || timer !== undefined) return false;
@@ -65,16 +85,35 @@ export function retryJob(scope: Scope, id: string, options: CallOptions): Promis
   });
 }
 
-export function removeJob(
+export async function removeJob(
   scope: Scope,
   id: string,
   options: CallOptions,
   ifFailed: boolean,
 ): Promise<boolean> {
-  return changeJob(scope, id, options, async (tx, records) => {
-    if (ifFailed && records.failure === undefined) return false;
+  const isRemoved = await changeJob(scope, id, options, async (tx, records) => {
+    if (ifFailed && (records.failure === undefined || records.timer !== undefined)) return false;
     const present = Object.values(records).filter((record) => record !== undefined);
     for (const { keyBytes } of present) tx.delete(keyBytes);
     return present.length > 0;
+  });
+  return isRemoved || ifFailed ? isRemoved : await removeStrayTimers(scope, id, options);
+}
+
+/** A timer without a pointer can be found only among all timers. A job that is added meanwhile has a pointer, and stays. */
+async function removeStrayTimers(scope: Scope, id: string, options: CallOptions): Promise<boolean> {
+  const keys: Uint8Array[] = [];
+  for await (const { key, keyBytes } of scanKeys(scope, { prefix: TIMERS, ...options }))
+    if (parseTimerKey(key)?.id === id) keys.push(keyBytes);
+  if (keys.length === 0) return false;
+  return await changeJob(scope, id, options, async (tx, { pointer }) => {
+    const timers =
+      pointer === undefined ? (await tx.getMany(keys)).filter((timer) => timer !== undefined) : [];
+    for (const timer of timers) {
+      const decoded = decodePointer(scope, timer);
+      if (decoded instanceof UnsupportedError) throw decoded;
+      tx.delete(timer.keyBytes);
+    }
+    return timers.length > 0;
   });
 }

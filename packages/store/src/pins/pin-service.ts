@@ -1,4 +1,4 @@
-import { prefixEnd, Reader, Writer } from '@flotilla/base';
+import { EMPTY_BYTES, prefixEnd, Reader, Writer } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
 import type { Pin } from '@flotilla/kv';
 import { BackupStatus, backupLimits, FrameKind, writeBatchDenied } from '@flotilla/wire';
@@ -10,6 +10,7 @@ import {
   pinReply,
   pinRequest,
 } from '@flotilla/wire/internal/pins';
+import { checkRedirect } from '../auth/check-requests.ts';
 import { StepCall } from '../backup/step-call.ts';
 import { POINT_ATTEMPT, type WriteHolds } from '../backup/write-holds.ts';
 import type { FeatureContext } from '../node/context.ts';
@@ -68,14 +69,20 @@ export class PinService {
     const from = new Reader(body);
     const [request, gid, { id, action }] = [from.u32(), from.u32(), pinRequest.read(from)];
     const name = { gid, userId: connection.access.userId, id };
-    if (action.step === PinStep.renew || action.step === PinStep.close) {
-      if (connection.access.has('user')) pins[action.step === PinStep.renew ? 'renew' : 'close'](name);
-      const replica = action.step === PinStep.close ? host.replica(gid) : undefined;
+    if (action.step === PinStep.close) {
+      if (connection.access.has('user')) pins.close(name);
+      const replica = host.replica(gid);
       if (replica !== undefined) holds.release(replica, POINT_ATTEMPT, keyOfPin(name));
       return;
     }
     const call = StepCall.admit(this.#options, connection, request, gid);
-    if (call === undefined || !this.#authorize(call, action.prefixes)) return;
+    if (call === undefined || !checkRedirect(connection, request, 'snapshot')) return;
+    if (action.step === PinStep.renew) {
+      pins.renew(name);
+      call.respond(EMPTY_BYTES);
+      return;
+    }
+    if (!this.#authorize(call, action.prefixes)) return;
     const step = { call, name, prefixes: action.prefixes };
     if (connection.isCrowded()) call.defer('the client has not read its earlier replies');
     else if (!call.replica.isServing) call.redirect();

@@ -47,8 +47,9 @@ export const PinStep = {
   pause: 1,
   /** Creates the pin by a linearizable read, reports again, and ends the hold. */
   confirm: 2,
-  /** The next two have no reply. */
+  /** Its results are empty. */
   renew: 3,
+  /** It has no reply. */
   close: 4,
 } as const;
 

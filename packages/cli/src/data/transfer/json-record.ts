@@ -23,6 +23,10 @@ export type Dialect = 'plain' | 'etcd' | 'consul' | 'map' | 'unknown';
 
 const OTHER_FORMATS: readonly (readonly [RegExp, string])[] = [
   [
+    /^error: "the dump is incomplete/,
+    'the dump has failed here, so the file lacks records. Do not remove this line: make a new dump',
+  ],
+  [
     /^#/,
     'this is a comment, as in a .env or YAML file, which load does not read. Convert the file to JSON or CSV, without comments',
   ],

@@ -133,6 +133,7 @@ test.each<[string | Buffer, RegExp]>([
   [jsonLines.replaceAll('\n', '\r'), /CR alone/],
   ['export HOSTS=a,b\n', /looks like a \.env/],
   ['hosts: a, b\n', /looks like YAML/],
+  ['error: "the dump is incomplete after 0 records"\n', /lacks records.*make a new dump/],
   ['{"a":"1" "b":"2"}', /:1: record 1: not JSON/],
   ['{"a":"1", 2:"b"}', /:1: record 2: not JSON/],
   ['{"a":"1","b":', /:1: not JSON/],

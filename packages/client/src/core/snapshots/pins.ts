@@ -1,7 +1,8 @@
 import { type StoreId, Writer } from '@flotilla/base';
-import { beginFrame, FrameKind } from '@flotilla/wire';
-import { type PinLoss, type PinStep, pinLimits, pinRequest } from '@flotilla/wire/internal/pins';
+import { BatchStatus, beginFrame, FrameKind } from '@flotilla/wire';
+import { type PinLoss, PinStep, pinLimits, pinRequest } from '@flotilla/wire/internal/pins';
 import type { ClientCore } from '../client-core.ts';
+import type { Link, Pending } from '../connection/link.ts';
 import { type ClientFailure, failure } from '../failure.ts';
 
 /** The pins of one snapshot. */
@@ -11,7 +12,17 @@ export interface Pins {
   readonly stores: ReadonlyMap<number, StoreId>;
 }
 
-/** Sends a step that has no reply, on open connections. A pin that misses its close ends by silence. */
+/** A denial makes the link load a rotated token, in time for the next renewal. */
+function renewalOn(link: Link): Pending {
+  return {
+    operations: 0,
+    onReply: (reply) => reply.status === BatchStatus.denied && link.retriesDenial(reply.why),
+    onAdminReply: () => {},
+    onLost: () => {},
+  };
+}
+
+/** Sends a step once, on open connections. A pin that misses its close ends by silence. */
 export function notifyPins(
   core: ClientCore,
   { id, stores }: Pins,
@@ -22,10 +33,12 @@ export function notifyPins(
     if (link?.readiness(core.ports.clock.monoMs()) !== 'open') continue;
     const out = new Writer(64);
     beginFrame(out);
-    out.u32(link.nextRequest());
+    const request = link.nextRequest();
+    out.u32(request);
     out.u32(gid);
     pinRequest.write(out, { id, action: { step } });
-    link.notify(out, FrameKind.pin);
+    if (step === PinStep.close) link.notify(out, FrameKind.pin);
+    else link.request(out, FrameKind.pin, request, renewalOn(link));
     // The process may exit before the end of the turn.
     link.flush();
   }
