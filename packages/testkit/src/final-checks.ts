@@ -15,6 +15,7 @@ import {
   ReadLevel,
   type ReplicaPlace,
 } from '@flotilla/wire';
+import { pinLimits } from '@flotilla/wire/internal/pins';
 import { hasListedMoves } from '@flotilla/wire/internal/pools';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { CheckFailure } from './checkers/failure.ts';
@@ -455,6 +456,10 @@ export class FinalChecks {
 
   /** Checks that each owner serves its shards, other groups keep only a fence, and nothing else is stored. */
   checkLeftovers(): void {
+    const { stores, world } = this.#cluster;
+    // The snapshot of a dead client keeps its generations until the stores notice the silence.
+    const hasNoPins = (): boolean => stores.every(({ node }) => (node?.budgetsTaken().pins ?? 0) === 0);
+    if (!hasNoPins()) world.waitFor(hasNoPins, pinLimits.silence + 2_000, POLL_INTERVAL_MS);
     this.#begin();
     let found = '';
     this.#within(

@@ -1,5 +1,6 @@
 import type { Db } from '@flotilla/client';
 import { FlotillaLevel } from '@flotilla/client/level';
+import { testCluster } from '@flotilla/testkit';
 import { expect, test, vi } from 'vitest';
 import { digest, large, withScene } from './fixture.ts';
 
@@ -101,3 +102,22 @@ test('an iterator whose snapshot is lost fails, also after a seek', () =>
     await expect(iterator.next()).rejects.toMatchObject(lost);
     expect(await level.keys().all()).toEqual(['a', 'b']);
   }));
+
+test.each([-1, 2])(
+  'an iterator with the limit %i frees its snapshot at its end, even if it is not closed',
+  async (limit) => {
+    using cluster = testCluster({ stores: 1, record: false });
+    const db = cluster.client();
+    await cluster.run(async () => {
+      const level = await openLevel(db);
+      for (const key of ['a', 'b']) await level.put(key, '1');
+      const first = level.iterator({ limit });
+      expect(await first.nextv(10)).toHaveLength(2);
+      for (let left = OPEN_MAX + 1; left > 0; left--) {
+        await level.put('a', `${left}`);
+        expect(await level.iterator({ limit }).nextv(10)).toHaveLength(2);
+      }
+      expect(() => first.seek('a')).toThrow('has freed its snapshot');
+    });
+  },
+);

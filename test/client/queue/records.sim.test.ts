@@ -175,13 +175,18 @@ test('remove reaches a restored timer that no pointer names', () =>
     expect([results, await keysOf(db)]).toEqual([[true, true, false], []]);
   }));
 
-test('a job without its pointer runs', () =>
+test.each(['restored', 'retried'])('a job without its pointer waits until it is %s', (remedy) =>
   withClient(async (db, cluster) => {
     const mail = db.queue('mail');
     await mail.add(1, { id: 'a' });
-    await db.delete(`${PREFIX}w/a`);
+    const { previous } = await db.delete(`${PREFIX}w/a`, { previous: true });
     const seen: unknown[] = [];
     await using _ = mail.work((job) => seen.push(job.data));
-    await cluster.advance(2_000);
-    expect([seen, await keysOf(db)]).toEqual([[1], []]);
-  }));
+    await cluster.advance(1_500);
+    expect([seen, await mail.list('incomplete').toArray()]).toMatchObject([[], [{ id: 'a' }]]);
+    if (remedy === 'retried') await mail.retry('a');
+    else await db.put(`${PREFIX}w/a`, previous?.value ?? '', { ifAbsent: true });
+    await cluster.advance(5_000);
+    expect([seen, (await keysOf(db)).filter((key) => !key.startsWith('t/'))]).toEqual([[1], []]);
+  }),
+);

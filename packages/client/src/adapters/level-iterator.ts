@@ -1,6 +1,7 @@
 import { AbstractIterator } from 'abstract-level';
 import { Cursor } from './cursor.ts';
 import type { Entries } from './entries.ts';
+import { adapterError } from './errors.ts';
 import type { LevelKeys, LevelRange } from './level-keys.ts';
 import type { IteratorSnapshot, LevelSnapshots } from './level-snapshots.ts';
 import { PART_BYTES } from './part-layout.ts';
@@ -20,6 +21,9 @@ export class LevelIterator extends AbstractIterator<object, Uint8Array, Uint8Arr
   readonly #options: IteratorOptions;
   readonly #snapshot: IteratorSnapshot | undefined;
   #cursor: Cursor<Entry> | undefined;
+  #entriesRead = 0;
+  #cancelRelease: (() => void) | undefined;
+  #isReleased = false;
 
   constructor(
     level: object,
@@ -38,7 +42,8 @@ export class LevelIterator extends AbstractIterator<object, Uint8Array, Uint8Arr
   }
 
   _next(): Promise<Entry | undefined> {
-    return this.#cursor?.next() ?? Promise.resolve(undefined);
+    const next = this.#cursor?.next() ?? Promise.resolve(undefined);
+    return this.#snapshot === undefined ? next : next.then((entry) => this.#releaseAtEnd(entry));
   }
 
   /** Stops after a large value, because streams ask for 1,000 entries at once. */
@@ -54,13 +59,33 @@ export class LevelIterator extends AbstractIterator<object, Uint8Array, Uint8Arr
   }
 
   _seek(target: Uint8Array): void {
+    if (this.#isReleased) {
+      const message =
+        'the iterator has freed its snapshot at its end: seek at once, or create another iterator';
+      throw adapterError('FLOTILLA_CLOSED', 'never', message);
+    }
+    this.#cancelRelease?.();
+    this.#cancelRelease = undefined;
     void this.#cursor?.close();
     this.#start(this.#keys.rangeFrom(target, this.#options));
   }
 
   async _close(): Promise<void> {
     await this.#cursor?.close();
-    await this.#snapshot?.release();
+    await this.#release();
+  }
+
+  /** Some libraries never close an iterator that has ended. The delay leaves time for a seek. */
+  #releaseAtEnd(entry: Entry | undefined): Entry | undefined {
+    if (entry === undefined || ++this.#entriesRead >= this.limit)
+      this.#cancelRelease ??= this.#snapshot?.soon(() => void this.#release());
+    return entry;
+  }
+
+  async #release(): Promise<void> {
+    if (this.#isReleased || this.#snapshot === undefined) return;
+    this.#isReleased = true;
+    await this.#snapshot.release();
   }
 
   #start(range: StoredRange | undefined): void {

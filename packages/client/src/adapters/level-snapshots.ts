@@ -1,4 +1,5 @@
 import type { Snapshot } from '../snapshots/snapshot.ts';
+import type { Hooks } from './connection.ts';
 import type { CursorSource } from './cursor.ts';
 import type { Entries } from './entries.ts';
 import { adapterError } from './errors.ts';
@@ -8,6 +9,8 @@ import type { Records } from './records.ts';
 export interface IteratorSnapshot {
   readonly ready: Promise<CursorSource>;
   release(): Promise<void>;
+  /** Calls back in a later turn of the client. The result cancels that. */
+  soon(callback: () => void): (() => void) | undefined;
 }
 
 /** A snapshot between the earlier and the later calls of an adapter. The last iterator closes it. */
@@ -18,6 +21,7 @@ class SharedSnapshot implements IteratorSnapshot {
   #iterators = 1;
   #hasStarted = false;
   #snapshot: Snapshot | undefined;
+  #db: Hooks | undefined;
 
   constructor(entries: Entries<Uint8Array>) {
     this.#entries = entries;
@@ -36,10 +40,15 @@ class SharedSnapshot implements IteratorSnapshot {
     if (--this.#iterators === 0) await this.#snapshot?.close();
   }
 
+  soon(callback: () => void): (() => void) | undefined {
+    return this.#db?.setTimer?.(0, callback);
+  }
+
   async #open(records: Records<Uint8Array>): Promise<CursorSource> {
     // Iterators that are created together can still join.
     await Promise.resolve();
     this.#hasStarted = true;
+    this.#db = records.db;
     if (typeof records.db.snapshot !== 'function') {
       const message = 'the option snapshots needs a client of 0.7.0: import it from the same package';
       throw adapterError('FLOTILLA_UNSUPPORTED', 'never', message);

@@ -7,9 +7,9 @@ import type { ListingTx } from '../transactions/types.ts';
 import { type Claim, repeat } from './claim.ts';
 import { decodePayload, isUnreadable, PAYLOADS, type Payload } from './layout.ts';
 import { DEFAULT_RETRIES } from './options.ts';
+import { backoffMs } from './time.ts';
 import type { Job } from './types.ts';
 
-const BACKOFF_MS_MAX = 3_600_000;
 const ERROR_LENGTH_MAX = 1_000;
 
 /** What all attempts of a worker share. */
@@ -31,12 +31,6 @@ export function errorText(thrown: unknown): string {
   } catch {
     return `${typeName(thrown)} was thrown`;
   }
-}
-
-/** Returns the pause after `failures` failures in a row. */
-function backoffMs({ core }: Scope, firstMs: number, failures: number): number {
-  const doubled = Math.min(firstMs * 2 ** Math.min(failures - 1, 32), Math.max(firstMs, BACKOFF_MS_MAX));
-  return Math.floor(doubled * (1 + core.ports.random.below(256) / 1_024));
 }
 
 /** Runs a claimed job and records the result. Rejects only if it could not record it; the job then returns after the TTL. */

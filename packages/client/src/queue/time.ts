@@ -57,3 +57,11 @@ export async function clusterNow(scope: Scope, options: CallOptions = {}): Promi
     await exists(scope, TIMERS, { ...options, timeout });
   }
 }
+
+const BACKOFF_MS_MAX = 3_600_000;
+
+/** Returns the pause after `failures` failures in a row. */
+export function backoffMs({ core }: Scope, firstMs: number, failures: number): number {
+  const doubled = Math.min(firstMs * 2 ** Math.min(failures - 1, 32), Math.max(firstMs, BACKOFF_MS_MAX));
+  return Math.floor(doubled * (1 + core.ports.random.below(256) / 1_024));
+}

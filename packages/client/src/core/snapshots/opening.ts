@@ -95,7 +95,8 @@ export class SnapshotOpening {
     for (let failures = 1; ; failures++) {
       const obstacle = yield* this.#round();
       if (obstacle?.retryAfterMs === undefined) return obstacle?.failure;
-      this.#obstacle = obstacle;
+      // Holds that were too short use up the budget, so they remain the cause.
+      if (this.#holdFactor === 1 || obstacle.failure.code !== 'overloaded') this.#obstacle = obstacle;
       this.#release();
       const delayMs =
         obstacle.retryAfterMs + retryDelayMs(core.ports.random, Math.min(failures, FAILURES_MAX - 1));
@@ -135,7 +136,7 @@ export class SnapshotOpening {
     if (!isUnchanged(paused.reports, confirmed.reports)) {
       this.#holdFactor *= 2;
       return unavailable(
-        'a group was written before all groups had answered; check the latency of the stores',
+        'a group was written before all groups had answered; check the latency of the stores, and of this client',
       );
     }
     this.snapshot = new PinnedReads(core, { ...map, id: this.#id, stores: this.#calls.storesOf(gids) });
