@@ -145,13 +145,13 @@ async function restoreAfterAttempt(db: Db, cluster: TestCluster, attempts: numbe
 }
 
 test.each([
-  ['keeps its later timer', 2, [], ['j/a', 't/TIME/a', 'w/a']],
+  ['waits for its later timer', 2, [], ['j/a', 't/TIME/a', 't/TIME/a', 'w/a']],
   ['has failed runs again, and leaves no failure record', 1, ['old'], []],
 ])('after a restore of its first timer, a job that %s', (_name, attempts, runs, keys) =>
   withClient(async (db, cluster) => {
     const mail = await restoreAfterAttempt(db, cluster, attempts);
     const seen: unknown[] = [];
-    await using _ = mail.work((job) => seen.push(job.data));
+    await using _ = mail.work((job) => seen.push(job.data), { onError() {} });
     await cluster.advance(1_000);
     expect([seen, await keysOf(db)]).toEqual([runs, keys]);
   }),
@@ -163,9 +163,9 @@ test('a restored timer does not start a new job with the same ID', () =>
     await mail.remove('a');
     await mail.add('new', { id: 'a', delay: 86_400_000 });
     const seen: unknown[] = [];
-    await using _ = mail.work((job) => seen.push(job.data));
+    await using _ = mail.work((job) => seen.push(job.data), { onError() {} });
     await cluster.advance(1_000);
-    expect([seen, await keysOf(db)]).toEqual([[], ['j/a', 't/TIME/a', 'w/a']]);
+    expect([seen, await keysOf(db)]).toEqual([[], ['j/a', 't/TIME/a', 't/TIME/a', 'w/a']]);
   }));
 
 test('remove reaches a restored timer that no pointer names', () =>
@@ -181,7 +181,7 @@ test.each(['restored', 'retried'])('a job without its pointer waits until it is 
     await mail.add(1, { id: 'a' });
     const { previous } = await db.delete(`${PREFIX}w/a`, { previous: true });
     const seen: unknown[] = [];
-    await using _ = mail.work((job) => seen.push(job.data));
+    await using _ = mail.work((job) => seen.push(job.data), { onError() {} });
     await cluster.advance(1_500);
     expect([seen, await mail.list('incomplete').toArray()]).toMatchObject([[], [{ id: 'a' }]]);
     if (remedy === 'retried') await mail.retry('a');
@@ -190,3 +190,28 @@ test.each(['restored', 'retried'])('a job without its pointer waits until it is 
     expect([seen, (await keysOf(db)).filter((key) => !key.startsWith('t/'))]).toEqual([[1], []]);
   }),
 );
+
+test('a worker changes nothing of a job that a restore is resetting, reports it once, and runs other jobs', () =>
+  withClient(async (db, cluster) => {
+    const mail = db.queue('mail');
+    await mail.add('old', { id: 'a', backoff: 60_000 });
+    const saved = await db.scan({ prefix: PREFIX }).toArray();
+    const { codes, onError } = errorLog();
+    const seen: unknown[] = [];
+    await using _ = mail.work((job) => (seen.push(job.data) === 1 ? Promise.reject('failed') : undefined), {
+      onError,
+    });
+    await cluster.advance(200);
+    const [newer] = await db.keys({ prefix: `${PREFIX}t/` }).toArray();
+    await db.putMany(saved.slice(0, 2).map(({ key, value }) => [key, value]));
+    await mail.add('other');
+    await cluster.advance(3_000);
+    await db.delete(newer?.key ?? '');
+    await db.putMany(saved.slice(2).map(({ key, value }) => [key, value]));
+    await cluster.advance(5_000);
+    expect([seen, codes, await keysOf(db)]).toEqual([
+      ['old', 'other', 'old'],
+      ['failed', 'FLOTILLA_INVALID_VALUE'],
+      [],
+    ]);
+  }));

@@ -19,7 +19,6 @@ import {
   type Timer,
   type TimerState,
 } from './layout.ts';
-import { reconcileTimer } from './records.ts';
 import { clusterNow, sleep } from './time.ts';
 
 /** A claimed job is due this long after its running record should have expired. */
@@ -113,14 +112,14 @@ export class Claim {
 
   /**
    * Claims a due job, which counts an attempt. Returns `taken` if its timer has changed, and `running` if an earlier
-   * claim has not expired by the clock of the stores, or if the job's pointer did not name the timer.
+   * claim has not expired by the clock of the stores. Returns `stray` if the job's pointer does not name the timer.
    */
   static async take(
     scope: Scope,
     timer: Timer,
     ttl: number,
     stopped: AbortSignal,
-  ): Promise<Claim | 'taken' | 'running'> {
+  ): Promise<Claim | 'taken' | 'running' | 'stray'> {
     const { clock } = scope.core.ports;
     const { attempt, error, postponed } = timer.state;
     const state = { attempt: attempt + 1, running: true, error, postponed } as const;
@@ -134,7 +133,8 @@ export class Claim {
     // A restore can bring back a timer beside a failure record.
     const writes: Write[] = [...next.writes, { type: 'delete', key: FAILURES + timer.id }];
     const conflict = await replace(scope, timer, { ...next, checks, writes }, isWanted);
-    if (conflict?.key === pointer.key) return (await reconcileTimer(scope, timer)) ? 'running' : 'taken';
+    if (conflict?.key === pointer.key)
+      return (await get(scope, timer.key, {})) === undefined ? 'taken' : 'stray';
     if (conflict !== undefined) return conflict.key === running ? 'running' : 'taken';
     return new Claim(scope, next.successor, ttl, sentAtMs);
   }

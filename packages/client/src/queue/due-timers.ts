@@ -1,7 +1,8 @@
 import { scan } from '../calls/ranges.ts';
 import type { Scope } from '../calls/scope.ts';
+import { InvalidValueError } from '../errors.ts';
 import { decodeTimer, isUnreadable, type Timer, timerKey, type Unreadable } from './layout.ts';
-import { clusterNow } from './time.ts';
+import { backoffMs, clusterNow } from './time.ts';
 
 /** How many timers a worker chooses among, for each job that it wants. */
 const SPREAD_MAX = 64;
@@ -13,6 +14,12 @@ const FULL_SCAN = { factor: 200, minMs: 1_000, maxMs: 30_000 };
 /** How long a due job is skipped while the stores still count it as running. */
 const SKIP_MS = 500;
 
+interface Stray {
+  readonly count: number;
+  /** The monotonic time until which it is skipped. */
+  readonly untilMs: number;
+}
+
 /**
  * Finds due jobs for one worker. Deleted timers can slow a scan until the stores compact them, so most scans start where the
  * last one found its first timer. Occasional scans from the beginning find the timers that were written behind that point.
@@ -23,6 +30,8 @@ export class DueTimers {
   readonly #onUnreadable: (error: Unreadable) => void;
   /** By ID, the monotonic time until which a job is skipped. */
   readonly #skipped = new Map<string, number>();
+  /** By key, the timers that their pointers did not name, and how often. Those that a complete scan misses are forgotten. */
+  #strays = new Map<string, Stray>();
   #spread = 1;
   #from = 0;
   #fullScanAtMs = 0;
@@ -74,6 +83,19 @@ export class DueTimers {
     this.#skipped.set(id, this.#scope.core.ports.clock.monoMs() + SKIP_MS);
   }
 
+  /** A restore may be writing the job's records, and any change would interfere with it. The timer is therefore only skipped. */
+  skipStray({ id, at }: Timer): void {
+    const key = timerKey(at, id);
+    const count = (this.#strays.get(key)?.count ?? 0) + 1;
+    this.#strays.set(key, {
+      count,
+      untilMs: this.#scope.core.deadlineMs(backoffMs(this.#scope, SKIP_MS, count)),
+    });
+    const message = 'it is not the current timer of its job';
+    const text = `"${this.#scope.keys.describe(key)}" is skipped, because ${message}: finish any restore, and list the incomplete jobs`;
+    this.#onUnreadable(new InvalidValueError(text, key, 0, [{ path: [], message }]));
+  }
+
   /** Uses the shorter of two durations, because one scan may have waited for an election. */
   #planFullScan(tookMs: number): void {
     const { factor, minMs, maxMs } = FULL_SCAN;
@@ -85,6 +107,8 @@ export class DueTimers {
   /** Reads past the timers that cannot be claimed, so that they block no other job. */
   async #scan(from: number, until: number, limit: number): Promise<Timer[]> {
     const timers: Timer[] = [];
+    const strays = new Map<string, Stray>();
+    const startMs = this.#scope.core.ports.clock.monoMs();
     const range = { from: timerKey(from), to: timerKey(until + 1), signal: this.#signal };
     let page: { readonly limit: number; readonly after?: Uint8Array } = { limit };
     for (;;) {
@@ -97,10 +121,15 @@ export class DueTimers {
           this.#onUnreadable(timer);
           continue;
         }
+        const stray = this.#strays.get(record.key);
+        if (stray !== undefined) strays.set(record.key, stray);
+        if (stray !== undefined && stray.untilMs > startMs) continue;
         this.rewind(timer.at);
         if (!this.#skipped.has(timer.id) && timers.push(timer) === limit) return timers;
       }
-      if (left > 0) return timers;
+      if (left === 0) continue;
+      if (from === 0) this.#strays = strays;
+      return timers;
     }
   }
 }

@@ -16,11 +16,9 @@ import {
   parseTimerKey,
   RUNNING,
   TIMERS,
-  type Timer,
   timerKey,
 } from './layout.ts';
-import { DEFAULT_RETRIES } from './options.ts';
-import { backoffMs, clusterNow } from './time.ts';
+import { clusterNow } from './time.ts';
 
 /** Finds and changes the records of one job by its ID. */
 
@@ -57,30 +55,6 @@ function changeJob(
     return await change(tx, records);
   };
   return runTransaction(scope, body, options) as Promise<boolean>;
-}
-
-/**
- * Handles a timer that its job's pointer does not name, as during or after a restore of the queue's prefix. It is deleted only if the
- * job has another timer. Without a pointer it is postponed, because a restore writes that last. Returns false if it no longer exists.
- */
-export function reconcileTimer(scope: Scope, { id, at, key, state }: Timer): Promise<boolean> {
-  const body = async (tx: Tx): Promise<boolean> => {
-    const [own, { pointer, timer }] = await Promise.all([tx.get(key), locate(tx, scope, id)]);
-    if (own === undefined) return false;
-    if (pointer === undefined) {
-      const postponed = (state.postponed ?? 0) + 1;
-      const dueAt = (await clusterNow(scope)) + backoffMs(scope, DEFAULT_RETRIES.backoff, postponed);
-      const later = newTimer(scope, id, dueAt, { ...state, postponed });
-      tx.delete(key);
-      tx.put(later.key, later.value);
-    } else if (timer !== undefined) {
-      if (timer.key !== own.key) tx.delete(key);
-    } else if (!(decodePointer(scope, pointer) instanceof UnsupportedError)) {
-      tx.put(POINTERS + id, encode({ at }));
-    }
-    return true;
-  };
-  return runTransaction(scope, body, {}) as Promise<boolean>;
 }
 
 export function retryJob(scope: Scope, id: string, options: CallOptions): Promise<boolean> {

@@ -133,8 +133,9 @@ export class Worker<T> implements QueueWorker {
   async #claim(timer: Timer): Promise<boolean> {
     const claim = await Claim.take(this.#context.scope, timer, this.#settings.ttl, this.#stopped.signal);
     if (claim === 'running') this.#timers.skip(timer.id);
+    else if (claim === 'stray') this.#timers.skipStray(timer);
     else this.#timers.noteRace(claim !== 'taken');
-    if (typeof claim === 'string') return claim === 'running';
+    if (typeof claim === 'string') return claim !== 'taken';
     if (this.#abandoned !== undefined) claim.abandon(this.#abandoned);
     const attempt = runAttempt(this.#context, claim)
       .catch((error) => error instanceof ClosedError || this.#report(error, claim))
