@@ -138,7 +138,7 @@ test('a transaction that reads too much names the alternative', async () => {
   const keys = names('{large}', 10_001);
   await db.putMany(keys.map((key) => [key, 'x'] as const));
   const gets = db.transaction(async (tx) => (await tx.getMany([...keys, 'absent'])).length);
-  await expect(gets).rejects.toThrow('dump --from-backup');
+  await expect(gets).rejects.toThrow('db.snapshot()');
   const scan = db.transaction(async (tx) => (await Array.fromAsync(tx.scan({ prefix: '{large}' }))).length);
-  await expect(scan).rejects.toThrow('dump --from-backup');
+  await expect(scan).rejects.toThrow('db.snapshot()');
 });
