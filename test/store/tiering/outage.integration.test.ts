@@ -102,12 +102,14 @@ describe('client calls', () => {
     tryLock: [(db, key) => db.tryLock(key, { ttl: HOUR }).then((lock) => lock !== undefined), true],
     settle: [(db, id) => db.settle(id), 'not-applied'],
     polledWatch: [(db, key) => db.polledWatch({ key }, 65_536).ready, expect.any(String)],
+    snapshot: [(db, prefix) => db.snapshot({ prefix }).then((snapshot) => snapshot.count()), 2],
     whoami: [(db) => db.whoami(), {}],
   };
   const failing: Record<string, Call> = {
     get: (db, key) => db.get(key),
     getMany: (db, key) => db.getMany([key]),
     scan: (db, prefix) => Array.fromAsync(db.scan({ prefix })),
+    'scan of a snapshot': (db, prefix) => db.snapshot({ prefix }).then((each) => each.scan().toArray()),
     mirror: (db, prefix) => db.mirror({ prefix }),
     append: (db, key) => db.append(key, 'x'),
     increment: (db, key) => db.increment(key),
@@ -132,6 +134,7 @@ describe('client calls', () => {
       'setTimer',
       'waitingForTransfers',
       'json',
+      'queue',
       'election',
       'detachedLock',
       'clusterId',
