@@ -193,8 +193,10 @@ describe('continuous writes', () => {
     const known = groups.find(({ gid }) => gid === 3)?.commitIndex ?? 0;
     const value = new Uint8Array(1_000_000).fill(1);
     const [shard] = shardsOf(await db.admin.config(), 3);
+    const key = `large${tagOf(shard as number, SHARDS)}`;
     await until('logs without what s12 needs next', async () => {
-      await db.put(`large${tagOf(shard as number, SHARDS)}`, value);
+      // Reading the logs is slow, so each attempt writes more than their limit of 16 MiB.
+      for (let written = 0; written < 20; written++) await db.put(key, value);
       const begins = ['s10', 's11'].map((id) => firstLogIndex(cluster.store(id).data, 3));
       return begins.every((index) => index > known + 1) ? true : undefined;
     });
