@@ -5,7 +5,7 @@ import type * as Ffi from 'ffi-rs';
 
 const LIBRARY = 'libc.so.6';
 
-/** Each has a variable, which glibc reads when a process starts, and a parameter of `mallopt`. */
+/** Each threshold has a variable, which glibc reads when a process starts, and a parameter of `mallopt`. */
 const THRESHOLDS = [
   { variable: 'MALLOC_MMAP_THRESHOLD_', parameter: -3, bytes: 131_072 },
   { variable: 'MALLOC_TRIM_THRESHOLD_', parameter: -1, bytes: 16_777_216 },

@@ -107,3 +107,20 @@ test('a collection makes only one pass over the heap, so that a leader pauses br
   vi.advanceTimersByTime(9_000);
   expect(profiler.stop().statistics.filter(({ gcType }) => gcType === 'MarkSweepCompact')).toHaveLength(1);
 });
+
+test('samples that fail at the descriptor limit end neither the process nor the collections', () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  vi.spyOn(performance, 'eventLoopUtilization').mockReturnValue({ idle: 1, active: 0, utilization: 0 });
+  const rss = vi.spyOn(process.memoryUsage, 'rss').mockReturnValue(100 * MIB);
+  const log = vi.fn();
+  collectAfterBursts({ log });
+  rss.mockImplementation(() => {
+    throw new Error('EMFILE: too many open files, uv_resident_set_memory');
+  });
+  vi.advanceTimersByTime(12_000);
+  expect(log).not.toHaveBeenCalled();
+
+  rss.mockReturnValue(300 * MIB);
+  vi.advanceTimersByTime(12_000);
+  expect(log.mock.calls).toEqual([['info', 'garbage-collected', expect.anything()]]);
+});

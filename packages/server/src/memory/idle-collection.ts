@@ -2,6 +2,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { LogSink } from '@flotilla/ports';
 import { releaseFreePages } from './allocator.ts';
+import { residentBytes } from './resident.ts';
 
 /** V8 collects garbage when a program allocates, so an idle store would keep the buffers of its last burst (decision 218). */
 
@@ -42,18 +43,17 @@ function collect(): void {
 
 /** After each burst, once the process is idle, runs one full collection and returns the allocator's free pages. */
 export function collectAfterBursts(log: LogSink): void {
-  const { rss } = process.memoryUsage;
-  let detector = new BurstDetector(rss());
+  let detector = new BurstDetector(residentBytes());
   let usage = performance.eventLoopUtilization();
   let collection: { readonly bytesBefore: number; readonly ms: number } | undefined;
   setInterval(() => {
     const { utilization } = performance.eventLoopUtilization(usage);
     usage = performance.eventLoopUtilization();
-    const bytesBefore = rss();
+    const bytesBefore = residentBytes();
     if (collection !== undefined) {
       // V8 frees the buffers of a collection on another thread, so their pages are released one sample later.
       releaseFreePages();
-      const bytesAfter = rss();
+      const bytesAfter = residentBytes();
       log.log('info', 'garbage-collected', { ...collection, bytesAfter });
       collection = undefined;
       detector = new BurstDetector(bytesAfter);
