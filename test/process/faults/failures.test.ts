@@ -14,6 +14,8 @@ afterEach(async () => {
 });
 
 const onLinux = test.runIf(process.platform === 'linux');
+/** Longer than the intervals at which a store samples its memory and checks its directory. */
+const SHORTAGE_MS = 12_000;
 
 async function start(id: string, flags: readonly string[], ulimit = '-c 0', env = {}) {
   const data = join(temporaryDirectory(), id);
@@ -88,4 +90,31 @@ test('a store that exits for lack of descriptors names the limit', async () => {
   process.kill(running.pid, 'SIGUSR2');
   expect(await running.exit).toEqual({ code: 70, signal: undefined });
   expect(running.err.at(-1)).toMatch(/"reason":"EMFILE.*raise ulimit -n/);
+});
+
+test('the periodic work of a store survives a shortage of descriptors', async () => {
+  const preload = join(temporaryDirectory(), 'exhaust.cjs');
+  writeFileSync(
+    preload,
+    `const { closeSync, openSync } = require('node:fs');
+    process.on('SIGUSR2', () => {
+      const held = [];
+      const take = () => { try { for (;;) held.push(openSync(__filename)); } catch {} };
+      const taking = setInterval(take, 10);
+      setTimeout(() => {
+        clearInterval(taking);
+        for (const fd of held) closeSync(fd);
+        console.log('released', held.length);
+      }, ${SHORTAGE_MS});
+    });`,
+  );
+  const env = { NODE_OPTIONS: `--require=${preload}` };
+  const { running, address } = await start('s1', ['--bootstrap', 's1', '--shards', '4'], '-n 256', env);
+  const db = await client(address);
+  await db.admin.join({ 1: ['s1'] });
+  await db.put('key', 'before');
+  process.kill(running.pid, 'SIGUSR2');
+  await running.line(/^released [1-9]/);
+  await db.put('key', 'after');
+  expect((await db.get('key'))?.text()).toBe('after');
 });
