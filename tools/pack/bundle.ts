@@ -91,10 +91,13 @@ const requireWithoutPath: Plugin = {
     for (const [, specifier = ''] of code.matchAll(/\b__require\("([^"]+)"\)/g)) {
       if (!isBuiltin(specifier)) this.error(`${specifier} is required but not bundled: import it instead`);
     }
-    return code.replace(
+    const replaced = code.replace(
       /^var __require = .*$/m,
       'var __require = (id) => globalThis.process.getBuiltinModule(id);',
     );
+    // Rollup warns of an unused import.
+    const withoutImport = replaced.replace('import { createRequire } from "node:module";\n', '');
+    return withoutImport.includes('createRequire') ? replaced : withoutImport;
   },
 };
 

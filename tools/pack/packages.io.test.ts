@@ -27,6 +27,12 @@ test("the adapters change no byte of the client's bundle, and contain neither th
   expect(code.length).toBeLessThan(85_000);
 });
 
+test("the client's bundle neither calls nor imports createRequire", async () => {
+  const files = await clientBundle({});
+  expect([...files.keys()]).toContain('client.js');
+  expect([...files].filter(([, code]) => code.includes('createRequire')).map(([name]) => name)).toEqual([]);
+});
+
 test('the packages export only their public entry points, and no subpath below ./internal', () => {
   const shared = ['./keyv', './level', './otel'];
   expect(Object.keys(clientManifest().exports ?? {}).sort()).toEqual(['.', ...shared]);
