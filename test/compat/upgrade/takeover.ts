@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { type Checkout, workingTree } from '../../support/process/checkout.ts';
 import { temporaryDirectory } from '../../support/process/resources.ts';
 import type { Running } from '../../support/process/running.ts';
@@ -36,6 +38,12 @@ export async function takeOverBesideRelease(release: Checkout): Promise<void> {
 
   archiver = archive(workingTree);
   await archiver.line(/continuing/);
+  // Until the first sign is stored, a takeover judges the primary by its points.
+  const signs = join(dest, 'activity');
+  await until(
+    'a sign of life',
+    () => existsSync(signs) && readdirSync(signs).some((name) => name.endsWith('.json')),
+  );
   await expectRefused(/a new sign of life/);
   await release.output(['put', 'key', 'second', ...primary]);
   await follower.line(/applied restore point .*: 1 change/);
