@@ -4,8 +4,8 @@
 //   npm run test:long -- growth [--records 5000000] [--points 3]
 
 import assert from 'node:assert/strict';
-import { formatCount } from '@flotilla/base';
-import { type ClusterConfig, connect, type Db } from '@flotilla/client';
+import { formatBytes, formatCount } from '@flotilla/base';
+import { type ClusterConfig, connect, type Db, type ShardInfo } from '@flotilla/client';
 import { SPLIT_BYTES_DEFAULT } from '@flotilla/wire/internal/extent';
 import { splitBytesOf } from '../../../packages/store/src/splits/policy.ts';
 import { withCleanUp } from '../../../tools/bench/lib/clean-up.ts';
@@ -16,7 +16,7 @@ import { Cluster } from '../../support/process/cluster.ts';
 import { temporaryDirectory } from '../../support/process/resources.ts';
 import { testedBinary } from '../../support/process/running.ts';
 import { Server } from '../../support/process/server.ts';
-import { openMoves, shardsOf } from '../../support/process/shards.ts';
+import { openMoves } from '../../support/process/shards.ts';
 import { pause, until } from '../../support/process/waits.ts';
 import { ACCOUNTS, PREFIX, Records } from './records.ts';
 
@@ -44,19 +44,39 @@ function report(text: string): void {
   printLine(`${(performance.now() / 1_000).toFixed(0).padStart(4)} s  ${text}`);
 }
 
-function shardCounts(config: ClusterConfig): number[] {
-  return GROUPS.map((gid) => shardsOf(config, gid).length);
+/** The sizes of each group's shards. A shard that is not measured counts as empty. */
+function shardSizes(shards: readonly ShardInfo[]): number[][] {
+  return GROUPS.map((group) =>
+    shards.filter(({ gid }) => gid === group).map(({ usage }) => usage?.bytes ?? 0),
+  );
 }
 
-/** Whether the groups have even shares, and no split or move is open or due. */
+function sumOf(values: readonly number[]): number {
+  return values.reduce((sum, value) => sum + value, 0);
+}
+
+/** The rule of "Groups of different sizes" in docs/operations/hot-spots.md. The numbers of shards may differ. */
+function areEven(sizes: readonly number[], config: ClusterConfig): boolean {
+  const [smallest, largest] = [Math.min(...sizes), Math.max(...sizes)];
+  const isOversized = largest > (1.25 * sumOf(sizes)) / sizes.length;
+  return smallest > 0 && !(isOversized && largest - smallest >= 2 * splitBytesOf(config));
+}
+
+/** Whether the groups have even sizes, and no split or move is open or due. */
 async function hasSpread(db: Db): Promise<boolean> {
   const config = await db.admin.config();
-  const counts = shardCounts(config);
   if (config.extensions?.split !== undefined || openMoves(config) > 0) return false;
-  if (Math.min(...counts) < Math.max(1, Math.max(...counts) - 1)) return false;
-  return (await db.admin.shards()).every(
-    ({ usage }) => usage !== undefined && usage.bytes <= splitBytesOf(config),
+  const shards = await db.admin.shards();
+  return (
+    shards.every(({ usage }) => usage !== undefined && usage.bytes <= splitBytesOf(config)) &&
+    areEven(shardSizes(shards).map(sumOf), config)
   );
+}
+
+async function describeGroups(db: Db): Promise<string> {
+  const groups = shardSizes(await db.admin.shards());
+  const counts = groups.map(({ length }) => length).join(' + ');
+  return `${counts} shards of ${groups.map((sizes) => formatBytes(sumOf(sizes))).join(' + ')}`;
 }
 
 async function grow({ endpoints }: Cluster, db: Db, bank: Bank): Promise<void> {
@@ -73,6 +93,7 @@ async function grow({ endpoints }: Cluster, db: Db, bank: Bank): Promise<void> {
     await using loader = await connect({ endpoints });
     await records.load(loader);
     await until('even groups', () => hasSpread(db), TIMEOUT_MS);
+    report(`the groups are even: ${await describeGroups(db)}`);
     await until('the last events', () => openWatches === 0, TIMEOUT_MS);
     isDone = true;
   };
@@ -80,10 +101,8 @@ async function grow({ endpoints }: Cluster, db: Db, bank: Bank): Promise<void> {
     while (!isDone) {
       await pause(PROGRESS_MS);
       assert.equal(await bank.total(), bank.openingTotal);
-      const counts = shardCounts(await db.admin.config()).join(' + ');
-      report(
-        `${formatCount(records.written)} records, ${counts} shards, ${bank.acknowledged().length} transfers`,
-      );
+      const groups = await describeGroups(db);
+      report(`${formatCount(records.written)} records, ${groups}, ${bank.acknowledged().length} transfers`);
     }
   };
   bank.start(2);
