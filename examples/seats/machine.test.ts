@@ -8,7 +8,7 @@ test.each([1, 2, 3])('a seat is sold once, through crashes and partitions (seed 
   const owners = new Map<string, string>();
 
   async function customer(user: string): Promise<void> {
-    for (let row = 1; row <= 20; ) {
+    for (let row = 1; row <= 20;) {
       const seat = `${row}F`;
       await cluster.advance(500 * cluster.random());
       // The node may be down or cut off. Booking again is safe.

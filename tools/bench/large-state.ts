@@ -85,7 +85,7 @@ function flush(store: StateStore): Promise<void> {
 /** Commits and yields like the host. Returns the longest write stall in ms. */
 async function write(store: StateStore, count: number, put: (number: number) => void): Promise<number> {
   let longestMs = 0;
-  for (let done = 0; done < count; ) {
+  for (let done = 0; done < count;) {
     for (const end = Math.min(count, done + PUTS_PER_TURN); done < end; done++) put(done);
     store.commit(() => {});
     const since = performance.now();

@@ -48,7 +48,7 @@ class Scenario {
     const terms = async (): Promise<number> =>
       (await db.admin.status()).groups.reduce((sum, { term }) => sum + term, 0);
     const before = await terms();
-    for (const endMs = this.#cluster.now() + minutes * 60_000; this.#cluster.now() < endMs; ) {
+    for (const endMs = this.#cluster.now() + minutes * 60_000; this.#cluster.now() < endMs;) {
       await db.increment('count');
       await this.#cluster.advance(1_000);
     }

@@ -14,7 +14,7 @@ export function formatList(items: readonly (string | number)[], shown = 16): str
 /** Ascending numbers as `0-31, 40, 50-63`. */
 export function formatRanges(numbers: readonly number[]): string {
   const parts: string[] = [];
-  for (let at = 0; at < numbers.length; ) {
+  for (let at = 0; at < numbers.length;) {
     const first = numbers[at] as number;
     let last = first;
     at++;

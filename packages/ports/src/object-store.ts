@@ -7,8 +7,7 @@ interface ObjectFailure {
 }
 
 export type ObjectResult<T> =
-  | { readonly ok: true; readonly value: T }
-  | ({ readonly ok: false } & ObjectFailure);
+  { readonly ok: true; readonly value: T } | ({ readonly ok: false } & ObjectFailure);
 
 export interface ObjectPage {
   /** In ascending order of name, unless the store uses tokens. A page with a token may be empty. */

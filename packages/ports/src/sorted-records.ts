@@ -73,7 +73,7 @@ export function assertSorted({ prefix, from, to, records }: SortedRecords, keyBy
 }
 
 export function putRecords(store: Pick<StateStore, 'put'>, { prefix, records }: SortedRecords): void {
-  for (const cursor = new RecordCursor(records); cursor.next(); )
+  for (const cursor = new RecordCursor(records); cursor.next();)
     store.put(concatBytes(prefix, cursor.suffix()), cursor.value());
 }
 

@@ -10,9 +10,4 @@
  *   term). The state is unchanged, an error was logged, and the host should quarantine the replica.
  */
 export type StepResult =
-  | 'ok'
-  | 'local-message'
-  | 'unknown-peer'
-  | 'proposal-dropped'
-  | 'malformed'
-  | 'inconsistent';
+  'ok' | 'local-message' | 'unknown-peer' | 'proposal-dropped' | 'malformed' | 'inconsistent';

@@ -88,7 +88,7 @@ export class StoredLogReader implements LogReader {
     const { log } = must(this.#readable(group), () => `no log of group ${groupNameText(group)}`);
     if (this.#cursor?.log !== log || index < (this.#cursor.batch?.first ?? 0)) this.close();
     this.#cursor ??= { log, batches: log.runs(), batch: undefined };
-    for (const cursor = this.#cursor; ; ) {
+    for (const cursor = this.#cursor; ;) {
       const entry = cursor.batch?.entries[index - cursor.batch.first];
       if (entry !== undefined) return entry;
       const next = cursor.batches.next();

@@ -43,7 +43,7 @@ beforeEach(() => {
 
 /** Advances time with a tick every 50 ms, as a store does. */
 function run(ms: number, work: () => void = () => {}): void {
-  for (const end = now + ms; now < end; ) {
+  for (const end = now + ms; now < end;) {
     now += 50;
     work();
     health.tick();

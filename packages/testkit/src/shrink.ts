@@ -67,7 +67,7 @@ class Shrinker {
   /** Returns true if nothing more can be removed. */
   run(): boolean {
     this.#reportProgress();
-    for (let before = Number.POSITIVE_INFINITY; this.#size() < before && !this.#isTimedOut; ) {
+    for (let before = Number.POSITIVE_INFINITY; this.#size() < before && !this.#isTimedOut;) {
       before = this.#size();
       this.#reduceLoad();
       this.#shorten();
@@ -160,7 +160,7 @@ class Shrinker {
    */
   #leaveOut<T>(units: readonly T[], failsWithout: (gone: readonly T[]) => boolean): void {
     let left = units;
-    for (let parts = 1; left.length > 0; ) {
+    for (let parts = 1; left.length > 0;) {
       const size = Math.ceil(left.length / parts);
       const starts = Array.from({ length: Math.ceil(left.length / size) }, (_, at) => at * size);
       const gone = starts.find((from) => failsWithout(left.slice(from, from + size)));

@@ -14,7 +14,7 @@ export class TableLayout {
   constructor(file: Buffer) {
     this.pageBytes = file.length;
     this.usedBytes = file.length;
-    for (let at = 0; at < file.length; ) {
+    for (let at = 0; at < file.length;) {
       const header = file.readUInt32LE(at);
       const end = at + (header >>> 3);
       const part = end === file.length ? 'footer' : KINDS[(header >>> 1) & 3];

@@ -115,7 +115,7 @@ export class Environment {
   stabilize(numbers: readonly number[]): void {
     const { output } = this;
     let rounds = 0;
-    for (let busy = true; busy; ) {
+    for (let busy = true; busy;) {
       busy = false;
       if (++rounds > STABILIZE_ROUNDS_MAX) throw new MalformedError('the nodes did not stabilize');
       for (const number of numbers) {

@@ -40,7 +40,7 @@ export function digestOfLog(log: LogStore, group: GroupName): string {
     commit,
   ];
   const hash = createHash('sha1').update(`${numbers} ${start.confState.voters}`);
-  for (let next = first; next <= last; ) {
+  for (let next = first; next <= last;) {
     const entries = log.entries(group, next, last + 1, Number.POSITIVE_INFINITY);
     for (const entry of entries)
       hash.update(`${entry.index} ${entry.term} ${entry.kind} ${entry.data.length} `).update(entry.data);

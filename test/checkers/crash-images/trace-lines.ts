@@ -12,7 +12,7 @@ const escapes = new Map(
 
 /** Parses bytes rather than text, because the trace is tens of megabytes of mostly quoted data. */
 export function* linesOf(trace: Buffer): Generator<Line> {
-  for (let begin = 0; begin < trace.length; ) {
+  for (let begin = 0; begin < trace.length;) {
     const end = trace.indexOf(NEW_LINE, begin);
     const space = trace.indexOf(SPACE, begin);
     let text = '';

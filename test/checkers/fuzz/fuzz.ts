@@ -88,7 +88,7 @@ function shrink(target: Target, input: Uint8Array): Uint8Array {
   let best = input;
   const fails = (candidate: Uint8Array): boolean => attempt(target, candidate) instanceof Error;
   for (let size = best.length >> 1; size > 0; size >>= 1) {
-    for (let at = 0; at + size <= best.length; ) {
+    for (let at = 0; at + size <= best.length;) {
       const less = Buffer.concat([best.subarray(0, at), best.subarray(at + size)]);
       if (fails(less)) best = new Uint8Array(less);
       else at += size;

@@ -67,7 +67,7 @@ export class Jobs {
 
   /** Waits until `total` jobs are completed, for as long as they make progress. */
   async waitFor(total: number): Promise<void> {
-    for (let count = await this.completed(); count < total; ) {
+    for (let count = await this.completed(); count < total;) {
       const before = count;
       const poll = async (): Promise<number | false> => {
         await pause(POLL_MS);

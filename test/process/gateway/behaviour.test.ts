@@ -82,7 +82,7 @@ test('MGET never sees part of an MSET from another gateway', async () => {
   using reader = await open();
   const keys = times(12, (at) => `whole${at}`);
   const written = writer.send(...times(20, (round) => ['MSET', ...keys.flatMap((key) => [key, `${round}`])]));
-  for (let last: unknown; last !== '$19'; ) {
+  for (let last: unknown; last !== '$19';) {
     const [, ...values] = await reader.call(['MGET', ...keys]);
     expect(new Set(values).size).toBe(1);
     [last] = values;
@@ -113,7 +113,7 @@ test('pipelined reads never see a later write of another gateway without an earl
       await writer.send(...keys.map((key, at) => (at % 2 === 0 ? `INCR ${key}` : `SET ${key} ${round}`)));
   };
   const read = async (): Promise<void> => {
-    for (let last = 0; last < 50; ) {
+    for (let last = 0; last < 50;) {
       const replies = await reader.send(...keys.toReversed().map((key) => `GET ${key}`));
       const rounds = replies.map((reply) => (reply === 'null$' ? 0 : Number(reply.slice(1))));
       expect(rounds).toEqual(rounds.toSorted((left, right) => left - right));
@@ -190,7 +190,7 @@ test('WATCH notices the writes of other connections in the same commit', async (
   await Promise.all(
     times(8, async (at) => {
       using client = new RespClient(port);
-      for (let done = 0; done < 10; ) {
+      for (let done = 0; done < 10;) {
         if (at < 2) {
           await client.send('INCR contended', `INCR bystander${at}`);
           done++;

@@ -66,7 +66,7 @@ test.skipIf(!hasRedis)(`100,000 commands get the replies of Redis (FLOTILLA_SEED
     const workload = new Workload(new Prng(seed).fork(`connection ${number}`), `${number}:`);
     for (const client of [gateway, redis])
       expect((await client.call(`HELLO ${2 + (number % 2)}`))[0]).toBe('*%'[number % 2]);
-    for (let sent = 0; sent < COMMANDS / CONNECTIONS; ) {
+    for (let sent = 0; sent < COMMANDS / CONNECTIONS;) {
       const pipeline = workload.pipeline();
       await compare(gateway, redis, pipeline);
       for (const [name] of pipeline) used.add(name?.toLowerCase());

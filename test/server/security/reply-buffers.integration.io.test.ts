@@ -84,7 +84,7 @@ async function proxyTo({ address }: RunningStore): Promise<{ address: string; up
 
 /** The length of each value in a reply frame, or what is wrong with it. */
 function* valuesOf(body: Uint8Array, letter: string): Generator<number | string> {
-  for (const from = new Reader(body); from.remaining > 0; ) {
+  for (const from = new Reader(body); from.remaining > 0;) {
     const reply = readBatchReply(from, (bytes) => new Reader(bytes));
     const result = reply.status === BatchStatus.results ? readResult(reply.results) : undefined;
     if (result?.status !== Status.record) yield `status ${reply.status}, ${result?.status}`;

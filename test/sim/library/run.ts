@@ -128,7 +128,7 @@ class Run {
   /** Makes one change at a time, so that a quorum always keeps its disks. */
   async #operator(): Promise<void> {
     const cluster = this.#cluster;
-    for (let added = 0; ; ) {
+    for (let added = 0; ;) {
       await cluster.advance(4_000 * cluster.random());
       if (!this.#isStormy) return;
       const { nodes } = cluster;

@@ -57,7 +57,7 @@ test('many groups are paginated within the response size limit', () => {
   }
   const seen: number[] = [];
   const sizes: number[] = [];
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const { replicas, next } = page(ask(cluster, cluster.store('s2'), 's1', after));
     seen.push(...replicas.map(({ gid }) => gid));
     sizes.push(replicas.length);

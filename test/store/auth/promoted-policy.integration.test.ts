@@ -92,7 +92,7 @@ function promote(standby: Users, primary: Users, caller: string[], random: Rando
   const decide = () => promotedPolicy(standby.policy, primary.policy, { caller, keepUsers: false });
   const planned = decide();
   if ('reason' in planned) return false;
-  for (let isImported = false; ; ) {
+  for (let isImported = false; ;) {
     const current = decide();
     if ('reason' in current) throw new Error(current.message);
     const phases = policySteps(standby.policy, current.policy);

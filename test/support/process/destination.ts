@@ -33,7 +33,7 @@ export class Destination {
   async objects(): Promise<StoredObject[]> {
     const objects: StoredObject[] = [];
     let token: string | undefined;
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const after = objects.at(-1)?.name ?? '';
       const page = await request<ObjectPage>((done) => this.#store.list(this.#prefix, after, done, token));
       objects.push(...page.objects);

@@ -26,7 +26,7 @@ export function tableBytes(data: string): number {
 /** Where the blocks with this text end in a table. A large value counts only in its own block, and not beside its key. */
 export function blockEndsWith(table: Uint8Array, text: string): number[] {
   const found: { readonly kind: number; readonly end: number }[] = [];
-  for (let at = 0; at < table.length; ) {
+  for (let at = 0; at < table.length;) {
     const { kind, bytes } = headerOf(table.subarray(at));
     const end = at + bytes;
     // The table is still being written, or was written before the store had learned the cluster's format.

@@ -40,7 +40,7 @@ const kill: Fault = async (leader) => {
 
 async function timeWrite(subject: Subject, fault: Fault, idleMs: number): Promise<number> {
   const leader = await subject.findLeader();
-  for (const end = performance.now() + WRITING_MS; performance.now() < end; ) await leader.write();
+  for (const end = performance.now() + WRITING_MS; performance.now() < end;) await leader.write();
   await pause(idleMs);
   const begin = performance.now();
   const end = await fault(leader);

@@ -62,7 +62,7 @@ async function inRounds<Name extends string>(
 
 /** wrk runs for a time, so it is repeated until it has sent enough requests. */
 async function warmUp(run: Run, connections: number, requests: number): Promise<void> {
-  for (let sent = 0; sent < requests; ) {
+  for (let sent = 0; sent < requests;) {
     const { opsPerSecond } = await run(connections, 1);
     if (opsPerSecond === 0)
       throw new Error('the warm-up completed no request in a second: use an idle machine');

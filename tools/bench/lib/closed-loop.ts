@@ -29,7 +29,7 @@ export async function closedLoop(callers: number, timing: Timing, steps: Steps):
     const restartClock = (): void => {
       startedAt = performance.now();
     };
-    for (let count = 0; ; ) {
+    for (let count = 0; ;) {
       await step(random, restartClock);
       const now = performance.now();
       if (now > end) return count;

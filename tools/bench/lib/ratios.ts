@@ -3,9 +3,7 @@ import { median, printTable } from './program.ts';
 
 /** `none` is for a count, which must be 0 in every round. `mayBeZero` is for a frequency, such as errors per call. */
 export type Target =
-  | { readonly least: number }
-  | { readonly most: number; readonly mayBeZero?: true }
-  | 'none';
+  { readonly least: number } | { readonly most: number; readonly mayBeZero?: true } | 'none';
 
 export interface RatioRow {
   readonly name: string;

@@ -95,7 +95,7 @@ async function runJob(
   const latenciesUs: number[] = [];
   let left = operations;
   const loop = async (caller: number): Promise<void> => {
-    for (let startedAt = performance.now(); left-- > 0 || startedAt < end; ) {
+    for (let startedAt = performance.now(); left-- > 0 || startedAt < end;) {
       await operation(caller);
       const now = performance.now();
       latenciesUs.push(Math.round((now - startedAt) * 1000));

@@ -45,7 +45,7 @@ export async function runShell(context: Context, options: ShellOptions & GlobalO
 }
 
 async function converse(session: Session, prompt: Prompt, history: History | undefined): Promise<void> {
-  for (let status = ''; ; ) {
+  for (let status = ''; ;) {
     const line = await prompt.read(`flotilla${status}> `);
     if (line === undefined) return;
     const { exitCode, accepted, isLast } = await session.run(() => line);

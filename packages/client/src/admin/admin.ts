@@ -404,7 +404,7 @@ export class Admin {
   async moves(options: MovesOptions = {}): Promise<readonly MoveProgress[]> {
     // A move that finishes between two pages may appear on both.
     const found = new Map<string, MoveProgress>();
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const page = await this.#call('moves', { all: options.all === true, after }, options);
       for (const move of page.moves) found.set(`${move.moveId}/${move.shard}`, move);
       if (page.next === '') break;
@@ -448,7 +448,7 @@ export class Admin {
   /** Lists the recent Raft role transitions of a store's replicas. Rejects if the store does not respond. */
   async transitions(store: string, options: CallOptions = {}): Promise<readonly ReplicaTransitions[]> {
     const found: ReplicaTransitions[] = [];
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const page = await this.#call('transitions', { store, after }, options);
       found.push(...page.replicas);
       if (page.next === '') return found;

@@ -21,7 +21,7 @@ interface View {
 async function readView(core: ClientCore, options: CallOptions, store?: StoreId): Promise<View> {
   const first = await adminAnswer(core, 'status', { after: '' }, options, store);
   const pages = [first.result];
-  for (let after = first.result.next; after !== ''; ) {
+  for (let after = first.result.next; after !== '';) {
     const { result } = await adminAnswer(core, 'status', { after }, options, first.storeId).catch(
       (error: unknown) => {
         if (store !== undefined) throw error;

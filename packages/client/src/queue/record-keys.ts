@@ -9,7 +9,7 @@ const RECORD = /^(?:[jrsw]|failed|t\/\d{15})\/./s;
 /** Returns the prefix of the queue, including its namespace, if the key has the form of one of its records. */
 export function queuePrefixOf(key: Uint8Array): Uint8Array | undefined {
   // A namespace can itself start with the prefix of a queue.
-  for (let end = 0; ; ) {
+  for (let end = 0; ;) {
     const length = queuePrefixLength(key.subarray(end));
     if (length === 0) return undefined;
     end += length;

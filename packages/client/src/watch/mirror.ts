@@ -210,7 +210,7 @@ export class Mirror extends Emitter<MirrorEvents> implements Iterable<KeyRecord>
       table.set(record.keyBytes, record);
     }
     // Polling begins only now, so any confirmation is later than the scan.
-    for (let deadlineMs = core.deadlineMs(undefined); ; ) {
+    for (let deadlineMs = core.deadlineMs(undefined); ;) {
       for (let event = takeVisible(stream, keys); event !== undefined; event = takeVisible(stream, keys)) {
         const record = recordOf(event);
         if (record !== undefined && this.#prepare !== undefined)

@@ -42,7 +42,7 @@ export function formatOfMoves({ moves }: { readonly moves?: Uint8Array }): numbe
 /** Omits the moves that a change of the config has made invalid since they were planned. */
 export function validMoves(config: ClusterConfig, moves: Uint8Array): readonly PlannedMove[] {
   const destinations = new Map<number, number>();
-  for (const from = new Reader(moves); from.remaining > 0; ) destinations.set(from.u16(), from.u32());
+  for (const from = new Reader(moves); from.remaining > 0;) destinations.set(from.u16(), from.u32());
   return planPools(config, ({ shards, groups }, numbers) =>
     shards.flatMap(({ owner, home, isPinned }, shard) => {
       const to = destinations.get(numbers[shard] as number) ?? home;

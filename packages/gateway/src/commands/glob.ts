@@ -42,7 +42,7 @@ export class Glob {
     let next = 0;
     // Only the last star ever has to match more.
     let star: { readonly next: number; end: number } | undefined;
-    for (let at = 0; at < text.length; ) {
+    for (let at = 0; at < text.length;) {
       const token = this.#tokens[next++];
       if (token === STAR) {
         star = { next, end: at };

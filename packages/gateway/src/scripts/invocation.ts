@@ -56,7 +56,7 @@ export class Invocation {
     const { cursors, disabled } = this.#shared;
     const reader = new PageReader(data, cursors, this.#owner);
     const call = { ...request, entries, pages: reader.pages, disabled, now: data.now, seed: this.#seed };
-    for (let keys = declared; ; ) {
+    for (let keys = declared; ;) {
       for (const key of keys) entries.set(key, data.entries.get(key) as Entry);
       const outcome = await this.#run({ owner: this.#owner, source, call }, data);
       if (outcome instanceof ReplyError) return outcome;

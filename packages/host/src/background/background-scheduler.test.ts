@@ -35,7 +35,7 @@ function endless(kind: WorkClass, bytes = 0): void {
 function run(ms: number, waiting: number): void {
   steps.clear();
   let requestAtMs = now();
-  for (const endMs = now() + ms; now() < endMs; ) {
+  for (const endMs = now() + ms; now() < endMs;) {
     for (; waiting > 0 && requestAtMs + 20 <= now(); requestAtMs += 20)
       scheduler.recordRequest(now() - 20 * waiting + 2);
     time.runNext();

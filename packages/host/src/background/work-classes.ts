@@ -1,13 +1,5 @@
 export type WorkClass =
-  | 'snapshot'
-  | 'verify'
-  | 'move'
-  | 'export'
-  | 'backup'
-  | 'merge'
-  | 'cache'
-  | 'tier'
-  | 'scrub';
+  'snapshot' | 'verify' | 'move' | 'export' | 'backup' | 'merge' | 'cache' | 'tier' | 'scrub';
 
 interface WorkClassRules {
   /** Classes that wait at the same time get steps in proportion to their weights. */

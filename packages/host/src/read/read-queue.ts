@@ -122,7 +122,7 @@ export class ReadQueue {
   /** Batches whose read index is applied. */
   takeReady(appliedIndex: number): ReadBatch[] {
     const ready = this.#ready.splice(0);
-    for (let at = 0; at < this.#rounds.length; ) {
+    for (let at = 0; at < this.#rounds.length;) {
       const round = this.#rounds[at] as Round;
       if (round.index !== undefined && round.index <= appliedIndex) {
         ready.push(...round.batches);
@@ -160,7 +160,7 @@ export class ReadQueue {
 
   /** Moves the reads of late rounds back to `fresh`, when the lease has returned or no leader is known. */
   freeLate(): void {
-    for (let at = 0; at < this.#rounds.length; ) {
+    for (let at = 0; at < this.#rounds.length;) {
       const round = this.#rounds[at] as Round;
       if (round.isLate) {
         this.fresh.push(...round.batches);

@@ -26,7 +26,7 @@ export interface StoredReplica {
 /** Lists the stored generations of all groups, or of one, for inspection. It opens no replica. */
 export function* storedReplicas(state: StateView, gid?: number): Generator<StoredReplica> {
   const end = gid === undefined ? REPLICAS_END : gidKey(gid + 1);
-  for (let from = gidKey(gid ?? 0); ; ) {
+  for (let from = gidKey(gid ?? 0); ;) {
     const next = firstReplica(state, from, end);
     if (next === undefined) return;
     const { group, generation } = next;

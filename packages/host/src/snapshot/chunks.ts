@@ -49,7 +49,7 @@ export function addToDigest(
 ): number {
   if (hashesChunks) return (Math.imul(digest, ODD_MULTIPLIER) + hasher.hash(items)) >>> 0;
   let sum = digest;
-  for (const item = new RecordCursor(items); item.next(); ) {
+  for (const item = new RecordCursor(items); item.next();) {
     const keyHash = hasher.hash(item.suffix());
     sum = (sum + (keyHash ^ Math.imul(hasher.hash(item.value()), ODD_MULTIPLIER))) | 0;
   }

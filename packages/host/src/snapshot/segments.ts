@@ -24,7 +24,7 @@ function isSameShard(key: Uint8Array, item: RecordCursor): boolean {
 
 export function splitIntoSegments(hasher: Hasher, items: Uint8Array): SnapshotSegment[] {
   const spans: { readonly firstKey: Uint8Array; readonly start: number; end: number }[] = [];
-  for (const item = new RecordCursor(items); item.next(); ) {
+  for (const item = new RecordCursor(items); item.next();) {
     const last = spans.at(-1);
     const { start, end } = item;
     if (last !== undefined && end - last.start <= SEGMENT_BYTES && isSameShard(last.firstKey, item))

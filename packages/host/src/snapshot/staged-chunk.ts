@@ -31,7 +31,7 @@ function merged(left: Uint8Array, right: Uint8Array): Uint8Array {
   const other = new RecordCursor(right);
   let hasOther = other.next();
   let copied = 0;
-  for (const item = new RecordCursor(left); item.next(); ) {
+  for (const item = new RecordCursor(left); item.next();) {
     while (hasOther && item.compareTo(right, other.suffixAt, other.suffixLength) > 0) hasOther = other.next();
     const below = hasOther ? other.start : right.length;
     out.raw(right.subarray(copied, below));

@@ -218,7 +218,7 @@ export class JournalTable {
       return { kind: 'absent' };
     if (from < journal.floor) return { kind: 'lost' };
     const bytes = new Uint8Array(length);
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       const offset = (from + at) % chunkBytes;
       const chunk = this.#chunk(shard, journal, (from + at - offset) / chunkBytes);
       if (at === 0 && checksum !== undefined && checksum !== this.#checksumOf(chunk.subarray(0, offset)))

@@ -175,7 +175,7 @@ export class ItemWriter {
       this.insertUnobserved(shard, sorted);
       return;
     }
-    for (const record = new RecordCursor(sorted.records); record.next(); )
+    for (const record = new RecordCursor(sorted.records); record.next();)
       this.replace(shard, new ItemHandle().select(shard, ItemKind.record, record.suffix()), record.value());
   }
 
@@ -185,7 +185,7 @@ export class ItemWriter {
    */
   insertUnobserved(copy: ShardCopy, sorted: SortedRecords): void {
     if (sorted.records.length === 0) return;
-    for (const record = new RecordCursor(sorted.records); record.next(); ) {
+    for (const record = new RecordCursor(sorted.records); record.next();) {
       const stored = record.value();
       addStoredHash(copy.records, stored);
       copy.recordCount++;

@@ -121,7 +121,7 @@ describe('the pending byte count', () => {
     const { revision } = move.sourceShard;
     const all = entries();
     const reported: { readonly openBytes: number; readonly exact: number }[] = [];
-    for (let from = 0; from < revision; ) {
+    for (let from = 0; from < revision;) {
       const { delta, openBytes } = move.changes(from);
       from = deltaIn(delta).to;
       reported.push({ openBytes, exact: pendingAfter(all, from) });

@@ -177,7 +177,7 @@ describe.each([1, 2, 3, 4, 5, 6])('replicas of groups between which a shard move
     const random = new Prng(seed).fork('crashes');
     const { log, gid } = recorded;
     const survivor = new Replica('survivor', gid);
-    for (let at = 0; at < log.length; ) {
+    for (let at = 0; at < log.length;) {
       const slice = 1 + random.below(15);
       // This replica writes to a copy of the store, so its writes and deletes are lost.
       const doomed = new Replica('doomed', gid);

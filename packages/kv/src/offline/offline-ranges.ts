@@ -67,7 +67,7 @@ export function* copyRecords(
 ): Generator<void> {
   const { store, hasher, writer } = offline;
   target.timeFloor = Math.max(target.timeFloor, source.timeFloor);
-  for (let cursor = cursorAt(ItemKind.record, extent.from), bytes = BATCH_BYTES; bytes >= BATCH_BYTES; ) {
+  for (let cursor = cursorAt(ItemKind.record, extent.from), bytes = BATCH_BYTES; bytes >= BATCH_BYTES;) {
     bytes = 0;
     batch.clear();
     const take = (kind: ItemKind, key: Uint8Array, stored: Uint8Array): boolean => {

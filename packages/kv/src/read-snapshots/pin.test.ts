@@ -168,7 +168,7 @@ class PinReader {
 
   count(from: string, to: string, limit = 0): number {
     let total = 0;
-    for (let key = bytes(from); key.length > 0; ) {
+    for (let key = bytes(from); key.length > 0;) {
       const result = this.read({ kind: ReadKind.count, key, to: bytes(to), hasEnd: true, limit });
       if (result.status !== Status.counted) throw new Error(`a count ended with status ${result.status}`);
       total += result.count;

@@ -121,7 +121,7 @@ export class PinnedCopy implements StateView {
     if (compareBytes(key.subarray(0, recordHead.length), recordHead) > 0) return this.#names.length;
     const name = this.#nameOf(key);
     let low = 0;
-    for (let high = this.#names.length; low < high; ) {
+    for (let high = this.#names.length; low < high;) {
       const middle = (low + high) >> 1;
       if ((this.#names[middle] as string) < name) low = middle + 1;
       else high = middle;

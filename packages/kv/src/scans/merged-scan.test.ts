@@ -39,7 +39,7 @@ function pageOf(rig: KvRig, part: Partial<Read>) {
 
 function allPages(rig: KvRig, first: Partial<Read>): PageRecord[] {
   const found: PageRecord[] = [];
-  for (let part = first; ; ) {
+  for (let part = first; ;) {
     const { records, more } = pageOf(rig, part);
     expect(records.length).toBeLessThanOrEqual(part.limit || limits.scanPageRecords);
     const size = records.reduce((sum, { key, value }) => sum + 22 + key.length + value.length, 0);

@@ -99,7 +99,7 @@ export class MergedScan {
   #open(): boolean {
     const { shards } = this;
     const batch = Math.ceil(this.page.countLeft / shards.length) + 1;
-    for (const end = Math.min(this.#opened + UNTIMED_SHARDS, shards.length); this.#opened < end; ) {
+    for (const end = Math.min(this.#opened + UNTIMED_SHARDS, shards.length); this.#opened < end;) {
       const source = { shard: shards[this.#opened++] as Shard, at: 0, end: 0, last: -1, batch };
       this.#fill(source);
       if (this.#isStopped) return false;

@@ -195,7 +195,7 @@ export class RangeCache {
   /** Returns the index of the first chunk that ends after `bound`. With `isEnd`, it may also end there. */
   #search(bound: Uint8Array, isEnd: boolean): number {
     let low = 0;
-    for (let high = this.#chunks.length; low < high; ) {
+    for (let high = this.#chunks.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (compareBytes((this.#chunks[middle] as RangeChunk).to, bound) < (isEnd ? 0 : 1)) low = middle + 1;
       else high = middle;

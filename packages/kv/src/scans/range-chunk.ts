@@ -70,7 +70,7 @@ export class RangeChunk {
   /** Returns the index of the first item that is not below `name`. */
   search(name: Uint8Array): number {
     let low = 0;
-    for (let high = this.length; low < high; ) {
+    for (let high = this.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.#compare(middle, name) < 0) low = middle + 1;
       else high = middle;

@@ -56,7 +56,7 @@ function apply(rig: KvRig, entry: TierEntry): number {
 
 function candidates(rig: KvRig, rules = ALL): Candidate[] {
   const found: Candidate[] = [];
-  for (let cursor: Uint8Array | undefined = EMPTY_BYTES; cursor !== undefined; ) {
+  for (let cursor: Uint8Array | undefined = EMPTY_BYTES; cursor !== undefined;) {
     const slice = rig.group.tier.candidates({ shard: 0, cursor, bytesMax: 500 }, rules, rig.now);
     found.push(...must(slice, 'a slice').candidates);
     cursor = slice?.next;

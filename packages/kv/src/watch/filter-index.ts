@@ -41,7 +41,7 @@ export class FilterIndex<T extends WatchFilter> {
     let found = equal === undefined ? undefined : [equal];
     // The remaining matches are prefixes of the first `length` bytes of the key. They sort at or before those bytes,
     // so they are also prefixes of whichever filter is nearest.
-    for (let length = key.length; length >= 0; ) {
+    for (let length = key.length; length >= 0;) {
       const at = lastNotAfter(this.#prefixes.keys, key, length);
       if (at < 0) break;
       const nearest = this.#prefixes.filters[at] as T;

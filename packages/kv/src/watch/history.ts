@@ -186,7 +186,7 @@ export function eventOwner(id: Uint8Array): number {
 /** Returns the users that have events in the shard, with one seek for each. */
 export function historyOwners(shard: WatchedShard): readonly number[] {
   const owners: number[] = [];
-  for (let count = -1; count < owners.length && owners.at(-1) !== OWNER_MAX; ) {
+  for (let count = -1; count < owners.length && owners.at(-1) !== OWNER_MAX;) {
     count = owners.length;
     shard.scan(SystemItemType.event, ownedHead((owners.at(-1) ?? 0) + 1), (id) => {
       owners.push(eventOwner(id));

@@ -57,7 +57,7 @@ function open(first: KvRig, filter: WatchFilter, opener: number, shard = 0) {
   const { version: start } = run(first, Op.openFeed, filter, opener, { shard }) as { version: number };
   return ({ rig = first, epoch = 1, owner = opener } = {}): string[] | 'expired' => {
     const lines: string[] = [];
-    for (let revision = start, more = true; more; ) {
+    for (let revision = start, more = true; more;) {
       const positions = [{ shard, epoch, depth: 0, revision }];
       const out = new Writer();
       rig.group.polls.read(

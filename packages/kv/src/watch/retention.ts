@@ -32,7 +32,7 @@ export function trimToBudget(
   itemsMax: number,
 ): void {
   const slack = Math.min(SLACK_BYTES_MAX, bytesMax / 16);
-  for (let left = itemsMax; left > 0 && context.historyBytes > bytesMax - slack; ) {
+  for (let left = itemsMax; left > 0 && context.historyBytes > bytesMax - slack;) {
     const [largest, second] = usages(shards).sort((one, other) => other.bytes - one.bytes);
     if (largest === undefined) return;
     const { shard, feeds, history, time } = largest.oldest;

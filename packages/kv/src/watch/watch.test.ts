@@ -81,7 +81,7 @@ class Follower {
   /** Reads to the end. A put is `key=value`, a delete `-key`. */
   read(rig: KvRig, bytesMax?: number): string[] {
     const lines: string[] = [];
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const result = this.once(rig, bytesMax);
       if (result.status !== Status.events) throw new Error(`status ${result.status}`);
       for (const event of result.events) {

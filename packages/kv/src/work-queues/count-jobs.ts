@@ -30,7 +30,7 @@ export function* countJobs(
 function* countKeys(keys: KeyReader, first: Uint8Array, to: Uint8Array, countMax: number): Steps<number> {
   let count = 0;
   const visit = (_: Uint8Array, isLive: boolean): boolean => !isLive || ++count < countMax;
-  for (let from = first; ; ) {
+  for (let from = first; ;) {
     const last = yield* keys.page(from, to, PAGE_KEYS, visit);
     if (last === undefined || count === countMax) return count;
     from = keyAfter(last);

@@ -1,8 +1,7 @@
 import type { Outcome } from '@flotilla/base';
 
 export type Settled =
-  | { readonly isOk: true; readonly value: unknown }
-  | { readonly isOk: false; readonly cause: unknown };
+  { readonly isOk: true; readonly value: unknown } | { readonly isOk: false; readonly cause: unknown };
 
 /** Called once, possibly inside apply. It must not run code of the application. */
 export type Done = (settled: Settled) => void;

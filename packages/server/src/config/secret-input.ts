@@ -20,7 +20,7 @@ function readStandardInput(): Buffer {
   if (process.stdin.readableDidRead)
     throw new UsageError('standard input is already in use: pass the secret in a file');
   const bytes = Buffer.alloc(INPUT_BYTES_MAX + 1);
-  for (let length = 0; length <= INPUT_BYTES_MAX; ) {
+  for (let length = 0; length <= INPUT_BYTES_MAX;) {
     try {
       const count = readSync(0, bytes.subarray(length));
       if (count === 0) return bytes.subarray(0, length);

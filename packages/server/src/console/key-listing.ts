@@ -44,7 +44,7 @@ export async function listKeys(
   const folders: Uint8Array[] = [];
   const endMs = clock.monoMs() + PAGE_MS;
   const limit = PAGE_ENTRIES + 1;
-  for (let range = rangeAfter(query.after, query); ; ) {
+  for (let range = rangeAfter(query.after, query); ;) {
     const found: KeyInfo[] = [];
     for await (const info of db.keys({ ...range, limit, withTtl: true, signal })) found.push(info);
     for (const info of found) {

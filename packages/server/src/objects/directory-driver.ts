@@ -51,7 +51,7 @@ export class DirectoryDriver implements ObjectDriver {
       }
       try {
         const bytes = new Uint8Array(length);
-        for (let at = 0; at < length; ) {
+        for (let at = 0; at < length;) {
           const { bytesRead } = await file.read(bytes, at, length - at, offset + at);
           if (bytesRead === 0) return bytes.subarray(0, at);
           at += bytesRead;

@@ -28,7 +28,7 @@ export class Preallocator {
   /** Appends zeros to the file. Call it only between transactions. What it has appended stays if it throws. */
   append(bytes: number): void {
     let { size } = fstatSync(this.#fd);
-    for (const end = size + bytes; size < end; ) size += writeSync(this.#fd, zeros, 0, zeros.length, size);
+    for (const end = size + bytes; size < end;) size += writeSync(this.#fd, zeros, 0, zeros.length, size);
   }
 
   close(): void {

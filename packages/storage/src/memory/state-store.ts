@@ -263,7 +263,7 @@ export class MemoryStateStore implements StateStore {
 
   #releaseSlice(): void {
     const isOne = takeFailpoint(this.#world, 'release-of-one');
-    for (let left = isOne ? 1 : storageTuning.releaseKeysMax; left > 0; ) {
+    for (let left = isOne ? 1 : storageTuning.releaseKeysMax; left > 0;) {
       const release = this.#releases[0];
       if (release === undefined || this.#synced < release.after) return;
       const texts: string[] = [];

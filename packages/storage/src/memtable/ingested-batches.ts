@@ -29,7 +29,7 @@ export class IngestedBatches {
   /** The position of the first batch whose range ends above `key`, or the number of batches. */
   firstEndingAbove(key: Uint8Array): number {
     let low = 0;
-    for (let high = this.#batches.length; low < high; ) {
+    for (let high = this.#batches.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (compareBytes((this.#batches[middle] as KeyRange).to, key) > 0) high = middle;
       else low = middle + 1;

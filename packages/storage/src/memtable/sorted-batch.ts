@@ -37,7 +37,7 @@ export class SortedBatch implements SortedRecords {
     const order = compareBytes(key.subarray(0, this.prefix.length), this.prefix);
     if (order !== 0) return order < 0 ? 0 : this.count;
     let low = 0;
-    for (let high = this.count; low < high; ) {
+    for (let high = this.count; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.#compare(middle, key) >= 0) high = middle;
       else low = middle + 1;
@@ -77,7 +77,7 @@ export class SortedBatch implements SortedRecords {
   #index(): Uint32Array {
     if (this.#starts !== undefined) return this.#starts;
     const starts: number[] = [];
-    for (const cursor = new RecordCursor(this.records); cursor.next(); ) starts.push(cursor.start);
+    for (const cursor = new RecordCursor(this.records); cursor.next();) starts.push(cursor.start);
     this.#starts = Uint32Array.from(starts);
     return this.#starts;
   }

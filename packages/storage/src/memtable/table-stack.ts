@@ -216,7 +216,7 @@ export class TableStack {
       to,
       reverse,
       (key, read, head) => {
-        for (let order = -1; shouldContinue && order < 0; ) {
+        for (let order = -1; shouldContinue && order < 0;) {
           order = pending.compareTo(key);
           if (order <= 0) visitPending();
           else if (head !== undefined && options?.isLazy === true) visitRecord(key, head, read);

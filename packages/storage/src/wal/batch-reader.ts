@@ -77,7 +77,7 @@ export class BatchReader {
   #read(batch: EntryBatch): Uint8Array {
     const bytes = this.#arena.take(batch.bytes);
     // A read that reaches a bad sector returns the bytes before it. Only the next one reports the error.
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const count = readSync(this.#fdOf(batch.segment), bytes, at, bytes.length - at, batch.offset + at);
       if (count === 0) return bytes.subarray(0, at);
       at += count;

@@ -89,7 +89,7 @@ function cost(entry: Entry): number {
  */
 function withoutFrames(entries: readonly Entry[]): readonly Entry[] {
   const own: Entry[] = [];
-  for (let from = 0; from < entries.length; ) {
+  for (let from = 0; from < entries.length;) {
     const { buffer } = must(entries[from], 'an entry').data;
     let bytes = 0;
     let to = from;

@@ -51,7 +51,7 @@ export function unreadableBatch({ group, first, segment }: EntryBatch, cause: un
 /** Splits consecutive entries into batches. */
 export function appendRecords(group: GroupName, entries: readonly Entry[]): NewBatchRecord[] {
   const records: NewBatchRecord[] = [];
-  for (let from = 0; from < entries.length; ) {
+  for (let from = 0; from < entries.length;) {
     const { index, term } = entries[from] as Entry;
     let bytes = 0;
     let to = from;

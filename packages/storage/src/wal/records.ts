@@ -107,7 +107,7 @@ export function readRecords(
 ): StoredRecord[] {
   const from = new Reader(directory);
   const records: StoredRecord[] = [];
-  for (let at = offset; from.remaining > 0; ) {
+  for (let at = offset; from.remaining > 0;) {
     const record = readRecord(from, segment, at);
     if ('batch' in record) at += record.batch.bytes;
     if (at > end) throw new DecodeError('the payloads exceed their frame');

@@ -147,7 +147,7 @@ export class SegmentedLogStore implements LogStore {
       return found;
     };
     let reads = 0;
-    for (let index = lo + found.length; index < hi; ) {
+    for (let index = lo + found.length; index < hi;) {
       // An oversized entry has already exceeded the limit, so do not read the next batch.
       if (bytes > bytesMax) return end();
       const cached = index >= log.cache.first;

@@ -96,7 +96,7 @@ export class RangePlan {
   balance(): this {
     for (let round = 0, hasMoved = true; hasMoved && round < ROUNDS_MAX; round++) {
       hasMoved = false;
-      for (const donors = new Set(this.#groups); donors.size > 0; ) {
+      for (const donors = new Set(this.#groups); donors.size > 0;) {
         const donor = leastOf([...donors], ({ size, load }) => -(size ** 2 + load ** 2));
         const step = this.#bestStep(donor.items, this.#lightestGroups());
         if (step === undefined) donors.delete(donor);

@@ -97,7 +97,7 @@ export class Scrub {
   }
 
   *#checkShards(prefix: Uint8Array): Steps<void> {
-    for (let from = 0; ; ) {
+    for (let from = 0; ;) {
       const check = yield* this.#check((view) =>
         ShardCheck.next(view, prefix, this.#context.ports.hasher, from),
       );
@@ -148,7 +148,7 @@ export class Scrub {
   /** The state store allows two snapshots. The scrub takes one, and in the background only while none is being sent. */
   *#openSnapshot(): Steps<StateSnapshot> {
     const { host, ports } = this.#context;
-    for (let waitedMs = 0; waitedMs < SNAPSHOT_WAIT_MS_MAX; ) {
+    for (let waitedMs = 0; waitedMs < SNAPSHOT_WAIT_MS_MAX;) {
       const isUrgent = this.#hooks.isUrgent();
       const view =
         isUrgent || !host.isSendingSnapshot ? ports.stateStore.snapshot({ failsFast: true }) : undefined;

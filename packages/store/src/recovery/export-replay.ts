@@ -166,7 +166,7 @@ function entriesText(count: number): string {
 
 function* commandsAfter(logStore: LogReader, group: GroupName, index: number): Generator<Entry> {
   const { last } = logStore.span(group);
-  for (let next = index + 1; next <= last; ) {
+  for (let next = index + 1; next <= last;) {
     for (const entry of logStore.entries(group, next, last + 1, PAGE_BYTES)) {
       if (entry.kind === EntryKind.normal && entry.data.length > 0) yield entry;
       next = entry.index + 1;

@@ -69,9 +69,9 @@ export function* inEntries<T>(
   bytesOf: (value: T) => number,
   bytesMax: () => number,
 ): Generator<T[]> {
-  for (let at = 0; at < values.length; ) {
+  for (let at = 0; at < values.length;) {
     const list: T[] = [];
-    for (let left = bytesMax(); at < values.length && left > 0 && list.length < tierLimits.entryValues; ) {
+    for (let left = bytesMax(); at < values.length && left > 0 && list.length < tierLimits.entryValues;) {
       const value = values[at++] as T;
       list.push(value);
       left -= bytesOf(value);

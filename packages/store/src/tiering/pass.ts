@@ -98,7 +98,7 @@ export class Pass {
 
   *#offload(shard: number): Task {
     const { replica } = this.options;
-    for (let next: Uint8Array | undefined = EMPTY_BYTES; next !== undefined; ) {
+    for (let next: Uint8Array | undefined = EMPTY_BYTES; next !== undefined;) {
       const cursor: Uint8Array = next;
       const slice = yield* readState(this.#context, replica, (bytesMax) =>
         replica.machine.tier.candidates({ shard, cursor, bytesMax }, this.#rules, this.#logTime),
@@ -142,7 +142,7 @@ export class Pass {
   ): Task {
     const { replica, reader } = this.options;
     if (!this.#isOpen(shard) || replica.machine.shard(shard)?.coldBytes === undefined) return;
-    for (let next: Uint8Array | undefined = EMPTY_BYTES; next !== undefined; ) {
+    for (let next: Uint8Array | undefined = EMPTY_BYTES; next !== undefined;) {
       const cursor: Uint8Array = next;
       const slice = yield* readState(this.#context, replica, (bytesMax) =>
         replica.machine.tier.references({ shard, cursor, bytesMax }),
@@ -228,7 +228,7 @@ export class Pass {
     const stored = yield* succeeded<Uint8Array>(`read back ${name}`, (done) =>
       this.#context.destination.read(name, 0, bytes.length, done),
     );
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const from = at;
       const isEqual = yield* inBackground(this.#context, (bytesMax) => {
         at += STEPS_PER_ENTRY * bytesMax;

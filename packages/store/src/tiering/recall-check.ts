@@ -100,7 +100,7 @@ export class RecallCheck {
     // Splits append shards during the measurement.
     for (let shard = 0; shard < config().shards.length; shard++) {
       const gid = config().shards[shard]?.owner ?? 0;
-      for (let cursor = gid === 0 ? undefined : EMPTY_BYTES; cursor !== undefined; ) {
+      for (let cursor = gid === 0 ? undefined : EMPTY_BYTES; cursor !== undefined;) {
         const slice: TaskResult<MeasureReply> = yield* resultOf(
           this.#groups.call({ step: 'measure', gid, shard, cursor, prefix }, readMeasureReply),
         );

@@ -5,8 +5,7 @@ import type { StoreContext } from '../node/context.ts';
 const SLEEP_MS_MAX = 250;
 
 export type TaskResult<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly problem: string };
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly problem: string };
 
 /** Ends a task. The message is shown to the operator. */
 export class TaskFailure extends Error {}

@@ -91,7 +91,7 @@ export class UsageCheck {
   *#findReference(config: ClusterConfig, search: Search): Task<string | undefined> {
     if (config.groups.length === 0) return undefined;
     yield* this.#fenceAll(config);
-    for (let sweep = beginSweep(0, config.shards.length); sweep.shard < sweep.shardCount; ) {
+    for (let sweep = beginSweep(0, config.shards.length); sweep.shard < sweep.shardCount;) {
       const { shard, cursor } = sweep;
       const gid = config.shards[shard]?.owner ?? 0;
       if (gid === 0) throw new TaskFailure(`no group serves shard ${shard}`);

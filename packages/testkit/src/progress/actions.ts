@@ -140,7 +140,7 @@ async function backup({ core, db, cluster, random }: ActionContext): Promise<voi
     const storeMs = random.below(BACKUP_STORE_MS_MAX);
     await Promise.all(
       cut.shards.map(async ({ shard }) => {
-        for (let cursor: Uint8Array | undefined = EMPTY_BYTES; cursor !== undefined; ) {
+        for (let cursor: Uint8Array | undefined = EMPTY_BYTES; cursor !== undefined;) {
           const from: Uint8Array = cursor;
           const answer: Answer<BackupPageResult> = await new Promise((done) =>
             cut.page(shard, 0, from, done),

@@ -146,7 +146,7 @@ export class TierRun {
     const shards = [...this.#cluster.world.references.references()].map(({ shard }) => shard);
     let verified = 0;
     for (const shard of new Set(shards)) {
-      for (let cursor: Uint8Array | undefined = EMPTY_BYTES; cursor !== undefined; ) {
+      for (let cursor: Uint8Array | undefined = EMPTY_BYTES; cursor !== undefined;) {
         const check: AdminResults['verifyCold'] = this.#request('verifyCold', { shard, cursor });
         const [problem] = check.problems;
         if (problem !== undefined) this.#fail(`the verification found ${problem.object} ${problem.kind}`);

@@ -34,7 +34,7 @@ export class RunLengthCompressor implements Compressor {
     if (this.#out.length < 2 * bytes.length) this.#out = new Uint8Array(4 * bytes.length);
     const out = this.#out;
     let end = 0;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const byte = bytes[at] as number;
       let count = 1;
       while (count < 255 && bytes[at + count] === byte) count++;

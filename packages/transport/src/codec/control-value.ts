@@ -27,13 +27,7 @@ export class Budget {
 
 /** The input of a codec. Objects are represented as maps, so that no key has a special meaning. */
 export type PlainValue =
-  | null
-  | boolean
-  | number
-  | string
-  | Uint8Array
-  | readonly PlainValue[]
-  | ReadonlyMap<string, PlainValue>;
+  null | boolean | number | string | Uint8Array | readonly PlainValue[] | ReadonlyMap<string, PlainValue>;
 
 /**
  * Converts a value for encoding and checks it against the receiver's limits. An `undefined` object member is

@@ -36,7 +36,7 @@ const ENTRY = /([A-Za-z][A-Za-z ]*):("(?:[^"\\]|\\.)*"|[^",]*)(?:, |$)/y;
  */
 export function certificateNameIn(alternativeNames = ''): CertificateName | undefined {
   const uris: string[] = [];
-  for (ENTRY.lastIndex = 0; ENTRY.lastIndex < alternativeNames.length; ) {
+  for (ENTRY.lastIndex = 0; ENTRY.lastIndex < alternativeNames.length;) {
     const [, kind, value = ''] = ENTRY.exec(alternativeNames) ?? [];
     if (kind === undefined) return undefined;
     if (kind === 'URI' && value.startsWith(SCHEME)) uris.push(value);

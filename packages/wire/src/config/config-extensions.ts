@@ -431,7 +431,7 @@ export function readExtensions(
 export function withoutAuth(encoded: Uint8Array, at: number): Uint8Array {
   const from = new Reader(encoded, at);
   const sectionBytes = from.u32();
-  for (const end = from.at + sectionBytes; from.at < end; ) {
+  for (const end = from.at + sectionBytes; from.at < end;) {
     const start = from.at;
     const tag = from.u8();
     from.skip(from.u32());

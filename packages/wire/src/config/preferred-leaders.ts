@@ -66,7 +66,7 @@ function assign(led: ReadonlyMap<StoreId, Store>, floors: Map<Store, number>, ad
     if ((floors.get(store) ?? 0) < best.size) for (const leadership of store) offer(leadership, store);
   }
   for (const store of reached.keys()) floors.set(store, Math.max(floors.get(store) ?? 0, best?.size ?? 0));
-  for (let store = best; store !== undefined; ) {
+  for (let store = best; store !== undefined;) {
     const { takes, from } = must(reached.get(store), 'a store on the path');
     store.add(takes);
     from?.delete(takes);

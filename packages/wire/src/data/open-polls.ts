@@ -39,7 +39,7 @@ export class EncodedPositions {
   /** Returns -1 if the poll has no position in the shard. */
   indexOf(shard: number): number {
     const body = this.#body;
-    for (let low = 0, high = this.count - 1; low <= high; ) {
+    for (let low = 0, high = this.count - 1; low <= high;) {
       const middle = (low + high) >> 1;
       const at = this.#start + middle * POSITION_BYTES;
       const found = (body[at] as number) | ((body[at + 1] as number) << 8);

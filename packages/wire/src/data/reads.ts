@@ -102,7 +102,7 @@ export function encodeOtherShards(shards: readonly Pick<Read, 'shard' | 'depth' 
 /** Tests the shards that a decoded read lists, in order, until one fails. */
 export function everyShard(read: Read, test: (shard: number, epoch: number) => boolean): boolean {
   if (!test(read.shard, read.epoch)) return false;
-  for (const from = new Reader(read.otherShards ?? EMPTY_BYTES); from.remaining > 0; ) {
+  for (const from = new Reader(read.otherShards ?? EMPTY_BYTES); from.remaining > 0;) {
     if (!test(from.u16(), from.u32())) return false;
   }
   return true;

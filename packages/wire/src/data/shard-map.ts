@@ -139,7 +139,7 @@ export class ShardMap {
     let node = roots[0] as Node;
     if (roots.length === 1 && node.halves === undefined) return node.id;
     const hash = hasher.hash(hashTag(key));
-    for (node = roots[hash % roots.length] as Node; node.halves !== undefined; ) {
+    for (node = roots[hash % roots.length] as Node; node.halves !== undefined;) {
       const { modulus, residue } = node.halves[1].extent;
       node = node.halves[hash % modulus === residue ? 1 : 0];
     }
@@ -231,7 +231,7 @@ export class ShardMap {
 
   #sectionAt(key: Uint8Array): number {
     let low = 0;
-    for (let high = this.#sections.length - 1; low < high; ) {
+    for (let high = this.#sections.length - 1; low < high;) {
       const middle = (low + high + 1) >> 1;
       if (compareBytes((this.#sections[middle] as Section).from, key) <= 0) low = middle;
       else high = middle - 1;

@@ -26,12 +26,7 @@ export interface EntryPart {
 }
 
 export type EntryPartName =
-  | keyof typeof Op
-  | keyof typeof MoveStep
-  | keyof typeof TierStep
-  | 'evictSessions'
-  | 'expire'
-  | 'split';
+  keyof typeof Op | keyof typeof MoveStep | keyof typeof TierStep | 'evictSessions' | 'expire' | 'split';
 
 function nameOf<Name extends string>(codes: Readonly<Record<Name, number>>, code: number): Name {
   const found = (Object.keys(codes) as Name[]).find((name) => codes[name] === code);

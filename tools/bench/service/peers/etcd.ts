@@ -40,7 +40,7 @@ async function update(
   change: (values: number[]) => number[],
   others: readonly IRequestOp[] = [],
 ): Promise<void> {
-  for (let records = await read(keys); ; ) {
+  for (let records = await read(keys); ;) {
     const values = change(records.map(numberIn));
     const reply = await client.kv.txn({
       compare: records.map(({ key, mod_revision }) => ({

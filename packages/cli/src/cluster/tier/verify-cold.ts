@@ -50,7 +50,7 @@ async function checkShards(
     cause: undefined,
   };
   const checkShard = async (shard: number): Promise<void> => {
-    for (let cursor: Uint8Array | undefined; tally.cause === undefined; ) {
+    for (let cursor: Uint8Array | undefined; tally.cause === undefined;) {
       const {
         values,
         bytes,

@@ -144,7 +144,7 @@ class Load {
     const random = seededRandom(caller + 1);
     const target = this.#targets[caller % this.#targets.length] as BenchTarget;
     // No extra promise and one clock read per operation: the generator may share cores with the cluster.
-    for (let dueAt = performance.now(); !this.#ended; ) {
+    for (let dueAt = performance.now(); !this.#ended;) {
       try {
         await this.#operations.run(target, random);
         dueAt = this.#recordSuccess(dueAt);

@@ -23,14 +23,7 @@ const uniform = (shares: Workload['shares']): Workload => ({ shares, distributio
 const zipfian = (shares: Workload['shares']): Workload => ({ shares, distribution: 'zipfian' });
 
 export type WorkloadName =
-  | 'put'
-  | 'get'
-  | 'mix'
-  | 'append'
-  | 'scan'
-  | 'txn'
-  | 'watch'
-  | `ycsb-${'a' | 'b' | 'c' | 'd' | 'e' | 'f'}`;
+  'put' | 'get' | 'mix' | 'append' | 'scan' | 'txn' | 'watch' | `ycsb-${'a' | 'b' | 'c' | 'd' | 'e' | 'f'}`;
 
 /** The ycsb-* workloads follow the Yahoo! Cloud Serving Benchmark (Cooper et al., SoCC 2010). */
 export const workloads: Readonly<Record<WorkloadName, Workload>> = {

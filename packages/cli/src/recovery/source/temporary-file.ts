@@ -56,7 +56,7 @@ export function temporaryFile(): TemporaryFile {
       }
       const bytes = crypt(key, position, plain);
       try {
-        for (let done = 0; done < bytes.length; )
+        for (let done = 0; done < bytes.length;)
           done += writeSync(fd, bytes, done, bytes.length - done, position + done);
       } catch (cause) {
         fail(cause);

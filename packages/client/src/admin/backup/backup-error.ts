@@ -12,13 +12,7 @@ import { FlotillaError } from '@flotilla/base';
  * - `storage`: the backup store failed to read or write.
  */
 export type BackupErrorReason =
-  | 'not-found'
-  | 'damaged'
-  | 'bad-signature'
-  | 'wrong-key'
-  | 'newer-format'
-  | 'unusable-base'
-  | 'storage';
+  'not-found' | 'damaged' | 'bad-signature' | 'wrong-key' | 'newer-format' | 'unusable-base' | 'storage';
 
 /**
  * The files of a backup cannot be read or written. `reason` names the cause. Repair the storage, or use another

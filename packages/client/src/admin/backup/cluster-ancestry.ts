@@ -44,7 +44,7 @@ async function readHistory(core: ClientCore, options: CallOptions): Promise<Hist
   const config = await fetchConfig(core, options);
   const summaries: ConfigSummary[] = [];
   const first = Math.max(1, config.number - CONFIGS_MAX + 1);
-  for (let [last, backups] = [config.number, 0]; last >= first && backups < ANCESTORS_MAX; ) {
+  for (let [last, backups] = [config.number, 0]; last >= first && backups < ANCESTORS_MAX;) {
     const from = Math.max(first, last - CONFIG_SUMMARIES_MAX + 1);
     const { configs } = await adminCall(core, 'configs', { from, limit: last - from + 1 }, options);
     for (const summary of configs.toReversed()) {

@@ -65,7 +65,7 @@ async function* piecesOf(data: Chunks, bytes: number, firstBytes: number = bytes
   let wanted = firstBytes;
   let length = 0;
   for await (const chunk of data) {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const part = chunk.subarray(at, at + wanted - length);
       piece.set(part, length);
       at += part.length;

@@ -104,7 +104,7 @@ export async function* splitBlocks(chunks: AsyncIterable<Uint8Array>): AsyncGene
   const block = new Writer();
   let wanted = LENGTH_BYTES;
   for await (const chunk of chunks) {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const part = chunk.subarray(at, at + wanted - block.length);
       block.raw(part);
       at += part.length;

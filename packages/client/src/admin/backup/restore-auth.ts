@@ -56,7 +56,7 @@ function checkRevocations(own: AuthPolicy, saved: AuthPolicy): void {
 /** An earlier run may have enabled access control, and ended before every store had confirmed it. */
 async function wasEnabledByRestore(core: ClientCore, call: CallOptions): Promise<boolean> {
   let enabledBy: 'command' | 'restore' | undefined;
-  for (let from = 1; ; ) {
+  for (let from = 1; ;) {
     const { configs, more } = await adminCall(core, 'configs', { from, limit: CONFIG_SUMMARIES_MAX }, call);
     // Replicas store these texts, so they never change.
     for (const { cause, number } of configs) {

@@ -116,7 +116,7 @@ export async function runScale(
   const changes = new Map<string, number>();
   const stalls = new StallDetector();
   let leaderRounds = 0;
-  for (let failure: string | undefined; ; ) {
+  for (let failure: string | undefined; ;) {
     // A store that lags may not know the last step yet.
     const current = state && state[0].number >= configNumber ? state : undefined;
     if (current && fewestGroups !== undefined && changesChoice(current[0], fewestGroups))

@@ -57,7 +57,7 @@ export async function runSplits(
   let config = await fetchConfig(core, call);
   checkLayout(config);
   let total = 0;
-  for (let step = goal(config); step !== undefined; ) {
+  for (let step = goal(config); step !== undefined;) {
     const { shard, rule, remaining } = step;
     checkLimit(config, remaining);
     total = Math.max(total, remaining);
@@ -139,7 +139,7 @@ function checkLimit({ shards }: ClusterConfig, added: number): void {
 
 /** Waits until the stores push a later config without an open split. After `REPEAT_MS`, returns the latest config. */
 async function nextConfig(core: ClientCore, after: number, call: CallOptions): Promise<ClusterConfig> {
-  for (let waitedMs = 0; waitedMs < REPEAT_MS && call.signal?.aborted !== true; ) {
+  for (let waitedMs = 0; waitedMs < REPEAT_MS && call.signal?.aborted !== true;) {
     const { config } = core.routes;
     if (config !== undefined && config.number > after && config.extensions?.split === undefined)
       return config;

@@ -233,7 +233,7 @@ export class StandbyCluster {
   #claimEach(step: ClaimingStep): Promise<StandbyState[]> {
     const claim = this.#ownClaim;
     return this.#eachShard(async (shard) => {
-      for (let ifClaim = 0; ; ) {
+      for (let ifClaim = 0; ;) {
         const state = await this.#send(shard, { ...step, claim, ifClaim, sourceClusterId: '' });
         const found = state.marker?.claim ?? 0;
         if (found === claim) return state;

@@ -89,7 +89,7 @@ export async function walkToLastPoint(
   try {
     if (begun !== undefined) await feed.resume(last, begun, take);
     const until = execution?.until ?? Number.POSITIVE_INFINITY;
-    for (let hasMore = true; hasMore && !skipsChanges && last.time < until; )
+    for (let hasMore = true; hasMore && !skipsChanges && last.time < until;)
       hasMore = await feed.next(last, take);
   } catch (error) {
     problem = problemOf(error);

@@ -52,7 +52,7 @@ export async function importUsers(
   options: PromoteOptions,
 ): Promise<void> {
   if (auth === '' || options.skipAuth === true) return;
-  for (let { own, policy } = await decide(cluster, auth, options); ; ) {
+  for (let { own, policy } = await decide(cluster, auth, options); ;) {
     try {
       for (const phase of policySteps(own, policy)) {
         for (let at = 0; at < phase.length; at += CHANGES_AT_ONCE)

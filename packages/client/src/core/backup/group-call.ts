@@ -26,8 +26,7 @@ const REPLY_MS = 2_000;
 const DIAL_MS = 5;
 
 export type Answer<T> =
-  | { readonly value: T; readonly failure?: undefined }
-  | { readonly failure: ClientFailure };
+  { readonly value: T; readonly failure?: undefined } | { readonly failure: ClientFailure };
 
 export interface GroupCallOptions<T> {
   readonly gid: number;

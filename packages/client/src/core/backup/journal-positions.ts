@@ -31,7 +31,7 @@ export function* journalReads(
   let left = bytesMax;
   for (const [shard, { position: end }] of to.entries()) {
     const { position, checksum } = from[shard] ?? NEW_JOURNAL;
-    for (let at = position; at < end; ) {
+    for (let at = position; at < end;) {
       const bytes = Math.min(left, end - at);
       ranges.push({ shard, from: at, bytes, checksum: at === position ? checksum : undefined });
       at += bytes;

@@ -70,7 +70,7 @@ export function recurrenceOf({ every, cron, timezone }: ScheduleOptions): Recurr
 export function latestOccurrence(recurrence: Recurrence, after: number, until: number): number | undefined {
   let latest = recurrence.next(after);
   if (latest > until) return undefined;
-  for (let end = until; recurrence.next(latest) <= until && latest < end; ) {
+  for (let end = until; recurrence.next(latest) <= until && latest < end;) {
     const middle = Math.floor((latest + end) / 2);
     const found = recurrence.next(middle);
     if (found <= until) latest = found;

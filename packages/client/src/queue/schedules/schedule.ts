@@ -50,7 +50,7 @@ export class Schedule implements JobSchedule {
     const { signal } = this.#stopped;
     const { recurrence, payload } = this.#declaration;
     const advancer = new ScheduleAdvancer(scope, this.#declaration);
-    for (let failures = 0; !signal.aborted && !scope.core.isEnded; ) {
+    for (let failures = 0; !signal.aborted && !scope.core.isEnded;) {
       let pauseMs: number;
       try {
         await payload.validation;

@@ -57,7 +57,7 @@ function takeUnlessFailed(watch: Watch): WatchEvent | undefined {
 /** Takes the events of one line. Only the last can have a large value. */
 function takeBatch(watch: Watch): WatchEvent[] {
   const events: WatchEvent[] = [];
-  for (let bytes = 0; bytes < httpLimits.lineBytes; ) {
+  for (let bytes = 0; bytes < httpLimits.lineBytes;) {
     const event = events.length === 0 ? watch.take() : takeUnlessFailed(watch);
     if (event === undefined) break;
     events.push(event);

@@ -51,7 +51,7 @@ function groupKeys(
   end: Uint8Array | undefined,
 ): Uint8Array[] {
   const found: Uint8Array[] = [];
-  for (let from: Uint8Array | undefined = begin; from !== undefined; ) {
+  for (let from: Uint8Array | undefined = begin; from !== undefined;) {
     const next = reader.range(table, from, end).next();
     if (next.done === true) break;
     const key = next.value.key.slice(0, GROUP_KEY_BYTES);

@@ -54,7 +54,7 @@ export function decodeAhead(hasher: Hasher, note: Uint8Array): readonly KeyRange
     );
   }
   const ranges: KeyRange[] = [];
-  for (const from = new Reader(bounds); from.remaining > 0; ) {
+  for (const from = new Reader(bounds); from.remaining > 0;) {
     ranges.push({ from: from.raw(from.u16()), to: from.raw(from.u16()) });
   }
   return ranges;

@@ -12,8 +12,7 @@ import { readStateVersion, type StateVersion } from './state-version.ts';
 
 /** A record or a corrupt range. Key and value are valid until the next item. */
 export type StoredItem =
-  | { readonly key: Uint8Array; readonly value: Uint8Array }
-  | { readonly corrupt: KeyRange };
+  { readonly key: Uint8Array; readonly value: Uint8Array } | { readonly corrupt: KeyRange };
 
 /** The last checkpoint in the state file of versions 0.1.0 and 0.2.0. Throws `CorruptionError`. */
 export class StoredLmdbState implements Stored {

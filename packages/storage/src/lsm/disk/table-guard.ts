@@ -54,7 +54,7 @@ export class TableGuard {
   check(): DataDirectoryError | undefined {
     if (this.#isClosed) return this.#status.fault;
     const due = new Set(this.#addTables());
-    for (let left = Math.min(TABLES_PER_CHECK, this.#watched.size); left > 0; ) {
+    for (let left = Math.min(TABLES_PER_CHECK, this.#watched.size); left > 0;) {
       const next = this.#hand.next().value;
       if (next === undefined) this.#hand = this.#watched.values();
       else {

@@ -166,7 +166,7 @@ function copyEntries({ entries, parts }: WriteJob, writer: TableWriter): void {
   for (const { prefix, bytes, isAdjacent } of parts) {
     if (!isAdjacent) writer.endExtent();
     key.set(prefix);
-    for (const end = record.end + bytes; record.end < end && record.next(); ) {
+    for (const end = record.end + bytes; record.end < end && record.next();) {
       const { suffixAt, suffixLength, valueAt } = record;
       for (let at = 0; at < suffixLength; at++) key[prefix.length + at] = entries[suffixAt + at] as number;
       entry.keyLength = prefix.length + suffixLength;

@@ -105,7 +105,7 @@ function searchBlocks(
   const contents = readablePart(files, table, start, end);
   const blocks: IndexedBlock[] = [];
   let [sectionAt, sectionEntries] = [0, 0];
-  for (let offset = start; offset < end; ) {
+  for (let offset = start; offset < end;) {
     const rest = contents.subarray(offset - start);
     const block = unlessCorrupt(() => firstDataBlock(rest, table, offset));
     if (block !== undefined) {

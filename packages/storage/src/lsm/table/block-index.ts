@@ -104,7 +104,7 @@ export class BlockIndex {
     if (order !== 0) return order > 0 ? 0 : this.count;
     const orderMin = isBelow ? 0 : 1;
     let low = 0;
-    for (let high = this.count; low < high; ) {
+    for (let high = this.count; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.#compareSuffix(middle, key) >= orderMin) high = middle;
       else low = middle + 1;

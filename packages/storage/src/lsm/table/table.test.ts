@@ -125,7 +125,7 @@ test.each([1, 2] as const)(
     };
     const footer = [table.info.footerAt, table.info.bytes - table.info.footerAt] as const;
     const blocks = [footer, ...blocksOf(footer), ...blocksOf(footer).flatMap(blocksOf)];
-    for (let at = 0; format === 2 && at < original.length; ) {
+    for (let at = 0; format === 2 && at < original.length;) {
       const { kind, bytes: length } = headerOf(original.subarray(at));
       if (kind === BlockKind.value) blocks.push([at, length]);
       at += length;

@@ -32,7 +32,7 @@ export class IngestSource {
   copy(bytesMax: number): IngestedTable | undefined {
     const table = this.#table ?? this.#beginTable();
     const { entries, parts, ranges } = table;
-    for (const turnEnd = this.#end + bytesMax; this.#end < entries.length; ) {
+    for (const turnEnd = this.#end + bytesMax; this.#end < entries.length;) {
       if (this.#end >= turnEnd) return undefined;
       const { prefix, from, to, records } = this.#batches[this.#next++] as SortedBatch;
       const last = ranges.at(-1);

@@ -67,7 +67,7 @@ function firstStep(
     return bytesOf(moved) === table.footerAt && isAlone(runs, run, range) ? { range, moved } : undefined;
   };
 
-  for (let from = start; !isEmptyRange({ from, to }); ) {
+  for (let from = start; !isEmptyRange({ from, to });) {
     let firstKey = to;
     let end = to;
     let move: { readonly run: SortedRun; readonly step: MergeStep } | undefined;

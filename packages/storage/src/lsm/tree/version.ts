@@ -77,7 +77,7 @@ export function tablesOf(versions: Iterable<Version>): Map<number, TableInfo> {
 /** The first slice that ends above `key`, or the number of slices. */
 export function firstEndingAbove(slices: readonly KeyRange[], key: Uint8Array): number {
   let low = 0;
-  for (let high = slices.length; low < high; ) {
+  for (let high = slices.length; low < high;) {
     const middle = (low + high) >>> 1;
     if (compareBytes((slices[middle] as KeyRange).to, key) > 0) high = middle;
     else low = middle + 1;

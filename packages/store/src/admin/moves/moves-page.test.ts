@@ -140,7 +140,7 @@ test('pages are ordered by move and shard, without duplicates when moves end bet
   const config = configOf(...intents);
   const found: string[] = [];
   const sizes: number[] = [];
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const page = pageOf(config, [], false, after);
     found.push(...page.moves.map(({ moveId, shard }) => `${moveId}.${shard}`));
     sizes.push(page.moves.length);

@@ -81,7 +81,7 @@ export class Graph<Value, Label> {
 /** Breadth-first search in which junctions add no distance. `start` must be on a cycle. */
 function shortestCycleThrough<Value, Label>(start: GraphNode<Value, Label>): Edge<Value, Label>[] {
   const enteredBy = new Map<GraphNode<Value, Label>, Edge<Value, Label>>();
-  for (let level = [start]; !enteredBy.has(start); ) {
+  for (let level = [start]; !enteredBy.has(start);) {
     const nextLevel: GraphNode<Value, Label>[] = [];
     // Junctions extend the level that is being visited.
     for (const node of level) {

@@ -122,7 +122,7 @@ function writesIn(key: string, { reader, list }: Read, writeByElement: ReadonlyM
     distinct.add(element);
   }
   const writes: Write[] = [];
-  for (let at = 0; at < list.length; ) {
+  for (let at = 0; at < list.length;) {
     const element = list[at] as string;
     const write = writeByElement.get(element);
     if (write === undefined)

@@ -114,7 +114,7 @@ export function* copyShard(
   const valuesAbove = base?.shards[shard]?.revision ?? 0;
   const before = copy.records.size;
   let count = 0;
-  for (let next: Uint8Array | undefined = EMPTY_BYTES; next !== undefined; ) {
+  for (let next: Uint8Array | undefined = EMPTY_BYTES; next !== undefined;) {
     const cursor: Uint8Array = next;
     if (caller.random.chance(0.2)) yield* caller.sleep(60 * caller.random.unit());
     const answer = yield* resultOf<Answer<BackupPageResult>>((done) =>

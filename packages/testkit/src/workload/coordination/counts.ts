@@ -31,12 +31,7 @@ export interface CoordinationCounts {
 }
 
 type AddedCount =
-  | 'lockHandovers'
-  | 'expiredWatches'
-  | 'points'
-  | 'readSnapshots'
-  | 'lostSnapshots'
-  | 'unopenedSnapshots';
+  'lockHandovers' | 'expiredWatches' | 'points' | 'readSnapshots' | 'lostSnapshots' | 'unopenedSnapshots';
 
 /** The counts in a result. One that was written for 0.2.0 lacks those added since. */
 export type ReportedCounts = Omit<CoordinationCounts, AddedCount> &

@@ -100,7 +100,7 @@ function* opened(caller: Caller, name: string): Task<TaskWatch> {
 /** Writes until an old cursor has expired. It never returns if the history exceeds the policy. */
 function* checkRetention(caller: Caller): Task {
   const first = yield* opened(caller, 'bulk');
-  for (let isExpired = false; !isExpired; ) {
+  for (let isExpired = false; !isExpired;) {
     yield* caller.write(`${TAG}bulk`, { kind: 'put', value: 'x'.repeat(HISTORY_BYTES / 2) });
     const resumed = keyWatch(caller, 'bulk', first.stream.startCursor);
     yield* resumed.start();

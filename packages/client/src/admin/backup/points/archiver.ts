@@ -170,7 +170,7 @@ export class Archiver {
   }
 
   async #loop(): Promise<never> {
-    for (let retryMs = RETRY_MS_MIN; ; ) {
+    for (let retryMs = RETRY_MS_MIN; ;) {
       let dueMs = this.#nowMs + this.#everyMs;
       try {
         await this.#step();

@@ -97,7 +97,7 @@ export async function readPointFile(store: BackupStore, id: string, take?: TakeJ
     const first = decodeFirstBlock(id, await next());
     let rest: Uint8Array = new Uint8Array();
     for (const { shard, from, position } of first.header.shards) {
-      for (let at = from; at < position; ) {
+      for (let at = from; at < position;) {
         if (rest.length === 0) rest = await next();
         const part = rest.subarray(0, position - at);
         take?.(shard, at, part);

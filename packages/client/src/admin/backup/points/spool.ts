@@ -58,7 +58,7 @@ export class Spool {
 
   async *read({ at, bytes }: Extent): AsyncGenerator<readonly JournalChange[]> {
     let rest = EMPTY_BYTES;
-    for (let done = 0; done < bytes; ) {
+    for (let done = 0; done < bytes;) {
       const length = Math.min(bytes - done, Math.max(BLOCK_BYTES, rest.length));
       const buffer = new Uint8Array(rest.length + length);
       buffer.set(rest);

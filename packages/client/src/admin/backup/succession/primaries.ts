@@ -62,7 +62,7 @@ export function successorsOf(
   primaries: readonly Primary[],
 ): { successors: Primary[]; hasCycle: boolean } {
   const path = [first];
-  for (let [last, archived] = [first, first]; ; ) {
+  for (let [last, archived] = [first, first]; ;) {
     let next = successorOf(last, primaries);
     // If each site has its own destination, the switch back is recorded in the other one.
     if (last !== archived)

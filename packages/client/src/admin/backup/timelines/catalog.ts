@@ -89,7 +89,7 @@ async function readEntry(store: Destination, id: string, verifyKey: Uint8Array |
 /** The backup and those that it depends on, newest first, as far as they exist. */
 export function chainOf(backup: Listed, backups: readonly Listed[]): Listed[] {
   const chain: Listed[] = [];
-  for (let next: Listed | undefined = backup; next !== undefined && !chain.includes(next); ) {
+  for (let next: Listed | undefined = backup; next !== undefined && !chain.includes(next);) {
     chain.push(next);
     const base: string | undefined = next.state === 'unreadable' ? undefined : next.base;
     next = base === undefined ? undefined : backups.find(({ id }) => id === base);
