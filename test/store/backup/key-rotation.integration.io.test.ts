@@ -27,7 +27,7 @@ async function setUp(beforeShard: () => Promise<void> = async () => {}) {
     if (name.endsWith('.records')) await beforeShard();
     await plain.write(name, data);
   };
-  const stderr = new PassThrough();
+  const stderr = new PassThrough({ encoding: 'utf8' });
   const to = await withKeyFile(
     { ...plain, write },
     path,

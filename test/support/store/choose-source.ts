@@ -19,7 +19,7 @@ export function memoryDestination(files: Map<string, Uint8Array>, keys?: readonl
 
 /** Returns the source that the commands would read, and what they would print about it. */
 export async function choose(store: Destination, options: Options): Promise<{ id: string; notes: string }> {
-  const stderr = new PassThrough();
+  const stderr = new PassThrough({ encoding: 'utf8' });
   const id = await chooseSource(
     new Output({ json: false, stdout: new PassThrough(), stderr }),
     store,

@@ -18,7 +18,11 @@ test.each([
   const deleteRange = vi.fn(async () => ({ deleted: 3 }));
   const db = { count: async () => 3, deleteRange, close: async () => {} };
   vi.spyOn(connector, 'open').mockResolvedValue(db as unknown as Db);
-  const streams = { stdin: inputOf([answer]), stdout: new PassThrough(), stderr: new PassThrough() };
+  const streams = {
+    stdin: inputOf([answer]),
+    stdout: new PassThrough(),
+    stderr: new PassThrough({ encoding: 'utf8' }),
+  };
   for (const [name, stream] of Object.entries(streams)) Object.assign(stream, { isTTY: name !== piped });
   const { code } = await runInProcess(['del', '--prefix', 'a/', ...flags], streams);
   expect(String(streams.stderr.read()).includes('Delete 3 keys with the prefix "a/"?')).toBe(asks);

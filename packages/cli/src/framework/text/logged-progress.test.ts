@@ -6,7 +6,7 @@ import { LoggedProgress } from './logged-progress.ts';
 test('without a terminal, phases that are shorter than the interval still log their progress', () => {
   let nowMs = 0;
   using _ = vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
-  const stderr = new PassThrough();
+  const stderr = new PassThrough({ encoding: 'utf8' });
   const output = new Output({ json: false, stdout: new PassThrough(), stderr });
   for (const phase of ['reading', 'sorting', 'verifying', 'restoring']) {
     const progress = new LoggedProgress(output, phase);

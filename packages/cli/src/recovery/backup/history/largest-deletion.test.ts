@@ -32,7 +32,7 @@ test('the advice names the writes that its state lacks, and the backups that may
   const at = (time: number): Instant => ({ id: `b${time}`, backupId: `b${time}`, time }) as Instant;
   const largest = new LargestDeletion();
   largest.add({ event: 'changes', before: at(1), point: at(3), writes: 500, deletes: 610 });
-  const stdout = new PassThrough();
+  const stdout = new PassThrough({ encoding: 'utf8' });
   const output = new Output({ json: false, stdout, stderr: stdout });
   await printDeletion(output, largest.found as Deletion, [], [1, 2, 4].map(at));
   await output.flush();
