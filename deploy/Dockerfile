@@ -1,5 +1,5 @@
 # In a checkout, or in the directory of the package: docker build -f deploy/Dockerfile -t flotilla:0.8.0 .
-FROM node:24-trixie-slim AS build
+FROM node:26-trixie-slim AS build
 ARG TARGETARCH
 WORKDIR /source
 COPY . .
@@ -8,8 +8,13 @@ RUN set -- /image ${TARGETARCH:+--arch=$TARGETARCH} \
   && if [ -d packages ]; then npm run image -- "$@"; else node dist/bundle/esm/assemble-image.js "$@"; fi \
   && chmod -R u=rwX,go=rX /image
 
+# A separate stage, because a release runs the first one on another architecture.
+FROM node:26-trixie-slim AS libraries
+
 # Provides libc without a shell or package manager. The pinned Node binary comes from the build stage.
 FROM gcr.io/distroless/cc-debian13:nonroot
+# Node.js needs libatomic, which the base lacks.
+COPY --from=libraries /usr/lib/*-linux-gnu/libatomic.so.1* /usr/lib/
 COPY --from=build /image /
 USER 65532:65532
 # Makes glibc return large freed blocks to the system.

@@ -11,8 +11,6 @@ import { hasS3Server, startS3Server } from '../../support/process/s3-server.ts';
 // engine.
 
 const MB = 1_000_000;
-/** Upper estimate for the base image, gcr.io/distroless/cc-debian13, which this test cannot measure. */
-const BASE_BYTES = 30 * MB;
 
 const directory = temporaryDirectory();
 const image = join(directory, 'image');
@@ -33,8 +31,8 @@ function bytesIn(path: string): number {
   return readdirSync(path).reduce((sum, name) => sum + bytesIn(join(path, name)), 0);
 }
 
-test('the image is smaller than 200 MB and contains no build tools', () => {
-  expect(bytesIn(image) + BASE_BYTES).toBeLessThan(200 * MB);
+test('the image adds less than 43 MB to Node.js and contains no build tools', () => {
+  expect(bytesIn(image) - bytesIn(join(image, 'usr/local/bin/node'))).toBeLessThan(43 * MB);
   const packages = readdirSync(join(image, 'app', 'node_modules'));
   expect(packages).toContain('lmdb');
   for (const tool of ['node', `node-linux-${process.arch}`, 'typescript', 'vitest'])
