@@ -20,10 +20,12 @@ overrides:
   "@keyv/test-suite>vitest": "-"
 
 # Versions are exact, and the lockfile names no registry.
-nodeVersion: 24.21.0
+nodeVersion: 26.15.1
 savePrefix: ""
 lockfileIncludeTarballUrl: false
 
 # npx runs the exact pnpm of the packageManager field, so pnpm need not manage its own version.
 pmOnFail: ignore
 updateNotifier: false
+minimumReleaseAgeExclude:
+  - zod@4.7.4

@@ -1,8 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-test('property tests draw the same values in every run without naming a seed', () => {
-  expect(fc.sample(fc.integer(), 20)).toEqual(fc.sample(fc.integer(), 20));
+test('property tests draw the same values in every run without naming a seed', async () => {
+  expect(await fc.sample(fc.integer(), { numRuns: 20 })).toEqual(
+    await fc.sample(fc.integer(), { numRuns: 20 }),
+  );
 });
 
 test('byte arrays are equal only if their contents and classes are', () => {

@@ -1,5 +1,5 @@
 // vitest evaluates this file again for each test file, but its imports only once for each worker.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { vi } from 'vitest';
 import './compare-bytes.ts';
 

@@ -14,6 +14,12 @@ export interface Manifest {
   readonly [field: string]: unknown;
 }
 
+/**
+ * The checkout and the command need the pinned Node.js. The libraries run inside applications, and a program that was written for
+ * an earlier release must remain installable on its own Node.js.
+ */
+const LIBRARY_ENGINES = { node: '^20.16.0 || >=22.3.0' };
+
 export const root: string = join(import.meta.dirname, '..', '..');
 
 export function readManifest(directory: string): Manifest {
@@ -30,16 +36,16 @@ export function workspaceSource(specifier: string): string {
 }
 
 /**
- * A git install uses the root manifest as it is, so the tarball only omits the fields for development. `preferUnplugged` makes
+ * A git install uses the root manifest as it is, so the tarball differs only in the fields for development. `preferUnplugged` makes
  * Yarn unpack the package: the Lua threads and the watchdog of a lock run without Yarn's loader, and could not read its archive.
  */
 export function flotillaManifest(): Manifest {
   const { scripts, devDependencies, packageManager, private: isPrivate, ...manifest } = readManifest(root);
-  return manifest;
+  return { ...manifest, engines: LIBRARY_ENGINES };
 }
 
 export function clientManifest(): Manifest {
-  const { version, engines, exports = {}, peerDependencies, peerDependenciesMeta } = readManifest(root);
+  const { version, exports = {}, peerDependencies, peerDependenciesMeta } = readManifest(root);
   const { name, description, license, type } = readManifest(join(root, 'packages', 'client'));
   const subpaths = ['keyv', 'level', 'otel'];
   return {
@@ -48,7 +54,7 @@ export function clientManifest(): Manifest {
     description,
     license,
     type,
-    engines,
+    engines: LIBRARY_ENGINES,
     // For TypeScript's `node10` resolution, which ignores `exports`.
     types: './dist/bundle/cjs/client.d.cts',
     typesVersions: {

@@ -27,7 +27,9 @@ function installNodePackage(version: string, directory: string): string {
 function download(version: string, directory: string): string {
   const binary = join(installNodePackage(version, directory), 'bin', 'node');
   if (spawnSync(binary, ['--version']).status !== 0) {
-    throw new Error(`${binaryPackage()}@${version} does not run on this system (on Linux it requires glibc)`);
+    throw new Error(
+      `${binaryPackage()}@${version} does not run on this system (on Linux it requires glibc and libatomic)`,
+    );
   }
   return binary;
 }

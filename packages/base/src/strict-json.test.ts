@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseStrictJson } from './strict-json.ts';
 
@@ -28,10 +28,10 @@ test('only fields of one object, down to the given depth, count as repeated', ()
   expect(() => parseStrictJson('['.repeat(100_000))).toThrow('the text ends');
 });
 
-test('valid JSON is accepted, and an error after it is located exactly', () => {
+test('valid JSON is accepted, and an error after it is located exactly', async () => {
   const property = fc.property(fc.json(), (json) => {
     expect(parseStrictJson(json)).toEqual(JSON.parse(json));
     expect(() => parseStrictJson(`[${json},\n?]`)).toThrow('line 2, column 1');
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });

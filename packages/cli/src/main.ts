@@ -3,7 +3,7 @@ import nodeModule from 'node:module';
 
 /** The entry point. It imports all other code dynamically, after the version check, the compile cache and the signal handlers. */
 
-const wantedMajor = 24;
+const wantedMajor = 26;
 const major = Number(process.versions.node.split('.')[0]);
 if (major < wantedMajor) {
   const { CommandFailure, failureOf, failureText } = await import('./framework/failure.ts');

@@ -75,7 +75,7 @@ async function run({ folder, seed, images, sabotage }: Task): Promise<void> {
 
 process.once('message', (task: Task) => {
   run(task).then(
-    () => process.disconnect(),
+    () => process.disconnect?.(),
     (error: unknown) => {
       console.error(error);
       process.exit(1);

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { must } from '@flotilla/base';
 import { type Node, parseSync, Visitor } from 'oxc-parser';
-import type { Diagnostic } from 'typescript/unstable/sync';
+import type { Diagnostic } from 'typescript/sync';
 import { workingTree } from '../../support/process/checkout.ts';
 import { withProject } from '../surface/project.ts';
 

@@ -6,7 +6,7 @@ import {
   SymbolFlags,
   type Symbol as TsSymbol,
   type Type,
-} from 'typescript/unstable/sync';
+} from 'typescript/sync';
 import { workingTree } from '../../support/process/checkout.ts';
 import { nameOf } from '../surface/exports.ts';
 import { withProject } from '../surface/project.ts';

@@ -1,5 +1,5 @@
 import { must } from '@flotilla/base';
-import { type Checker, SymbolFlags, type Symbol as TsSymbol, type Type } from 'typescript/unstable/sync';
+import { type Checker, SymbolFlags, type Symbol as TsSymbol, type Type } from 'typescript/sync';
 import type { Checkout } from '../../support/process/checkout.ts';
 import { withProject } from './project.ts';
 import { REQUIRED, type Surface } from './surface.ts';

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { must } from '@flotilla/base';
-import { API, type Project } from 'typescript/unstable/sync';
+import { API, type Project } from 'typescript/sync';
 import type { Checkout } from '../../support/process/checkout.ts';
 import { temporaryDirectory } from '../../support/process/resources.ts';
 
@@ -26,7 +26,7 @@ export function withProject<T>(
   writeFileSync(path, JSON.stringify(config));
   const api = new API({ cwd: root });
   try {
-    const [project] = api.updateSnapshot({ openProjects: [path] }).getProjects();
+    const [project] = api.createSnapshot({ openProjects: [path] }).getProjects();
     return use(must(project, 'a TypeScript project'));
   } finally {
     api.close();

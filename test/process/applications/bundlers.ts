@@ -47,7 +47,7 @@ export function testBundles(application: () => Application, cases: readonly Case
 
       const build = app.start(process.execPath, ['build.mjs']);
       expect([(await build.exit).code, ...build.out, ...build.err]).toEqual([0]);
-      const run = app.start(nodeBinary(format === 'esm' ? 24 : 20), [join(dir, name)]);
+      const run = app.start(nodeBinary(format === 'esm' ? 26 : 20), [join(dir, name)]);
       expect([(await run.exit).code, ...run.out, ...run.err.map((line) => line.slice(0, 200))]).toEqual([
         0,
         USE_RESULT,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { applicationWith } from './fixture.ts';
 
-const application = applicationWith('jest@30.5.2', 'vitest@5.1.0');
+const application = applicationWith('jest@30.5.2', 'vitest@5.1.2');
 
 /** Each prelude defines `test`, `load`, `fake` and `restore`. All fake as much as the runner does by default. */
 const runners = {

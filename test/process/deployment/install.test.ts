@@ -76,7 +76,7 @@ async function compile(application: Application, body: string, options = {}): Pr
 
 /** Runs both compiled programs on every supported Node, and `require` as it works before Node 20.19. */
 async function expectOutputEverywhere(application: Application, expected: string): Promise<void> {
-  const runs = ([20, 22, 24] as const).flatMap((major) => [
+  const runs = ([20, 22, 24, 26] as const).flatMap((major) => [
     [nodeBinary(major), 'program.mjs'],
     [nodeBinary(major), 'program.cjs'],
   ]);
@@ -189,7 +189,7 @@ test('a failed download of the pinned Node says what to do', async () => {
   const running = full.start(FLOTILLA, ['--version'], { ...offline, XDG_CACHE_HOME: temporaryDirectory() });
   expect((await running.exit).code).toBe(1);
   expect(running.out).toEqual([]);
-  expect(running.err.at(-1)).toBe('Install Node.js 24 or later and run the command again.');
+  expect(running.err.at(-1)).toBe('Install Node.js 26 or later and run the command again.');
 });
 
 describe('with a cluster from the tarball', () => {
@@ -248,7 +248,7 @@ describe('with a cluster from the tarball', () => {
   ])('the example %s runs on the client package', async (name, args, output) => {
     const copy = name.replace('.ts', '.mts');
     clientOnly.write(copy, readFileSync(join(root, 'examples', name), 'utf8'));
-    expect(await clientOnly.run(nodeBinary(24), copy, ...args)).toMatch(output);
+    expect(await clientOnly.run(nodeBinary(26), copy, ...args)).toMatch(output);
   });
 
   test.for(Object.entries(runtimes))(
@@ -428,7 +428,7 @@ describe('dev --secure from the tarball', () => {
     return (line) => full.run('sh', '-ec', [...exports, api, line].join('\n'));
   }
 
-  function client(major: 20 | 24, postQuantum: string): string {
+  function client(major: 20 | 26, postQuantum: string): string {
     full.write(
       'secure.mjs',
       `import { readFileSync } from 'node:fs';
@@ -496,7 +496,7 @@ describe('dev --secure from the tarball', () => {
       '--restore=signed',
       '--verify-key=right/backup-signing.pub',
     );
-    expect(await restored(client(24, 'require'))).toBe('hello');
+    expect(await restored(client(26, 'require'))).toBe('hello');
   });
 });
 
@@ -549,7 +549,7 @@ test('the test kit runs without the native libraries', async () => {
 });
 
 /** Compiles a copy of the installed example, and books a seat on the three nodes that its command starts. */
-async function expectSeatServiceWorks(application: Application, major: 22 | 24): Promise<void> {
+async function expectSeatServiceWorks(application: Application, major: 22 | 26): Promise<void> {
   const { directory } = application;
   cpSync(join(directory, 'node_modules/flotilla/examples/seats'), join(directory, 'seats'), {
     recursive: true,
@@ -626,8 +626,9 @@ describe('flotilla/raft from the tarball', () => {
     );
     const runs = [['program.mjs'], ['program.cjs'], ['--no-experimental-require-module', 'program.cjs']];
     for (const [at, args] of runs.entries()) {
-      expect(await full.run(nodeBinary(24), ...args)).toBe(`${2 * at + 1}`);
-      expect(await full.run(nodeBinary(22), ...args)).toBe(`${2 * at + 2}`);
+      expect(await full.run(nodeBinary(26), ...args)).toBe(`${3 * at + 1}`);
+      expect(await full.run(nodeBinary(24), ...args)).toBe(`${3 * at + 2}`);
+      expect(await full.run(nodeBinary(22), ...args)).toBe(`${3 * at + 3}`);
       expect(await full.run(nodeBinary(20), ...args)).toContain('needs Node.js 22 (from 22.15)');
     }
   });
@@ -725,5 +726,5 @@ test('a git install has the same files as the tarball and runs a cluster and the
   const dev = await startCluster(fromGit);
   expect(await putAndGet(fromGit)).toBe('hello');
   expect(await dev.stop()).toEqual({ code: 0, signal: undefined });
-  await expectSeatServiceWorks(fromGit, 24);
+  await expectSeatServiceWorks(fromGit, 26);
 });

@@ -1,21 +1,20 @@
 import { afterAll, expect, test } from 'vitest';
-import { Application, FLOTILLA } from '../../support/process/application.ts';
+import { Application, FLOTILLA, nodeBinary } from '../../support/process/application.ts';
 import { freePorts, removeDirectories } from '../../support/process/resources.ts';
 import { endAll } from '../../support/process/running.ts';
 import { testedTarballs } from '../../support/process/tarballs.ts';
 import { Installation } from './installation.ts';
-import { isInstalled } from './other-runtimes.ts';
 
 afterAll(async () => {
   await endAll();
   removeDirectories();
 });
 
-// `.ci/install-programs` installs node26.
-test.skipIf(!isInstalled('node26'))('the installed package runs on Node.js 26 without warnings', async () => {
+test('the installed package runs on Node.js 26 without warnings', async () => {
   const application = await new Application({}).install((await testedTarballs()).flotilla);
   const port = await freePorts(1);
-  const installed = new Installation(application, { flotilla: `node26 ${FLOTILLA}`, node: 'node26' }, port);
+  const node = `'${nodeBinary(26)}'`;
+  const installed = new Installation(application, { flotilla: `${node} ${FLOTILLA}`, node }, port);
   expect(await installed.node('console.log(process.versions.node)')).toMatch(/^26\./);
 
   const store = installed.start(

@@ -11,11 +11,11 @@ const cache = join(root, 'node_modules', '.cache');
 /** The installed command, relative to an application. */
 export const FLOTILLA = 'node_modules/.bin/flotilla';
 
-export type NodeMajor = 20 | 22 | 24;
+export type NodeMajor = 20 | 22 | 24 | 26;
 
 export function nodeBinary(major: NodeMajor): string {
-  if (major === 24) return process.execPath;
-  return nodeOfVersion({ 20: '20.20.2', 22: '22.24.0' }[major]);
+  if (major === 26) return process.execPath;
+  return nodeOfVersion({ 20: '20.20.2', 22: '22.24.0', 24: '24.21.0' }[major]);
 }
 
 /** Downloads the binary on first use. */

@@ -27,7 +27,7 @@ export function stepsOf(guide: string): Step[] {
 
 function patternOf(expected: readonly string[]): RegExp {
   const escaped = expected.map((line) =>
-    line === '…' ? '(?:.*\n)*' : `${line.replace(/[.*+?^${}()|[\]\\]/g, '\\$&').replaceAll('…', '.*')}\n`,
+    line === '…' ? '(?:.*\n)*' : `${line.split('…').map(RegExp.escape).join('.*')}\n`,
   );
   return new RegExp(`^${escaped.join('')}$`);
 }

@@ -67,7 +67,7 @@ export class Proxies {
     let begin: Buffer | undefined = Buffer.alloc(0);
     const inward = new Pipe(outside, inside, () => `${dialler}>${store}`, this.#blocked);
     const outward = new Pipe(inside, outside, () => `${store}>${dialler}`, this.#blocked);
-    outside.on('data', (chunk) => {
+    outside.on('data', (chunk: Buffer) => {
       if (begin !== undefined) {
         begin = Buffer.concat([begin, chunk]);
         dialler = diallerOf(begin);
@@ -75,7 +75,7 @@ export class Proxies {
       }
       this.#forward(inward, chunk);
     });
-    inside.on('data', (chunk) => this.#forward(outward, chunk));
+    inside.on('data', (chunk: Buffer) => this.#forward(outward, chunk));
     for (const pipe of [inward, outward]) this.#pipes.add(pipe);
     const end = (): void => {
       for (const pipe of [inward, outward]) {

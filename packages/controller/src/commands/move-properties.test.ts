@@ -1,6 +1,6 @@
 import { assert, must } from '@flotilla/base';
 import type { ClusterConfig, ShardRecord } from '@flotilla/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { homeOf } from '../planner/intents.ts';
 import { encodeLoads } from '../planner/loads.ts';
@@ -277,8 +277,8 @@ function recordOf(config: ClusterConfig, shard: number): ShardRecord {
   return must(config.shards[shard], 'the cluster has the shard');
 }
 
-test('the computed minimum number of moves matches exhaustive search', () => {
-  fc.assert(
+test('the computed minimum number of moves matches exhaustive search', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.nat(4), { minLength: 1, maxLength: 6 }),
       fc.uniqueArray(fc.integer({ min: 1, max: 4 }), { minLength: 1, maxLength: 3 }),
@@ -289,8 +289,8 @@ test('the computed minimum number of moves matches exhaustive search', () => {
 
 test('random commands and reports keep moves minimal, preserve destinations and converge', {
   timeout: 60_000,
-}, () => {
-  fc.assert(
+}, async () => {
+  await fc.assert(
     fc.property(
       fc.array(step, { maxLength: 80, size: 'max' }),
       fc.array(fc.nat(), { minLength: SHARDS, maxLength: SHARDS }),

@@ -19,7 +19,7 @@ import { listenWs } from './server.ts';
 import { WsSocket } from './socket.ts';
 import { payloadBytesMax, SUBPROTOCOL, type WsTuning, wsTuning } from './tuning.ts';
 
-/** An option that ws 8.23.0 supports but its type declarations omit. */
+/** An option that ws supports but its type declarations omit. */
 interface MoreClientOptions extends ClientOptions {
   readonly closeTimeout: number;
 }

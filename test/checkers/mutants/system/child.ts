@@ -34,5 +34,5 @@ async function run({ name, seeds }: Task): Promise<Verdict> {
 }
 
 process.on('message', async (task: Task) => {
-  process.send?.(await run(task), () => process.disconnect());
+  process.send?.(await run(task), () => process.disconnect?.());
 });

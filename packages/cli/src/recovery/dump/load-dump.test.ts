@@ -1,7 +1,7 @@
 import { PassThrough, Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { ConflictError, type Db, KeyRecord, UnsupportedError, type WriteOptions } from '@flotilla/client';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { LINE_BYTES_MAX } from '../../data/transfer/line-reader.ts';
 import { connector } from '../../framework/connect.ts';
@@ -104,7 +104,7 @@ test('a record is stored identically from an array and from JSON Lines', async (
     fc.constantFrom('12345678901234567890', '["\\u00e9\\ud83d\\ude00\\/\\n", 1.0e5]', '"\ufeff]"'),
   );
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(value, { minLength: 1, maxLength: 4 }),
       fc.integer({ min: 1, max: 40 }),
       async (texts, chunkBytes) => {
