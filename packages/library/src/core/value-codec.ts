@@ -19,7 +19,10 @@ const DEPTH_MAX = 100;
 const BYTE_ORDER_MARK = '\ufeff';
 const Tag = { buffer: 0, negativeZero: 1, markedString: 2, nullPrototype: 3, irregularArray: 4 } as const;
 const BUILT_IN_CLASSES: ReadonlySet<unknown> = new Set(['Array', 'Buffer', 'Date', 'Uint8Array']);
+const UNDEFINED_LOW_BITS = 0xfff6ffff;
 
+const floatBits = new DataView(new ArrayBuffer(8));
+// The version of msgpackr is part of the format: 2.1.6 writes other bytes for dates from 2106 to 2514.
 const packr = new Packr({ useRecords: false, mapsAsObjects: false });
 const unpackr = new Unpackr({ useRecords: false, mapsAsObjects: false });
 
@@ -61,8 +64,10 @@ function toMaps(value: unknown, depth: number, encoding: Encoding): unknown {
     if (!value.isWellFormed()) return refuse('a string with a lone surrogate');
     return isExact && value[0] === BYTE_ORDER_MARK ? tagged(Tag.markedString, ` ${value}`) : value;
   }
-  if (typeof value === 'number')
+  if (typeof value === 'number') {
+    if (Number.isNaN(value)) return releasedNaN(value);
     return isExact && Object.is(value, -0) ? tagged(Tag.negativeZero, null) : value;
+  }
   if (value === undefined || value === null || typeof value === 'boolean') return value;
   if (typeof value !== 'object') return refuse(`a ${typeof value}`);
   if (seen?.has(value) === true)
@@ -71,6 +76,15 @@ function toMaps(value: unknown, depth: number, encoding: Encoding): unknown {
     );
   seen?.add(value);
   return objectToMaps(value, depth, encoding);
+}
+
+/**
+ * In Node.js 26, arithmetic on `undefined` gives a NaN with special bits in some tiers of the compiler. Earlier versions give
+ * the ordinary NaN. Other NaNs keep their bits, as in earlier releases.
+ */
+function releasedNaN(value: number): number {
+  floatBits.setFloat64(0, value);
+  return floatBits.getUint32(4) === UNDEFINED_LOW_BITS ? Number.NaN : value;
 }
 
 function objectToMaps(value: object, depth: number, encoding: Encoding): unknown {
