@@ -27,5 +27,3 @@ lockfileIncludeTarballUrl: false
 # npx runs the exact pnpm of the packageManager field, so pnpm need not manage its own version.
 pmOnFail: ignore
 updateNotifier: false
-minimumReleaseAgeExclude:
-  - zod@4.7.4

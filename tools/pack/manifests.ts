@@ -36,8 +36,9 @@ export function workspaceSource(specifier: string): string {
 }
 
 /**
- * A git install uses the root manifest as it is, so the tarball differs only in the fields for development. `preferUnplugged` makes
- * Yarn unpack the package: the Lua threads and the watchdog of a lock run without Yarn's loader, and could not read its archive.
+ * A git install uses the root manifest as it is, so the tarball only omits the fields for development and widens `engines`.
+ * `preferUnplugged` makes Yarn unpack the package: the Lua threads and the watchdog of a lock run without Yarn's loader,
+ * and could not read its archive.
  */
 export function flotillaManifest(): Manifest {
   const { scripts, devDependencies, packageManager, private: isPrivate, ...manifest } = readManifest(root);
