@@ -53,6 +53,12 @@ describe.runIf(process.platform === 'linux')('.ci/run', () => {
     );
   });
 
+  test('starts no further phase after an interrupt', () => {
+    const { status, commands } = run([], '"npm test") kill -INT $PPID;;');
+    expect(status).toBe(130);
+    expect(commands.filter((line) => /integration|kubernetes|guard/.test(line))).toEqual([]);
+  });
+
   test('ends with the slowest files and the time of each phase', () => {
     const { stdout } = run([], '*=integration:virtual*) echo "slow: 9 s a.test.ts";;');
     const [files, times = ''] = stdout.slice(stdout.indexOf('== slowest')).split('== elapsed time');
