@@ -1,4 +1,4 @@
-import { plainBytes, UsageError } from '@flotilla/base';
+import { plainBytes, UsageError, viewOf } from '@flotilla/base';
 // These entry points omit the native accelerator, which decodes some strings differently from the released packages.
 import { Packr } from 'msgpackr/pack';
 import { Unpackr } from 'msgpackr/unpack';
@@ -21,7 +21,7 @@ const Tag = { buffer: 0, negativeZero: 1, markedString: 2, nullPrototype: 3, irr
 const BUILT_IN_CLASSES: ReadonlySet<unknown> = new Set(['Array', 'Buffer', 'Date', 'Uint8Array']);
 const UNDEFINED_LOW_BITS = 0xfff6ffff;
 
-const floatBits = new DataView(new ArrayBuffer(8));
+const floatBits = viewOf(new Uint8Array(8));
 // The version of msgpackr is part of the format: 2.1.6 writes other bytes for dates from 2106 to 2514.
 const packr = new Packr({ useRecords: false, mapsAsObjects: false });
 const unpackr = new Unpackr({ useRecords: false, mapsAsObjects: false });
