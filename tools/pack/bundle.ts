@@ -88,16 +88,21 @@ const workersFromEsm: Plugin = {
 const requireWithoutPath: Plugin = {
   name: 'require-without-path',
   renderChunk(code) {
-    for (const [, specifier = ''] of code.matchAll(/\b__require\("([^"]+)"\)/g)) {
+    for (const [, specifier = ''] of code.matchAll(/\b__require(?:\(\)\))?\("([^"]+)"\)/g)) {
       if (!isBuiltin(specifier)) this.error(`${specifier} is required but not bundled: import it instead`);
     }
-    const replaced = code.replace(
-      /^var __require = .*$/m,
-      'var __require = (id) => globalThis.process.getBuiltinModule(id);',
-    );
+    const load = '(id) => globalThis.process.getBuiltinModule(id)';
+    // Rolldown writes two forms of the helper.
+    const replaced = code
+      .replace(/^var __require = .*$/m, `var __require = ${load};`)
+      .replace(/\b__createRequire\(import\.meta\.url\)/, load);
+    if (/^(?:var|function) __require\b[^;]*import\.meta/m.test(replaced))
+      this.error('the helper for `require` has an unknown form: update the plugin require-without-path');
     // Rollup warns of an unused import.
-    const withoutImport = replaced.replace('import { createRequire } from "node:module";\n', '');
-    return withoutImport.includes('createRequire') ? replaced : withoutImport;
+    return replaced.replaceAll(
+      /^import \{ (?:createRequire as )?(\w*createRequire) \} from "node:module";\n/gm,
+      (statement, name) => (replaced.includes(`${name}(`) ? statement : ''),
+    );
   },
 };
 

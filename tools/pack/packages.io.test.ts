@@ -6,10 +6,10 @@ import { type Entries, writeBundle } from './bundle.ts';
 import { clientManifest, flotillaManifest } from './manifests.ts';
 import { adapters } from './packages.ts';
 
-async function clientBundle(adapters: Entries): Promise<ReadonlyMap<string, string>> {
+async function clientBundle(adapters: Entries, others: Entries = {}): Promise<ReadonlyMap<string, string>> {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-bundle-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const libraries = { client: 'packages/client/src/index.ts' };
+  const libraries = { client: 'packages/client/src/index.ts', ...others };
   await writeBundle({ directory, libraries, adapters, programs: {}, dependencies: [], isEsmOnly: true });
   const names = readdirSync(join(directory, 'esm'));
   return new Map(names.map((name) => [name, readFileSync(join(directory, 'esm', name), 'utf8')]));
@@ -28,9 +28,12 @@ test("the adapters change no byte of the client's bundle, and contain neither th
 });
 
 test("the client's bundle neither calls nor imports createRequire", async () => {
-  const files = await clientBundle({});
-  expect([...files.keys()]).toContain('client.js');
-  expect([...files].filter(([, code]) => code.includes('createRequire')).map(([name]) => name)).toEqual([]);
+  // A second entry point makes a shared chunk, with which Rolldown loads modules differently.
+  for (const others of [{}, { telemetry: 'packages/client/src/telemetry.ts' }]) {
+    const files = await clientBundle({}, others);
+    expect([...files.keys()]).toContain('client.js');
+    expect([...files].filter(([, code]) => code.includes('createRequire')).map(([name]) => name)).toEqual([]);
+  }
 });
 
 test('the packages export only their public entry points, and no subpath below ./internal', () => {
