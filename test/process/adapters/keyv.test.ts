@@ -21,7 +21,7 @@ const versions = {
   6: (store: KeyvFlotilla, options: object) => new Keyv6(store, options),
 };
 
-describe.each(Object.entries(versions))('Keyv %s', (_, create) => {
+describe.each(Object.entries(versions))('Keyv %s', (version, create) => {
   const open = (options = {}): Keyv6 => create(new KeyvFlotilla(db), options);
 
   test('stores, finds and deletes values', async () => {
@@ -86,7 +86,6 @@ describe.each(Object.entries(versions))('Keyv %s', (_, create) => {
     [HOUR_MS, 1],
     [2 * HOUR_MS + 0.5, 2],
     [undefined, Number.POSITIVE_INFINITY],
-    [0, Number.POSITIVE_INFINITY],
     [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY],
   ])('has the cluster enforce the TTL %s', async (ttl, hours) => {
     const keyv = open();
@@ -95,6 +94,16 @@ describe.each(Object.entries(versions))('Keyv %s', (_, create) => {
     await keyv.setMany([{ key: 'many', value: 1, ...(ttl !== undefined && { ttl }) }]);
     const keys = await db.keys({ withTtl: true }).toArray();
     expect(keys.map((key) => Math.round((key.ttl ?? 0) / HOUR_MS))).toEqual([hours, hours]);
+  });
+
+  test('follows the meaning that this version gives a TTL of 0', async () => {
+    const keyv = open();
+    await keyv.set('one', 'old', 9 * HOUR_MS);
+    await keyv.set('one', 'new', 0);
+    await keyv.setMany([{ key: 'many', value: 1, ttl: 0 }]);
+    const ttls = (await db.keys({ withTtl: true }).toArray()).map(({ ttl }) => ttl);
+    // From 6.3, Keyv deletes the key instead of storing it without expiry.
+    expect(ttls).toEqual(version === '5' ? [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY] : []);
   });
 
   test('reports the errors of the client', async () => {
