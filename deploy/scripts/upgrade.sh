@@ -9,6 +9,7 @@ source "$(dirname "$0")/lib/common.sh"
 parse_arguments DIRECTORY '' "$@"
 take_directory
 
+confirm_installation_if_secrets
 roll_out_overlay
 wait_for_deployments
 step 'All pods are up to date'

@@ -37,12 +37,16 @@ const calls: Readonly<Record<string, string>> = {
   upgrade: 'production',
 };
 
-/** Runs a script beside a directory `production`. kubectl names the context `east`. It logs any other request, and then runs `kubectl`, which is shell code. */
+/**
+ * Runs a script beside the overlays `production` and `own`, which has no secrets.
+ * kubectl names the context `east`. It logs any other request, and then runs `kubectl`, which is shell code.
+ */
 function run(name: string, args: string, kubectl = 'exit 1') {
   const cwd = temporaryDirectory();
-  mkdirSync(join(cwd, 'production', 'secrets'), { recursive: true });
-  for (const folder of ['', 'secrets'])
-    writeFileSync(join(cwd, 'production', folder, 'kustomization.yaml'), '');
+  for (const folder of ['production', 'production/secrets', 'own']) {
+    mkdirSync(join(cwd, folder));
+    writeFileSync(join(cwd, folder, 'kustomization.yaml'), '');
+  }
   const context = `[ "$*" != 'config current-context' ] || exec echo east`;
   writeFileSync(join(cwd, 'kubectl'), `#!/bin/sh\n${context}\nprintf '%s\\n' "$*" >>requests\n${kubectl}\n`, {
     mode: 0o755,
@@ -142,6 +146,8 @@ test.each([
 });
 
 const REFUSED = 'case "$*" in *can-discard*) exit 1 ;; esac';
+/** A running cluster whose secrets have another installation ID. */
+const FOREIGN = 'case "$*" in *" replace "*) exit 1 ;; *spec.replicas*) echo 3 ;; esac';
 
 /** A cluster without the scaler and without a ready pod, whose other stores fail with these messages. */
 function unreadyStores(first: string, second: string): string {
@@ -169,6 +175,8 @@ test.each([
     `${REFUSED}; case "$*" in */lost*) echo flotilla-1=a ;; esac`,
   ],
   ['recreate-statefulset', 'production', ''],
+  ['recreate-statefulset', 'production', FOREIGN],
+  ['upgrade', 'production', FOREIGN],
 ])('%s %s changes nothing if its check fails (%#)', (name, args, kubectl) => {
   const { status, requests } = run(name, `-n shop ${args}`, kubectl);
   expect(status).toBe(1);
@@ -176,6 +184,18 @@ test.each([
     [],
   );
 });
+
+test.each(['upgrade', 'recreate-statefulset'])(
+  '%s applies an overlay that has no secrets, and says so',
+  (name) => {
+    const { status, stdout, requests } = run(name, '-n shop own', FOREIGN);
+    expect({ status, stdout }).toEqual({
+      status: 0,
+      stdout: expect.stringContaining('Not checking the installation ID, because own/secrets is missing'),
+    });
+    expect(requests).toContain('--context=east --namespace shop apply -k own');
+  },
+);
 
 /** An earlier run has discarded the claim `old` of a lost store, which now has the claim `new`. */
 const REPLACED = 'case "$*" in *" get "*replacing-*) echo lost:old ;; *metadata.uid*) echo new ;; esac';

@@ -14,6 +14,15 @@ confirm_installation() {
     fail "cannot confirm that $directory is the installation in the namespace $namespace. Check that kubectl reaches the intended cluster, that both names are right, and that $directory/secrets exists and has been applied"
 }
 
+# Only the secrets have the installation ID. An overlay of the user's own, or a clone of its repository, has none.
+confirm_installation_if_secrets() {
+  if [ -f "$directory/secrets/kustomization.yaml" ]; then
+    confirm_installation
+  else
+    step "Not checking the installation ID, because $directory/secrets is missing"
+  fi
+}
+
 confirm_overlay_namespace() {
   local manifests
   step "Checking the namespace of the overlay in $directory"

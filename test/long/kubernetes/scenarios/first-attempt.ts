@@ -19,6 +19,8 @@ const GUARDED = [
   'Rotating a token',
   'Revoking the old token',
   'Tiered storage',
+  'Upgrading',
+  RECREATE,
 ];
 const OVERLAY = 'production/kustomization.yaml';
 const CLUSTER_WIDE =
