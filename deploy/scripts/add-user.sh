@@ -15,18 +15,30 @@ check_name user "$user"
 [[ -n $prefix && -z $role || -z $prefix && -n $role ]] || fail_usage 'give either --prefix or --role'
 token=$directory/secrets/$user.token
 
+# `fail_taken KIND [ADVICE]`
+fail_taken() {
+  [ -z "$unfinished" ] ||
+    fail "the $1 $user already exists, and an unfinished run with $unfinished may have added it. Repeat that run, or choose another name"
+  fail "the $1 $user already exists$2"
+}
+
 confirm_installation
 step "Checking that the name $user is free"
 [ ! -e "$token" ] || fail "$token already exists. Keep it, because it may hold the only copy of a valid token"
 existing_user=$(access_entry user "$user")
 existing_role=$(access_entry role "$user")
 # The token is saved before the cluster learns it, and keeps this name until the end.
-if [ ! -s "$token.new" ]; then
+# Only a run with the same option continues, because it would otherwise add to the grants of the earlier one.
+if [ -n "$prefix" ]; then request="--prefix $prefix"; else request="--role $role"; fi
+unfinished=''
+if [[ -s $token.new && -f $token.request ]]; then unfinished=$(cat "$token.request"); fi
+if [ "$unfinished" != "$request" ]; then
   existing_secret=$(field "secret/$user" .metadata.name)
-  [ -z "$existing_user" ] || fail "the user $user already exists"
-  [[ -z $existing_role || -z $prefix ]] || fail "the role $user already exists: to use it, give --role $user"
-  [ -z "$existing_secret" ] || fail "the secret $user already exists"
+  [ -z "$existing_user" ] || fail_taken user
+  [[ -z $existing_role || -z $prefix ]] || fail_taken role ": to use it, give --role $user"
+  [ -z "$existing_secret" ] || fail_taken secret
   write_whole "$token.new" new_token
+  write_whole "$token.request" printf '%s\n' "$request"
 fi
 
 if [ -n "$prefix" ]; then
@@ -43,4 +55,5 @@ else
 fi
 create_secret "$user" --from-file="$directory/secrets/ca.crt" --from-file=token="$token.new"
 mv "$token.new" "$token"
+rm "$token.request"
 step "The user $user is added. Update your copy of $directory/secrets"

@@ -11,8 +11,6 @@ take_directory
 
 require_secrets
 confirm_overlay_namespace
-create_namespace
-apply_secrets
-apply_overlay
+apply_installation
 wait_for_deployments
 step 'The cluster is installed'

@@ -31,9 +31,7 @@ prepare_cluster() {
 
 require_secrets
 confirm_overlay_namespace
-create_namespace
-apply_secrets
-apply_overlay
+apply_installation
 step 'Waiting for the cluster'
 kube rollout status deployment/flotilla-scaler --timeout=15m
 job_from flotilla-restore "$job" append "${passed_on[@]}"

@@ -15,6 +15,7 @@ token=$directory/secrets/$user.token
 confirm_installation
 [ ! -e "$token.new" ] || fail 'the rotation has not finished: run rotate-token.sh again'
 [ -f "$token.old" ] || fail "$token.old does not exist, so there is no token to revoke"
+confirm_current_secrets
 
 step "Revoking the old tokens of $user"
 old_tokens=$(cat "$token.old")
@@ -23,5 +24,8 @@ for old in $old_tokens; do
   answer=$(kube exec -i flotilla-0 -- flotilla user revoke "$user" --tokens-from - <<<"$old" 2>&1) ||
     [[ $answer == *'lacks one of these grants'* ]] || fail "$answer"
 done
+remaining=$(kube exec flotilla-0 -- flotilla user list | awk -v name="$user" 'NR > 1 && $1 == name { print $4 }')
 rm "$token.old"
-step "$user no longer has the old tokens"
+step "The tokens of $token.old are revoked"
+[[ $remaining != *,* ]] ||
+  echo "$script: warning: $user still has several tokens, with the IDs $remaining. Revoke those that you do not need with flotilla user revoke $user --token-id ID" >&2

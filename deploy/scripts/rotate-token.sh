@@ -13,6 +13,7 @@ user=${operands[1]}
 token=$directory/secrets/$user.token
 
 confirm_installation
+[ -s "$token.new" ] || confirm_current_secrets
 step "Granting $user a new token"
 # The token is saved before the cluster learns it, and this file stays until the end.
 [ -s "$token.new" ] || write_whole "$token.new" new_token
@@ -22,6 +23,7 @@ if [ "$current" != "$(cat "$token.new")" ]; then
   (umask 077 && echo "$current" >>"$token.old") || exit
   write_whole "$token" cat "$token.new"
 fi
+confirm_applicable_secrets
 apply_secrets
 rm "$token.new"
 step "The secret has the new token. Update your copy of $directory/secrets, and later run revoke-token.sh"

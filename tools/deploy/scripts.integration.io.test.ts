@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, delimiter, join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { removeDirectories, temporaryDirectory } from '../../test/support/process/resources.ts';
@@ -41,10 +41,11 @@ const calls: Readonly<Record<string, string>> = {
  * Runs a script beside the overlays `production` and `own`, which has no secrets.
  * kubectl names the context `east`. It logs any other request, and then runs `kubectl`, which is shell code.
  */
-function run(name: string, args: string, kubectl = 'exit 1') {
-  const cwd = temporaryDirectory();
-  for (const folder of ['production', 'production/secrets', 'own']) {
-    mkdirSync(join(cwd, folder));
+function run(name: string, args: string, kubectl = 'exit 1', cwd = temporaryDirectory()) {
+  const log = join(cwd, 'requests');
+  rmSync(log, { force: true });
+  for (const folder of ['production/secrets', 'production', 'own']) {
+    mkdirSync(join(cwd, folder), { recursive: true });
     writeFileSync(join(cwd, folder, 'kustomization.yaml'), '');
   }
   const context = `[ "$*" != 'config current-context' ] || exec echo east`;
@@ -57,7 +58,6 @@ function run(name: string, args: string, kubectl = 'exit 1') {
     args.match(/\S+/g) ?? [],
     { cwd, env: { PATH: [cwd, process.env.PATH].join(delimiter) }, encoding: 'utf8' },
   );
-  const log = join(cwd, 'requests');
   return {
     status,
     stdout,
@@ -232,3 +232,114 @@ test('create-tls-secrets hides only a directory of its own from Git', () => {
   expect(ignored('keys')).toContain('*');
   expect(ignored('production')).not.toContain('*');
 });
+
+const changesIn = (requests: readonly string[]) =>
+  requests.filter((request) => !/ (get|diff|kustomize) | list$|--dry-run/.test(request));
+
+/** A cluster with these users and roles. A request that contains `failing` fails. */
+function access(users: string, roles: string, failing = 'no request'): string {
+  return `case "$*" in
+    *'${failing}'*) exit 1 ;;
+    *'user list') printf '%s\\n' USER ${users} ;;
+    *'role list') printf '%s\\n' ROLE ${roles} ;;
+  esac`;
+}
+
+test.each([
+  // The role belongs to other users.
+  ['--role absent', access('', 'orders', 'user add'), '--prefix reports/', access('', 'orders')],
+  ['--role admin', access('', '', 'create secret'), '--role monitor', access('orders', '')],
+  ['--prefix a/', access('', '', 'user add'), '--prefix b/', access('', 'orders')],
+])('add-user %s fails, and a run with another option adds nothing to it', (first, failing, second, after) => {
+  const cwd = temporaryDirectory();
+  expect(run('add-user', `-n shop production orders ${first}`, failing, cwd).status).toBe(1);
+  const { status, stderr, requests } = run('add-user', `-n shop production orders ${second}`, after, cwd);
+  expect({ status, stderr, changes: changesIn(requests) }).toEqual({
+    status: 1,
+    stderr: expect.stringContaining(`an unfinished run with ${first}`),
+    changes: [],
+  });
+});
+
+test.each([
+  ['--role monitor', access('orders', ''), 'user grant orders --role=monitor'],
+  ['--role misspelt', access('', ''), 'user add orders --role=monitor'],
+])('add-user %s fails, and can be repeated or corrected', (first, after, request) => {
+  const cwd = temporaryDirectory();
+  expect(run('add-user', `-n shop production orders ${first}`, access('', '', 'user add'), cwd).status).toBe(
+    1,
+  );
+  const { status, requests } = run('add-user', '-n shop production orders --role monitor', after, cwd);
+  expect({ status, requests: requests.join('\n') }).toEqual({
+    status: 0,
+    requests: expect.stringContaining(request),
+  });
+  expect(globSync('orders.*', { cwd: join(cwd, 'production', 'secrets') })).toEqual(['orders.token']);
+});
+
+/** A directory in which the token of `app` has been rotated. */
+function rotatedDirectory(): string {
+  const cwd = temporaryDirectory();
+  mkdirSync(join(cwd, 'production', 'secrets'), { recursive: true });
+  for (const name of ['app.token', 'app.token.old'])
+    writeFileSync(join(cwd, 'production', 'secrets', name), name);
+  return cwd;
+}
+
+/** A cluster of three stores that has started. `cases` of a shell's `case` come first. */
+function started(cases: string): string {
+  return `case "$*" in
+    ${cases}
+    *kustomize*) echo '  namespace: shop' ;;
+    *' get namespace/'* | *clusterId*) echo 1a ;;
+    *spec.replicas*) echo 3 ;;
+    *'"Ready"'*) echo True ;;
+  esac`;
+}
+
+test.each(['rotate-token', 'revoke-token', 'install', 'restore-cluster'])(
+  '%s changes nothing from an outdated copy of the secrets',
+  (name) => {
+    for (const [code, problem] of [
+      [1, 'differs from the secrets'],
+      [2, 'cannot compare'],
+    ] as const) {
+      const kubectl = started(`*' diff -k production/secrets '*) exit ${code} ;;`);
+      const { status, stderr, requests } = run(name, `-n shop ${calls[name]}`, kubectl, rotatedDirectory());
+      expect({ status, stderr, changes: changesIn(requests) }).toEqual({
+        status: 1,
+        stderr: expect.stringContaining(problem),
+        changes: [],
+      });
+    }
+  },
+);
+
+test.each([
+  ['0a', ''],
+  ['0a,1b', expect.stringContaining('app still has several tokens, with the IDs 0a,1b')],
+])('revoke-token reports whether other tokens remain beside the current one: %s', (ids, stderr) => {
+  const kubectl = started(`*'user list') printf 'USER\\napp app - ${ids}\\n' ;;`);
+  expect(run('revoke-token', '-n shop production app', kubectl, rotatedDirectory())).toMatchObject({
+    status: 0,
+    stderr,
+  });
+});
+
+test.each([
+  ['0', true, false],
+  ['1', true, false],
+  ['2', true, true],
+  ['12', true, true],
+  ['0', false, true],
+])(
+  'install with the pods %s down and a changed StatefulSet (%s) applies the overlay: %s',
+  (down, isChanged, isApplied) => {
+    const kubectl = started(
+      `*' diff -k production '*) exit ${Number(isChanged)} ;; *' get pod/flotilla-'[${down}]*) echo False ;;`,
+    );
+    const { status, requests } = run('install', '-n shop production', kubectl);
+    expect(status).toBe(isApplied ? 0 : 1);
+    expect(changesIn(requests).length > 0).toBe(isApplied);
+  },
+);

@@ -49,14 +49,7 @@ create_secret() {
 
 # The selector omits a Namespace object, which would replace the labels of the namespace.
 apply_secrets() {
-  local answer
   step "Applying $directory/secrets"
-  # A refusal quotes the secrets. Without the dry run, the ConfigMap of another installation would be replaced.
-  if ! answer=$(kube apply -k "$directory/secrets" -l "$OBJECTS" --dry-run=server 2>&1); then
-    [[ $answer != *'field is immutable'* ]] ||
-      fail "the namespace $namespace has the secrets of another installation, and none was changed. Do not delete them: see docs/operations/kubernetes/secrets.md"
-    fail "$answer"
-  fi
   kube apply -k "$directory/secrets" -l "$OBJECTS"
 }
 
@@ -64,6 +57,23 @@ apply_overlay() {
   step "Applying $directory"
   kube apply -k "$directory"
 }
+
+# Creates an installation, or applies the directory to one that exists.
+apply_installation() {
+  local cluster
+  create_namespace
+  confirm_applicable_secrets
+  cluster=$(field configmap/flotilla-scaler .data.clusterId)
+  if [ -n "$cluster" ]; then
+    confirm_current_secrets
+    keeps_stores || confirm_rollout_order
+  fi
+  apply_secrets
+  apply_overlay
+}
+
+# Whether the overlay leaves the StatefulSet unchanged, so that no rollout starts.
+keeps_stores() { kube diff -k "$directory" -l "$STORES" >/dev/null 2>&1; }
 
 # `wait_for_stores TIMEOUT`
 wait_for_stores() {
@@ -89,9 +99,9 @@ wait_for_deployments() {
   kube rollout status deployment -l "$OBJECTS" --timeout=15m
 }
 
-# A rollout starts with the last pod even if another is down. If the StatefulSet does not change, no rollout starts.
+# A rollout starts with the last pod even if another is down.
 roll_out_overlay() {
-  kube diff -k "$directory" -l "$STORES" >/dev/null 2>&1 || wait_for_stores 2m
+  keeps_stores || wait_for_stores 2m
   apply_overlay
   wait_for_rollout
 }

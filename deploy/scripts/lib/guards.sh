@@ -23,6 +23,42 @@ confirm_installation_if_secrets() {
   fi
 }
 
+# A refusal quotes the secrets. Without the dry run, the ConfigMap of another installation would be replaced.
+confirm_applicable_secrets() {
+  local answer
+  step "Checking that $directory/secrets can be applied"
+  answer=$(kube apply -k "$directory/secrets" -l "$OBJECTS" --dry-run=server 2>&1) && return
+  [[ $answer != *'field is immutable'* ]] ||
+    fail "the namespace $namespace has the secrets of another installation, and none was changed. Do not delete them: see docs/operations/kubernetes/secrets.md"
+  fail "$answer"
+}
+
+# An outdated copy of the directory would bring back revoked tokens, and would not know those in use.
+confirm_current_secrets() {
+  local code=0
+  step "Checking that $directory/secrets is up to date"
+  kube diff -k "$directory/secrets" -l "$OBJECTS" >/dev/null 2>&1 || code=$?
+  ((code != 1)) ||
+    fail "$directory/secrets differs from the secrets in the namespace $namespace, and nothing was changed. If your copy is outdated, get the current one. If you have just changed it, first run: kubectl apply -n $namespace -k $directory/secrets -l $OBJECTS"
+  ((code == 0)) ||
+    fail "cannot compare $directory/secrets with the secrets in the namespace $namespace. Check that kubectl reaches the cluster, and that diff is on the PATH"
+}
+
+# A rollout replaces the pods from the last to the first. It can repair the last ones, but must not stop a store while an earlier one is down.
+confirm_rollout_order() {
+  local count ordinal ready down=''
+  step 'Checking that the rollout stops no store while another is down'
+  count=$(field statefulset/flotilla .spec.replicas)
+  for ((ordinal = 0; ordinal < ${count:-0}; ordinal++)); do
+    ready=$(field "pod/flotilla-$ordinal" '.status.conditions[?(@.type=="Ready")].status')
+    if [ "$ready" != True ]; then
+      down=flotilla-$ordinal
+    elif [ -n "$down" ]; then
+      fail "$down is not ready, and the rollout would also stop flotilla-$ordinal. Nothing was changed. First repair $down. If that needs this overlay, accept an outage, and run: kubectl apply -n $namespace -k $directory"
+    fi
+  done
+}
+
 confirm_overlay_namespace() {
   local manifests
   step "Checking the namespace of the overlay in $directory"

@@ -7,6 +7,7 @@ import { asApp, underLoad } from '../load.ts';
 import { withForwardedPort } from '../port-forward.ts';
 import { expectSpread, flotilla } from '../stores.ts';
 import { eventually, type Workspace } from '../workspace.ts';
+import { INSTALL_SCRIPT } from './install.ts';
 
 function issuedSerial(workspace: Workspace, name: string): string {
   return new X509Certificate(workspace.read(`production/secrets/${name}.crt`)).serialNumber;
@@ -35,6 +36,13 @@ async function revokeOldToken(workspace: Workspace): Promise<void> {
   );
 }
 
+/** The copy is from before the rotation of a token. */
+async function expectOutdatedCopyRefused(workspace: Workspace): Promise<void> {
+  const [values, refusal] = [{ production: 'outdated' }, /^\S+: outdated\/secrets differs/m];
+  await assert.rejects(workspace.follow('Rotating a token', values), refusal);
+  await assert.rejects(workspace.follow('Installing', values, INSTALL_SCRIPT), refusal);
+}
+
 /** Every store and gateway presents its new certificate, without a restart. The application switches to a new token. */
 export async function renewal(workspace: Workspace): Promise<void> {
   const gateways = await workspace.get(
@@ -54,7 +62,9 @@ export async function renewal(workspace: Workspace): Promise<void> {
   await underLoad(workspace, asApp, async () => {
     const before = await containers();
     await workspace.follow('Renewing certificates');
+    await workspace.run('cp -a production outdated');
     await followInterrupted(workspace, 'Rotating a token');
+    await expectOutdatedCopyRefused(workspace);
     for (const { pod, port, name } of servers) {
       const serial = issuedSerial(workspace, name);
       assert(!previous.includes(serial), `the certificate of ${name} was not renewed`);
