@@ -73,4 +73,18 @@ test.skipIf(!hasTools)('the security guide works as documented (requires OpenSSL
   await start(1);
   expect(await run(`flotilla doctor ${byToken}`)).not.toMatch(/next start|certificate/);
   expect(await runProgram(shell, ownPorts(block('js')))).toEqual(['hello']);
+
+  // `doctor` cannot see the files of these services, so they warn themselves.
+  await run('flotilla cert renew web --days 3 --dir .');
+  const byCertificate = `--endpoints ${endpoints[0]} --tls-ca ca.crt --tls-cert web.crt --tls-key web.key`;
+  for (const command of ['backup', 'standby']) {
+    const line = `exec flotilla ${command} follow backups ${byCertificate}`;
+    const service = new Running(['-c', line], { file: 'bash', cwd, env });
+    await until(`the warning of ${command} follow`, () =>
+      service.err.find((text) =>
+        /^warning: the certificate of this command expires in .* web\.crt/.test(text),
+      ),
+    );
+    await service.stop();
+  }
 });

@@ -127,7 +127,15 @@ test('signing with the older CA of a rotation causes a warning', async () => {
   for (const line of ['renew s1', 'client app'])
     expect(await cert(line)).toMatchObject({ code: 0, err: expect.stringContaining('has a newer CA') });
   writeFileSync(join(directory, 'ca.key'), read('new/ca.key'));
-  expect(await cert('renew s1')).toMatchObject({ code: 0, err: '' });
+  writeFileSync(
+    join(directory, 'unrelated.crt'),
+    '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n',
+  );
+  expect(await cert('renew s1')).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(/^warning: another CA has signed app\.crt and web\.crt: renew[^\n]*\n?$/),
+  });
+  expect(await cert('renew app web')).toMatchObject({ code: 0, err: '' });
 });
 
 test('a post-quantum CA does not renew a classical key', async () => {

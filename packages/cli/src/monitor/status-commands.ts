@@ -47,7 +47,7 @@ const doctor = defineCommand({
     const advice = await hotShardAdvice(cluster, (shard) => database.admin.sampleKeys(shard));
     // Stores of 0.2.0 have no such method, and the other findings do not depend on it.
     const contended = await database.admin.contendedKeys().catch(() => []);
-    const { ownExpiryProblems } = await import('./health/own-expiry.ts');
+    const { ownExpiryProblems } = await import('../framework/own-expiry.ts');
     const own = ownExpiryProblems(context.globals.access);
     const found = {
       ...cluster,

@@ -51,7 +51,8 @@ export class TlsIdentity {
     const isIssued = own.some((each) => authorities.some((authority) => isIssuedBy(each, authority)));
     if (own.length > 0 && !isIssued) {
       throw new UsageError(
-        'the certificate was not issued by the configured CA, so peers would reject it. If an intermediate CA issued it, ' +
+        'the certificate was not issued by the configured CA, so peers would reject it. If the CA was rotated, ' +
+          'renew the certificate with flotilla cert renew. If an intermediate CA issued it, ' +
           'complete the chain: append the intermediate certificates to it',
         {
           inputs: ['cert', 'ca'],

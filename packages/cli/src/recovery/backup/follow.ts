@@ -3,6 +3,7 @@ import type { FollowEvent } from '@flotilla/client';
 import { timeText } from '@flotilla/client/internal/timelines';
 import { collectLessOften } from '@flotilla/server/internal/v8-flag';
 import type { Context } from '../../framework/command-spec.ts';
+import { warnOfOwnExpiry } from '../../framework/own-expiry.ts';
 import { serveReadiness } from '../../framework/readiness.ts';
 import { untilSignal } from '../../framework/signals/until-signal.ts';
 import { LoggedProgress } from '../../framework/text/logged-progress.ts';
@@ -36,6 +37,7 @@ export async function follow(context: Context, location: string, options: Backup
   const stop = new AbortController();
   const to = await openDestination(output, location, options, stop.signal);
   const database = await context.database();
+  using _ = warnOfOwnExpiry(output, context.globals.access);
   let progress: LoggedProgress | undefined;
   let isReady = false;
   const stopServing = await serveReadiness(context.io.environment, () => isReady);

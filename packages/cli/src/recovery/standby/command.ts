@@ -92,7 +92,9 @@ export const standbyCommand = defineCommand({
     }
     const { standbyActions } = await import('./actions.ts');
     const { openSession } = await import('./session.ts');
+    const { warnOfOwnExpiry } = await import('../../framework/own-expiry.ts');
     const session = await openSession(context, location, options, stop.signal);
+    using _ = action === 'follow' ? warnOfOwnExpiry(context.output, context.globals.access) : undefined;
     await untilSignal(() => standbyActions[action as keyof typeof actions](session, options), stop);
   },
 });

@@ -1,5 +1,14 @@
 import { createPrivateKey, createPublicKey, type KeyObject, randomUUID, X509Certificate } from 'node:crypto';
-import { existsSync, linkSync, lstatSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  linkSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { usingFile } from '@flotilla/base';
 import { certificateBlocks, normalizePem } from '@flotilla/base/internal/secret-text';
@@ -52,6 +61,28 @@ export class KeyDirectory {
       .toSorted((left, right) => left.validFromDate.getTime() - right.validFromDate.getTime())
       .at(-1);
     return newest?.publicKey.equals(own.publicKey) === false;
+  }
+
+  /** The names of the store and client certificates that the CA with the key has not signed, as during its rotation. */
+  namesOfOtherAuthorities(): string[] {
+    const { publicKey } = this.read('ca').certificate;
+    const isOfOther = (name: string): boolean => {
+      try {
+        const [first] = this.#parse(name, 'crt', certificatesIn);
+        return (
+          first?.ca === false &&
+          /\bURI:flotilla:/.test(first.subjectAltName ?? '') &&
+          !first.verify(publicKey)
+        );
+      } catch {
+        // The directory can have unrelated files.
+        return false;
+      }
+    };
+    return readdirSync(this.#path)
+      .flatMap((file) => /^(.+)\.crt$/.exec(file)?.[1] ?? [])
+      .filter(isOfOther)
+      .sort();
   }
 
   createKey(name: string, key: KeyObject): void {
