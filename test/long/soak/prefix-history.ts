@@ -15,6 +15,10 @@ export async function prefixHistory({ deployment, db, random, scale }: Context):
     ]),
   );
   const awaitPoint = (): Promise<string> => nextPoint(archiver, () => db.put('soak/point', prefix));
+  // The records of a job must not count.
+  const queue = db.namespace(prefix).queue('mail');
+  await queue.add({}, { id: 'removed' });
+  await queue.remove('removed');
   await db.putMany(records);
   await awaitPoint();
   await db.deleteRange({ prefix });

@@ -159,3 +159,41 @@ test('names the periods that have no points or an unreadable file', async () => 
   vi.spyOn(Date, 'now').mockReturnValue(Date.parse(at) + 3_600_001);
   expect(await historyOf(dest, '--prefix', 'p/', '--since', '1h')).toMatchObject({ writes: 1, deletes: 50 });
 });
+
+test('counts the jobs of a work queue only for a prefix that names it', async () => {
+  const dest = temporaryDirectory();
+  const stop = new AbortController();
+  const events: FollowEvent['event'][] = [];
+  const ended = db.admin.follow({
+    to: await withKeyFile(await openBackupStore(dest), keyFile),
+    every: 100,
+    signal: stop.signal,
+    onEvent: ({ event }) => void events.push(event),
+  });
+  // The first of the two points may have begun before the last write.
+  const awaitPoints = (): Promise<unknown> => {
+    const wanted = events.length + 2;
+    return until('two points', async () => {
+      await db.put('other', '');
+      return events.length >= wanted || undefined;
+    });
+  };
+  await until('a backup', () => events.includes('created') || undefined);
+  const queue = db.namespace('p/').queue('mail');
+  const ids = Array.from({ length: 30 }, (_, at) => `${at}`);
+  for (const id of ids) await queue.add({}, { id });
+  for (const id of ids) await queue.remove(id);
+  await db.putMany(records.slice(-10));
+  await awaitPoints();
+  await db.deleteRange({ prefix: 'p/4' });
+  await awaitPoints();
+  stop.abort();
+  await ended;
+  await db.admin.unfollow();
+
+  const history = await historyOf(dest, '--prefix', 'p/');
+  expect(history).toMatchObject({ writes: 10, deletes: 10 });
+  expect(history.of('largest-deletion')).toMatchObject([{ deletes: 10 }]);
+  expect((await run('backup', 'history', dest, '--prefix', 'p/')).out).toContain('such as "p/queue/{mail}/"');
+  expect((await historyOf(dest, '--prefix', 'p/queue/{mail}')).deletes).toBeGreaterThanOrEqual(ids.length);
+});

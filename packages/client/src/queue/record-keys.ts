@@ -17,6 +17,11 @@ export function queuePrefixOf(key: Uint8Array): Uint8Array | undefined {
   }
 }
 
+/** Whether a prefix that contains a queue's records selects only that queue. It does once it has the closing brace. */
+export function namesQueue(prefix: Uint8Array, queue: Uint8Array): boolean {
+  return prefix.length >= queue.length - 1;
+}
+
 export const MARKER_ID = 'flotilla-unfinished-restore';
 
 /** The marker of a restore is a job without a payload that is due before all others. A worker that claims it moves its timer. */

@@ -2,7 +2,7 @@ import { binaryText, compareBytes, concatBytes, equalBytes, plural, startsWithBy
 import type { SavedRecord } from '@flotilla/client';
 import { checkPrefixPlacement } from '@flotilla/client/internal/backups';
 import { isHashedKeyvKey } from '@flotilla/client/internal/part-layout';
-import { queuePrefixOf } from '@flotilla/client/internal/queue-keys';
+import { namesQueue, queuePrefixOf } from '@flotilla/client/internal/queue-keys';
 import { limits } from '@flotilla/wire';
 import { checkPartsWithin } from '../../data/transfer/large-values.ts';
 import type { Context } from '../../framework/command-spec.ts';
@@ -99,9 +99,8 @@ export async function restorePrefix(
   const database = await context.database(timeoutMs);
   using sorter = new RecordSorter();
   const guard = new QueueGuard(database);
-  // A prefix names a queue once it has the closing brace.
   const includes = (queue: Uint8Array): boolean =>
-    !options.skipQueues && (options.queues || to.length >= queue.length - 1);
+    !options.skipQueues && (options.queues || namesQueue(to, queue));
   const needsChoice = (request.overwrite || request.deleteExtra) && !options.queues && !options.skipQueues;
   const undecided = new Map<string, Uint8Array>();
   const noteQueueOf = (key: Uint8Array, mayChange: boolean): void => {

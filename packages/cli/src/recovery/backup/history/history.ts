@@ -1,4 +1,5 @@
 import { BackupError } from '@flotilla/client';
+import { namesQueue, queuePrefixOf } from '@flotilla/client/internal/queue-keys';
 import {
   clusterOf,
   type Instant,
@@ -13,7 +14,7 @@ import {
 } from '@flotilla/client/internal/timelines';
 import type { Context } from '../../../framework/command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../../../framework/failure.ts';
-import { bytesOfArgument } from '../../../framework/text/bytes.ts';
+import { bytesOfArgument, printable } from '../../../framework/text/bytes.ts';
 import { LoggedProgress } from '../../../framework/text/logged-progress.ts';
 import { openDestination } from '../../destination/open-store.ts';
 import type { BackupOptions } from '../flags.ts';
@@ -68,7 +69,15 @@ export async function history({ output }: Context, location: string, options: Ba
   const progress = new LoggedProgress(output, 'reading', 'points');
   using _ = { [Symbol.dispose]: () => progress.clear() };
   const points = instants.filter((each) => isPoint(each) && each.time >= since);
-  const request = { store, prefix, since, onProgress: progressOf(progress, points) };
+  let skippedQueue: Uint8Array | undefined;
+  // A restore of the prefix skips these queues too. Each completed job deletes several records, which would hide a mistake.
+  const skips = (key: Uint8Array): boolean => {
+    const queue = queuePrefixOf(key);
+    if (queue === undefined || namesQueue(prefix, queue)) return false;
+    skippedQueue ??= queue;
+    return true;
+  };
+  const request = { store, prefix, skips, since, onProgress: progressOf(progress, points) };
   let isComplete = true;
   const print = async (entry: Change | Unseen): Promise<void> => {
     if (entry.event === 'unseen') isComplete &&= entry.reason !== 'unreadable';
@@ -98,5 +107,9 @@ export async function history({ output }: Context, location: string, options: Ba
       );
   }
   for (const entry of unplacedPeriods(model.unplaced, instants)) if (entry.to >= since) await print(entry);
+  if (skippedQueue !== undefined && !output.json)
+    await output.line(
+      `The jobs of work queues are not counted. For those, give the prefix of one queue, such as "${printable(skippedQueue, options.hex)}".`,
+    );
   if (!isComplete) throw new QuietExit(ExitCode.degraded);
 }

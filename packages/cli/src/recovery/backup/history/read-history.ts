@@ -26,6 +26,8 @@ export interface Unseen {
 interface Request {
   readonly store: Destination;
   readonly prefix: Uint8Array;
+  /** Whether a key with the prefix is left out. */
+  readonly skips: (key: Uint8Array) => boolean;
   /** Earlier points are not listed. */
   readonly since: number;
   /** Called for each block, and with each point that has been read. */
@@ -52,7 +54,7 @@ export function unplacedPeriods(unplaced: readonly Unplaced[], instants: readonl
 
 /** `chain` is a backup and its points. `states` has the points that were listed with an earlier backup. */
 async function* readChain(
-  { store, prefix, since, onProgress }: Request,
+  { store, prefix, skips, since, onProgress }: Request,
   chain: readonly Instant[],
   states: Set<string>,
 ): AsyncGenerator<Change | Unseen> {
@@ -63,7 +65,7 @@ async function* readChain(
   const unread = new Set(whole.filter(({ time }) => time >= since));
   const last = whole.at(-1);
   let readUntil = Math.max(since, must(chain[0], 'a backup').time);
-  const options = { prefix, isWanted: (id: string) => unread.has(instantOf(id)), onBlock: onProgress };
+  const options = { prefix, skips, isWanted: (id: string) => unread.has(instantOf(id)), onBlock: onProgress };
   try {
     for await (const { id, previousId, state, ...counts } of last === undefined
       ? []

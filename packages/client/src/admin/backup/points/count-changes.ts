@@ -24,6 +24,8 @@ interface PointChanges extends Counts {
 
 interface CountOptions {
   readonly prefix: Uint8Array;
+  /** Whether a key with the prefix is left out. */
+  readonly skips?: (key: Uint8Array) => boolean;
   /** The points before the first wanted one are skipped. */
   readonly isWanted: (id: string) => boolean;
   readonly onBlock: () => void;
@@ -43,22 +45,22 @@ interface CountedFile extends PointFile {
 
 function count(
   counts: Counts,
-  prefix: Uint8Array,
+  { prefix, skips }: CountOptions,
   { key, value }: Pick<JournalChange, 'key' | 'value'>,
 ): Counts {
-  if (startsWithBytes(key, prefix)) counts[value === undefined ? 'deletes' : 'writes']++;
+  if (startsWithBytes(key, prefix) && skips?.(key) !== true)
+    counts[value === undefined ? 'deletes' : 'writes']++;
   return counts;
 }
 
-function countIntent(payload: Uint8Array, prefix: Uint8Array): Counts {
-  return writesOfIntent(payload).reduce((sum, write) => count(sum, prefix, write), { writes: 0, deletes: 0 });
+function countIntent(payload: Uint8Array, options: CountOptions): Counts {
+  return writesOfIntent(payload).reduce((sum, write) => count(sum, options, write), {
+    writes: 0,
+    deletes: 0,
+  });
 }
 
-async function countFile(
-  store: ArchiveStore,
-  id: string,
-  { prefix, onBlock }: CountOptions,
-): Promise<CountedFile> {
+async function countFile(store: ArchiveStore, id: string, options: CountOptions): Promise<CountedFile> {
   const counts = { writes: 0, deletes: 0 };
   const items = new Map<string, TransactionItem | undefined>();
   const addItem = (shard: number, { type, key, value }: JournalChange): void => {
@@ -67,18 +69,18 @@ async function countFile(
     if (value !== undefined)
       items.set(name, {
         transaction,
-        counts: type === JournalItemType.intent ? countIntent(value, prefix) : undefined,
+        counts: type === JournalItemType.intent ? countIntent(value, options) : undefined,
       });
     else if (!items.delete(name)) items.set(name, undefined);
   };
   // The journal of each shard ends with a whole change.
   let rest: Uint8Array = EMPTY_BYTES;
   const file = await readPointFile(store, id, (shard, _position, bytes) => {
-    onBlock();
+    options.onBlock();
     const read = readJournalChanges(rest.length === 0 ? bytes : concatBytes(rest, bytes));
     rest = read.rest;
     for (const change of read.changes) {
-      if (change.type === JournalItemType.record) count(counts, prefix, change);
+      if (change.type === JournalItemType.record) count(counts, options, change);
       else addItem(shard, change);
     }
   });
