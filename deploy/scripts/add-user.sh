@@ -18,7 +18,7 @@ token=$directory/secrets/$user.token
 # `fail_taken KIND [ADVICE]`
 fail_taken() {
   [ -z "$unfinished" ] ||
-    fail "the $1 $user already exists, and an unfinished run with $unfinished may have added it. Repeat that run, or choose another name"
+    fail "the $1 $user already exists, and an unfinished run with $unfinished may have added it. Repeat that run, choose another name, or remove the $1 if that run has added it"
   fail "the $1 $user already exists$2"
 }
 

@@ -316,6 +316,16 @@ test.each(['rotate-token', 'revoke-token', 'install', 'restore-cluster'])(
 );
 
 test.each([
+  ['user grant', 1],
+  ['-l app.kubernetes.io/name=flotilla --dry-run', 0],
+])('rotate-token fails at %s, and its repetition beside changed secrets exits with %d', (failing, code) => {
+  const cwd = rotatedDirectory();
+  const rotate = (cases: string) => run('rotate-token', '-n shop production app', started(cases), cwd).status;
+  expect(rotate(`*'${failing}'*) exit 1 ;;`)).toBe(1);
+  expect(rotate(`*' diff '*) exit 1 ;;`)).toBe(code);
+});
+
+test.each([
   ['0a', ''],
   ['0a,1b', expect.stringContaining('app still has several tokens, with the IDs 0a,1b')],
 ])('revoke-token reports whether other tokens remain beside the current one: %s', (ids, stderr) => {

@@ -194,6 +194,6 @@ test('counts the jobs of a work queue only for a prefix that names it', async ()
   const history = await historyOf(dest, '--prefix', 'p/');
   expect(history).toMatchObject({ writes: 10, deletes: 10 });
   expect(history.of('largest-deletion')).toMatchObject([{ deletes: 10 }]);
-  expect((await run('backup', 'history', dest, '--prefix', 'p/')).out).toContain('such as "p/queue/{mail}/"');
+  expect((await run('backup', 'history', dest, '--prefix', 'p/')).err).toContain('such as "p/queue/{mail}/"');
   expect((await historyOf(dest, '--prefix', 'p/queue/{mail}')).deletes).toBeGreaterThanOrEqual(ids.length);
 });

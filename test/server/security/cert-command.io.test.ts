@@ -133,7 +133,7 @@ test('signing with the older CA of a rotation causes a warning', async () => {
   );
   expect(await cert('renew s1')).toMatchObject({
     code: 0,
-    err: expect.stringMatching(/^warning: another CA has signed app\.crt and web\.crt: renew[^\n]*\n?$/),
+    err: expect.stringMatching(/^warning: another CA has signed app\.crt and web\.crt\. Before[^\n]*\n?$/),
   });
   expect(await cert('renew app web')).toMatchObject({ code: 0, err: '' });
 });

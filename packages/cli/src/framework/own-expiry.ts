@@ -19,7 +19,7 @@ export function warnOfOwnExpiry(output: Pick<Output, 'warn'>, access: Access): D
   const check = (): void => {
     try {
       for (const { what, evidence, next } of ownExpiryProblems(access))
-        output.warn(`${what}: ${evidence}. To avoid that, ${next}`);
+        output.warn(`${what}: ${evidence}. Next step: ${next}`);
     } catch {
       // The file is being replaced, or was only provided for the start. The command keeps its previous contents.
     }

@@ -90,7 +90,10 @@ async function expectMismatchRefused(first: Workspace, second: Workspace): Promi
       first.follow(heading, { shop: 'second', production: 'mixed' }),
       /^\S+: the overlay in mixed does not have the namespace second/m,
     );
-  await assert.rejects(first.follow(RECREATE, { shop: 'second' }), /does not match the namespace "second"/);
+  await assert.rejects(
+    first.follow(RECREATE, { shop: 'second', production: 'mixed' }),
+    /does not match the namespace "second"/,
+  );
 }
 
 /** The second run finds its secret, and a rollout in which a store is not ready. */

@@ -106,7 +106,7 @@ function* warningsOf(action: Action, names: readonly string[], options: CertOpti
     yield `${directory.pathOf('ca', 'crt')} has a newer CA than the one that signed. To rotate to it, replace ${directory.pathOf('ca', 'key')} with its key and run flotilla cert renew before you remove the old CA`;
   const others = action === 'renew' ? directory.namesOfOtherAuthorities() : [];
   if (others.length > 0)
-    yield `another CA has signed ${formatList(others.map((name) => `${name}.crt`))}: renew each one that is in use and install it, before you remove that CA`;
+    yield `another CA has signed ${formatList(others.map((name) => `${name}.crt`))}. Before you remove that CA, renew and install each certificate that is in use`;
 }
 
 function issuedText({ files, subject, expires }: Issued): string {

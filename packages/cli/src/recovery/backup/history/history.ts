@@ -102,14 +102,16 @@ export async function history({ output }: Context, location: string, options: Ba
     else if (!output.json)
       await output.line(
         own.some(isPoint)
-          ? `No listed point deletes a key with this prefix. A recent delete appears with the next point${since > from ? ', and an earlier one with a longer --since' : ''}.`
+          ? `No listed point deletes a key with this prefix${skippedQueue === undefined ? '' : ', apart from any jobs'}. A recent delete appears with the next point${since > from ? ', and an earlier one with a longer --since' : ''}.`
           : 'This cluster has no restore points. Choose a backup from flotilla backup list.',
       );
   }
   for (const entry of unplacedPeriods(model.unplaced, instants)) if (entry.to >= since) await print(entry);
-  if (skippedQueue !== undefined && !output.json)
-    await output.line(
-      `The jobs of work queues are not counted. For those, give the prefix of one queue, such as "${printable(skippedQueue, options.hex)}".`,
+  if (skippedQueue !== undefined) {
+    await output.flush();
+    output.warn(
+      `the jobs of work queues are not counted. For those, give the prefix of one queue, such as "${printable(skippedQueue, options.hex)}"`,
     );
+  }
   if (!isComplete) throw new QuietExit(ExitCode.degraded);
 }
