@@ -195,5 +195,7 @@ test('counts the jobs of a work queue only for a prefix that names it', async ()
   expect(history).toMatchObject({ writes: 10, deletes: 10 });
   expect(history.of('largest-deletion')).toMatchObject([{ deletes: 10 }]);
   expect((await run('backup', 'history', dest, '--prefix', 'p/')).err).toContain('such as "p/queue/{mail}/"');
-  expect((await historyOf(dest, '--prefix', 'p/queue/{mail}')).deletes).toBeGreaterThanOrEqual(ids.length);
+  const jobs = await historyOf(dest, '--prefix', 'p/queue/{mail}');
+  expect(jobs.deletes).toBeGreaterThanOrEqual(ids.length);
+  expect(jobs.of('largest-deletion')).toEqual([]);
 });

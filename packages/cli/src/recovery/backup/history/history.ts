@@ -70,12 +70,15 @@ export async function history({ output }: Context, location: string, options: Ba
   using _ = { [Symbol.dispose]: () => progress.clear() };
   const points = instants.filter((each) => isPoint(each) && each.time >= since);
   let skippedQueue: Uint8Array | undefined;
+  let countsJobs = false;
   // A restore of the prefix skips these queues too. Each completed job deletes several records, which would hide a mistake.
   const skips = (key: Uint8Array): boolean => {
     const queue = queuePrefixOf(key);
-    if (queue === undefined || namesQueue(prefix, queue)) return false;
-    skippedQueue ??= queue;
-    return true;
+    if (queue === undefined) return false;
+    const isNamed = namesQueue(prefix, queue);
+    if (isNamed) countsJobs = true;
+    else skippedQueue ??= queue;
+    return !isNamed;
   };
   const request = { store, prefix, skips, since, onProgress: progressOf(progress, points) };
   let isComplete = true;
@@ -98,7 +101,11 @@ export async function history({ output }: Context, location: string, options: Ba
     }
     progress.clear();
     const { found } = deletion;
-    if (found !== undefined) await printDeletion(output, found, flagsFor(model, found.before), own);
+    if (found !== undefined && countsJobs)
+      output.warn(
+        'no time is advised, because completed jobs count as deletes too, and would run again after a restore. Take the time of the mistake from the audit log',
+      );
+    else if (found !== undefined) await printDeletion(output, found, flagsFor(model, found.before), own);
     else if (!output.json)
       await output.line(
         own.some(isPoint)
