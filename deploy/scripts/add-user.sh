@@ -15,11 +15,9 @@ check_name user "$user"
 [[ -n $prefix && -z $role || -z $prefix && -n $role ]] || fail_usage 'give either --prefix or --role'
 token=$directory/secrets/$user.token
 
-# `fail_taken KIND [ADVICE]`
-fail_taken() {
-  [ -z "$unfinished" ] ||
-    fail "the $1 $user already exists, and an unfinished run with $unfinished may have added it. Repeat that run, choose another name, or remove the $1 if that run has added it"
-  fail "the $1 $user already exists$2"
+# Prints the ID under which `flotilla user list` shows the token in a file.
+token_id() {
+  tr -d '\n' <"$1" | if command -v sha256sum >/dev/null; then sha256sum; else shasum -a 256; fi | cut -c 1-12
 }
 
 confirm_installation
@@ -27,33 +25,31 @@ step "Checking that the name $user is free"
 [ ! -e "$token" ] || fail "$token already exists. Keep it, because it may hold the only copy of a valid token"
 existing_user=$(access_entry user "$user")
 existing_role=$(access_entry role "$user")
-# The token is saved before the cluster learns it, and keeps this name until the end.
-# Only a run with the same option continues, because it would otherwise add to the grants of the earlier one.
-if [ -n "$prefix" ]; then request="--prefix $prefix"; else request="--role $role"; fi
-unfinished=''
-if [[ -s $token.new && -f $token.request ]]; then unfinished=$(cat "$token.request"); fi
-if [ "$unfinished" != "$request" ]; then
-  existing_secret=$(field "secret/$user" .metadata.name)
-  [ -z "$existing_user" ] || fail_taken user
-  [[ -z $existing_role || -z $prefix ]] || fail_taken role ": to use it, give --role $user"
-  [ -z "$existing_secret" ] || fail_taken secret
-  write_whole "$token.new" new_token
-  write_whole "$token.request" printf '%s\n' "$request"
-fi
+existing_secret=$(field "secret/$user" .metadata.name)
 
-if [ -n "$prefix" ]; then
-  role=$user
-  step "Adding the role $role"
-  [ -n "$existing_role" ] || kube exec flotilla-0 -- flotilla role add "$role"
-  kube exec flotilla-0 -- flotilla role grant "$role" --prefix="$prefix"
+# The token is saved before the cluster learns it, and keeps this name until the end.
+# A repeated run accepts only the user and the role that it would add itself, and never changes them.
+own_user='' own_role=''
+if [ -s "$token.new" ]; then
+  own_user="$user ${role:-$user} - $(token_id "$token.new")"
+  own_role="$user $prefix $prefix"
 fi
-step "Adding the user $user"
+undo='If an unfinished run has added it, give the option of that run, or first remove it'
+[[ -z $existing_user || "$existing_user " == "$own_user "* ]] || fail "the user $user already exists. $undo"
+[[ -z $existing_role || -z $prefix || $existing_role == "$own_role" ]] ||
+  fail "the role $user already exists. $undo. To share it, give --role $user"
+[[ -z $existing_secret || -n $existing_user ]] || fail "the secret $user already exists"
+[ -s "$token.new" ] || write_whole "$token.new" new_token
+
+if [[ -n $prefix && -z $existing_role ]]; then
+  step "Adding the role $user"
+  kube exec flotilla-0 -- flotilla role add "$user" --prefix="$prefix"
+fi
 if [ -z "$existing_user" ]; then
-  kube exec -i flotilla-0 -- flotilla user add "$user" --role="$role" --tokens-from - <"$token.new"
-else
-  kube exec -i flotilla-0 -- flotilla user grant "$user" --role="$role" --tokens-from - <"$token.new"
+  step "Adding the user $user"
+  kube exec -i flotilla-0 -- flotilla user add "$user" --role="${role:-$user}" --tokens-from - <"$token.new"
 fi
-create_secret "$user" --from-file="$directory/secrets/ca.crt" --from-file=token="$token.new"
+# A copy of the CA certificate in this secret would miss a rotation of the CA.
+create_secret "$user" --from-file=token="$token.new"
 mv "$token.new" "$token"
-rm "$token.request"
 step "The user $user is added. Update your copy of $directory/secrets"

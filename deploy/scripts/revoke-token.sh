@@ -24,7 +24,7 @@ for old in $old_tokens; do
   answer=$(kube exec -i flotilla-0 -- flotilla user revoke "$user" --tokens-from - <<<"$old" 2>&1) ||
     [[ $answer == *'lacks one of these grants'* ]] || fail "$answer"
 done
-remaining=$(kube exec flotilla-0 -- flotilla user list | awk -v name="$user" 'NR > 1 && $1 == name { print $4 }')
+remaining=$(access_entry user "$user" | cut -d ' ' -f 4)
 rm "$token.old"
 step "The tokens of $token.old are revoked"
 [[ $remaining != *,* ]] ||

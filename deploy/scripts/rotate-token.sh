@@ -13,8 +13,12 @@ user=${operands[1]}
 token=$directory/secrets/$user.token
 
 confirm_installation
-# An interrupted run may have replaced the token in the directory, but not yet in the secret.
-cmp -s "$token" "$token.new" || confirm_current_secrets
+# An interrupted run may have replaced the token in the directory, but not yet in the secret. The comparison needs the former one.
+if cmp -s "$token" "$token.new"; then
+  difference=$(compare_secrets)
+  if ((difference == 1)); then write_whole "$token" tail -n 1 "$token.old"; fi
+fi
+confirm_current_secrets
 step "Granting $user a new token"
 # The token is saved before the cluster learns it, and this file stays until the end.
 [ -s "$token.new" ] || write_whole "$token.new" new_token

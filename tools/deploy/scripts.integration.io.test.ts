@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, delimiter, join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
@@ -236,45 +237,47 @@ test('create-tls-secrets hides only a directory of its own from Git', () => {
 const changesIn = (requests: readonly string[]) =>
   requests.filter((request) => !/ (get|diff|kustomize) | list$|--dry-run/.test(request));
 
-/** A cluster with these users and roles. A request that contains `failing` fails. */
-function access(users: string, roles: string, failing = 'no request'): string {
-  return `case "$*" in
-    *'${failing}'*) exit 1 ;;
-    *'user list') printf '%s\\n' USER ${users} ;;
-    *'role list') printf '%s\\n' ROLE ${roles} ;;
+const TOKEN_ID = createHash('sha256').update('secret').digest('hex').slice(0, 12);
+
+/** Repeats `add-user.sh` after a run that has saved the token `secret`. The cluster has these rows of users and roles. */
+function repeatAddUser(option: string, user: string, role: string) {
+  const cwd = temporaryDirectory();
+  mkdirSync(join(cwd, 'production', 'secrets'), { recursive: true });
+  writeFileSync(join(cwd, 'production', 'secrets', 'orders.token.new'), 'secret\n');
+  const kubectl = `case "$*" in
+    *'user list') echo USER && echo '${user}' ;;
+    *'role list') echo ROLE && echo '${role}' ;;
   esac`;
+  const { status, stderr, requests } = run('add-user', `-n shop production orders ${option}`, kubectl, cwd);
+  const changes = changesIn(requests).map((request) => /(role|user) add|create secret.*/.exec(request)?.[0]);
+  return { status, stderr, changes };
 }
 
 test.each([
-  // The role belongs to other users.
-  ['--role absent', access('', 'orders', 'user add'), '--prefix reports/', access('', 'orders')],
-  ['--role admin', access('', '', 'create secret'), '--role monitor', access('orders', '')],
-  ['--prefix a/', access('', '', 'user add'), '--prefix b/', access('', 'orders')],
-])('add-user %s fails, and a run with another option adds nothing to it', (first, failing, second, after) => {
-  const cwd = temporaryDirectory();
-  expect(run('add-user', `-n shop production orders ${first}`, failing, cwd).status).toBe(1);
-  const { status, stderr, requests } = run('add-user', `-n shop production orders ${second}`, after, cwd);
-  expect({ status, stderr, changes: changesIn(requests) }).toEqual({
+  ['a role with another prefix', '--prefix reports/', '', 'orders  payroll/  payroll/'],
+  ['a role with a further prefix', '--prefix a/', '', 'orders  a/ b/  a/'],
+  ['its user with another role', '--role monitor', `orders  admin  -  ${TOKEN_ID}`, ''],
+  ['a user with another token', '--role monitor', 'orders  monitor  -  0123456789ab', ''],
+  ['a user with a further token', '--role monitor', `orders  monitor  -  ${TOKEN_ID},0123456789ab`, ''],
+])('a repeated add-user refuses %s', (_, option, user, role) => {
+  expect(repeatAddUser(option, user, role)).toEqual({
     status: 1,
-    stderr: expect.stringContaining(`an unfinished run with ${first}`),
+    stderr: expect.stringContaining('orders already exists'),
     changes: [],
   });
 });
 
 test.each([
-  ['--role monitor', access('orders', ''), 'user grant orders --role=monitor'],
-  ['--role misspelt', access('', ''), 'user add orders --role=monitor'],
-])('add-user %s fails, and can be repeated or corrected', (first, after, request) => {
-  const cwd = temporaryDirectory();
-  expect(run('add-user', `-n shop production orders ${first}`, access('', '', 'user add'), cwd).status).toBe(
-    1,
-  );
-  const { status, requests } = run('add-user', '-n shop production orders --role monitor', after, cwd);
-  expect({ status, requests: requests.join('\n') }).toEqual({
+  ['--prefix a/', '', '', ['role add', 'user add']],
+  ['--prefix a/', '', 'orders  a/  a/', ['user add']],
+  ['--prefix a/', `orders  orders  -  ${TOKEN_ID}`, 'orders  a/  a/', []],
+  ['--role monitor', `orders  monitor  -  ${TOKEN_ID}  10 requests/s`, '', []],
+])('a repeated add-user %s adds what is missing (%#)', (option, user, role, added) => {
+  expect(repeatAddUser(option, user, role)).toEqual({
     status: 0,
-    requests: expect.stringContaining(request),
+    stderr: '',
+    changes: [...added, 'create secret generic orders --from-file=token=production/secrets/orders.token.new'],
   });
-  expect(globSync('orders.*', { cwd: join(cwd, 'production', 'secrets') })).toEqual(['orders.token']);
 });
 
 /** A directory in which the token of `app` has been rotated. */
@@ -282,7 +285,7 @@ function rotatedDirectory(): string {
   const cwd = temporaryDirectory();
   mkdirSync(join(cwd, 'production', 'secrets'), { recursive: true });
   for (const name of ['app.token', 'app.token.old'])
-    writeFileSync(join(cwd, 'production', 'secrets', name), name);
+    writeFileSync(join(cwd, 'production', 'secrets', name), `${name}\n`);
   return cwd;
 }
 
@@ -315,15 +318,23 @@ test.each(['rotate-token', 'revoke-token', 'install', 'restore-cluster'])(
   },
 );
 
-test.each([
-  ['user grant', 1],
-  ['-l app.kubernetes.io/name=flotilla --dry-run', 0],
-])('rotate-token fails at %s, and its repetition beside changed secrets exits with %d', (failing, code) => {
-  const cwd = rotatedDirectory();
-  const rotate = (cases: string) => run('rotate-token', '-n shop production app', started(cases), cwd).status;
-  expect(rotate(`*'${failing}'*) exit 1 ;;`)).toBe(1);
-  expect(rotate(`*' diff '*) exit 1 ;;`)).toBe(code);
-});
+test.each(['user grant', '=flotilla --dry-run'])(
+  'rotate-token fails at %s, and compares the secrets again',
+  (failing) => {
+    const cwd = rotatedDirectory();
+    const rotate = (cases: string) =>
+      run('rotate-token', '-n shop production app', started(cases), cwd).status;
+    const read = (name: string): string => readFileSync(join(cwd, 'production', 'secrets', name), 'utf8');
+    expect(rotate(`*'${failing}'*) exit 1 ;;`)).toBe(1);
+    const granted = read('app.token.new');
+    // Someone else has changed another secret.
+    expect(rotate(`*' diff '*) exit 1 ;;`)).toBe(1);
+    // Kubernetes has the former token.
+    expect(rotate(`*' diff '*) grep -qx app.token production/secrets/app.token ;;`)).toBe(0);
+    expect(read('app.token')).toBe(granted);
+    expect(read('app.token.old')).not.toContain(granted);
+  },
+);
 
 test.each([
   ['0a', ''],

@@ -22,9 +22,9 @@ recorded() { field statefulset/flotilla ".metadata.annotations.flotilla/$1"; }
 record() { kube annotate --overwrite statefulset/flotilla "flotilla/$1=$2" >/dev/null; }
 remove_record() { kube annotate statefulset/flotilla "flotilla/$1-" >/dev/null; }
 
-# `access_entry user|role NAME` prints the name if the cluster has such a user or role.
+# `access_entry user|role NAME` prints its row of the list with single spaces, or nothing.
 access_entry() {
-  kube exec flotilla-0 -- flotilla "$1" list | awk -v name="$2" 'NR > 1 && $1 == name { print $1 }'
+  kube exec flotilla-0 -- flotilla "$1" list | awk -v name="$2" 'NR > 1 && $1 == name { $1 = $1; print }'
 }
 
 create_namespace() {

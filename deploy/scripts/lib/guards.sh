@@ -33,11 +33,18 @@ confirm_applicable_secrets() {
   fail "$answer"
 }
 
+# Prints 0 if the directory has the same secrets as Kubernetes, 1 if they differ, and more after an error.
+compare_secrets() {
+  local code=0
+  kube diff -k "$directory/secrets" -l "$OBJECTS" >/dev/null 2>&1 || code=$?
+  echo "$code"
+}
+
 # An outdated copy of the directory would bring back revoked tokens, and would not know those in use.
 confirm_current_secrets() {
-  local code=0
+  local code
   step "Checking that $directory/secrets is up to date"
-  kube diff -k "$directory/secrets" -l "$OBJECTS" >/dev/null 2>&1 || code=$?
+  code=$(compare_secrets)
   ((code != 1)) ||
     fail "$directory/secrets differs from the secrets in the namespace $namespace, and nothing was changed. If your copy is outdated, get the current one. If you have just changed it, first run: kubectl apply -n $namespace -k $directory/secrets -l $OBJECTS"
   ((code == 0)) ||
