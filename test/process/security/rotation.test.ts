@@ -27,16 +27,16 @@ const start = (command: string): Running => application.binary().spawn(command.s
 const run = (command: string): Promise<string> => outputOf(start(command));
 const asRoot = (command: string): Promise<string> => run(`${command} --token-file root.token`);
 
-/** Runs the manual's commands for this user. */
-async function rotateToken(user: string): Promise<void> {
+/** Runs the manual's commands for this user, after `edit` has changed them. */
+function runRotation(user: string, edit = (commands: string): string => commands): Promise<unknown> {
   const manual = readFileSync(join(root, 'docs/operations/rotating-credentials.md'), 'utf8');
   const [steps] = snippetsOf(manual.slice(manual.indexOf('## Rotating a token')), 'sh');
-  const token = read(`${user}.token`);
-  await application.run(
-    'bash',
-    '-euc',
-    `PATH=node_modules/.bin:$PATH\n${steps?.code.replaceAll('shop', user)}`,
-  );
+  const commands = edit(steps?.code.replaceAll('shop', user) ?? '');
+  return application.run('bash', '-c', `PATH=node_modules/.bin:$PATH\n${commands}`);
+}
+
+async function rotateToken(user: string, token = read(`${user}.token`)): Promise<void> {
+  await runRotation(user);
   await expect(client.connect({ endpoints, tls: { ca: read('ca.crt') }, token })).rejects.toThrow(
     /revoked|invalid tokens/,
   );
@@ -103,6 +103,15 @@ test('an application reads the dataset through a rotation of its token, without 
     if (seen === increments) break;
   }
 }, 300_000);
+
+test('a failed rotation revokes nothing, and the next also revokes the token of an unfinished one', async () => {
+  await asRoot('user add batch --role shop --new-token batch.token');
+  const first = read('batch.token');
+  await expect(runRotation('batch', (text) => text.replace('grant batch', 'grant absent'))).rejects.toThrow();
+  await run('count orders/ --token-file batch.token');
+  await runRotation('batch', (text) => text.slice(0, text.indexOf('&& #')));
+  await rotateToken('batch', first);
+});
 
 /** Writes the value until the command has printed it. */
 async function expectWatched(watcher: Running, value: string): Promise<void> {
