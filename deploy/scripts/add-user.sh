@@ -15,11 +15,6 @@ check_name user "$user"
 [[ -n $prefix && -z $role || -z $prefix && -n $role ]] || fail_usage 'give either --prefix or --role'
 token=$directory/secrets/$user.token
 
-# Prints the ID under which `flotilla user list` shows the token in a file.
-token_id() {
-  tr -d '\n' <"$1" | if command -v sha256sum >/dev/null; then sha256sum; else shasum -a 256; fi | cut -c 1-12
-}
-
 confirm_installation
 step "Checking that the name $user is free"
 [ ! -e "$token" ] || fail "$token already exists. Keep it, because it may hold the only copy of a valid token"
@@ -29,15 +24,15 @@ existing_secret=$(field "secret/$user" .metadata.name)
 
 # The token is saved before the cluster learns it, and keeps this name until the end.
 # A repeated run accepts only the user and the role that it would add itself, and never changes them.
-own_user='' own_role=''
+own_user='' own_role='' undo=''
 if [ -s "$token.new" ]; then
   own_user="$user ${role:-$user} - $(token_id "$token.new")"
   own_role="$user $prefix $prefix"
+  undo='. If an unfinished run has added it, give the option of that run, or first remove it'
 fi
-undo='If an unfinished run has added it, give the option of that run, or first remove it'
-[[ -z $existing_user || "$existing_user " == "$own_user "* ]] || fail "the user $user already exists. $undo"
+[[ -z $existing_user || "$existing_user " == "$own_user "* ]] || fail "the user $user already exists$undo"
 [[ -z $existing_role || -z $prefix || $existing_role == "$own_role" ]] ||
-  fail "the role $user already exists. $undo. To share it, give --role $user"
+  fail "the role $user already exists$undo. To share it, give --role $user"
 [[ -z $existing_secret || -n $existing_user ]] || fail "the secret $user already exists"
 [ -s "$token.new" ] || write_whole "$token.new" new_token
 

@@ -28,4 +28,4 @@ remaining=$(access_entry user "$user" | cut -d ' ' -f 4)
 rm "$token.old"
 step "The tokens of $token.old are revoked"
 [[ $remaining != *,* ]] ||
-  echo "$script: warning: $user still has several tokens, with the IDs $remaining. Revoke those that you do not need with flotilla user revoke $user --token-id ID" >&2
+  echo "$script: warning: $user still has several tokens, with the IDs $remaining. The secret has $(token_id "$token"). Revoke those that you do not need with flotilla user revoke $user --token-id ID" >&2

@@ -17,6 +17,7 @@ const names = paths.map((path) => basename(path, '.sh')).sort();
 const calls: Readonly<Record<string, string>> = {
   'add-tiering': 'production tiering.env',
   'add-user': 'production orders --prefix orders/',
+  'check-secrets': 'production',
   'copy-survivors': 'production flotilla-0',
   'create-tls-secrets': 'keys',
   'delete-data': 'production --other-secrets',
@@ -300,7 +301,7 @@ function started(cases: string): string {
   esac`;
 }
 
-test.each(['rotate-token', 'revoke-token', 'install', 'restore-cluster'])(
+test.each(['check-secrets', 'rotate-token', 'revoke-token', 'install', 'restore-cluster'])(
   '%s changes nothing from an outdated copy of the secrets',
   (name) => {
     for (const [code, problem] of [

@@ -125,6 +125,11 @@ new_token() {
   od -An -N32 -tx1 -v /dev/urandom | tr -d ' \n' && echo
 }
 
+# Prints the ID under which `flotilla user list` shows the token in a file.
+token_id() {
+  tr -d '\n' <"$1" | if command -v sha256sum >/dev/null; then sha256sum; else shasum -a 256; fi | cut -c 1-12
+}
+
 # shellcheck source=lib/cluster.sh
 source "$scripts/lib/cluster.sh"
 # shellcheck source=lib/guards.sh

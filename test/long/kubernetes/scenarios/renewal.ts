@@ -39,7 +39,8 @@ async function revokeOldToken(workspace: Workspace): Promise<void> {
 /** The copy is from before the rotation of a token. */
 async function expectOutdatedCopyRefused(workspace: Workspace): Promise<void> {
   const [values, refusal] = [{ production: 'outdated' }, /^\S+: outdated\/secrets differs/m];
-  await assert.rejects(workspace.follow('Rotating a token', values), refusal);
+  for (const heading of ['Rotating a token', 'Renewing certificates'])
+    await assert.rejects(workspace.follow(heading, values), refusal);
   await assert.rejects(workspace.follow('Installing', values, INSTALL_SCRIPT), refusal);
 }
 

@@ -124,6 +124,7 @@ const renew: Action = async (directory, options) => {
   const expires = await issueCertificates(secrets, { ...scope, maxStores }, options.days ?? DAYS_DEFAULT);
   const lines = [
     `wrote ${certificatesText(maxStores, expires)}`,
+    'The next command applies all secrets. Do not run it with an outdated copy, which would bring back revoked tokens.',
     shell`Update your copy of the secrets, and run: kubectl apply -k ${secrets} -l app.kubernetes.io/name=flotilla`,
   ];
   return { result: { directory, secrets, maxStores, expires }, lines, warnings: namespaceWarnings(secrets) };

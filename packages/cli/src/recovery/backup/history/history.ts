@@ -103,7 +103,7 @@ export async function history({ output }: Context, location: string, options: Ba
     const { found } = deletion;
     if (found !== undefined && countsJobs)
       output.warn(
-        'no time is advised, because completed jobs count as deletes too, and would run again after a restore. Take the time of the mistake from the audit log',
+        'no time is advised, because completed jobs count as deletes too, and would run again after a restore. Use a time just before the mistake, such as that of its first record in the audit log',
       );
     else if (found !== undefined) await printDeletion(output, found, flagsFor(model, found.before), own);
     else if (!output.json)
