@@ -82,6 +82,8 @@ test('no request fails while each process blocks its event loop for 500 ms', asy
   const blocks = (): number => Math.min(...cluster.members.map((id) => cluster.process(id).out.length));
   const before = blocks();
   await until('four blocks of each process', () => blocks() >= before + 4, 120_000);
+  // The blocks follow the clock, whereas the number of writes depends on the machine's load.
+  await until('more than 20 writes', () => callers.writes > 20, 60_000);
   expect(await callers.check()).toBeGreaterThan(20);
   expect(callers.failures).toEqual([]);
   await cluster.stop();

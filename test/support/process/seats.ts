@@ -198,6 +198,11 @@ export class SeatCallers {
     });
   }
 
+  /** The number of successful writes so far. */
+  get writes(): number {
+    return this.#operations.filter(({ outcome }) => outcome.kind === 'ok').length;
+  }
+
   /** Resolves once each of the nodes has answered a call that started after this point. */
   async served(ids: readonly string[] = this.#cluster.members): Promise<void> {
     const sinceMs = performance.now();
@@ -222,7 +227,7 @@ export class SeatCallers {
       );
     if (this.failures.length > failures) throw new Error(`a last read failed: ${this.failures.at(-1)}`);
     checkHistory({ operations: this.#operations, scans: [] });
-    return this.#operations.filter(({ outcome }) => outcome.kind === 'ok').length;
+    return this.writes;
   }
 
   #anyCall(client: string, timeoutMs: number): Promise<void> {
