@@ -48,12 +48,13 @@ export async function failedJob(workspace: Workspace): Promise<void> {
   assert.match(out.join('\n'), /signature/i);
   await workspace.run('kubectl wait --for=condition=Failed --timeout=1m job/flotilla-restore-now');
   assert.match(await workspace.run('kubectl logs job/flotilla-restore-now'), /signature/i);
-  await workspace.run('kubectl create job flotilla-restore --from=cronjob/flotilla-restore');
   // The directory still has the right key.
   for (const heading of ['Rotating the S3 key', 'Restoring a lost cluster'])
     await assert.rejects(workspace.follow(heading), /differs from the secrets/);
   await workspace.follow('Rotating the S3 key', {}, { block: 1 });
   await workspace.follow('Rotating the S3 key');
+  // This job must not exist for long, because Kubernetes keeps only the last failed job of a CronJob.
+  await workspace.run('kubectl create job flotilla-restore --from=cronjob/flotilla-restore');
   await assert.rejects(workspace.follow('Restoring a lost cluster'), /already exists/);
   await workspace.run('kubectl delete job flotilla-restore');
   await waitForRestorePoint(workspace);
