@@ -1,4 +1,4 @@
-import { readFileSync, renameSync } from 'node:fs';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type * as Client from '@flotilla/client';
@@ -27,16 +27,17 @@ const start = (command: string): Running => application.binary().spawn(command.s
 const run = (command: string): Promise<string> => outputOf(start(command));
 const asRoot = (command: string): Promise<string> => run(`${command} --token-file root.token`);
 
-/** Runs the manual's commands for this user, after `edit` has changed them. */
-function runRotation(user: string, edit = (commands: string): string => commands): Promise<unknown> {
+/** Runs one of the manual's two steps for this user. */
+function runStep(step: 'grant' | 'revoke', user: string): Promise<unknown> {
   const manual = readFileSync(join(root, 'docs/operations/rotating-credentials.md'), 'utf8');
-  const [steps] = snippetsOf(manual.slice(manual.indexOf('## Rotating a token')), 'sh');
-  const commands = edit(steps?.code.replaceAll('shop', user) ?? '');
+  const [grant, revoke] = snippetsOf(manual.slice(manual.indexOf('## Rotating a token')), 'sh');
+  const commands = { grant, revoke }[step]?.code.replaceAll('shop', user);
   return application.run('bash', '-c', `PATH=node_modules/.bin:$PATH\n${commands}`);
 }
 
 async function rotateToken(user: string, token = read(`${user}.token`)): Promise<void> {
-  await runRotation(user);
+  await runStep('grant', user);
+  await runStep('revoke', user);
   await expect(client.connect({ endpoints, tls: { ca: read('ca.crt') }, token })).rejects.toThrow(
     /revoked|invalid tokens/,
   );
@@ -107,9 +108,14 @@ test('an application reads the dataset through a rotation of its token, without 
 test('a failed rotation revokes nothing, and the next also revokes the token of an unfinished one', async () => {
   await asRoot('user add batch --role shop --new-token batch.token');
   const first = read('batch.token');
-  await expect(runRotation('batch', (text) => text.replace('grant batch', 'grant absent'))).rejects.toThrow();
-  await run('count orders/ --token-file batch.token');
-  await runRotation('batch', (text) => text.slice(0, text.indexOf('&& #')));
+  // The grant refuses to overwrite this file.
+  writeFileSync(pathOf('batch.token.new'), '');
+  for (const step of ['grant', 'revoke'] as const) await expect(runStep(step, 'batch')).rejects.toThrow();
+  renameSync(pathOf('batch.token.new'), pathOf('unused'));
+  await runStep('grant', 'batch');
+  // Clients on other machines still have the first token.
+  writeFileSync(pathOf('remote.token'), first);
+  await run('count orders/ --token-file remote.token');
   await rotateToken('batch', first);
 });
 
