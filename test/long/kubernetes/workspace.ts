@@ -120,7 +120,10 @@ export class Workspace {
   ): Promise<void> {
     const running = this.start(this.commands(heading, values, part));
     await running.line(new RegExp(`^==> ${step}`));
-    await running.stop();
+    const exit = running.stop();
+    // A command that is just starting misses the signal, and Bash waits for it. `timeout` passes on only the first signal.
+    while ((await Promise.race([exit, pause(1_000)])) === undefined)
+      await this.run(`kill -- -${running.pid} || true`);
   }
 
   /** Evaluates a JSONPath expression on objects, as in `get('pod/flotilla-0', '.spec.nodeName')`. */
