@@ -57,10 +57,21 @@ done
 
 step 'Patching the StatefulSet, so that its pods run no store'
 kube patch statefulset flotilla --patch-file "$scripts/../recovery/stop-stores.yaml"
+
+# A new claim stays on the node or in the zone of its first pod, and the scheduler avoids only the pods that exist.
+# The other pods are therefore replaced first, and a repeated run does not delete them again.
+step 'Stopping the other stores'
+pods=$(kube get pod -l "$STORES" --output name)
+running=()
+for pod in $pods; do
+  [[ " ${lost[*]} " != *" ${pod#pod/} "* ]] || continue
+  stopped=$(field "$pod" ".spec$STOPPED")
+  [ -n "$stopped" ] || running+=("$pod")
+done
+((${#running[@]} == 0)) || kube delete "${running[@]}" --ignore-not-found --timeout=5m
+wait_for_pod "$survivor" 10m
+
 step 'Deleting the lost pods and their claims'
 ((${#claims[@]} == 0)) || kube delete pvc "${claims[@]}" --wait=false --ignore-not-found
 kube delete pod "${lost[@]}" --force --ignore-not-found
-step 'Stopping all stores'
-kube delete pod -l "$STORES" --timeout=5m
-wait_for_pod "$survivor" 10m
 step 'The stores are stopped. Continue with copy-survivors.sh'

@@ -213,6 +213,27 @@ test.each([
   expect(requests.some((request) => request.includes(' delete pvc data-flotilla-2 '))).toBe(isDeleted);
 });
 
+test.each([
+  ['none', 'old', ['delete pod/flotilla-0 pod/flotilla-3'], ['delete pvc data-flotilla-1 data-flotilla-2']],
+  ['[02]', 'old', ['delete pod/flotilla-3'], ['delete pvc data-flotilla-1 data-flotilla-2']],
+  ['?', 'new', [], []],
+])('stop-stores replaces the lost pods last (stopped: %s, claims: %s)', (stopped, claim, others, claims) => {
+  const kubectl = `case "$*" in
+    *' get pod -l '*) echo pod/flotilla-0 pod/flotilla-1 pod/flotilla-2 pod/flotilla-3 ;;
+    *' get pod/flotilla-'${stopped}' '*STORE_STOPPED* | *' get statefulset/'*STORE_STOPPED*) echo true ;;
+    *' get '*flotilla/lost*) echo flotilla-1=old flotilla-2=old ;;
+    *metadata.uid*) echo ${claim} ;;
+  esac`;
+  const { status, requests } = run('stop-stores', `-n shop ${calls['stop-stores']}`, kubectl);
+  const steps = requests
+    .filter((request) => / delete |condition=Ready/.test(request))
+    .map((request) => request.replace(/^.* shop | --\S+/g, ''));
+  expect({ status, steps }).toEqual({
+    status: 0,
+    steps: [...others, 'wait pod/flotilla-0', ...claims, 'delete pod flotilla-1 flotilla-2'],
+  });
+});
+
 test('the arguments of a job reach its container unchanged', () => {
   const { requests } = run('run-job', '-n shop --from a -- flotilla count a"\\$(B)$$', '');
   const patch = /--patch (\S+)/.exec(requests.join('\n'))?.[1] ?? '';
