@@ -39,7 +39,8 @@ for pod in $pods; do
   stopped=$(field "$pod" ".spec$STOPPED")
   [ -z "$stopped" ] || idle+=("$pod")
 done
-((${#idle[@]} == 0)) || kube delete "${idle[@]}" --ignore-not-found
+# If kubectl waits for several pods, it can take a new pod for the deleted one of the same name, and wait forever.
+((${#idle[@]} == 0)) || kube delete "${idle[@]}" --wait=false --ignore-not-found
 
 scaler=$(field configmap/flotilla-scaler .metadata.name)
 if [ -n "$scaler" ]; then

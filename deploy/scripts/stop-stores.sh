@@ -62,16 +62,14 @@ kube patch statefulset flotilla --patch-file "$scripts/../recovery/stop-stores.y
 # The other pods are therefore replaced first, and a repeated run does not delete them again.
 step 'Stopping the other stores'
 pods=$(kube get pod -l "$STORES" --output name)
-running=()
 for pod in $pods; do
   [[ " ${lost[*]} " != *" ${pod#pod/} "* ]] || continue
   stopped=$(field "$pod" ".spec$STOPPED")
-  [ -n "$stopped" ] || running+=("$pod")
+  [ -n "$stopped" ] || kube delete "$pod" --ignore-not-found --timeout=5m
 done
-((${#running[@]} == 0)) || kube delete "${running[@]}" --ignore-not-found --timeout=5m
 wait_for_pod "$survivor" 10m
 
 step 'Deleting the lost pods and their claims'
 ((${#claims[@]} == 0)) || kube delete pvc "${claims[@]}" --wait=false --ignore-not-found
-kube delete pod "${lost[@]}" --force --ignore-not-found
+kube delete pod "${lost[@]}" --force --wait=false --ignore-not-found
 step 'The stores are stopped. Continue with copy-survivors.sh'

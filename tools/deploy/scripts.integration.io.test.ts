@@ -214,7 +214,12 @@ test.each([
 });
 
 test.each([
-  ['none', 'old', ['delete pod/flotilla-0 pod/flotilla-3'], ['delete pvc data-flotilla-1 data-flotilla-2']],
+  [
+    'none',
+    'old',
+    ['delete pod/flotilla-0', 'delete pod/flotilla-3'],
+    ['delete pvc data-flotilla-1 data-flotilla-2'],
+  ],
   ['[02]', 'old', ['delete pod/flotilla-3'], ['delete pvc data-flotilla-1 data-flotilla-2']],
   ['?', 'new', [], []],
 ])('stop-stores replaces the lost pods last (stopped: %s, claims: %s)', (stopped, claim, others, claims) => {
@@ -233,6 +238,26 @@ test.each([
     steps: [...others, 'wait pod/flotilla-0', ...claims, 'delete pod flotilla-1 flotilla-2'],
   });
 });
+
+test.each(['stop-stores', 'rebuild-cluster'])(
+  '%s does not let kubectl wait for several deleted pods',
+  (name) => {
+    const cwd = temporaryDirectory();
+    const files = join(cwd, 'production', 'safety-copy', 'first');
+    mkdirSync(files, { recursive: true });
+    for (const file of ['survivors', 'rebuilt']) writeFileSync(join(files, file), 'flotilla-0\n');
+    const kubectl = `case "$*" in
+    *' get pod -l '*) echo pod/flotilla-0 pod/flotilla-1 pod/flotilla-2 ;;
+    *' get pod/'*STORE_STOPPED*) echo true ;;
+    *' get '*flotilla/recovery*) echo first ;;
+  esac`;
+    const { status, requests } = run(name, `-n shop ${calls[name]}`, kubectl, cwd);
+    expect({ status, deletions: requests.filter((request) => request.includes(' delete pod')) }).toEqual({
+      status: 0,
+      deletions: [expect.stringContaining('--wait=false')],
+    });
+  },
+);
 
 test('the arguments of a job reach its container unchanged', () => {
   const { requests } = run('run-job', '-n shop --from a -- flotilla count a"\\$(B)$$', '');
