@@ -12,6 +12,10 @@ export const simulationFlags: readonly string[] = [
   '--no-allocation-site-pretenuring',
   // Other tests occupy the other cores.
   '--single-threaded-gc',
+  // Pauses do not matter on virtual time.
+  '--no-incremental-marking',
+  // Otherwise V8 runs a full collection after every 64 MiB of buffers.
+  '--external-memory-accounted-in-global-limit',
   '--min-semi-space-size=64',
   '--initial-old-space-size=768',
 ];
