@@ -27,6 +27,8 @@ const serial = { maxWorkers: 1, fileParallelism: false, sequence: { groupOrder: 
 // Only a hung test should reach these timeouts. Some tests take two minutes on a slow, busy machine.
 const quick = { testTimeout: 180_000, hookTimeout: 180_000 };
 const slow = { testTimeout: 360_000, hookTimeout: 240_000 };
+/** In CI, the integration tests on virtual time get no processor time for minutes, while other tests use all cores. */
+const idle = { testTimeout: 1_800_000, hookTimeout: 1_800_000 };
 /** Makes a project start the bundled command. It is built below node_modules, so that it finds lmdb. */
 const bundled = {
   globalSetup: 'test/support/process/bundle.ts',
@@ -92,16 +94,17 @@ function projectsOf(
   suite: string,
   stem: string,
   exclude: readonly string[],
-  options: Options,
-  ioOptions: Options = {},
+  ioOptions: Options,
+  virtualOptions: Options,
 ): TestProjectInlineConfiguration[] {
   const files = `{examples,packages,test,tools}/**/${stem}`;
   const others = [...exclude, long, 'test/process/**'];
   return [
-    ...projectsWithIo(`${suite}:io`, `${files}.io.test.ts`, others, { ...options, ...ioOptions }),
+    ...projectsWithIo(`${suite}:io`, `${files}.io.test.ts`, others, { ...parallel, ...ioOptions }),
     project(`${suite}:virtual`, [`${files}.test.ts`], [...others, '**/*.io.test.ts'], {
-      ...options,
+      ...parallel,
       ...virtual,
+      ...virtualOptions,
     }),
   ];
 }
@@ -115,9 +118,9 @@ export default defineConfig({
     deps: { interopDefault: false },
     setupFiles: ['tools/test-setup.ts'],
     projects: [
-      ...projectsOf('quick', '*', ['**/*.integration.*'], { ...parallel, ...quick }),
+      ...projectsOf('quick', '*', ['**/*.integration.*'], quick, quick),
       project('quick:smoke', [smoke], [], { ...parallel, ...slow }),
-      ...projectsOf('integration', '*.integration', [], { ...parallel, ...slow }, bundled),
+      ...projectsOf('integration', '*.integration', [], { ...slow, ...bundled }, idle),
       ...projectsWithIo('integration:process', 'test/process/**/*.test.ts', [smoke, timed, long], {
         ...clusters,
         ...slow,

@@ -53,6 +53,14 @@ describe.runIf(process.platform === 'linux')('.ci/run', () => {
     );
   });
 
+  test('gives the idle scheduling policy only to the phases on virtual time', () => {
+    const { stdout } = run([], '*) chrt --pid $$ | grep -q SCHED_IDLE && echo "idle: $line";;');
+    expect(stdout.match(/^idle: .*/gm)).toEqual([
+      expect.stringContaining('bench:guard'),
+      expect.stringContaining('=integration:virtual'),
+    ]);
+  });
+
   test('starts no further phase after an interrupt', () => {
     const { status, commands } = run([], '"npm test") kill -INT $PPID;;');
     expect(status).toBe(130);
