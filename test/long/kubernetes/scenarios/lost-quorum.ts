@@ -12,9 +12,9 @@ export async function lostQuorum(workspace: Workspace): Promise<void> {
   await flotilla(workspace, 'verify');
   const { clusterId } = await expectSpread(workspace, 3);
   await assert.rejects(workspace.follow('Stopping the stores'), /this cluster needs no recovery/);
-  await workspace.run(
-    'kubectl delete pvc data-flotilla-{1,2} --wait=false && kubectl delete pod flotilla-{1,2}',
-  );
+  await workspace.run('kubectl delete pvc data-flotilla-{1,2} --wait=false');
+  // kubectl can hang if it waits for several pods that their StatefulSet creates again.
+  await Promise.all([1, 2].map((ordinal) => workspace.run(`kubectl delete pod flotilla-${ordinal}`)));
   await eventually('the loss to be reported', async () =>
     /lost the disks of a quorum/.test(await flotilla(workspace, 'status').catch(String)),
   );
