@@ -1,4 +1,4 @@
-# In a checkout, or in the directory of the package: docker build -f deploy/Dockerfile -t flotilla:0.8.0 .
+# In a checkout, or in the directory of the package: docker build -f deploy/Dockerfile -t flotilla:0.9.0 .
 FROM node:26-trixie-slim AS build
 ARG TARGETARCH
 WORKDIR /source

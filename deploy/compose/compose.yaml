@@ -3,7 +3,7 @@
 name: flotilla
 
 x-store: &store
-  image: flotilla:0.8.0
+  image: flotilla:0.9.0
   pull_policy: never
   command: [store]
   # The owner of certs/ and data/. Private keys are readable only by their owner.

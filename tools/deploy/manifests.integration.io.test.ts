@@ -32,7 +32,7 @@ test.skipIf(!hasKubectl)('the overlays of 0.5.0 set the namespace and image of s
   writeWorkspace(workspace);
   const resources = ['stores', 'join', 'backup'].flatMap((name) => render(join(workspace, 'shop', name)));
   expect(checkManifests(resources)).toEqual([]);
-  const template = { spec: { containers: [{ image: 'registry.example/flotilla:0.8.0' }] } };
+  const template = { spec: { containers: [{ image: 'registry.example/flotilla:0.9.0' }] } };
   const workload = { metadata: { namespace: 'shop' }, spec: { template } };
   expect([...ofKind(resources, 'StatefulSet'), ...jobsOf(resources)]).toMatchObject([
     workload,
@@ -123,7 +123,7 @@ test.skipIf(!hasKubectl)('the archiver overlay of 0.5.0 has TLS, and its job onl
   expect(checkManifests(resources.flat())).toEqual([]);
   const own = resources[1] ?? [];
   const shared = {
-    image: 'registry.example/flotilla:0.8.0',
+    image: 'registry.example/flotilla:0.9.0',
     envFrom: [{ secretRef: { name: 'flotilla-backup' } }],
   };
   expect(

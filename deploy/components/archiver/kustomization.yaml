@@ -7,4 +7,4 @@ resources:
   - prune.yaml
 images:
   - name: flotilla
-    newTag: 0.8.0
+    newTag: 0.9.0

@@ -6,4 +6,4 @@ resources:
   - gateway.yaml
 images:
   - name: flotilla
-    newTag: 0.8.0
+    newTag: 0.9.0

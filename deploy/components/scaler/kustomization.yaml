@@ -8,7 +8,7 @@ resources:
   - admission-policy.yaml
 images:
   - name: flotilla
-    newTag: 0.8.0
+    newTag: 0.9.0
 patches:
   # The scaler owns the replica count. Removing the count from a running StatefulSet would reset it to 1, so the
   # immutable selector changes too, and Kubernetes refuses that update. It still selects the same pods.

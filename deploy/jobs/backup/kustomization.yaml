@@ -5,4 +5,4 @@ resources:
   - cron-job.yaml
 images:
   - name: flotilla
-    newTag: 0.8.0
+    newTag: 0.9.0

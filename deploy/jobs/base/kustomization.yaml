@@ -4,4 +4,4 @@ resources:
   - job.yaml
 images:
   - name: flotilla
-    newTag: 0.8.0
+    newTag: 0.9.0
