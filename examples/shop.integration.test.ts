@@ -1,9 +1,9 @@
 import { FlotillaError, SnapshotLostError } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
 import { expect, test, vi } from 'vitest';
+import { firstSeed } from '../test/support/seeds.ts';
 import { type Goods, type Send, Shop } from './shop.ts';
 
-const FIRST_SEED = Number(process.env.FLOTILLA_SEED ?? 1);
 const CUSTOMERS = ['ada', 'bob', 'cleo', 'dan'];
 /** The customers compete for these. */
 const ADDRESSES = ['a', 'b', 'c', 'd', 'e', 'f'].map((name) => `${name}@example.com`);
@@ -45,7 +45,7 @@ async function buy(cluster: TestCluster, name: string): Promise<(Goods & { id: s
 }
 
 test.each(
-  (['hash', 'range'] as const).flatMap((layout) => [0, 1].map((at) => ({ layout, seed: FIRST_SEED + at }))),
+  (['hash', 'range'] as const).flatMap((layout) => [0, 1].map((at) => ({ layout, seed: firstSeed + at }))),
 )('the shop keeps its invariants under faults ($layout layout, seed $seed)', async ({ layout, seed }) => {
   using cluster = testCluster({ seed, layout });
   using _ = vi.spyOn(console, 'warn').mockImplementation(() => {});

@@ -1,4 +1,5 @@
 // The suites that are too slow for CI. tools/test-long.mjs runs and lists them.
+import { seededTests } from '../test/support/seeds.ts';
 
 export const seed = process.env.FLOTILLA_SEED ?? String(Math.floor(Date.now() / 1000));
 /** @param {string[]} args */
@@ -19,8 +20,34 @@ const model = 'test/checkers/models/main.ts';
  * @property {Record<string, string>} [environment]
  */
 
+/** @type {[string, Suite][]} */
+const seededSuites = Object.entries(seededTests).map(([name, { path, large, purpose, minutes }]) => [
+  name,
+  {
+    purpose: `${large.toLocaleString('en')} ${purpose}`,
+    kind: path.startsWith('test/process/') ? 'black-box' : 'search',
+    minutes,
+    args: vitest(path),
+    environment: { FLOTILLA_SEED: seed, FLOTILLA_SIZE: process.env.FLOTILLA_SIZE ?? 'large' },
+  },
+]);
+
 /** @type {Record<string, Suite>} */
 export const suites = {
+  'release-tests': {
+    purpose: 'The tests with the tag `release`, which repeat at another level or size what CI checks.',
+    kind: 'black-box',
+    minutes: 30,
+    args: vitest('--project=integration:*', '--tags-filter=release'),
+  },
+  recordings: {
+    purpose: 'The recorded data of every release. CI opens only the oldest and the latest of each kind.',
+    kind: 'black-box',
+    minutes: 10,
+    args: vitest('test/compat'),
+    environment: { FLOTILLA_SIZE: 'large' },
+  },
+  ...Object.fromEntries(seededSuites),
   soak: {
     purpose: 'The installed product under light use in real time. See test/long/soak/README.md.',
     kind: 'black-box',
@@ -44,33 +71,6 @@ export const suites = {
     minutes: 30,
     args: vitest('--project=*:virtual'),
     environment: { FLOTILLA_SEED: seed },
-  },
-  'storage-cost': {
-    purpose:
-      '200 mixes of sizes, queues, TTLs and watches. Bounds the bytes that the state engine writes, reads ' +
-      'and keeps.',
-    kind: 'search',
-    minutes: 10,
-    args: vitest('test/store/storage/cost'),
-    environment: { FLOTILLA_ROUNDS: '200', FLOTILLA_SEED: seed },
-  },
-  fuzz: {
-    purpose:
-      'Mutates each untrusted input format for one minute, for decoders and whole stores. Minimized ' +
-      'failures are saved in test/checkers/fuzz/cases; commit them with the fix.',
-    kind: 'search',
-    minutes: 30,
-    args: vitest('test/checkers/fuzz'),
-    environment: { FLOTILLA_FUZZ_SECONDS: '60', FLOTILLA_SEED: seed },
-  },
-  attacks: {
-    purpose:
-      'Sends 1 GB of malformed input to its own cluster. Client calls must succeed, and memory must stay ' +
-      'bounded.',
-    kind: 'black-box',
-    minutes: 10,
-    args: vitest('test/process/security/attacks'),
-    environment: { FLOTILLA_ATTACK_MEGABYTES: '1000', FLOTILLA_SEED: seed },
   },
   gateway: {
     purpose: "Compares the gateway's replies with those of Redis.",
@@ -105,41 +105,6 @@ export const suites = {
     kind: 'black-box',
     minutes: 10,
     args: vitest('test/process/sharding/scenarios.long'),
-  },
-  members: {
-    purpose: 'Twenty replica replacements, with a store killed during each.',
-    kind: 'black-box',
-    minutes: 10,
-    args: vitest('test/process/membership/members'),
-    environment: { FLOTILLA_ROUNDS: '20', FLOTILLA_SEED: seed },
-  },
-  chaos: {
-    purpose:
-      'Pauses, partitions and kills stores under load while shards move, and checks the history. A ' +
-      'failure keeps the history and the logs. FLOTILLA_ROUNDS replaces the 60 rounds.',
-    kind: 'black-box',
-    minutes: 15,
-    args: vitest('test/process/faults/chaos'),
-    environment: { FLOTILLA_ROUNDS: process.env.FLOTILLA_ROUNDS ?? '60', FLOTILLA_SEED: seed },
-  },
-  'library-seeds': {
-    purpose:
-      '1,000 seeds of flotilla/raft with each kind of state, through storms, wiped disks, membership ' +
-      'changes, upgrades of apply and wrong clocks. Checks linearizability, convergence, and that each ' +
-      'proposal applies once.',
-    kind: 'search',
-    minutes: 15,
-    args: vitest('test/sim/library'),
-    environment: { FLOTILLA_SEED: seed, FLOTILLA_LIBRARY_SEEDS: '1000' },
-  },
-  'library-faults': {
-    purpose:
-      'Checks the history of the seat booking example as real processes, through faults, wiped disks and ' +
-      'membership changes.',
-    kind: 'black-box',
-    minutes: 5,
-    args: vitest('test/process/library/faults'),
-    environment: { FLOTILLA_ROUNDS: '10', FLOTILLA_SEED: seed },
   },
   'library-lifetime': {
     purpose:
@@ -222,13 +187,6 @@ export const suites = {
     minutes: 20,
     args: vitest('test/sim/mixed-stores'),
     environment: { FLOTILLA_SEED: seed, FLOTILLA_ROUNDS: '500' },
-  },
-  'scaling-seeds': {
-    purpose: '300 seeds of clusters that scale under faults.',
-    kind: 'search',
-    minutes: 20,
-    args: vitest('test/sim/scaling'),
-    environment: { FLOTILLA_SEED: seed, FLOTILLA_SCALING_SEEDS: '300' },
   },
   tiering: {
     purpose:

@@ -2,9 +2,10 @@
 import * as fc from 'fast-check';
 import { vi } from 'vitest';
 import './compare-bytes.ts';
+import { firstSeed } from '../test/support/seeds.ts';
 
 // Property tests use a fixed seed, unless FLOTILLA_SEED names another one.
-fc.configureGlobal({ seed: Number(process.env.FLOTILLA_SEED ?? 1) });
+fc.configureGlobal({ seed: firstSeed });
 
 // A test that has no S3 server must reach neither AWS nor the instance metadata service. Child processes inherit this.
 Object.assign(process.env, {

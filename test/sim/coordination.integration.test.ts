@@ -1,11 +1,10 @@
 import { report, type SimulationOptions, simulate } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
 import { layoutOfSeed } from '../../packages/testkit/src/cluster-shape.ts';
+import { firstSeed } from '../support/seeds.ts';
 import { uncovered } from './coverage.ts';
 
 // A few short runs of the transaction and watch workloads under all faults. The long suite runs fresh seeds.
-
-const FIRST = Number(process.env.FLOTILLA_SEED ?? 1);
 
 function run(options: SimulationOptions) {
   const result = simulate(options);
@@ -29,7 +28,7 @@ test('transactions, watches and backups keep their guarantees through faults, mo
     'moves',
     'splits',
   ] as const;
-  const missing = uncovered(FIRST, names, (seed) => {
+  const missing = uncovered(firstSeed, names, (seed) => {
     const { coordination, moves, splits } = run({
       seed,
       layout: layoutOfSeed(seed),
@@ -45,7 +44,7 @@ test('transactions, watches and backups keep their guarantees through faults, mo
 });
 
 test('snapshots are right or lost through faults, moves and splits', () => {
-  const missing = uncovered(FIRST, ['readSnapshots', 'lostSnapshots', 'moves', 'splits'], (seed) => {
+  const missing = uncovered(firstSeed, ['readSnapshots', 'lostSnapshots', 'moves', 'splits'], (seed) => {
     const layout = layoutOfSeed(seed);
     const shape = { seconds: 2, stores: 3, groups: 2, clients: 2, movesMs: 400, thinkMs: 40 };
     const { coordination, moves, splits } = run({ seed, layout, workload: 'snapshot', ...shape });
@@ -55,6 +54,6 @@ test('snapshots are right or lost through faults, moves and splits', () => {
 });
 
 test('a seed determines every event of a run with client crashes', () => {
-  const options = { seed: FIRST, workload: 'coordination', seconds: 2 } as const;
+  const options = { seed: firstSeed, workload: 'coordination', seconds: 2 } as const;
   expect(run(options).hash).toBe(run(options).hash);
 });

@@ -1,12 +1,11 @@
 import { report, simulate } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
 import { layoutOfSeed } from '../../packages/testkit/src/cluster-shape.ts';
+import { firstSeed } from '../support/seeds.ts';
 import { uncovered } from './coverage.ts';
 
-const FIRST = Number(process.env.FLOTILLA_SEED ?? 1);
-
 test('groups grow, shrink and repair themselves under faults', () => {
-  const missing = uncovered(FIRST, ['added', 'removed', 'repairs'], (seed) => {
+  const missing = uncovered(firstSeed, ['added', 'removed', 'repairs'], (seed) => {
     const options = {
       seed,
       layout: layoutOfSeed(seed),

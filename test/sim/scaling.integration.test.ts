@@ -3,11 +3,10 @@ import type { Db } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
 import { layoutOfSeed } from '../../packages/testkit/src/cluster-shape.ts';
+import { seedsOf } from '../support/seeds.ts';
 
 // A cluster grows and shrinks under faults. Each step is first tried by a scaler that dies, and may have another target.
 
-const FIRST_SEED = Number(process.env.FLOTILLA_SEED ?? 1);
-const SEEDS = Number(process.env.FLOTILLA_SCALING_SEEDS ?? 2);
 const STORE_COUNTS = [4, 9, 5, 3];
 const ACCOUNTS = Array.from({ length: 6 }, (_, at) => `account/${at}`);
 const RECORDS = Array.from({ length: 40 }, (_, at) => [`record/${at}`, `${at}`.repeat(at ** 2)] as const);
@@ -84,42 +83,39 @@ async function expectSeparateNodes({ admin }: Db): Promise<void> {
   }
 }
 
-test.each(Array.from({ length: SEEDS }, (_, at) => FIRST_SEED + at))(
-  'scaling under faults, FLOTILLA_SEED=%i',
-  async (seed) => {
-    const nodes = seed % 3 === 0 ? 0 : NODES;
-    const layout = layoutOfSeed(seed);
-    using cluster = testCluster({
-      seed,
-      stores: 9,
-      groups: 1,
-      layout,
-      ...(layout === 'hash' && { shards: 12 }),
-      zones: seed % 2 === 0 ? 3 : 0,
-      nodes,
-    });
-    const operator = cluster.client({ timeout: STEP_MS_MAX });
-    const end = new AbortController();
-    await cluster.run(
-      async () => {
-        if (layout === 'range') for (const key of BOUNDARIES) await operator.admin.splitAt(key);
-        await operator.putMany(RECORDS);
-        expect((await operator.admin.config()).stores[2]?.zone).toBe(seed % 2 === 0 ? 'z3' : '');
-        const workers = Promise.all([1, 2].map(() => work(cluster, cluster.client(), end.signal)));
-        await avoidFullStore(cluster, operator);
-        for (const count of STORE_COUNTS)
-          await cluster.run(() => scaleUnderFaults(cluster, operator, count), { withinMs: STEP_MS_MAX });
-        end.abort();
-        if (nodes > 0) await expectSeparateNodes(operator);
-        expect(Math.min(...(await workers))).toBeGreaterThan(0);
-        for (const store of cluster.stores.slice(3)) if (cluster.isUp(store)) cluster.kill(store);
-        const accounts = await operator.transaction((tx) => tx.getMany(ACCOUNTS));
-        expect(accounts.reduce((sum, account) => sum + Number(account?.text() ?? 0), 0)).toBe(0);
-        const records = await operator.getMany(RECORDS.map(([key]) => key));
-        expect(records.map((record) => [record?.key, record?.text()])).toEqual(RECORDS);
-      },
-      { withinMs: (STORE_COUNTS.length + 1) * STEP_MS_MAX },
-    );
-    cluster.check();
-  },
-);
+test.each(seedsOf('scaling-seeds'))('scaling under faults, FLOTILLA_SEED=%i', async (seed) => {
+  const nodes = seed % 3 === 0 ? 0 : NODES;
+  const layout = layoutOfSeed(seed);
+  using cluster = testCluster({
+    seed,
+    stores: 9,
+    groups: 1,
+    layout,
+    ...(layout === 'hash' && { shards: 12 }),
+    zones: seed % 2 === 0 ? 3 : 0,
+    nodes,
+  });
+  const operator = cluster.client({ timeout: STEP_MS_MAX });
+  const end = new AbortController();
+  await cluster.run(
+    async () => {
+      if (layout === 'range') for (const key of BOUNDARIES) await operator.admin.splitAt(key);
+      await operator.putMany(RECORDS);
+      expect((await operator.admin.config()).stores[2]?.zone).toBe(seed % 2 === 0 ? 'z3' : '');
+      const workers = Promise.all([1, 2].map(() => work(cluster, cluster.client(), end.signal)));
+      await avoidFullStore(cluster, operator);
+      for (const count of STORE_COUNTS)
+        await cluster.run(() => scaleUnderFaults(cluster, operator, count), { withinMs: STEP_MS_MAX });
+      end.abort();
+      if (nodes > 0) await expectSeparateNodes(operator);
+      expect(Math.min(...(await workers))).toBeGreaterThan(0);
+      for (const store of cluster.stores.slice(3)) if (cluster.isUp(store)) cluster.kill(store);
+      const accounts = await operator.transaction((tx) => tx.getMany(ACCOUNTS));
+      expect(accounts.reduce((sum, account) => sum + Number(account?.text() ?? 0), 0)).toBe(0);
+      const records = await operator.getMany(RECORDS.map(([key]) => key));
+      expect(records.map((record) => [record?.key, record?.text()])).toEqual(RECORDS);
+    },
+    { withinMs: (STORE_COUNTS.length + 1) * STEP_MS_MAX },
+  );
+  cluster.check();
+});

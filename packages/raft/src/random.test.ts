@@ -1,13 +1,13 @@
 import { EMPTY_BYTES, type Entry, Prng, type RaftId } from '@flotilla/base';
 import { expect, test } from 'vitest';
+import { seedsOf } from '../../../test/support/seeds.ts';
 import { type ConfChangeSingle, LEAVE_JOINT } from './confchange/conf-change.ts';
 import { isMember, isVoter } from './confchange/membership.ts';
 import { bytesOf, RaftCluster, type TestMember, textOf } from './testing/cluster.ts';
 
 /**
  * Checks four safety properties of the paper's figure 3, and linearizable reads, on random schedules with
- * message loss, reordering, duplication and crashes. A failure reports its seed. `FLOTILLA_RAFT_SEEDS=17`
- * runs one seed and `FLOTILLA_RAFT_SEEDS=1000-2000` a range.
+ * message loss, reordering, duplication and crashes. A failure reports its seed.
  */
 
 const IDS: readonly RaftId[] = [1, 2, 3, 4, 5];
@@ -306,13 +306,11 @@ function run(seed: number, steps: number): World {
   return world;
 }
 
-const [first = 1, last = first] = (globalThis.process.env.FLOTILLA_RAFT_SEEDS ?? '1-60')
-  .split('-')
-  .map(Number);
+const seeds = seedsOf('raft-seeds');
 
 test('safety and recovery hold on random schedules (paper, figure 3)', () => {
   const total = { leaders: 0, commits: 0, reads: 0, crashes: 0, changes: 0 };
-  for (let seed = first; seed <= last; seed++) {
+  for (const seed of seeds) {
     let world: World;
     try {
       world = run(seed, 8_000);
@@ -321,7 +319,7 @@ test('safety and recovery hold on random schedules (paper, figure 3)', () => {
     }
     for (const key of Object.keys(total) as (keyof typeof total)[]) total[key] += world.counts[key];
   }
-  if (last - first < 50) return;
+  if (seeds.length <= 50) return;
   // Guard against schedules that exercise too little.
   expect(total.leaders).toBeGreaterThan(300);
   expect(total.commits).toBeGreaterThan(2_000);

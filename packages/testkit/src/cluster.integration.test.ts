@@ -1,15 +1,16 @@
 import { setImmediate } from 'node:timers/promises';
 import { failpointDescriptions } from '@flotilla/ports';
 import { describe, expect, test } from 'vitest';
+import { seedsOf } from '../../../test/support/seeds.ts';
 import { layoutOfSeed } from './cluster-shape.ts';
-import { FIRST, MOVING, run } from './simulation.fixture.ts';
+import { MOVING, run } from './simulation.fixture.ts';
 import type { SimulationResult } from './simulation.ts';
 import { faultKinds } from './world/faults.ts';
 
 // Runs whole clusters under load and faults with all checkers. This file takes longest in the integration suite, so
 // other simulations belong in other files.
 
-const SEEDS = 100;
+const seeds = seedsOf('cluster-seeds');
 const SECONDS = 30;
 const STRIKES_MIN = 8;
 /** Some failpoints need conditions so specific that a hundred short runs may miss them. */
@@ -57,8 +58,8 @@ function missingFailpoints(): string[] {
   return Object.keys(failpointDescriptions).filter((point) => !results.some(({ rare }) => point in rare));
 }
 
-describe(`${SEEDS} clusters, half of them with shard moves, tolerate faults`, () => {
-  test.each(Array.from({ length: SEEDS }, (_, at) => FIRST + at))('seed %i', async (seed) => {
+describe(`${seeds.length} clusters, half of them with shard moves, tolerate faults`, () => {
+  test.each(seeds)('seed %i', async (seed) => {
     results.push(
       run({ seed, layout: layoutOfSeed(seed), ...(seed % 2 === 0 ? MOVING : { seconds: SECONDS }) }),
     );

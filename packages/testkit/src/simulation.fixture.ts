@@ -2,8 +2,6 @@ import { report } from './report.ts';
 import { type SimulationResult, simulate } from './simulation.ts';
 import type { SimulationOptions } from './simulation-input.ts';
 
-/** FLOTILLA_SEED=N shifts the seeds, so that nightly runs cover new ones. */
-export const FIRST: number = Number(process.env.FLOTILLA_SEED ?? 1);
 /** Clusters that move shards have twice as many stores, so their runs are shorter. */
 export const MOVING: Omit<SimulationOptions, 'seed'> = { seconds: 12, movesMs: 600 };
 /** The seeds 1 to 40, in the order in which a test looks for one that exposes a sabotage. The first has short runs. */

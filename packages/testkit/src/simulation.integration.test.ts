@@ -1,12 +1,13 @@
 import { must } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
+import { firstSeed } from '../../../test/support/seeds.ts';
 import { layoutOfSeed, shapeOf } from './cluster-shape.ts';
 import { replayCommand, report } from './report.ts';
 import { drawSchedule } from './schedule.ts';
 import { SimCluster } from './sim-cluster.ts';
 import { simOptions } from './sim-options.ts';
 import { seedOptions } from './sim-seeds.ts';
-import { FIRST, MOVING, run, SABOTAGE_SEEDS } from './simulation.fixture.ts';
+import { MOVING, run, SABOTAGE_SEEDS } from './simulation.fixture.ts';
 import { simulate } from './simulation.ts';
 
 // Tests the simulator's determinism and checkers, and clusters of other shapes than the default.
@@ -61,8 +62,8 @@ describe('the checkers detect sabotage', () => {
 test.each([50, 700, 4_000])(
   'memtables with a checkpoint interval of %i ms tolerate faults',
   (checkpointMs) => {
-    run({ seed: FIRST + checkpointMs, ...MOVING, checkpointMs });
-    const cuts = { seed: FIRST, seconds: 8, checkpointMs, faults: ['power-cut', 'black-out'] } as const;
+    run({ seed: firstSeed + checkpointMs, ...MOVING, checkpointMs });
+    const cuts = { seed: firstSeed, seconds: 8, checkpointMs, faults: ['power-cut', 'black-out'] } as const;
     const { powerCuts, hash } = run(cuts);
     expect(powerCuts).toBeGreaterThan(0);
     expect(run(cuts).hash).toBe(hash);
@@ -74,7 +75,7 @@ test('five stores with three groups tolerate faults', () => {
 });
 
 test.each([2, 5])('data groups and a controller with %i voters tolerate faults and moves', (replicas) => {
-  const options = { seed: FIRST + replicas, ...MOVING, seconds: 8, replicas };
+  const options = { seed: firstSeed + replicas, ...MOVING, seconds: 8, replicas };
   const cluster = new SimCluster(options.seed, { ...shapeOf(options), tuning: {} });
   cluster.bootstrap();
   const { controller, groups } = must(cluster.newestConfig(), 'a config');

@@ -1,14 +1,12 @@
 import { describe, expect, test } from 'vitest';
+import { firstSeed as seed, sizeOf } from '../../support/seeds.ts';
 import { fuzz, regressionCases } from './fuzz.ts';
 import { readerTargets } from './targets/readers.ts';
 import { respTargets } from './targets/resp.ts';
 import { storeTargets } from './targets/stores.ts';
 import { textTargets } from './targets/texts.ts';
 
-// FLOTILLA_FUZZ_SECONDS is the time per target. `npm run test:long` uses one minute and a new seed on each
-// run.
-const ms = 1000 * Number(process.env.FLOTILLA_FUZZ_SECONDS ?? 1);
-const seed = Number(process.env.FLOTILLA_SEED ?? 1);
+const ms = sizeOf('fuzz');
 
 describe.each([...readerTargets, ...textTargets, ...respTargets, ...storeTargets])(
   'fuzz target $name',

@@ -9,6 +9,7 @@ import { call } from '../../support/process/in-process.ts';
 import { removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
 import { endAll, Running } from '../../support/process/running.ts';
 import { health, pause, until } from '../../support/process/waits.ts';
+import { firstSeed } from '../../support/seeds.ts';
 
 // Takes backups of real stores during transfers, shard moves and kill -9, and restores each into a new cluster. The
 // seed selects the victims, but not the exact moments at which they are killed.
@@ -19,7 +20,7 @@ const FILLERS = 3_000;
 const KILL_DELAY_MS_MAX = 300;
 /** Not a store, but the backup command itself. */
 const COMMAND = 'command';
-const random = new Prng(Number(process.env.FLOTILLA_SEED ?? 1));
+const random = new Prng(firstSeed);
 
 afterAll(async () => {
   await endAll();

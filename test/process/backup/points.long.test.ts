@@ -11,6 +11,7 @@ import { hasS3Server, startS3Server } from '../../support/process/s3-server.ts';
 import { Server } from '../../support/process/server.ts';
 import { TierData } from '../../support/process/tier-data.ts';
 import { health, pause, until } from '../../support/process/waits.ts';
+import { firstSeed } from '../../support/seeds.ts';
 
 // Follows real stores to an S3 server, or to a directory if none is installed. The seed selects the victims, but not the exact
 // moments at which they are killed.
@@ -20,7 +21,7 @@ vi.setConfig({ testTimeout: 1_800_000, hookTimeout: 120_000 });
 const POINTS = Number(process.env.FLOTILLA_POINTS ?? 100);
 const SHARDS = 8;
 const PAIRS = [0, 1, 2, 3];
-const random = new Prng(Number(process.env.FLOTILLA_SEED ?? 1));
+const random = new Prng(firstSeed);
 
 beforeAll(async () => {
   if (hasS3Server)

@@ -11,15 +11,14 @@ import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll, flotilla } from '../../support/process/running.ts';
 import { leaderOf, settled } from '../../support/process/shards.ts';
 import { health, pause, until } from '../../support/process/waits.ts';
+import { firstSeed as seed, sizeOf } from '../../support/seeds.ts';
 
 // Checks linearizability on real processes, sockets and clocks. Leaders are suspended, partitioned and killed
 // while clients run and shards move. The seed selects the faults but not their timing, so a failed run saves
 // its history and logs.
 
 const SHARDS = 4;
-const SHORT_ROUNDS = 5;
-const rounds = Number(process.env.FLOTILLA_ROUNDS ?? SHORT_ROUNDS);
-const seed = Number(process.env.FLOTILLA_SEED ?? 1);
+const rounds = sizeOf('chaos');
 const proxies = new Proxies();
 
 afterAll(async () => {
@@ -142,7 +141,7 @@ function saveArtifacts(faultLog: readonly string[], history: readonly string[], 
   write('history.jsonl', history);
   for (const { id, running } of cluster.processes) write(`${id}.log`, running.err);
   process.stderr.write(
-    `FLOTILLA_SEED=${seed} FLOTILLA_ROUNDS=${rounds}: faults, history and logs are kept in ${directory}\n`,
+    `FLOTILLA_SEED=${seed} FLOTILLA_SIZE=${rounds}: faults, history and logs are kept in ${directory}\n`,
   );
 }
 

@@ -6,12 +6,12 @@ import { Cluster } from '../../support/process/cluster.ts';
 import { hasRedis, startGateway, startRedis } from '../../support/process/redis.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll } from '../../support/process/running.ts';
+import { firstSeed as seed } from '../../support/seeds.ts';
 import { type RawReply, RespClient } from './resp-client.ts';
 import { scriptCases } from './script-cases.ts';
 import { ScriptGenerator } from './script-generator.ts';
 import { Workload } from './workload.ts';
 
-const seed = Number(process.env.FLOTILLA_SEED ?? 1);
 const COMMANDS = 100_000;
 const SCRIPTS = 10_000;
 const CONNECTIONS = 100;

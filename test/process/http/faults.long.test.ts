@@ -9,14 +9,15 @@ import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll } from '../../support/process/running.ts';
 import { leaderOf, settled, shardsOf } from '../../support/process/shards.ts';
 import { pause, until } from '../../support/process/waits.ts';
+import { firstSeed } from '../../support/seeds.ts';
 import { python } from './examples.ts';
 import { FAULTS, startProxy } from './proxy.ts';
 
-const ROUNDS = Number(process.env.FLOTILLA_ROUNDS ?? 6);
+const ROUNDS = 6;
 const ACCOUNTS = Array.from({ length: 8 }, (_, at) => `account/${at}`);
 const JOURNALS = ACCOUNTS.map((account) => `${account}/journal`);
 const BALANCE = 20;
-const random = new Prng(Number(process.env.FLOTILLA_SEED ?? 1));
+const random = new Prng(firstSeed);
 let cluster: Cluster;
 let db: Db;
 const gateways: HttpServer[] = [];

@@ -13,7 +13,7 @@ import { pause, until } from '../../support/process/waits.ts';
 import { buildGo, type Example, pythonWith } from './examples.ts';
 import { startNginx } from './nginx.ts';
 
-const RESTARTS = 2 * Number(process.env.FLOTILLA_ROUNDS ?? 3);
+const RESTARTS = 6;
 const BALANCE = 1_000_000;
 
 afterAll(async () => {

@@ -5,9 +5,9 @@ import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll } from '../../support/process/running.ts';
 import { SEAT_SERVER, SeatCallers, SeatCluster } from '../../support/process/seats.ts';
 import { until } from '../../support/process/waits.ts';
+import { firstSeed as seed, sizeOf } from '../../support/seeds.ts';
 
-const seed = Number(process.env.FLOTILLA_SEED ?? 1);
-const rounds = Number(process.env.FLOTILLA_ROUNDS ?? 1);
+const rounds = sizeOf('library-faults');
 
 afterEach(async () => {
   await endAll();

@@ -7,6 +7,7 @@ import { Cluster } from '../../support/process/cluster.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll, flotilla } from '../../support/process/running.ts';
 import { health, pause, until } from '../../support/process/waits.ts';
+import { firstSeed as seed, sizeOf } from '../../support/seeds.ts';
 
 // No acknowledged write is lost, duplicated or reordered when stores crash during membership changes.
 
@@ -17,8 +18,7 @@ afterAll(async () => {
 
 const keys = Array.from({ length: 32 }, (_, at) => `append/${at}`);
 /** Each round is a replacement or drain with one crash. `npm run test:long` runs more rounds. */
-const rounds = Number(process.env.FLOTILLA_ROUNDS ?? 3);
-const seed = Number(process.env.FLOTILLA_SEED ?? 1);
+const rounds = sizeOf('members');
 
 function groupsOf({ controller, groups }: ClusterConfig): ClusterConfig['groups'] {
   return [controller, ...groups];

@@ -4,12 +4,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster } from '../../support/process/cluster.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll, isAlive, Running } from '../../support/process/running.ts';
+import { firstSeed as seed, sizeOf } from '../../support/seeds.ts';
 
 // FLOTILLA_ATTACK_MEGABYTES: `npm run test:long` sends a gigabyte.
-const megabytes = Number(process.env.FLOTILLA_ATTACK_MEGABYTES ?? 50);
+const megabytes = sizeOf('attacks');
 /** The attacker's rate limit. Unlimited by default. */
 const perSecond = Number(process.env.FLOTILLA_ATTACK_MEGABYTES_PER_SECOND ?? Number.POSITIVE_INFINITY);
-const seed = Number(process.env.FLOTILLA_SEED ?? 1);
 /** Allowed memory growth per store. Covers in-flight buffers and delayed garbage collection. */
 const GROWTH_MIB_MAX = 200;
 const CALLERS = 8;

@@ -7,6 +7,7 @@ import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll, testedBinary } from '../../support/process/running.ts';
 import { leaderOf, ownedCounts, settled } from '../../support/process/shards.ts';
 import { pause, until } from '../../support/process/waits.ts';
+import { firstSeed } from '../../support/seeds.ts';
 
 // A large cluster grows, doubles and shrinks during transfers, with a kill -9 in every phase. FLOTILLA_RECORDS sets its
 // size. The seed selects the victims, but not the exact moments at which they are killed.
@@ -20,7 +21,7 @@ const PHASE_TIMEOUT_MS = 1_200_000;
 const KILL_DELAY_MS_MAX = 1_000;
 const FIRST = ['s1', 's2', 's3'];
 const ADDED = ['s4', 's5', 's6'];
-const random = new Prng(Number(process.env.FLOTILLA_SEED ?? 1));
+const random = new Prng(firstSeed);
 
 afterEach(async () => {
   await endAll();

@@ -11,6 +11,7 @@ import { hasS3Server, runS3Server } from '../../support/process/s3-server.ts';
 import { leaderOf, ownedCounts, settled } from '../../support/process/shards.ts';
 import { COLD_PREFIX, TierData, VALUE_BYTES } from '../../support/process/tier-data.ts';
 import { until } from '../../support/process/waits.ts';
+import { firstSeed } from '../../support/seeds.ts';
 
 // The Debian records and a large set of values are offloaded to a real S3 server, and read back after each operation.
 // FLOTILLA_MEGABYTES sets the size of that set.
@@ -21,7 +22,7 @@ const PHASE_TIMEOUT_MS = 900_000;
 const STORES = ['s1', 's2', 's3'];
 /** The most that the destination may hold after a collection, relative to the cold bytes. */
 const OVERHEAD_MAX = 1.2;
-const random = new Prng(Number(process.env.FLOTILLA_SEED ?? 1));
+const random = new Prng(firstSeed);
 
 afterAll(async () => {
   vi.unstubAllEnvs();

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
+import { seedsOf } from '../../support/seeds.ts';
 import { type RunCounts, runSeed, stateKinds } from './run.ts';
 
-// To replay one seed: FLOTILLA_SEED=N FLOTILLA_LIBRARY_SEEDS=1 FLOTILLA_TRACE=1 npm run test:integration -- test/sim/library
-const first = Number(process.env.FLOTILLA_SEED ?? 1);
-const seeds = Array.from({ length: Number(process.env.FLOTILLA_LIBRARY_SEEDS ?? 3) }, (_, at) => first + at);
+// To replay one seed: FLOTILLA_SEED=N FLOTILLA_SIZE=1 FLOTILLA_TRACE=1 npm run test:integration -- test/sim/library
+const seeds = seedsOf('library-seeds');
 
 describe.each(stateKinds)('a library cluster with its state in %s', (kind) => {
   test.each(seeds)(

@@ -3,6 +3,7 @@ import { BackupError } from '@flotilla/client';
 import { readModel } from '@flotilla/client/internal/timelines';
 import { afterEach, expect, test, vi } from 'vitest';
 import { CommandFailure } from '../../../packages/cli/src/framework/failure.ts';
+import { seedsOf } from '../../support/seeds.ts';
 import { choose, memoryDestination, prune } from '../../support/store/choose-source.ts';
 import { keysOf, openById, SharedDestination, type Site } from '../../support/store/shared-destination.ts';
 
@@ -11,8 +12,6 @@ import { keysOf, openById, SharedDestination, type Site } from '../../support/st
 
 afterEach(() => vi.restoreAllMocks());
 
-const FIRST_SEED = Number(process.env.FLOTILLA_SEED ?? 1);
-const SEEDS = Number(process.env.FLOTILLA_SEEDS ?? 6);
 const ROUNDS = 12;
 const FAULTS_PER_ROUND = 3;
 /** An archiver waits this long before it follows a cluster that lacks the last point. */
@@ -151,7 +150,7 @@ class Scenario {
   }
 }
 
-test.each(Array.from({ length: SEEDS }, (_, at) => FIRST_SEED + at))(
+test.each(seedsOf('exact-restores'))(
   'each restore is exact or fails, and no prune loses a timeline: seed %i',
   async (seed) => {
     const scenario = new Scenario(seed);

@@ -4,6 +4,7 @@ import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { CommandFailure } from '../../../packages/cli/src/framework/failure.ts';
 import type { Destination } from '../../../packages/cli/src/recovery/destination/destination.ts';
 import { readPointFile } from '../../../packages/client/src/admin/backup/points/point-file.ts';
+import { seedsOf } from '../../support/seeds.ts';
 import { ArchiverRig } from '../../support/store/archiver-rig.ts';
 import { choose, memoryDestination, prune } from '../../support/store/choose-source.ts';
 import { memoryFile } from '../../support/store/memory-backup-store.ts';
@@ -12,8 +13,6 @@ import { memoryFile } from '../../support/store/memory-backup-store.ts';
 
 afterEach(() => vi.restoreAllMocks());
 
-const FIRST_SEED = Number(process.env.FLOTILLA_SEED ?? 1);
-const SEEDS = Number(process.env.FLOTILLA_SEEDS ?? 6);
 const ROUNDS = 20;
 const LATEST = Number.POSITIVE_INFINITY;
 const CLOCK_ERRORS_MS = [-172_800_000, -20_000, -3_000, 0, 3_000, 20_000, 172_800_000];
@@ -198,7 +197,7 @@ const successes: boolean[] = [];
 // Intact files are refused for a time in a gap, or one that was pruned.
 afterAll(() => expect(successes.filter(Boolean).length).toBeGreaterThanOrEqual(0.75 * successes.length));
 
-test.each(Array.from({ length: SEEDS }, (_, at) => FIRST_SEED + at))(
+test.each(seedsOf('newest-restores'))(
   'a restore returns the newest state at or before its time, or fails: seed %i',
   async (seed) => {
     const scenario = new Scenario(seed);

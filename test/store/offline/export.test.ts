@@ -7,6 +7,7 @@ import { SalvagedTables } from '../../../packages/storage/src/lsm/salvage/salvag
 import { TableReaders } from '../../../packages/storage/src/lsm/table/table-reader.ts';
 import { bytes, LsmRig, recordsOf, textOf } from '../../../packages/storage/src/lsm/test-harness.ts';
 import { overlapping } from '../../../packages/storage/src/lsm/tree/version.ts';
+import { firstSeed } from '../../support/seeds.ts';
 import { ClusterFixture } from '../../support/store/cluster.ts';
 import { offline, stopAll } from '../../support/store/recovery.ts';
 
@@ -151,8 +152,8 @@ test('without shard metadata, a shard with two copies is exported only on reques
 test('flipped bits never cause a wrong value or an unreported omission', async () => {
   const { disk, truth, exportWith } = await specimen(4, 3);
   expect(exportWith([])).toEqual({ records: truth, damage: [] });
-  const random = new Prng(Number(process.env.FLOTILLA_SEED ?? 1));
-  const rounds = Number(process.env.FLOTILLA_ROUNDS ?? 100);
+  const random = new Prng(firstSeed);
+  const rounds = 100;
   const tables = disk.list();
   const total = Object.keys(truth).length;
   let exported = 0;

@@ -2,13 +2,13 @@ import { Prng, quorumDomain, type StoreLocation } from '@flotilla/base';
 import { openBackup } from '@flotilla/client';
 import { afterEach, expect, test, vi } from 'vitest';
 import { idsOf } from '../../../packages/client/src/admin/scale/goal.ts';
+import { firstSeed } from '../../support/seeds.ts';
 import { Model, shuffled, spread } from '../../support/store/placement-model.ts';
 import { Sites } from '../../support/store/standby-rig.ts';
 
 afterEach(() => vi.restoreAllMocks());
 
 const FEWEST = { fewestGroups: true };
-const FIRST_SEED = Number(process.env.FLOTILLA_SEED ?? 1);
 
 type Locate = (at: number) => Partial<StoreLocation>;
 
@@ -57,7 +57,7 @@ test('three machines with four processes each get four groups, none of which dep
 });
 
 test('on random topologies, an interrupted run ends, uses every store, and keeps to its first plan', () => {
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + 100; seed++) {
+  for (let seed = firstSeed; seed < firstSeed + 100; seed++) {
     const random = new Prng(seed);
     const [zones, perNode] = [random.below(5), 1 + random.below(2)];
     const model = new Model(5 + random.below(8), (at) => {

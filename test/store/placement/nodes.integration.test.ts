@@ -7,9 +7,8 @@ import { drainTargets, unplannedNotes } from '../../../packages/client/src/admin
 import { idsOf } from '../../../packages/client/src/admin/scale/goal.ts';
 import { ambiguityNotes, resolveNames } from '../../../packages/client/src/admin/scale/names.ts';
 import { storeRecord } from '../../../packages/controller/src/testing/harness.ts';
+import { firstSeed } from '../../support/seeds.ts';
 import { Model, SHARD_BYTES, SHARDS, shuffled, spread } from '../../support/store/placement-model.ts';
-
-const FIRST_SEED = Number(process.env.FLOTILLA_SEED ?? 1);
 
 function machines(nodes: number, perNode: number): Model {
   return new Model(nodes * perNode, (at) => ({ node: `n${1 + (at % nodes)}` }));
@@ -51,7 +50,7 @@ function concentrated({ controller, stores }: Model): string[] {
 test.each(['client', 'controller'])(
   'if the %s knows the nodes, no step of a drain or of scale puts a quorum on one',
   (who) => {
-    for (let seed = FIRST_SEED; seed < FIRST_SEED + 45; seed++) {
+    for (let seed = firstSeed; seed < firstSeed + 45; seed++) {
       const random = new Prng(seed);
       const nodes = 4 + random.below(2);
       const model = machines(nodes, 3);

@@ -1,13 +1,12 @@
-import process from 'node:process';
 import { must, Prng } from '@flotilla/base';
 import { followStandby, promoteStandby } from '@flotilla/client/internal/standby';
 import { afterEach, expect, test, vi } from 'vitest';
 import { pick } from '../../../packages/testkit/src/progress/api-cluster.ts';
+import { seedsOf } from '../../support/seeds.ts';
 import { type Running, type Site, Sites } from '../../support/store/standby-rig.ts';
 import { Bank, unlessOfFlotilla } from '../../support/store/standby-workload.ts';
 
-const FIRST_SEED = Number(process.env.FLOTILLA_SEED ?? 1);
-const seeds = Array.from({ length: Number(process.env.FLOTILLA_ROUNDS ?? 4) }, (_, at) => FIRST_SEED + at);
+const seeds = seedsOf('standby-seeds');
 const ACTIONS = 10;
 
 afterEach(() => vi.restoreAllMocks());

@@ -1,4 +1,3 @@
-import process from 'node:process';
 import { must, Prng } from '@flotilla/base';
 import {
   closeCluster,
@@ -11,12 +10,12 @@ import {
 import { readModel } from '@flotilla/client/internal/timelines';
 import { afterEach, expect, test, vi } from 'vitest';
 import { chooseFirstPoint } from '../../../packages/cli/src/recovery/standby/first-point.ts';
+import { seedsOf } from '../../support/seeds.ts';
 import { memoryDestination, prune } from '../../support/store/choose-source.ts';
 import { type Site, Sites } from '../../support/store/standby-rig.ts';
 import { Bank } from '../../support/store/standby-workload.ts';
 
-const FIRST_SEED = Number(process.env.FLOTILLA_SEED ?? 1);
-const seeds = Array.from({ length: Number(process.env.FLOTILLA_ROUNDS ?? 4) }, (_, at) => FIRST_SEED + at);
+const seeds = seedsOf('succession-seeds');
 /** In this seed, a group receives a command for a shard that it has never held, and then a merge. */
 const MISROUTED_SEED = 2027010301;
 const SWITCHES = 4;

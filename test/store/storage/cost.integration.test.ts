@@ -12,12 +12,12 @@ import {
 import { expect, test } from 'vitest';
 import { watchPolicyEntry } from '../../../packages/kv/src/entries.ts';
 import { bytes } from '../../../packages/kv/src/testing/rig.ts';
+import { seedsOf } from '../../support/seeds.ts';
 import { KIB, MIB, SHARDS, StoredGroup } from './stored-group.ts';
 
 // Bounds the counted work of the state engine for seeded mixes of sizes and access patterns.
 
-const firstSeed = Number(process.env.FLOTILLA_SEED ?? 1);
-const seeds = Array.from({ length: Number(process.env.FLOTILLA_ROUNDS ?? 4) }, (_, at) => firstSeed + at);
+const seeds = seedsOf('storage-cost');
 const FLUSHES = 40;
 const BLOCK_BYTES = 4 * KIB + 8;
 
@@ -197,7 +197,7 @@ test.each(seeds)('work and space are in proportion to the requests (seed %i)', (
   }
   group.pass(60_000);
   const space = engine.disk.usedBytes / (liveBytes(group) + 64 * KIB);
-  if (process.env.FLOTILLA_ROUNDS !== undefined)
+  if (process.env.FLOTILLA_SIZE !== undefined)
     process.stdout.write(`${JSON.stringify({ seed, merged, written, read, space })}\n`);
   expect(merged, 'bytes merged per byte flushed').toBeLessThan(30);
   expect(written, 'bytes written per byte put').toBeLessThan(30);

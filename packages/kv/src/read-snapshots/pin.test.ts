@@ -16,6 +16,7 @@ import {
   transactionFields,
 } from '@flotilla/wire';
 import { expect, test } from 'vitest';
+import { firstSeed } from '../../../../test/support/seeds.ts';
 import { EXPIRED_MAX } from '../commands/shard-reads.ts';
 import { splitEntry, tierEntry, upgradeEntry } from '../entries.ts';
 import { ShardState } from '../shards/shard.ts';
@@ -26,7 +27,6 @@ import type { ColdHole } from '../tiering/stub.ts';
 import type { Pin } from './pin.ts';
 
 const KEYS = ['o', 'p', 'q', ...Array.from({ length: 30 }, (_, at) => `p${at}`), 'pé', 'p😀'];
-const FIRST_SEED = Number(process.env.FLOTILLA_SEED ?? 1);
 
 type Entry = readonly [key: string, value: string];
 
@@ -192,7 +192,7 @@ function compare(reader: PinReader, copy: readonly Entry[], random: Prng): void 
 
 test('pins read as copies of a map, and leave the stored state as it is without them', () => {
   let coldValues = 0;
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + 3; seed++) {
+  for (let seed = firstSeed; seed < firstSeed + 3; seed++) {
     const random = new Prng(seed);
     const replicas = new Replicas(random);
     const open: { pin: Pin; reader: PinReader; copy: Entry[] }[] = [];

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { EMPTY_BYTES, Prng } from '@flotilla/base';
 import type { Transaction } from 'lmdb';
 import { expect, onTestFinished, test } from 'vitest';
+import { firstSeed } from '../../../../test/support/seeds.ts';
 import { storedRange } from '../legacy/reader/range.ts';
 import { LmdbEnvironment } from '../lmdb/environment.ts';
 import { temporaryDirectory } from '../lmdb/test-harness.ts';
@@ -19,7 +20,7 @@ test.each(['batch', 'transaction'] as const)(
       directory.remove();
     });
     const table = environment.table('records');
-    const random = new Prng(Number(process.env.FLOTILLA_SEED ?? 1));
+    const random = new Prng(firstSeed);
     const zeros = new Uint8Array(40_000);
     const write = (): void => {
       const removalShare = [0, 0.1, 0.5, 1][random.below(4)] ?? 0;

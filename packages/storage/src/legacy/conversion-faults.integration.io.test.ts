@@ -4,11 +4,11 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Prng } from '@flotilla/base';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { firstSeed } from '../../../../test/support/seeds.ts';
 import { contentsOf, filesOf, fill, withDirectory } from '../datadir/test-harness.ts';
 import { type TemporaryDirectory, temporaryDirectory } from '../lmdb/test-harness.ts';
 import { rollBackDirectory } from './roll-back.ts';
 
-const SEED = Number(process.env.FLOTILLA_SEED ?? 1);
 const KILLS = Number(process.env.FLOTILLA_KILLS ?? 5);
 
 type Direction = 'start' | 'rollback';
@@ -84,7 +84,7 @@ test.each(directions)(
     await prepare(direction);
     const steps = Number(spawnSync(process.execPath, childArguments({ direction }), spawnOptions).stdout);
     expect(steps).toBeGreaterThan(20);
-    const random = new Prng(SEED);
+    const random = new Prng(firstSeed);
     let killsWithBothForms = 0;
     for (let round = 0; round < KILLS; round++) {
       await prepare(direction);
@@ -98,7 +98,7 @@ test.each(directions)(
         setTimeout(() => child.kill('SIGKILL'), delayMs);
       });
       await once(child, 'close');
-      const where = `step ${lastStep} of ${steps}, FLOTILLA_SEED=${SEED}`;
+      const where = `step ${lastStep} of ${steps}, FLOTILLA_SEED=${firstSeed}`;
       expect(['', 'kill'], where).toContain(errors);
       if (['data.mdb', 'tables'].every((name) => existsSync(join(path, 'state', name)))) killsWithBothForms++;
       expect(await contentsOf(path), where).toEqual(before);

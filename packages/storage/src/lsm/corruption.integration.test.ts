@@ -1,5 +1,6 @@
 import { CorruptionError, must, Prng } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
+import { firstSeed } from '../../../../test/support/seeds.ts';
 import { bytes, LsmRig, recordsOf, textOf } from './test-harness.ts';
 
 const OWNERS = ['a', 'c', 'e'];
@@ -73,8 +74,8 @@ describe.each<[string, (rig: LsmRig, number: number, offset: number, random: Prn
   ],
 ])('%s', (name, inject) => {
   test('fails reads, gives no wrong answer before or after a merge, and ends with a release', () => {
-    const random = new Prng(Number(process.env.FLOTILLA_SEED ?? 1));
-    const rounds = Number(process.env.FLOTILLA_ROUNDS ?? (name === 'a flipped bit' ? 150 : 20));
+    const random = new Prng(firstSeed);
+    const rounds = name === 'a flipped bit' ? 150 : 20;
     for (let round = 0; round < rounds; round++) {
       const { rig, model } = specimen();
       const numbers = rig.disk.list();

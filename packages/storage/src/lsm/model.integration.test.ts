@@ -1,14 +1,14 @@
 import { Prng } from '@flotilla/base';
 import type { StateSnapshot } from '@flotilla/ports';
 import { expect, test } from 'vitest';
+import { seedsOf } from '../../../../test/support/seeds.ts';
 import { bytes, LsmRig, recordsOf, textOf, tinyTuning } from './test-harness.ts';
 
 // Every operation, with snapshots, merges, disk faults and power failures, against a plain map.
 
 type Model = ReadonlyMap<string, string>;
 
-const firstSeed = Number(process.env.FLOTILLA_SEED ?? 1);
-const seeds = Array.from({ length: Number(process.env.FLOTILLA_ROUNDS ?? 6) }, (_, at) => firstSeed + at);
+const seeds = seedsOf('state-engine');
 /** Holds the number of the transaction, and sorts after all other keys. */
 const COMMIT = '\xff\xff';
 

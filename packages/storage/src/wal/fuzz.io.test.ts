@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import process from 'node:process';
 import { must, Prng, VirtualTime, Xxh64 } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { beforeAll, expect, test } from 'vitest';
+import { firstSeed } from '../../../../test/support/seeds.ts';
 import { temporaryDirectory } from '../lmdb/test-harness.ts';
 import { BLOCK_BYTES, FRAME_HEADER_BYTES, unlessInvalid } from './frame.ts';
 import type { LogGroup } from './log-group.ts';
@@ -13,7 +13,6 @@ import { commit, entriesOf, openLog, replicaOf } from './test-harness.ts';
 
 type Files = Map<number, Uint8Array>;
 
-const SEED = Number(process.env.FLOTILLA_SEED ?? 1);
 const ROUNDS = 600;
 const hasher = new Xxh64();
 /** Under this hasher every checksum matches, so that changed bytes reach the decoders. */
@@ -21,7 +20,7 @@ const blindHasher: Hasher = { hash: () => 0, high: 0, low: 0 };
 
 /** A closed log with truncations, compactions, resets, moved batches and recycled files. */
 async function written(using: Hasher): Promise<Files> {
-  const random = new Prng(SEED);
+  const random = new Prng(firstSeed);
   const directory = temporaryDirectory();
   const path = join(directory.path, 'wal');
   const options = {
@@ -102,7 +101,7 @@ beforeAll(async () => {
 });
 
 function expectNoWrongAnswer(kinds: number): Set<string> {
-  const random = new Prng(SEED).fork(`kinds ${kinds}`);
+  const random = new Prng(firstSeed).fork(`kinds ${kinds}`);
   const expected = new Map(
     recover(intact, hasher).groups.map(({ log }) => [log.text, contentsOf(intact, log)]),
   );
@@ -129,7 +128,7 @@ test('changed bytes, blocks and files are detected or harmless', () => {
 });
 
 test('arbitrary contents under valid checksums give a consistent index or a report', async () => {
-  const random = new Prng(SEED).fork('blind');
+  const random = new Prng(firstSeed).fork('blind');
   const original = await written(blindHasher);
   for (let round = 0; round < ROUNDS; round++) {
     let files = original;

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { firstSeed } from '../../../../test/support/seeds.ts';
 import { type LabStore, MeshLab } from '../../contract/mesh-lab.ts';
 
 /**
@@ -8,7 +9,6 @@ import { type LabStore, MeshLab } from '../../contract/mesh-lab.ts';
 
 const SEEDS = 60;
 const STORES = ['s1', 's2', 's3', 's4'];
-const START = Number(process.env.FLOTILLA_SEED ?? 1);
 
 class FaultScenario {
   readonly lab: MeshLab;
@@ -88,7 +88,7 @@ class FaultScenario {
   }
 }
 
-for (let seed = START; seed < START + SEEDS; seed++) {
+for (let seed = firstSeed; seed < firstSeed + SEEDS; seed++) {
   test(`every outage heals (FLOTILLA_SEED=${seed})`, () => {
     const scenario = new FaultScenario(seed);
     for (let count = 0; count < 40; count++) scenario.step();

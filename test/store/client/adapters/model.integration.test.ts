@@ -1,5 +1,6 @@
 import { FlotillaLevel } from '@flotilla/client/level';
 import { describe, expect, test } from 'vitest';
+import { firstSeed as seed } from '../../../support/seeds.ts';
 import {
   adapters,
   type Change,
@@ -12,7 +13,6 @@ import {
   withScene,
 } from './fixture.ts';
 
-const seed = Number(process.env.FLOTILLA_SEED ?? 1);
 const subjects: typeof adapters = [
   ...adapters,
   ['level without atomic batches', (db) => openLevel(db, false)],

@@ -1,15 +1,11 @@
-import process from 'node:process';
 import type { Prng } from '@flotilla/base';
 import { type Db, type Job, JobError, type QueueWorker } from '@flotilla/client';
 import { beforeAll, expect, test } from 'vitest';
 import { planStorm, stormKinds } from '../../../../packages/testkit/src/user/storm.ts';
+import { seedsOf } from '../../../support/seeds.ts';
 import { codeOf, keysOf, PREFIX, Scene, sleepIn } from './fixture.ts';
 import { type ClientStarter, loadReleasedClient } from './released-client.ts';
 import { playSchedules } from './seeded-schedules.ts';
-
-// FLOTILLA_SEED sets the first seed, and FLOTILLA_ROUNDS the number of seeds.
-const FIRST_SEED = Number(process.env.FLOTILLA_SEED ?? 1);
-const ROUNDS = Number(process.env.FLOTILLA_ROUNDS ?? 8);
 
 const RELEASE = '0.7.0';
 const FAULTS_MS = 4_000;
@@ -277,7 +273,7 @@ class Run {
 /** An attempt fails after its worker was frozen, and is repeated. */
 const STALL_SEED = 2027011187;
 
-test.each([...Array.from({ length: ROUNDS }, (_, at) => FIRST_SEED + at), STALL_SEED])(
+test.each([...seedsOf('queue-seeds'), STALL_SEED])(
   'every committed job ends with one effect or one failure record (seed %i)',
   (seed) => {
     const isRange = seed % 2 === 0;

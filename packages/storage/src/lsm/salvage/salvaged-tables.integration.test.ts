@@ -1,5 +1,6 @@
 import { must, Prng, Scratch } from '@flotilla/base';
 import { expect, test } from 'vitest';
+import { firstSeed } from '../../../../../test/support/seeds.ts';
 import { filterHash, mayContain } from '../table/bloom-filter.ts';
 import { EntryCursor } from '../table/entries.ts';
 import { TableReaders } from '../table/table-reader.ts';
@@ -9,7 +10,7 @@ import { SalvagedTables } from './salvaged-tables.ts';
 
 const limits = { indexCacheBytes: 1 << 20, blockCacheBytes: 0, openFilesMax: 4 };
 const KEYS = Array.from({ length: 120 }, (_, at) => `a${100 + at}`);
-const SEEDS = Array.from({ length: 60 }, (_, at) => at + Number(process.env.FLOTILLA_SEED ?? 1));
+const SEEDS = Array.from({ length: 60 }, (_, at) => at + firstSeed);
 
 /** Three runs of puts and deletes. `runs` has their entries, newest first. */
 function specimen(seed: number, valueBytesMax = 40) {

@@ -1,5 +1,6 @@
 import { CorruptionError, Prng, VirtualTime } from '@flotilla/base';
 import { expect, test } from 'vitest';
+import { firstSeed } from '../../../../../test/support/seeds.ts';
 import { runJob } from '../jobs/jobs.ts';
 import { ALL_KEYS } from '../keys.ts';
 import { MemoryDisk } from '../memory-disk.ts';
@@ -136,9 +137,9 @@ test.each([1, 2] as const)(
     ).toBe(original.length);
 
     const version = [{ id: 1, slices: slicesOf(table) }];
-    const random = new Prng(Number(process.env.FLOTILLA_SEED ?? 1));
+    const random = new Prng(firstSeed);
     let refused = 0;
-    for (let round = 0; round < Number(process.env.FLOTILLA_ROUNDS ?? 1_500); round++) {
+    for (let round = 0; round < 1_500; round++) {
       contents.set(original);
       const [offset, length] = blocks[random.below(blocks.length)] as [number, number];
       for (let left = 1 + random.below(3); left > 0; left--)
