@@ -63,7 +63,7 @@ export const folders: Readonly<Record<string, LayerRow>> = {
 
 /** Folders that other code may import only through the listed files. Tests may import any file. */
 export const folderEntries: Readonly<Record<string, readonly string[]>> = {
-  'storage/src/legacy': ['convert.ts', 'roll-back.ts', 'read-offline.ts'],
+  'storage/src/legacy': ['convert.ts', 'read-offline.ts'],
 };
 
 /** Folders that only the listed files of their package may import. Tests may import any file. */

@@ -15,7 +15,6 @@ export { openStoppedLogs, openStoppedState } from './datadir/stopped-directory.t
 export { syncDirectory } from './datadir/sync-directory.ts';
 export * from './deprecated.ts';
 export { LmdbReader } from './legacy/read-offline.ts';
-export { rollBackDirectory, rollbackVersion } from './legacy/roll-back.ts';
 export type { StorageTuning } from './limits.ts';
 export { keyBytesMax, storageTuning } from './limits.ts';
 /** @public It replaces a deprecated name. */

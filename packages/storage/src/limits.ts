@@ -61,7 +61,7 @@ export const storageTuning: StorageTuning = {
   diskSampleMs: 200,
 };
 
-/** A rollback needs keys that LMDB takes, of up to 1,978 bytes. A user key of 1 KiB and its prefix stay well below. */
+/** A user key of 1 KiB and its prefix stay well below this limit. */
 export const keyBytesMax = 1_900;
 
 /**

@@ -10,7 +10,7 @@ export type StoreName = 'log' | 'state';
 /** Progress markers that the workload writes between its disk operations. */
 export type Note =
   | { readonly kind: 'established' }
-  /** Precedes and follows the conversion of the log and the state to LMDB and back. */
+  /** Precedes and follows the conversion of the log and the state from LMDB. */
   | { readonly kind: 'conversion' }
   /** Precedes the commit. Lists only the changed parts, with '' for an empty one. */
   | { readonly kind: 'begun'; readonly store: StoreName; readonly number: number; readonly parts: Parts }

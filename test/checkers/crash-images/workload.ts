@@ -2,13 +2,9 @@ import { openSync } from 'node:fs';
 import process from 'node:process';
 import { must, Prng } from '@flotilla/base';
 import type { Timers } from '@flotilla/ports';
-import {
-  type DataDirectory,
-  openDataDirectory,
-  rollBackDirectory,
-  STORAGE_FORMAT_VERSION,
-} from '@flotilla/storage';
+import { type DataDirectory, openDataDirectory, STORAGE_FORMAT_VERSION } from '@flotilla/storage';
 import { NodeTimers } from '@flotilla/transport';
+import { rewriteAsLmdb } from '../../../packages/storage/src/testing/lmdb/directory.ts';
 import { PART_BYTES } from './guarantees.ts';
 import { MirroredStores } from './mirrored-stores.ts';
 import { Replica } from './replica.ts';
@@ -79,7 +75,7 @@ async function runStore(count: number, isConverting = false): Promise<void> {
   const open: Promise<void>[] = [];
   const others: Promise<void>[] = [];
   for (let turn = 0; turn < count; turn++) {
-    // The rollback is over, so the rest of the run can write tables of the newest format beside the older ones.
+    // The rest of the run writes tables of the newest format beside the older ones.
     if (isConverting && turn === 5) await directory.raiseFormat(STORAGE_FORMAT_VERSION);
     open.push(commitLog());
     if (random.chance(0.3)) others.push(commitState());
@@ -106,7 +102,7 @@ function closing(snapshot: { close(): void } | undefined): () => void {
 
 await runStore(Number(turns) / 3);
 await runStore(Number(turns) / 3);
+await rewriteAsLmdb(path as string);
 stores.note({ kind: 'conversion' });
-await rollBackDirectory(path as string);
 await runStore(Number(turns) / 3, true);
 clock.stop();

@@ -51,7 +51,6 @@ const reads: Uses = {
   'inspect dir': ['inspect log PATH --in-place', 'inspect state PATH --in-place'],
   'recover dirs': ['recover PATH --plan', 'recover PATH --report'],
   'recover --reports': ['recover WORK/stopped --plan --reports PATH'],
-  'upgrade dir': ['upgrade rollback PATH'],
   'evidence id-or-file': ['evidence verify PATH'],
   'advise --bench': ['advise --data 1GB --writes 10 --bench PATH'],
   'bench --compare': ['bench --compare PATH,PATH'],
@@ -205,10 +204,7 @@ test('without write access, commands that read work, and the others say why they
     'dump --from-backup WORK/backups',
     'restore WORK/backups --prefix k --plan',
   ];
-  const writers = ['stopped', 'old'].flatMap((data) => [
-    `store --id s1 --listen 127.0.0.1:0 --data WORK/${data}`,
-    `upgrade rollback WORK/${data}`,
-  ]);
+  const writers = ['stopped', 'old'].map((data) => `store --id s1 --listen 127.0.0.1:0 --data WORK/${data}`);
   const check = async (text: RegExp, mounts?: string): Promise<void> => {
     const results = await runConfined(
       [...lines, ...writers].map((line) => argsOf(line, '')),

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { must } from '@flotilla/base';
 import { connect } from '@flotilla/client';
 import { reachesLog } from '@flotilla/host';
-import { rollBackDirectory } from '@flotilla/storage';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { MetaEncoder, metaKey } from '../../../packages/host/src/replica/layout.ts';
 import { initialMembership } from '../../../packages/host/src/replica/membership.ts';
@@ -66,10 +65,7 @@ test.each([
   writeFileSync(catalog, older);
   expect(tables()).toHaveLength(2);
   if (compactTo === 1) await withDirectory(path, () => {}, { reachesLog });
-  else {
-    await expect(start()).rejects.toThrow('the state of group 1.1 is older than its log');
-    await expect(rollBackDirectory(path, undefined, reachesLog)).rejects.toThrow('older than its log');
-  }
+  else await expect(start()).rejects.toThrow('the state of group 1.1 is older than its log');
   expect(tables()).toHaveLength(compactTo);
 });
 

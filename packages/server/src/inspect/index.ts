@@ -1,8 +1,7 @@
 /** Reports on the data directory of a stopped store. Each package decodes its own formats. */
 
-export { reachesLog } from '@flotilla/host';
 export type { StoppedLogs, StoppedState, StoppedStore, StoredLog } from '@flotilla/storage';
-export { openStoppedLogs, openStoppedState, rollBackDirectory, rollbackVersion } from '@flotilla/storage';
+export { openStoppedLogs, openStoppedState } from '@flotilla/storage';
 export type { EntryReport } from './entry-report.ts';
 export { entryReports } from './entry-report.ts';
 export type { LogReport } from './log-report.ts';

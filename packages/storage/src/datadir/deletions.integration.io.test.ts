@@ -10,12 +10,10 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { rollBackDirectory } from '../legacy/roll-back.ts';
 import { type TemporaryDirectory, temporaryDirectory } from '../lmdb/test-harness.ts';
 import { breakFileBlocks, repairDisk } from '../testing/bad-blocks.ts';
+import { rewriteAsLmdb } from '../testing/lmdb/directory.ts';
 import { BLOCK_BYTES } from '../wal/frame.ts';
-import { segmentPath } from '../wal/segment.ts';
-import { allEntries, commit, entriesOf, storedBatch } from '../wal/test-harness.ts';
 import { contentsOf, filesOf, fill, keyOf, withDirectory } from './test-harness.ts';
 
 const CATALOG = 'state/tables/data.mdb';
@@ -47,7 +45,6 @@ function writeAndMerge(directory: string, value: Uint8Array): Promise<void> {
 async function expectRefusal(problem: string): Promise<void> {
   const before = filesOf(path);
   await expect(start()).rejects.toMatchObject({ problem });
-  await expect(rollBackDirectory(path)).rejects.toThrow();
   expect(filesOf(path)).toEqual(before);
 }
 
@@ -90,12 +87,10 @@ test.each([
   ['state', 'before'],
 ])('a missing mount at %s %s the conversion loses nothing', async (name, when) => {
   const before = await contentsOf(path);
-  if (when === 'before') await rollBackDirectory(path);
+  if (when === 'before') await rewriteAsLmdb(path);
   renameSync(join(path, name), elsewhere);
   mkdirSync(join(path, name));
   await expect(start()).rejects.toMatchObject({ problem: 'sentinel-missing' });
-  if (when === 'after')
-    await expect(rollBackDirectory(path)).rejects.toMatchObject({ problem: 'sentinel-missing' });
   renameSync(elsewhere, join(path, name));
   await start();
   expect(await contentsOf(path)).toEqual(before);
@@ -114,32 +109,11 @@ test('a read error ends the conversion of the state, and the next one is complet
   const value = new Uint8Array(8 * BLOCK_BYTES).fill(0xab);
   await writeAndMerge(path, value);
   const before = await contentsOf(path);
-  await rollBackDirectory(path);
+  await rewriteAsLmdb(path);
   const file = join(path, 'state/data.mdb');
   breakFileBlocks(file, Math.floor(readFileSync(file).indexOf(value) / BLOCK_BYTES) + 2);
   await expect(start()).rejects.toThrow(/could not be converted.*The data is unchanged. Check the disk/);
   repairDisk();
   await start();
   expect(await contentsOf(path)).toEqual(before);
-});
-
-test('a read error ends the rollback of the state', async () => {
-  await writeAndMerge(path, Uint8Array.of(1));
-  const before = filesOf(path);
-  breakFileBlocks(join(path, Object.keys(before).find((name) => name.endsWith('.table')) ?? ''), 0);
-  await expect(rollBackDirectory(path)).rejects.toMatchObject({ problem: 'not-converted' });
-  repairDisk();
-  expect(filesOf(path)).toEqual(before);
-});
-
-test('a read error ends the rollback of the log, and the next one is complete', async () => {
-  const group = { gid: 1, incarnation: 1 };
-  const entries = entriesOf(10, 10, 1, 4 * BLOCK_BYTES);
-  await withDirectory(path, ({ logStore }) => commit(logStore, { group, entries }));
-  const { segment, offset } = storedBatch(join(path, 'wal'), group, -1);
-  breakFileBlocks(segmentPath(join(path, 'wal'), segment), Math.floor(offset / BLOCK_BYTES) + 2);
-  await expect(rollBackDirectory(path)).rejects.toThrow(/could not be converted.*Check the disk/);
-  repairDisk();
-  await rollBackDirectory(path);
-  expect(await withDirectory(path, ({ logStore }) => allEntries(logStore, group).slice(9))).toEqual(entries);
 });

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { statfsSync, statSync, truncateSync } from 'node:fs';
-import { appendFile, rm } from 'node:fs/promises';
+import { appendFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { reserveLimits, storageTuning } from '../limits.ts';
 import type { TableSpace } from '../lsm/ports.ts';
@@ -149,10 +149,6 @@ export class DiskReserve extends SampledDiskSpace implements SpaceRetry, TableSp
 export function makeRoomToStart(directory: string): void {
   const missing = reserveLimits.startBytes - availableBytesOf(statfsSync(directory));
   if (missing > 0) shorten(join(directory, FILE_NAME), missing, 0);
-}
-
-export async function removeReserve(directory: string): Promise<void> {
-  await rm(join(directory, FILE_NAME), { force: true });
 }
 
 /** Returns the bytes that were cut off. */

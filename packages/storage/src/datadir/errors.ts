@@ -87,7 +87,6 @@ export async function notConverted(
 function conversionAdvice(part: string, cause: unknown): string {
   if (isReadError(cause)) return READ_ERROR_ADVICE;
   return cause instanceof CorruptionError
-    ? 'Start the version that last ran on this directory; version 0.1.0 first needs flotilla upgrade rollback. Run ' +
-        `flotilla verify, wait until the corrupt replicas are rebuilt, and try again. ${REBUILD_ADVICE}`
+    ? REBUILD_ADVICE
     : `Make sure that the disk works and has space for a second copy of the ${part}, and try again`;
 }

@@ -15,7 +15,7 @@ export const INITIAL_STORAGE_FORMAT = 1;
 /** The oldest format whose binaries read a segmented log. */
 const SEGMENTED_LOG_FORMAT = 2;
 /** The oldest format whose binaries read a state of sorted tables. */
-export const TABLES_FORMAT = 3;
+const TABLES_FORMAT = 3;
 
 export interface StoreIdentity {
   readonly clusterId: string;

@@ -2,6 +2,7 @@ import type { Hasher, LogReader, SalvagedState, StateStore, Timers } from '@flot
 import { withLmdbLogs, withLmdbState } from '../legacy/read-offline.ts';
 import { StoppedTables } from '../lsm/disk/stopped-tables.ts';
 import { readOnlyStore } from '../memtable/read-only-store.ts';
+import type { Stored } from '../memtable/table-stack.ts';
 import type { StoredLog } from '../stored-log.ts';
 import { StoredLogReader } from '../stored-log-reader.ts';
 import { storedLogs } from '../wal/stored-logs.ts';
@@ -14,7 +15,7 @@ import {
   type StoreIdentity,
 } from './identity.ts';
 import { readOwnLog, refuseUsedLog, segmentedLogPath } from './log-directory.ts';
-import { checkState, type StoredState, withStoredTables } from './state-directory.ts';
+import { checkState, withStoredTables } from './state-directory.ts';
 
 export interface DirectoryContents {
   readonly identity: StoreIdentity;
@@ -79,11 +80,11 @@ async function withStoredState<T>(
   path: string,
   file: IdentityFile,
   hasher: Hasher,
-  use: (stored: StoredState) => Promise<T>,
+  use: (stored: Stored) => Promise<T>,
 ): Promise<T> {
   if (file.state !== 'established') {
     await checkState(path, ifInitialized(file));
-    return use({ get: () => undefined, walk: () => {}, recordCount: 0 });
+    return use({ get: () => undefined, walk: () => {} });
   }
   return file.hasLmdbState === true
     ? withLmdbState(path, file, hasher, use)

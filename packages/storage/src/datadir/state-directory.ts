@@ -21,8 +21,6 @@ import { refuseTables } from './unnamed-tables.ts';
 
 /** Checks, creates and opens the sorted tables of a locked data directory. */
 
-export type StoredState = Stored & { readonly recordCount: number };
-
 /** Throws `DataDirectoryError` unless the state exists where it must, belongs to the identity and can be opened. */
 export async function checkState(path: string, file: IdentityFile | undefined): Promise<void> {
   if (file?.state === 'established') {
@@ -51,7 +49,7 @@ export async function openState(
 export function withStoredTables<T>(
   path: string,
   file: IdentityFile,
-  use: (stored: StoredState) => Promise<T>,
+  use: (stored: Stored) => Promise<T>,
 ): Promise<T> {
   return withPages(path, TABLES, file, async (pages) => {
     checkTablesReadable(path);

@@ -2,7 +2,6 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { rollBackDirectory } from '../legacy/roll-back.ts';
 import {
   changeValues,
   flipped,
@@ -11,6 +10,7 @@ import {
   temporaryDirectory,
 } from '../lmdb/test-harness.ts';
 import type { StoredEntryBatch } from '../stored-log.ts';
+import { rewriteAsLmdb } from '../testing/lmdb/directory.ts';
 import { changeSegment, flipBit, storedBatch } from '../wal/test-harness.ts';
 import { type DataDirectory, openDataDirectory } from './data-directory.ts';
 import { DataDirectoryError } from './errors.ts';
@@ -175,7 +175,7 @@ describe('inspection of a corrupt directory shows', () => {
   });
 
   test('the values next to a corrupt one in an LMDB state', async () => {
-    await rollBackDirectory(directory.path);
+    await rewriteAsLmdb(directory.path);
     await changeValues(join(directory.path, 'state'), 'records', (value, at) =>
       at === 7 ? flipped(value, 8 * 60) : value,
     );
@@ -197,14 +197,14 @@ describe('inspection of a corrupt directory shows', () => {
   });
 
   test('a truncation of an LMDB state before any record is read', async () => {
-    await rollBackDirectory(directory.path);
+    await rewriteAsLmdb(directory.path);
     truncateSync(join(directory.path, 'state', 'data.mdb'), 20 * 4096);
     const { damage } = await inspect(openStoppedState, (stopped) => stopped);
     expect(damage).toEqual([expect.stringMatching(/data\.mdb is truncated: it has 81920 bytes/)]);
   });
 
   test('that a corrupt page of an LMDB state hides values', async () => {
-    await rollBackDirectory(directory.path);
+    await rewriteAsLmdb(directory.path);
     const path = join(directory.path, 'state', 'data.mdb');
     const bytes = readFileSync(path);
     // The leaf with that key, wherever LMDB has put it.

@@ -15,7 +15,7 @@ import { DataDirectoryError } from './errors.ts';
 import { pathExists } from './path-exists.ts';
 import { noIdentity, openOrExplain, TABLES } from './sentinel.ts';
 
-/** A start and a rollback delete the tables that the catalog does not name. These checks prove that none is needed. */
+/** A start deletes the tables that the catalog does not name. These checks prove that none is needed. */
 
 /** Whether a replica's state includes all entries that its log has dropped. */
 export type ReachesLog = (state: Pick<StateView, 'get'>, replica: ReplicaRecord) => boolean;

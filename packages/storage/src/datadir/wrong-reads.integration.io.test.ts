@@ -166,7 +166,7 @@ describe('if the page cache holds zeros', () => {
     fs.closeSync(file.fd);
   });
 
-  test('a rollback or a recovery finds no corrupt batch', () => {
+  test('a recovery finds no corrupt batch', () => {
     interceptReads((bytes) => isCached(bytes) && bytes.fill(0));
     const batches = readStoredLogs(wal).flatMap((stored) => [...stored.runs()]);
     expect(batches.flatMap(({ entries }) => entries)).toEqual(entriesOf(1, 13));

@@ -7,11 +7,9 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { firstSeed } from '../../../../test/support/seeds.ts';
 import { contentsOf, filesOf, fill, withDirectory } from '../datadir/test-harness.ts';
 import { type TemporaryDirectory, temporaryDirectory } from '../lmdb/test-harness.ts';
-import { rollBackDirectory } from './roll-back.ts';
+import { rewriteAsLmdb } from '../testing/lmdb/directory.ts';
 
 const KILLS = Number(process.env.FLOTILLA_KILLS ?? 5);
-
-type Direction = 'start' | 'rollback';
 
 /**
  * Converts a directory, and prints the number of its steps: the asynchronous file operations and turns of the event loop.
@@ -20,10 +18,9 @@ type Direction = 'start' | 'rollback';
 const CHILD = `
   import { createHook } from 'node:async_hooks';
   import { writeSync } from 'node:fs';
-  import { rollBackDirectory } from './roll-back.ts';
   import { withDirectory } from '../datadir/test-harness.ts';
 
-  const { path, direction, lastStep, killer } = JSON.parse(process.argv[1]);
+  const { path, lastStep, killer } = JSON.parse(process.argv[1]);
   let steps = 0;
   const init = (_id, type) => {
     if ((type !== 'FSREQPROMISE' && type !== 'FSREQCALLBACK' && type !== 'Immediate') || ++steps !== lastStep) return;
@@ -31,7 +28,7 @@ const CHILD = `
     writeSync(2, 'kill');
   };
   createHook({ init }).enable();
-  await (direction === 'start' ? withDirectory(path, () => {}) : rollBackDirectory(path));
+  await withDirectory(path, () => {});
   writeSync(1, String(steps));
 `;
 
@@ -43,7 +40,7 @@ beforeEach(() => {
 });
 afterEach(() => temporary.remove());
 
-function childArguments(options: { direction: Direction; lastStep?: number; killer?: string }): string[] {
+function childArguments(options: { lastStep?: number; killer?: string } = {}): string[] {
   return [
     '--conditions=flotilla-source',
     '--input-type=module',
@@ -53,21 +50,15 @@ function childArguments(options: { direction: Direction; lastStep?: number; kill
   ];
 }
 
-/** Leaves the directory in the form that the direction converts. */
-async function prepare(direction: Direction): Promise<void> {
-  await (direction === 'start' ? rollBackDirectory(path) : withDirectory(path, () => {}));
-}
-
 const spawnOptions = { cwd: import.meta.dirname, encoding: 'utf8' } as const;
-const directions = ['start', 'rollback'] as const;
 
-test.each(directions)('a %s that runs out of space changes no file', async (direction) => {
+test('a conversion that runs out of space changes no file', async () => {
   await fill(path, 2, 200);
-  await prepare(direction);
+  await rewriteAsLmdb(path);
   const before = filesOf(path);
   // Writes beyond 1 MiB of a file fail.
   const limited = ['-c', 'ulimit -f 1024; exec "$@"', 'limited', process.execPath];
-  const { status, stderr } = spawnSync('bash', [...limited, ...childArguments({ direction })], spawnOptions);
+  const { status, stderr } = spawnSync('bash', [...limited, ...childArguments()], spawnOptions);
   expect(status, stderr).toBe(1);
   expect(stderr).toMatch(
     /could not be converted: .*The data is unchanged.*space for a second copy of the state/,
@@ -75,22 +66,22 @@ test.each(directions)('a %s that runs out of space changes no file', async (dire
   expect(filesOf(path)).toEqual(before);
 });
 
-test.each(directions)(
-  'kill -9 during a %s leaves the whole directory, and the next attempt succeeds',
-  async (direction) => {
-    // Format 1 converts the log too. The state takes several commits in each direction.
+test(
+  'kill -9 during a conversion leaves the whole directory, and the next attempt succeeds',
+  async () => {
+    // Format 1 converts the log too. The state takes several commits.
     await fill(path, 1, 1_400);
     const before = await contentsOf(path);
-    await prepare(direction);
-    const steps = Number(spawnSync(process.execPath, childArguments({ direction }), spawnOptions).stdout);
+    await rewriteAsLmdb(path);
+    const steps = Number(spawnSync(process.execPath, childArguments(), spawnOptions).stdout);
     expect(steps).toBeGreaterThan(20);
     const random = new Prng(firstSeed);
     let killsWithBothForms = 0;
     for (let round = 0; round < KILLS; round++) {
-      await prepare(direction);
+      await rewriteAsLmdb(path);
       const lastStep = 1 + Math.floor((round * steps + random.below(steps)) / KILLS);
       const killer = random.chance(0.5) ? 'self' : 'parent';
-      const child = spawn(process.execPath, childArguments({ direction, lastStep, killer }), spawnOptions);
+      const child = spawn(process.execPath, childArguments({ lastStep, killer }), spawnOptions);
       const delayMs = random.below(30);
       let errors = '';
       child.stderr.on('data', (data) => {
@@ -102,8 +93,7 @@ test.each(directions)(
       expect(['', 'kill'], where).toContain(errors);
       if (['data.mdb', 'tables'].every((name) => existsSync(join(path, 'state', name)))) killsWithBothForms++;
       expect(await contentsOf(path), where).toEqual(before);
-      // The operator either tries again or goes back.
-      await prepare(random.chance(0.5) ? 'start' : 'rollback');
+      await withDirectory(path, () => {});
       expect(await contentsOf(path), where).toEqual(before);
     }
     expect(killsWithBothForms).toBeGreaterThan(0);

@@ -1,7 +1,6 @@
 import {
   cpSync,
   existsSync,
-  mkdirSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -15,7 +14,6 @@ import { CorruptionError, must, Xxh64 } from '@flotilla/base';
 import type { LogReader } from '@flotilla/ports';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type DataDirectory, openDataDirectory } from '../datadir/data-directory.ts';
-import { STORAGE_FORMAT_VERSION } from '../datadir/identity.ts';
 import { readDataDirectory } from '../datadir/read-directory.ts';
 import { openStoppedLogs } from '../datadir/stopped-directory.ts';
 import { LmdbEnvironment } from '../lmdb/environment.ts';
@@ -26,16 +24,18 @@ import {
   type TemporaryDirectory,
   temporaryDirectory,
 } from '../lmdb/test-harness.ts';
+import { rewriteAsLmdb } from '../testing/lmdb/directory.ts';
 import { LogWriter } from '../wal/log-writer.ts';
 import { allEntries, commit, entriesOf, flipBit, replicaOf, storedBatch } from '../wal/test-harness.ts';
 import { GROUP_KEY_BYTES } from './log/format.ts';
-import { rollBackDirectory, rollbackVersion } from './roll-back.ts';
 
 const group = { gid: 3, incarnation: 9 };
 const other = { gid: 4, incarnation: 9 };
 const removed = { gid: 5, incarnation: 1 };
 /** Offset from the third byte of a group's key to the kind byte of its value. */
 const KEY_TO_KIND = 19;
+/** Offset of the group's ID in a value. */
+const GID_AT = 10;
 
 let temporary: TemporaryDirectory;
 let path: string;
@@ -91,7 +91,7 @@ function contents(): Promise<unknown> {
   }));
 }
 
-test('a rollback and a new conversion preserve all logs, the identity and the commit count', async () => {
+test('a conversion preserves all logs, the identity and the commit count', async () => {
   await fill();
   await withDirectory(({ logStore }) =>
     commit(
@@ -101,29 +101,24 @@ test('a rollback and a new conversion preserve all logs, the identity and the co
     ),
   );
   const before = await contents();
-  // A format 1 binary refuses any higher number.
-  expect(identityFile()).toMatchObject({ formatVersion: 3, activeFormat: 1 });
-  expect(await rollBackDirectory(path)).toBe(true);
+  await rewriteAsLmdb(path);
   expect(identityFile().formatVersion).toBe(1);
   expect(logFolders()).toEqual(['log']);
-  expect(await rollBackDirectory(path)).toBe(false);
   expect(isDeepStrictEqual(await contents(), before)).toBe(true);
+  // A format 1 binary refuses any higher number.
   expect(identityFile()).toMatchObject({ formatVersion: 3, activeFormat: 1 });
   expect(logFolders()).toEqual(['wal']);
 });
 
-test('a log folder that links to another disk is converted, and used again by a rollback', async () => {
+test('a log folder that links to another disk is converted', async () => {
   await fill();
   const before = await contents();
-  await rollBackDirectory(path);
+  await rewriteAsLmdb(path);
   const elsewhere = join(temporary.path, 'elsewhere');
   renameSync(join(path, 'log'), elsewhere);
   symlinkSync(elsewhere, join(path, 'log'));
   expect(await contents()).toEqual(before);
   expect(readdirSync(elsewhere)).toEqual([]);
-  await rollBackDirectory(path);
-  expect(readdirSync(elsewhere)).toContain('data.mdb');
-  expect(await contents()).toEqual(before);
 });
 
 test.each(['wal', 'log'])(
@@ -133,14 +128,19 @@ test.each(['wal', 'log'])(
     await withDirectory(({ logStore }) =>
       commit(logStore, { group, compactTo: 2, entries: entriesOf(7, 12, 3) }),
     );
-    flipBit(join(path, 'wal'), storedBatch(join(path, 'wal'), other, 1));
+    if (folder === 'wal') flipBit(join(path, 'wal'), storedBatch(join(path, 'wal'), other, 1));
+    else {
+      await rewriteAsLmdb(path);
+      const flip = (value: Uint8Array): Uint8Array =>
+        value[GID_AT] === other.gid ? flipped(value, 8 * 70) : value;
+      await changeValues(join(path, 'log'), 'runs', flip);
+    }
     const view = ({ logStore }: { readonly logStore: LogReader }): unknown => {
       expect(() => logStore.span(other)).toThrow(CorruptionError);
       const terms = [13, 12, 7, 6, 3, 2, 1].map((index) => logStore.term(group, index));
       const states = [group, removed].map((name) => [logStore.hardState(name), logStore.span(name)]);
       return [logStore.replicas(), logStore.damaged(), states, terms, allEntries(logStore, group)];
     };
-    if (folder === 'log') await rollBackDirectory(path);
     const read = await readDataDirectory(path, { timers: realTimers, hasher: new Xxh64() }, view);
     expect(logFolders()).toEqual([folder]);
     expect(read).toEqual(await withDirectory(view));
@@ -154,7 +154,7 @@ describe('after a crash', () => {
     await fill();
     before = await contents();
     cpSync(join(path, 'wal'), saved('wal'), { recursive: true });
-    await rollBackDirectory(path);
+    await rewriteAsLmdb(path);
     cpSync(join(path, 'log'), saved('log'), { recursive: true });
   });
 
@@ -172,14 +172,6 @@ describe('after a crash', () => {
     expect(logFolders()).toEqual(['wal']);
   });
 
-  test('an incomplete LMDB log does not affect the next rollback', async () => {
-    await contents();
-    mkdirSync(join(path, 'log'));
-    writeFileSync(join(path, 'log', 'data.mdb'), 'partial');
-    await rollBackDirectory(path);
-    expect(await contents()).toEqual(before);
-  });
-
   test('or a failed write, the LMDB log still counts', async () => {
     vi.spyOn(LogWriter.prototype, 'submit').mockImplementationOnce((work) => work.done(new Error('ENOSPC')));
     await expect(open()).rejects.toThrow(/could not be converted: Error: ENOSPC\. The data is unchanged/);
@@ -190,7 +182,7 @@ describe('after a crash', () => {
 
 test('an identity file from before the conversion is refused, and the segmented log is kept', async () => {
   await fill();
-  await rollBackDirectory(path);
+  await rewriteAsLmdb(path);
   const former = readFileSync(join(path, 'identity.json'));
   await contents();
   writeFileSync(join(path, 'identity.json'), former);
@@ -200,63 +192,18 @@ test('an identity file from before the conversion is refused, and the segmented 
 
 test('a used LMDB log without an identity is refused and kept', async () => {
   await fill();
-  await rollBackDirectory(path);
+  await rewriteAsLmdb(path);
   for (const name of ['identity.json', 'state']) rmSync(join(path, name), { recursive: true });
   await expect(open()).rejects.toMatchObject({ problem: 'identity-missing' });
   expect(logFolders()).toEqual(['log']);
 });
 
-test('an uninitialized directory can be rolled back and keeps its incarnation', async () => {
+test('an uninitialized directory of format 1 keeps its incarnation', async () => {
   const incarnation = await withDirectory((directory) => directory.incarnation);
-  expect(await rollBackDirectory(path)).toBe(true);
+  await rewriteAsLmdb(path);
   expect([identityFile().formatVersion, logFolders()]).toEqual([1, []]);
   expect(await withDirectory((directory) => directory.incarnation)).toBe(incarnation);
 });
-
-test('a rollback refuses a folder without a store, and a running store', async () => {
-  await expect(rollBackDirectory(temporary.path)).rejects.toMatchObject({ problem: 'no-store' });
-  expect(readdirSync(temporary.path)).toEqual([]);
-  await fill();
-  await withDirectory(() => expect(rollBackDirectory(path)).rejects.toMatchObject({ problem: 'in-use' }));
-  expect(logFolders()).toEqual(['wal']);
-});
-
-test('a rollback names the oldest version that opens the directory, and keeps the log at format 2', async () => {
-  await fill();
-  expect(await rollbackVersion(path)).toBe('0.1.0');
-  await withDirectory(async (directory) => {
-    await directory.raiseFormat(2);
-    await expect(rollBackDirectory(path)).rejects.toMatchObject({ problem: 'in-use' });
-  });
-  expect([await rollBackDirectory(path), await rollbackVersion(path)]).toEqual([true, '0.2.0']);
-  expect(identityFile()).toMatchObject({ formatVersion: 2, activeFormat: 2 });
-  expect(logFolders()).toEqual(['wal']);
-});
-
-test.each([
-  [3, '0.3.0'],
-  [4, '0.4.0'],
-  [5, '0.6.0'],
-  [6, '0.7.0'],
-  [STORAGE_FORMAT_VERSION, '0.8.0'],
-])(
-  'a rollback at format %i keeps the tables and the log, which version %s reads',
-  async (format, version) => {
-    await fill();
-    await withDirectory(async (directory) => {
-      await directory.raiseFormat(format);
-      await expect(rollBackDirectory(path)).rejects.toMatchObject({ problem: 'in-use' });
-    });
-    const files = readdirSync(path, { recursive: true });
-    expect([await rollBackDirectory(path), await rollbackVersion(path)]).toEqual([false, version]);
-    expect(identityFile()).toMatchObject({
-      formatVersion: format,
-      activeFormat: format,
-      stateLayout: 'tables',
-    });
-    expect(readdirSync(path, { recursive: true })).toEqual(files);
-  },
-);
 
 async function expectOnlyGroupCorrupt(): Promise<void> {
   // The second open finds only what the conversion has recorded.
@@ -269,19 +216,12 @@ async function expectOnlyGroupCorrupt(): Promise<void> {
   await withDirectory(({ logStore }) => expect(logStore.damaged()).toEqual([]));
 }
 
-test('a corrupt group stays corrupt through a rollback', async () => {
-  await fill();
-  flipBit(join(path, 'wal'), storedBatch(join(path, 'wal'), group, 1));
-  await rollBackDirectory(path);
-  await expectOnlyGroupCorrupt();
-});
-
 describe('corruption in the LMDB log', () => {
   const tamper = (table: string, change: Parameters<typeof changeValues>[2]): Promise<void> =>
     changeValues(join(path, 'log'), table, change);
   beforeEach(async () => {
     await fill();
-    await rollBackDirectory(path);
+    await rewriteAsLmdb(path);
   });
 
   test.each([
@@ -314,7 +254,7 @@ describe('corruption in the LMDB log', () => {
       await commit(logStore, { group, entries: entriesOf(1, 4, 1, 3) });
       await commit(logStore, { group, entries: entriesOf(5, 5) });
     });
-    await rollBackDirectory(path);
+    await rewriteAsLmdb(path);
     await tamper('runs', (value, at) => (at === 0 ? values[0] : value));
     await expectOnlyGroupCorrupt();
   });
@@ -379,7 +319,7 @@ test.each([
     });
     await new Promise((resolve) => directory.logStore.commit(writes, resolve));
     await directory.close();
-    await rollBackDirectory(path);
+    await rewriteAsLmdb(path);
 
     const file = join(path, 'log', 'data.mdb');
     const bytes = readFileSync(file);

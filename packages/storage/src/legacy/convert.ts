@@ -1,7 +1,9 @@
 /** Converts the locked data directory of an earlier version when a store starts. */
-import { rm } from 'node:fs/promises';
-import { notConverted } from '../datadir/errors.ts';
-import { type IdentityFile, writeIdentity } from '../datadir/identity.ts';
+import { rm, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
+import { availableBytesOf } from '../datadir/disk-space.ts';
+import { DataDirectoryError, notConverted } from '../datadir/errors.ts';
+import { type IdentityFile, readIdentity, writeIdentity } from '../datadir/identity.ts';
 import { type OpenLogOptions, segmentedLogPath, writerOptions } from '../datadir/log-directory.ts';
 import { LMDB_LOG, LMDB_STATE, withEnvironment, writeSentinel } from '../datadir/sentinel.ts';
 import { createTables } from '../datadir/state-directory.ts';
@@ -12,19 +14,14 @@ import { DiskStateStore } from '../lsm/disk/disk-state-store.ts';
 import type { LsmTuning } from '../lsm/tuning.ts';
 import type { StateSizes } from '../memory-budget.ts';
 import { writeSegmentedLogs } from '../wal/write-logs.ts';
-import {
-  lmdbLogs,
-  removeLmdbLog,
-  removeLmdbState,
-  removeTables,
-  storedLmdbState,
-  switchState,
-} from './files.ts';
+import { lmdbLogs, removeLmdbLog, removeLmdbState, removeTables, storedLmdbState } from './files.ts';
 import type { StoredLmdbState } from './state/stored-state.ts';
 
 const COMMIT_BYTES = 16 * 1024 * 1024;
 const PROGRESS_BYTES = 256 * 1024 * 1024;
 const PROGRESS_MS = 5_000;
+/** LMDB crashes the process if it cannot create the first pages of its files. It reports a later lack of space. */
+const FREE_BYTES_MIN = 1024 * 1024;
 
 interface ConversionOptions extends OpenLogOptions {
   readonly stateSizes?: StateSizes | undefined;
@@ -44,15 +41,29 @@ export async function finishConversion(
   file: IdentityFile,
   options: ConversionOptions,
 ): Promise<void> {
-  const { identity, state } = file;
   await removeLmdbLog(path);
   // A killed process may have replaced the identity file without making that durable.
   await syncDirectory(path);
-  if (file.hasLmdbState === true) {
-    await removeTables(path);
-    await switchState(path, { identity, state }, () => convertToTables(path, file, options));
-  }
+  if (file.hasLmdbState === true) await convertState(path, file, options);
   await removeLmdbState(path);
+}
+
+async function convertState(path: string, file: IdentityFile, options: ConversionOptions): Promise<void> {
+  const { identity, state } = file;
+  await removeTables(path);
+  try {
+    if (state === 'established') {
+      if (availableBytesOf(await statfs(join(path, LMDB_STATE))) < FREE_BYTES_MIN)
+        throw new Error('the disk is full');
+      await convertToTables(path, file, options);
+    }
+    await writeIdentity(path, { identity, state });
+  } catch (error) {
+    const failure = error instanceof DataDirectoryError ? error : await notConverted(path, 'state', error);
+    // If only the last sync failed, a crash could leave either identity file, so both forms must stay.
+    if ((await readIdentity(path))?.hasLmdbState !== false) await removeTables(path);
+    throw failure;
+  }
 }
 
 async function convertToSegments(path: string, file: IdentityFile, options: OpenLogOptions): Promise<void> {

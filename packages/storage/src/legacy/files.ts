@@ -1,28 +1,20 @@
 /**
  * The files of earlier versions: the log in `log/data.mdb` (0.1.0), and the state in `state/data.mdb` (0.1.0 and 0.2.0).
  *
- * The identity file alone decides which form counts. A conversion in either direction first completes the other form and
+ * The identity file alone decides which form counts. A conversion first completes the new form and
  * then replaces that file, so after a crash one form is whole, and the other is discarded.
  */
 import { rm, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Hasher } from '@flotilla/ports';
 import type { PageFile } from '../btree/page-file.ts';
-import { DataDirectoryError, notConverted } from '../datadir/errors.ts';
-import { type IdentityFile, readIdentity, writeIdentity } from '../datadir/identity.ts';
 import { pathExists } from '../datadir/path-exists.ts';
 import { LMDB_LOG, LMDB_STATE, openOrExplain, TABLES } from '../datadir/sentinel.ts';
 import { syncDirectory } from '../datadir/sync-directory.ts';
 import type { LmdbEnvironment } from '../lmdb/environment.ts';
 import type { StoredLog } from '../stored-log.ts';
-import { requireSpaceForEnvironment } from './conversion-space.ts';
-import { recoverLmdbLogs } from './log/recovery.ts';
-import { logTablesOf } from './log/write-logs.ts';
+import { logTablesOf, recoverLmdbLogs } from './log/recovery.ts';
 import { StoredLmdbState } from './state/stored-state.ts';
-
-export function lmdbLogPath(directory: string): string {
-  return join(directory, LMDB_LOG);
-}
 
 export function lmdbLogs(
   path: string,
@@ -36,30 +28,8 @@ export function storedLmdbState(path: string, pages: PageFile, hasher: Hasher): 
   return openOrExplain(path, LMDB_STATE, () => new StoredLmdbState(pages, hasher));
 }
 
-/** Calls `write` for the form that `target` names if there is a state, and then makes that form count. */
-export async function switchState(
-  path: string,
-  target: IdentityFile,
-  write: () => Promise<void>,
-): Promise<void> {
-  const isToLmdb = target.hasLmdbState === true;
-  try {
-    if (target.state === 'established') {
-      await requireSpaceForEnvironment(join(path, LMDB_STATE));
-      await write();
-    }
-    await writeIdentity(path, target);
-  } catch (error) {
-    const failure = error instanceof DataDirectoryError ? error : await notConverted(path, 'state', error);
-    // If only the last sync failed, a crash could leave either identity file, so both forms must stay.
-    if ((await readIdentity(path))?.hasLmdbState !== isToLmdb)
-      await (isToLmdb ? removeLmdbState(path) : removeTables(path));
-    throw failure;
-  }
-}
-
 export async function removeLmdbLog(directory: string): Promise<void> {
-  const path = lmdbLogPath(directory);
+  const path = join(directory, LMDB_LOG);
   if (!pathExists(path)) return;
   for (const name of ['data.mdb', 'lock.mdb']) await rm(join(path, name), { force: true });
   await syncDirectory(path);

@@ -14,8 +14,8 @@ import {
   sentinelOf,
   withPages,
 } from '../datadir/sentinel.ts';
-import type { StoredState } from '../datadir/state-directory.ts';
 import type { LmdbTable } from '../lmdb/environment.ts';
+import type { Stored } from '../memtable/table-stack.ts';
 import type { StoredLog } from '../stored-log.ts';
 import { lmdbLogs, storedLmdbState } from './files.ts';
 import { storedLmdbLogs } from './log/stored-logs.ts';
@@ -51,7 +51,7 @@ export function withLmdbState<T>(
   path: string,
   file: IdentityFile,
   hasher: Hasher,
-  use: (stored: StoredState) => Promise<T>,
+  use: (stored: Stored) => Promise<T>,
 ): Promise<T> {
   return withPages(path, LMDB_STATE, file, (pages) => use(storedLmdbState(path, pages, hasher)));
 }

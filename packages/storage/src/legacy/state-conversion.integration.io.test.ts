@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { readIdentity, writeIdentity } from '../datadir/identity.ts';
 import { contentsOf, digestOf, filesOf, fill, keyOf, withDirectory } from '../datadir/test-harness.ts';
 import { changeValues, flipped, type TemporaryDirectory, temporaryDirectory } from '../lmdb/test-harness.ts';
-import { rollBackDirectory } from './roll-back.ts';
+import { rewriteAsLmdb } from '../testing/lmdb/directory.ts';
 
 vi.mock(import('node:fs/promises'), { spy: true });
 
@@ -33,19 +33,12 @@ function changeFile(name: string, change: (bytes: Buffer) => void): void {
   writeFileSync(join(path, name), bytes);
 }
 
-test.each([1, 2])('a state of format %i is converted in both directions, with progress', async (format) => {
+test.each([1, 2])('a state of format %i is converted, with progress', async (format) => {
   await fill(path, format, 1_400);
   const before = await contentsOf(path);
   const records = 3 * 1_400 - 2;
-  const onProgress = vi.fn();
-  expect(await rollBackDirectory(path, onProgress)).toBe(true);
+  await rewriteAsLmdb(path);
   expect([formatVersion(), forms(), await contentsOf(path)]).toEqual([format, ['data.mdb'], before]);
-  expect(onProgress.mock.calls.length).toBeGreaterThan(1);
-  expect(onProgress).toHaveBeenLastCalledWith(
-    records,
-    expect.toSatisfy((total) => total >= records),
-  );
-  expect(await rollBackDirectory(path)).toBe(false);
 
   let nowMs = 0;
   vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 5_000));
@@ -59,25 +52,22 @@ test.each([1, 2])('a state of format %i is converted in both directions, with pr
   expect([formatVersion(), forms(), await contentsOf(path)]).toEqual([3, ['tables'], before]);
 });
 
-test.each(['blank', 'establishing'] as const)(
-  'a directory that is %s can go back and forth',
-  async (state) => {
-    const incarnation = await withDirectory(path, (directory) => directory.incarnation);
-    const { identity } = must(await readIdentity(path), 'an identity');
-    await writeIdentity(path, { identity: { ...identity, clusterId: state === 'blank' ? '' : 'c' }, state });
-    expect(await rollBackDirectory(path)).toBe(true);
-    expect([formatVersion(), forms()]).toEqual([1, []]);
-    // The earlier version has started on it, and has created an empty state file.
-    mkdirSync(join(path, 'state'), { recursive: true });
-    await changeValues(join(path, 'state'), 'records', (value) => value);
-    await withDirectory(path, async (directory) => {
-      expect(directory.identity?.clusterId).toBe(state === 'blank' ? undefined : 'c');
-      if (state === 'blank') await directory.establish('c');
-    });
-    expect(await withDirectory(path, (directory) => directory.identity?.incarnation)).toBe(incarnation);
-    expect([formatVersion(), forms()]).toEqual([3, ['tables']]);
-  },
-);
+test.each(['blank', 'establishing'] as const)('a directory that is %s is converted', async (state) => {
+  const incarnation = await withDirectory(path, (directory) => directory.incarnation);
+  const { identity } = must(await readIdentity(path), 'an identity');
+  await writeIdentity(path, { identity: { ...identity, clusterId: state === 'blank' ? '' : 'c' }, state });
+  await rewriteAsLmdb(path);
+  expect([formatVersion(), forms()]).toEqual([1, []]);
+  // The earlier version has started on it, and has created an empty state file.
+  mkdirSync(join(path, 'state'), { recursive: true });
+  await changeValues(join(path, 'state'), 'records', (value) => value);
+  await withDirectory(path, async (directory) => {
+    expect(directory.identity?.clusterId).toBe(state === 'blank' ? undefined : 'c');
+    if (state === 'blank') await directory.establish('c');
+  });
+  expect(await withDirectory(path, (directory) => directory.identity?.incarnation)).toBe(incarnation);
+  expect([formatVersion(), forms()]).toEqual([3, ['tables']]);
+});
 
 test.each([
   ['initialization', { state: 'blank' }, 'identity-missing'],
@@ -90,47 +80,39 @@ test.each([
     const { identity } = must(await readIdentity(path), 'an identity');
     await writeIdentity(path, { identity, ...fields });
     const before = filesOf(path);
-    await expect(rollBackDirectory(path)).rejects.toMatchObject({ problem });
     await expect(start()).rejects.toMatchObject({ problem });
     expect(filesOf(path)).toEqual(before);
   },
 );
 
-test('tables that an interrupted rollback left are not used after the earlier version has run', async () => {
+test('tables that an interrupted conversion left are not used after the earlier version has run', async () => {
   await fill(path, 2, 10);
   const saved = join(temporary.path, 'tables');
   cpSync(join(path, 'state/tables'), saved, { recursive: true });
-  await rollBackDirectory(path);
+  await rewriteAsLmdb(path);
   cpSync(saved, join(path, 'state/tables'), { recursive: true });
   await changeValues(join(path, 'state'), 'records', (value, at) => (at === 0 ? undefined : value));
   expect(await withDirectory(path, ({ stateStore }) => stateStore.get(keyOf(1, 0)))).toBeUndefined();
 });
 
-test.each(['start', 'rollback'])(
-  'a %s that cannot replace the identity file removes its copy',
-  async (step) => {
-    await fill(path, 2, 10);
-    if (step === 'start') await rollBackDirectory(path);
-    const before = filesOf(path);
-    // Writes to /dev/full fail with ENOSPC.
-    symlinkSync('/dev/full', join(path, 'identity.json.tmp'));
-    await expect(step === 'start' ? start() : rollBackDirectory(path)).rejects.toThrow(
-      /could not be converted: .*ENOSPC.*The data is unchanged/,
-    );
-    rmSync(join(path, 'identity.json.tmp'), { force: true });
-    expect(filesOf(path)).toEqual(before);
-  },
-);
-
-test.each(['start', 'rollback'])('a %s on a full disk does not let LMDB create a file', async (step) => {
+test('a conversion that cannot replace the identity file removes its copy', async () => {
   await fill(path, 2, 10);
-  if (step === 'start') await rollBackDirectory(path);
+  await rewriteAsLmdb(path);
+  const before = filesOf(path);
+  // Writes to /dev/full fail with ENOSPC.
+  symlinkSync('/dev/full', join(path, 'identity.json.tmp'));
+  await expect(start()).rejects.toThrow(/could not be converted: .*ENOSPC.*The data is unchanged/);
+  rmSync(join(path, 'identity.json.tmp'), { force: true });
+  expect(filesOf(path)).toEqual(before);
+});
+
+test('a conversion on a full disk does not let LMDB create a file', async () => {
+  await fill(path, 2, 10);
+  await rewriteAsLmdb(path);
   const before = filesOf(path);
   const full = Object.assign(await statfs(path), { bavail: 2 });
   vi.mocked(statfs).mockResolvedValueOnce(full);
-  await expect(step === 'start' ? start() : rollBackDirectory(path)).rejects.toThrow(
-    /could not be converted: Error: the disk is full/,
-  );
+  await expect(start()).rejects.toThrow(/could not be converted: Error: the disk is full/);
   expect(filesOf(path)).toEqual(before);
 });
 
@@ -147,7 +129,7 @@ describe('corruption in the state file', () => {
   beforeEach(async () => {
     await fill(path, 2, 10);
     intact = await digests([1, 3]);
-    await rollBackDirectory(path);
+    await rewriteAsLmdb(path);
   });
 
   test.each<[string, number, () => unknown]>([
@@ -166,16 +148,12 @@ describe('corruption in the state file', () => {
     expect(await digests([1, 3])).toEqual(intact);
     await expect(digests([2])).rejects.toThrow(CorruptionError);
 
-    const before = filesOf(path);
-    await expect(rollBackDirectory(path)).rejects.toThrow(/could not be converted.*flotilla verify/);
-    expect(filesOf(path)).toEqual(before);
-
     await withDirectory(path, ({ stateStore }) => {
       expect(() => stateStore.get(keyOf(2, at))).toThrow(CorruptionError);
       stateStore.release(keyOf(2, 0).subarray(0, 16), keyOf(3, 0).subarray(0, 4));
     });
-    expect(await rollBackDirectory(path)).toBe(true);
     expect(await digests([1, 3])).toEqual(intact);
+    expect(await digests([2])).toEqual([expect.stringMatching(/^0 records/)]);
   });
 
   test('in a page is refused, because the affected replicas are unknown', async () => {
@@ -184,9 +162,7 @@ describe('corruption in the state file', () => {
       bytes.fill(0, at - (at % 4096), at - (at % 4096) + 24);
     });
     const before = filesOf(path);
-    await expect(start()).rejects.toThrow(
-      /could not be converted: .*page \d+.*Start the version that last ran/,
-    );
+    await expect(start()).rejects.toThrow(/could not be converted: .*page \d+.*move the directory away/);
     expect(filesOf(path)).toEqual(before);
   });
 });

@@ -9,13 +9,12 @@ import {
   type HardState,
   Reader,
   viewOf,
-  Writer,
 } from '@flotilla/base';
 import type { Hasher, ReplicaRecord } from '@flotilla/ports';
-import { readHardState, readReplica, writeHardState, writeReplica } from '../../replica-codec.ts';
+import { readHardState, readReplica } from '../../replica-codec.ts';
 
 /**
- * The LMDB log of storage format 1. It is read for conversion and inspection, and written only by a rollback.
+ * The LMDB log of storage format 1. It is read for conversion and inspection.
  *
  * Key   = gid (4), group incarnation (8), and for batches: epoch (4), first index (8). Big-endian, so that
  *         batches sort by index. The epoch counts resets of the log; batches of an earlier epoch than the
@@ -23,17 +22,17 @@ import { readHardState, readReplica, writeHardState, writeReplica } from '../../
  * Value = xxh64 (8) of the rest; version (1); kind (1); gid (4); incarnation (8); body.
  *         The checksummed group name detects misdirected reads and writes.
  */
-const LOG_FORMAT_VERSION = 1;
+export const LOG_FORMAT_VERSION = 1;
 
-const Kind = { replica: 1, hardState: 2, batch: 3 } as const;
-type Kind = (typeof Kind)[keyof typeof Kind];
+export const Kind = { replica: 1, hardState: 2, batch: 3 } as const;
+export type Kind = (typeof Kind)[keyof typeof Kind];
 
 export const GROUP_KEY_BYTES = 12;
 export const BATCH_KEY_BYTES = 24;
-const CHECKSUM_BYTES = 8;
+export const CHECKSUM_BYTES = 8;
 
 /** A batch's position, with its predecessor's last term and the low half of its predecessor's checksum. */
-export interface BatchHead {
+interface BatchHead {
   readonly epoch: number;
   readonly first: number;
   readonly prevTerm: number;
@@ -92,26 +91,6 @@ export function originalKeyOf(hasher: Hasher, value: Uint8Array): Uint8Array | u
   }
 }
 
-export function encodeBatch(
-  hasher: Hasher,
-  group: GroupName,
-  head: BatchHead,
-  entries: readonly Entry[],
-): Uint8Array {
-  return encodeValue(hasher, Kind.batch, group, (out) => {
-    out.u32(head.epoch);
-    out.u53(head.first);
-    out.u53(head.prevTerm);
-    out.u32(head.prevSum);
-    out.u32(entries.length);
-    for (const entry of entries) {
-      out.u53(entry.term);
-      out.u8(entry.kind);
-      out.bytes32(entry.data);
-    }
-  });
-}
-
 /** The low half of the checksum, which the next batch repeats. */
 export function sumOf(value: Uint8Array): number {
   return viewOf(value).getUint32(0, true);
@@ -144,10 +123,6 @@ export function decodeBatch(hasher: Hasher, key: Uint8Array, bytes: Uint8Array):
   });
 }
 
-export function encodeHardState(hasher: Hasher, group: GroupName, state: HardState): Uint8Array {
-  return encodeValue(hasher, Kind.hardState, group, (out) => writeHardState(out, state));
-}
-
 export function decodeHardState(hasher: Hasher, key: Uint8Array, bytes: Uint8Array): HardState {
   const group = groupOfKey(key);
   return guard(`hard state of group ${groupNameText(group)}`, { group: groupNameText(group) }, () => {
@@ -155,13 +130,6 @@ export function decodeHardState(hasher: Hasher, key: Uint8Array, bytes: Uint8Arr
     const state = readHardState(from);
     from.expectEnd();
     return state;
-  });
-}
-
-export function encodeReplica(hasher: Hasher, record: ReplicaRecord, epoch: number): Uint8Array {
-  return encodeValue(hasher, Kind.replica, record.group, (out) => {
-    out.u32(epoch);
-    writeReplica(out, record);
   });
 }
 
@@ -174,20 +142,6 @@ export function decodeReplica(hasher: Hasher, key: Uint8Array, bytes: Uint8Array
     from.expectEnd();
     return { epoch, record };
   });
-}
-
-function encodeValue(hasher: Hasher, kind: Kind, group: GroupName, body: (out: Writer) => void): Uint8Array {
-  const out = new Writer();
-  out.reserve(CHECKSUM_BYTES);
-  out.u8(LOG_FORMAT_VERSION);
-  out.u8(kind);
-  out.u32(group.gid);
-  out.u53(group.incarnation);
-  body(out);
-  hasher.hash(out.bytes.subarray(CHECKSUM_BYTES, out.length));
-  out.patchU32(0, hasher.low);
-  out.patchU32(4, hasher.high);
-  return out.take();
 }
 
 /** Verifies checksum, version, kind and group. Returns a reader positioned at the body. */

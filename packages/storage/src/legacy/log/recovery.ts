@@ -11,7 +11,7 @@ import {
 import type { Hasher } from '@flotilla/ports';
 import { attempt } from '../../attempt.ts';
 import { GroupMap } from '../../group-map.ts';
-import type { LmdbTable } from '../../lmdb/environment.ts';
+import type { LmdbEnvironment, LmdbTable } from '../../lmdb/environment.ts';
 import { unknownReplica } from '../../replica-codec.ts';
 import type { StoredEntryBatch, StoredLog } from '../../stored-log.ts';
 import { guardRead, guardWalk } from '../reader/range.ts';
@@ -34,6 +34,14 @@ export interface LogTables {
   readonly replicas: LmdbTable;
   readonly hardStates: LmdbTable;
   readonly batches: LmdbTable;
+}
+
+export function logTablesOf(environment: Pick<LmdbEnvironment, 'table'>): LogTables {
+  return {
+    replicas: environment.table('replicas'),
+    hardStates: environment.table('hard'),
+    batches: environment.table('runs'),
+  };
 }
 
 interface FoundGroup extends StoredReplica {

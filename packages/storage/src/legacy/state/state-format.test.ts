@@ -1,6 +1,7 @@
 import { CorruptionError, hexEncode, utf8Encode, Xxh64 } from '@flotilla/base';
 import { expect, test } from 'vitest';
-import { decodeState, encodeState } from './state-format.ts';
+import { encodeState } from '../../testing/lmdb/values.ts';
+import { decodeState } from './state-format.ts';
 
 test('a corruption error gives the location but not the user key', () => {
   const hasher = new Xxh64();

@@ -13,17 +13,6 @@ export const SUM_BYTES = 4;
  */
 const REPORTED_KEY_BYTES = 20;
 
-export function encodeState(hasher: Hasher, key: Uint8Array, value: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(SUM_BYTES + value.length);
-  const sum = checksum(hasher, key, hasher.hash(value));
-  bytes[0] = sum;
-  bytes[1] = sum >>> 8;
-  bytes[2] = sum >>> 16;
-  bytes[3] = sum >>> 24;
-  bytes.set(value, SUM_BYTES);
-  return bytes;
-}
-
 /** Returns a view of the value. Throws `CorruptionError`. */
 export function decodeState(hasher: Hasher, key: Uint8Array, bytes: Uint8Array): Uint8Array {
   const value = verifiedState(hasher, key, bytes);
@@ -83,6 +72,6 @@ function storedSum(bytes: Uint8Array): number {
 /**
  * Combines two hashes, because key and value are not contiguous. The factor makes the combination asymmetric.
  */
-function checksum(hasher: Hasher, key: Uint8Array, valueHash: number): number {
+export function checksum(hasher: Hasher, key: Uint8Array, valueHash: number): number {
   return (Math.imul(hasher.hash(key), 0x9e3779b1) + valueHash) | 0;
 }

@@ -8,8 +8,6 @@ import type { KeyRange } from '../../key-range.ts';
 import { COMMIT_KEY, noteOf } from '../../lmdb/commit-record.ts';
 import { decodeAhead } from './state-format.ts';
 
-export const stateTables = ['meta', 'records', 'tails'] as const;
-
 /** The state file as of its last commit. */
 export interface StateVersion {
   readonly records: Tree;

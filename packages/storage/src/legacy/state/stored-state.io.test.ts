@@ -5,7 +5,7 @@ import type { StateView } from '@flotilla/ports';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { PAGE_HEADER_BYTES } from '../../btree/page.ts';
 import { openStoppedState } from '../../datadir/stopped-directory.ts';
-import { COMMIT_KEY } from '../../lmdb/commit-record.ts';
+import { COMMIT_KEY, putCommit } from '../../lmdb/commit-record.ts';
 import { LmdbEnvironment } from '../../lmdb/environment.ts';
 import {
   changeValues,
@@ -15,9 +15,9 @@ import {
   temporaryDirectory,
 } from '../../lmdb/test-harness.ts';
 import { readOnlyStore } from '../../memtable/read-only-store.ts';
-import { encodeState, SUM_BYTES } from './state-format.ts';
+import { encodeState } from '../../testing/lmdb/values.ts';
+import { SUM_BYTES } from './state-format.ts';
 import { StoredLmdbState } from './stored-state.ts';
-import { writeLmdbState } from './write-state.ts';
 
 const PAGE = 4_096;
 const hasher = new Xxh64();
@@ -54,9 +54,13 @@ function read(see: (view: StateView, stored: StoredLmdbState) => void): Promise<
 /** Stores each value under `keyOf` its index, and splits it where the released versions did. */
 function write(values: readonly Uint8Array[]): Promise<number> {
   return withEnvironment(async (environment) => {
-    await writeLmdbState(environment, hasher, { walk: () => {} });
-    const [records, tails] = [environment.table('records'), environment.table('tails')];
+    const [meta, records, tails] = [
+      environment.table('meta'),
+      environment.table('records'),
+      environment.table('tails'),
+    ];
     await environment.batch(() => {
+      putCommit(meta, 1);
       for (const [at, value] of values.entries()) {
         const stored = encodeState(hasher, keyOf(at), value);
         const pages = Math.floor((PAGE_HEADER_BYTES + stored.length) / PAGE);

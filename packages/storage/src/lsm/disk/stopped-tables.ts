@@ -10,7 +10,7 @@ import { TableReaders } from '../table/table-reader.ts';
 import { decodeCatalog } from '../tree/catalog.ts';
 import { CorruptRangeError } from '../tree/run-cursor.ts';
 import { TreeReader } from '../tree/tree-reader.ts';
-import { tablesOf, type Version } from '../tree/version.ts';
+import type { Version } from '../tree/version.ts';
 import { DirectoryFiles } from './directory-files.ts';
 
 const limits = { indexCacheBytes: 64 * 1024 * 1024, blockCacheBytes: 0, openFilesMax: 64 };
@@ -29,11 +29,6 @@ export class StoppedTables implements Stored {
     this.#files = new DirectoryFiles(directory);
     this.#readers = new TableReaders(this.#files, limits);
     this.#reader = new TreeReader(this.#readers);
-  }
-
-  /** An upper bound, which includes replaced and released records. */
-  get recordCount(): number {
-    return [...tablesOf([this.#version]).values()].reduce((sum, { entries }) => sum + entries, 0);
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
