@@ -108,7 +108,7 @@ export const suites = {
   },
   'library-lifetime': {
     purpose:
-      'An application goes from one node of 0.5.0 through upgrades, lost disks, a recovery and a restore. ' +
+      'An application goes from one node of the previous release through upgrades, lost disks, a recovery and a restore. ' +
       'Recoveries and restores are killed at each step.',
     kind: 'black-box',
     minutes: 10,
@@ -259,10 +259,10 @@ export const suites = {
   },
   upgrade: {
     purpose:
-      'A rolling upgrade from each release, and its clients against this version. See ' +
+      'A rolling upgrade from the previous release, and the migration from 0.1.0 and 0.7.0. See ' +
       'test/compat/README.md.',
     kind: 'black-box',
-    minutes: 56,
+    minutes: 9,
     needs: 'the Git history and an npm registry',
     args: bootstrap('test/compat/upgrade/main.ts'),
     environment: { FLOTILLA_SEED: seed },

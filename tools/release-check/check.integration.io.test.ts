@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { recordedReleases } from '../../test/compat/releases.ts';
+import { ORIGINS } from '../../test/compat/upgrade/origins.ts';
 import { scenarioNames } from '../../test/long/kubernetes/runner.ts';
 import { removeDirectories, temporaryDirectory } from '../../test/support/process/resources.ts';
 import { suites } from '../long-suites.mjs';
@@ -166,7 +166,7 @@ test('the plan has CI, every long suite, every Kubernetes scenario and every rel
     expect.arrayContaining([
       ['soak', '--minutes', '120'],
       ...scenarioNames.map((name) => ['kubernetes', '--only', name]),
-      ...recordedReleases().map((version) => ['upgrade', '--from', version]),
+      ...ORIGINS.map((version) => ['upgrade', '--from', version]),
     ]),
   );
 });

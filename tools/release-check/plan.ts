@@ -1,6 +1,6 @@
 // The steps that a release must pass, in their order.
 import { must } from '../../packages/base/src/index.ts';
-import { recordedReleases } from '../../test/compat/releases.ts';
+import { ORIGINS } from '../../test/compat/upgrade/origins.ts';
 import { scenarioNames } from '../../test/long/kubernetes/runner.ts';
 import { suites } from '../long-suites.mjs';
 
@@ -42,7 +42,7 @@ export function releaseSteps(): Step[] {
     // First, while the clone is fresh.
     { name: 'ci', minutes: CI_MINUTES, command: ['.ci/run'] },
     long('soak', SOAK_MINUTES + 5, 'soak', '--minutes', `${SOAK_MINUTES}`),
-    ...divided('upgrade', '--from', recordedReleases()),
+    ...divided('upgrade', '--from', ORIGINS),
     ...divided('kubernetes', '--only', scenarioNames, CLUSTER_MINUTES),
     ...ofKind('black-box'),
     ...ofKind('search'),

@@ -6,7 +6,6 @@ import { pause, until } from '../../support/process/waits.ts';
 
 const CALLERS_PER_CLIENT = 2;
 const HOLD_MS_MAX = 20;
-/** Leaves the lock free often enough for a client without queues. */
 const THINK_MS_MAX = 200;
 /** The longest TTL with which a release hands the lock to a waiter. */
 const ttl = lockLimits.placeTtlMax;

@@ -11,7 +11,7 @@ const THINK_MS_MAX = 100;
 const TRANSFERS_PER_ROUND = 3;
 
 /**
- * The load of format 2. Each client transfers between accounts in all shards, and watches them. No transaction may fail,
+ * Each client transfers between accounts in all shards, and watches them. No transaction may fail,
  * each must be applied exactly once, and every watch must deliver every write exactly once.
  */
 export class CheckedTransfers {

@@ -5,8 +5,7 @@ import type { Checkout } from '../../support/process/checkout.ts';
 import type { Cluster } from '../../support/process/cluster.ts';
 import { settled, shardsOf } from '../../support/process/shards.ts';
 import { until } from '../../support/process/waits.ts';
-import { compareVersions, describeRelease, recordedReleases } from '../releases.ts';
-import { clientOf, command, STORES, storeBinary, untilHealthy } from './mixed-versions.ts';
+import { clientOf, command, STORES, untilHealthy } from './mixed-versions.ts';
 
 /** Transfers the leadership of group N to `stores[N]`. Group 0 is the controller. */
 export async function placeLeaders(db: Db, stores: readonly string[]): Promise<void> {
@@ -56,58 +55,4 @@ export async function changeGroups(cluster: Cluster, cli: Checkout, db: Db): Pro
     (await settled(db, 90_000)).groups.map(({ gid }) => gid),
     [1, 2],
   );
-}
-
-/** The `scale` of a release before format 7 creates one group per store, but the cluster keeps its choice. */
-export async function ignoreGroupChoice(
-  cluster: Cluster,
-  release: Checkout,
-  current: Checkout,
-): Promise<void> {
-  const groupsAfter = async (cli: Checkout, flags = ''): Promise<number> =>
-    JSON.parse(await cli.output(command(cluster, `scale --json${flags}`))).groups;
-  assert.equal(await groupsAfter(current, ' --groups fewest'), 1);
-  assert.equal(await groupsAfter(release), STORES.length);
-  assert.equal(await groupsAfter(current), 1);
-}
-
-/** Checks that the release refuses the directory of a store, and that `current` can still open it afterwards. */
-export async function expectRollbackRefused(
-  cluster: Cluster,
-  id: string,
-  release: Checkout,
-  current: Checkout,
-): Promise<void> {
-  await cluster.store(id).stop();
-  const answer = JSON.parse(await current.output(['upgrade', 'rollback', '--json', cluster.store(id).data]));
-  assert.equal(answer.converted, false);
-  assert(
-    compareVersions(answer.oldestVersion, release.name) > 0,
-    `rollback promises ${answer.oldestVersion}`,
-  );
-  await expectDirectoryRefused(cluster, id, release);
-  await cluster.store(id).start(storeBinary(current));
-  await untilHealthy(cluster, current);
-}
-
-/** Prepares a stopped store for the release. One that cannot read sorted tables must refuse the directory until then. */
-export async function rollBack(
-  cluster: Cluster,
-  id: string,
-  release: Checkout,
-  current: Checkout,
-): Promise<void> {
-  const { format } = describeRelease(release.name);
-  const oldestVersion = recordedReleases().find((name) => describeRelease(name).format === format);
-  const converted = format < 3;
-  if (converted) await expectDirectoryRefused(cluster, id, release);
-  const answer = JSON.parse(await current.output(['upgrade', 'rollback', '--json', cluster.store(id).data]));
-  assert.partialDeepStrictEqual(answer, { converted, oldestVersion });
-}
-
-async function expectDirectoryRefused(cluster: Cluster, id: string, release: Checkout): Promise<void> {
-  const store = cluster.store(id).spawn(storeBinary(release));
-  await assert.rejects(store.event('listening'), `${release.name} opened the directory of ${id}`);
-  assert.equal((await store.exit).code, 1);
-  assert.match(store.err.join('\n'), /Start the newer version again/);
 }

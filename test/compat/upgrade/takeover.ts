@@ -5,8 +5,6 @@ import { type Checkout, workingTree } from '../../support/process/checkout.ts';
 import { temporaryDirectory } from '../../support/process/resources.ts';
 import type { Running } from '../../support/process/running.ts';
 import { until } from '../../support/process/waits.ts';
-import { SUCCESSION_SINCE } from '../fixture/succession.ts';
-import { compareVersions } from '../releases.ts';
 
 async function startSite(release: Checkout): Promise<string[]> {
   const { address } = await release.startSingleStore(temporaryDirectory(), 4);
@@ -22,10 +20,10 @@ export async function takeOverBesideRelease(release: Checkout): Promise<void> {
   const archive = (version: Checkout): Running =>
     version.spawn(['backup', 'follow', dest, '--every', '500ms', '--heartbeat', '2s', ...primary]);
   const takeOver = ['standby', 'promote', dest, '--accept-loss', '--take-over', ...standby];
-  const expectRefused = async (evidence: RegExp): Promise<void> => {
+  const expectRefused = async (): Promise<void> => {
     const { code, err } = await workingTree.run(takeOver);
     assert.equal(code, 1, err);
-    assert.match(err, evidence);
+    assert.match(err, /a new sign of life/);
   };
 
   await release.output(['put', 'key', 'first', ...primary]);
@@ -33,18 +31,18 @@ export async function takeOverBesideRelease(release: Checkout): Promise<void> {
   await archiver.line(/created full backup/);
   const follower = release.spawn(['standby', 'follow', dest, ...standby]);
   await follower.line(/applied restore point/);
-  await expectRefused(/still stores restore points/);
-  await archiver.stop();
-
-  archiver = archive(workingTree);
-  await archiver.line(/continuing/);
   // Until the first sign is stored, a takeover judges the primary by its points.
   const signs = join(dest, 'activity');
   await until(
     'a sign of life',
     () => existsSync(signs) && readdirSync(signs).some((name) => name.endsWith('.json')),
   );
-  await expectRefused(/a new sign of life/);
+  await expectRefused();
+  await archiver.stop();
+
+  archiver = archive(workingTree);
+  await archiver.line(/continuing/);
+  await expectRefused();
   await release.output(['put', 'key', 'second', ...primary]);
   await follower.line(/applied restore point .*: 1 change/);
   const dump = ['dump', '--from-backup', dest, '--at', 'latest'];
@@ -58,6 +56,5 @@ export async function takeOverBesideRelease(release: Checkout): Promise<void> {
 
   await workingTree.output(takeOver);
   assert.match(await release.output(['get', 'key', ...standby]), /second/);
-  if (compareVersions(release.name, SUCCESSION_SINCE) >= 0)
-    await archive(release).line(/demoted this cluster/);
+  await archive(release).line(/demoted this cluster/);
 }

@@ -2,11 +2,12 @@ import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { releasedPackage } from '../../compat/released-package.ts';
+import { PREVIOUS_RELEASE } from '../../compat/upgrade/origins.ts';
 import { DepositCluster, fixRecoverAndRestore } from '../../support/process/deposit-cluster.ts';
 import { removeDirectories } from '../../support/process/resources.ts';
 import { endAll } from '../../support/process/running.ts';
 
-const released = join(releasedPackage('0.5.0'), 'dist/bundle/esm/raft.js');
+const released = join(releasedPackage(PREVIOUS_RELEASE), 'dist/bundle/esm/raft.js');
 const current = '@flotilla/library';
 
 afterEach(async () => {
@@ -15,7 +16,7 @@ afterEach(async () => {
 });
 
 test.each(['map', 'memory'] as const)(
-  'a %s state lives from one node of 0.5.0 to a restore on new machines',
+  'a %s state lives from one node of the previous release to a restore on new machines',
   async (kind) => {
     const cluster = await DepositCluster.create(kind, released);
     await cluster.start('a', 'a');
