@@ -8,12 +8,6 @@ const guide = globSync('docs/operations/kubernetes/*.md', { cwd: root })
   .map((page) => readFileSync(join(root, page), 'utf8'))
   .join('\n');
 
-/** Fills a directory with a copy of `deploy/` and, in `shop/`, the overlays that the guide of 0.5.0 told users to write. */
-export function writeWorkspace(directory: string): void {
-  cpSync(join(root, 'deploy'), join(directory, 'deploy'), { recursive: true });
-  cpSync(join(import.meta.dirname, 'overlays-of-0.5.0'), join(directory, 'shop'), { recursive: true });
-}
-
 /** Turns a directory of `kubernetes init` into what version 0.6.0 wrote, except for `deploy/`. */
 export function revertToVersion060(directory: string, namespace: string): void {
   const overlay = readFileSync(join(import.meta.dirname, 'overlay-of-0.6.0', 'kustomization.yaml'), 'utf8');

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { environmentName, loadConfig, settingNames } from '../../packages/server/src/config/index.ts';
 import { removeDirectories, temporaryDirectory } from '../../test/support/process/resources.ts';
 import { environmentOf } from './environment.ts';
-import { writeExampleOverlays, writeWorkspace } from './guide.ts';
+import { writeExampleOverlays } from './guide.ts';
 import { hasKubectl, render } from './kustomize.ts';
 import { checkManifests } from './policies.ts';
 import {
@@ -27,36 +27,35 @@ beforeAll(() => {
 });
 afterAll(removeDirectories);
 
-test.skipIf(!hasKubectl)('the overlays of 0.5.0 set the namespace and image of stores and jobs', () => {
-  const workspace = temporaryDirectory();
-  writeWorkspace(workspace);
-  const resources = ['stores', 'join', 'backup'].flatMap((name) => render(join(workspace, 'shop', name)));
-  expect(checkManifests(resources)).toEqual([]);
-  const template = { spec: { containers: [{ image: 'registry.example/flotilla:0.9.0' }] } };
-  const workload = { metadata: { namespace: 'shop' }, spec: { template } };
-  expect([...ofKind(resources, 'StatefulSet'), ...jobsOf(resources)]).toMatchObject([
-    workload,
-    workload,
-    workload,
-  ]);
-  expect(ofKind(resources, 'Deployment')).toMatchObject([workload]);
-  expect(ofKind(resources, 'StatefulSet')[0]?.spec).not.toHaveProperty('replicas');
-  const [command, backup] = jobsOf(resources).map(({ spec }) => spec.template.spec);
-  const { env, volumeMounts } = command?.containers[0] ?? {};
-  expect(backup).toMatchObject({ volumes: command?.volumes, initContainers: [{ env, volumeMounts }] });
-  expect(resources.find(({ kind }) => kind === 'ClusterRoleBinding')).toMatchObject({
-    subjects: [{ name: 'flotilla', namespace: 'shop' }],
-  });
-});
-
-test.skipIf(!hasKubectl)('only one overlay in the guide contains the stores', () => {
-  const workspace = temporaryDirectory();
-  writeExampleOverlays(workspace);
-  const shop = join(workspace, 'shop');
-  const resources = readdirSync(shop).flatMap((name) => render(join(shop, name)));
-  expect(checkManifests(resources)).toEqual([]);
-  expect(ofKind(resources, 'StatefulSet')).toHaveLength(1);
-});
+test.skipIf(!hasKubectl)(
+  "the guide's overlays have one StatefulSet, a gateway with a prefix, an archiver and tiering",
+  () => {
+    const workspace = temporaryDirectory();
+    writeExampleOverlays(workspace);
+    const shop = join(workspace, 'shop');
+    const resources = readdirSync(shop).flatMap((name) => render(join(shop, name)));
+    expect(checkManifests(resources)).toEqual([]);
+    const image = 'registry.example/flotilla:0.9.0';
+    const containers = [{ name: 'store', image, envFrom: [{ secretRef: { name: 'flotilla-tiering' } }] }];
+    expect(ofKind(resources, 'StatefulSet')).toMatchObject([
+      { metadata: { namespace: 'shop' }, spec: { template: { spec: { containers } } } },
+    ]);
+    expect(ofKind(resources, 'StatefulSet')[0]?.spec).not.toHaveProperty('replicas');
+    const workloads = [...ofKind(resources, 'Deployment'), ...jobsOf(resources)];
+    expect(workloads.map(({ spec }) => spec.template.spec.containers[0]?.args)).toEqual(
+      expect.arrayContaining([
+        expect.arrayContaining(['--tls-ca=/etc/flotilla/ca.crt', '--prefix=redis/']),
+        ['backup', 'follow', '$(BACKUP_DEST)'],
+        ['backup', 'prune', '$(BACKUP_DEST)', '--keep-for', '7d'],
+      ]),
+    );
+    expect(
+      resources.find(({ kind, metadata }) => kind === 'NetworkPolicy' && metadata.name === 'flotilla'),
+    ).toMatchObject({
+      spec: { egress: expect.arrayContaining([{ ports: [{ port: 443 }] }]) },
+    });
+  },
+);
 
 test.skipIf(!hasKubectl)('the three-region overlay spreads six stores over regions and zones', () => {
   const topologySpreadConstraints = ['region', 'zone'].map((level) => ({
@@ -104,46 +103,6 @@ test.skipIf(!hasKubectl)('the component gateway-http opens the port of the HTTP 
   ]);
   expect(resources.find(({ kind }) => kind === 'NetworkPolicy')).toMatchObject({
     spec: { ingress: [{ ports: [{ port: 'redis' }, { port: 'http' }] }, { ports: [{ port: 'monitor' }] }] },
-  });
-});
-
-test.skipIf(!hasKubectl)('the gateway overlay of 0.5.0 has TLS and a prefix', () => {
-  const workspace = temporaryDirectory();
-  writeWorkspace(workspace);
-  const [{ spec }] = ofKind(render(join(workspace, 'shop', 'gateway')), 'Deployment') as [Deployment];
-  expect(spec.template.spec.containers).toMatchObject([
-    { args: expect.arrayContaining(['--tls-ca=/etc/flotilla/ca.crt', '--prefix=redis/']) },
-  ]);
-});
-
-test.skipIf(!hasKubectl)('the archiver overlay of 0.5.0 has TLS, and its job only prunes', () => {
-  const workspace = temporaryDirectory();
-  writeWorkspace(workspace);
-  const resources = ['stores', 'archiver'].map((name) => render(join(workspace, 'shop', name)));
-  expect(checkManifests(resources.flat())).toEqual([]);
-  const own = resources[1] ?? [];
-  const shared = {
-    image: 'registry.example/flotilla:0.9.0',
-    envFrom: [{ secretRef: { name: 'flotilla-backup' } }],
-  };
-  expect(
-    [...ofKind(own, 'Deployment'), ...jobsOf(own)].map(({ spec }) => spec.template.spec.containers),
-  ).toMatchObject([
-    [{ ...shared, args: ['backup', 'follow', '$(BACKUP_DEST)'], volumeMounts: [{ name: 'tls' }] }],
-    [{ ...shared, args: ['backup', 'prune', '$(BACKUP_DEST)', '--keep-for', '7d'] }],
-  ]);
-});
-
-test.skipIf(!hasKubectl)('the component tiering gives the stores credentials and a route to S3', () => {
-  const workspace = temporaryDirectory();
-  writeWorkspace(workspace);
-  const resources = render(join(workspace, 'shop', 'tiering'));
-  expect(checkManifests([...resources, ...jobs])).toEqual([]);
-  expect(ofKind(resources, 'StatefulSet')[0]?.spec.template.spec.containers).toMatchObject([
-    { name: 'store', envFrom: [{ secretRef: { name: 'flotilla-tiering' } }] },
-  ]);
-  expect(resources.find(({ kind }) => kind === 'NetworkPolicy')).toMatchObject({
-    spec: { egress: expect.arrayContaining([{ ports: [{ port: 443 }] }]) },
   });
 });
 

@@ -151,6 +151,16 @@ const REFUSED = 'case "$*" in *can-discard*) exit 1 ;; esac';
 /** A running cluster whose secrets have another installation ID. */
 const FOREIGN = 'case "$*" in *" replace "*) exit 1 ;; *spec.replicas*) echo 3 ;; esac';
 
+/** A cluster whose pod 0 is restarting. Pod 1 runs this command in place of `flotilla config`. */
+function withConfig(command: string): string {
+  return `case "$*" in
+    *'get pod -l'*) echo pod/flotilla-0 pod/flotilla-1 ;;
+    *'exec pod/flotilla-0'*) exit 1 ;;
+    *'exec pod/flotilla-1'*) ${command} ;;
+  esac`;
+}
+const CURRENT = withConfig(`echo '{"number":3,"format":7}'`);
+
 /** A cluster without the scaler and without a ready pod, whose other stores fail with these messages. */
 function unreadyStores(first: string, second: string): string {
   return `case "$*" in
@@ -179,6 +189,7 @@ test.each([
   ['recreate-statefulset', 'production', ''],
   ['recreate-statefulset', 'production', FOREIGN],
   ['upgrade', 'production', FOREIGN],
+  ['upgrade', 'production --all-at-once', FOREIGN],
 ])('%s %s changes nothing if its check fails (%#)', (name, args, kubectl) => {
   const { status, requests } = run(name, `-n shop ${args}`, kubectl);
   expect(status).toBe(1);
@@ -190,12 +201,50 @@ test.each([
 test.each(['upgrade', 'recreate-statefulset'])(
   '%s applies an overlay that has no secrets, and says so',
   (name) => {
-    const { status, stdout, requests } = run(name, '-n shop own', FOREIGN);
+    const { status, stdout, requests } = run(name, '-n shop own', `${FOREIGN}; ${CURRENT}`);
     expect({ status, stdout }).toEqual({
       status: 0,
       stdout: expect.stringContaining('Not checking the installation ID, because own/secrets is missing'),
     });
     expect(requests).toContain('--context=east --namespace shop apply -k own');
+  },
+);
+
+test.each([
+  [`echo '{"number":3,"format":6}'`, 'the cluster has format 6'],
+  [`echo '{"number":3}'`, 'the cluster has format 1'],
+  ['exit 1', 'no store reports the format'],
+])('upgrade changes nothing after %s, and names the option that migrates', (command, problem) => {
+  const { status, stderr, requests } = run('upgrade', '-n shop production', withConfig(command));
+  expect({ status, stderr }).toEqual({
+    status: 1,
+    stderr: expect.stringMatching(`${problem}.*--all-at-once`),
+  });
+  expect(requests.filter((request) => !/ get |flotilla config|--dry-run/.test(request))).toEqual([]);
+});
+
+test.each([
+  [0, 2],
+  [1, 1],
+])(
+  'upgrade --all-at-once deletes the other outdated pods only if the last has started (%i)',
+  (code, count) => {
+    const kubectl = `case "$*" in
+    *spec.replicas*) echo 3 ;;
+    *updateRevision*) echo new ;;
+    *.started*flotilla-2) exit ${code} ;;
+  esac`;
+    const { status, requests } = run('upgrade', '-n shop production --all-at-once', kubectl);
+    const deleted = requests.flatMap((request) => / delete (.*)/.exec(request)?.[1] ?? []);
+    const outdated =
+      'pod -l app.kubernetes.io/name=flotilla,app.kubernetes.io/component=store,controller-revision-hash!=new';
+    expect({ status, deleted }).toEqual({
+      status: code,
+      deleted: [
+        `${outdated},statefulset.kubernetes.io/pod-name=flotilla-2 --timeout=5m`,
+        `${outdated} --wait=false`,
+      ].slice(0, count),
+    });
   },
 );
 

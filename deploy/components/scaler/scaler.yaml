@@ -49,7 +49,6 @@ spec:
           env:
             - name: FLOTILLA_ENDPOINTS
               value: flotilla:7401
-            # Not an argument, which an older image would reject.
             - name: FLOTILLA_READINESS_ADDRESS
               value: "[::]:7402"
           ports:

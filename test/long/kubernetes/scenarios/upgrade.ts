@@ -2,18 +2,20 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { revertToVersion060 } from '../../../../tools/deploy/guide.ts';
 import { readManifest, root } from '../../../../tools/pack/manifests.ts';
-import { describeRelease, recordedReleases } from '../../../compat/releases.ts';
+import { describeRelease } from '../../../compat/releases.ts';
+import { PREVIOUS_RELEASE } from '../../../compat/upgrade/origins.ts';
 import { input } from '../inputs.ts';
+import { followInterrupted } from '../interruptions.ts';
 import { asApp, underLoad } from '../load.ts';
 import { applyLabelledNamespace } from '../namespace.ts';
 import { ownOverlay, smallStores, writeOverlay } from '../overlays.ts';
 import { writeRecords } from '../records.ts';
-import { expectSpread, flotilla, podIds, waitForScaler } from '../stores.ts';
+import { expectSpread, flotilla, incarnations, podIds, waitForScaler } from '../stores.ts';
 import type { Workspace } from '../workspace.ts';
 import { FIRST_KEY } from './install.ts';
 
 /** The release that each scenario installs first. */
-const RELEASES = { upgrade: recordedReleases().at(-1) as string, 'upgrade-init': '0.6.0' } as const;
+const RELEASES = { upgrade: PREVIOUS_RELEASE, 'upgrade-init': '0.6.0' } as const;
 
 /** The commits whose images these scenarios need. */
 export function releaseCommits(scenarios: readonly string[]): string[] {
@@ -30,7 +32,7 @@ async function expectVersion(workspace: Workspace, expected: string): Promise<vo
   );
 }
 
-/** Installs the latest release, and applies the same overlay to the current manifests. The client remains that of the release. */
+/** Installs the previous release, and applies the same overlay to the current manifests. The client remains that of the release. */
 export async function upgrade(workspace: Workspace): Promise<void> {
   const release = RELEASES.upgrade;
   const { commit } = describeRelease(release);
@@ -45,10 +47,12 @@ export async function upgrade(workspace: Workspace): Promise<void> {
 
   await underLoad(workspace, { version: release }, async () => {
     // The manual gives this replacement for an overlay that `kubernetes init` did not write.
-    await workspace.follow('Upgrading', {
-      'flotilla kubernetes upgrade production': 'rm -r deploy && mv next deploy',
+    const values = {
+      'flotilla kubernetes upgrade production': 'rm -r deploy && cp -r next deploy',
       ...ownOverlay('production'),
-    });
+    };
+    await workspace.followUntil('Waiting for the rollout', 'Upgrading', values);
+    await workspace.follow('Upgrading', values);
     await flotilla(workspace, 'upgrade finalize');
   });
   await expectVersion(workspace, readManifest(root).version);
@@ -56,7 +60,25 @@ export async function upgrade(workspace: Workspace): Promise<void> {
   await flotilla(workspace, 'verify');
 }
 
-/** Upgrades a directory as `kubernetes init` of 0.6.0 wrote it, and then gives it its own cluster-wide objects. */
+/** A rollout is refused. The stores are then replaced together, and keep their volumes. */
+async function migrate(workspace: Workspace): Promise<void> {
+  const generations = (): Promise<string> =>
+    workspace.get('statefulsets,deployments', '.items[*].metadata.generation');
+  const [pods, specs, stores] = [await podIds(workspace), await generations(), await incarnations(workspace)];
+  await assert.rejects(
+    workspace.follow('Upgrading'),
+    /^upgrade.sh: the cluster has format 5.*--all-at-once/m,
+  );
+  assert.deepEqual([await podIds(workspace), await generations()], [pods, specs]);
+
+  await followInterrupted(workspace, 'Migrating');
+  const replaced = await podIds(workspace);
+  assert.equal(new Set([...pods, ...replaced]).size, 6);
+  await workspace.follow('Migrating');
+  assert.deepEqual([await podIds(workspace), await incarnations(workspace)], [replaced, stores]);
+}
+
+/** Migrates an installation as `kubernetes init` of 0.6.0 wrote it, and then gives it its own cluster-wide objects. */
 export async function upgradeInit(workspace: Workspace): Promise<void> {
   const release = RELEASES['upgrade-init'];
   const { commit } = describeRelease(release);
@@ -87,9 +109,9 @@ export async function upgradeInit(workspace: Workspace): Promise<void> {
     workspace.run('kubectl create -k production --dry-run=client --output=name');
   const before = await objects();
 
-  await underLoad(workspace, { ...asApp, version: release }, async () => {
-    await workspace.followUntil('Waiting for the rollout', 'Upgrading');
-    await workspace.follow('Upgrading');
+  await migrate(workspace);
+
+  await underLoad(workspace, asApp, async () => {
     await workspace.follow('Renewing certificates');
     // A tool that prunes would delete any object that has left the overlay.
     assert.equal(await objects(), before);
@@ -101,6 +123,7 @@ export async function upgradeInit(workspace: Workspace): Promise<void> {
   });
   await expectVersion(workspace, readManifest(root).version);
   await expectRecords();
+  await flotilla(workspace, 'verify');
   await expectNamespace();
 
   await workspace.follow('Uninstalling');

@@ -1,2 +1,0 @@
-resources: [../stores]
-components: [../../deploy/components/tiering]
