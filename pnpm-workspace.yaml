@@ -4,12 +4,10 @@ packages:
   - test
   - tools/api-reference
   - tools/keyv-suite
-  - tools/oldest-runtime
   - tools/openapi-client
 
-# Install scripts that may run: the pinned Node itself and the native parts of LMDB and msgpackr.
+# Install scripts that may run: the native parts of LMDB and msgpackr.
 allowBuilds:
-  node: true
   lmdb: true
   msgpackr-extract: true
 
@@ -20,7 +18,6 @@ overrides:
   "@keyv/test-suite>vitest": "-"
 
 # Versions are exact, and the lockfile names no registry.
-nodeVersion: 26.15.1
 savePrefix: ""
 lockfileIncludeTarballUrl: false
 

@@ -11,7 +11,7 @@ RUN set -- /image ${TARGETARCH:+--arch=$TARGETARCH} \
 # A separate stage, because a release runs the first one on another architecture.
 FROM node:26-trixie-slim AS libraries
 
-# Provides libc without a shell or package manager. The pinned Node binary comes from the build stage.
+# Provides libc without a shell or package manager. Node.js comes from the build stage.
 FROM gcr.io/distroless/cc-debian13:nonroot
 # Node.js needs libatomic, which the base lacks.
 COPY --from=libraries /usr/lib/*-linux-gnu/libatomic.so.1* /usr/lib/

@@ -1,23 +1,34 @@
 #!/usr/bin/env node
-// Runs a script on the pinned Node, whatever Node and npm the machine has: `node tools/bootstrap.mjs SCRIPT ARGS...`
+// Runs a script of the checkout: `node tools/bootstrap.mjs SCRIPT ARGS...`
 //
 // 1. Installs the dependencies with the exact pnpm of package.json, unless a stamp in node_modules says that
 //    they already match the lockfile and every package.json.
-// 2. Runs SCRIPT on the Node that the npm package `node` has put into node_modules, with TypeScript sources
-//    resolved through the export condition `flotilla-source`.
+// 2. Runs SCRIPT, with TypeScript sources resolved through the export condition `flotilla-source`.
 //
-// Plain JavaScript without dependencies that must run on Node 20. Its own messages go to standard error, since
-// standard output belongs to SCRIPT.
+// Plain JavaScript without dependencies, so that an older Node.js reaches the version check. Its own messages go to
+// standard error, since standard output belongs to SCRIPT.
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { execNode, fail, ignoreUserSignals, inspectorFlags } from './exec-node.mjs';
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const windows = process.platform === 'win32';
-const pinnedNode = join(root, 'node_modules', 'node', 'bin', windows ? 'node.exe' : 'node');
+/**
+ * @param {string} message
+ * @returns {never}
+ */
+function fail(message) {
+  process.stderr.write(`${message}\n`);
+  process.exit(1);
+}
+
+if (Number.parseInt(process.versions.node, 10) < 26) {
+  fail(
+    `error: flotilla needs Node.js 26 or later, but this is Node.js ${process.versions.node}. ` +
+      'Install a newer version, and run the command again.',
+  );
+}
+
+const root = dirname(import.meta.dirname);
 const stampFile = join(root, 'node_modules', '.flotilla-installed');
 const lockFile = join(root, 'node_modules', '.flotilla-installing');
 
@@ -36,7 +47,7 @@ function wantedStamp() {
 
 /** @param {string} stamp */
 function installed(stamp) {
-  return existsSync(pinnedNode) && existsSync(stampFile) && readFileSync(stampFile, 'utf8') === stamp;
+  return existsSync(stampFile) && readFileSync(stampFile, 'utf8') === stamp;
 }
 
 /** @param {number} pid */
@@ -83,10 +94,8 @@ function withInstallLock(work) {
 function install() {
   const pnpm = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).packageManager;
   process.stderr.write(`Installing dependencies with ${pnpm}\n`);
-  if (!existsSync(pinnedNode))
-    process.stderr.write('The last step downloads Node.js, about 50 MB, and can take a few minutes.\n');
   const args = ['--yes', pnpm, 'install', '--frozen-lockfile', '--config.confirmModulesPurge=false'];
-  const result = spawnSync('npx', args, { cwd: root, stdio: ['ignore', 2, 2], shell: windows });
+  const result = spawnSync('npx', args, { cwd: root, stdio: ['ignore', 2, 2] });
   if (result.error) fail(`Cannot run npx, which comes with npm: ${result.error.message}`);
   if (result.signal) fail(`The installation was stopped by ${result.signal}.`);
   if (result.status !== 0) {
@@ -94,9 +103,6 @@ function install() {
       `The installation failed (exit code ${result.status}). If a package.json was changed, update the lockfile ` +
         `with: npx ${pnpm} install`,
     );
-  }
-  if (!existsSync(pinnedNode)) {
-    fail(`The installation left no Node at ${pinnedNode}. Remove node_modules and run the command again.`);
   }
 }
 
@@ -114,7 +120,11 @@ function run(args) {
   // Enabling the cache from within the program is too late for the TypeScript parser, half of a command's run
   // time.
   process.env.NODE_COMPILE_CACHE ??= join(root, 'node_modules', '.cache', 'flotilla', 'compiled');
-  execNode(pinnedNode, [...inspectorFlags, '--conditions=flotilla-source', ...args]);
+  // The flag keeps the inspector closed until the command has set its own handlers.
+  const inspector = process.env.FLOTILLA_INSPECT_ON_SIGUSR1 === '1' ? [] : ['--disable-sigusr1'];
+  const node = process.execPath;
+  if (process.execve === undefined) fail('A checkout does not run on this platform. On Windows, use WSL 2.');
+  process.execve(node, [node, ...inspector, '--conditions=flotilla-source', ...args], process.env);
 }
 
 /** npm runs scripts in the root of the checkout. The command resolves paths from where npm was called. */
@@ -126,7 +136,8 @@ function passCallerDirectory() {
 
 const script = process.argv[2];
 if (script === undefined) fail('Usage: node tools/bootstrap.mjs SCRIPT [ARGUMENT...]');
-ignoreUserSignals();
+// The command ignores these signals too. By default, SIGUSR1 opens the inspector of Node.js.
+for (const signal of ['SIGUSR1', 'SIGUSR2']) process.on(signal, () => {});
 ensureInstalled();
 passCallerDirectory();
 run([join(root, script), ...process.argv.slice(3)]);

@@ -36,7 +36,6 @@ if (suite === 'quick') {
   // Each of the default four checkers repeats work of the others, which pays only if it has a core.
   const checkers = ['--checkers', `${Math.min(4, availableParallelism())}`];
   await step('types of packages', [tsc, '-b', ...checkers], go);
-  await step('types of the libraries on Node.js 20', [tsc, '-p', 'tools/oldest-runtime', ...checkers], go);
   await step('types of tests', [tsc, '-p', 'tsconfig.test.json', ...checkers], go);
   await step('format and lint', [biome, 'check', '--error-on-warnings', '.']);
   await step('promises, switches and import cycles', [oxlint, '--type-aware'], go);

@@ -50,7 +50,7 @@ try {
   const programs = Object.entries({
     'empty Node process': ['empty.cjs'],
     "Node's network modules and one request": ['http.cjs'],
-    'flotilla get': ['dist/bundle/esm/flotilla.js', 'get', 'greeting'],
+    'flotilla get': ['dist/bundle/esm/main.js', 'get', 'greeting'],
   });
   // The first run fills the compile cache.
   for (const [, args] of programs) costMs(args, 1);

@@ -5,6 +5,9 @@ import { parse } from 'yaml';
 import { readManifest, root } from '../pack/manifests.ts';
 import { type ImagePackages, type LockedPackage, nodeArchitectures } from './contents.ts';
 
+/** The version of Node.js in the image. */
+const NODE_VERSION = '26.15.1';
+
 type Versions = Readonly<Record<string, string>>;
 
 interface PackageEntry {
@@ -47,14 +50,14 @@ export function lockedPackages(
 }
 
 export function imagePackages(): ImagePackages {
-  const { dependencies = {}, devDependencies } = readManifest(root);
+  const { dependencies = {} } = readManifest(root);
   const lockfile: Lockfile = parse(readFileSync(join(root, 'pnpm-lock.yaml'), 'utf8'));
   return Object.fromEntries(
     Object.entries(nodeArchitectures).map(([architecture, cpu]) => [
       architecture,
       {
         ...lockedPackages(lockfile, dependencies, cpu),
-        [`node-linux-${cpu}`]: { version: String(devDependencies?.node) },
+        [`node-linux-${cpu}`]: { version: NODE_VERSION },
       },
     ]),
   );

@@ -154,7 +154,7 @@ function inputOptions(input: Entries, { dependencies }: Bundle): InputOptions {
     external: (id, importer) =>
       isPeer(id, importer) || dependencies.some((name) => id === name || id.startsWith(`${name}/`)),
     resolve: { conditionNames: ['flotilla-source', 'node', 'default'] },
-    transform: { target: 'node20', define: WITHOUT_ACCELERATORS },
+    transform: { target: 'node26', define: WITHOUT_ACCELERATORS },
     // hdr-histogram-js looks for zlib with eval, and falls back to its own implementation.
     checks: { eval: false, bundlerTimings: false },
     onLog(level, log, handle) {

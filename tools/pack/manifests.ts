@@ -14,12 +14,6 @@ export interface Manifest {
   readonly [field: string]: unknown;
 }
 
-/**
- * The checkout and the command need the pinned Node.js. The libraries run inside applications, and a program that was written for
- * an earlier release must remain installable on its own Node.js.
- */
-const LIBRARY_ENGINES = { node: '^20.16.0 || >=22.3.0' };
-
 export const root: string = join(import.meta.dirname, '..', '..');
 
 export function readManifest(directory: string): Manifest {
@@ -36,17 +30,17 @@ export function workspaceSource(specifier: string): string {
 }
 
 /**
- * A git install uses the root manifest as it is, so the tarball only omits the fields for development and widens `engines`.
+ * A git install uses the root manifest as it is, so the tarball only omits the fields for development.
  * `preferUnplugged` makes Yarn unpack the package: the Lua threads and the watchdog of a lock run without Yarn's loader,
  * and could not read its archive.
  */
 export function flotillaManifest(): Manifest {
   const { scripts, devDependencies, packageManager, private: isPrivate, ...manifest } = readManifest(root);
-  return { ...manifest, engines: LIBRARY_ENGINES };
+  return manifest;
 }
 
 export function clientManifest(): Manifest {
-  const { version, exports = {}, peerDependencies, peerDependenciesMeta } = readManifest(root);
+  const { version, engines, exports = {}, peerDependencies, peerDependenciesMeta } = readManifest(root);
   const { name, description, license, type } = readManifest(join(root, 'packages', 'client'));
   const subpaths = ['keyv', 'level', 'otel'];
   return {
@@ -55,7 +49,7 @@ export function clientManifest(): Manifest {
     description,
     license,
     type,
-    engines: LIBRARY_ENGINES,
+    engines,
     // For TypeScript's `node10` resolution, which ignores `exports`.
     types: './dist/bundle/cjs/client.d.cts',
     typesVersions: {

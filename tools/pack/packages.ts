@@ -23,9 +23,8 @@ export const adapters: Entries = {
   level: 'packages/client/src/adapters/level.ts',
 };
 
-/** Apart from the first two, these keep the names of their sources, by which the code finds them. */
+/** Apart from the first, these keep the names of their sources, by which the code finds them. */
 const programs = {
-  flotilla: 'tools/pack/launcher.ts',
   'assemble-image': 'tools/image/assemble.ts',
   main: 'packages/cli/src/main.ts',
   'lock-watchdog': 'packages/cli/src/data/lock/lock-watchdog.ts',

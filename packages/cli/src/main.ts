@@ -3,18 +3,15 @@ import nodeModule from 'node:module';
 
 /** The entry point. It imports all other code dynamically, after the version check, the compile cache and the signal handlers. */
 
-const wantedMajor = 26;
-const major = Number(process.versions.node.split('.')[0]);
-if (major < wantedMajor) {
-  const { CommandFailure, failureOf, failureText } = await import('./framework/failure.ts');
-  const message =
-    `flotilla runs on Node ${wantedMajor} or newer, and this is Node ${process.versions.node}. ` +
-    `Start it with: npx --yes node@${wantedMajor} ${process.argv.slice(1).join(' ')}`;
-  process.stderr.write(`${failureText(failureOf(new CommandFailure(message)))}\n`);
+if (Number.parseInt(process.versions.node, 10) < 26) {
+  process.stderr.write(
+    `error: flotilla needs Node.js 26 or later, but this is Node.js ${process.versions.node}. ` +
+      'Install a newer version, and run the command again.\n',
+  );
   process.exit(1);
 }
 
-// The compile cache halves startup time. A named import would fail on Node 20, before the version check.
+// The compile cache halves startup time. On an older Node.js, a named import would fail before the version check.
 nodeModule.enableCompileCache();
 
 const { applySignalPolicy } = await import('@flotilla/server/internal/signal-policy');

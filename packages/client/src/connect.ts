@@ -29,7 +29,7 @@ export interface TlsOptions {
   readonly cert?: string | Uint8Array;
   /** The private key of `cert`. */
   readonly key?: string | Uint8Array;
-  /** `require` refuses any key exchange but X25519MLKEM768, which Node.js 20 lacks. Default: `prefer`. */
+  /** `require` refuses any key exchange but X25519MLKEM768, which Deno and Bun lack. Default: `prefer`. */
   readonly postQuantum?: 'prefer' | 'require' | undefined;
 }
 

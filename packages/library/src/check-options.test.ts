@@ -42,9 +42,8 @@ test('a node listens on its address in peers, and beyond loopback only on reques
   expect(checkOptions(exposed)).toEqual({ id: 'a', listen: 'a.example:1' });
 });
 
-test('only a Node.js with Zstandard is accepted', () => {
-  expect(() => checkRuntime({ node: '22.15.0' })).not.toThrow();
-  expect(() => checkRuntime({ node: '24.0.0' })).not.toThrow();
-  expect(() => checkRuntime({ node: '22.11.0' })).toThrow('this is Node.js 22.11.0');
-  expect(() => checkRuntime({ node: '24.3.0', bun: '1.3.0' })).toThrow('this is bun');
+test('only Node.js 26 or later is accepted', () => {
+  expect(() => checkRuntime({ node: '26.0.0' })).not.toThrow();
+  expect(() => checkRuntime({ node: '24.21.0' })).toThrow('this is Node.js 24.21.0');
+  expect(() => checkRuntime({ node: '26.3.0', bun: '1.3.0' })).toThrow('this is bun');
 });

@@ -11,11 +11,9 @@ const IMMEDIATE_WAIT_MS = 500;
 
 export function checkRuntime(versions: Readonly<Record<string, string | undefined>>): void {
   const other = ['bun', 'deno'].find((name) => name in versions);
-  const [major = 0, minor = 0] = (versions.node ?? '').split('.').map(Number);
-  // Zstandard, which compresses the traffic, came with 22.15.
-  if (other === undefined && (major >= 24 || (major === 22 && minor >= 15))) return;
+  if (other === undefined && Number.parseInt(versions.node ?? '', 10) >= 26) return;
   const found = other ?? `Node.js ${versions.node}`;
-  throw new UsageError(`flotilla/raft needs Node.js 22 (from 22.15), or 24 or later, but this is ${found}`);
+  throw new UsageError(`flotilla/raft needs Node.js 26 or later, but this is ${found}`);
 }
 
 /** Rejects if the global `setImmediate` does not call back, because the storage would wait for it for ever. */

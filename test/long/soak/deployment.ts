@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import type * as Client from '@flotilla/client';
 import { allocatorEnvironment } from '../../../packages/server/src/memory/allocator.ts';
-import { Application, cacheWithPinnedNode, FLOTILLA, outputOf } from '../../support/process/application.ts';
+import { Application, FLOTILLA, outputOf } from '../../support/process/application.ts';
 import { Cluster } from '../../support/process/cluster.ts';
 import { freePorts } from '../../support/process/resources.ts';
 import { type Binary, type Environment, root } from '../../support/process/running.ts';
@@ -61,8 +61,6 @@ export const EXAMPLES = ['bank', 'config-service', 'singleton-worker'] as const;
 
 export interface DeploymentSettings {
   readonly layout?: 'hash' | 'range';
-  /** Commands start on the pinned Node.js, which saves a process each. */
-  readonly skipsOlderNode?: boolean;
   /** This and the environment apply to the servers. */
   readonly nodeArguments?: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
@@ -99,7 +97,6 @@ export class Deployment {
     const tarballs = await testedTarballs();
     const port = await freePorts(STANDBY_PORT_OFFSET + 1, PORTS);
     const application = new Application({
-      XDG_CACHE_HOME: cacheWithPinnedNode(),
       FLOTILLA_ENDPOINTS: STORES.map((_, at) => `${HOST}:${port + at}`).join(','),
     });
     await application.install(tarballs.flotilla);
@@ -196,8 +193,6 @@ export class Deployment {
   }
 
   flotillaWith(environment: Environment, ...args: readonly string[]): Promise<string> {
-    if (this.#settings.skipsOlderNode === true)
-      return outputOf(this.#application.binary().spawn(args, environment));
     return outputOf(this.#application.start(FLOTILLA, args, environment));
   }
 

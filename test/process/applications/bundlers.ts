@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { type Application, nodeBinary } from '../../support/process/application.ts';
+import { type Application } from '../../support/process/application.ts';
 import { temporaryDirectory } from '../../support/process/resources.ts';
 import { CLIENTS, USE, USE_RESULT } from './fixture.ts';
 
@@ -47,7 +47,7 @@ export function testBundles(application: () => Application, cases: readonly Case
 
       const build = app.start(process.execPath, ['build.mjs']);
       expect([(await build.exit).code, ...build.out, ...build.err]).toEqual([0]);
-      const run = app.start(nodeBinary(format === 'esm' ? 26 : 20), [join(dir, name)]);
+      const run = app.start(process.execPath, [join(dir, name)]);
       expect([(await run.exit).code, ...run.out, ...run.err.map((line) => line.slice(0, 200))]).toEqual([
         0,
         USE_RESULT,

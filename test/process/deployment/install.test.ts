@@ -10,20 +10,20 @@ import { snippetsOf } from '../../../tools/tidy/doc-snippets.ts';
 import {
   Application,
   FLOTILLA,
-  nodeBinary,
   outputOf,
   workingTreeAsRepository,
 } from '../../support/process/application.ts';
-import { freePorts, removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
+import { freePorts, removeDirectories } from '../../support/process/resources.ts';
 import { endAll, type Running, root } from '../../support/process/running.ts';
 import { hasS3Server, startS3Server } from '../../support/process/s3-server.ts';
 import { testedTarballs } from '../../support/process/tarballs.ts';
 import { RespClient } from '../gateway/resp-client.ts';
+import { Installation } from './installation.ts';
 import { CALLS, isInstalled, runtimes, TLS } from './other-runtimes.ts';
 
-// Installs both tarballs and the git repository into empty directories, with npm on Node 20.
+// Installs both tarballs and the git repository into empty directories with npm.
 
-const { version, devDependencies } = readManifest(root);
+const { version } = readManifest(root);
 const zod = [join(root, 'examples', 'node_modules', 'zod', 'index.d.cts')];
 
 let port: number;
@@ -33,7 +33,7 @@ let clientOnly: Application;
 
 beforeAll(async () => {
   port = await freePorts(3);
-  env = { XDG_CACHE_HOME: temporaryDirectory(), FLOTILLA_ENDPOINTS: `127.0.0.1:${port}` };
+  env = { FLOTILLA_ENDPOINTS: `127.0.0.1:${port}` };
   const tarballs = await testedTarballs();
   full = await new Application(env).install(tarballs.flotilla);
   clientOnly = await new Application(env).install(tarballs.client);
@@ -74,17 +74,14 @@ async function compile(application: Application, body: string, options = {}): Pr
   await application.run(process.execPath, join(root, 'node_modules', 'typescript', 'bin', 'tsc'));
 }
 
-/** Runs both compiled programs on every supported Node, and `require` as it works before Node 20.19. */
-async function expectOutputEverywhere(application: Application, expected: string): Promise<void> {
-  const runs = ([20, 22, 24, 26] as const).flatMap((major) => [
-    [nodeBinary(major), 'program.mjs'],
-    [nodeBinary(major), 'program.cjs'],
-  ]);
-  runs.push([nodeBinary(20), '--no-experimental-require-module', 'program.cjs']);
-  for (const [node = '', ...args] of runs) {
-    const running = application.start(node, args);
+/** The last one loads the CommonJS build, as Jest does. Otherwise `require` loads the ES modules. */
+const MODULE_FORMATS = [['program.mjs'], ['program.cjs'], ['--no-experimental-require-module', 'program.cjs']];
+
+async function expectOutputInEachFormat(application: Application, expected: string): Promise<void> {
+  for (const args of MODULE_FORMATS) {
+    const running = application.start('node', args);
     await running.exit;
-    expect([...running.out, ...running.err], `${node} ${args.join(' ')}`).toEqual([expected]);
+    expect([...running.out, ...running.err], args.join(' ')).toEqual([expected]);
   }
 }
 
@@ -184,12 +181,28 @@ test('the examples compile with --strict against the installed client', async ()
   );
 });
 
-test('a failed download of the pinned Node says what to do', async () => {
-  const offline = { npm_config_offline: 'true', npm_config_cache: temporaryDirectory() };
-  const running = full.start(FLOTILLA, ['--version'], { ...offline, XDG_CACHE_HOME: temporaryDirectory() });
-  expect((await running.exit).code).toBe(1);
-  expect(running.out).toEqual([]);
-  expect(running.err.at(-1)).toBe('Install Node.js 26 or later and run the command again.');
+test.each([
+  ['the command', () => [FLOTILLA, '--version']],
+  ['npm start', () => [join(root, 'tools/bootstrap.mjs'), 'packages/cli/src/main.ts', '--version']],
+])('%s refuses an older Node.js with one message', async (_name, args) => {
+  const older = "data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '24.21.0' })";
+  const running = full.start('node', ['--import', older, ...args()]);
+  expect([(await running.exit).code, ...running.out, ...running.err]).toEqual([
+    1,
+    'error: flotilla needs Node.js 26 or later, but this is Node.js 24.21.0. Install a newer version, and run the command again.',
+  ]);
+});
+
+test('Node.js prints no warning for a store, the command or the libraries', async () => {
+  const listen = await freePorts(1);
+  const installed = new Installation(full, { flotilla: FLOTILLA, node: 'node' }, listen);
+  const store = installed.start(`store --id s1 --bootstrap s1 --shards 2 --data data --listen ${listen} --json`);
+  await store.event('ready');
+  await installed.flotilla('scale --timeout 120s', /^create group 1 /);
+  await installed.expectBasicsWork();
+  expect(await store.stop()).toEqual({ code: 0, signal: undefined });
+  // Node.js and V8 would print their warnings between the lines of the JSON log.
+  expect(store.err.filter((line) => !line.startsWith('{') || line.includes('"level":"error"'))).toEqual([]);
 });
 
 describe('with a cluster from the tarball', () => {
@@ -199,14 +212,12 @@ describe('with a cluster from the tarball', () => {
   });
   afterAll(() => dev.stop());
 
-  test('the command runs on the pinned Node, and the application keeps its own', async () => {
-    expect(dev.err[0]).toContain(`Downloading Node.js ${devDependencies?.node}`);
+  test('the command writes and reads', async () => {
     expect(await full.run(FLOTILLA, '--version')).toBe(version);
     expect(await putAndGet(full)).toBe('hello');
-    expect(existsSync(join(full.directory, 'node_modules', '.bin', 'node'))).toBe(false);
   });
 
-  test('the first programs of the client guide and the client package run on Node 20', async () => {
+  test('the first programs of the client guide and the client package run', async () => {
     const run = (application: Application, document: string): Promise<string> => {
       const text = readFileSync(join(application.directory, 'node_modules', document), 'utf8');
       application.write('hello.mjs', snippetsOf(text, 'js')[0]?.code.replace('7401', String(port)) ?? '');
@@ -222,7 +233,7 @@ describe('with a cluster from the tarball', () => {
     }
   });
 
-  test('the client package works in both module formats on every supported Node', async () => {
+  test('the client package works in both module formats', async () => {
     await compile(
       clientOnly,
       `import { ConflictError, connect } from '@flotilla/client';
@@ -238,7 +249,7 @@ describe('with a cluster from the tarball', () => {
       }
       void main();`,
     );
-    await expectOutputEverywhere(clientOnly, 'Ada true');
+    await expectOutputInEachFormat(clientOnly, 'Ada true');
   });
 
   test.each([
@@ -248,7 +259,7 @@ describe('with a cluster from the tarball', () => {
   ])('the example %s runs on the client package', async (name, args, output) => {
     const copy = name.replace('.ts', '.mts');
     clientOnly.write(copy, readFileSync(join(root, 'examples', name), 'utf8'));
-    expect(await clientOnly.run(nodeBinary(26), copy, ...args)).toMatch(output);
+    expect(await clientOnly.run('node', copy, ...args)).toMatch(output);
   });
 
   test.for(Object.entries(runtimes))(
@@ -263,7 +274,7 @@ describe('with a cluster from the tarball', () => {
     },
   );
 
-  test('transactions, watches and locks work on Node 20', async () => {
+  test('transactions, watches and locks work in the client package', async () => {
     const script = `const db = await (await import('@flotilla/client')).connect(process.env.FLOTILLA_ENDPOINTS);
       const watch = db.watch({ key: 'fenced' });
       await watch.ready;
@@ -305,7 +316,7 @@ describe('with a cluster from the tarball', () => {
       }
       void main();`,
     );
-    await expectOutputEverywhere(application, `get 127.0.0.1:${port}`);
+    await expectOutputInEachFormat(application, `get 127.0.0.1:${port}`);
   });
 
   /** Provides the packages that an application installs for the adapters, until the test ends. */
@@ -318,7 +329,7 @@ describe('with a cluster from the tarball', () => {
   }
 
   test.each(['flotilla', '@flotilla/client'])(
-    'the adapters of %s work on every supported Node',
+    'the adapters of %s work in both module formats',
     async (name) => {
       const application = name === 'flotilla' ? full : clientOnly;
       linkKeyvAndLevel(application);
@@ -341,7 +352,7 @@ describe('with a cluster from the tarball', () => {
       void main();`,
         { types: ['node'], typeRoots: [join(root, 'node_modules', '@types')] },
       );
-      await expectOutputEverywhere(application, 'cached 7');
+      await expectOutputInEachFormat(application, 'cached 7');
     },
   );
 
@@ -355,7 +366,7 @@ describe('with a cluster from the tarball', () => {
     expect(outputs).toEqual(["{ theme: 'dark' }", "[ 'Ulysses' ]", 'false']);
   });
 
-  test('the stack of a failed call names the caller on every supported Node', async () => {
+  test('the stack of a failed call names the caller', async () => {
     await compile(
       clientOnly,
       `import { connect } from '@flotilla/client';
@@ -365,7 +376,7 @@ describe('with a cluster from the tarball', () => {
       }
       caller().catch((error) => console.log(String(/at async caller /.test(error.stack))));`,
     );
-    await expectOutputEverywhere(clientOnly, 'true');
+    await expectOutputInEachFormat(clientOnly, 'true');
   });
 
   test('the timeout of connect is the default of its calls', async () => {
@@ -428,30 +439,31 @@ describe('dev --secure from the tarball', () => {
     return (line) => full.run('sh', '-ec', [...exports, api, line].join('\n'));
   }
 
-  function client(major: 20 | 26, postQuantum: string): string {
+  function client(postQuantum: string, curves = 'auto'): string {
     full.write(
       'secure.mjs',
       `import { readFileSync } from 'node:fs';
+      import nodeTls from 'node:tls';
       import { connect } from 'flotilla/client';
+      nodeTls.DEFAULT_ECDH_CURVE = '${curves}';
       const [ca, cert, key] = ['CA', 'CERT', 'KEY'].map((name) => readFileSync(process.env['FLOTILLA_TLS_' + name]));
       const tls = { ca, cert, key, postQuantum: process.argv[2] };
       const db = await connect({ endpoints: process.env.FLOTILLA_ENDPOINTS, tls, connectTimeoutMs: 3000 });
       console.log((await db.get('greeting')).text());
       await db.close();`,
     );
-    return `'${nodeBinary(major)}' secure.mjs ${postQuantum}`;
+    return `node secure.mjs ${postQuantum}`;
   }
 
-  test('serves Node 20, unless either end requires a post-quantum key exchange', async () => {
+  test('serves a client without a post-quantum key exchange, unless the store requires one', async () => {
     const run = await startSecure('--dir=prefer', '--stores=1', '--shards=2');
     await run(`${FLOTILLA} put greeting hello --tls-post-quantum=require`);
-    expect(await run(client(20, 'prefer'))).toBe('hello');
+    expect(await run(client('prefer', 'X25519'))).toBe('hello');
     const curl = `curl -sS $api/v1/get --cacert prefer/certs/ca.crt --json '{"key": "greeting"}'`;
     expect(await run(curl)).toContain('FLOTILLA_UNAUTHENTICATED');
     expect(await run(`${curl} --oauth2-bearer $(cat prefer/certs/console.token)`)).toContain('"hello"');
-    await expect(run(client(20, 'require'))).rejects.toThrow('lacks X25519MLKEM768');
     const strict = await startSecure('--dir=require', '--stores=1', '--tls-post-quantum=require');
-    await expect(strict(client(20, 'prefer'))).rejects.toThrow('may require post-quantum TLS');
+    await expect(strict(client('prefer', 'X25519'))).rejects.toThrow('may require post-quantum TLS');
   });
 
   test.skipIf(!Object.keys(runtimes).every(isInstalled))(
@@ -496,7 +508,7 @@ describe('dev --secure from the tarball', () => {
       '--restore=signed',
       '--verify-key=right/backup-signing.pub',
     );
-    expect(await restored(client(26, 'require'))).toBe('hello');
+    expect(await restored(client('require'))).toBe('hello');
   });
 });
 
@@ -516,10 +528,10 @@ test('the test kit throws the classes of flotilla/client', async () => {
     }
     void main();`,
   );
-  await expectOutputEverywhere(full, 'true');
+  await expectOutputInEachFormat(full, 'true');
 });
 
-test('the test kit commits transactions across groups on every supported Node', async () => {
+test('the test kit commits transactions across groups', async () => {
   await compile(
     full,
     `import { testCluster } from 'flotilla/testkit';
@@ -535,7 +547,7 @@ test('the test kit commits transactions across groups on every supported Node', 
     }
     void main();`,
   );
-  await expectOutputEverywhere(full, 'abcd');
+  await expectOutputInEachFormat(full, 'abcd');
 });
 
 test('the test kit runs without the native libraries', async () => {
@@ -549,7 +561,7 @@ test('the test kit runs without the native libraries', async () => {
 });
 
 /** Compiles a copy of the installed example, and books a seat on the three nodes that its command starts. */
-async function expectSeatServiceWorks(application: Application, major: 22 | 26): Promise<void> {
+async function expectSeatServiceWorks(application: Application): Promise<void> {
   const { directory } = application;
   cpSync(join(directory, 'node_modules/flotilla/examples/seats'), join(directory, 'seats'), {
     recursive: true,
@@ -571,7 +583,7 @@ async function expectSeatServiceWorks(application: Application, major: 22 | 26):
   );
 
   const first = await freePorts(6);
-  const service = application.start(nodeBinary(major), ['seats/main.ts', `--port=${first}`]);
+  const service = application.start('node', ['seats/main.ts', `--port=${first}`]);
   for (const id of ['a', 'b', 'c']) await service.line(new RegExp(`^${id} is ready`));
   const seat = (at: number, user: string): string => `http://127.0.0.1:${first + at}/seats/12F?user=${user}`;
   expect((await fetch(seat(0, 'ada'), { method: 'PUT' })).status).toBe(200);
@@ -583,7 +595,7 @@ async function expectSeatServiceWorks(application: Application, major: 22 | 26):
 }
 
 describe('flotilla/raft from the tarball', () => {
-  test('the seat booking example compiles with --strict and runs', () => expectSeatServiceWorks(full, 22));
+  test('the seat booking example compiles with --strict and runs', () => expectSeatServiceWorks(full));
 
   test.each(['raft-library', 'raft-state', 'raft-outbox'])(
     'the programs of the guide %s print what their comments say',
@@ -601,12 +613,12 @@ describe('flotilla/raft from the tarball', () => {
           code.replace(/:750(\d)/g, (_, digit) => `:${first + Number(digit) - 1}`),
         );
         const expected = code.match(/(?<=console\.log\(.*; \/\/ ).*/g)?.join('\n');
-        expect(await full.run(nodeBinary(22), 'guide.mjs', '--new-cluster')).toBe(expected);
+        expect(await full.run('node', 'guide.mjs', '--new-cluster')).toBe(expected);
       }
     },
   );
 
-  test('it keeps its state in both module formats, and older versions of Node are refused', async () => {
+  test('it keeps its state in both module formats', async () => {
     await compile(
       full,
       `import { openRaft, type State } from 'flotilla/raft';
@@ -624,16 +636,10 @@ describe('flotilla/raft from the tarball', () => {
       }
       main().catch((error) => console.log(error.message));`,
     );
-    const runs = [['program.mjs'], ['program.cjs'], ['--no-experimental-require-module', 'program.cjs']];
-    for (const [at, args] of runs.entries()) {
-      expect(await full.run(nodeBinary(26), ...args)).toBe(`${3 * at + 1}`);
-      expect(await full.run(nodeBinary(24), ...args)).toBe(`${3 * at + 2}`);
-      expect(await full.run(nodeBinary(22), ...args)).toBe(`${3 * at + 3}`);
-      expect(await full.run(nodeBinary(20), ...args)).toContain('needs Node.js 22 (from 22.15)');
-    }
+    for (const [at, args] of MODULE_FORMATS.entries()) expect(await full.run('node', ...args)).toBe(`${at + 1}`);
   });
 
-  test('the test kit runs a machine on every supported Node, and throws the classes of flotilla/raft', async () => {
+  test('the test kit runs a machine, and throws the classes of flotilla/raft', async () => {
     await compile(
       full,
       `import { RaftError } from 'flotilla/raft';
@@ -649,7 +655,7 @@ describe('flotilla/raft from the tarball', () => {
       }
       void main();`,
     );
-    await expectOutputEverywhere(full, '2 true');
+    await expectOutputInEachFormat(full, '2 true');
   });
 });
 
@@ -700,14 +706,11 @@ test('a store reads a YAML file', async () => {
   await expect(full.run(FLOTILLA, 'store', '--config', 'store.yaml')).rejects.toThrow(/store\.yaml:1.*lisen/);
 });
 
-test('the client package has no dependency or S3 client, and uses no built-in that Node 20 lacks', () => {
+test('the client package has no dependency or S3 client', () => {
   const installed = readdirSync(join(clientOnly.directory, 'node_modules'));
   expect(installed.filter((name) => !name.startsWith('.'))).toEqual(['@flotilla']);
   const code = filesOf(clientOnly, '@flotilla/client').get('dist/bundle/esm/client.js');
   expect(code?.includes('S3Client')).toBe(false);
-  expect(
-    code?.match(/Promise\.(withResolvers|try)|(Map|Object)\.groupBy\(|\.fromAsync\(|DisposableStack/g),
-  ).toBeNull();
 });
 
 test('the packages contain no paths of the build machine and no registry', () => {
@@ -726,5 +729,5 @@ test('a git install has the same files as the tarball and runs a cluster and the
   const dev = await startCluster(fromGit);
   expect(await putAndGet(fromGit)).toBe('hello');
   expect(await dev.stop()).toEqual({ code: 0, signal: undefined });
-  await expectSeatServiceWorks(fromGit, 26);
+  await expectSeatServiceWorks(fromGit);
 });

@@ -63,7 +63,7 @@ async function commandsOf(section: string): Promise<readonly string[]> {
   return code.replace('/path/to/dist', tarballs).trim().split('\n');
 }
 
-/** An empty project on a machine with the pinned Node.js and this package manager, which has its default settings. */
+/** An empty project on a machine with this package manager, which has its default settings. */
 async function projectWith({ manager, quiet }: Route): Promise<Application> {
   const tools = new Application({});
   tools.write('package.json', JSON.stringify({ allowScripts: { bun: true, pnpm: true } }));

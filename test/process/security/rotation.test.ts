@@ -5,7 +5,7 @@ import type * as Client from '@flotilla/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { snippetsOf } from '../../../tools/tidy/doc-snippets.ts';
 import { openDataset, verifyDataset } from '../../compat/upgrade/dataset.ts';
-import { Application, cacheWithPinnedNode, outputOf } from '../../support/process/application.ts';
+import { Application, outputOf } from '../../support/process/application.ts';
 import { Cluster } from '../../support/process/cluster.ts';
 import { freePorts, removeDirectories } from '../../support/process/resources.ts';
 import { endAll, type Running, root } from '../../support/process/running.ts';
@@ -48,7 +48,6 @@ beforeAll(async () => {
   endpoints = [0, 1, 2].map((at) => `127.0.0.1:${port + at}`);
   gatewayAddress = `127.0.0.1:${port + 3}`;
   application = new Application({
-    XDG_CACHE_HOME: cacheWithPinnedNode(),
     FLOTILLA_ENDPOINTS: endpoints.join(),
     FLOTILLA_TLS_CA: 'ca.crt',
   });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { signalPolicy } from '@flotilla/server/internal/signal-policy';
 import { expect, test } from 'vitest';
 import { commandTable } from '../../../packages/cli/src/command-table.ts';
-import { Running, root } from '../../support/process/running.ts';
+import { root } from '../../support/process/running.ts';
 import { briefCommands, endlessCommands, offlineCommands, waitingCommands } from './cases.ts';
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
@@ -67,22 +67,3 @@ test('importing the libraries adds no signal handler', () => {
     execFileSync(process.execPath, ['--input-type=module', '-e', program], { cwd, encoding: 'utf8' }),
   ).toBe('[]\n');
 });
-
-test.each(['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT'])(
-  'a launcher without execve, as on Node 20, ignores the user signals and forwards %s',
-  async (signal) => {
-    const child = `process.on('${signal}', () => process.exit(7)); process.kill(process.pid, 'SIGUSR1');
-    setInterval(() => {}, 1000); console.log('ready');`;
-    const launcher = `import { execNode, ignoreUserSignals, inspectorFlags } from './tools/exec-node.mjs';
-    process.execve = undefined;
-    ignoreUserSignals();
-    execNode(process.execPath, [...inspectorFlags, '-e', process.argv[1]]);`;
-    const running = new Running(['--input-type=module', '-e', launcher, child], {
-      file: process.execPath,
-      env: { NODE_OPTIONS: '--inspect-port=0' },
-    });
-    await running.line(/^ready/);
-    for (const each of ['SIGUSR1', 'SIGUSR2', signal]) process.kill(running.pid, each);
-    expect([(await running.exit).code, running.err]).toEqual([7, []]);
-  },
-);

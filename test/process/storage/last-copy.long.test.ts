@@ -72,7 +72,7 @@ function coldHalf({ records }: Dataset): { count: number; bytes: number } {
 }
 
 test('no record is lost to read errors or to a clone', { timeout: 4 * PHASE_TIMEOUT_MS }, async () => {
-  const application = new Application({ XDG_CACHE_HOME: temporaryDirectory() });
+  const application = new Application();
   const pathOf = (name: string): string => join(application.directory, name);
   await application.install((await testedTarballs()).flotilla);
   const port = await freePorts(3 * STORES.length);

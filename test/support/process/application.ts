@@ -1,6 +1,5 @@
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
-import { cachedNode, cachedNodePath } from '../../../tools/pack/node-cache.ts';
 import { temporaryDirectory } from './resources.ts';
 import { type Binary, type Environment, Running, root } from './running.ts';
 
@@ -10,27 +9,6 @@ const cache = join(root, 'node_modules', '.cache');
 
 /** The installed command, relative to an application. */
 export const FLOTILLA = 'node_modules/.bin/flotilla';
-
-export type NodeMajor = 20 | 22 | 24 | 26;
-
-export function nodeBinary(major: NodeMajor): string {
-  if (major === 26) return process.execPath;
-  return nodeOfVersion({ 20: '20.20.2', 22: '22.24.0', 24: '24.21.0' }[major]);
-}
-
-/** Downloads the binary on first use. */
-export function nodeOfVersion(version: string): string {
-  return cachedNode(version, join(cache, 'flotilla'));
-}
-
-/** Returns a value for XDG_CACHE_HOME with which the installed command need not download the pinned Node.js. */
-export function cacheWithPinnedNode(): string {
-  const directory = temporaryDirectory();
-  const node = cachedNodePath(process.versions.node, join(directory, 'flotilla'));
-  mkdirSync(dirname(node), { recursive: true });
-  symlinkSync(process.execPath, node);
-  return directory;
-}
 
 /** Waits for a successful exit and returns standard output. */
 export async function outputOf(running: Running): Promise<string> {
@@ -52,17 +30,17 @@ export async function workingTreeAsRepository(): Promise<string> {
   return `git+file://${directory}`;
 }
 
-/** An empty project on a machine whose `node` is version 20. */
+/** An empty project. */
 export class Application {
   readonly directory: string = temporaryDirectory();
   readonly #env: Readonly<Record<string, string>>;
 
-  constructor(env: Readonly<Record<string, string>>) {
+  constructor(env: Readonly<Record<string, string>> = {}) {
     // CI installs the programs of the machine into the cache.
     const outside = (process.env.PATH ?? '')
       .split(delimiter)
       .filter((path) => path.startsWith(cache) || !path.startsWith(root));
-    this.#env = { PATH: [dirname(nodeBinary(20)), ...outside].join(delimiter), NODE_PATH: '', ...env };
+    this.#env = { PATH: [dirname(process.execPath), ...outside].join(delimiter), NODE_PATH: '', ...env };
     this.write('package.json', '{ "private": true }');
   }
 
@@ -78,7 +56,7 @@ export class Application {
     return outputOf(this.start(file, args));
   }
 
-  /** The installed command on the pinned Node.js. On an older one, it would start a second process. */
+  /** The installed command. */
   binary(nodeArguments: readonly string[] = []): Binary {
     return {
       name: 'installed package',

@@ -16,5 +16,5 @@ export async function bundledCommand(packageDirectory: string): Promise<string> 
     writeFileSync(join(directory, 'package.json'), JSON.stringify(flotillaManifest()));
     symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
   }
-  return join(directory, 'dist/bundle/esm/flotilla.js');
+  return join(directory, 'dist/bundle/esm/main.js');
 }

@@ -45,10 +45,11 @@ export class Checkout implements Binary {
     return import(pathToFileURL(file).href);
   }
 
-  /** The program and arguments that run `flotilla` on the Node version that this checkout pins. */
+  /** The program and arguments that run `flotilla`. A release up to 0.8.0 installs its own Node.js. */
   command(args: readonly string[]): [string, ...string[]] {
     const main = this.root === root ? testedEntry('main') : join(this.root, 'packages/cli/src/main.ts');
-    return [join(this.root, 'node_modules/node/bin/node'), '--conditions=flotilla-source', main, ...args];
+    const own = join(this.root, 'node_modules/node/bin/node');
+    return [existsSync(own) ? own : process.execPath, '--conditions=flotilla-source', main, ...args];
   }
 
   /** Starts `flotilla` as a child process. */

@@ -1,13 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
 /** Spawns child processes, captures their output and exit status, and cleans them up. */
 
 export const root: string = join(import.meta.dirname, '..', '..', '..');
-const pinned = join(root, 'node_modules', 'node', 'bin', 'node');
-const node = existsSync(pinned) ? pinned : process.execPath;
 /** Set where `bundle.ts` has built the package. */
 const bundled = process.env.FLOTILLA_TEST_PACKAGE;
 const SOURCES = {
@@ -59,7 +56,7 @@ export class Running {
 
   constructor(args: readonly string[], options: StartOptions & { readonly file?: string } = {}) {
     const words = options.file === undefined ? ['--conditions=flotilla-source', main, ...args] : args;
-    this.#child = spawn(options.file ?? node, words, {
+    this.#child = spawn(options.file ?? process.execPath, words, {
       stdio: ['pipe', 'pipe', 'pipe'],
       env: environment(options.env),
       cwd: options.cwd ?? root,
@@ -174,7 +171,7 @@ export const testedBinary: Binary = {
 
 /** Builds a shell command line. The arguments must not need quoting. */
 export function commandLine(args: readonly string[]): string {
-  return [node, '--conditions=flotilla-source', main, ...args].join(' ');
+  return [process.execPath, '--conditions=flotilla-source', main, ...args].join(' ');
 }
 
 /** Runs a shell command line with `exec`, so that signals reach the command itself. */

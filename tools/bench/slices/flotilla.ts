@@ -54,7 +54,7 @@ export interface ClientSettings {
 /** Ends the program unless `checkoutOf` accepts the name. */
 export function requireCheckout(name: string): void {
   if (name === 'this' || recordedReleases().includes(name) || COMMIT.test(name)) return;
-  if (name !== '' && existsSync(join(name, 'node_modules/node'))) return;
+  if (name !== '' && existsSync(join(name, 'node_modules/.flotilla-installed'))) return;
   refuse(
     `"${name}" is not a release, a commit or an installed checkout: see --help, or run "npm run flotilla -- --version" in that directory`,
   );

@@ -156,11 +156,8 @@ class Watcher implements PolledWatch, AsyncIterator<WatchEvent, undefined> {
     { cursor, signal }: WatchOptions,
     bufferBytes?: number,
   ) {
-    // Node.js 20 cannot create a promise together with its resolvers.
-    let resolveReady!: (cursor: string | PromiseLike<never>) => void;
-    this.ready = new Promise<string>((resolve) => {
-      resolveReady = resolve;
-    }).catch((error) => {
+    const { promise, resolve: resolveReady } = Promise.withResolvers<string>();
+    this.ready = promise.catch((error) => {
       // The caller may only iterate, which reports the same failure. An earlier handler would hide the caller's stack.
       this.ready.catch(() => {});
       throw error;

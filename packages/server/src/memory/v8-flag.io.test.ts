@@ -3,18 +3,14 @@ import { expect, test } from 'vitest';
 import { hasCollectionFlag } from './v8-flag.ts';
 
 test.each([
-  ['12.4.254.21-node.33', false],
-  ['13.6.233.17-node.41', true],
-  ['14.1.146.11-node.13', true],
   ['14.6.202.34-node.20', true],
   ['14.8.178.1-node.1', false],
-  ['14.10.1.1', false],
   ['15.0.1.1', false],
 ])('V8 %s has the flag: %s', (version, expected) => {
   expect(hasCollectionFlag(version)).toBe(expected);
 });
 
-test('the pinned Node.js has the flag, and is known to have it', () => {
+test('this Node.js has the flag, and is known to have it', () => {
   const options = execFileSync(process.execPath, ['--v8-options'], { encoding: 'utf8' });
   expect(options).toContain('--external-memory-accounted-in-global-limit ');
   expect(hasCollectionFlag(process.versions.v8)).toBe(true);

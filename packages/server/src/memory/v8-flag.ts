@@ -1,15 +1,12 @@
 import { setFlagsFromString } from 'node:v8';
 import { isMemorySmall } from '../config/memory.ts';
 
-/** The versions of V8 in Node.js 24 and 26. V8 prints an error for a flag that it does not have. */
-const FIRST = '13.6';
-const LAST = '14.6';
+/** The version of V8 in Node.js 26. V8 prints an error for a flag that it does not have. */
+const KNOWN_V8 = '14.6.';
 
-/** Takes a version such as `13.6.233.17-node.41`. */
+/** Takes a version such as `14.6.202.34-node.20`. */
 export function hasCollectionFlag(v8Version: string): boolean {
-  const version = v8Version.split('.', 2).join('.');
-  const compareTo = (other: string): number => version.localeCompare(other, 'en', { numeric: true });
-  return compareTo(FIRST) >= 0 && compareTo(LAST) <= 0;
+  return v8Version.startsWith(KNOWN_V8);
 }
 
 /**

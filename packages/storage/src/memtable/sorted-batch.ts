@@ -60,8 +60,7 @@ export class SortedBatch implements SortedRecords {
 
   /** Returns the memory now. A batch lives so long that only a full garbage collection would free it. */
   free(): void {
-    // `ArrayBuffer.transfer` is missing in Node.js 20, where the simulator also runs.
-    (this.records.buffer as { transfer?(length: number): unknown }).transfer?.(0);
+    (this.records.buffer as ArrayBuffer).transfer(0);
   }
 
   /** Compares the key of a record with `key`, which must begin with the prefix. */

@@ -71,7 +71,7 @@ export class ValueCells {
 
   /** Frees all cells and the regions. An idle store collects no garbage, so their memory is freed explicitly. */
   clear(): void {
-    for (const { buffer, offset } of this.#chunks.splice(KEPT_CHUNKS)) if (offset === 0) release(buffer);
+    for (const { buffer, offset } of this.#chunks.splice(KEPT_CHUNKS)) if (offset === 0) buffer.transfer(0);
     this.#end = 0;
     this.#free = [];
     this.#large = [];
@@ -97,11 +97,6 @@ export class ValueCells {
         : (this.#chunks[index - 1] as Chunk).buffer;
     this.#chunks.push({ bytes: new Uint8Array(buffer, offset, CHUNK_BYTES), buffer, offset });
   }
-}
-
-/** The test kit also runs on Node.js 20, where only a garbage collection can free a buffer. */
-function release(buffer: ArrayBuffer & { transfer?(bytes: number): ArrayBuffer }): void {
-  buffer.transfer?.(0);
 }
 
 function grainsOf(length: number): number {

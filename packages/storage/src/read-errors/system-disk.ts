@@ -37,9 +37,8 @@ function readAligned(fd: number, from: number, to: number): Uint8Array {
   const start = from - (from % PAGE_BYTES);
   const pages = new Uint8Array(Math.ceil(Math.max(0, to - start) / PAGE_BYTES) * PAGE_BYTES);
   const size = Math.min(CHUNK_BYTES, pages.length);
-  // Direct I/O needs aligned memory, and a resizable buffer has its own pages. Node.js 20 has these, but ES2023 does not.
-  const buffer: ArrayBuffer = Reflect.construct(ArrayBuffer, [size, { maxByteLength: size }]);
-  const chunk = new Uint8Array(buffer);
+  // Direct I/O needs aligned memory, and a resizable buffer has its own pages.
+  const chunk = new Uint8Array(new ArrayBuffer(size, { maxByteLength: size }));
   let total = 0;
   for (let count = -1; count !== 0 && start + total < to; total += count) {
     count = readSync(fd, chunk, 0, Math.min(size, pages.length - total), start + total);

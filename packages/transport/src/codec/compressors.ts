@@ -2,23 +2,16 @@ import zlib from 'node:zlib';
 import { DecodeError, plainBytes } from '@flotilla/base';
 import type { Compressor } from '@flotilla/ports';
 
-/** Node.js 20 loads this module with the client, but lacks these members. Only stores compress. */
-const zstd = zlib as unknown as {
-  readonly constants: { readonly ZSTD_c_compressionLevel: number };
-  zstdCompressSync(bytes: Uint8Array, options: { params: Record<number, number> }): Buffer;
-  zstdDecompressSync(bytes: Uint8Array, options: { maxOutputLength: number }): Buffer;
-};
-
 export class ZstdCompressor implements Compressor {
   compress(bytes: Uint8Array, level: number): Uint8Array {
-    const params = { [zstd.constants.ZSTD_c_compressionLevel]: level };
-    return plainBytes(zstd.zstdCompressSync(bytes, { params }));
+    const params = { [zlib.constants.ZSTD_c_compressionLevel]: level };
+    return plainBytes(zlib.zstdCompressSync(bytes, { params }));
   }
 
   decompress(bytes: Uint8Array, rawLength: number): Uint8Array {
     let raw: Uint8Array;
     try {
-      raw = zstd.zstdDecompressSync(bytes, { maxOutputLength: Math.max(1, rawLength) });
+      raw = zlib.zstdDecompressSync(bytes, { maxOutputLength: Math.max(1, rawLength) });
     } catch (cause) {
       throw new DecodeError(`cannot decompress ${bytes.length} bytes to ${rawLength}`, {}, { cause });
     }

@@ -7,7 +7,6 @@ export const STEADY_POLICY: readonly string[] = ['--watch-retention', '60s', '--
 export function steadySettings(hasPlantedLeak: boolean): DeploymentSettings {
   const preloads = ['./memory-probe.ts', ...(hasPlantedLeak ? ['./planted-leak.ts'] : [])];
   return {
-    skipsOlderNode: true,
     nodeArguments: ['--expose-gc', ...preloads.map((file) => `--import=${import.meta.resolve(file)}`)],
     environment: {
       FLOTILLA_MEMORY: '512MiB',

@@ -20,8 +20,7 @@ function readKey(pem: Pem, what: string, parse: (pem: string) => KeyObject): Key
   } catch (error) {
     cause = error;
   }
-  const advice = 'create one with flotilla cert backup-key, and use Node.js 24.6 or later';
-  throw new InvalidArgumentError(`${what} in PEM form: ${advice}`, { cause });
+  throw new InvalidArgumentError(`${what} in PEM form: create one with flotilla cert backup-key`, { cause });
 }
 
 /** Throws at once if the key is unusable. Signatures are in base64. */
