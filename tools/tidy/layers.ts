@@ -35,7 +35,7 @@ export const layers: Readonly<Record<string, LayerRow>> = {
   // The client core has a stricter row below: only the promise facade may import a transport.
   client: impure(['base', 'ports', 'wire', 'transport'], ['@opentelemetry/api', 'abstract-level', 'croner']),
   gateway: impure(['base', 'client', 'transport'], ['lua-redis-wasm', 'p-queue', 'zod']),
-  server: impure(stores, ['@aws-sdk/client-s3', 'ffi-rs', 'pino', 'prom-client', 'zod', 'yaml']),
+  server: impure(stores, ['@aws-sdk/client-s3', '@prometheus-io/client', 'ffi-rs', 'pino', 'zod', 'yaml']),
   library: impure(['base', 'ports', 'wire', 'transport', 'host', 'store', 'server'], ['msgpackr']),
   console: impure(['wire'], []),
   cli: impure(

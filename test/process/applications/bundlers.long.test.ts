@@ -1,9 +1,9 @@
 import { testBundles } from './bundlers.ts';
 import { applicationWith } from './fixture.ts';
 
-const rollup = ['rollup@4.70.0', '@rollup/plugin-node-resolve@16.0.3', '@rollup/plugin-terser@1.0.2'];
+const rollup = ['rollup@5.2.1', '@rollup/plugin-node-resolve@16.1.0', '@rollup/plugin-terser@1.1.0'];
 
-testBundles(applicationWith('webpack@5.113.0', ...rollup), [
+testBundles(applicationWith('webpack@5.114.6', ...rollup), [
   ['webpack', 'main.mjs', 'cjs', true],
   ['webpack', 'main.mjs', 'esm', false],
   ['webpack', 'main.cjs', 'cjs', false],

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { type Application } from '../../support/process/application.ts';
+import type { Application } from '../../support/process/application.ts';
 import { temporaryDirectory } from '../../support/process/resources.ts';
 import { CLIENTS, USE, USE_RESULT } from './fixture.ts';
 

@@ -5,7 +5,7 @@ import { outputOf } from '../../support/process/application.ts';
 import { freePorts } from '../../support/process/resources.ts';
 import { applicationWith, CLIENTS, USE, USE_RESULT } from './fixture.ts';
 
-const application = applicationWith('next@16.5.0', 'react@19.3.1', 'react-dom@19.3.1');
+const application = applicationWith('next@16.5.3', 'react@19.3.1', 'react-dom@19.3.1');
 const NEXT = 'node_modules/next/dist/bin/next';
 
 test.each(['--turbopack', '--webpack'])(

@@ -75,7 +75,11 @@ async function compile(application: Application, body: string, options = {}): Pr
 }
 
 /** The last one loads the CommonJS build, as Jest does. Otherwise `require` loads the ES modules. */
-const MODULE_FORMATS = [['program.mjs'], ['program.cjs'], ['--no-experimental-require-module', 'program.cjs']];
+const MODULE_FORMATS = [
+  ['program.mjs'],
+  ['program.cjs'],
+  ['--no-experimental-require-module', 'program.cjs'],
+];
 
 async function expectOutputInEachFormat(application: Application, expected: string): Promise<void> {
   for (const args of MODULE_FORMATS) {
@@ -196,7 +200,9 @@ test.each([
 test('Node.js prints no warning for a store, the command or the libraries', async () => {
   const listen = await freePorts(1);
   const installed = new Installation(full, { flotilla: FLOTILLA, node: 'node' }, listen);
-  const store = installed.start(`store --id s1 --bootstrap s1 --shards 2 --data data --listen ${listen} --json`);
+  const store = installed.start(
+    `store --id s1 --bootstrap s1 --shards 2 --data data --listen ${listen} --json`,
+  );
   await store.event('ready');
   await installed.flotilla('scale --timeout 120s', /^create group 1 /);
   await installed.expectBasicsWork();
@@ -636,7 +642,8 @@ describe('flotilla/raft from the tarball', () => {
       }
       main().catch((error) => console.log(error.message));`,
     );
-    for (const [at, args] of MODULE_FORMATS.entries()) expect(await full.run('node', ...args)).toBe(`${at + 1}`);
+    for (const [at, args] of MODULE_FORMATS.entries())
+      expect(await full.run('node', ...args)).toBe(`${at + 1}`);
   });
 
   test('the test kit runs a machine, and throws the classes of flotilla/raft', async () => {

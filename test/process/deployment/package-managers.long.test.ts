@@ -25,7 +25,7 @@ interface Route {
 const routes: readonly Route[] = [
   { section: 'npm', manager: 'npm@11.21.3', reinstall: 'npm ci' },
   { section: 'npm', manager: 'npm@12.2.3', reinstall: 'npm ci' },
-  { section: 'pnpm', manager: 'pnpm@12.31.0', reinstall: 'pnpm install --frozen-lockfile' },
+  { section: 'pnpm', manager: 'pnpm@12.32.0', reinstall: 'pnpm install --frozen-lockfile' },
   {
     section: 'Yarn',
     manager: 'yarn@1.22.22',

@@ -5,7 +5,7 @@ import { afterAll, expect, test } from 'vitest';
 import { type Dataset, openDataset, verifyDataset } from '../../compat/upgrade/dataset.ts';
 import { Application, FLOTILLA } from '../../support/process/application.ts';
 import { Cluster } from '../../support/process/cluster.ts';
-import { freePorts, removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
+import { freePorts, removeDirectories } from '../../support/process/resources.ts';
 import { endAll, type Running } from '../../support/process/running.ts';
 import { testedTarballs } from '../../support/process/tarballs.ts';
 import { pause, until } from '../../support/process/waits.ts';

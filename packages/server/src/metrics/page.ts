@@ -50,7 +50,7 @@ export function metricsPage(): string {
     return [`\`${name}\``, kind, help];
   });
   const about =
-    'These are some of the standard `prom-client` metrics. ' +
+    'These are some of the standard metrics of `@prometheus-io/client`. ' +
     "The delay of the event loop is the lateness of the store's ticks since the last scrape.";
   const process = `## Process\n\n${about}\n\n${table(rows)}`;
   return [intro, ...sections, process].join('\n');

@@ -1,7 +1,7 @@
 import { createHistogram } from 'node:perf_hooks';
-import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
+import { collectDefaultMetrics, Gauge, Registry } from '@prometheus-io/client';
 
-/** prom-client samples the delay of the event loop with a timer of its own, which would wake an idle process. */
+/** The library samples the delay and the utilization of the event loop with timers, which would wake an idle process. */
 const NEVER_MS = 2 ** 31 - 1;
 
 /** The standard Node metrics for memory, CPU, garbage collection and event loop delay. */
@@ -11,7 +11,13 @@ export class ProcessMetrics {
   readonly #delays = createHistogram();
 
   constructor() {
-    collectDefaultMetrics({ register: this.#registry, eventLoopMonitoringPrecision: NEVER_MS });
+    collectDefaultMetrics({
+      register: this.#registry,
+      eventLoopMonitoringPrecision: NEVER_MS,
+      eventLoopUtilizationTimeout: NEVER_MS,
+    });
+    for (const kind of ['summary', 'histogram'])
+      this.#registry.removeSingleMetric(`nodejs_eventloop_utilization_${kind}`);
     const delays = this.#delays;
     for (const statistic of ['min', 'max', 'mean', 'stddev'] as const)
       this.#replaceDelayMetric(statistic, () => delays[statistic]);
