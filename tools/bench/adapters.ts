@@ -1,6 +1,6 @@
 // Compares the rates of the Keyv and Level adapters for small values with those of another version, on one store.
 //
-//   npm run bench -- adapters [--against 0.6.0] [--callers 1,64] [--rounds 5] [--seconds 1]
+//   npm run bench -- adapters [--against 0.8.0] [--callers 1,64] [--rounds 5] [--seconds 1]
 import { type Checkout, workingTree } from '../../test/support/process/checkout.ts';
 import { temporaryDirectory } from '../../test/support/process/resources.ts';
 import { Keyv5 } from '../keyv-suite/index.ts';
@@ -8,10 +8,11 @@ import { withCleanUp } from './lib/clean-up.ts';
 import { closedLoop, type Step } from './lib/closed-loop.ts';
 import { countsOption, positiveOption, progress, readOptions } from './lib/program.ts';
 import { printRatios, quotients, type RatioRow } from './lib/ratios.ts';
+import { RATE_KEPT, RELEASE } from './lib/release.ts';
 import { checkoutOf, requireCheckout } from './slices/flotilla.ts';
 
 const options = readOptions('Prints the calls per second of the adapters, relative to another version.', {
-  against: { fallback: '0.6.0', help: 'release or installed checkout' },
+  against: { fallback: RELEASE, help: 'release or installed checkout' },
   callers: { fallback: '1,64', help: 'numbers of concurrent callers' },
   keys: { fallback: '10000', help: 'keys of each adapter; with few, calls wait for each other' },
   rounds: { fallback: '5', help: 'measurements of each version' },
@@ -79,7 +80,7 @@ await withCleanUp(async () => {
       const steps = [versions[0][call], versions[1][call]] as [Step, Step];
       for (const step of steps) await closedLoop(callers, { seconds: 2 * seconds, warmupSeconds: 0 }, step);
       for (let round = 0; round < rounds; round++) sides.push(await ratesOf(callers, steps));
-      rows.push({ name, ...quotients(sides), target: { least: 0.9 } });
+      rows.push({ name, ...quotients(sides), target: RATE_KEPT });
     }
   }
   printRatios(rows);

@@ -12,13 +12,14 @@ import { endAll } from '../../test/support/process/running.ts';
 import { withCluster } from './compare/flotilla.ts';
 import { type Found, prepareLoad } from './coordination/flotilla.ts';
 import { printMeasurements, type Round, ratioRow } from './coordination/report.ts';
-import { type Case, RELEASE, type Suite, suitesOf } from './coordination/suites.ts';
+import { type Case, type Suite, suitesOf } from './coordination/suites.ts';
 import { withLoadedEtcd } from './etcd/cluster.ts';
 import { EtcdDriver } from './etcd/driver.ts';
 import { warmUp } from './lib/closed-loop.ts';
 import { loadOf, type Timing } from './lib/load.ts';
 import { positiveOption, printLine, progress, readOptions, refuse } from './lib/program.ts';
 import { printRatios, type RatioRow } from './lib/ratios.ts';
+import { RELEASE } from './lib/release.ts';
 
 const ROWS = [...Object.keys(suitesOf(1)), 'guard'];
 

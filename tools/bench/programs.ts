@@ -11,7 +11,7 @@ export const programs: readonly Program[] = [
   ],
   ['bulk-data', 'bulk-data.ts', 'CPU time per record of a restore, a move, a split and a snapshot'],
   ['command-start', 'command-start.ts', 'CPU time of one `flotilla get`'],
-  ['compare', 'compare/main.ts', 'One client, against etcd, releases and fio'],
+  ['compare', 'compare/main.ts', 'One client, against etcd, the previous release and fio'],
   [
     'computations',
     'large-cluster/computations.ts',
@@ -54,7 +54,11 @@ export const programs: readonly Program[] = [
   ['slow-disk', 'slow-disk.ts', "Puts while one store's log writes are delayed"],
   ['snapshots', 'snapshots/main.ts', 'Scans of a snapshot, and puts beside snapshots'],
   ['range-count', 'splits/range-count.ts', 'The cost of calls on 256 key ranges and on one'],
-  ['range-restore', 'splits/range-restore.ts', 'The restore of 512 nearly empty key ranges, against 0.6.0'],
+  [
+    'range-restore',
+    'splits/range-restore.ts',
+    'The restore of 512 nearly empty key ranges, against the previous release',
+  ],
   ['splits', 'splits/main.ts', 'The relief of a hot key range, and puts during a split'],
   ['standby', 'standby.ts', "A standby's lag and promotion, and the memory of its follower"],
   ['store-memory', 'store-memory.ts', 'CPU time of the start of a store, and its memory at rest'],

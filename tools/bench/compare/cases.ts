@@ -1,26 +1,14 @@
 import type { Load } from '../lib/load.ts';
 import type { Target } from '../lib/ratios.ts';
+import type { RELEASE } from '../lib/release.ts';
 import type { DiskMode } from './disk-control.ts';
 import type { Layout } from './flotilla.ts';
 import type { Records } from './records.ts';
 
-/** The last release that kept the state in LMDB. */
-export const RELEASE = '0.2.0';
-/** The first release with tables. */
-export const TABLES_RELEASE = '0.3.0';
-/** The last release without a range cache. */
-export const SCANS_RELEASE = '0.4.0';
-
 /** One cluster per round. */
 export interface Subject {
   readonly name: string;
-  readonly system:
-    | 'flotilla'
-    | typeof RELEASE
-    | typeof TABLES_RELEASE
-    | typeof SCANS_RELEASE
-    | 'etcd'
-    | 'fio';
+  readonly system: 'flotilla' | typeof RELEASE | 'etcd' | 'fio';
   /** Ignored by etcd and fio. */
   readonly layout: Layout;
   /** Every key of this load is stored before the first case. */

@@ -1,16 +1,7 @@
 import { formatCount } from '../../../packages/base/src/index.ts';
 import { loadOf } from '../lib/load.ts';
-import {
-  type Case,
-  compiled,
-  firstUse,
-  layout,
-  type Plan,
-  row,
-  type Subject,
-  TABLES_RELEASE,
-  usual,
-} from './cases.ts';
+import { COST_KEPT, RATE_KEPT, RELEASE } from '../lib/release.ts';
+import { type Case, compiled, firstUse, layout, type Plan, row, type Subject, usual } from './cases.ts';
 import { type DiskMode, READ_DELAY_MS } from './disk-control.ts';
 import type { Records } from './records.ts';
 
@@ -59,7 +50,7 @@ function uncachedCases(subject: Subject): Record<'get' | 'slowGet' | 'put' | 'sl
 
 function randomPlan(keys: number, small: Case, { memory }: LargeOptions): Plan {
   const [flotilla, etcd] = [stored('flotilla', keys, { memory }), stored('etcd', keys)];
-  const [ours, released] = [uncachedCases(flotilla), uncachedCases(stored(TABLES_RELEASE, keys, { memory }))];
+  const [ours, released] = [uncachedCases(flotilla), uncachedCases(stored(RELEASE, keys, { memory }))];
   const fio: Case = { subject: stored('fio', keys), load: loadOf('get', FIO_THREADS, keys), stretch: usual };
   const alone: Case = { subject: flotilla, disk: 'slow', load: loadOf('get', 4, HOT_KEYS), stretch: usual };
   const beside: Case = { ...alone, beside: loadOf('scan', 4, keys) };
@@ -69,7 +60,7 @@ function randomPlan(keys: number, small: Case, { memory }: LargeOptions): Plan {
   const etcdPut = caseOf(etcd, 'cached', 'put', { ...compiled, seconds: 3 });
   const size = `${formatCount(keys)} keys`;
   const toSmall = `${size} to ${formatCount(small.load.keys)}`;
-  const toRelease = `${size}, to ${TABLES_RELEASE}`;
+  const toRelease = `${size}, to ${RELEASE}`;
   return {
     cases: [
       fio,
@@ -83,12 +74,12 @@ function randomPlan(keys: number, small: Case, { memory }: LargeOptions): Plan {
       etcdPut,
     ],
     rows: [
-      row('uncached', `Uncached gets/s, ${toRelease}`, rate, ours.get, released.get, { least: 3 }),
-      row('uncached', `Uncached puts/s, ${toRelease}`, rate, ours.put, released.put, { least: 3 }),
+      row('uncached', `Uncached gets/s, ${toRelease}`, rate, ours.get, released.get, RATE_KEPT),
+      row('uncached', `Uncached puts/s, ${toRelease}`, rate, ours.put, released.put, RATE_KEPT),
       row('uncached', `Uncached gets/s, ${size}, to reads of fio`, rate, ours.get, fio),
       row('uncached', `Uncached puts/s, ${size}, to reads of fio`, rate, ours.put, fio),
-      row('slow', `Gets/s, ${delay}, ${toRelease}`, rate, ours.slowGet, released.slowGet, { least: 8 }),
-      row('slow', `Puts/s, ${delay}, ${toRelease}`, rate, ours.slowPut, released.slowPut, { least: 8 }),
+      row('slow', `Gets/s, ${delay}, ${toRelease}`, rate, ours.slowGet, released.slowGet, RATE_KEPT),
+      row('slow', `Puts/s, ${delay}, ${toRelease}`, rate, ours.slowPut, released.slowPut, RATE_KEPT),
       row('isolation', `Cached get p99 beside scans, ${delay}, ${size}, to alone`, 'p99Ms', beside, alone, {
         most: 3,
       }),
@@ -103,13 +94,13 @@ function randomPlan(keys: number, small: Case, { memory }: LargeOptions): Plan {
 /** Nothing writes to these data sets, so their tables stay as `compact` left them. */
 function recordsPlan(keys: number, options: LargeOptions): Plan {
   const ours = caseOf(stored('flotilla', keys, options), 'cached', 'get', firstUse);
-  const released = caseOf(stored(TABLES_RELEASE, keys, options), 'cached', 'get', firstUse);
-  const toRelease = `${formatCount(keys)} records of the file, to ${TABLES_RELEASE}`;
+  const released = caseOf(stored(RELEASE, keys, options), 'cached', 'get', firstUse);
+  const toRelease = `${formatCount(keys)} records of the file, to ${RELEASE}`;
   return {
     cases: [released, ours],
     rows: [
-      row('records', `Tables, ${toRelease}`, 'tableBytes', ours, released, { most: 0.5 }),
-      row('records', `Cached gets/s, ${toRelease}`, rate, ours, released, { least: 0.8 }),
+      row('records', `Tables, ${toRelease}`, 'tableBytes', ours, released, COST_KEPT),
+      row('records', `Cached gets/s, ${toRelease}`, rate, ours, released, RATE_KEPT),
     ],
   };
 }

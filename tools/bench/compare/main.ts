@@ -30,8 +30,8 @@ const options = readOptions(
     large: { fallback: '5000000', help: 'keys of the large data sets: rows uncached to records' },
     records: { fallback: '', help: 'JSON Lines file with "key" and "value"; the rows records need it' },
     memory: { fallback: '', help: 'memory budget of each store with a large data set' },
-    data: { fallback: '', help: 'directory that keeps the releases and the large data sets for later runs' },
-    prepare: { fallback: false, help: 'only install the releases and load the data sets into --data' },
+    data: { fallback: '', help: 'directory that keeps the release and the large data sets for later runs' },
+    prepare: { fallback: false, help: 'only install the release and load the data sets into --data' },
     'references-only': { fallback: false, help: 'with --prepare: omit the data sets of the working tree' },
   },
 );

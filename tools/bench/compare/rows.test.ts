@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { medianRound, ratioCells } from '../lib/ratios.ts';
+import { RELEASE } from '../lib/release.ts';
 import { planOf, select } from './rows.ts';
 
 const plan = planOf(1_000, [2_000, 3_000]);
@@ -21,7 +22,7 @@ test('selected rows measure a shared reference once', () => {
 
 test('both versions run the same uncached cases, before any cached case', () => {
   const { cases } = planOf(1_000, [2_000]);
-  const [ours, released] = ['Flotilla', '0.3.0'].map((name) =>
+  const [ours, released] = ['Flotilla', RELEASE].map((name) =>
     cases
       .filter(({ subject }) => subject.name === `${name} with 2,000 keys`)
       .slice(0, 4)

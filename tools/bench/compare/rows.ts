@@ -1,16 +1,7 @@
 import { formatCount } from '../../../packages/base/src/index.ts';
 import { type Load, loadOf } from '../lib/load.ts';
-import {
-  type Case,
-  compiled,
-  firstUse,
-  layout,
-  type Plan,
-  RELEASE,
-  row,
-  type Subject,
-  usual,
-} from './cases.ts';
+import { RATE_KEPT, RELEASE } from '../lib/release.ts';
+import { type Case, compiled, firstUse, layout, type Plan, row, type Subject, usual } from './cases.ts';
 import { type LargeOptions, largePlanOf } from './large-rows.ts';
 import { scanPlanOf } from './scan-rows.ts';
 
@@ -107,7 +98,7 @@ export function planOf(keys: number, largeKeys: readonly number[], options: Larg
           ['Gets/s, 512 callers', ours.get, released.get],
           ['Scans/s, 16 callers', ours.scan, released.scan],
         ] as const
-      ).map(([name, of, to]) => row('release', `${name}, to ${RELEASE}`, rate, of, to, { least: 0.9 })),
+      ).map(([name, of, to]) => row('release', `${name}, to ${RELEASE}`, rate, of, to, RATE_KEPT)),
       ...scans.rows,
       row(
         'overwrite',

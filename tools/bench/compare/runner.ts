@@ -10,8 +10,9 @@ import { requirePrograms } from '../lib/external.ts';
 import type { Timing } from '../lib/load.ts';
 import { progress } from '../lib/program.ts';
 import { ratesDuring } from '../lib/rates.ts';
+import { RELEASE } from '../lib/release.ts';
 import { diskReadBytes } from '../lib/vitals.ts';
-import { type Case, RELEASE, SCANS_RELEASE, type Subject, TABLES_RELEASE } from './cases.ts';
+import type { Case, Subject } from './cases.ts';
 import { dataSetOf, loadOnce, tableBytes } from './data-set.ts';
 import { DiskControl } from './disk-control.ts';
 import { measureFio, writeFioFile } from './fio.ts';
@@ -26,7 +27,7 @@ export class Runner {
   readonly #cases: ReadonlyMap<Subject, readonly Case[]>;
   readonly #timing: Timing;
   readonly #warmupOperations: number;
-  /** Holds the releases, and the data sets that are loaded only once. */
+  /** Holds the release, and the data sets that are loaded only once. */
   readonly #dataDirectory: string;
   readonly #checkouts = new Map<Subject['system'], Checkout>([['flotilla', workingTree]]);
   #driver: EtcdDriver | undefined;
@@ -47,9 +48,9 @@ export class Runner {
     if (needs('fio')) requirePrograms(['fio'], 'fio');
     if (needs('etcd')) this.#driver = await EtcdDriver.build();
     if (cases.some(({ disk }) => disk !== undefined)) this.#disk = await DiskControl.build();
-    for (const release of ([RELEASE, TABLES_RELEASE, SCANS_RELEASE] as const).filter(needs)) {
-      progress(`installing ${release}`);
-      this.#checkouts.set(release, installRelease(release, join(this.#dataDirectory, `release-${release}`)));
+    if (needs(RELEASE)) {
+      progress(`installing ${RELEASE}`);
+      this.#checkouts.set(RELEASE, installRelease(RELEASE, join(this.#dataDirectory, `release-${RELEASE}`)));
     }
     for (const subject of this.#cases.keys()) {
       if (subject.isReused !== true) continue;

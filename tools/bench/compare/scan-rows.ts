@@ -1,5 +1,6 @@
 import { type Load, loadOf } from '../lib/load.ts';
-import { type Case, compiled, layout, type Plan, row, SCANS_RELEASE, type Subject, usual } from './cases.ts';
+import { RATE_KEPT, RELEASE } from '../lib/release.ts';
+import { type Case, compiled, layout, type Plan, row, type Subject, usual } from './cases.ts';
 
 /** The rows on the range cache. */
 
@@ -46,11 +47,7 @@ export function scanPlanOf(keys: number): Plan {
   const [warm, cold] = [otherCases(standard, scans), otherCases(uncached)];
   const wide = { ...scans, keys: small.data.keys };
   const exceeding = scanCase(small, wide, 0.2);
-  const released = scanCase(
-    { ...small, name: `${SCANS_RELEASE} with 512 MiB`, system: SCANS_RELEASE },
-    wide,
-    0.2,
-  );
+  const released = scanCase({ ...small, name: `${RELEASE} with 512 MiB`, system: RELEASE }, wide, 0.2);
   const rate = 'opsPerSecond';
   return {
     cases: [
@@ -79,11 +76,11 @@ export function scanPlanOf(keys: number): Plan {
       }),
       row(
         'scan-large',
-        `Scans/s of data that exceeds the cache, to ${SCANS_RELEASE}`,
+        `Scans/s of data that exceeds the cache, to ${RELEASE}`,
         rate,
         exceeding,
         released,
-        { least: 1 },
+        RATE_KEPT,
       ),
     ],
   };

@@ -2,8 +2,9 @@ import { formatCount } from '../../../packages/base/src/index.ts';
 import type { Measurement } from '../lib/load.ts';
 import { median, printTable } from '../lib/program.ts';
 import { quotients, type RatioRow } from '../lib/ratios.ts';
+import { RELEASE } from '../lib/release.ts';
 import type { Found } from './flotilla.ts';
-import { type Case, type Ratio, RELEASE, type System } from './suites.ts';
+import type { Case, Ratio, System } from './suites.ts';
 
 /** The measurements of each system, by case name. */
 export type Round = Readonly<Record<System, Record<string, Found>>>;

@@ -2,13 +2,12 @@ import { formatCount, plural } from '../../../packages/base/src/index.ts';
 import type { EtcdLoad } from '../etcd/driver.ts';
 import { type Load, loadOf, type Timing } from '../lib/load.ts';
 import type { Target } from '../lib/ratios.ts';
+import { RELEASE } from '../lib/release.ts';
 import { measureHandovers, measureHotKey } from './contention.ts';
 import { type Found, measureBesideWatches, measureCommits, measureLoad, type Subject } from './flotilla.ts';
 import { measureWatchers } from './watchers.ts';
 
 /** What is measured in a round, and the figures that are derived from it. */
-
-export const RELEASE = '0.7.0';
 
 export type System = 'flotilla' | 'etcd' | typeof RELEASE;
 

@@ -5,9 +5,9 @@
 import { installRelease } from '../../../test/compat/releases.ts';
 import { workingTree } from '../../../test/support/process/checkout.ts';
 import { pause } from '../../../test/support/process/waits.ts';
-import { RELEASE } from '../coordination/suites.ts';
 import { withCleanUp } from '../lib/clean-up.ts';
 import { median, positiveOption, printTable, progress, readOptions } from '../lib/program.ts';
+import { RELEASE } from '../lib/release.ts';
 import { etcdSubject } from './etcd.ts';
 import { flotillaSubject } from './flotilla.ts';
 import type { Leader, Subject } from './subject.ts';

@@ -2,7 +2,7 @@
 // wrk generates the HTTP load of both systems. They take turns within each round, while the other is idle.
 //
 //   npm run bench -- http [--rows requests,streams] [--seconds 2] [--warmup-ops 5000] [--rounds 3]
-//   npm run bench -- http --rows resumes [--against 0.7.0] [--cursors 1]
+//   npm run bench -- http --rows resumes [--against 0.8.0] [--cursors 1]
 import type { Db } from '../../../packages/client/src/index.ts';
 import { installRelease } from '../../../test/compat/releases.ts';
 import { workingTree } from '../../../test/support/process/checkout.ts';
@@ -14,6 +14,7 @@ import { type EtcdCluster, withLoadedEtcd } from '../etcd/cluster.ts';
 import { requirePrograms } from '../lib/external.ts';
 import { median, positiveOption, printTable, progress, readOptions, refuse } from '../lib/program.ts';
 import { printRatios, quotients, type RatioRow } from '../lib/ratios.ts';
+import { COST_KEPT, RELEASE } from '../lib/release.ts';
 import { fillEtcd, prepareEtcd, prepareFlotilla, type Run } from './requests.ts';
 import { measureResumes, type ResumeResult } from './resumes.ts';
 import { measureStreams } from './streams.ts';
@@ -34,7 +35,7 @@ const options = readOptions('Measures the HTTP API, relative to etcd and to the 
   streams: { fallback: '1000', help: 'open watch streams' },
   stopped: { fallback: '50', help: 'how many of them receive events that are not read' },
   cursors: { fallback: '1', help: 'different cursors among the streams that resume' },
-  against: { fallback: '0.7.0', help: 'the release with which resumes are compared' },
+  against: { fallback: RELEASE, help: 'the release with which resumes are compared' },
 });
 const count = (name: keyof typeof options): number => Math.ceil(positiveOption(options, name));
 const rows = options.rows.split(',');
@@ -141,7 +142,7 @@ async function resumeRows(own: LocalCluster, release: LocalCluster): Promise<Rat
     {
       name: `time of resumes / ${options.against}`,
       ...quotients(rounds.map((each) => [each.ms, each.releaseMs])),
-      target: { most: 0.2 },
+      target: COST_KEPT,
     },
     {
       name: `replicated commands / ${options.against}`,

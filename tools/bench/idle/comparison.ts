@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { testedTarballs } from '../../../test/support/process/tarballs.ts';
-import { RELEASE } from '../coordination/suites.ts';
 import { EtcdDriver } from '../etcd/driver.ts';
 import { median, printTable, progress } from '../lib/program.ts';
 import { printRatios, quotients, type RatioRow, type Target } from '../lib/ratios.ts';
+import { RELEASE } from '../lib/release.ts';
 import { memoryMiB, processorMs } from '../lib/vitals.ts';
 import { etcdSystem, flotillaSystem, releasedTarball, type Servers, type System } from './systems.ts';
 

@@ -1,11 +1,12 @@
 // Measures what operations on a prefix cost, by version and shard count. tools/bench/README.md describes the method.
 //
-//   npm run bench -- prefix [--rows transaction,watch,scan100,scan10] [--against 0.5.0] [--data DIR]
+//   npm run bench -- prefix [--rows transaction,watch,scan100,scan10] [--against 0.8.0] [--data DIR]
 import { join } from 'node:path';
 import { fillAndCompact } from '../compare/flotilla.ts';
 import { withCleanUp } from '../lib/clean-up.ts';
 import { loadOf } from '../lib/load.ts';
 import { positiveOption, printTable, progress, readOptions, refuse } from '../lib/program.ts';
+import { RELEASE } from '../lib/release.ts';
 import {
   checkoutOf,
   DEFAULT_SHARDS,
@@ -39,7 +40,7 @@ interface Comparison {
 
 const options = readOptions('Measures what operations on a prefix cost. Prints Markdown tables.', {
   rows: { fallback: Object.keys(CALLERS).join(), help: 'rows to measure' },
-  against: { fallback: '0.5.0', help: 'release or installed checkout, for the rows transaction and watch' },
+  against: { fallback: RELEASE, help: 'release or installed checkout, for the rows transaction and watch' },
   keys: { fallback: '100000', help: 'stored records' },
   'used-keys': { fallback: '2000', help: 'records that the operations use, a multiple of 100' },
   ...sliceOptions,

@@ -8,17 +8,17 @@ import { pause } from '../../../test/support/process/waits.ts';
 import { installPackages } from '../../install-packages.ts';
 import { median, progress } from '../lib/program.ts';
 import { quotients, type RatioRow, rounded } from '../lib/ratios.ts';
+import { RATE_KEPT, RELEASE } from '../lib/release.ts';
 import { orderOf } from '../slices/interleave.ts';
 import { type Address, openQueue, PEERS } from './products.ts';
 
 /** Compares the working tree on one store with a release and with BullMQ. */
 
-const RELEASE = '0.7.0';
 const SHARDS = 4;
 const JOBS_PER_ADD = 500;
 const EMPTY_CASES = [
-  { concurrency: 1, jobs: 1_000, least: 2 },
-  { concurrency: 16, jobs: 6_000, least: 1.5 },
+  { concurrency: 1, jobs: 1_000 },
+  { concurrency: 16, jobs: 6_000 },
 ];
 const SHARED = { processes: 4, jobs: 24, jobMs: 400, intervalMs: 250, settleMs: 1_000 };
 
@@ -88,12 +88,12 @@ async function emptyJobsPerSecond(product: Product, concurrency: number, jobs: n
 
 export async function measureEmpty(products: Three<Product>, rounds: number): Promise<RatioRow[]> {
   const rows: RatioRow[] = [];
-  for (const { concurrency, jobs, least } of EMPTY_CASES) {
+  for (const { concurrency, jobs } of EMPTY_CASES) {
     const measure = (product: Product) => emptyJobsPerSecond(product, concurrency, jobs);
     await interleave(products, 1, 'jobs/s in the warm-up', measure);
     const results = await interleave(products, rounds, 'jobs/s', measure);
     const [toRelease, toBullMq] = comparedRows(`Empty jobs per second, concurrency ${concurrency}`, results);
-    rows.push({ ...toRelease, target: { least } }, toBullMq);
+    rows.push({ ...toRelease, target: RATE_KEPT }, toBullMq);
   }
   return rows;
 }

@@ -6,9 +6,9 @@
 //   npm run bench -- scale --only cpu,control [--stores 3,6,9] [--simulated 25,50,100]
 import { resolve } from 'node:path';
 import { temporaryDirectory } from '../../../test/support/process/resources.ts';
-import { RELEASE } from '../compare/cases.ts';
 import { withCleanUp } from '../lib/clean-up.ts';
 import { bytesOf, countsOption, positiveOption, readOptions, refuse } from '../lib/program.ts';
+import { RELEASE } from '../lib/release.ts';
 import { printControlCosts } from './control.ts';
 import { printStoreCpu } from './cpu.ts';
 import { DataStore } from './data-sets.ts';

@@ -1,10 +1,10 @@
 import { formatCount } from '../../../packages/base/src/index.ts';
 import { installRelease } from '../../../test/compat/releases.ts';
 import { type Checkout, workingTree } from '../../../test/support/process/checkout.ts';
-import { RELEASE } from '../compare/cases.ts';
 import type { Timing } from '../lib/load.ts';
 import { median, printLine, printTable, progress } from '../lib/program.ts';
 import { ratioCells, ratioTitles, type Target } from '../lib/ratios.ts';
+import { COST_KEPT, RATE_KEPT, RELEASE } from '../lib/release.ts';
 import { type DataSet, type DataStore, describeData } from './data-sets.ts';
 import { CALLERS, PUTS_PER_STORE, putRate, replicaCost } from './groups.ts';
 import { type Outcome, operations } from './operations.ts';
@@ -110,22 +110,28 @@ class Measurements {
 }
 
 function rowsOf({ small, large }: Settings, found: Measurements): Row[] {
-  const speed = (id: Row['id'], label: string, operation: Operation, data: DataSet, least?: number): Row => ({
+  const speed = (id: Row['id'], label: string, operation: Operation, data: DataSet): Row => ({
     id,
     name: `${label}, ${describeData(data)}: speed to ${RELEASE}`,
     unit: ' s',
     measured: found.of('current', operation, data),
     reference: found.of('release', operation, data),
     ratio: (measured, reference) => reference / measured,
-    ...(least === undefined ? {} : { target: { least } }),
+    target: RATE_KEPT,
   });
-  const busy = (name: string, unit: string, field: keyof Outcome, reference: Measure, most: number): Row => ({
+  const busy = (
+    name: string,
+    unit: string,
+    field: keyof Outcome,
+    reference: Measure,
+    target: Target,
+  ): Row => ({
     id: 'busy',
     name: `The same: ${name}`,
     unit,
     measured: found.of('current', 'busyJoin', small, field),
     reference,
-    target: { most },
+    target,
   });
   const tenth = { ...large, records: Math.ceil(large.records / SIZE_FACTOR) };
   const growth = (operation: keyof typeof labels): Row[] => {
@@ -141,28 +147,25 @@ function rowsOf({ small, large }: Settings, found: Measurements): Row[] {
     ];
   };
   return [
-    speed('join', labels.join, 'join', small, 20),
-    speed('join', labels.join, 'join', large),
-    ...[small, large].map((data) => speed('double', labels.double, 'double', data, 10)),
-    ...(['rebuild', 'restore'] as const).flatMap((id) =>
-      [small, large].map((data) => speed(id, labels[id], id, data, 4)),
+    ...(['join', 'double', 'rebuild', 'restore'] as const).flatMap((id) =>
+      [small, large].map((data) => speed(id, labels[id], id, data)),
     ),
-    ...[small, large].map((data) => speed('load', '`putMany`', 'putMany', data, 2.5)),
-    ...[small, large].map((data) => speed('load', '`flotilla load`', 'load', data, 2.5)),
-    speed('busy', '`join` at half of the maximum load', 'busyJoin', small, 5),
+    ...[small, large].map((data) => speed('load', '`putMany`', 'putMany', data)),
+    ...[small, large].map((data) => speed('load', '`flotilla load`', 'load', data)),
+    speed('busy', '`join` at half of the maximum load', 'busyJoin', small),
     busy(
       'client p99 to that before',
       ' ms',
       'p99DuringMs',
       found.of('current', 'busyJoin', small, 'p99BeforeMs'),
-      2,
+      { most: 2 },
     ),
     busy(
       `median pause to ${RELEASE}`,
       ' ms',
       'pauseMs',
       found.of('release', 'busyJoin', small, 'pauseMs'),
-      1,
+      COST_KEPT,
     ),
     {
       id: 'busy',

@@ -1,6 +1,6 @@
 // Runs one service on Flotilla, PostgreSQL and etcd. tools/bench/README.md describes the method.
 //
-//   npm run bench -- service [--subjects this:1,0.7.0:3,postgres] [--rows put,transfer,mix] [--data DIR]
+//   npm run bench -- service [--subjects this:1,0.8.0:3,postgres] [--rows put,transfer,mix] [--data DIR]
 import { withCleanUp } from '../lib/clean-up.ts';
 import {
   countsOption,

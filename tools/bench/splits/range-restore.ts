@@ -13,9 +13,9 @@ import { Cluster } from '../../../test/support/process/cluster.ts';
 import { withCleanUp } from '../lib/clean-up.ts';
 import { positiveOption, printTable, progress, readOptions } from '../lib/program.ts';
 import { printRatios, quotients } from '../lib/ratios.ts';
+import { COST_KEPT, RELEASE } from '../lib/release.ts';
 import { processorMs } from '../lib/vitals.ts';
 
-const RELEASE = '0.6.0';
 const RECORDS_PER_RANGE = 4;
 const VALUE = utf8Encode('a small value');
 const TIMEOUT_MS = 60_000;
@@ -120,7 +120,5 @@ await withCleanUp(async () => {
   }
   printTable(['Version', 'Configs', 'Log syncs', 'Store CPU ms'], rows);
   if (release !== undefined)
-    printRatios([
-      { name: `ms of store CPU for ${ranges} ranges`, target: { most: 0.2 }, ...quotients(sides) },
-    ]);
+    printRatios([{ name: `ms of store CPU for ${ranges} ranges`, target: COST_KEPT, ...quotients(sides) }]);
 });

@@ -1,6 +1,6 @@
 // Compares Flotilla with etcd and other subjects on the YCSB core workloads. tools/bench/README.md describes the method.
 //
-//   npm run bench -- ycsb [--subjects this,etcd,0.5.0,floor] [--rows a,put,writer] [--data DIR] [--plot FILE.svg]
+//   npm run bench -- ycsb [--subjects this,etcd,0.8.0,floor] [--rows a,put,writer] [--data DIR] [--plot FILE.svg]
 import { existsSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { loadOnce } from '../compare/data-set.ts';
@@ -28,7 +28,7 @@ const options = readOptions(
   {
     subjects: {
       fallback: 'this,etcd',
-      help: 'any of this, etcd, floor, self, slowed, auto-on, auto-off, ranges, auto-ranges, a release such as 0.5.0, and the path of an installed checkout',
+      help: 'any of this, etcd, floor, self, slowed, auto-on, auto-off, ranges, auto-ranges, a release such as 0.8.0, and the path of an installed checkout',
     },
     reference: { fallback: '', help: 'installed checkout; short for --subjects this,PATH' },
     rows: { fallback: ROW_IDS.join(), help: 'rows to measure' },
