@@ -15,7 +15,7 @@ import {
   WsNetwork,
   ZstdCompressor,
 } from '@flotilla/transport';
-import { type ClusterConfig, entryFormats } from '@flotilla/wire';
+import { type ClusterConfig, entryFormats, SERVED_FORMAT } from '@flotilla/wire';
 import type { ClusterRole } from '@flotilla/wire/internal/cluster-role';
 import { accessFlagsOf } from './access/access-flags.ts';
 import { Authenticator, type AuthenticatorOptions, withRole } from './access/authenticator.ts';
@@ -208,7 +208,8 @@ async function compose(
     identity: { storeId, incarnation },
     address,
     clusterId: clusterId ?? '',
-    formats: [storageFormat, entryFormats.max],
+    formats: [Math.max(storageFormat, SERVED_FORMAT), entryFormats.max],
+    isMigrating: () => node.isMigrating,
     seeds: config.join,
     ...peerFiles.meshOptions,
     onTwin: (reason) => fatal(reason, 70),

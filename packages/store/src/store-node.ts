@@ -30,6 +30,7 @@ import { readinessFailures } from './node/readiness.ts';
 import { listedVoter } from './placement/replica-reconciler.ts';
 import type { StoreOptions, StorePorts } from './ports.ts';
 import { collectStats, type StoreStats } from './stats.ts';
+import { isMigrating } from './upgrade/migration.ts';
 import type { QueueReading } from './work-queues/queue-meter.ts';
 
 /**
@@ -78,6 +79,11 @@ export class StoreNode {
 
   get config(): ClusterConfig {
     return this.#holder.config;
+  }
+
+  /** Whether the cluster has yet to reach a format that this version serves. */
+  get isMigrating(): boolean {
+    return isMigrating(this.config);
   }
 
   /** Returns open and recently ended moves into groups that this store leads. */

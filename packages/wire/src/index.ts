@@ -182,5 +182,6 @@ export {
   protocol,
   protocolFeatures,
   protocolSupports,
+  SERVED_FORMAT,
   supports,
 } from './versions.ts';

@@ -7,6 +7,9 @@ export const libraryProtocol = { min: 1_001, max: 1_001 } as const;
 /** Formats that this version can apply. `ClusterConfig.format` is the newest that it may write. */
 export const entryFormats = { min: 1, max: 7 } as const;
 
+/** The oldest format at which stores serve clients. A cluster below it only migrates to it. */
+export const SERVED_FORMAT = 7;
+
 export function isSupportedFormat(format: number | undefined): format is number {
   return format !== undefined && format >= entryFormats.min && format <= entryFormats.max;
 }

@@ -6,6 +6,7 @@ import { connect } from '@flotilla/client';
 import { WsNetwork } from '@flotilla/transport';
 import {
   beginFrame,
+  entryFormats,
   FrameKind,
   type Hello,
   openFrame,
@@ -138,7 +139,7 @@ function hello(change: Partial<Hello> = {}): Uint8Array {
     protocolMin: protocol.min,
     protocolMax: protocol.max,
     formatMin: 1,
-    formatMax: 1,
+    formatMax: entryFormats.max,
     clusterId: '',
     storeId: '',
     incarnation: '',

@@ -13,9 +13,11 @@ import {
   BatchStatus,
   beginFrame,
   emptyRead,
+  entryFormats,
   FrameKind,
   limits,
   openFrame,
+  protocol,
   ReadLevel,
   Role,
   readBatchReply,
@@ -106,7 +108,12 @@ async function openClient(letter: string, store: RunningStore, tls: Tls | undefi
     write(out);
     socket.send(sealFrame(out, kind, hasher));
   };
-  const versions = { protocolMin: 2, protocolMax: 2, formatMin: 1, formatMax: 1 };
+  const versions = {
+    protocolMin: protocol.min,
+    protocolMax: protocol.max,
+    formatMin: 1,
+    formatMax: entryFormats.max,
+  };
   const sender = { clusterId: '', storeId: '', incarnation: '', run: 0, address: '', addressBook: [] };
   const hello = { role: Role.client, lane: 0, meantFor: 's1', ...versions, ...sender };
   const network = new WsNetwork({ identity: tls && (() => new TlsIdentity(tls)) });

@@ -1,24 +1,18 @@
 import { EntryKind, must } from '@flotilla/base';
 import { DataGroup, upgradeEntry } from '@flotilla/kv';
-import {
-  type AdminReply,
-  EntryBody,
-  entryFormats,
-  FrameKind,
-  parseAdminResult,
-  readClientWelcome,
-  readConfig,
-  readConfigDelta,
-} from '@flotilla/wire';
-import { describe, expect, test } from 'vitest';
+import { type AdminReply, EntryBody, entryFormats, SERVED_FORMAT } from '@flotilla/wire';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Appender, checkAppenders } from '../../support/store/appender.ts';
 import { ClusterFixture, type ClusterOptions } from '../../support/store/cluster.ts';
-import { sendAdmin } from '../../support/store/membership.ts';
-import { RawClient } from '../../support/store/raw-client.ts';
 import type { StoreFixture } from '../../support/store/store.ts';
 
 const ALL = ['s1', 's2', 's3'] as const;
-const NEWEST = entryFormats.max;
+const from = SERVED_FORMAT;
+/** No release has two served formats yet, so these tests add one without features. */
+const NEWEST = from + 1;
+const released = { ...entryFormats };
+beforeAll(() => void Object.assign(entryFormats, { max: NEWEST }));
+afterAll(() => void Object.assign(entryFormats, released));
 
 function restart(cluster: ClusterFixture, store: StoreFixture, formatMax: number): void {
   store.crash();
@@ -28,11 +22,7 @@ function restart(cluster: ClusterFixture, store: StoreFixture, formatMax: number
 }
 
 /** A cluster of format `from` with two groups, in which all stores but `outdated` have been upgraded. */
-function oldCluster(
-  from: number,
-  outdated: readonly string[] = [],
-  options: ClusterOptions = {},
-): ClusterFixture {
+function oldCluster(outdated: readonly string[] = [], options: ClusterOptions = {}): ClusterFixture {
   const cluster = new ClusterFixture({ shardCount: 4, ...options });
   for (const store of cluster.stores) store.formatMax = from;
   cluster.bootstrap();
@@ -101,20 +91,17 @@ describe('bootstrap', () => {
     expect(cluster.config.policy).toEqual(new ClusterFixture().bootstrap().config.policy);
   });
 
-  test.each(ALL.flatMap((id) => [1, 2, 3].map((from) => [id, from] as const)))(
-    'with an old binary on %s it starts at format %i',
-    (id, from) => {
-      const cluster = new ClusterFixture();
-      cluster.store(id).formatMax = from;
-      cluster.serving();
-      expect([cluster.config.format, ...storageFormats(cluster)]).toEqual([from, from, from, from]);
-    },
-  );
+  test.each(ALL)('with an old binary on %s it starts at the older format', (id) => {
+    const cluster = new ClusterFixture();
+    cluster.store(id).formatMax = from;
+    cluster.serving();
+    expect([cluster.config.format, ...storageFormats(cluster)]).toEqual([from, from, from, from]);
+  });
 });
 
-describe.each([1, 2, 3])('before finalization of format %i', (from) => {
+describe('before finalization', () => {
   test('upgraded stores write no newer format, and can be rolled back', () => {
-    const cluster = oldCluster(from);
+    const cluster = oldCluster();
     const formats = new Set<number>();
     cluster.onApplied = (_store, _replica, { kind, data }) => {
       if (kind === EntryKind.normal && data.length > 0) formats.add(data[0] as number);
@@ -135,15 +122,8 @@ describe.each([1, 2, 3])('before finalization of format %i', (from) => {
     expect(cluster.get('k')).toBe('v');
   });
 
-  test('a change of format 2 is accepted only if the cluster has that format', () => {
-    const cluster = oldCluster(from);
-    const change = (): unknown => sendAdmin(cluster, 'policy', { replaceAfterMs: 5_000 });
-    if (from === 1) expect(change).toThrow('flotilla upgrade finalize');
-    else expect(change()).toMatchObject({ result: { changed: true } });
-  });
-
   test('outdated and unreachable stores are named, and rollback stays possible', () => {
-    const cluster = oldCluster(from, ['s2'], { count: 4 });
+    const cluster = oldCluster(['s2'], { count: 4 });
     cluster.store('s4').crash();
     expect(attempt(cluster)).toMatchObject({
       code: 'upgrade-blocked',
@@ -157,7 +137,7 @@ describe.each([1, 2, 3])('before finalization of format %i', (from) => {
   });
 
   test('an open move is named, and rollback stays possible', () => {
-    const cluster = oldCluster(from);
+    const cluster = oldCluster();
     cluster.fill(cluster.keys(0, 200).map((key) => [key, 'x'.repeat(5_000)]));
     cluster.policy({ moveBytesPerSecond: 1_000 });
     const moveId = cluster.move(0, otherGroup(cluster, 0));
@@ -167,9 +147,9 @@ describe.each([1, 2, 3])('before finalization of format %i', (from) => {
   });
 });
 
-describe.each([1, 2, 3])('finalization of format %i', (from) => {
+describe('finalization', () => {
   test('switches quiesced groups, is idempotent, and moves work afterwards', () => {
-    const cluster = oldCluster(from);
+    const cluster = oldCluster();
     cluster.run(10_000);
     expect(cluster.leader(1).node.host.replica(1)?.quiet.isQuiesced).toBe(true);
     expect(cluster.admin('finalizeUpgrade', {}).changed).toBe(true);
@@ -182,7 +162,7 @@ describe.each([1, 2, 3])('finalization of format %i', (from) => {
   });
 
   test('waits until every storage format is durable, and resumes after a crash', () => {
-    const cluster = oldCluster(from);
+    const cluster = oldCluster();
     const slow = cluster.store('s3');
     slow.raiseMs = 60_000;
     attempt(cluster);
@@ -199,7 +179,7 @@ describe.each([1, 2, 3])('finalization of format %i', (from) => {
   });
 
   test('completes without the client if all stores crash when the format is committed', () => {
-    const cluster = oldCluster(from);
+    const cluster = oldCluster();
     attempt(cluster);
     cluster.run(100);
     cluster.client().admin('finalizeUpgrade', {});
@@ -210,7 +190,7 @@ describe.each([1, 2, 3])('finalization of format %i', (from) => {
   });
 
   test('an old store cannot join once storage formats are raised; a new one raises its own before it registers', () => {
-    const cluster = oldCluster(from, [], { count: 4 });
+    const cluster = oldCluster([], { count: 4 });
     const late = cluster.store('s4');
     const isRegistered = (): boolean => cluster.config.stores.some(({ storeId }) => storeId === 's4');
     late.wipe();
@@ -229,7 +209,7 @@ describe.each([1, 2, 3])('finalization of format %i', (from) => {
   });
 
   test('a group receives no shard until it has switched', () => {
-    const cluster = oldCluster(from);
+    const cluster = oldCluster();
     const target = otherGroup(cluster, 0);
     const { host } = cluster.leader(target).node;
     const propose = host.propose.bind(host);
@@ -248,41 +228,6 @@ describe.each([1, 2, 3])('finalization of format %i', (from) => {
     host.propose = propose;
     cluster.settled();
     expect(cluster.config.shards[0]?.owner).toBe(target);
-  });
-
-  test.each([
-    [1, 3],
-    [2, 4],
-  ])('a protocol %i client receives deltas, welcomes and config replies in layout %i', (protocol, layout) => {
-    const cluster = oldCluster(from);
-    const follower = must(
-      cluster.stores.find((store) => store !== cluster.leader(0)),
-      'a follower',
-    );
-    const connect = (): RawClient => {
-      const client = new RawClient(cluster, follower.id);
-      client.hello({ protocolMax: protocol });
-      cluster.until(() => client.isWelcome);
-      return client;
-    };
-    const bodyOf = (client: RawClient, wanted: number): Uint8Array =>
-      must(
-        client.frames.findLast(({ kind }) => kind === wanted),
-        'the frame',
-      ).body;
-    const early = connect();
-    cluster.admin('finalizeUpgrade', {});
-    const reply = early.admin('config', {});
-    cluster.run(200);
-    const delta = bodyOf(early, FrameKind.configDelta);
-    const welcome = readClientWelcome(bodyOf(connect(), FrameKind.welcome)).config;
-    const { config } = parseAdminResult('config', reply.value?.ok ? reply.value.result : undefined);
-    expect([delta[0], welcome[0], config[0]]).toEqual([layout, layout, layout]);
-    expect(readConfigDelta(delta).number).toBe(cluster.config.number);
-    const { auto, moveBytesPerSecond, movesPerStore } = cluster.config.policy;
-    const inFormat1 = { ...cluster.config, format: 1, policy: { auto, moveBytesPerSecond, movesPerStore } };
-    for (const bytes of [welcome, config])
-      expect(readConfig(bytes)).toEqual(protocol === 1 ? inFormat1 : cluster.config);
   });
 });
 

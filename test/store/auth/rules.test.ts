@@ -171,24 +171,11 @@ test('a frame without a rule gets no answer, and polls and backups are denied', 
   ]);
 });
 
-test('a protocol 1 client gets a refusal for the denied commands of a batch, and results for the others', () => {
-  const client = rawClientOf(cluster, 'alice', 1);
-  const refused = {
-    status: Status.refused,
-    why: expect.stringContaining('permission denied for user alice'),
-  };
-  const ok = { status: Status.ok };
-  const request = client.put(['b/1', 'a/1', 'b/2', 'a/2', 'b/3'], 1);
-  expect(client.results(request)).toMatchObject([refused, ok, refused, ok, refused]);
-  expect(client.results(client.get('b/1', 1))).toEqual([refused]);
-});
-
-test.each([1, 2])('no config of protocol %i contains the hash of a token', async (protocol) => {
-  const client = rawClientOf(cluster, 'root', protocol);
+test('no config contains the hash of a token', async () => {
+  const client = rawClientOf(cluster, 'root');
   const { id: hash } = credentialOf('bob');
   await cluster.drive(
-    async () =>
-      void (await (await cluster.connect(credentialOf('root'))).admin.auth.addUser(`user${protocol}`)),
+    async () => void (await (await cluster.connect(credentialOf('root'))).admin.auth.addUser('carol')),
   );
   const replies = [
     client.admin('config', {}),

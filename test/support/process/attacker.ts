@@ -1,6 +1,15 @@
 import { connect, type Socket } from 'node:net';
 import { Prng, Writer, Xxh64 } from '@flotilla/base';
-import { beginFrame, FrameKind, limits, Role, sealFrame, writeHello } from '@flotilla/wire';
+import {
+  beginFrame,
+  entryFormats,
+  FrameKind,
+  limits,
+  protocol,
+  Role,
+  sealFrame,
+  writeHello,
+} from '@flotilla/wire';
 
 /**
  * Sends malformed and abusive traffic to a test cluster, then prints the connection count per traffic
@@ -64,10 +73,10 @@ function frame(kind: number, write: (out: Writer) => void): Uint8Array {
 const hello = frame(FrameKind.hello, (out) =>
   writeHello(out, {
     role: Role.client,
-    protocolMin: 1,
-    protocolMax: 1,
-    formatMin: 1,
-    formatMax: 1,
+    protocolMin: protocol.min,
+    protocolMax: protocol.max,
+    formatMin: entryFormats.min,
+    formatMax: entryFormats.max,
     clusterId: cluster,
     storeId: '',
     incarnation: '',

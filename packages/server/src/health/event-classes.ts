@@ -138,6 +138,7 @@ export const eventClasses: Readonly<Record<string, EventClass>> = {
   'file-error': FATAL,
   'descriptor-limit-reached': reportedAs('is refusing clients for lack of file descriptors'),
   'bootstrap-blocked': { transient: 'no cluster exists yet, and the readiness check fails' },
+  'migration-cancels-move': { transient: 'the shards stay with their owners, and can be moved again' },
   'log-lines-dropped': { transient: 'it is logged once the log can be written again' },
   'next-start-fails': reportedAs('would fail its next start'),
   'zone-lookup-failed': { lasting: ({ isFinal }) => (isFinal === true ? unknownLocation : undefined) },

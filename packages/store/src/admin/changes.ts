@@ -7,6 +7,7 @@ import {
   type EvidenceCommand,
   encodeControllerEntry,
   entryFormatOf,
+  type MoveControlCommand,
   movesBetween,
   type PlannedMove,
   type Preview,
@@ -177,7 +178,7 @@ export class Changes {
 
   /** Proposes a command only on the leader that decided it, because its observations mean nothing to another. */
   decided(
-    command: RepairCommand | EvidenceCommand | RebalanceCommand | SplitCommand,
+    command: RepairCommand | EvidenceCommand | RebalanceCommand | SplitCommand | MoveControlCommand,
     reply: Respond = () => {},
   ): void {
     const replica = this.#leader();

@@ -1,7 +1,7 @@
 import type { Host, Replica, ReplicaWatch } from '@flotilla/host';
 import type { DataGroup } from '@flotilla/kv';
 import { propose } from '../calls/propose.ts';
-import { type DataReplica, isLedGroup } from '../node/data-replicas.ts';
+import { type DataReplica, isLedAtAnyFormat } from '../node/data-replicas.ts';
 
 export interface ExpiryDriverOptions {
   readonly host: Host;
@@ -41,7 +41,7 @@ export class ExpiryDriver {
   }
 
   #updateDueTime(replica: Replica): void {
-    const dueAt = isLedGroup(replica) ? replica.machine.dueAt() : undefined;
+    const dueAt = isLedAtAnyFormat(replica) ? replica.machine.dueAt() : undefined;
     if (dueAt === undefined) this.#dueAt.delete(replica.group.gid);
     else this.#dueAt.set(replica.group.gid, dueAt);
   }
@@ -53,7 +53,7 @@ export class ExpiryDriver {
 
   #expire(gid: number, isPrefetched: boolean): void {
     const replica = this.#options.host.replica(gid);
-    if (!isLedGroup(replica)) {
+    if (!isLedAtAnyFormat(replica)) {
       this.#dueAt.delete(gid);
       return;
     }

@@ -2,7 +2,7 @@ import { groupNameText } from '@flotilla/base';
 import type { Replica, ReplicaWatch } from '@flotilla/host';
 import { ShardState, type ShardStatus } from '@flotilla/kv';
 import { type ClusterConfig, MoveAnswer, type MoveEntry, MoveStep, MoveStepStatus } from '@flotilla/wire';
-import { ledGroups } from '../node/data-replicas.ts';
+import { isLedAtAnyFormat } from '../node/data-replicas.ts';
 import type { MoveContext } from './context.ts';
 import { moveKey } from './move-order.ts';
 import { MoveReports } from './move-reports.ts';
@@ -81,7 +81,8 @@ export class MoveCleanup {
     this.#seen = newest;
     let found = 0;
     const tooLate: ShardStatus[] = [];
-    for (const replica of ledGroups(replicas)) {
+    for (const replica of replicas) {
+      if (!isLedAtAnyFormat(replica)) continue;
       for (const shard of replica.machine.shards()) {
         if (isPausedTooLate(shard, newest)) tooLate.push(shard);
         const cleanupStep = dutyOf(shard, newest, tuning.indexBytesMax);

@@ -87,6 +87,7 @@ import { Tiering } from '../tiering/tiering.ts';
 import { IntentWaits } from '../transactions/intent-waits.ts';
 import { KeyQueueService } from '../transactions/key-queue-service.ts';
 import { TransactionRecovery } from '../transactions/recovery.ts';
+import { Migration, migrationText } from '../upgrade/migration.ts';
 import { StoreFormat } from '../upgrade/store-format.ts';
 import { serveUpgrades } from '../upgrade/upgrade-admin.ts';
 import { UpgradeDriver } from '../upgrade/upgrade-driver.ts';
@@ -141,6 +142,7 @@ export class StoreComponents {
   ) {
     const { ports, options, host, config, now } = store;
     const register = lifecycle.register.bind(lifecycle);
+    const registerForMigration = lifecycle.registerForMigration.bind(lifecycle);
     this.logClock = new LogClock(ports.clock, ports.links, store.failpoints);
     const logTime = (): number => this.logClock.nowMs();
     const keys = new ConfirmedKeys(ports.stateStore);
@@ -148,7 +150,7 @@ export class StoreComponents {
     const format = new StoreFormat(options.storageFormat, options.formatMax);
 
     // The routers, with which the features below register their requests
-    const forwarding = register(
+    const forwarding = registerForMigration(
       new Forwarding(store, ports.random.fork('forwarding'), ({ payload, hops }, answer, from) =>
         this.admin.fromStore(from, payload, hops, answer),
       ),
@@ -167,6 +169,7 @@ export class StoreComponents {
         protocolMin: clientProtocolMin(holder.config),
       }),
       bootstrapConflict: () => this.layouts.conflict(),
+      migration: () => migrationText(store),
       relay: (storeId, client) => relay.open(storeId, client),
     });
     const context: FeatureContext = { ...store, admin, surveys, clients };
@@ -188,14 +191,14 @@ export class StoreComponents {
     // The disk, the clock and the peers
     register({ conditions: () => diskConditions(options.storeId, ports.disk) });
     register({ conditions: () => backlogConditions(options.storeId, host.stats()) });
-    register(new LogTimeObserver(host, this.logClock));
-    register(new PeerSelector(context));
+    registerForMigration(new LogTimeObserver(host, this.logClock));
+    registerForMigration(new PeerSelector(context));
     register(new LogTimeMonitor(this.logClock, ports.log));
 
     // Joining the cluster and following its config
     this.layouts = register(new LayoutAgreement(context, format.max));
     register(new FirstConfig({ ...context, layouts: this.layouts, store: options, formatMax: format.max }));
-    register(new UpgradeDriver({ ...context, format }));
+    registerForMigration(new UpgradeDriver({ ...context, format }));
     serveUpgrades({ ...context, format, changes });
     register(
       new Bootstrapper({
@@ -206,14 +209,14 @@ export class StoreComponents {
         adopt: adoptClusterId,
       }),
     );
-    register(
+    registerForMigration(
       new ConfigSubscriber({
         ...context,
         holder,
         peers: () => [...host.connectedPeers()].map((peer) => peer.storeId),
       }),
     );
-    this.authorizer = register(
+    this.authorizer = registerForMigration(
       new Authorizer(context, {
         holder,
         commitFailed,
@@ -227,16 +230,18 @@ export class StoreComponents {
     register(new Registrar({ ...context, self, format, onFatal: options.onFatal }));
 
     // Placement of shards, leaders and replicas
-    const replicas = register(
+    const replicas = registerForMigration(
       new ReplicaReconciler({ ...context, history: (from, done) => configHistory(admin, from, done) }),
     );
-    this.moves = register(
+    this.moves = registerForMigration(
       new Moves({
         ...context,
         random: ports.random.fork('moves'),
         tuning: { ...moveTuning, ...options.moveTuning },
       }),
     );
+    const copiedBytes = (): number => this.moves.progress().reduce((sum, { bytes }) => sum + bytes, 0);
+    registerForMigration(new Migration({ ...context, changes, copiedBytes }));
     const movesAdmin = new MovesAdmin(context, () => this.moves.progress());
     const splits = register(new SplitDriver(context));
     register(new MapChangeDriver(context));
@@ -286,7 +291,8 @@ export class StoreComponents {
     serveCompactions({ ...context, compaction, changes });
     register(new MergeMonitor(context));
     ports.stateCompactor?.setScheduler?.(mergeScheduler(host.background, now));
-    const expiry = register(new ExpiryDriver({ ...context, nowStamp: logTime }));
+    // The mark of an abandoned backup blocks a move until it expires.
+    const expiry = registerForMigration(new ExpiryDriver({ ...context, nowStamp: logTime }));
     register(new SessionEvictor(context));
     const tiering = register(
       new Tiering(context, {
@@ -365,7 +371,7 @@ export class StoreComponents {
     );
     const spikes = register(new SpikeDetector({ now, work, expectedWork: () => loadRecorder.expectedWork }));
     this.moveStalls = register(new MoveStallDetector(() => this.moves.progress(), now));
-    this.health = register(new Health(host, now));
+    this.health = registerForMigration(new Health(host, now));
     const lag = register(new FollowerLag(host, ports.logStore, now));
     const copies = register(
       new CopyLimits(now, {

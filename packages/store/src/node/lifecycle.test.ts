@@ -1,3 +1,4 @@
+import { EMPTY_CONFIG } from '@flotilla/controller';
 import type { Host } from '@flotilla/host';
 import type { PeerLinks } from '@flotilla/ports';
 import { expect, test } from 'vitest';
@@ -10,7 +11,12 @@ test.each([
   ['ours', 'ours', ['always', 'once-joined', 'default']],
 ])('a store of cluster "%s" offers a frame from cluster "%s" to %j', (own, senders, expected) => {
   const links = { clusterOf: (_storeId) => senders } as PeerLinks;
-  const lifecycle = new Lifecycle({ links, clusterId: () => own, host: { tickAfter: () => {} } as Host });
+  const lifecycle = new Lifecycle({
+    links,
+    clusterId: () => own,
+    host: { tickAfter: () => {} } as Host,
+    config: () => EMPTY_CONFIG,
+  });
   const offered: string[] = [];
   const declining = (name: string): Component => ({
     onFrame: () => {

@@ -2,6 +2,7 @@ import type { Entry, StoreId } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
 import { FrameKind, type StatusProblem } from '@flotilla/wire';
 import type { StoreStats } from '../stats.ts';
+import { isMigrating } from '../upgrade/migration.ts';
 import type { StoreContext } from './context.ts';
 
 /** A part of a store that works in the background. It implements only the hooks that it needs. */
@@ -11,7 +12,7 @@ export interface Component {
   /**
    * Called every 50 ms, but only about twice a second while all replicas have quiesced. A new config, a change of a peer's
    * connection and any frame but a config poll are followed by a prompt tick. Other urgent work needs `Host.tickAfter`. Use a
-   * `PeriodicTask` for work that is less frequent.
+   * `PeriodicTask` for work that is less frequent. While the cluster migrates, see `Lifecycle.registerForMigration`.
    */
   tick?(): void;
   /** Called after each entry that a replica applies, so it must be cheap. */
@@ -41,13 +42,14 @@ export interface Component {
 
 /** Calls the hooks of a store's components, always in the order of registration. */
 export class Lifecycle {
-  readonly #context: Pick<StoreContext, 'links' | 'clusterId' | 'host'>;
+  readonly #context: Pick<StoreContext, 'links' | 'clusterId' | 'host' | 'config'>;
   readonly #components: Component[] = [];
+  readonly #ofMigration: Component[] = [];
   /** The hooks on the request path are called without a search. */
   readonly #withApplied: Component[] = [];
   readonly #withEndTurn: Component[] = [];
 
-  constructor(context: Pick<StoreContext, 'links' | 'clusterId' | 'host'>) {
+  constructor(context: Pick<StoreContext, 'links' | 'clusterId' | 'host' | 'config'>) {
     this.#context = context;
   }
 
@@ -58,13 +60,20 @@ export class Lifecycle {
     return component;
   }
 
+  /** Only these components tick while the cluster migrates. All others still receive their other hooks. */
+  registerForMigration<T extends Component>(component: T): T {
+    this.#ofMigration.push(component);
+    return this.register(component);
+  }
+
   reconcile(): void {
     this.#context.host.tickAfter();
     for (const component of this.#components) component.reconcile?.();
   }
 
   tick(): void {
-    for (const component of this.#components) component.tick?.();
+    const components = isMigrating(this.#context.config()) ? this.#ofMigration : this.#components;
+    for (const component of components) component.tick?.();
   }
 
   applied(replica: Replica, entry: Entry): void {

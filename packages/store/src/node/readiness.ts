@@ -3,12 +3,15 @@ import type { Replica } from '@flotilla/host';
 import { formatGroup } from '../admin/findings/context.ts';
 import { type Health, stoppedText } from '../health.ts';
 import { lineageReadiness } from '../lineage/conflicts.ts';
+import { migrationText } from '../upgrade/migration.ts';
 import type { StoreContext } from './context.ts';
 
 /** Returns the reasons why the store is not ready; empty if it is. */
 export function readinessFailures(context: StoreContext, health: Health, isShuttingDown: boolean): string[] {
   const { host, links } = context;
   const reasons = [...lineageReadiness(links.peers()), ...membershipFailures(context)];
+  const migration = migrationText(context);
+  if (migration !== undefined) reasons.unshift(migration);
   if (isShuttingDown) reasons.push('this store is draining');
   for (const { group, why, awaitsUpgrade } of host.unopened())
     reasons.push(stoppedText(groupNameText(group), why, awaitsUpgrade));

@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, utf8Encode, VirtualTime, Writer } from '@flotilla/base';
 import type { Socket } from '@flotilla/ports';
-import { beginFrame, FrameKind, protocol, Role, sealFrame, writeHello } from '@flotilla/wire';
+import { beginFrame, entryFormats, FrameKind, protocol, Role, sealFrame, writeHello } from '@flotilla/wire';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { openAccess } from '../auth/open-access.ts';
 import { Backlog, type BackloggedClient } from './backlog.ts';
@@ -96,6 +96,7 @@ describe('client connections', () => {
     accessOf: openAccess,
     relay: () => undefined,
     bootstrapConflict: () => undefined,
+    migration: () => undefined,
     onFrame: () => {},
     onReplies: () => {},
     onClosed: (closed: ClientConnection) => connections.delete(closed),
@@ -125,7 +126,7 @@ describe('client connections', () => {
       protocolMin: protocol.min,
       protocolMax: protocol.max,
       formatMin: 0,
-      formatMax: 0,
+      formatMax: entryFormats.max,
       clusterId,
       storeId: '',
       incarnation: '',

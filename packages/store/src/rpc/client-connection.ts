@@ -20,6 +20,7 @@ import {
   protocol,
   Role,
   readHello,
+  SERVED_FORMAT,
   sealFrame,
   writeClientWelcome,
   writeRefusal,
@@ -66,6 +67,8 @@ export interface ConnectionOwner {
   };
   /** Why the first config must wait, if it must. */
   readonly bootstrapConflict: () => string | undefined;
+  /** What the migration of an older cluster waits for, while there is one. */
+  readonly migration: () => string | undefined;
   readonly onFrame: (connection: ClientConnection, kind: number, body: Uint8Array) => void;
   readonly onClosed: (connection: ClientConnection) => void;
   /** The connection has replies to send at the end of this turn. */
@@ -303,10 +306,17 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
     if (kind !== FrameKind.hello) throw new DecodeError(`frame kind ${kind} before a hello`, { kind });
     const hello = readHello(body);
     const cluster = this.#owner.clusterId();
+    const migration = this.#owner.migration();
     if (hello.role !== Role.client) {
       this.#refuse('wrong-role', 'this path accepts only clients');
     } else if (!this.access.has('user')) {
       this.#refuse('unauthenticated', this.access.deny('connect', 'user'));
+    } else if (hello.formatMax < SERVED_FORMAT) {
+      // Versions 0.7.0 and 0.8.0 have the same protocol. Every version treats this code as final.
+      this.#refuse(
+        'wrong-protocol',
+        `this client is too old for store ${this.#owner.storeId}: update it to version 0.8.0 or later`,
+      );
     } else if (hello.protocolMin > protocol.max || hello.protocolMax < protocol.min) {
       const theirs = `${hello.protocolMin} to ${hello.protocolMax}`;
       this.#refuse(
@@ -329,6 +339,8 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
       // Its answers would describe a healthy cluster without stores or keys.
       const advice = this.#owner.bootstrapConflict() ?? 'try again in a moment';
       this.#refuse('no-cluster', `store ${this.#owner.storeId} has no cluster config yet: ${advice}`);
+    } else if (migration !== undefined) {
+      this.#refuse('no-cluster', migration);
     } else {
       // A client that knows the cluster ID is reconnecting. After a restart all do so at once, with full
       // batches.

@@ -6,6 +6,7 @@ import {
   FrameKind,
   limits,
   protocolSupports,
+  SERVED_FORMAT,
   writeBatchStatus,
   writeBatchWait,
   writeNotLeader,
@@ -172,6 +173,11 @@ export class ClientRouter {
       why = 'expired';
     } else if (!isDataReplica(replica) || replica.broken !== undefined) {
       writeBatchStatus(replies, request, BatchStatus.noGroup);
+      why = 'no-group';
+    } else if (replica.isLeader && replica.machine.format < SERVED_FORMAT) {
+      // A follower may be far behind, and still names its leader.
+      const what = `the group has not switched to format ${SERVED_FORMAT} yet`;
+      writeBatchWait(replies, request, BatchStatus.notNow, 50, what);
       why = 'no-group';
     } else {
       return replica;

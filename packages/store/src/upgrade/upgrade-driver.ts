@@ -2,7 +2,7 @@ import type { Replica, ReplicaWatch } from '@flotilla/host';
 import { upgradeEntry } from '@flotilla/kv';
 import { type ClusterConfig, clusterFormat, type StatusProblem } from '@flotilla/wire';
 import { type ProposalContext, propose } from '../calls/propose.ts';
-import { type DataReplica, ledGroups } from '../node/data-replicas.ts';
+import { type DataReplica, isLedAtAnyFormat } from '../node/data-replicas.ts';
 import type { StoreFormat } from './store-format.ts';
 
 export interface UpgradeDriverOptions extends ProposalContext {
@@ -32,7 +32,7 @@ export class UpgradeDriver {
     // The watch skips quiesced groups, and a new config does not wake them.
     const replicas = format === this.#checkedFormat ? this.#watch() : this.#options.host.replicas();
     this.#checkedFormat = format;
-    for (const replica of ledGroups(replicas)) this.#upgrade(replica, format);
+    for (const replica of replicas) if (isLedAtAnyFormat(replica)) this.#upgrade(replica, format);
   }
 
   /** The controller's leader reminds the operator once every store supports a newer format. */

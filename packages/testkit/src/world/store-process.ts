@@ -1,7 +1,7 @@
 import type { Network, PeerLinks, Random } from '@flotilla/ports';
 import { StoreNode, type StoreOptions, type StorePorts } from '@flotilla/store';
 import { nodeSigning, PeerMesh, type PeerMeshOptions, RunLengthCompressor } from '@flotilla/transport';
-import { type AddressEntry, entryFormats } from '@flotilla/wire';
+import { type AddressEntry, entryFormats, SERVED_FORMAT } from '@flotilla/wire';
 
 /** The metadata files of a data directory. The process updates them in place, and they are durable at once. */
 export interface StoreMetadata {
@@ -54,7 +54,8 @@ export class StoreProcess {
       identity: { storeId, incarnation },
       address,
       clusterId: metadata.clusterId ?? '',
-      formats: [metadata.storageFormat, formatMax],
+      formats: [Math.max(metadata.storageFormat, SERVED_FORMAT), formatMax],
+      isMigrating: () => this.node.isMigrating,
       addressBook: metadata.addressBook,
       onAddressBook: (entries) => {
         metadata.addressBook = entries;

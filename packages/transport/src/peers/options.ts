@@ -19,8 +19,10 @@ export interface PeerMeshOptions {
   readonly address: string;
   /** Empty for an uninitialized store. */
   readonly clusterId: string;
-  /** This store's storage format and the newest format that it supports. The ranges of two peers must overlap. */
+  /** The oldest format that a peer must support, and the newest that this store does. The ranges of two peers must overlap. */
   readonly formats: readonly [number, number];
+  /** While this returns true, a peer's range must also begin no earlier than this store's. */
+  readonly isMigrating?: () => boolean;
   /** Addresses of stores whose ids are unknown (`--join`). */
   readonly seeds?: readonly string[];
   /** The entries last passed to `onAddressBook`. */

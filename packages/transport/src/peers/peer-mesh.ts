@@ -244,7 +244,7 @@ export class PeerMesh implements PeerLinks {
 
   /** Closes the links to stores that do not support the format, and refuses such stores from now on. */
   requireFormat(format: number): void {
-    this.#formats = [format, this.#formats[1]];
+    this.#formats = [Math.max(format, this.#formats[0]), this.#formats[1]];
     for (const link of this.#peers.links()) this.#checkCluster(link, link.clusterId);
   }
 
@@ -351,6 +351,7 @@ export class PeerMesh implements PeerLinks {
     return {
       ...identity,
       formats: this.#formats,
+      isMigrating: this.#options.isMigrating?.() === true,
       run: this.#run,
       clusterId: this.#clusterId,
       protocol: this.#options.protocol ?? protocol,

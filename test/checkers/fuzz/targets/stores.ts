@@ -7,7 +7,9 @@ import {
   EntryBody,
   emptyCommand,
   emptyRead,
+  entryFormats,
   FrameKind,
+  protocol,
   ReadLevel,
   Role,
   sealFrame,
@@ -50,10 +52,10 @@ function sealed(input: Uint8Array): Uint8Array {
 
 const hello = {
   role: Role.client,
-  protocolMin: 1,
-  protocolMax: 1,
+  protocolMin: protocol.min,
+  protocolMax: protocol.max,
   formatMin: 1,
-  formatMax: 1,
+  formatMax: entryFormats.max,
   clusterId: '',
   storeId: '',
   incarnation: '',

@@ -11,7 +11,7 @@ const rows: readonly Row[] = [
   [
     'upgrade-without-finalization',
     'a new binary writes the old format until the upgrade is finalized',
-    ['starts at format 1', 'write no newer format'],
+    ['starts at the older format', 'write no newer format'],
     cluster,
     changeOf('store/upgrade/upgrade-driver.ts')(
       'const format = clusterFormat(this.#options.config());',

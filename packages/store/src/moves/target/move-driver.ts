@@ -6,7 +6,8 @@ import {
   type MoveProgress,
   type MoveState,
 } from '@flotilla/wire';
-import { type DataReplica, isLedGroup } from '../../node/data-replicas.ts';
+import { type DataReplica, isLedAtAnyFormat } from '../../node/data-replicas.ts';
+import { isMigrating } from '../../upgrade/migration.ts';
 import type { MoveContext } from '../context.ts';
 import type { MoveCalls } from '../move-calls.ts';
 import { groupOf, type MoveOrder, moveKey } from '../move-order.ts';
@@ -83,7 +84,8 @@ export class MoveDriver {
     const config = this.#context.config();
     this.#isPlanDue = false;
     const { moveBytesPerSecond, movesPerStore } = config.policy;
-    this.#context.host.background.setRate('move', moveBytesPerSecond);
+    // The rate limit protects clients, and a migrating cluster has none.
+    this.#context.host.background.setRate('move', isMigrating(config) ? 0 : moveBytesPerSecond);
     if (config !== this.#config) this.#drop(config, orders);
     this.#config = config;
     const moving: TrackedMove[] = [];
@@ -270,7 +272,8 @@ export class MoveDriver {
   /** Returns undefined unless this store leads the config's incarnation of the group. */
   #ledGroup(config: ClusterConfig, gid: number): DataReplica | undefined {
     const replica = this.#context.host.replica(gid);
-    const isLed = isLedGroup(replica) && replica.group.incarnation === groupOf(config, gid)?.incarnation;
+    const isLed =
+      isLedAtAnyFormat(replica) && replica.group.incarnation === groupOf(config, gid)?.incarnation;
     return isLed ? replica : undefined;
   }
 

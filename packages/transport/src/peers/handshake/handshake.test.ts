@@ -130,6 +130,18 @@ describe('the handshake of an accepted socket', () => {
     expect(store.fabric.knownStores()).toEqual(['s9']);
   });
 
+  test.each([
+    [{ formatMin: 6, formatMax: 6 }, false, 'refusal wrong-format'],
+    [{ formatMin: 6, formatMax: 7 }, true, 'refusal wrong-format'],
+    [{ formatMin: 7, formatMax: 7 }, true, 'welcome s1'],
+    [{ formatMin: 1, formatMax: 7 }, false, 'welcome s1'],
+  ])('answers %j, if a migration is %s, with %s', (formats, isMigrating, answer) => {
+    const lab = new MeshLab();
+    const store = lab.store('s1', { formats: [7, 7], isMigrating: () => isMigrating });
+    lab.time.advance(1);
+    expect(new RawPeer(lab, store.address).hello(formats).after(5)[0]).toBe(answer);
+  });
+
   const refusals: readonly (readonly [string, Partial<Hello>, string])[] = [
     ['a client', { role: Role.client }, 'wrong-role'],
     ['a later protocol', { protocolMin: 5, protocolMax: 6 }, 'wrong-protocol'],

@@ -16,6 +16,7 @@ export interface LocalIdentity {
   readonly run: number;
   readonly clusterId: string;
   readonly formats: readonly [number, number];
+  readonly isMigrating: boolean;
   readonly protocol: { readonly min: number; readonly max: number };
 }
 
@@ -86,18 +87,25 @@ export function validateHello(
     const message = 'a store and a node of flotilla/raft cannot be peers: check the addresses of both';
     return { code: 'wrong-protocol', message };
   }
-  if (theirs.protocolMax < self.protocol.min || theirs.protocolMin > self.protocol.max) {
-    const message =
-      `it speaks protocols ${theirs.protocolMin}-${theirs.protocolMax}, this store ${self.protocol.min}-` +
-      `${self.protocol.max}: upgrade one release at a time`;
-    return { code: 'wrong-protocol', message };
-  }
   const [formatMin, formatMax] = self.formats;
   if (theirs.formatMax < formatMin || theirs.formatMin > formatMax) {
     const message =
       `it accepts formats ${theirs.formatMin}-${theirs.formatMax}, this store ${formatMin}-${formatMax}: ` +
       `upgrade the binary of ${theirs.formatMax < formatMin ? 'that' : 'this'} store`;
     return { code: 'wrong-format', message };
+  }
+  // That peer may serve clients at the older format, and would send them to the groups that this store leads.
+  if (self.isMigrating && theirs.formatMin < formatMin) {
+    const message =
+      `it runs version 0.8.0 in a cluster that has not reached format ${formatMin}: stop all stores and start them ` +
+      'with this version, or return this store to 0.8.0 and run flotilla upgrade finalize first';
+    return { code: 'wrong-format', message };
+  }
+  if (theirs.protocolMax < self.protocol.min || theirs.protocolMin > self.protocol.max) {
+    const message =
+      `it speaks protocols ${theirs.protocolMin}-${theirs.protocolMax}, this store ${self.protocol.min}-` +
+      `${self.protocol.max}: upgrade one release at a time`;
+    return { code: 'wrong-protocol', message };
   }
   if (!isStoreId(theirs.storeId) || theirs.incarnation === '') {
     return { code: 'bad-store-id', message: 'its store id or incarnation is invalid' };
