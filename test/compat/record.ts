@@ -1,4 +1,4 @@
-// Records the public surface and the data of a release under test/compat/releases.
+// Records the data of a release under test/compat/releases.
 import { mkdirSync } from 'node:fs';
 import type { Checkout } from '../support/process/checkout.ts';
 import { removeDirectories } from '../support/process/resources.ts';
@@ -27,21 +27,10 @@ import { SUCCESSION_SINCE } from './fixture/succession.ts';
 import { TIERED_SINCE } from './fixture/tiered.ts';
 import { UNFINISHED_SINCE } from './fixture/unfinished.ts';
 import { compareVersions, installRelease, recordingOf } from './releases.ts';
-import { DECLARATIONS_SINCE, recordDeclarations } from './signatures/declarations.ts';
-import { collectors } from './surface/collectors.ts';
-import { writeSurface } from './surface/surface.ts';
 
 type Recorder = readonly [part: string, since: string, record: (release: Checkout) => void | Promise<void>];
 
 const recorders: readonly Recorder[] = [
-  ...Object.entries(collectors).map(
-    ([part, { since, collect }]): Recorder => [
-      part,
-      since,
-      async (checkout) => writeSurface(checkout.name, part, await collect(checkout)),
-    ],
-  ),
-  ['declarations', DECLARATIONS_SINCE, recordDeclarations],
   ['data', '0.1.0', generateFixture],
   ['unfinished', UNFINISHED_SINCE, generateUnfinished],
   ['tiered', TIERED_SINCE, generateTiered],

@@ -9,7 +9,7 @@ const RECORDINGS = join(import.meta.dirname, 'releases');
 const VERSIONS_PAGE = 'docs/operations/upgrading.md';
 const COMMITS_PAGE = 'docs/internals/releasing.md';
 
-/** The versions whose public surface and data have been recorded, oldest first. `since` omits older ones. */
+/** The versions whose data has been recorded, oldest first. `since` omits older ones. */
 export function recordedReleases(since = '0.1.0'): string[] {
   const entries = readdirSync(RECORDINGS, { withFileTypes: true });
   return entries
