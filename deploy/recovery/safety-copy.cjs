@@ -3,22 +3,29 @@
 const fs = require('node:fs');
 const { join } = require('node:path');
 
-const data = process.env.FLOTILLA_DATA;
+const data = /** @type {string} */ (process.env.FLOTILLA_DATA);
 const copy = join(data, 'safety-copy');
 const partial = `${copy}.partial`;
 // Names the recovery that has made the copy. A repeated save accepts only the copy of its own recovery.
 const label = `${copy}.recovery`;
 
+/** @param {string} directory */
 const storeFilesIn = (directory) =>
   fs.readdirSync(directory).filter((name) => name !== 'lost+found' && !name.startsWith('safety-copy'));
+/** @param {string} path */
 const erase = (path) => fs.rmSync(path, { recursive: true, force: true });
 
+/** @param {string} path */
 function sync(path) {
   const fd = fs.openSync(path, 'r');
   fs.fsyncSync(fd);
   fs.closeSync(fd);
 }
 
+/**
+ * @param {string} from
+ * @param {string} to
+ */
 function copyFiles(from, to) {
   fs.mkdirSync(to, { recursive: true, mode: 0o700 });
   for (const name of storeFilesIn(from)) {
@@ -80,6 +87,6 @@ try {
   if (action === undefined) throw new Error('name one of the actions save, revert and remove');
   process.stdout.write(`${action(process.argv[3])}\n`);
 } catch (error) {
-  process.stderr.write(`error: ${error.message}\n`);
+  process.stderr.write(`error: ${/** @type {Error} */ (error).message}\n`);
   process.exitCode = 1;
 }
