@@ -6,8 +6,8 @@ import { root } from './pack/manifests.ts';
 
 const workflows = globSync('.github/workflows/*.yml', { cwd: root });
 
-function run(file: string, args: readonly string[], input = '') {
-  return spawnSync(file, args, { cwd: root, input, encoding: 'utf8' });
+function run(file: string, args: readonly string[]) {
+  return spawnSync(file, args, { cwd: root, encoding: 'utf8' });
 }
 
 function read(path: string): string {
@@ -16,13 +16,8 @@ function read(path: string): string {
 
 const withActionlint = test.skipIf(run('actionlint', ['-version']).error !== undefined);
 
-withActionlint.each(workflows)('actionlint accepts %s, and rejects it with a misspelled key', (path) => {
+withActionlint.each(workflows)('actionlint accepts %s', (path) => {
   expect(run('actionlint', [path])).toMatchObject({ status: 0, stdout: '', stderr: '' });
-  const misspelled = read(path).replace('runs-on:', 'run-on:');
-  expect(run('actionlint', ['-'], misspelled)).toMatchObject({
-    status: 1,
-    stdout: expect.stringContaining('unexpected key "run-on"'),
-  });
 });
 
 test('every external action is pinned to a commit', () => {

@@ -32,7 +32,6 @@ for (const [path, text] of Object.entries({
   'deploy/store.yaml': '',
   'docs/README.md': '# Manual',
   'docs/chart.svg': '<svg/>',
-  'docs/guide/old.md': '# Old\n\nThis page has moved to [Page](page.md).\n',
   'docs/guide/page.md': links.map(([link]) => `[a](${link})`).join('\n'),
   'examples/README.md': '# Examples',
   'examples/order.ts': '// ```\n',
@@ -51,7 +50,6 @@ test('the site has the manual and the files that its links reach', () => {
     'CHANGELOG.md',
     'LICENSE.md',
     'deploy/index.md',
-    'docs/guide/old.md',
     'docs/guide/page.md',
     'docs/index.md',
     'dot-ci/run.md',
@@ -63,10 +61,6 @@ test('the site has the manual and the files that its links reach', () => {
   expect(files.get('examples/index.md')).toBe('# Examples');
   expect(files.get('deploy/index.md')).toContain('store.yaml');
   expect(files.get('examples/order.ts.md')).toContain('````ts\n// ```\n````');
-});
-
-test('searches omit a moved page', () => {
-  expect(collectSiteFiles(root).get('docs/guide/old.md')).toMatch(/^---\nsearch: false\n---\n\n# Old\n/);
 });
 
 test("the generator's lockfile names no registry", () => {

@@ -1,7 +1,6 @@
 // Collects the input of the site: the manual, and every file of the repository that its links reach.
 import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import { isMovedPage } from '../tidy/moved-pages.ts';
 import { kindOf, siteFileOf, targetOf } from './paths.ts';
 
 /** Contents by the path that VitePress reads. */
@@ -35,10 +34,8 @@ function listing(path: string, text: string): string {
 function contentOf(root: string, path: string): string | Uint8Array {
   const file = join(root, path);
   switch (kindOf(root, path)) {
-    case 'document': {
-      const text = readFileSync(file, 'utf8');
-      return isMovedPage(text) ? UNSEARCHED + text : text;
-    }
+    case 'document':
+      return readFileSync(file, 'utf8');
     case 'image':
       return readFileSync(file);
     case 'directory':

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { checkFolderCycles } from './folder-cycles.ts';
-import { sourceFile } from './source-rules.ts';
+import { sourceFile } from './syntax.ts';
 
 function violatorsWith(last: string): readonly string[] {
   return checkFolderCycles([

@@ -1,4 +1,5 @@
-import { resolveImport, type SourceFile } from './source-rules.ts';
+import { posix } from 'node:path';
+import type { SourceFile } from './syntax.ts';
 import type { Violation } from './violation.ts';
 
 interface Dependency {
@@ -20,7 +21,7 @@ export function checkFolderCycles(files: readonly SourceFile[]): readonly Violat
   const paths = new Set(files.map(({ path }) => path));
   const dependencies: Dependency[] = files.flatMap((file) =>
     file.imports.flatMap(({ specifier, line }) => {
-      const target = specifier.startsWith('.') ? resolveImport(file, specifier) : '';
+      const target = specifier.startsWith('.') ? posix.join(file.path, '..', specifier) : '';
       return paths.has(target) ? [{ ...siblingsOf(file.path, target), file: file.path, line }] : [];
     }),
   );

@@ -1,5 +1,5 @@
 // The layer table: the allowed dependencies and imports of each package. Extending a row is an architectural
-// decision. Test tooling is not part of the rows.
+// decision. Test tooling is not part of the rows. oxlint.config.ts turns the table into lint rules.
 
 export interface LayerRow {
   /** No I/O, no timers, no `async`; compiled without Node types. */
@@ -87,6 +87,3 @@ export const nodePackages: readonly string[] = [
 export const nodeModules: Readonly<Record<string, readonly string[]>> = {
   client: ['node:buffer', 'node:crypto', 'node:diagnostics_channel', 'node:os', 'node:util', 'node:zlib'],
 };
-
-/** Modules that every test may import. */
-export const testTools: readonly string[] = ['vitest', 'fast-check'];

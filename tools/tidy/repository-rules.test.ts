@@ -3,7 +3,6 @@ import {
   checkExports,
   checkLayer,
   checkLockfile,
-  checkMarkers,
   checkPureSettings,
   checkVersions,
 } from './repository-rules.ts';
@@ -78,10 +77,4 @@ test('an address or a tarball in the lockfile is found', () => {
   expect(checkLockfile('pnpm-lock.yaml', 'a: 1\nb: {tarball: x}\n')[0]?.line).toBe(2);
   expect(checkLockfile('pnpm-lock.yaml', 'resolution: https://example.org/a')).toHaveLength(1);
   expect(checkLockfile('pnpm-lock.yaml', 'resolution: {integrity: sha512-abc}')).toEqual([]);
-});
-
-test('markers of unfinished work match only whole words', () => {
-  expect(checkMarkers('a.ts', `// ${'TO'}DO: later`)).toHaveLength(1);
-  expect(checkMarkers('a.md', `ok\n${'FIX'}ME`)[0]?.line).toBe(2);
-  expect(checkMarkers('a.ts', 'const mastodon = HACKNEY;')).toEqual([]);
 });

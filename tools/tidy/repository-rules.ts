@@ -1,4 +1,4 @@
-// Rules about manifests, the lockfile, compiler settings and any text file.
+// Rules about manifests, the lockfile and compiler settings.
 import { layers } from './layers.ts';
 import type { Violation } from './violation.ts';
 
@@ -96,18 +96,5 @@ export function checkLockfile(file: string, text: string): readonly Violation[] 
   return text.split('\n').flatMap((line, index): Violation[] => {
     const rule = /https?:\/\//.test(line) ? 'an address' : /\btarball:/.test(line) ? 'a tarball' : undefined;
     return rule === undefined ? [] : [{ file, line: index + 1, rule: `the lockfile names ${rule}`, advice }];
-  });
-}
-
-// The markers are split because this file is checked too.
-const markers = new RegExp(`\\b(?:${['TO' + 'DO', 'FIX' + 'ME', 'XX' + 'X', 'HA' + 'CK'].join('|')})\\b`);
-
-/** Unfinished work belongs in the issue tracker, not in source files. */
-export function checkMarkers(file: string, text: string): readonly Violation[] {
-  return text.split('\n').flatMap((line, index): Violation[] => {
-    const marker = markers.exec(line)?.[0];
-    if (marker === undefined) return [];
-    const advice = 'Do it now, or say as a plain sentence what the code does not do';
-    return [{ file, line: index + 1, rule: `the marker ${marker}`, advice }];
   });
 }

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { parseSyntax } from './syntax.ts';
+import { sourceFile } from './syntax.ts';
 
 function specifiers(text: string): readonly string[] {
-  return parseSyntax('a.ts', text).imports.map(({ line, specifier }) => `${line} ${specifier}`);
+  return sourceFile('a.ts', text).imports.map(({ line, specifier }) => `${line} ${specifier}`);
 }
 
 test('a syntax error names its file', () => {
-  expect(() => parseSyntax('a.ts', 'const = 1;')).toThrow(/^a\.ts: /);
+  expect(() => sourceFile('a.ts', 'const = 1;')).toThrow(/^a\.ts: /);
 });
 
 test('every form of import and re-export is found with its line', () => {

@@ -6,7 +6,7 @@ test.each([
   'tools/a.integration.io.test.ts',
   'test/store/client/a.integration.test.ts',
   'test/process/backup/a.long.test.ts',
-  'test/compat/consumers/0.1.0.ts',
+  'test/compat/baseline/rewrite.ts',
   'test/package.json',
 ])('%s is accepted', (path) => {
   expect(checkTestPath(path)).toEqual([]);

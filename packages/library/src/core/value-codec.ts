@@ -90,12 +90,14 @@ function releasedNaN(value: number): number {
 function objectToMaps(value: object, depth: number, encoding: Encoding): unknown {
   const { isExact, seen } = encoding;
   const prototype = Object.getPrototypeOf(value);
-  const isBuiltIn = Array.isArray(value) || value instanceof Uint8Array || value instanceof Date;
+  // oxlint-disable-next-line no-restricted-globals -- The class is only compared.
+  const isDate = value instanceof Date;
+  const isBuiltIn = Array.isArray(value) || value instanceof Uint8Array || isDate;
   if (isBuiltIn ? isExact && !BUILT_IN_CLASSES.has(prototype?.constructor?.name) : !isPlainObject(value))
     return refuse(`an instance of ${prototype?.constructor?.name}`);
   if (value instanceof Uint8Array)
     return isExact && Buffer.isBuffer(value) ? tagged(Tag.buffer, value) : value;
-  if (value instanceof Date) return Number.isNaN(value.getTime()) ? refuse('an invalid Date') : value;
+  if (isDate) return Number.isNaN(value.getTime()) ? refuse('an invalid Date') : value;
   if (depth === DEPTH_MAX) return refuse(`a circular value, or one nested deeper than ${DEPTH_MAX},`);
   if (Array.isArray(value)) return arrayToMaps(value, depth, encoding);
   if (prototype !== null) return propertiesOf(value, depth, encoding);

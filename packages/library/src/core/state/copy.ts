@@ -35,6 +35,7 @@ function shallowCopy(value: object): object {
   if (Array.isArray(value) && Array.isArray(prototype)) return Object.assign(new Array(value.length), value);
   if (prototype === Map.prototype) return new Map();
   if (prototype === Set.prototype) return new Set();
+  // oxlint-disable-next-line no-restricted-globals -- The class is only compared.
   if (prototype === Date.prototype) return structuredClone(value);
   // This method serves all typed arrays. That of `Buffer` does not copy.
   if (ArrayBuffer.isView(value) && 'length' in value) return Uint8Array.prototype.slice.call(value);
