@@ -12,7 +12,7 @@ export default {
     // Tools load these by path.
     '{*.config.ts,test/support/process/bundle.ts,tools/docs-site/generator/config.ts}': ['exports'],
     // Applications import the published libraries.
-    'packages/{client,library,testkit}/src/index.ts': ['exports', 'types'],
+    'packages/{client,library,testkit}/src/index.ts': ['exports', 'types', 'nsExports', 'nsTypes'],
     'packages/library/src/{api,machine-api}.ts': ['types'],
     'packages/client/src/{otel,adapters/level}.ts': ['types'],
     // Knip resolves imports of these to the compiler's output, and finds sources only under src/.
@@ -22,7 +22,7 @@ export default {
     '.': {
       entry: ['tools/**/*.{ts,mjs}', '*.ts'],
       // Programs that tools/ starts by path.
-      ignoreDependencies: ['@biomejs/biome', 'oxlint-tsgolint'],
+      ignoreDependencies: ['@biomejs/biome'],
     },
     'tools/api-reference': { entry: ['*.ts'] },
     // A test starts the generator by path.

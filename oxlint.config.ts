@@ -45,9 +45,9 @@ function outside(owner: string, row: LayerRow): object[] {
       group: [`**/${nameOf(folder)}/**`, ...entries.map((file) => `!**/${nameOf(folder)}/${file}`)],
       message: `Import ${folder} through ${entries.join(', ')} (${TABLE}).`,
     })),
-    // An import that a negation allows is not compared with later patterns, so this one is the last.
+    // A negation overrides all groups, so this one must not match relative paths. A glob without a slash would.
     {
-      group: ['**', '!./**', '!../**', ...allowed.flatMap((name) => [`!${name}`, `!${name}/**`])],
+      group: ['{[!.]*,[!.]*/**}', '[!.]*/**', ...allowed.flatMap((name) => [`!${name}`, `!${name}/**`])],
       message: `This code may import only ${allowed.join(', ') || 'its own files'} (${TABLE}). Move it, or use a port.`,
     },
   ];
@@ -76,7 +76,10 @@ function importsOf(path: string, row: LayerRow): OxlintOverride[] {
   const within = (file: string): boolean => file.startsWith(`${path}/`);
   return [
     restrict([`${path}/**`], all),
-    restrict(reserved.flatMap(([folder, importers]) => [`${folder}/**`, ...importers]).filter(within), patterns),
+    restrict(
+      reserved.flatMap(([folder, importers]) => [`${folder}/**`, ...importers]).filter(within),
+      patterns,
+    ),
     restrict([`${path}/testing/**`, 'storage/src/datadir/open-file.ts'].filter(within), all, []),
   ].filter(({ files }) => files.length > 0);
 }
@@ -141,7 +144,10 @@ export default defineConfig({
     },
     {
       files: ['packages/base/src/byte-view.ts'],
-      rules: { 'no-restricted-globals': ['error', ...platformGlobals], 'typescript/no-restricted-types': 'off' },
+      rules: {
+        'no-restricted-globals': ['error', ...platformGlobals],
+        'typescript/no-restricted-types': 'off',
+      },
     },
     { files: ['**/*.config.ts'], rules: { 'import/no-default-export': 'off' } },
     {

@@ -74,9 +74,7 @@ test('every package exports its sources and its compiled code', () => {
 });
 
 test('the folders of the cli do not depend on each other in a cycle', () => {
-  expectNone(
-    checkFolderCycles(sources.filter(({ path }) => path.startsWith('packages/cli/'))),
-  );
+  expectNone(checkFolderCycles(sources.filter(({ path }) => path.startsWith('packages/cli/'))));
 });
 
 test('only the shard map computes shard numbers', () => {

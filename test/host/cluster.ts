@@ -124,7 +124,6 @@ export class HostStore {
         links: wires.attach(this.id, this.incarnation, timers),
         disk: {
           freeBytes: () => this.freeBytes,
-          vacantBytes: () => this.freeBytes,
           totalBytes: () => 200 * GIB,
           isExhausted: () => this.isDiskExhausted,
         },

@@ -103,7 +103,7 @@ export class TestNode {
         network,
         logStore: this.log,
         stateStore: this.state,
-        disk: { freeBytes: free, vacantBytes: free, totalBytes: () => 200 * GIB },
+        disk: { freeBytes: free, totalBytes: () => 200 * GIB },
         log: { log: (_level, event) => this.events.push(event) },
         incarnation: `${this.id}-${this.#disks}`,
         clusterId: this.#clusterId,

@@ -75,9 +75,9 @@ class CompactTheme extends MarkdownTheme {
   }
 }
 
-/** Removes constructors, because applications receive every object from the package, and deprecated names. */
+/** Removes constructors, because applications receive every object from the package. */
 function hide(reflection: Reflection): void {
-  if (reflection.kindOf(ReflectionKind.Constructor) || reflection.isDeprecated()) {
+  if (reflection.kindOf(ReflectionKind.Constructor)) {
     reflection.project.removeReflection(reflection);
   } else if (reflection.isDeclaration()) {
     // TypeDoc takes a method with a symbol as its name for an index signature.

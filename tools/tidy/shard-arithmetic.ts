@@ -17,7 +17,8 @@ function isShardArithmetic({ left, operator, right }: Operation): boolean {
 
 /** Only the shard map computes shard numbers. Tests, fakes and checkers compute their expectations independently. */
 export function checkShardArithmetic({ path, operations }: SourceFile): readonly Violation[] {
-  const isProduct = /^packages\/(?!testkit\/)[^/]+\/src\/(?!testing\/).*\.ts$/.test(path) && !path.endsWith('.test.ts');
+  const isProduct =
+    /^packages\/(?!testkit\/)[^/]+\/src\/(?!testing\/).*\.ts$/.test(path) && !path.endsWith('.test.ts');
   if (!isProduct || path === SHARD_MAP || SHARD_MAP_PARTS.test(path)) return [];
   return operations.filter(isShardArithmetic).map(({ line }) => ({
     file: path,
@@ -26,4 +27,3 @@ export function checkShardArithmetic({ path, operations }: SourceFile): readonly
     advice: `Use a function of @flotilla/wire/internal/shard-map, or add one to ${SHARD_MAP}`,
   }));
 }
-

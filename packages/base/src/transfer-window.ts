@@ -70,11 +70,6 @@ export class TransferWindow {
     this.inFlightBytes -= part.bytes;
   }
 
-  /** @deprecated Set `bytes` to give up the unused part of the window. */
-  trim(): void {
-    this.bytes = Math.max(BYTES_MIN, Math.min(this.bytes, this.inFlightBytes));
-  }
-
   /** Starts again from the minimum size, after a timeout or a refusal. */
   collapse(): void {
     this.bytes = BYTES_MIN;

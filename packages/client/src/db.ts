@@ -42,11 +42,10 @@ import type {
   AtomicRequest,
   CommitOptions,
   CommitResult,
-  ListingTx,
   OpenTx,
-  ReportingTx,
   SettleOptions,
   TransactionResult,
+  Tx,
 } from './transactions/types.ts';
 import { type Bytes, bytesOf, type ColdRecord, type KeyInfo, type KeyRecord, wholeNumber } from './values.ts';
 import { Mirror, type MirrorOptions } from './watch/mirror.ts';
@@ -414,7 +413,7 @@ export class Db implements AsyncDisposable {
   }
 
   /** With `applyOnce`, commits at most once for its `requestId`. With `results`, returns the results of its increments. */
-  transaction<T>(body: (tx: ListingTx) => Promise<T>, options: CommitOptions): Promise<TransactionResult<T>>;
+  transaction<T>(body: (tx: Tx) => Promise<T>, options: CommitOptions): Promise<TransactionResult<T>>;
   /**
    * Runs `body` as a strictly serializable transaction and returns its result. If something that it read has changed
    * by the commit, `body` runs again. A run that will be repeated may see inconsistent data, so `body` must have no
@@ -431,16 +430,16 @@ export class Db implements AsyncDisposable {
    * });
    * ```
    */
-  transaction<T>(body: (tx: ListingTx) => Promise<T>, options?: CallOptions): Promise<T>;
-  transaction<T>(body: (tx: ListingTx) => Promise<T>, options: CallOptions = {}): Promise<unknown> {
+  transaction<T>(body: (tx: Tx) => Promise<T>, options?: CallOptions): Promise<T>;
+  transaction<T>(body: (tx: Tx) => Promise<T>, options: CallOptions = {}): Promise<unknown> {
     return this.#call('transaction', () => runTransaction(this.#scope, body, options));
   }
 
   /** Starts a transaction that commits at most once (`applyOnce`), or returns the results of its increments. */
-  begin(options: CommitOptions): ReportingTx;
+  begin(options: CommitOptions): OpenTx<CommitResult>;
   /** Starts a transaction that the caller commits. It takes no locks before then. */
-  begin(options?: CallOptions): OpenTx & ListingTx;
-  begin(options: CallOptions = {}): ListingTx {
+  begin(options?: CallOptions): OpenTx;
+  begin(options: CallOptions = {}): OpenTx<unknown> {
     return new OpenTransaction(this.#scope, options);
   }
 

@@ -5,7 +5,7 @@ import type { Db } from './db.ts';
 import { findOtherCluster, unlistedEndpoints } from './sites/other-clusters.ts';
 import { warnOnce } from './warnings.ts';
 
-/** The cores of the clients that `connect` has returned. A member of `Db` would become part of its released type. */
+/** The cores of the clients that `connect` has returned. A member of `Db` would become public. */
 export const coresOfClients: WeakMap<Db, ClientCore> = new WeakMap();
 
 /**

@@ -24,7 +24,6 @@ export type { MoveEnd, ReportCommand, ReportedMove } from './commands/settle.ts'
 export { type ClaimCommand, claimAfter } from './commands/tier-claim.ts';
 export type { ControllerGroupOptions, Preview } from './controller-group.ts';
 export { ControllerGroup, EMPTY_CONFIG } from './controller-group.ts';
-export * from './deprecated.ts';
 export type { ControllerEntryHead } from './format.ts';
 export {
   CONTROLLER_ENTRY_FORMAT,

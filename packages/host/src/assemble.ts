@@ -67,7 +67,7 @@ export interface HostComponents {
 /** Constructs and connects the components of a host. A component reaches a later one only through a callback. */
 export function assembleHost(ports: HostPorts, options: HostOptions, tuning: HostTuning): HostComponents {
   const { clock, timers, random, hasher, logStore, stateStore, links, disk, log } = ports;
-  const failpoints = ports.failpoints ?? ports.rare ?? noFailpoints;
+  const failpoints = ports.failpoints ?? noFailpoints;
   const now = (): number => clock.monoMs();
   const peers = new Map<StoreId, PeerIdentity>();
 

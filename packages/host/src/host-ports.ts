@@ -28,8 +28,6 @@ export interface HostPorts {
   readonly disk: DiskSpace;
   readonly log: LogSink;
   readonly failpoints?: Failpoints | undefined;
-  /** @deprecated Use `failpoints`. */
-  readonly rare?: Failpoints | undefined;
 }
 
 export interface HostOptions {

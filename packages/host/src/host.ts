@@ -5,7 +5,7 @@ import type { ReplicaPlace } from '@flotilla/wire';
 import { assembleHost, type HostComponents } from './assemble.ts';
 import type { BackgroundScheduler } from './background/background-scheduler.ts';
 import type { HostOptions, HostPorts } from './host-ports.ts';
-import type { LastResort, LeaderPlacement } from './leadership/placement.ts';
+import type { LeaderPlacement } from './leadership/placement.ts';
 import type { ReplicaWatch, UnopenedReplica } from './replica/registry.ts';
 import type { Replica } from './replica/replica.ts';
 import type { Proposal, ReadBatch } from './replica/state-machine.ts';
@@ -235,30 +235,5 @@ export class Host {
   /** Announces a planned stop and transfers all leaderships away. Repeat until it returns true. */
   drain(): boolean {
     return this.placement.drain();
-  }
-
-  /** @deprecated Use `stats`. */
-  figures(): HostStats {
-    return this.stats();
-  }
-
-  /** @deprecated Use `wake`. */
-  rouse(replica: Replica): void {
-    this.wake(replica);
-  }
-
-  /** @deprecated Use `placement.transferToBest`. */
-  handAway(replica: Replica, lastResort: LastResort): void {
-    this.placement.transferToBest(replica, lastResort);
-  }
-
-  /** @deprecated Use `placement.transferTo`. */
-  handTo(replica: Replica, store: StoreId): boolean {
-    return this.placement.transferTo(replica, store);
-  }
-
-  /** @deprecated Use `placement.avoid`. */
-  avoid(stores: ReadonlySet<StoreId>, leaving: ReadonlyMap<number, RaftId>): void {
-    this.placement.avoid(stores, leaving);
   }
 }

@@ -1,5 +1,4 @@
 export { BackgroundScheduler } from './background/background-scheduler.ts';
-export * from './deprecated.ts';
 export { Host } from './host.ts';
 export type { HostOptions, HostPorts } from './host-ports.ts';
 export type { ForcedReplica } from './offline/offline-replica.ts';

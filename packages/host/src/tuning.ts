@@ -26,12 +26,6 @@ export interface HostTuning {
   /** Spacing between the pre-votes of successive voters after the leader disconnects. */
   readonly failoverRankMs: number;
   readonly failoverJitterMs: number;
-  /** @deprecated Has no effect: log commits are not delayed. */
-  readonly gatherMs: number;
-  /** @deprecated Has no effect. */
-  readonly gatherBytesMin: number;
-  /** @deprecated Has no effect. */
-  readonly gatherBytesMax: number;
   /** The log is slow if one commit takes longer, or if its congested time exceeds its uncongested time by this much. */
   readonly commitSlowMs: number;
   /** A slower log commit terminates the process. */
@@ -126,9 +120,6 @@ export const hostTuning: HostTuning = {
   clockStepMs: 50,
   failoverRankMs: 10,
   failoverJitterMs: 2,
-  gatherMs: 0,
-  gatherBytesMin: 0,
-  gatherBytesMax: 0,
   commitSlowMs: 2_000,
   commitStuckMs: 20_000,
   stateSlowMs: 20_000,

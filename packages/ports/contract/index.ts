@@ -1,6 +1,5 @@
 export { compressorContract } from './compressor.ts';
 export { controlCodecContract } from './control-codec.ts';
-export * from './deprecated.ts';
 export { hasherContract } from './hasher.ts';
 export { type LogStoreHarness, logStoreContract } from './log-store.ts';
 export { type NetworkHarness, networkContract } from './network.ts';

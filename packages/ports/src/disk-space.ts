@@ -2,8 +2,6 @@
 export interface DiskSpace {
   /** Space available for data, excluding the store's reserve. */
   freeBytes(): number;
-  /** @deprecated Use `freeBytes`. */
-  vacantBytes(): number;
   totalBytes(): number;
   /** Whether the reserve is used up as well. Commits then wait for space instead of failing. */
   isExhausted?(): boolean;

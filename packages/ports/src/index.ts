@@ -1,7 +1,6 @@
 export type { Compressor } from './compressor.ts';
 export type { ControlCodec, ControlValue } from './control-codec.ts';
 export { ANONYMOUS, type Credential } from './credential.ts';
-export * from './deprecated.ts';
 export type { DiskSpace } from './disk-space.ts';
 export { type Failpoint, type Failpoints, failpointDescriptions, noFailpoints } from './failpoints.ts';
 export type { Hasher } from './hash.ts';

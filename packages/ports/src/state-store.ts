@@ -97,8 +97,6 @@ export interface StateStore extends StateView {
   rollBack?(from: Uint8Array, to: Uint8Array): void;
   /** The losses that the store's own background work has found. Each ends with its release, or when it can be read again. */
   lostRanges?(): readonly LostRange[];
-  /** @deprecated Nothing calls it. */
-  filled?(from: Uint8Array, to: Uint8Array, bytes: number): void;
   /**
    * Registers the single hook that runs at the end of every transaction, so that changes cached by its owner
    * commit atomically with the other writes. The hook may only put and delete.

@@ -23,7 +23,6 @@ export {
   textOf,
   UNLIMITED,
 } from './testing/cluster.ts';
-export * from './testing/deprecated.ts';
 export { Inflights } from './tracker/inflights.ts';
 export type { VoteResult } from './tracker/quorum.ts';
 export { jointIndex, jointVote, majorityIndex, majorityVote } from './tracker/quorum.ts';

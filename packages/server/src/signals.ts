@@ -1,2 +1,1 @@
-export * from './deprecated.ts';
 export { onShutdownSignal, SAME_SIGNAL_MS, type ShutdownHooks } from './shutdown-signals.ts';

@@ -13,11 +13,9 @@ export { readDataDirectory } from './datadir/read-directory.ts';
 export type { StoppedLogs, StoppedState, StoppedStore } from './datadir/stopped-directory.ts';
 export { openStoppedLogs, openStoppedState } from './datadir/stopped-directory.ts';
 export { syncDirectory } from './datadir/sync-directory.ts';
-export * from './deprecated.ts';
 export { LmdbReader } from './legacy/read-offline.ts';
 export type { StorageTuning } from './limits.ts';
 export { keyBytesMax, storageTuning } from './limits.ts';
-/** @public It replaces a deprecated name. */
 export type { DiskStateOptions } from './lsm/disk/disk-state-store.ts';
 export { DiskStateStore } from './lsm/disk/disk-state-store.ts';
 export { MemoryDisk } from './lsm/memory-disk.ts';
@@ -28,7 +26,6 @@ export { MemoryStateStore, type StateCopy } from './memory/state-store.ts';
 export { MemoryTableView } from './memory/table-view.ts';
 export { type StateSizes, stateSizesOf } from './memory-budget.ts';
 export { decodeFile } from './read-errors/read-again.ts';
-/** @public `StoredEntryBatch` replaces a deprecated name. */
 export type { StoredEntryBatch, StoredLog } from './stored-log.ts';
 export type { SegmentedLogOptions } from './wal/segmented-log-store.ts';
 export { SegmentedLogStore } from './wal/segmented-log-store.ts';

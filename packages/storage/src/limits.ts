@@ -22,12 +22,6 @@ export interface StorageTuning {
   /** Keys that `MemoryStateStore` removes from a released range at once, and the delay between two such steps. */
   readonly releaseKeysMax: number;
   readonly releaseDelayMs: number;
-  /** @deprecated Has no effect. */
-  readonly releaseKeysMin: number;
-  /** @deprecated Has no effect. */
-  readonly releaseSlices: number;
-  /** @deprecated Has no effect. */
-  readonly releaseVacantBytesMin: number;
   readonly snapshotsMax: number;
   /** A snapshot is closed if it is not read for this long. */
   readonly snapshotIdleMsMax: number;
@@ -51,9 +45,6 @@ export const storageTuning: StorageTuning = {
   entryCacheMs: 100,
   releaseKeysMax: 4_096,
   releaseDelayMs: 250,
-  releaseKeysMin: 1_024,
-  releaseSlices: 10,
-  releaseVacantBytesMin: 4_096 * mebibyte,
   snapshotsMax: 2,
   snapshotIdleMsMax: 60 * 1000,
   snapshotVacantBytesMin: 512 * mebibyte,

@@ -14,8 +14,6 @@ export interface StateSizes {
   readonly readThreadsMax?: number;
   /** A flush is due at this size of ingested records. Default: 16 MiB. */
   readonly ingestedBytes?: number;
-  /** @deprecated Has no effect. */
-  readonly checkpointPages: number;
 }
 
 /** The JavaScript heap, network buffers and cached log entries of a store under steady load. */
@@ -51,7 +49,6 @@ export function stateSizesOf(memoryBytes: number): StateSizes {
     indexCacheBytes: Math.floor(restBytes / 2) - furtherThreads * READ_THREAD_BYTES,
     leafCacheBytes: Math.floor(restBytes / 8),
     cacheBytes: Math.floor(Math.min((3 * restBytes) / 8 / ALLOCATION_FACTOR, CACHE_BYTES_MAX)),
-    checkpointPages: 0,
   };
 }
 

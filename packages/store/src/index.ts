@@ -1,6 +1,5 @@
 export type { Access } from './auth/access.ts';
 export { AUDIT_EVENT } from './auth/audit-log.ts';
-export * from './deprecated.ts';
 export type { LoadHistoryStorage } from './history/load-recorder.ts';
 export type { IntegrityTuning } from './integrity/tuning.ts';
 export { type MoveTuning, moveTuning } from './moves/tuning.ts';

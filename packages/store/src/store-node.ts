@@ -197,16 +197,6 @@ export class StoreNode {
     };
   }
 
-  /** @deprecated Use `livenessFailures`. */
-  fatigue(): readonly string[] {
-    return this.livenessFailures();
-  }
-
-  /** @deprecated Use `stats`. */
-  figures(): StoreStats {
-    return this.stats();
-  }
-
   #createHost(ports: StorePorts, options: StoreOptions): Host {
     return new Host(ports, {
       machines: (group, prefix) => this.#createMachine(group, prefix),
@@ -243,7 +233,7 @@ export class StoreNode {
       links: ports.links,
       log: ports.log,
       timers: ports.timers,
-      failpoints: ports.failpoints ?? ports.rare,
+      failpoints: ports.failpoints,
       now: () => ports.clock.monoMs(),
       config: () => this.#holder.config,
       clusterId: () => this.#clusterId,

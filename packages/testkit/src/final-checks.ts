@@ -186,11 +186,6 @@ export class FinalChecks {
     this.answer([]);
   }
 
-  /** @deprecated Use `endSplits`. */
-  endDoubling(): void {
-    this.endSplits();
-  }
-
   /** Checks that all moves finish within the same deadline as the calls. */
   endMoves(): void {
     this.#letMovesRun();

@@ -5,7 +5,6 @@ export { formatOperation } from './checkers/history.ts';
 export { HistoryReader, operationLine, type RecordedHistory } from './checkers/history-lines.ts';
 export { parseHistory } from './checkers/history-text.ts';
 export { checkLinearizability, type LinearizabilityOptions } from './checkers/linearizability.ts';
-export { operationWords } from './deprecated.ts';
 export { InputError } from './input.ts';
 export { type TestNode, type TestRaft, type TestRaftOptions, testRaft } from './library/test-raft.ts';
 export { report } from './report.ts';

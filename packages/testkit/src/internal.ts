@@ -1,7 +1,6 @@
 // Building blocks for this repository's scenario tests. They may change without notice.
 export { checkAppends } from './checkers/exactly-once.ts';
 export { checkScans } from './checkers/scans.ts';
-export { Finale } from './deprecated.ts';
 export { FinalChecks } from './final-checks.ts';
 export { type Patch, patched } from './patching/patch.ts';
 export { caseOptions, caseText, readCase } from './sim-case.ts';

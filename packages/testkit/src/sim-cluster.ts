@@ -280,14 +280,4 @@ export class SimCluster {
   #fail(message: string): never {
     throw new CheckFailure('liveness', message, this.describe());
   }
-
-  /** @deprecated Use `bootstrap`. */
-  found(): void {
-    this.bootstrap();
-  }
-
-  /** @deprecated Use `repair`. */
-  mend(store: SimStore): void {
-    this.repair(store);
-  }
 }

@@ -2,7 +2,6 @@ export { formatAddress, type HostPort, isRebindable, parseAddress, senderOf } fr
 export { RunLengthCompressor, ZstdCompressor } from './codec/compressors.ts';
 export { MsgpackControlCodec } from './codec/msgpack-codec.ts';
 export { PlainControlCodec } from './codec/plain-codec.ts';
-export * from './deprecated.ts';
 export type { LineageStorage } from './lineage/ledger.ts';
 export type { LinkPolicy } from './memory/link-policy.ts';
 export {

@@ -124,7 +124,6 @@ export * from './data/urgency.ts';
 export * from './data/wait-reasons.ts';
 export * from './data/watch.ts';
 export * from './data/watch-policy.ts';
-export * from './deprecated.ts';
 export * from './entries/entry.ts';
 export * from './entries/entry-parts.ts';
 export * from './entries/eviction-entries.ts';

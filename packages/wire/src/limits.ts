@@ -1,5 +1,4 @@
 import { assert } from '@flotilla/base';
-import { waitDelays } from './data/wait-reasons.ts';
 
 /**
  * Fixed limits of the wire and entry formats. Apply depends on them, so changing one requires a new format
@@ -99,8 +98,6 @@ export const transactionLimits = {
   patienceMax: 4000,
   /** The same for a client on a slow network. Apply does not depend on it. */
   slowPatienceMax: 10_000,
-  /** @deprecated Use `waitDelays.locked`. */
-  lockedRetry: waitDelays.locked as typeof waitDelays.locked,
 } as const;
 
 /** Restores: constants of entry format 2. */
@@ -110,8 +107,6 @@ export const restoreLimits = {
   commandBytes: 2_163_712,
   /** Leaves room for 2^50 changes to a shard. */
   revisionFloorMax: 7_881_299_347_898_368,
-  /** @deprecated Use `waitDelays.restoring`. */
-  closedRetry: waitDelays.restoring as typeof waitDelays.restoring,
 } as const;
 
 assert(

@@ -16,6 +16,7 @@ afterAll(async () => {
 test('each name in the manual of the previous release exists, or has an upgrade step', async () => {
   const breaks = breaksOf(readBaseline(), await collectSurface());
   const changelog = readFileSync(join(root, 'CHANGELOG.md'), 'utf8');
-  const advice = 'Restore it, or show its names as code in one bullet under "Before you upgrade" in CHANGELOG.md';
+  const advice =
+    'Restore it, or show its names as code in one bullet under "Before you upgrade" in CHANGELOG.md';
   expect(withoutUpgradeStep(breaks, changelog, readManifest(root).version), advice).toEqual([]);
 });

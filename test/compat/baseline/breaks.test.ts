@@ -42,7 +42,11 @@ test.each<[string, string, string[]]>([
   ['steps of an earlier version', `${upgrade}## 1.0.0\n\n${upgrade}${steps}`, all],
   ['a name outside code', upgrade + steps.replace('`ListingTx`', 'ListingTx'), ['ListingTx']],
   ['a longer name', upgrade + steps.replace('--force', '--force-all'), ['--force']],
-  ['the flag of another command', `${upgrade}${steps.replace('shards', 'leave')}- Run \`shards\`.`, ['--force']],
+  [
+    'the flag of another command',
+    `${upgrade}${steps.replace('shards', 'leave')}- Run \`shards\`.`,
+    ['--force'],
+  ],
 ])('the breaks that fail in a changelog with %s', (_, text, failing) => {
   const changelog = `# Changelog\n\n## 1.1.0 (unreleased)\n\n${text}`;
   const left = withoutUpgradeStep(breaksOf(baseline, current), changelog, '1.1.0');

@@ -16,11 +16,15 @@ export function breaksOf(baseline: Surface, current: Surface): Break[] {
       names: [nameOfItem(item), ...pathOf(member).slice(-1)],
     });
     if (item.startsWith(REQUIRED))
-      return (after ?? []).filter((each) => !before.includes(each)).map((each) => breakOf(each, 'is required'));
+      return (after ?? [])
+        .filter((each) => !before.includes(each))
+        .map((each) => breakOf(each, 'is required'));
     if (after === undefined) return [{ text: `${item} is missing`, names: [nameOfItem(item)] }];
     const missing = [...new Set(before).difference(new Set(after))];
     return missing
-      .filter((each) => !missing.some((outer) => each.startsWith(`${outer}.`) || each.startsWith(`${outer}=`)))
+      .filter(
+        (each) => !missing.some((outer) => each.startsWith(`${outer}.`) || each.startsWith(`${outer}=`)),
+      )
       .map((each) => breakOf(each, 'is missing'));
   });
 }

@@ -24,7 +24,10 @@ export function collectExports(): Surface {
   writeFileSync(path, JSON.stringify(config));
   const api = new API({ cwd: root });
   try {
-    const { program, checker } = must(api.createSnapshot({ openProjects: [path] }).getProjects()[0], 'a project');
+    const { program, checker } = must(
+      api.createSnapshot({ openProjects: [path] }).getProjects()[0],
+      'a project',
+    );
     const exported = entries.flatMap(([name, file]) => {
       const module = checker.getSymbolAtLocation(must(program.getSourceFile(join(root, file)), file));
       return [...exportsOf(checker, `flotilla/${name}`, must(module, 'a module'))];
@@ -36,8 +39,8 @@ export function collectExports(): Surface {
 }
 
 function* entryPoints(): Iterable<[string, string[]]> {
-  for (const { name, exports = {}, bin = {} } of [flotillaManifest(), clientManifest()]) {
-    yield [`executables of ${name}`, Object.keys(bin)];
+  for (const { name, exports = {}, bin } of [flotillaManifest(), clientManifest()]) {
+    yield [`executables of ${name}`, Object.keys(bin ?? {})];
     for (const [path, targets] of Object.entries(exports))
       yield [`entry point ${name}${path.slice(1)}`, typeof targets === 'string' ? [] : Object.keys(targets)];
   }

@@ -34,7 +34,11 @@ export function surfaceOfApi({ paths, components }: OpenApi): Surface {
       const { properties, required = [] } = schema;
       const field = path.join('.');
       add(item, [...(field === '' ? [] : [field]), ...valuesOf(schema).map((value) => `${field}=${value}`)]);
-      if (!isRequest) add(item, required.map((name) => `${[...path, name].join('.')}=always`));
+      if (!isRequest)
+        add(
+          item,
+          required.map((name) => `${[...path, name].join('.')}=always`),
+        );
       else if (properties !== undefined) add(`${REQUIRED}${field || 'fields'} in ${item}`, required);
     }
   };

@@ -7,7 +7,11 @@ import { namesInCode } from './breaks.ts';
 import { collectSurface } from './collect.ts';
 import { nameOfItem, pathOf, type Surface, writeBaseline } from './surface.ts';
 
-const MANUAL = ['README.md', 'examples/README.md', 'docs/{guide,library,operations,reference,runbooks}/**/*.md'];
+const MANUAL = [
+  'README.md',
+  'examples/README.md',
+  'docs/{guide,library,operations,reference,runbooks}/**/*.md',
+];
 
 /** Kinds of items that include internal names. The others come from the help and from descriptions that the servers publish. */
 const PARTLY_INTERNAL = /^(?:type|value|constant|metric) /;

@@ -24,7 +24,10 @@ async function routesAndMetrics(address: string): Promise<Surface> {
     const body = await response.text();
     if (response.status === 404) continue;
     const [type = ''] = (response.headers.get('content-type') ?? '').split(';');
-    surface.set(`route ${path}`, [`=${type}`, ...(type === 'application/json' ? fieldsOf(JSON.parse(body)) : [])]);
+    surface.set(`route ${path}`, [
+      `=${type}`,
+      ...(type === 'application/json' ? fieldsOf(JSON.parse(body)) : []),
+    ]);
   }
   const metrics = await (await get('/metrics')).text();
   for (const [, name = '', type = ''] of metrics.matchAll(/^# TYPE (\S+) (\S+)$/gm)) {
@@ -52,7 +55,9 @@ async function httpApi(address: string): Promise<Surface> {
 /** Commands with their arities. A subcommand is a member of its command. */
 async function redisCommands(address: string): Promise<Surface> {
   const port = await freePorts(1);
-  await workingTree.spawn(['gateway', '--json', `--listen=127.0.0.1:${port}`, `--endpoints=${address}`]).event('ready');
+  await workingTree
+    .spawn(['gateway', '--json', `--listen=127.0.0.1:${port}`, `--endpoints=${address}`])
+    .event('ready');
   const redis = new Redis({ host: '127.0.0.1', port, enableReadyCheck: false });
   try {
     const names = (await redis.call('command', 'list')) as string[];

@@ -82,8 +82,7 @@ export class ClientCore implements LinkOwner {
   /** Why the client has ended. */
   #ended: ClientFailure | undefined;
 
-  constructor(given: ClientPorts, options: ClientOptions) {
-    const ports = given.rare === undefined ? given : { ...given, failpoints: given.failpoints ?? given.rare };
+  constructor(ports: ClientPorts, options: ClientOptions) {
     this.ports = ports;
     this.settings = settingsOf(options);
     this.#clusterId = this.settings.clusterId;

@@ -5,7 +5,6 @@ export { type JournalPositions, journalReads, journalsContinue } from './backup/
 export { type JournalSurvey, Journals } from './backup/journals.ts';
 export { ClientCore } from './client-core.ts';
 export type { ClientEvent } from './client-event.ts';
-export * from './deprecated.ts';
 export { type ClientFailure, type FailureCode, failure, type RetryReason } from './failure.ts';
 export { hasLockQueues, LockWaiter } from './locks/lock-waiter.ts';
 export { AdminCall } from './operations/admin-call.ts';

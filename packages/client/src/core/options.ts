@@ -31,8 +31,6 @@ export interface ClientPorts {
   /** Called once for each endpoint that belongs to another cluster than the client's `clusterId`. */
   readonly onForeignEndpoint?: (address: string, clusterId: string) => void;
   readonly failpoints?: Failpoints | undefined;
-  /** @deprecated Use `failpoints`. */
-  readonly rare?: Failpoints | undefined;
 }
 
 export interface ClientOptions {

@@ -8,7 +8,7 @@ import { LOST_AT } from '../leases/lease.ts';
 import { traced } from '../telemetry.ts';
 import type { TransactionBuffer } from '../transactions/buffer.ts';
 import { runTransaction } from '../transactions/run.ts';
-import type { ListingTx, Write } from '../transactions/types.ts';
+import type { Tx, Write } from '../transactions/types.ts';
 import type { Commit } from './batch.ts';
 import {
   encode,
@@ -198,10 +198,10 @@ export class Claim {
    * Deletes the job in one transaction with the writes of `body`. `outer` is the scope of that transaction. The payload's
    * version is checked too, because a restore can leave a job with two timers.
    */
-  async complete<R>(outer: Scope, payloadVersion: number, body: (tx: ListingTx) => Promise<R>): Promise<R> {
+  async complete<R>(outer: Scope, payloadVersion: number, body: (tx: Tx) => Promise<R>): Promise<R> {
     const inner = this.#scope.keys.within(outer.keys) as KeySpace;
     const payloadKey = inner.stored(PAYLOADS + this.id);
-    const run = async (tx: ListingTx): Promise<R> => {
+    const run = async (tx: Tx): Promise<R> => {
       this.#resumeRenewals();
       // These come first, so that the body can add a job with the same ID.
       for (const kind of [PAYLOADS, POINTERS, RUNNING]) tx.delete(inner.stored(kind + this.id));

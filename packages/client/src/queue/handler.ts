@@ -1,7 +1,7 @@
 import type { Scope } from '../calls/scope.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { typeName } from '../options/check.ts';
-import type { ListingTx } from '../transactions/types.ts';
+import type { Tx } from '../transactions/types.ts';
 import type { Claim } from './claim.ts';
 import type { Job } from './types.ts';
 
@@ -22,7 +22,7 @@ export async function callHandler<T>(
   let isOpen = true;
   let canComplete = true;
 
-  function complete<R>(body: (tx: ListingTx) => Promise<R> = async () => undefined as R): Promise<R> {
+  function complete<R>(body: (tx: Tx) => Promise<R> = async () => undefined as R): Promise<R> {
     if (!isOpen || !canComplete)
       return Promise.reject(
         new InvalidArgumentError('complete() must be called once, before the handler returns'),

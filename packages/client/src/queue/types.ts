@@ -1,6 +1,6 @@
 import type { StandardSchema } from '../json/schema.ts';
 import type { CallOptions } from '../promise-operations.ts';
-import type { ListingTx } from '../transactions/types.ts';
+import type { Tx } from '../transactions/types.ts';
 
 /** The options of `queue`. */
 export interface QueueOptions<T, Input = T> {
@@ -58,7 +58,7 @@ export interface Job<T> {
    * Completes the job and commits the writes of `body` in one transaction, at most once for the job. Throws `LeaseLostError` if the job
    * no longer belongs to this attempt. Like the body of any transaction, `body` may run several times.
    */
-  complete<R = void>(body?: (tx: ListingTx) => Promise<R>): Promise<R>;
+  complete<R = void>(body?: (tx: Tx) => Promise<R>): Promise<R>;
 }
 
 /** The attempt whose error `onError` receives. */

@@ -39,7 +39,7 @@ import { waitOf } from './contention.ts';
 import { leaseKeyOf } from './lease-check.ts';
 import { txAppendRules, txIncrementRules, txKeysRules, txPutRules, txScanRules } from './option-rules.ts';
 import { contains, type Known, ReadSet, type ScanLog } from './read-set.ts';
-import type { Check, ListingTx, TxPutOptions, TxRange } from './types.ts';
+import type { Check, Tx, TxPutOptions, TxRange } from './types.ts';
 
 const CONDITIONS = ['version', 'createVersion', 'value'];
 
@@ -63,7 +63,7 @@ export interface LateTx {
 }
 
 /** One run of a transaction: it performs the reads and collects the checks and writes. */
-export class TransactionBuffer implements ListingTx {
+export class TransactionBuffer implements Tx {
   readonly reads: ReadSet = new ReadSet();
   /** The caller's own checks. */
   readonly explicit: PlacedCheck[] = [];

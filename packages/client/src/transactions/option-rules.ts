@@ -3,7 +3,7 @@ import { adviceByName, type OptionRules } from '../options/check.ts';
 import { callOptions, PREVIEWS, rangeOptions } from '../options/rules.ts';
 import type { IncrementBounds, UpdateOptions } from '../options/update.ts';
 import { CONDITIONS, suggestWrite } from '../options/write.ts';
-import type { CommitOptions, ListingTx, SettleOptions, TxPutOptions, TxRange } from './types.ts';
+import type { CommitOptions, SettleOptions, Tx, TxPutOptions, TxRange } from './types.ts';
 
 /** The options of transactions, and of the calls inside them. */
 
@@ -44,7 +44,7 @@ export const txScanRules: OptionRules<TxRange> = {
   ]),
 };
 
-export const txKeysRules: OptionRules<Parameters<ListingTx['keys']>[0]> = {
+export const txKeysRules: OptionRules<Parameters<Tx['keys']>[0]> = {
   ...scanRules,
   options: { ...txScanRules.options, after: 'essential' },
 };

@@ -15,15 +15,7 @@ import { waitOf, withContendedKey } from './contention.ts';
 import { applyOnceRules, transactionRules } from './option-rules.ts';
 import { digestOf, Receipt } from './receipt.ts';
 import { SlowReads } from './slow-reads.ts';
-import type {
-  AtomicRequest,
-  CommitOptions,
-  CommitResult,
-  ListingTx,
-  TransactionResult,
-  Tx,
-  Write,
-} from './types.ts';
+import type { AtomicRequest, CommitOptions, CommitResult, TransactionResult, Tx, Write } from './types.ts';
 
 /** The three ways to run a transaction. */
 
@@ -115,7 +107,7 @@ async function refuse({ core }: Scope): Promise<never> {
 
 export async function runTransaction<T>(
   scope: Scope,
-  body: (tx: ListingTx) => Promise<T>,
+  body: (tx: Tx) => Promise<T>,
   options: Options,
 ): Promise<T | TransactionResult<T>> {
   if (typeof body !== 'function')
@@ -131,7 +123,7 @@ export async function runTransaction<T>(
 
 async function contend<T>(
   scope: Scope,
-  body: (tx: ListingTx) => Promise<T>,
+  body: (tx: Tx) => Promise<T>,
   options: Options,
   receipt: Receipt | undefined,
 ): Promise<TransactionResult<T> & { readonly repeated: false }> {
@@ -151,7 +143,7 @@ async function contend<T>(
 
 async function runUntilValid<T>(
   scope: Scope,
-  body: (tx: ListingTx) => Promise<T>,
+  body: (tx: Tx) => Promise<T>,
   options: Options,
   contender: Contender,
   receipt: Receipt | undefined,

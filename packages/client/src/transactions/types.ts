@@ -68,9 +68,6 @@ export interface CommitResult {
 export type TransactionResult<T> = CommitResult &
   ({ readonly repeated: false; readonly value: T } | { readonly repeated: true; readonly value?: undefined });
 
-/** A transaction from `begin` with {@link CommitOptions}. */
-export type ReportingTx = ListingTx & Omit<OpenTx, 'commit'> & { commit(): Promise<CommitResult> };
-
 /** The options of a put in a transaction. */
 export interface TxPutOptions extends Pick<WriteOptions, 'ttl' | 'keepTtl'> {
   /**
@@ -95,7 +92,9 @@ export interface Tx {
   /** Like `getMany`, but does not fetch cold values, except one that the transaction has incremented or appended to. */
   peekMany(keys: readonly Bytes[]): Promise<(KeyRecord | ColdRecord | undefined)[]>;
   /** Iterates over a range in key order. */
-  scan(range: TxRange): AsyncIterable<KeyRecord>;
+  scan(range: TxRange): Scan<KeyRecord>;
+  /** Like `scan`, without reading the values. `after` skips all keys up to and including that one. */
+  keys(range: TxRange & { readonly after?: Bytes }): Scan<KeyInfo>;
   /** Sets the value of a key. `keepTtl` keeps the expiry of a key that the transaction has read or written. */
   put(key: Bytes, value: Bytes, options?: TxPutOptions): void;
   /** Deletes a key. */
@@ -111,18 +110,13 @@ export interface Tx {
   check(check: Check): void;
 }
 
-/** A transaction from `Db`, which can also list keys. Other implementations of `Tx` need not. */
-export interface ListingTx extends Tx {
-  /** Like `scan`, without reading the values. `after` skips all keys up to and including that one. */
-  keys(range: TxRange & { readonly after?: Bytes }): Scan<KeyInfo>;
-  /** Iterates over a range in key order. */
-  scan(range: TxRange): Scan<KeyRecord>;
-}
-
-/** A transaction from `begin`, which the caller ends. Disposing of it rolls it back. */
-export interface OpenTx extends Tx, AsyncDisposable {
+/**
+ * A transaction from `begin`, which the caller ends. Disposing of it rolls it back. With {@link CommitOptions}, its
+ * `Result` is {@link CommitResult}.
+ */
+export interface OpenTx<Result = void> extends Tx, AsyncDisposable {
   /** Applies the writes. Throws `ConflictError` if a check fails or anything that was read has changed. */
-  commit(): Promise<void>;
+  commit(): Promise<Result>;
   /** Discards the writes. */
   rollback(): Promise<void>;
 }

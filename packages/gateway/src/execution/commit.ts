@@ -5,7 +5,6 @@ import {
   DeadlineError,
   type Expiry,
   type KeyRecord,
-  type ListingTx,
   type Tx,
   type TxPutOptions,
   type WriteOptions,
@@ -200,7 +199,7 @@ async function runInTransaction(
   cold: ColdValues,
   data: WorkingSet,
   claim: Claim,
-  tx: ListingTx,
+  tx: Tx,
   uses: ReadonlyMap<string, number>,
   operations: readonly Operation[],
 ): Promise<Reply[]> {

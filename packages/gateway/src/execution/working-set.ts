@@ -1,4 +1,4 @@
-import type { Db, ListingTx } from '@flotilla/client';
+import type { Db, Tx } from '@flotilla/client';
 import { checkResultSize, type Reply } from '../resp/reply.ts';
 import type { Claim } from './value-budget.ts';
 
@@ -58,7 +58,7 @@ export class WorkingSet {
   /** Adds keys that no operation has declared, with their expiries. */
   fetch: (keys: readonly string[]) => Promise<void> = () => Promise.reject(new NeedsTransaction());
   /** Reads the keys of a range as they were before the operations. */
-  list: ListingTx['keys'] = () => {
+  list: Tx['keys'] = () => {
     throw new NeedsTransaction();
   };
   /** How long the scripts have run so far, and the size of their replies. */

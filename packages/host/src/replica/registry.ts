@@ -216,7 +216,7 @@ export class ReplicaRegistry {
       budget: this.budget,
       ...this.#gates,
       quietChanged: () => this.#quietChanged(replica),
-      failpoints: this.#ports.failpoints ?? this.#ports.rare ?? noFailpoints,
+      failpoints: this.#ports.failpoints ?? noFailpoints,
     });
     this.#releaseStale(replica, generationsUsed);
     this.#replicas.set(group.gid, replica);

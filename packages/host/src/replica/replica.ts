@@ -26,7 +26,6 @@ import type { SnapshotBackoffs } from '../snapshot/backoffs.ts';
 import { LogRetention } from '../snapshot/log-retention.ts';
 import { SnapshotStaging, type StagedSnapshot } from '../snapshot/staging.ts';
 import type { HostTuning } from '../tuning.ts';
-import { DeprecatedReplicaMembers } from './deprecated-members.ts';
 import { MetaEncoder, machinePrefix, metaKey, type ReplicaMeta } from './layout.ts';
 import { Membership } from './membership.ts';
 import { ProposalQueue } from './proposal-queue.ts';
@@ -56,7 +55,7 @@ export interface ReplicaOptions {
  * One replica of a group: its Raft core and its state machine. It is passive; the host sends its messages and
  * commits its writes.
  */
-export class Replica extends DeprecatedReplicaMembers {
+export class Replica {
   readonly group: GroupName;
   readonly raftId: RaftId;
   readonly raft: RaftNode;
@@ -103,7 +102,6 @@ export class Replica extends DeprecatedReplicaMembers {
   readonly #metaEncoder = new MetaEncoder();
 
   constructor(options: ReplicaOptions) {
-    super();
     this.#options = options;
     this.quiet = new QuiescenceState(options.quietChanged);
     this.group = options.record.group;

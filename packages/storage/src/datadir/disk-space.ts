@@ -9,19 +9,13 @@ export class SampledDiskSpace implements DiskSpace {
   #latest: StatsFs;
   #sampledAtMs = performance.now();
 
-  /** The second argument is deprecated and has no effect. */
-  constructor(path: string, _idleBytes?: () => number) {
+  constructor(path: string) {
     this.#path = path;
     this.#latest = statfsSync(path);
   }
 
   freeBytes(): number {
     return Math.max(0, this.usableBytes - reserveLimits.bytesMax);
-  }
-
-  /** @deprecated Use `freeBytes`. */
-  vacantBytes(): number {
-    return this.freeBytes();
   }
 
   totalBytes(): number {

@@ -32,7 +32,6 @@ export const tinySizes: StateSizes = {
   cacheBytes: 2_048,
   indexCacheBytes: 4_096,
   leafCacheBytes: 4_096,
-  checkpointPages: 0,
 };
 
 export function bytes(text: string): Uint8Array {

@@ -8,12 +8,10 @@ export interface MemoryWorld {
   /** Writes fail while this returns true. */
   readonly isFull?: () => boolean;
   readonly failpoints?: Failpoints | undefined;
-  /** @deprecated Use `failpoints`. */
-  readonly rare?: Failpoints | undefined;
 }
 
 export function takeFailpoint(world: MemoryWorld, point: Failpoint): boolean {
-  return (world.failpoints ?? world.rare)?.take(point) === true;
+  return world.failpoints?.take(point) === true;
 }
 
 interface PendingCommit {

@@ -5,18 +5,10 @@ import type { MemoryDisk } from '../lsm/memory-disk.ts';
 import { defaultLsmTuning, type LsmTuning } from '../lsm/tuning.ts';
 import { fixedStateSizes, type StateSizes } from '../memory-budget.ts';
 import type { StateFile } from '../memtable/table-state-store.ts';
-import { type FileSpan, MemoryTableView } from './table-view.ts';
+import { MemoryTableView } from './table-view.ts';
 
 export interface MemoryLsmOptions
   extends Pick<LsmOptions, 'timers' | 'random' | 'log' | 'paceMs' | 'loader' | 'storageFormat'> {
-  /** @deprecated Has no effect. */
-  readonly pageCache?:
-    | {
-        isCold(lookups: number): boolean;
-        readonly parallelLoadsMax: number;
-        load(block: FileSpan, done: () => void): void;
-      }
-    | undefined;
   /** Delivers a completion from the disk to the process, which may be paused. */
   readonly deliver: (callback: () => void) => void;
   /** Both default to the values of production. */

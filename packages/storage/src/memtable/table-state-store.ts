@@ -137,9 +137,6 @@ export class TableStateStore implements StateStore {
     );
   }
 
-  /** @deprecated Has no effect. */
-  filled(_from: Uint8Array, _to: Uint8Array, _bytes?: number): void {}
-
   beforeCommit(writeBack: () => void): void {
     this.#writeBack = writeBack;
   }

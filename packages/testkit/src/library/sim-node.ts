@@ -131,7 +131,7 @@ export class SimNode {
         network: gated,
         logStore,
         stateStore: state.open({ timers, gate, log, storageFormat: () => entryFormats.max }),
-        disk: { freeBytes: () => FREE_BYTES, vacantBytes: () => FREE_BYTES, totalBytes: () => FREE_BYTES },
+        disk: { freeBytes: () => FREE_BYTES, totalBytes: () => FREE_BYTES },
         log,
         incarnation,
         clusterId,

@@ -253,7 +253,6 @@ export class SimStore {
         },
         disk: {
           freeBytes: () => this.freeBytes,
-          vacantBytes: () => this.freeBytes,
           totalBytes: () => 2 * DEFAULT_FREE_BYTES,
         },
         log,

@@ -53,8 +53,6 @@ export interface PeerMeshOptions {
   readonly compressor: Compressor;
   readonly log: LogSink;
   readonly failpoints?: Failpoints | undefined;
-  /** @deprecated Use `failpoints`. */
-  readonly rare?: Failpoints | undefined;
   readonly tuning?: Partial<PeerMeshTuning>;
   /** Overrides the supported protocol range in tests. */
   readonly protocol?: { readonly min: number; readonly max: number };

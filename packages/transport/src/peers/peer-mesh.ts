@@ -107,7 +107,7 @@ export class PeerMesh implements PeerLinks {
       compressor: options.compressor,
       tuning: this.#tuning,
       traffic: this.traffic,
-      failpoints: options.failpoints ?? options.rare ?? noFailpoints,
+      failpoints: options.failpoints ?? noFailpoints,
       opened: (link) => this.#opened(link),
       received: (link, kind, body) => this.#received(link, kind, body),
       closed: (link, reason) => this.#closed(link, reason),

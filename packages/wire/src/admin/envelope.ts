@@ -28,13 +28,10 @@ export function writeAdmin(out: Writer, request: number, payload: Uint8Array): v
 export function readAdmin(body: Uint8Array): {
   readonly request: number;
   readonly payload: Uint8Array;
-  /** @deprecated Use `payload`. */
-  readonly cold: Uint8Array;
 } {
   const from = new Reader(body);
   const request = from.u32();
-  const payload = from.raw(from.remaining);
-  return { request, payload, cold: payload };
+  return { request, payload: from.raw(from.remaining) };
 }
 
 /** Client side: validates the envelope of a response. */

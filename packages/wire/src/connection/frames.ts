@@ -73,8 +73,6 @@ export const FrameKind = {
   /** The reads and the steps of a snapshot. Sent only to a store with the capability `pins`. */
   pinnedRead: 54,
   readSnapshot: 55,
-  /** @deprecated Use `readSnapshot`. */
-  pin: 55,
   /** Asks for the events of a watch, and is answered by a `reply`. Since protocol 2. */
   poll: 58,
   /** A transaction asks for a ticket in the queue of a key, and is answered by a `reply`. Since format 3. */

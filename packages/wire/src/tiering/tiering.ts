@@ -1,5 +1,4 @@
 import { hexEncode, type Reader, startsWithBytes, utf8Encode, type Writer } from '@flotilla/base';
-import { LOST_VALUE_DELAY_MS, waitDelays } from '../data/wait-reasons.ts';
 
 export const tierLimits = {
   rules: 64,
@@ -9,12 +8,6 @@ export const tierLimits = {
   valueBytesMin: 256,
   /** The values that one entry may name. Part of the entry format. */
   entryValues: 1_024,
-  /** @deprecated Use `waitDelays.recalling`. */
-  recallRetry: waitDelays.recalling as typeof waitDelays.recalling,
-  /** @deprecated Use `waitDelays.fetching`. */
-  fetchRetry: waitDelays.fetching as typeof waitDelays.fetching,
-  /** @deprecated Use `LOST_VALUE_DELAY_MS`. */
-  lostRetry: LOST_VALUE_DELAY_MS as typeof LOST_VALUE_DELAY_MS,
 } as const;
 
 /** The tiering rule for a prefix. Of the rules that match a key, the one with the longest prefix applies. */

@@ -64,24 +64,6 @@ export abstract class Operation {
   waitsForTransfers(): boolean {
     return false;
   }
-
-  /** @deprecated Use `fallback`. */
-  get detour(): MoveFallback | undefined {
-    return this.fallback;
-  }
-
-  set detour(value: MoveFallback | undefined) {
-    this.fallback = value;
-  }
-
-  /** @deprecated Use `retryReason`. */
-  get trouble(): RetryReason | undefined {
-    return this.retryReason;
-  }
-
-  set trouble(value: RetryReason | undefined) {
-    this.retryReason = value;
-  }
 }
 
 export abstract class WriteOperation extends Operation implements Command {

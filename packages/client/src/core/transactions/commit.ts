@@ -116,7 +116,7 @@ export class TransactionCommit {
     done: (commit: TransactionCommit) => void,
   ) {
     this.#core = core;
-    this.#request = request.turns === undefined ? request : { tickets: request.turns, ...request };
+    this.#request = request;
     this.#deadline = typeof deadlineMs === 'number' ? new Deadline(core, deadlineMs) : deadlineMs;
     this.#done = done;
     this.#earlierLockout = core.lockout;

@@ -79,11 +79,6 @@ export class Contender implements TicketOwner {
     return this.#reservation !== undefined;
   }
 
-  /** @deprecated Use `tickets`. */
-  get turns(): Tickets {
-    return this.tickets;
-  }
-
   /** Calls `done` when the transaction should run again. `stale` is the read of `run` that did not hold. */
   afterConflict(run: Footprint, stale: PlacedCheck, done: Done): void {
     const { random, timers } = this.#core.ports;

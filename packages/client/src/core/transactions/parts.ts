@@ -38,8 +38,6 @@ export interface TransactionRequest {
   readonly tickets?: Tickets;
   /** Ranges of up to this many shards are locked together with the keys, which saves a round trip. Default: 32. */
   readonly lockedShardsMax?: number;
-  /** @deprecated Use `tickets`. */
-  readonly turns?: Tickets;
 }
 
 const PRIORITIES_PER_MS = 1024;

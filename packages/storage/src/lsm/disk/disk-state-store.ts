@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import type { Hasher, LogSink, Timers } from '@flotilla/ports';
+import type { LogSink, Timers } from '@flotilla/ports';
 import { DescriptorReserve, RESERVED_DESCRIPTORS } from '../../datadir/descriptor-reserve.ts';
 import type { SpaceRetry } from '../../datadir/disk-reserve.ts';
 import { openFilesLimit, openTablesMax, readThreadsMax } from '../../datadir/process-limits.ts';
@@ -19,8 +19,6 @@ import { TableGuard } from './table-guard.ts';
 
 export interface DiskStateOptions {
   readonly timers: Timers;
-  /** @deprecated Has no effect. */
-  readonly hasher?: Hasher;
   /** Receives failed jobs and corrupt tables. */
   readonly log?: LogSink | undefined;
   /** While this returns false, a commit fails an assertion. */
@@ -89,11 +87,6 @@ export class DiskStateStore extends LsmStateStore {
     this.#loader = loader;
     this.#descriptors = descriptors;
     descriptors.refill();
-  }
-
-  /** @deprecated Returns 0, because merges return unused space to the file system. */
-  reusableBytes(): number {
-    return 0;
   }
 
   /** Writes what was committed and then closes the files; what is not committed is dropped. */

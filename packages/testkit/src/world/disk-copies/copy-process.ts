@@ -60,7 +60,7 @@ export function startCopy(
       hasher: world.hasher,
       logStore: image.log,
       stateStore: image.state.open({ timers, gate, log, storageFormat: () => image.metadata.storageFormat }),
-      disk: { freeBytes: () => DISK_BYTES, vacantBytes: () => DISK_BYTES, totalBytes: () => DISK_BYTES },
+      disk: { freeBytes: () => DISK_BYTES, totalBytes: () => DISK_BYTES },
       log,
       codec: new MsgpackControlCodec(),
     },

@@ -45,7 +45,6 @@ export function drawTinyTables(random: Prng): Omit<TableSettings, 'paceMs'> {
       cacheBytes: pick(4, 256) * KIB,
       indexCacheBytes: pick(8, 256) * KIB,
       leafCacheBytes: pick(4, 256) * KIB,
-      checkpointPages: 0,
     },
   };
   // A failure restarts the whole flush, which here can have hundreds of tables instead of a few.

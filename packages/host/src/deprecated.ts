@@ -1,6 +1,0 @@
-// Former names, kept for compatibility.
-
-export type {
-  /** @deprecated Use `HostStats`. */
-  HostStats as HostFigures,
-} from './stats.ts';

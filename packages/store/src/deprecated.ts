@@ -1,6 +1,0 @@
-// Former names, kept for compatibility.
-
-export type {
-  /** @deprecated Use `StoreStats`. */
-  StoreStats as StoreFigures,
-} from './stats.ts';

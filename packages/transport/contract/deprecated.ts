@@ -1,6 +1,0 @@
-// Former names, kept for compatibility.
-
-export {
-  /** @deprecated Use `MeshLab`. */
-  MeshLab as FabricLab,
-} from './mesh-lab.ts';
