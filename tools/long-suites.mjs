@@ -179,15 +179,6 @@ export const suites = {
     needs: 'the right to create control groups',
     args: bootstrap('test/long/small-container/main.ts'),
   },
-  'mixed-stores': {
-    purpose:
-      '500 seeds of the coordination workload in both layouts. Every second store does not wait for ' +
-      'intents, as in version 0.7.0.',
-    kind: 'search',
-    minutes: 20,
-    args: vitest('test/sim/mixed-stores'),
-    environment: { FLOTILLA_SEED: seed, FLOTILLA_ROUNDS: '500' },
-  },
   tiering: {
     purpose:
       'Offloads the Debian records and 1 GB of 4 KiB values to S3. Reads them back after a join, a ' +

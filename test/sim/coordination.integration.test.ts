@@ -12,11 +12,10 @@ function run(options: SimulationOptions) {
   return result;
 }
 
-test('transactions, watches and backups keep their guarantees through faults, moves, splits and an upgrade', () => {
+test('transactions, watches and backups keep their guarantees through faults, moves and splits', () => {
   const names = [
     'distributed',
     'conflicts',
-    'unsupported',
     'lockHandovers',
     'watchEvents',
     'resumedWatches',

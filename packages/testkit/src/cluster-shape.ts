@@ -1,6 +1,6 @@
 import { Prng } from '@flotilla/base';
 import type { MoveTuning } from '@flotilla/store';
-import { entryFormats, limits } from '@flotilla/wire';
+import { limits } from '@flotilla/wire';
 import type { ShardLayout } from '@flotilla/wire/internal/shard-map';
 import { regionLayout } from './regions/regional-schedule.ts';
 import type { ScheduleOptions } from './schedule-options.ts';
@@ -25,10 +25,6 @@ export interface Shape {
   readonly tiering?: TierShape | undefined;
   /** The flush interval of the state engine. If unset, a plain map replaces the engine. */
   readonly checkpointMs?: number | undefined;
-  /** If set, the cluster starts at an older format, and an operator tries to finalize from this time under load on. */
-  readonly finalizeAtMs?: number | undefined;
-  /** The format that an upgrade starts from; 1 if unset. */
-  readonly upgradeFrom?: number | undefined;
   /** If set, an operator resizes groups, and self-repair replaces stores that are down for this long. */
   readonly replaceAfterMs?: number | undefined;
   /** If set, the cluster spans three regions, and this is the round trip between the nearest two. */
@@ -115,13 +111,9 @@ const SPLIT_BYTES = [1_024, 4_096, 65_536] as const;
 /** Automatic splits give way to those of operators, so some runs have few of these. */
 const MOSTLY_AUTOMATIC: RangeShape = { initialSplits: 0, pauseMs: 20_000, splitBytes: 1_024 };
 
-/** The layout for a suite that covers both. A third of the seeds have key ranges, and none of them would upgrade. */
+/** The layout for a suite that covers both. A third of the seeds have key ranges. */
 export function layoutOfSeed(seed: number): ShardLayout {
-  return !mayUpgrade(seed) && new Prng(seed).fork('layout').chance(0.5) ? 'range' : 'hash';
-}
-
-function mayUpgrade(seed: number): boolean {
-  return seed % 3 === 2;
+  return seed % 3 !== 2 && new Prng(seed).fork('layout').chance(0.5) ? 'range' : 'hash';
 }
 
 /** Defaults to one store per voter, plus three spare stores if shards move. */
@@ -159,8 +151,6 @@ export function shapeOf(options: ScheduleOptions): Shape {
     evidenceOffChance: drawEvidenceOffChance(options),
     moveTuning: pick(MOVE_TUNINGS),
     checkpointMs: checkpointMs === 'off' ? undefined : checkpointMs,
-    finalizeAtMs: drawFinalizeAtMs(options),
-    upgradeFrom: drawUpgradeFrom(options),
     replaceAfterMs: drawReplaceAfterMs(options),
     thinkMs: thinkMs ?? pick(workload === 'plain' ? LOADS_THINK_MS : COORDINATION_THINK_MS),
     bursts,
@@ -176,25 +166,6 @@ export function shapeOf(options: ScheduleOptions): Shape {
 export function sequentialKeySpace({ registers, lists, counters, bursts }: Shape): KeySpace {
   const few = (count: number): number => Math.ceil(count / meanOf(bursts));
   return keySpace(few(registers), few(lists), few(counters));
-}
-
-/**
- * Draws the time of the finalization. Every third seed upgrades. An upgrade restarts stores, so runs with a chosen
- * set of faults have none. Older formats have no key ranges.
- */
-function drawFinalizeAtMs(options: ScheduleOptions): number | undefined {
-  const { seed, seconds, faults, sabotage, layout, workload = 'plain' } = options;
-  if (!mayUpgrade(seed) || layout === 'range' || faults !== undefined || sabotage !== undefined)
-    return undefined;
-  // Transactions, watches and tiering are refused until the upgrade is finalized, which faults often postpone for long.
-  const latestMs = workload === 'plain' && drawTierShape(options) === undefined ? seconds * 500 : 1_000;
-  return Math.floor(new Prng(seed).fork('upgrade').unit() ** 2 * latestMs);
-}
-
-function drawUpgradeFrom(options: ScheduleOptions): number | undefined {
-  if (drawFinalizeAtMs(options) === undefined) return undefined;
-  const { min, max } = entryFormats;
-  return min + new Prng(options.seed).fork('upgrade from').below(max - min);
 }
 
 /**

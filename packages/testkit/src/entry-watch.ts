@@ -40,7 +40,6 @@ export class EntryWatch {
   ): void {
     const data = entry.kind === EntryKind.normal ? entry.data : NOTHING;
     const { machine, group } = replica;
-    this.#checkFormat(store, replica, data);
     if (entry.kind !== EntryKind.normal) this.onStep(store, 'members', replica.isLeader);
     if (machine instanceof DataGroup) {
       const isFirst = this.#world.moves.applied(group, entry.index, data, stateOf(machine));
@@ -81,21 +80,6 @@ export class EntryWatch {
     }
     const isActivation = data[1] === EntryBody.move && stepOf(data) === MoveStep.activate;
     if (isActivation || data[1] === EntryBody.split) references.switched();
-  }
-
-  /**
-   * Checks that no store applies an entry that its binary lacks, and that no data group is ahead of the cluster
-   * format.
-   */
-  #checkFormat(store: SimStore, { machine, name }: Replica, data: Uint8Array): void {
-    const format = data[0] ?? 0;
-    const clusterFormat = machine instanceof DataGroup ? this.#world.configs.newest?.format : undefined;
-    const allowed = Math.min(store.formatMax, clusterFormat ?? store.formatMax);
-    if (format <= allowed) return;
-    throw new CheckFailure(
-      'formats',
-      `group ${name}: ${store.id} applied an entry of format ${format}, above ${allowed}`,
-    );
   }
 
   /**

@@ -9,8 +9,6 @@ import {
   allReplicas,
   backupLimits,
   type ClusterConfig,
-  clusterFormat,
-  entryFormats,
   type GroupRecord,
   ReadLevel,
   type ReplicaPlace,
@@ -200,26 +198,6 @@ export class FinalChecks {
       if (paused)
         this.#cluster.ask(this.#client, 'resume', { moveId, shard }, Math.min(RESUME_MS, this.#leftMs));
     }
-  }
-
-  /** Checks that finalization succeeds, and that every store and replica reaches the newest format. */
-  endUpgrade(): void {
-    this.#begin();
-    if (clusterFormat(this.#config) < entryFormats.max) this.#request('finalizeUpgrade', {});
-    const behind = (): string[] =>
-      this.#cluster.stores.flatMap(({ id, node, storageFormat }) => {
-        if (storageFormat < entryFormats.max) return [id];
-        return [...(node?.host.replicas() ?? [])]
-          .filter(
-            ({ machine, broken }) =>
-              broken === undefined && machine instanceof DataGroup && machine.format < entryFormats.max,
-          )
-          .map(({ name }) => `group ${name} on ${id}`);
-      });
-    this.#within(
-      () => behind().length === 0,
-      () => `${behind().join(', ')} did not switch to format ${entryFormats.max}`,
-    );
   }
 
   /** Removes all placement rules and policies, which may forbid the repairs that later checks expect. */

@@ -3,7 +3,7 @@ import type { ProgressCounts, ProgressResult } from './progress/progress-run.ts'
 import type { SimulationResult } from './simulation.ts';
 import type { SimulationOptions } from './simulation-input.ts';
 import type { TierCounts } from './tiering/reference-checker.ts';
-import type { ReportedCounts } from './workload/coordination/counts.ts';
+import type { CoordinationCounts } from './workload/coordination/counts.ts';
 import { formatSimTime } from './world/event-log.ts';
 
 /** The simulator command, which differs between a source checkout and an installation. */
@@ -94,16 +94,15 @@ export function replayCommand(options: SimulationOptions): string {
   return `${simCommand} ${words.join(' ')}`;
 }
 
-export function formatCoordination(counts: ReportedCounts): string {
+export function formatCoordination(counts: CoordinationCounts): string {
   return [
     `${counts.commits} commits (${counts.distributed} distributed)`,
     `${counts.conflicts} conflicts`,
     `${counts.unknownCommits} unknown`,
-    `${counts.unsupported} unsupported`,
-    `${counts.lockHandovers ?? 0} lock handovers`,
-    `${counts.watchEvents} watch events (${counts.resumedWatches} resumptions, ${counts.expiredWatches ?? 0} expired)`,
+    `${counts.lockHandovers} lock handovers`,
+    `${counts.watchEvents} watch events (${counts.resumedWatches} resumptions, ${counts.expiredWatches} expired)`,
     `${counts.backups} backups (${counts.backupIntents} intents in them, ${counts.failedBackups} more failed)`,
-    `${counts.points ?? 0} restore points`,
+    `${counts.points} restore points`,
     ...(counts.readSnapshots
       ? [
           `${counts.readSnapshots} snapshots read (${counts.lostSnapshots} more lost, ${counts.unopenedSnapshots} not opened)`,

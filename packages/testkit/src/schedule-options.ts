@@ -10,7 +10,7 @@ export interface ScheduleOptions {
   readonly seconds: number;
   /** What the clients do. Default: `plain`. */
   readonly workload?: Workload;
-  /** With `range`, an operator splits key ranges, and the run has no doubling and no upgrade. Default: `hash`. */
+  /** With `range`, an operator splits key ranges, and the run has no doubling. Default: `hash`. */
   readonly layout?: 'hash' | 'range';
   /** Default: `replicas`, plus 3 if shards move. */
   readonly stores?: number;

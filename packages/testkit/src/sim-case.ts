@@ -1,6 +1,6 @@
 import { failpointDescriptions } from '@flotilla/ports';
 import { moveTuning } from '@flotilla/store';
-import { entryFormats, learnerLimits, limits } from '@flotilla/wire';
+import { learnerLimits, limits } from '@flotilla/wire';
 import { CHECKPOINT_MS_MAX, type Shape, STORES_MAX } from './cluster-shape.ts';
 import { fieldsOf, InputError, integerOf, listOf, numberOf, oneOf, probabilityOf, textOf } from './input.ts';
 import { type FrozenStore, frozenHarms } from './quorum-liveness.ts';
@@ -66,9 +66,6 @@ const shapeRow: ShapeRow = {
   tiering: (value, place) => (value === undefined ? undefined : readTierShape(value, place)),
   checkpointMs: (value, place) =>
     value === undefined ? undefined : integerOf(value, place, 0, CHECKPOINT_MS_MAX),
-  finalizeAtMs: (value, place) => (value === undefined ? undefined : integerOf(value, place, 0)),
-  upgradeFrom: (value, place) =>
-    value === undefined ? undefined : integerOf(value, place, entryFormats.min, entryFormats.max - 1),
   replaceAfterMs: (value, place) =>
     value === undefined ? undefined : integerOf(value, place, limits.replaceAfterMsMin),
   regionRoundTripMs: (value, place) => (value === undefined ? undefined : integerOf(value, place, 0, 200)),

@@ -1,5 +1,4 @@
 import { type Prng, sameGroup } from '@flotilla/base';
-import { entryFormats } from '@flotilla/wire';
 import { EvidenceChecker } from './checkers/evidence-checker.ts';
 import { checkAppends, checkCounter } from './checkers/exactly-once.ts';
 import { asFailure, CheckFailure } from './checkers/failure.ts';
@@ -29,7 +28,6 @@ import { TierRun } from './tiering/tier-run.ts';
 import {
   cancelSome,
   evidenceSwitcher,
-  finalizer,
   learnerPlacer,
   moveShard,
   replacer,
@@ -39,7 +37,7 @@ import {
 } from './workload/admin-requests.ts';
 import { CommandReplay } from './workload/command-replay.ts';
 import type { Application } from './workload/coordination/application.ts';
-import type { ReportedCounts } from './workload/coordination/counts.ts';
+import type { CoordinationCounts } from './workload/coordination/counts.ts';
 import { CoordinationLoad } from './workload/coordination/load.ts';
 import { DOUBLINGS_MAX, Doubler } from './workload/doubler.ts';
 import { allKeys, type KeySpace, keySpace } from './workload/keys.ts';
@@ -88,7 +86,7 @@ export interface SimulationResult {
   /** Splits that the controller's leader proposed by itself. */
   readonly automaticSplits?: number;
   /** Absent if the workload is `plain`. */
-  readonly coordination?: Readonly<ReportedCounts>;
+  readonly coordination?: Readonly<CoordinationCounts>;
   /** Absent unless the run resizes groups and runs self-repair. */
   readonly repair?: Readonly<RepairCounts>;
   /** The signed batches that the last processes verified. Absent unless the run turns evidence on. */
@@ -129,8 +127,6 @@ const MOVING_GROUPS_MAX = 7;
 const EXTRA_GROUPS = 2;
 /** Initial assignments take no longer than an election, so attempts to cancel them must be frequent. */
 const CANCEL_INTERVAL_MS = 40;
-/** Pause between the restarts of a rolling upgrade, and between attempts to finalize it. */
-const UPGRADE_STEP_MS = 200;
 const LEARNERS_INTERVAL_MS = 1_000;
 const PLACEMENT_INTERVAL_MS = 1_500;
 const DOUBLING_INTERVAL_MS = 100;
@@ -233,10 +229,8 @@ class Simulation {
       cluster: this.#cluster,
       recorder: this.#recorder,
       random: this.#random.fork('coordination'),
-      upgrades: shape.finalizeAtMs !== undefined && (shape.upgradeFrom ?? 1) === 1,
       clockSpreadMs: this.#clockSpreadMs(),
       hasLargeValues: shape.tiering !== undefined,
-      lacksUpdates: shape.finalizeAtMs !== undefined,
       skipsBackup: (random) => this.#doubler?.holdsOff(world.configs.newest, random) === true,
       shardCountMax: shape.ranges
         ? undefined
@@ -246,12 +240,9 @@ class Simulation {
 
   run(): void {
     const { world } = this.#cluster;
-    const { finalizeAtMs, upgradeFrom = 1, replaceAfterMs, learnersMax, ranges } = this.#schedule.shape;
+    const { replaceAfterMs, learnersMax, ranges } = this.#schedule.shape;
     const rangeRun =
       ranges && new RangeRun(this.#cluster, ranges, this.#coordination?.keys ?? allKeys(this.#keys));
-    if (finalizeAtMs !== undefined) {
-      for (const store of this.#cluster.stores) store.formatMax = upgradeFrom;
-    }
     if (this.#schedule.founding.length > 0) this.#injectBootstrapFaults();
     // Self-repair counts downtime from the first config on, so its checker must too.
     if (replaceAfterMs !== undefined) this.#repairs = new RepairChecker(this.#cluster, replaceAfterMs);
@@ -264,7 +255,6 @@ class Simulation {
     world.events.tell('the cluster is ready');
     const tiering = this.#startTiering();
     this.#startLoad();
-    if (finalizeAtMs !== undefined) this.#startUpgrade(finalizeAtMs);
     this.#startOperators();
     for (const operator of rangeRun?.operators ?? []) this.#startOperator(...operator);
     if (replaceAfterMs !== undefined)
@@ -300,7 +290,6 @@ class Simulation {
     }
     checks.endPlacements();
     checks.endReplacements();
-    checks.endUpgrade();
     if (replaceAfterMs !== undefined) checks.selfRepair(replaceAfterMs, this.#random.fork('last outage'));
     if (isMoving) checks.balance();
     // The operator who disturbs splits also starts and pauses moves.
@@ -311,7 +300,7 @@ class Simulation {
     this.#recoveryMs = world.time.monoMs() - healedMs;
     checks.expire();
     if (tiering !== undefined) {
-      tiering.finish(this.#schedule.shape.upgradeFrom);
+      tiering.finish();
       checks.answer([]);
     }
     this.#signedBatches = evidence?.finish();
@@ -359,15 +348,12 @@ class Simulation {
     if (problem !== undefined) throw new CheckFailure('liveness', `no policy could be set: ${problem}`);
   }
 
-  /**
-   * Starts tiering, if the seed has it. In a run with an upgrade, the operator initializes tiering once it is
-   * allowed.
-   */
+  /** Starts tiering, if the seed has it. */
   #startTiering(): TierRun | undefined {
-    const { tiering, finalizeAtMs } = this.#schedule.shape;
+    const { tiering } = this.#schedule.shape;
     if (tiering === undefined) return undefined;
     const run = new TierRun(this.#cluster, tiering);
-    if (finalizeAtMs === undefined) run.enable();
+    run.enable();
     this.#workers.push(run.startLoad(this.#random.fork('archive'), this.#recorder));
     this.#startOperator('tierer', TIERING_INTERVAL_MS, tierOperator);
     return run;
@@ -421,21 +407,6 @@ class Simulation {
     if (isWrong || failpoints['stamp-of-before'] !== undefined) return undefined;
     const { time } = this.#cluster.world;
     return () => WALL_SPREAD_MS + CLOCK_RATE_SPREAD * time.monoMs();
-  }
-
-  /** Restarts the stores with the newest binary under load. Finalization then races with faults and moves. */
-  #startUpgrade(finalizeAtMs: number): void {
-    const { world, stores } = this.#cluster;
-    for (const store of stores) {
-      world.time.advance(UPGRADE_STEP_MS);
-      world.events.tell(`${store.id} is upgraded`);
-      store.formatMax = entryFormats.max;
-      if (store.crash()) store.start();
-    }
-    const fromMs = world.time.monoMs() + finalizeAtMs;
-    this.#startOperator('upgrader', UPGRADE_STEP_MS, (situation) =>
-      world.time.monoMs() < fromMs ? undefined : finalizer(situation),
-    );
   }
 
   #startOperators(): void {

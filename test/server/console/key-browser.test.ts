@@ -127,12 +127,3 @@ test('previews read neither large nor cold values', async () => {
     ['cold', 'empty', 'small'].map(hex),
   );
 });
-
-test('format 3 has no previews, because they would read large values', async () => {
-  const cluster = new ClusterFixture({ shardCount: 4 });
-  for (const store of cluster.stores) store.formatMax = 3;
-  cluster.serving().put('k', 'v');
-  expect(await new ConsoleFixture(cluster).request('keys')).toMatchObject({
-    keys: [{ key: hex('k'), preview: undefined }],
-  });
-});

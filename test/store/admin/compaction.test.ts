@@ -1,7 +1,6 @@
 import { must } from '@flotilla/base';
 import type { CompactionFailure, MergeStats, StateCompactor, StateFileUsage } from '@flotilla/ports';
 import type { AdminReply, AdminResults, ChangeResult, StatusProblem } from '@flotilla/wire';
-import { entryFormats } from '@flotilla/wire';
 import { beforeEach, expect, test } from 'vitest';
 import { ClusterFixture } from '../../support/store/cluster.ts';
 import { sendAdmin } from '../../support/store/membership.ts';
@@ -58,9 +57,9 @@ let cluster: ClusterFixture;
 const state = (id: string): FakeState => cluster.store(id).compactor as FakeState;
 const starts = (): number[] => cluster.stores.map(({ id }) => state(id).starts);
 
-function start(formatMax: number = entryFormats.max): void {
+function start(): void {
   cluster = new ClusterFixture();
-  for (const store of cluster.stores) Object.assign(store, { compactor: new FakeState(), formatMax });
+  for (const store of cluster.stores) store.compactor = new FakeState();
   cluster.serving();
 }
 beforeEach(() => start());
@@ -146,10 +145,8 @@ test('a restart does not repeat a compaction, but a request does', () => {
   compact('s3');
 });
 
-test('an unknown store and a cluster of format 1 are refused', () => {
+test('an unknown store is refused', () => {
   expect(send('compact', { store: 's9' })).toMatchObject([{ code: 'unknown-store' }]);
-  start(1);
-  expect(send('compact', { store: 's1' })).toMatchObject([{ code: 'upgrade-not-finalized' }]);
 });
 
 test('the controller orders no compaction by itself, however much a store could free', () => {

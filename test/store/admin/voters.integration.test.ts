@@ -1,7 +1,6 @@
 import { Prng } from '@flotilla/base';
 import { Op, parseAdminResult, type StatusPage } from '@flotilla/wire';
-import { expect, onTestFinished, test, vi } from 'vitest';
-import { FollowerLag } from '../../../packages/store/src/admin/status/follower-lag.ts';
+import { expect, test } from 'vitest';
 import { ClusterFixture } from '../../support/store/cluster.ts';
 import { SlowNetwork } from '../../support/store/slow-network.ts';
 
@@ -16,12 +15,6 @@ function start(): { cluster: ClusterFixture; network: SlowNetwork } {
   for (const gid of [0, 1]) if (cluster.leader(gid).id !== 's1') cluster.lead(gid, 's1');
   cluster.run(3_000);
   return { cluster, network };
-}
-
-/** Makes the stores report as those before version 0.8.0 do. */
-function reportNoLag(): void {
-  const spy = vi.spyOn(FollowerLag.prototype, 'report').mockReturnValue(undefined as never);
-  onTestFinished(() => spy.mockRestore());
 }
 
 function statusOf(cluster: ClusterFixture): StatusPage {
@@ -142,22 +135,11 @@ test.each<[string, (cluster: ClusterFixture) => void]>([
       cluster.delayMs = () => 0.3;
     },
   ],
-  ['the loss of all measurements, as with a leader of version 0.7.0', reportNoLag],
 ])('a follower that is behind does not count after %s', (_, disturb) => {
   const { cluster, network } = start();
   burst(cluster, network);
   disturb(cluster);
   expect(lackedWhenCounted(cluster)).toBe(0);
-});
-
-test.each([5, 150])('a follower of an older leader counts under load, at a distance of %i ms', (delayMs) => {
-  reportNoLag();
-  const { cluster } = start();
-  cluster.delayMs = (from, to) => ([from, to].some((name) => name.startsWith('s3')) ? delayMs : 5);
-  cluster.run(15_000);
-  const stop = load(cluster, 4, 100);
-  expect(summaries(cluster, 4_000)).toEqual([HEALTHY]);
-  expect(stop()).toBeGreaterThan(400);
 });
 
 test('a follower does not count until it has installed its snapshot', () => {

@@ -9,7 +9,6 @@ import {
   BackupStep,
   backupLimits,
   beginFrame,
-  entryFormats,
   FrameKind,
   RecordDigest,
   writeBackupRequest,
@@ -52,10 +51,9 @@ class CutRig {
   readonly core: ClientCore;
   readonly db: Db;
 
-  constructor({ stores = 3, formatMax = entryFormats.max as number, pieceBytes = 4_096 } = {}) {
+  constructor({ stores = 3, pieceBytes = 4_096 } = {}) {
     const tuning = { logKeepBytes: 4_096 };
     this.cluster = new SimCluster(1, { stores, groups: 2, shards: SHARDS, tuning, pieceBytes });
-    for (const store of this.cluster.stores) store.formatMax = formatMax;
     this.cluster.bootstrap();
     this.core = this.cluster.addClient('app', 20_000).core;
     this.db = new Db(this.core);
@@ -376,16 +374,6 @@ describe('a cut', () => {
       await cut.close();
       await expect(openCut(rig.core)).rejects.toMatchObject({ code: 'FLOTILLA_CLOSED' });
     });
-  });
-
-  it('needs format 2', async () => {
-    const rig = new CutRig({ formatMax: 1 });
-    await rig.run(() =>
-      expect(openCut(rig.core)).rejects.toMatchObject({
-        code: 'FLOTILLA_UNSUPPORTED',
-        message: expect.stringContaining('flotilla upgrade finalize'),
-      }),
-    );
   });
 
   it.each([0, 30, 60, 90, 120, 180])(

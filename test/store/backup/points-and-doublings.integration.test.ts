@@ -129,30 +129,6 @@ test('a backup that waits for a doubling notices its end after a lost connection
   });
 });
 
-test('a doubling needs a full backup at format 4, and none once the upgrade is finalized', async () => {
-  const rig = new ArchiverRig({ stores: 1, formatMax: 4 });
-  let [before, after] = ['', ''];
-  await rig.run(async () => {
-    rig.follow();
-    await rig.next('created');
-    await rig.pointAfter(valuesOf('1'));
-    await Promise.all([rig.next('created'), double(rig, 4)]);
-    before = await rig.pointAfter({ a: '2' });
-    const store = rig.cluster.store('s1');
-    store.crash();
-    store.formatMax = 5;
-    store.start();
-    await rig.sleep(3_000);
-    await rig.db.admin.finalizeUpgrade();
-    await double(rig, 8);
-    after = await rig.pointAfter(valuesOf('3'));
-  });
-  expect(await backupIds(rig.store)).toHaveLength(2);
-  expect([await formatOf(rig, before), await formatOf(rig, after)]).toEqual([1, 2]);
-  expect(await rig.valuesAt(before)).toEqual({ ...valuesOf('1'), a: '2' });
-  expect(await rig.valuesAt(after)).toEqual({ ...valuesOf('3'), a: '2' });
-});
-
 test('the journals of a backup can start before a doubling that precedes it', async () => {
   const rig = new ArchiverRig({ stores: 1 });
   const store = memoryDestination(rig.files);

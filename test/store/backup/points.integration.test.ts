@@ -337,11 +337,6 @@ test('a wrong destination fails at once, even while the cluster is unavailable',
   });
 });
 
-test('a cluster of format 3 cannot be followed', async () => {
-  const rig = new ArchiverRig({ stores: 1, formatMax: 3 });
-  await rig.run(() => expect(rig.follow().ended).rejects.toMatchObject({ code: 'FLOTILLA_UNSUPPORTED' }));
-});
-
 test('the clock of an archiver dates neither the points nor the metric', async () => {
   const rig = new ArchiverRig({ stores: 1 });
   await rig.run(async () => {

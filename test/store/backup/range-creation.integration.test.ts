@@ -139,13 +139,6 @@ test('a target may have the first splits of the backup, in any groups', () =>
     await expectRestored(target, from);
   }));
 
-test('a cluster of format 5 still repeats the splits', () =>
-  withBackup(async ({ from, add }) => {
-    const target = add({ formatMax: 5 });
-    await target.db.admin.restore({ from });
-    await expectRestored(target, from);
-  }));
-
 test('a request for a cluster that has data changes nothing', () => {
   const sites = new Sites();
   const site = sites.add({ layout: 'range' });

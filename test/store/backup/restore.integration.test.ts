@@ -13,7 +13,6 @@ import {
 import { describe, expect, it } from 'vitest';
 import { BackupError } from '../../../packages/client/src/admin/backup/backup-error.ts';
 import type { RestoreSource } from '../../../packages/client/src/admin/backup/ports.ts';
-import { ClusterFixture } from '../../support/store/cluster.ts';
 
 const SHARDS = 4;
 const REVISION = 5_000;
@@ -491,18 +490,6 @@ describe('a restore and a doubling', () => {
       expect(Object.keys(await contentsOf(db))).toHaveLength(6);
     }),
   );
-});
-
-it('refuses pending increments before it closes a shard of format 3', async () => {
-  const cluster = new ClusterFixture({ shardCount: SHARDS });
-  for (const store of cluster.stores) store.formatMax = 3;
-  cluster.bootstrap().join([1, 's1', 's2', 's3']);
-  await cluster.drive(async () => {
-    const db = await cluster.connect();
-    const from = backupOf({ transfers: [{ writes: { n: '1' }, isDecided: true, update: 'increment' }] });
-    await expect(db.admin.restore({ from })).rejects.toThrow('need format 4');
-    expect(await db.get('n')).toBeUndefined();
-  });
 });
 
 it('reads a prefix as a restore of the whole cluster would leave it', () =>

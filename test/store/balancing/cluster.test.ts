@@ -28,19 +28,8 @@ function load(cluster: ClusterFixture, gids: readonly number[]): void {
   }
 }
 
-test('a new cluster balances by default, and one of format 4 keeps its policy across finalization', () => {
+test('a new cluster balances by default', () => {
   expect(ClusterFixture.start({}).config.policy.auto).toBe(true);
-  const cluster = new ClusterFixture();
-  for (const store of cluster.stores) store.formatMax = 4;
-  expect(cluster.serving().config).toMatchObject({ format: 4, policy: { auto: false } });
-  for (const store of cluster.stores) {
-    store.crash();
-    store.formatMax = 5;
-    store.start();
-    cluster.run(3_000);
-  }
-  cluster.admin('finalizeUpgrade', { requestId: 'finalize' });
-  expect(cluster.config).toMatchObject({ format: 5, policy: { auto: false } });
 });
 
 test('three busy groups of one store get other leaders, which stay', () => {

@@ -127,18 +127,6 @@ test('the status names an obstacle once it has lasted for a minute, and only whi
   expect(owners(life)).toContain(2);
 });
 
-test('the rebalance of a released client evens out the numbers of ranges, for which its scale waits', async () => {
-  const life = await withOldEmptyRanges(1);
-  const { cluster } = life;
-  life.step(0, keys('l', 20));
-  cluster.join([2, 's2'], [3, 's3']);
-  cluster.settled();
-  expect(life.sumByGroup(() => 1)).not.toEqual([4, 4, 4]);
-  cluster.admin('rebalance', { requestId: cluster.core.requestId(), plan: false });
-  cluster.settled();
-  expect(life.sumByGroup(() => 1)).toEqual([4, 4, 4]);
-});
-
 test('rebalance spreads empty ranges before they are measured', async () => {
   const life = new RangeLife();
   life.cluster.policy({ auto: false });

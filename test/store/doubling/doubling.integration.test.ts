@@ -5,7 +5,6 @@ import { openCut } from '../../../packages/client/src/admin/backup/cut.ts';
 import { credentialOf, DENIED, secure } from '../../support/store/auth.ts';
 import { ClusterFixture, TWO_GROUPS } from '../../support/store/cluster.ts';
 import { memoryStore } from '../../support/store/memory-backup-store.ts';
-import { RawClient } from '../../support/store/raw-client.ts';
 import { dump, plan, recover, stopAll } from '../../support/store/recovery.ts';
 
 const keysOf = (prefix: string, length: number): string[] =>
@@ -160,33 +159,6 @@ scenario('writes whose replies were lost before two doublings take effect once',
   expect((await db.getMany(counters)).map((record) => record?.text())).toEqual(counters.map(() => '1'));
   expect(await db.count({ prefix: 'k/' })).toBe(KEYS.length);
 });
-
-for (const [route, meantFor] of [
-  ['direct', 's1'],
-  ['relayed', 's2'],
-]) {
-  scenario(
-    `a ${route} protocol 1 client prevents a doubling, or is refused after a forced one`,
-    async (cluster, db) => {
-      const connect = (): RawClient => {
-        const client = new RawClient(cluster, 's1');
-        client.hello({ meantFor });
-        cluster.run(20);
-        return client;
-      };
-      const old = connect();
-      await expect(db.admin.doubleShards({ from: 4 })).rejects.toMatchObject({
-        reason: 'old-clients',
-        message: expect.stringContaining(`at ${meantFor}`),
-      });
-      expect(old.closed).toBeUndefined();
-      await db.admin.doubleShards({ from: 4, force: true });
-      await double(cluster, db, 4);
-      expect(old.closed).toBeDefined();
-      expect(connect().refusal).toBe('wrong-protocol');
-    },
-  );
-}
 
 scenario(
   'a doubling does not start during a backup, without space or with a store down',

@@ -6,9 +6,8 @@ vi.setConfig({ testTimeout: 60_000 });
 afterEach(() => vi.restoreAllMocks());
 
 /** The gateway's clock is `skewMs` ahead of the cluster's. */
-function start(format: number, skewMs: number): ClusterFixture {
+function start(skewMs: number): ClusterFixture {
   const cluster = new ClusterFixture({ count: 3, shardCount: 4 });
-  for (const store of cluster.stores) store.formatMax = format;
   cluster.bootstrap();
   cluster.until(() => cluster.config.stores.length === cluster.stores.length);
   cluster.join([1, 's1', 's2', 's3'], [2, 's1', 's2', 's3']);
@@ -19,7 +18,7 @@ function start(format: number, skewMs: number): ClusterFixture {
 }
 
 test('an absolute expiry is kept to the millisecond', () =>
-  start(4, 40).drive(async (cluster) => {
+  start(40).drive(async (cluster) => {
     const db = await cluster.connect();
     const gateway = new GatewayFixture(db);
     const keys = ['a', 'b', 'c', 'd'] as const;
@@ -45,12 +44,8 @@ test('an absolute expiry is kept to the millisecond', () =>
     expect(await db.count()).toBe(0);
   }));
 
-test.each([
-  [3, 500],
-  [4, -3_600_000],
-  [4, 3_600_000],
-])("in format %i, with a skew of %i ms, an expiry follows the gateway's clock", (format, skewMs) =>
-  start(format, skewMs).drive(async (cluster) => {
+test.each([-3_600_000, 3_600_000])("with a skew of %i ms, an expiry follows the gateway's clock", (skewMs) =>
+  start(skewMs).drive(async (cluster) => {
     const gateway = new GatewayFixture(await cluster.connect());
     const at = Date.now() + 5000;
     expect(await gateway.send(`SET k 1 PXAT ${at}`)).toEqual(['+OK']);

@@ -251,27 +251,3 @@ scenario('a denial names the lock and the prefix that it needs', async (cluster)
   await held.release();
   expect((await next).token).toBeGreaterThan(held.token);
 });
-
-test('locks work in format 2, and their waiters join the queue after the upgrade', () => {
-  const cluster = new ClusterFixture({ shardCount: 4 });
-  for (const store of cluster.stores) store.formatMax = 2;
-  return cluster.serving().drive(async () => {
-    const db = await cluster.connect();
-    const held = await db.tryLock('job', { ttl });
-    expect([held?.signal.aborted, await db.tryLock('job', { ttl })]).toEqual([false, undefined]);
-    const second = db.lock('job', { ttl });
-    await held?.release();
-    const holder = await second;
-    const third = db.lock('job', { ttl });
-    for (const store of cluster.stores) {
-      store.crash();
-      store.formatMax = 3;
-      store.start();
-      await sleep(cluster, 500);
-    }
-    await db.admin.finalizeUpgrade();
-    await sleep(cluster, 2_000);
-    const [, overtaker] = await Promise.all([holder.release(), db.tryLock('job', { ttl })]);
-    expect([overtaker, (await third).token > holder.token]).toEqual([undefined, true]);
-  });
-});

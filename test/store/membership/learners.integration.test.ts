@@ -1,6 +1,6 @@
 import { must } from '@flotilla/base';
 import { describe, expect, test, vi } from 'vitest';
-import { ClusterFixture } from '../../support/store/cluster.ts';
+import type { ClusterFixture } from '../../support/store/cluster.ts';
 import {
   expectLearners,
   expectVerified,
@@ -41,12 +41,6 @@ test('invalid requests are refused', () => {
   expect(() => setLearners(cluster, [...'abcdefgh'])).toThrow('params.stores');
   expect(() => setLearners(cluster, ['s4'], { gid: 0 })).toThrow('cannot have read replicas');
   expect(() => setLearners(cluster, ['s4'], { gid: 9 })).toThrow('unknown-group');
-});
-
-test('read replicas need a finalized upgrade', () => {
-  const cluster = new ClusterFixture({ count: 4 });
-  for (const store of cluster.stores) store.formatMax = 1;
-  expect(() => setLearners(cluster.serving(), ['s4'])).toThrow('finalize');
 });
 
 describe('a read replica', () => {

@@ -144,14 +144,6 @@ test('a repeated command does not need the space for its copy again', () => {
   });
 });
 
-test('format 2 changes are refused before the upgrade is finalized', () => {
-  const cluster = new ClusterFixture();
-  for (const store of cluster.stores) store.formatMax = 1;
-  cluster.serving();
-  expect(() => setReplicas(cluster, 1, 's1')).toThrow('flotilla upgrade finalize');
-  expect(() => sendAdmin(cluster, 'policy', { replaceAfterMs: 5_000 })).toThrow('flotilla upgrade finalize');
-});
-
 test('status warns while the controller is less replicated than the data', () => {
   const cluster = serving(3);
   setReplicas(cluster, 0, 's2');

@@ -66,20 +66,6 @@ test('a move and a split keep many pages in flight across regions', () => {
   expect(cluster.get(keys.at(-1) ?? '')).toBe(VALUE);
 });
 
-test('a move from stores of format 2 requests one page at a time', () => {
-  const cluster = new ClusterFixture({ count: 6, shardCount: 2, pieceBytes: 60_000 });
-  for (const store of cluster.stores.slice(0, 3)) store.formatMax = 2;
-  cluster.serving();
-  cluster.until(() => cluster.config.stores.length === 6);
-  expect(cluster.config.policy).toMatchObject({ moveBytesPerSecond: 4_194_304, movesPerStore: 2 });
-  const { shard } = filledShard(cluster, 30);
-  acrossRegions(cluster);
-  cluster.move(shard, 2);
-  cluster.until(() => cluster.shardOf(2, shard)?.staging !== undefined);
-  expect(cluster.settled()).toBeGreaterThan(30 * ROUND_TRIP_MS);
-  expect(cluster.shardOf(2, shard)?.recordCount).toBe(30);
-});
-
 test('status says that the move rate limits a copy, for as long as it does', () => {
   const cluster = oneGroup({ shardCount: 2 });
   const { shard } = filledShard(cluster, 40);

@@ -2,7 +2,7 @@ import { must, utf8Decode } from '@flotilla/base';
 import { Db } from '@flotilla/client';
 import { DataGroup, ShardState } from '@flotilla/kv';
 import { type RecoveryPlan, rebuildStore } from '@flotilla/store';
-import { clusterFormat, entryFormats, MoveStep, RestoreStep, Status } from '@flotilla/wire';
+import { MoveStep, RestoreStep, Status } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { openCut } from '../../../packages/client/src/admin/backup/cut.ts';
 import { RestoreSteps } from '../../../packages/client/src/admin/backup/restore-steps.ts';
@@ -17,12 +17,8 @@ const FIRST = ['s1', 's2', 's3'];
 const SECOND = ['s4', 's5', 's6'];
 
 /** The controller and group 1 are on s1 to s3. With six stores, group 2 is on the others. Each value is its key. */
-function startCluster(
-  count: 3 | 6,
-  formatMax?: number,
-): { cluster: ClusterFixture; keys: readonly string[] } {
+function startCluster(count: 3 | 6): { cluster: ClusterFixture; keys: readonly string[] } {
   const cluster = new ClusterFixture({ count, shardCount: SHARDS, pieceBytes: 256 });
-  for (const store of cluster.stores) store.formatMax = formatMax ?? store.formatMax;
   cluster.bootstrap();
   cluster.until(() => cluster.config.stores.length === count);
   cluster.join([1, ...FIRST], ...(count === 6 ? [[2, ...SECOND] as const] : []));
@@ -135,29 +131,23 @@ describe('the plan', () => {
 });
 
 describe('a recovery', () => {
-  test.each([1, 2, 3])(
-    'of a cluster of format %i keeps the records, and the cluster grows again',
-    (format) => {
-      const { cluster, keys } = startCluster(3, format);
-      stopAll(cluster);
-      for (const store of cluster.stores) store.formatMax = entryFormats.max;
-      recover(cluster, 's2');
-      expect(present(cluster, keys)).toEqual(keys);
-      expect(clusterFormat(cluster.config)).toBe(format);
-      restartEmpty(cluster, 's1', 's3');
-      if (format === 1) sendAdmin(cluster, 'finalizeUpgrade', {});
-      for (const gid of [0, 1]) {
-        sendAdmin(cluster, 'setReplicas', { gid, stores: FIRST });
-        expectMembers(cluster, 's2 s1 s3', gid);
-      }
-      sendAdmin(cluster, 'join', { groups: [{ gid: 2, stores: FIRST }] });
-      cluster.until(() => shardOf(cluster, 2) >= 0);
-      cluster.settled();
-      cluster.store('s2').crash();
-      expect(present(cluster, keys)).toEqual(keys);
-      expectSound(cluster);
-    },
-  );
+  test('keeps the records, and the cluster grows again', () => {
+    const { cluster, keys } = startCluster(3);
+    stopAll(cluster);
+    recover(cluster, 's2');
+    expect(present(cluster, keys)).toEqual(keys);
+    restartEmpty(cluster, 's1', 's3');
+    for (const gid of [0, 1]) {
+      sendAdmin(cluster, 'setReplicas', { gid, stores: FIRST });
+      expectMembers(cluster, 's2 s1 s3', gid);
+    }
+    sendAdmin(cluster, 'join', { groups: [{ gid: 2, stores: FIRST }] });
+    cluster.until(() => shardOf(cluster, 2) >= 0);
+    cluster.settled();
+    cluster.store('s2').crash();
+    expect(present(cluster, keys)).toEqual(keys);
+    expectSound(cluster);
+  });
 
   test('keeps the last acknowledged write, whose commit a follower has not seen', () => {
     const { cluster } = startCluster(3);

@@ -1,10 +1,8 @@
 import { testCluster } from '@flotilla/testkit';
-import { features } from '@flotilla/wire';
 import { afterEach, expect, test, vi } from 'vitest';
 import { scaleHints } from '../../../packages/cli/src/cluster/scale/advice.ts';
 import { noGroups } from '../../../packages/client/src/admin/backup/restore-target.ts';
 import { ClusterFixture } from '../../support/store/cluster.ts';
-import { Sites } from '../../support/store/standby-rig.ts';
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -46,17 +44,6 @@ test('a dry run and a refused run record no choice, and an interrupted run does'
   });
 });
 
-test('before format 7, the choice is refused and scale creates one group per store', () => {
-  const sites = new Sites();
-  const { admin } = sites.add({ stores: 3, groups: 1, formatMax: features.groupChoice - 1 }).db;
-  const refusal = { reason: 'upgrade-not-finalized' };
-  return sites.run(async () => {
-    await expect(admin.scale({ fewestGroups: true, plan: true })).rejects.toMatchObject(refusal);
-    await expect(admin.policy({ fewestGroups: true })).rejects.toMatchObject(refusal);
-    expect(await admin.scale({ fewestGroups: false })).toMatchObject({ groups: 3 });
-  });
-});
-
 test('a run fails if another client changes the choice', async () => {
   using cluster = testCluster({ stores: 3, groups: 1, shards: 6 });
   const { admin } = cluster.client();
@@ -93,18 +80,12 @@ test.each([
   });
 });
 
-test.each([
-  [features.groupChoice, 'flotilla scale --groups fewest', 'flotilla scale --groups fewest'],
-  [features.groupChoice - 1, 'flotilla scale', 'flotilla join 1 --wait'],
-])(
-  'a cluster of format %i without groups gets commands that it accepts',
-  async (formatMax, byStatus, byRestore) => {
-    const cluster = new ClusterFixture();
-    for (const store of cluster.stores) store.formatMax = formatMax;
-    await cluster.bootstrap().drive(async () => {
-      const { admin } = await cluster.connect();
-      expect((await admin.status()).problems).toMatchObject([{ command: byStatus }]);
-      expect(noGroups(await admin.config()).message).toContain(`\`${byRestore}\``);
-    });
-  },
-);
+test('a cluster without groups gets the command that creates them', async () => {
+  const cluster = new ClusterFixture();
+  const command = 'flotilla scale --groups fewest';
+  await cluster.bootstrap().drive(async () => {
+    const { admin } = await cluster.connect();
+    expect((await admin.status()).problems).toMatchObject([{ command }]);
+    expect(noGroups(await admin.config()).message).toContain(`\`${command}\``);
+  });
+});

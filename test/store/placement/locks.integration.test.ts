@@ -7,7 +7,7 @@ import { type Site, type SiteOptions, Sites } from '../../support/store/standby-
 afterEach(() => vi.restoreAllMocks());
 
 const COMMAND = 'flotilla placement --prefix eu/ --regions eu';
-const RELEASED_BOUNDS = ['eu/', 'eu0', 'flotilla/request/eu/', 'flotilla/request/eu0'];
+const BOUNDS_WITHOUT_LOCKS = ['eu/', 'eu0', 'flotilla/request/eu/', 'flotilla/request/eu0'];
 const NAMED = ['flotilla/lock/eu/job', 'flotilla/election/eu/boss'];
 
 /** Group 1 is on s1 in us, and has all shards. Group 2 is on s2, and confined to eu. */
@@ -35,12 +35,12 @@ function withSites<const T extends readonly SiteOptions[]>(
   });
 }
 
-/** Sends the requests of a 0.6.0 client. */
-async function placeAsReleased({ db, cluster }: Site): Promise<boolean> {
-  for (const key of RELEASED_BOUNDS) await db.admin.splitAt(key);
+/** Sets a rule that does not cover locks, as version 0.6.0 stored it. */
+async function placeWithoutLocks({ db, cluster }: Site): Promise<void> {
+  for (const key of BOUNDS_WITHOUT_LOCKS) await db.admin.splitAt(key);
   const { core } = cluster.addClient(`c${cluster.clients.length}`);
   const params = { requestId: core.requestId(), plan: false, prefix: 'eu/', regions: ['eu'] };
-  return (await adminCall(core, 'placePrefix', params, {})).changed;
+  await adminCall(core, 'placePrefix', params, {});
 }
 
 async function placed(sites: Sites, { db }: Site): Promise<void> {
@@ -59,7 +59,7 @@ async function finding({ db }: Site): Promise<{ next: string; command: string } 
 test('an earlier rule is extended while a lock is held and waiters are queued, and can then be removed', () =>
   withSites([{}], async (sites, site) => {
     const { db } = site;
-    await placeAsReleased(site);
+    await placeWithoutLocks(site);
     await placed(sites, site);
     expect(await groupsOf(site)).toEqual([1, 1]);
     expect(await finding(site)).toMatchObject({ command: COMMAND });
@@ -89,7 +89,6 @@ test('an earlier rule is extended while a lock is held and waiters are queued, a
     const tokens = [held.token, ...grants.map(([, token]) => token)];
     expect([...new Set(tokens)].sort((left, right) => left - right)).toEqual(tokens);
 
-    expect(await placeAsReleased(site), 'a 0.6.0 client does not narrow the rule').toBe(false);
     const { shard } = await db.admin.where(must(NAMED[0], 'a key'));
     await expect(db.admin.move(shard, 1)).rejects.toThrow('must stay in eu');
     await db.admin.placePrefix('eu/', undefined);
@@ -104,23 +103,19 @@ test('in the hash layout, the tag keeps them in the shard of the prefix', () =>
     expect(await finding(site)).toBeUndefined();
   }));
 
-test('a rule that cannot cover them is set as before, and says why', () =>
-  withSites([{ formatMax: 5 }, {}], async (_, old, spread) => {
-    await spread.db.admin.spread('flotilla/lock/', { shards: 2 });
-    for (const [site, remedy, command] of [
-      [old, 'upgrade finalize', `flotilla upgrade finalize && ${COMMAND}`],
-      [spread, 'db.namespace', ''],
-    ] as const) {
-      const { length } = (await site.db.admin.config()).shards;
-      expect((await site.db.admin.placePrefix('eu/', ['eu'])).message).toContain(remedy);
-      expect((await site.db.admin.config()).shards).toHaveLength(length + 4);
-      expect(await finding(site)).toMatchObject({ command, next: expect.stringContaining(remedy) });
-    }
+test('a rule that cannot cover them is set without them, and says why', () =>
+  withSites([{}], async (_, site) => {
+    const { admin } = site.db;
+    await admin.spread('flotilla/lock/', { shards: 2 });
+    const { length } = (await admin.config()).shards;
+    expect((await admin.placePrefix('eu/', ['eu'])).message).toContain('db.namespace');
+    expect((await admin.config()).shards).toHaveLength(length + 4);
+    expect(await finding(site)).toMatchObject({ command: '', next: expect.stringContaining('db.namespace') });
   }));
 
 test.for([true, false])('a restore asks for the rule of its backup, which covers locks: %s', (coversLocks) =>
   withSites([{}, {}], async (sites, source, target) => {
-    await (coversLocks ? source.db.admin.placePrefix('eu/', ['eu']) : placeAsReleased(source));
+    await (coversLocks ? source.db.admin.placePrefix('eu/', ['eu']) : placeWithoutLocks(source));
     await source.db.putMany({ 'eu/a': '1', 'us/a': '2' });
     const { id } = await source.db.admin.backup({ to: source.store });
     const from = await openBackup(source.store, id);
@@ -142,7 +137,7 @@ test.for([true, false])('a restore asks for the rule of its backup, which covers
 
 test('a standby stops until it has extended its rule like the primary', () =>
   withSites([{}, {}], async (sites, primary, standby) => {
-    await placeAsReleased(primary);
+    await placeWithoutLocks(primary);
     primary.archive();
     const first = await primary.pointAfter({ 'eu/a': '1' });
     await expect(standby.follow(primary).ended).rejects.toThrow(COMMAND);
@@ -167,7 +162,7 @@ test('a standby stops until it has extended its rule like the primary', () =>
 
 test('a promotion asks for a new rule only once, after the splits for its locks', () =>
   withSites([{}, {}], async (sites, primary, standby) => {
-    for (const key of RELEASED_BOUNDS) await primary.db.admin.splitAt(key);
+    for (const key of BOUNDS_WITHOUT_LOCKS) await primary.db.admin.splitAt(key);
     const archiver = primary.archive();
     const follower = standby.follow(primary);
     await standby.reach(await primary.pointAfter({ 'eu/a': '1' }));

@@ -90,14 +90,6 @@ test('a drain of several stores starts none if the pool cannot spare one of them
     expect((await admin.config()).stores.filter(({ draining }) => draining)).toEqual([]);
   }));
 
-test('a rule needs a finalized upgrade', () => {
-  const cluster = new ClusterFixture();
-  for (const store of cluster.stores) store.formatMax = 4;
-  cluster.serving();
-  const params = { requestId: 'r', plan: false, prefix: '{eu}/', regions: ['eu'] };
-  expect(() => cluster.admin('placePrefix', params)).toThrow('needs cluster format 5');
-});
-
 test('a recovery outside the region reports the violation, and placing the prefix again ends it', () => {
   const cluster = new ClusterFixture({ count: 5, shardCount: 2 });
   for (const store of cluster.stores) store.region = machines.eu.includes(store.id) ? 'eu' : 'us';

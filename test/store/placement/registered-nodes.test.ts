@@ -1,14 +1,12 @@
-import { features } from '@flotilla/wire';
 import { NODE_BYTES_MAX } from '@flotilla/wire/internal/node-name';
 import { expect, test } from 'vitest';
 import { ClusterFixture } from '../../support/store/cluster.ts';
 import { expectMembers } from '../../support/store/membership.ts';
 import type { StoreFixture } from '../../support/store/store.ts';
 
-function start(nodes: readonly string[], formatMax: number): ClusterFixture {
+function start(nodes: readonly string[]): ClusterFixture {
   const cluster = new ClusterFixture({ count: nodes.length, shardCount: 4 });
-  for (const [at, store] of cluster.stores.entries())
-    Object.assign(store, { nodeName: nodes[at], formatMax });
+  for (const [at, store] of cluster.stores.entries()) store.nodeName = nodes[at];
   cluster.bootstrap().join([1, 's1', 's2', 's3']);
   cluster.run(2_000);
   return cluster;
@@ -24,18 +22,12 @@ function registered(cluster: ClusterFixture): (string | undefined)[] {
   return cluster.store('s1').node.config.stores.map(({ node }) => node);
 }
 
-test('drains respect nodes before and after the finalization that records them', async () => {
+test('drains respect nodes, which the config records', async () => {
   const nodes = ['a', 'b', 'c', 'a', 'c'];
-  const cluster = start(nodes, 4);
+  const cluster = start(nodes);
+  expect(registered(cluster)).toEqual(nodes);
   await cluster.drive(async () => void (await (await cluster.connect()).admin.drain('s3')));
   for (const gid of [0, 1]) expectMembers(cluster, 's1 s2 s5', gid);
-  for (const store of cluster.stores) {
-    store.formatMax = features.storeChoice;
-    restart(cluster, store);
-  }
-  expect(registered(cluster).filter(Boolean)).toEqual([]);
-  await cluster.drive(async () => void (await (await cluster.connect()).admin.finalizeUpgrade()));
-  cluster.until(() => registered(cluster).join() === nodes.join());
   await cluster.drive(async () => {
     const { admin } = await cluster.connect();
     const { configNumber } = await admin.drain('s1');
@@ -44,15 +36,8 @@ test('drains respect nodes before and after the finalization that records them',
   expectMembers(cluster, 's2 s5 s4');
 });
 
-test('in format 4, the node of a dead store survives a rolling restart', () => {
-  const cluster = start(['a', 'b', 'c', 'd'], 4);
-  cluster.store('s4').crash();
-  for (const store of cluster.stores.slice(0, 3)) restart(cluster, store);
-  expect(cluster.admin('status', { after: '' }).stores[3]).toMatchObject({ up: false, node: 'd' });
-});
-
 test('the config follows a store to another node, and keeps it through a restart of the cluster', () => {
-  const cluster = start(['a', 'b', 'c'], features.storeChoice);
+  const cluster = start(['a', 'b', 'c']);
   const store = cluster.store('s3');
   const longest = 'n'.repeat(NODE_BYTES_MAX);
   for (const [name, expected] of [[], [longest, longest], [`${longest}n`], ['d', 'd']]) {

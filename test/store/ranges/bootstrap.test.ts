@@ -4,7 +4,7 @@ import { RawClient } from '../../support/store/raw-client.ts';
 import type { StoreFixture } from '../../support/store/store.ts';
 
 const ALL = ['s1', 's2', 's3'];
-type Settings = Partial<Pick<StoreFixture, 'layout' | 'formatMax'>>;
+type Settings = Partial<Pick<StoreFixture, 'layout'>>;
 
 function restart(store: StoreFixture, settings: Settings): void {
   store.crash();
@@ -13,7 +13,6 @@ function restart(store: StoreFixture, settings: Settings): void {
 
 const conflicts: readonly (readonly [odd: Settings, layout: 'hash' | 'range'])[] = [
   [{ layout: undefined }, 'range'],
-  [{ formatMax: 4 }, 'range'],
   [{ layout: 'range' }, 'hash'],
 ];
 
@@ -21,7 +20,6 @@ test.each(ALL.flatMap((id) => conflicts.map((conflict) => [id, ...conflict] as c
   'the bootstrap waits while %s has %o and the others want %s',
   (id, odd, layout) => {
     const cluster = new ClusterFixture({ layout });
-    const { formatMax } = cluster.store(id);
     Object.assign(cluster.store(id), odd);
     for (const store of cluster.stores) Object.assign(store, { bootstrap: ALL }).start();
     cluster.run(10_000);
@@ -35,9 +33,8 @@ test.each(ALL.flatMap((id) => conflicts.map((conflict) => [id, ...conflict] as c
     client.hello();
     cluster.run(20);
     expect([client.isWelcome, client.refusal]).toEqual([false, 'no-cluster']);
-    restart(cluster.store(id), { layout, formatMax });
+    restart(cluster.store(id), { layout });
     cluster.until(() => cluster.stores.every(({ node }) => node.readiness().ready));
-    expect(cluster.config.format).toBe(formatMax);
     expect(cluster.config.origins).toEqual(layout === 'range' ? [] : undefined);
   },
 );
@@ -49,18 +46,4 @@ test.each(['hash', 'range'] as const)('the option does not affect an existing %s
   for (const store of cluster.stores) restart(store, { layout: layout === 'hash' ? 'range' : undefined });
   expect(cluster.get('key')).toBe('value');
   expect([cluster.config.shards, cluster.config.origins]).toEqual([shards, origins]);
-});
-
-test.each([
-  ['hash', 1, undefined],
-  ['hash', 2, undefined],
-  ['range', 1, 'wrong-protocol'],
-  ['range', 2, 'wrong-protocol'],
-  ['range', 3, undefined],
-] as const)('the refusal of a %s cluster for protocol %i is %s', (layout, protocolMax, refusal) => {
-  const cluster = ClusterFixture.start({ layout });
-  const client = new RawClient(cluster, 's1');
-  client.hello({ protocolMax });
-  cluster.run(20);
-  expect([client.isWelcome, client.refusal]).toEqual([refusal === undefined, refusal]);
 });

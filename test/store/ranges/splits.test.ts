@@ -90,17 +90,12 @@ scenario('invalid arguments change nothing', async (cluster, { admin }) => {
   expect(starts(cluster)).toEqual(['']);
 });
 
-test('a hash cluster refuses splits, whatever its format', async () => {
-  for (const formatMax of [4, 5]) {
-    const cluster = new ClusterFixture({ count: 1 });
-    cluster.store('s1').formatMax = formatMax;
-    await cluster.serving().drive(async () => {
-      const { admin } = await cluster.connect();
-      await expect(admin.splitAt('x')).rejects.toMatchObject({ reason: 'wrong-layout' });
-      await expect(admin.spread('x', { shards: 2 })).rejects.toMatchObject({ reason: 'wrong-layout' });
-    });
-  }
-});
+test('a hash cluster refuses splits', () =>
+  new ClusterFixture({ count: 1 }).serving().drive(async (cluster) => {
+    const { admin } = await cluster.connect();
+    await expect(admin.splitAt('x')).rejects.toMatchObject({ reason: 'wrong-layout' });
+    await expect(admin.spread('x', { shards: 2 })).rejects.toMatchObject({ reason: 'wrong-layout' });
+  }));
 
 scenario('a cancelled split leaves its number to the next one', async (cluster, db) => {
   await startSlowSplit(cluster, db);

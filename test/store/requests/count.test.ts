@@ -4,9 +4,8 @@ import { ClusterFixture } from '../../support/store/cluster.ts';
 const KEYS = 4_500;
 const name = (at: number): string => `{t}/${10_000 + at}`;
 
-test.each([3, 4])('counts resume within a shard and follow a move, at format %i', (format) => {
+test('counts resume within a shard and follow a move', () => {
   const cluster = new ClusterFixture({ shardCount: 2 });
-  for (const store of cluster.stores) store.formatMax = format;
   cluster.bootstrap().until(() => cluster.config.stores.length === 3);
   cluster.join([1, 's1'], [2, 's2']);
   cluster.settled();

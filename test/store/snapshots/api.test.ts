@@ -1,7 +1,5 @@
-import { ClosedError, InvalidArgumentError, type SnapshotOptions, UnsupportedError } from '@flotilla/client';
-import { Capability } from '@flotilla/wire/internal/capabilities';
+import { ClosedError, InvalidArgumentError, type SnapshotOptions } from '@flotilla/client';
 import { afterEach, expect, test, vi } from 'vitest';
-import { Link } from '../../../packages/client/src/core/connection/link.ts';
 import { expectAll, fill, KEYS, openPins, withKeys } from './fixture.ts';
 
 afterEach(() => vi.restoreAllMocks());
@@ -136,16 +134,4 @@ test('closing the client ends its snapshots and openings, and frees their pins',
     await expect(db.snapshot({ prefix: 'a/' })).rejects.toThrow(ClosedError);
     cluster.run(5);
     expect(openPins(cluster)).toBe(0);
-  }));
-
-test('a store without the capability is reported at once', () =>
-  withKeys(async (_, cluster) => {
-    const { onWelcome } = Link.prototype;
-    vi.spyOn(Link.prototype, 'onWelcome').mockImplementation(function (this: Link, welcome, channel) {
-      onWelcome.call(this, { ...welcome, capabilities: Capability.pins - 1 }, channel);
-    });
-    const db = await cluster.connect();
-    const startMs = cluster.time.monoMs();
-    await expect(db.snapshot({ prefix: 'a/' })).rejects.toThrow(UnsupportedError);
-    expect(cluster.time.monoMs() - startMs).toBeLessThan(100);
   }));

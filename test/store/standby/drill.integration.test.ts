@@ -49,13 +49,13 @@ async function chosenOf(...all: Site[]): Promise<Site | undefined> {
   return all.find((site) => site.db.clusterId === db.clusterId);
 }
 
-test.for([{ formatMax: 5 }, { formatMax: 6 }, { layout: 'range', shards: 2 }] as const)(
+test.for([{}, { layout: 'range', shards: 2 }] as const)(
   'applications with both sites ignore a drill until it takes over, with %j',
   (shape) =>
     withSites(async ({ sites, primary, standby, archiver, waits }) => {
       const running = await connectTo([primary, standby]);
       expect(await standby.promote(primary, LOSSY)).toMatchObject({ changed: true, isDrill: true });
-      // Released clients and archivers read only this.
+      // A drill keeps its role in the config.
       expect((await standby.db.admin.config()).extensions?.standby?.role).toBe('standby');
       expect(await chosenOf(primary, standby)).toBe(primary);
       for (let left = 4; left > 0; left--) {
@@ -189,16 +189,13 @@ test('a demoted cluster gives its cause, which ends with an undo', () =>
     await expectCause(`cluster ${standby.db.clusterId} has replaced it`);
   }));
 
-test('a cluster closes by force before format 7, and without an archiver', () =>
-  withSites(
-    async ({ primary, archiver }) => {
-      await archiver.stop();
-      await closeCluster(primary.db.admin, {});
-      expect(await problemsOf(primary)).toMatchObject([{ what: 'this cluster is demoted' }]);
-      await expect(primary.db.put('a', '2', { timeout: 1_000 })).rejects.toThrow('demoted');
-    },
-    { formatMax: 6 },
-  ));
+test('a cluster closes by force without an archiver', () =>
+  withSites(async ({ primary, archiver }) => {
+    await archiver.stop();
+    await closeCluster(primary.db.admin, {});
+    expect(await problemsOf(primary)).toMatchObject([{ what: expect.stringContaining('demoted') }]);
+    await expect(primary.db.put('a', '2', { timeout: 1_000 })).rejects.toThrow('demoted');
+  }));
 
 test('the demotion of a replaced primary succeeds without its archiver', () =>
   withSites(async ({ primary, standby, archiver }) => {

@@ -225,7 +225,7 @@ test('a takeover finishes a promotion that has stopped before it recorded its ro
     await expectChosen(standby, primary);
   }));
 
-test('the commands of 0.7.0 replace a running primary, and name the omitted writes', () =>
+test('a forced takeover after a drill replaces a running primary, and names the omitted writes', () =>
   withPair(async ({ sites, primary, standby }) => {
     await standby.promote(primary, LOSSY);
     await primary.pointAfter({ b: '2' });

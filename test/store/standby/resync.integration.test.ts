@@ -279,13 +279,3 @@ test('a resync whose point was removed starts again, and status shows its progre
     standby.follow(primary, { resync });
     await standby.reach(last);
   }));
-
-test('a cluster of format 5 is not emptied', () =>
-  withPair(async (pair) => {
-    const { sites, primary, first } = pair;
-    const standby = sites.add({ formatMax: 5 });
-    const follower = standby.follow(primary);
-    await standby.reach(first);
-    await makeGap({ ...pair, follower });
-    await expect(standby.follow(primary, { resync }).ended).rejects.toThrow('needs format 6');
-  }));

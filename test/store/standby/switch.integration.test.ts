@@ -6,7 +6,6 @@ import {
   promoteStandby,
   undoDemotion,
 } from '@flotilla/client/internal/standby';
-import { entryFormats } from '@flotilla/wire';
 import { afterEach, expect, test, vi } from 'vitest';
 import { memoryStore } from '../../support/store/memory-backup-store.ts';
 import { Sites, withPair } from '../../support/store/standby-rig.ts';
@@ -175,7 +174,7 @@ test('a demotion needs an archiver, and cannot be undone after a promotion', () 
     expect(await primary.values()).toEqual({ a: '2' });
   }));
 
-test('only an empty cluster of format 5 with the same shard count becomes a standby', () =>
+test('only an empty cluster with the same shard count becomes a standby', () =>
   withPair(async ({ sites, primary, standby }) => {
     const used = sites.add();
     await used.db.put('mine', '1');
@@ -188,18 +187,6 @@ test('only an empty cluster of format 5 with the same shard count becomes a stan
     await expect(standby.db.admin.restore({ from: primary.store, id })).rejects.toMatchObject({
       reason: 'standby',
     });
-    const old = sites.add({ formatMax: 4 });
-    await expect(old.follow(primary).ended).rejects.toThrow('upgrade finalize');
-    await expect(old.demote()).rejects.toThrow('upgrade finalize');
-    for (const store of old.cluster.stores) {
-      store.crash();
-      store.formatMax = entryFormats.max;
-      store.start();
-    }
-    await sites.sleep(3_000);
-    await old.db.admin.finalizeUpgrade();
-    old.follow(primary);
-    await old.reach(await primary.pointAfter({ a: '2' }));
   }));
 
 test('two followers race a promotion', () =>

@@ -6,6 +6,7 @@ import {
   promoteStandby,
 } from '@flotilla/client/internal/standby';
 import type { Credential } from '@flotilla/ports';
+import { features } from '@flotilla/wire';
 import { afterEach, expect, test, vi } from 'vitest';
 import { credentialOf, OPERATOR, tokenOf } from '../../support/store/auth.ts';
 import { type Site, Sites } from '../../support/store/standby-rig.ts';
@@ -63,13 +64,10 @@ interface Scene {
 }
 
 /** Provisions the same users at both sites. */
-function withSites(
-  [first, second]: readonly [number, number],
-  program: (scene: Scene) => Promise<void>,
-): Promise<void> {
+function withSites(program: (scene: Scene) => Promise<void>): Promise<void> {
   const sites = new Sites();
-  const primary = new SecuredSite(sites.add({ formatMax: first, groups: 1, shards: 2 }));
-  const standby = new SecuredSite(sites.add({ formatMax: second, groups: 1, shards: 2 }));
+  const primary = new SecuredSite(sites.add({ groups: 1, shards: 2 }));
+  const standby = new SecuredSite(sites.add({ groups: 1, shards: 2 }));
   const follow = async (): Promise<PromoteOptions> => {
     primary.site.archive();
     const follower = standby.site.follow(primary.site);
@@ -99,44 +97,53 @@ async function diverge({ primary, standby }: Scene): Promise<void> {
   await standby.add('colleague', 'admin');
 }
 
+/** Makes the controllers store their policies as before format 6. Points of that time contain such policies. */
+function recordNoRevocations(): void {
+  vi.spyOn(features, 'revocations', 'get').mockReturnValue(Infinity as never);
+}
+
 const TOKENS = ['root', 'former', 'ada', 'shop', 'new-shop', 'local', 'colleague'];
 
 test.each([
-  [6, 6, ['colleague']],
-  [6, 5, ['colleague']],
-  [5, 6, []],
-  [5, 5, []],
-])('no revoked credential works after a promotion from format %i to %i', (first, second, others) =>
-  withSites([first, second], async (scene) => {
-    const { standby, follow } = scene;
-    await diverge(scene);
-    const options = await follow();
-    const { admin } = standby.as('local');
-    expect((await admin.status()).standby).toMatchObject({ state: 'following', promotionRefusal: undefined });
-    expect((await planPromotion(admin, options)).users).toMatchObject({
-      replaced: ['user shop', 'role app'],
-      removed: expect.arrayContaining([
-        'user former',
-        'user alias',
-        `token ${credentialOf('shop').id.slice(0, 12)} of user shop`,
-      ]),
-      kept: expect.arrayContaining(['user local']),
-      warnings:
-        first === 6
+  [true, ['colleague']],
+  [false, []],
+])(
+  'no revoked credential works after a promotion (the points record revocations: %s)',
+  (isRecorded, others) => {
+    if (!isRecorded) recordNoRevocations();
+    return withSites(async (scene) => {
+      const { standby, follow } = scene;
+      await diverge(scene);
+      const options = await follow();
+      const { admin } = standby.as('local');
+      expect((await admin.status()).standby).toMatchObject({
+        state: 'following',
+        promotionRefusal: undefined,
+      });
+      expect((await planPromotion(admin, options)).users).toMatchObject({
+        replaced: ['user shop', 'role app'],
+        removed: expect.arrayContaining([
+          'user former',
+          'user alias',
+          `token ${credentialOf('shop').id.slice(0, 12)} of user shop`,
+        ]),
+        kept: expect.arrayContaining(['user local']),
+        warnings: isRecorded
           ? []
           : [expect.stringContaining('--keep-users'), expect.stringContaining('of user local')],
+      });
+      const { users } = await planPromotion(admin, { ...options, keepUsers: true });
+      expect(users?.kept).toContain('user colleague');
+      expect(users?.kept.includes('user former')).toBe(!isRecorded);
+      await promoteStandby(admin, options);
+      expect(await standby.writers('a/1', ...TOKENS)).toEqual(['root', 'new-shop', 'local', ...others]);
+      expect(await standby.writers('b/1', 'new-shop')).toEqual([]);
     });
-    const { users } = await planPromotion(admin, { ...options, keepUsers: true });
-    expect(users?.kept).toContain('user colleague');
-    expect(users?.kept.includes('user former')).toBe(first === 5);
-    await promoteStandby(admin, options);
-    expect(await standby.writers('a/1', ...TOKENS)).toEqual(['root', 'new-shop', 'local', ...others]);
-    expect(await standby.writers('b/1', 'new-shop')).toEqual([]);
-  }),
+  },
 );
 
 test('a promotion that is interrupted at ever later steps has the same result', () =>
-  withSites([6, 6], async (scene) => {
+  withSites(async (scene) => {
     const { standby, follow } = scene;
     await diverge(scene);
     const options = await follow();
@@ -147,7 +154,7 @@ test('a promotion that is interrupted at ever later steps has the same result', 
   }));
 
 test('the status and the plan refuse a standby whose admins the primary has revoked', () =>
-  withSites([6, 6], async ({ primary, standby, follow }) => {
+  withSites(async ({ primary, standby, follow }) => {
     await primary.rotate('root');
     await primary.admin.auth.revokeUser('former', { roles: ['admin'] });
     const options = await follow();
@@ -169,9 +176,10 @@ test('the status and the plan refuse a standby whose admins the primary has revo
   }));
 
 test.each(['the follower', 'the promotion'])(
-  'a revocation of format 5 counts if %s has read the points around it',
-  (reader) =>
-    withSites([5, 5], async ({ sites, primary, standby, follow }) => {
+  'an unrecorded revocation counts if %s has read the points around it',
+  (reader) => {
+    recordNoRevocations();
+    return withSites(async ({ sites, primary, standby, follow }) => {
       const options = { ...(await follow()), keepUsers: true };
       if (reader === 'the follower') standby.site.follow(primary.site);
       for (const name of ['root', 'shop']) {
@@ -185,11 +193,12 @@ test.each(['the follower', 'the promotion'])(
         });
       await promoteStandby(standby.as('former').admin, options);
       expect(await standby.writers('a/1', 'root', 'new-root', 'shop')).toEqual(['new-root']);
-    }),
+    });
+  },
 );
 
 test('the status reports a standby whose access control was disabled', () =>
-  withSites([6, 6], async ({ standby, follow }) => {
+  withSites(async ({ standby, follow }) => {
     await follow();
     await standby.admin.auth.disable();
     const status = await standby.admin.status();
@@ -198,7 +207,7 @@ test('the status reports a standby whose access control was disabled', () =>
   }));
 
 test("a credential moves to the primary's user, unless it runs the promotion", () =>
-  withSites([6, 6], async ({ primary, standby, follow }) => {
+  withSites(async ({ primary, standby, follow }) => {
     await primary.add('ops', 'admin');
     await primary.add('web', 'app');
     for (const token of ['ops', 'web']) await standby.add(`local-${token}`, 'admin', token);
@@ -209,7 +218,7 @@ test("a credential moves to the primary's user, unless it runs the promotion", (
   }));
 
 test('a restore refuses a revoked credential, and names the users that it keeps', () =>
-  withSites([6, 6], async ({ primary, standby: target }) => {
+  withSites(async ({ primary, standby: target }) => {
     await primary.rotate('shop');
     const from = primary.site.store;
     const { id } = await primary.admin.backup({ to: from });
@@ -224,7 +233,7 @@ test('a restore refuses a revoked credential, and names the users that it keeps'
   }));
 
 test('a revocation during a switch says that it may not last, and a repeated promotion does not ignore it', () =>
-  withSites([6, 6], async ({ sites, primary, standby, follow }) => {
+  withSites(async ({ sites, primary, standby, follow }) => {
     await follow();
     await demoteCluster(primary.admin, { to: primary.site.store });
     for (let step = 1; standby.site.marker?.role !== 'opening'; step++)

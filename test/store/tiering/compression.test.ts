@@ -2,7 +2,7 @@ import { must, Prng, utf8Decode } from '@flotilla/base';
 import { openBackup, type WatchEvent } from '@flotilla/client';
 import type { TierTuning } from '@flotilla/store';
 import { ZstdCompressor } from '@flotilla/transport';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ClusterFixture } from '../../support/store/cluster.ts';
 import { memoryStore } from '../../support/store/memory-backup-store.ts';
 import {
@@ -24,13 +24,10 @@ import {
 
 describe('compression', () => {
   /** Unlike the fixture's default codec, zstd shortens the values of `KEYS`. */
-  function startWithZstd(tuning: Partial<TierTuning> = {}, formatMax = 4): ClusterFixture {
+  function startWithZstd(tuning: Partial<TierTuning> = {}): ClusterFixture {
     const tierTuning = { uploadLifeMs: 1_000, graceMs: 100, retentionMs: 0, cacheBytes: 0, ...tuning };
     const cluster = new ClusterFixture({ shardCount: 4, tierTuning });
-    for (const store of cluster.stores) {
-      store.compressor = new ZstdCompressor();
-      store.formatMax = formatMax;
-    }
+    for (const store of cluster.stores) store.compressor = new ZstdCompressor();
     cluster.serving();
     return cluster;
   }
@@ -136,26 +133,20 @@ describe('compression', () => {
       startWithZstd({ objectBytes: 2 * SIZE }),
     ));
 
-  test('values are stored raw until the upgrade is finalized, and compressed when their object is rewritten', () =>
-    withColdValues(
-      async (db, cluster) => {
-        for (const store of cluster.stores) {
-          store.crash();
-          store.formatMax = 4;
-          store.start();
-        }
-        await db.admin.tierSet('new', 0);
-        await run(cluster, db);
-        expect(storedBytes(cluster)).toBe(COLD_BYTES + SIZE);
-        await db.admin.finalizeUpgrade();
-        cluster.run(3_000);
-        await run(cluster, db);
-        await expectValues(db);
-        await db.deleteMany([...KEYS.slice(20), 'new']);
-        await run(cluster, db);
-        expect(storedBytes(cluster)).toBeLessThan(SIZE);
-        await expectValues(db, KEYS.slice(0, 20));
-      },
-      startWithZstd({}, 3),
-    ));
+  test('raw values are compressed when their object is rewritten', () => {
+    const compress = vi.spyOn(ZstdCompressor.prototype, 'compress').mockImplementation((bytes) => bytes);
+    onTestFinished(() => compress.mockRestore());
+    return withColdValues(async (db, cluster) => {
+      await db.admin.tierSet('new', 0);
+      await run(cluster, db);
+      expect(storedBytes(cluster)).toBe(COLD_BYTES + SIZE);
+      compress.mockRestore();
+      await run(cluster, db);
+      await expectValues(db);
+      await db.deleteMany([...KEYS.slice(20), 'new']);
+      await run(cluster, db);
+      expect(storedBytes(cluster)).toBeLessThan(SIZE);
+      await expectValues(db, KEYS.slice(0, 20));
+    }, startWithZstd());
+  });
 });

@@ -1,6 +1,7 @@
 import { must } from '@flotilla/base';
 import { isRecoveredFrom, Op, type TierStatus } from '@flotilla/wire';
-import { describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
+import { Claims } from '../../../packages/store/src/tiering/claims.ts';
 import { ClusterFixture } from '../../support/store/cluster.ts';
 import { recover } from '../../support/store/recovery.ts';
 
@@ -37,15 +38,9 @@ function offload(cluster: ClusterFixture, key: string): void {
 }
 
 /** Returns a cluster in which the key `shared` is cold. */
-function start({
-  retentionMs = 0,
-  count = 1,
-  formatMax = 4,
-  passIntervalMs = INTERVAL_MS,
-} = {}): ClusterFixture {
+function start({ retentionMs = 0, count = 1, passIntervalMs = INTERVAL_MS } = {}): ClusterFixture {
   const tierTuning = { passIntervalMs, uploadLifeMs: 500, graceMs: 100, cacheBytes: 0, retentionMs };
   const cluster = new ClusterFixture({ count, shardCount: 2, tierTuning });
-  for (const store of cluster.stores) store.formatMax = formatMax;
   cluster.serving();
   cluster.admin('tierInit', { ...change(cluster), destination: '/cold' });
   cluster.admin('tierSet', { ...change(cluster), prefix: '', afterMs: 0 });
@@ -57,13 +52,6 @@ function start({
 function restart(cluster: ClusterFixture): void {
   for (const store of cluster.stores) store.crash();
   for (const store of cluster.stores) store.start();
-}
-
-function upgrade(cluster: ClusterFixture): void {
-  for (const store of cluster.stores) store.formatMax = 4;
-  restart(cluster);
-  cluster.run(INTERVAL_MS);
-  cluster.admin('finalizeUpgrade', change(cluster));
 }
 
 /** Runs the clusters side by side. */
@@ -240,30 +228,34 @@ test('lost replies, crashes and the return of deleted markers are no conflict', 
   expect([namesIn(cluster).length, namesIn(cluster, 'claims').length, remedies(cluster)]).toEqual([1, 8, []]);
 });
 
-describe('a destination from format 3', () => {
+describe('a destination from format 3, which has objects but no claim', () => {
+  /** Returns a cluster that has never made a claim. It makes its first after `vi.restoreAllMocks`. */
+  function startUnclaimed(): ClusterFixture {
+    for (const method of ['renew', 'confirm'] as const)
+      vi.spyOn(Claims.prototype, method).mockImplementation(function* () {});
+    return start();
+  }
+
+  afterEach(() => void vi.restoreAllMocks());
+
   test('is adopted if all its objects are referenced, which stops the copies in that format', () => {
-    const original = start({ formatMax: 3 });
-    const copy = original.clone();
-    upgrade(original);
-    original.run(INTERVAL_MS);
+    const original = startUnclaimed();
+    vi.restoreAllMocks();
+    original.run(2 * INTERVAL_MS);
     original.put('shared', 'local');
-    run(SETTLE_MS, original, copy);
+    original.run(SETTLE_MS);
     expect([namesIn(original), remedies(original)]).toEqual([[], []]);
-    expect(statusOf(copy).collectionProblem).toContain('claimed at format 4');
     // The condition on which 0.3.0 stops.
     const [owner = '', , marker = ''] = must(namesIn(original, 'owners')[0], 'a marker').split('/');
     expect(isRecoveredFrom(marker, owner)).toBe(true);
   });
 
-  test('loses no object to a copy, before or after its upgrade, until that takes over', () => {
-    const original = start({ formatMax: 3 });
+  test('loses no object to a copy, until that takes over', () => {
+    const original = startUnclaimed();
     const copy = original.clone();
     offload(original, 'later');
     copy.put('shared', 'local');
-    copy.run(SETTLE_MS);
-    expect([namesIn(copy).length, remedies(copy)]).toEqual([2, ['flotilla upgrade finalize']]);
-    expect([takeOver(copy), copy.config.extensions?.tierClaim]).toEqual([false, undefined]);
-    upgrade(copy);
+    vi.restoreAllMocks();
     offload(copy, 'own');
     copy.run(SETTLE_MS);
     expect([namesIn(copy).length, remedies(copy)]).toEqual([3, [TAKE_OVER]]);
@@ -274,8 +266,8 @@ describe('a destination from format 3', () => {
 });
 
 describe('missing objects', () => {
-  test.each([3, 4])('are reported without a read until they return, in format %i', (formatMax) => {
-    const cluster = start({ formatMax });
+  test('are reported without a read until they return', () => {
+    const cluster = start();
     const { objects } = cluster.objectStore;
     const saved = new Map(objects);
     const reported = () => [

@@ -3,7 +3,6 @@ import {
   type BatchReply,
   BatchStatus,
   EntryBody,
-  entryFormats,
   ReadLevel,
   readEntryHead,
   readResult,
@@ -22,9 +21,8 @@ class Scenario {
   readonly db: Db;
   timeEntries = 0;
 
-  constructor(format: number = entryFormats.max) {
+  constructor() {
     const { cluster } = this;
-    for (const store of cluster.stores) store.formatMax = format;
     cluster.bootstrap();
     cluster.until(() => cluster.config.stores.length === cluster.stores.length);
     cluster.join([1, 's1', 's2', 's3']);
@@ -242,8 +240,8 @@ test('a lock waiter acquires the lock within a tick of its expiry', async () => 
   expect(ms).toBeLessThan(2_380);
 });
 
-test.each([2, 3])('transactions that read expired keys do not deadlock in format %i', async (format) => {
-  const scenario = new Scenario(format);
+test('transactions that read expired keys do not deadlock', async () => {
+  const scenario = new Scenario();
   const { cluster, db } = scenario;
   cluster.join([2, 's1', 's2', 's3']);
   cluster.settled();
@@ -269,8 +267,7 @@ test.each([2, 3])('transactions that read expired keys do not deadlock in format
   await scenario.timed(Promise.all([a, b].map((key) => db.put(key, 'old', { ttl: 1 }))));
   await scenario.timed(Promise.all([left, right].map(([key = '']) => db.put(key, 'advances the log time'))));
   const [, expiredMs] = await scenario.timed(overlap());
-  expect(cluster.dataGroup(cluster.leader(1), 1)?.format).toBe(format);
-  expect(expiredMs).toBeLessThan(format === 2 ? 500 : 1.5 * absentMs);
+  expect(expiredMs).toBeLessThan(1.5 * absentMs);
 });
 
 function statusOf(reply: BatchReply | undefined): number | undefined {

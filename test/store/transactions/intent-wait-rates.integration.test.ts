@@ -1,13 +1,12 @@
 import { Prng } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
 import { testCluster } from '@flotilla/testkit';
-import { ALL_CAPABILITIES, Capability } from '@flotilla/wire/internal/capabilities';
 import { afterEach, expect, test, vi } from 'vitest';
 import { Dispatcher } from '../../../packages/client/src/core/batching/dispatcher.ts';
 import { Link } from '../../../packages/client/src/core/connection/link.ts';
 import { IntentWaits } from '../../../packages/store/src/transactions/intent-waits.ts';
 
-// Loads on three groups, in virtual time, with waits in the stores and with polling as in 0.7.0.
+// Loads on three groups, in virtual time, with waits in the stores and with polling.
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -22,10 +21,7 @@ interface Load {
 async function compare(load: Load) {
   const after = await measure(load);
   vi.spyOn(IntentWaits.prototype, 'add').mockReturnValue(false);
-  const { onWelcome } = Link.prototype;
-  vi.spyOn(Link.prototype, 'onWelcome').mockImplementation(function (this: Link, welcome, channel) {
-    onWelcome.call(this, { ...welcome, capabilities: ALL_CAPABILITIES & ~Capability.intentWaits }, channel);
-  });
+  vi.spyOn(Dispatcher.prototype, 'resendBlocked').mockReturnValue(false);
   const before = await measure(load);
   const gain = Math.exp((before.logMs - after.logMs) / load.seeds.length);
   return { gain, frames: after.frames / before.frames, polls: after.polls, pollsBefore: before.polls };

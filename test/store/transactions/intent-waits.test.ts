@@ -2,10 +2,8 @@ import { must, utf8Encode } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
 import { DataGroup } from '@flotilla/kv';
 import { BatchStatus, Op, ReadLevel, Status, type TransactionCommand, waitDelays } from '@flotilla/wire';
-import { ALL_CAPABILITIES, Capability } from '@flotilla/wire/internal/capabilities';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Dispatcher } from '../../../packages/client/src/core/batching/dispatcher.ts';
-import { Link } from '../../../packages/client/src/core/connection/link.ts';
 import { tuning } from '../../../packages/client/src/core/options.ts';
 import { Group } from '../../../packages/client/src/core/routing/group.ts';
 import { Step } from '../../../packages/client/src/core/transactions/step.ts';
@@ -66,13 +64,8 @@ class Scene {
     return () => void this.#send({ op: Op.resolve, attempt, commits: false });
   }
 
-  /** Connects a client, which then knows the leaders. A released client knows nothing of waits. */
-  async connect(isReleased = false): Promise<Db> {
-    const { onWelcome } = Link.prototype;
-    const capabilities = ALL_CAPABILITIES & ~(isReleased ? Capability.intentWaits : 0);
-    vi.spyOn(Link.prototype, 'onWelcome').mockImplementation(function (this: Link, welcome, channel) {
-      onWelcome.call(this, { ...welcome, capabilities }, channel);
-    });
+  /** Connects a client, which then knows the leaders. */
+  async connect(): Promise<Db> {
     const db = await this.cluster.connect();
     await db.scan({ prefix: 'a/' }).toArray();
     return db;
@@ -124,43 +117,41 @@ const calls: Record<string, (db: Db, key: string) => Promise<unknown>> = {
   },
 };
 
-describe.each([false, true])('a released client: %s', (isReleased) => {
-  test.each(Object.entries(calls))('%s continues when the intent is resolved', (_, call) =>
-    play(async (scene) => {
-      const db = await scene.connect(isReleased);
-      const release = scene.lock(scene.keys[0]);
-      const done = call(db, scene.keys[0]);
-      await scene.sleep(20);
-      expect(scene.stats.waiting).toBe(1);
-      release();
-      await done;
-      expect(scene.stats).toEqual({ waiting: 0, waits: 1, expired: 0 });
-      expect(scene.backoffs).not.toHaveBeenCalled();
-    }),
-  );
+test.each(Object.entries(calls))('%s continues when the intent is resolved', (_, call) =>
+  play(async (scene) => {
+    const db = await scene.connect();
+    const release = scene.lock(scene.keys[0]);
+    const done = call(db, scene.keys[0]);
+    await scene.sleep(20);
+    expect(scene.stats.waiting).toBe(1);
+    release();
+    await done;
+    expect(scene.stats).toEqual({ waiting: 0, waits: 1, expired: 0 });
+    expect(scene.backoffs).not.toHaveBeenCalled();
+  }),
+);
 
-  test.each(['get', 'increment'] as const)('locked keys delay no other %s of the client', (method) =>
-    play(async (scene) => {
-      const db = await scene.connect(isReleased);
-      const [free, ...locked] = scene.keys;
-      const aloneMs = await scene.timed(db[method](free));
-      const releases = locked.map((key) => scene.lock(key));
-      const blocked: Promise<unknown>[] = [];
-      for (const key of locked) {
-        blocked.push(db[method](key));
-        await scene.sleep(3);
-      }
-      expect(scene.stats.waiting).toBe(isReleased ? 1 : 3);
-      // In a batch of its own, and beside a locked key.
-      expect(await scene.timed(db[method](free))).toBeLessThanOrEqual(2 * aloneMs);
-      blocked.push(db[method](scene.keys[1]));
-      expect(await scene.timed(db[method](free))).toBeLessThanOrEqual(2 * aloneMs);
-      for (const release of releases) release();
-      await Promise.all(blocked);
-      expect(scene.backoffs.mock.calls.length > 0).toBe(isReleased);
-    }),
-  );
-});
+test.each(['get', 'increment'] as const)('locked keys delay no other %s of the client', (method) =>
+  play(async (scene) => {
+    const db = await scene.connect();
+    const [free, ...locked] = scene.keys;
+    const aloneMs = await scene.timed(db[method](free));
+    const releases = locked.map((key) => scene.lock(key));
+    const blocked: Promise<unknown>[] = [];
+    for (const key of locked) {
+      blocked.push(db[method](key));
+      await scene.sleep(3);
+    }
+    expect(scene.stats.waiting).toBe(3);
+    // In a batch of its own, and beside a locked key.
+    expect(await scene.timed(db[method](free))).toBeLessThanOrEqual(2 * aloneMs);
+    blocked.push(db[method](scene.keys[1]));
+    expect(await scene.timed(db[method](free))).toBeLessThanOrEqual(2 * aloneMs);
+    for (const release of releases) release();
+    await Promise.all(blocked);
+    expect(scene.backoffs).not.toHaveBeenCalled();
+  }),
+);
 
 describe.each(['get', 'increment'] as const)('a locked key delays no other %s', (method) => {
   test.each<[string, (group: Group) => void]>([

@@ -133,38 +133,6 @@ test('an increment in a transaction needs the read permission, as a plain one do
     await expect(carol.atomic({ writes: [{ type: 'increment', key: 'c/n' }] })).rejects.toMatchObject(DENIED);
   }));
 
-test('a cluster at format 2 asks for the upgrade, and applies nothing', () => {
-  const cluster = new ClusterFixture({ shardCount: 2 });
-  for (const store of cluster.stores) store.formatMax = 2;
-  cluster.bootstrap().until(() => cluster.config.stores.length === 3);
-  cluster.join([1, 's1', 's2', 's3']);
-  cluster.settled();
-  return cluster.drive(async () => {
-    const db = await cluster.connect();
-    const puts = Array.from({ length: 1_001 }, (_, at): Write => ({ type: 'put', key: `k${at}`, value: '' }));
-    const calls = [
-      () => db.atomic({ writes: [{ type: 'increment', key: 'k' }] }),
-      () => db.atomic({ writes: puts }),
-      () => db.increment('k', 1, { min: 0 }),
-      () => db.increment('k', 1, { initialTtl: 1 }),
-    ];
-    const message = expect.stringContaining('flotilla upgrade finalize');
-    for (const call of calls)
-      await expect(call()).rejects.toMatchObject({
-        code: 'FLOTILLA_UNSUPPORTED',
-        outcome: 'not-applied',
-        message,
-      });
-    expect(await db.count()).toBe(0);
-    await Promise.all(
-      Array.from({ length: 8 }, () =>
-        db.transaction(async (tx) => tx.put('k', `${(await tx.get('k'))?.text() ?? ''}x`)),
-      ),
-    );
-    expect(await texts(db, 'k')).toEqual(['xxxxxxxx']);
-  });
-});
-
 test('a commit returns the result of each increment, in order', () =>
   withGroups(async (db, a, b) => {
     const large = -(2n ** 62n);

@@ -3,7 +3,6 @@ import type { Db } from '@flotilla/client';
 import { WatchStream } from '@flotilla/client/core';
 import { FilterKind } from '@flotilla/wire';
 import { afterEach, expect, test, vi } from 'vitest';
-import { Link } from '../../../packages/client/src/core/connection/link.ts';
 import { History } from '../../../packages/kv/src/watch/history.ts';
 import { PollReader } from '../../../packages/kv/src/watch/poll-reader.ts';
 import { ClientConnection } from '../../../packages/store/src/rpc/client-connection.ts';
@@ -63,19 +62,6 @@ test('changes in all shards at once, and beyond the bytes of a poll, arrive once
     expect(seen.toSorted()).toEqual([...keys, ...keys, ...keys].sort());
     // The second is the heartbeat.
     expect(total(cluster, 'polls')).toBe(2);
-  }));
-
-test('a store without the capability gets polls that end with each reply', () =>
-  withGroup(4, async (db, cluster) => {
-    const { onWelcome } = Link.prototype;
-    vi.spyOn(Link.prototype, 'onWelcome').mockImplementation(function (this: Link, welcome, channel) {
-      onWelcome.call(this, { ...welcome, capabilities: 3 }, channel);
-    });
-    const seen = await follow(cluster, await cluster.connect());
-    const staysOpen = vi.spyOn(PollService.prototype, 'staysOpen');
-    for (const key of ['a', 'b']) await db.put(key, '');
-    await sleep(cluster, 10);
-    expect([seen, staysOpen.mock.calls]).toEqual([['a', 'b'], []]);
   }));
 
 test('a consumer without room gets no further events, and later misses none', () =>

@@ -287,21 +287,3 @@ test.each([{ watchRetentionMs: 7_200_000 }, { watchRetentionBytes: 2 ** 31 }])(
       expect(retention(3)).toMatchObject(change);
     }),
 );
-
-test('before the upgrade is finalized, watches work without previous values and without a policy', () => {
-  const cluster = new ClusterFixture({ shardCount: 4 });
-  for (const store of cluster.stores) store.formatMax = 2;
-  return cluster.serving().drive(async () => {
-    const db = await cluster.connect();
-    await expect(db.watch({ key: 'k', previous: true }).ready).rejects.toThrow(/upgrade finalize/);
-    await expect(db.admin.policy({ watchFeeds: 9 })).rejects.toThrow(/upgrade finalize/);
-    const seen = [
-      keysOf(await started(db.watch({ key: 'k' }))),
-      keysOf(await started(db.watch({ key: 'k' }))),
-    ];
-    await sleep(cluster, 100);
-    await db.put('k', '');
-    await sleep(cluster, 100);
-    expect([seen, total(cluster, 'polls')]).toEqual([[['k'], ['k']], 1]);
-  });
-});

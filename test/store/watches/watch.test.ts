@@ -1,7 +1,15 @@
 import { must, utf8Decode, utf8Encode } from '@flotilla/base';
 import { type StreamEvent, WatchStream } from '@flotilla/client/core';
 import { DataGroup } from '@flotilla/kv';
-import { entryFormats, FilterKind, limits, MoveStep, Op, Status } from '@flotilla/wire';
+import {
+  defaultWatchPolicy,
+  FEED_RENEWAL_MS,
+  FilterKind,
+  limits,
+  MoveStep,
+  Op,
+  Status,
+} from '@flotilla/wire';
 import { describe, expect, test, vi } from 'vitest';
 import { ClusterFixture } from '../../support/store/cluster.ts';
 import { afterStep } from '../../support/store/moves.ts';
@@ -11,9 +19,8 @@ vi.setConfig({ testTimeout: 60_000 });
 
 const ALL = ['s1', 's2', 's3'] as const;
 
-function twoGroups(format: number = entryFormats.max): ClusterFixture {
+function twoGroups(): ClusterFixture {
   const cluster = new ClusterFixture({ count: 3, shardCount: 4 });
-  for (const store of cluster.stores) store.formatMax = format;
   cluster.bootstrap().until(() => cluster.config.stores.length === ALL.length);
   cluster.join([1, ...ALL], [2, ...ALL]);
   cluster.settled();
@@ -225,27 +232,15 @@ test('groups quiesce between polls, however many watches started at different ti
 });
 
 test('a running watch renews its feed, and the cursor of an ended one expires', () => {
-  // Format 2 has the shorter interval, which takes less time to simulate.
-  const cluster = twoGroups(2);
+  const cluster = new ClusterFixture({ count: 1, shardCount: 4 }).serving();
   const [running, ended] = [new Consumer(cluster, '{a}1'), new Consumer(cluster, '{a}2')];
   ended.stream.giveUp('aborted', 'stopped');
-  // Log time advances by an hour, in two steps with a renewal between them.
-  for (const ms of [300_000, 2_000]) {
-    for (const store of cluster.stores) store.wallOffsetMs += 1_900_000;
-    cluster.run(ms);
-  }
+  // Log time advances by the life of a feed, in two steps. The first includes a renewal.
+  cluster.run(FEED_RENEWAL_MS);
+  for (const store of cluster.stores) store.wallOffsetMs += defaultWatchPolicy.retentionMs + 100_000;
+  cluster.run(2_000);
   cluster.until(() => total(cluster, 'feeds') === 1);
   expect(new Consumer(cluster, '{a}2', ended.stream.startCursor).stream.failure?.code).toBe('cursor-expired');
   cluster.put('{a}1', 'v');
   expect(running.events).toHaveLength(1);
-});
-
-test('a watch needs a finalized upgrade', () => {
-  const cluster = new ClusterFixture({ shardCount: 4 });
-  for (const store of cluster.stores) store.formatMax = 1;
-  cluster.serving();
-  expect(new Consumer(cluster, 'a').stream.failure).toMatchObject({
-    code: 'unsupported',
-    message: expect.stringContaining('flotilla upgrade finalize'),
-  });
 });

@@ -10,7 +10,6 @@ import {
 } from '@flotilla/client';
 import type { StoreNode } from '@flotilla/store';
 import { SimCluster } from '@flotilla/testkit/internal';
-import { entryFormats } from '@flotilla/wire';
 import { vi } from 'vitest';
 import { temporaryFile } from '../../../packages/cli/src/recovery/source/temporary-file.ts';
 import { memoryStore } from './memory-backup-store.ts';
@@ -46,9 +45,8 @@ export class ArchiverRig {
   aheadMs = 0;
   #clients = 0;
 
-  constructor({ stores = 3, groups = 2, formatMax = entryFormats.max as number, seed = 1 } = {}) {
+  constructor({ stores = 3, groups = 2, seed = 1 } = {}) {
     this.cluster = new SimCluster(seed, { stores, groups, shards: 4, tuning: {}, pieceBytes: 65_536 });
-    for (const store of this.cluster.stores) store.formatMax = formatMax;
     this.cluster.bootstrap();
     const { core } = this.cluster.addClient('app', 20_000);
     this.db = new Db(core);

@@ -22,7 +22,6 @@ import {
   type StandbyOptions,
 } from '@flotilla/client/internal/standby';
 import { SimCluster } from '@flotilla/testkit/internal';
-import { entryFormats } from '@flotilla/wire';
 import type { ShardLayout } from '@flotilla/wire/internal/shard-map';
 import type { StandbyMarker } from '@flotilla/wire/internal/standby';
 import { vi } from 'vitest';
@@ -39,7 +38,6 @@ export interface SiteOptions {
   readonly groups?: number;
   readonly shards?: number;
   readonly layout?: ShardLayout;
-  readonly formatMax?: number;
   /** The stores of each region. */
   readonly regions?: Readonly<Record<string, readonly string[]>>;
   readonly replicas?: number;
@@ -89,15 +87,7 @@ export class Sites {
     vi.spyOn(Date, 'now').mockImplementation(() => Math.floor(this.#nowMs));
   }
 
-  add({
-    stores = 1,
-    groups = 2,
-    shards = 4,
-    layout = 'hash',
-    formatMax = entryFormats.max,
-    regions,
-    replicas,
-  }: SiteOptions = {}): Site {
+  add({ stores = 1, groups = 2, shards = 4, layout = 'hash', regions, replicas }: SiteOptions = {}): Site {
     const cluster = new SimCluster(this.#seed++ >>> 0, {
       stores,
       groups,
@@ -108,7 +98,6 @@ export class Sites {
       tuning: {},
       pieceBytes: 65_536,
     });
-    for (const store of cluster.stores) store.formatMax = formatMax;
     const { time } = cluster.world;
     time.advance(Math.max(0, this.#nowMs - time.wallMs()));
     cluster.bootstrap();

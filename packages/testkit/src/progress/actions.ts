@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, type Prng, utf8Encode } from '@flotilla/base';
-import { RefusedError, type RestoreSource, UnavailableError, UnsupportedError } from '@flotilla/client';
+import { RefusedError, type RestoreSource, UnavailableError } from '@flotilla/client';
 import { type Answer, type ClientFailure, Cut } from '@flotilla/client/core';
 import {
   allReplicas,
@@ -42,19 +42,13 @@ const hashActions = [
   'restore',
   'compact',
   'verify',
-  'finalize',
 ] as const;
 
 export type ActionName = (typeof hashActions)[number] | 'split' | 'spread' | 'cancelSplit';
 
 export const actionNames: Readonly<Record<ShardLayout, readonly ActionName[]>> = {
   hash: hashActions,
-  range: [
-    ...hashActions.filter((name) => name !== 'double' && name !== 'finalize'),
-    'split',
-    'spread',
-    'cancelSplit',
-  ],
+  range: [...hashActions.filter((name) => name !== 'double'), 'split', 'spread', 'cancelSplit'],
 };
 
 /** Boundaries among the keys of the clients and of the ballast. */
@@ -107,7 +101,6 @@ export const actions: Readonly<Record<ActionName, Action>> = {
     const { result, problems } = await db.admin.verify();
     if (result === 'failed') throw new CheckFailure('verify', JSON.stringify(problems));
   },
-  finalize: ({ db }) => db.admin.finalizeUpgrade(),
 };
 
 /** Records to copy, in key order. Most share a hash tag, so that one shard takes longer than the others. */
@@ -158,8 +151,7 @@ async function backup({ core, db, cluster, random }: ActionContext): Promise<voi
 }
 
 function backupError({ code, message }: ClientFailure): Error {
-  if (code === 'refused') return new RefusedError(message);
-  return code === 'unsupported' ? new UnsupportedError(message) : new UnavailableError(message);
+  return code === 'refused' ? new RefusedError(message) : new UnavailableError(message);
 }
 
 const BACKUP_RANGES: MapDescription = {

@@ -1,5 +1,4 @@
 import { ClosedError, type Db, type Tx } from '@flotilla/client';
-import { clusterFormat, supports } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
 import type { ApiCluster } from './api-cluster.ts';
 import type { Step } from './traffic.ts';
@@ -33,7 +32,6 @@ export function hotKey(cluster: ApiCluster, clients: readonly Db[]): Step {
   let crashes = 0;
   return async (traffic, random) => {
     await cluster.sleep(random.below(400));
-    if (!supports(clusterFormat(cluster.config), 'turns')) return;
     const before = await traffic.call('a get', () => readCount(clients[0] as Db));
     let runs = 0;
     const contend = (db: Db, at: number): Promise<void> =>

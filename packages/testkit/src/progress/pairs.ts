@@ -1,5 +1,5 @@
 import type { Prng } from '@flotilla/base';
-import { RefusedError, UnsupportedError } from '@flotilla/client';
+import { RefusedError } from '@flotilla/client';
 import { clusterFormat } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
 import { type ActionName, actions } from './actions.ts';
@@ -79,7 +79,7 @@ export class Pairs {
       // A split waits for the splits of a spread, which can then make it impossible.
       const sinceMs = name === 'split' ? Math.max(startMs, this.#spreadEndMs) : startMs;
       const tookMs = Math.round(cluster.nowMs - sinceMs);
-      const isRefusal = error instanceof RefusedError || error instanceof UnsupportedError;
+      const isRefusal = error instanceof RefusedError;
       const words = `${name} ${isRefusal ? 'was refused' : 'failed'} after ${tookMs} ms: ${error.message}`;
       if (!isRefusal || tookMs > REFUSAL_MS_MAX) throw new CheckFailure('progress', words);
       cluster.tell(words);

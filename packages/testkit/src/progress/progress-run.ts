@@ -1,5 +1,4 @@
 import type { Prng } from '@flotilla/base';
-import { clusterFormat, entryFormats, supports } from '@flotilla/wire';
 import type { ShardLayout } from '@flotilla/wire/internal/shard-map';
 import { asFailure, type CheckFailure } from '../checkers/failure.ts';
 import { planStorm, stormKinds } from '../user/storm.ts';
@@ -72,7 +71,7 @@ export async function runProgress({
   let failure: CheckFailure | undefined;
   try {
     const plan = given ?? drawPairs(seed, layout, cluster.random('plan'));
-    bootstrap(cluster, plan);
+    cluster.sim.bootstrap();
     await cluster.programs.run(() => program(cluster, plan, pairs, traffic), RUN_MS_MAX);
   } catch (error) {
     failure = asFailure(error);
@@ -99,24 +98,6 @@ function drawPairs(seed: number, layout: ShardLayout, random: Prng): readonly Pa
   return [[nameAt(seed), nameAt(seed / names.length)], ...later];
 }
 
-/**
- * Starts the cluster. If the first pair finalizes an upgrade, the cluster starts at an older format and is restarted
- * with the newest binary.
- */
-function bootstrap(cluster: ApiCluster, [first]: readonly Pair[]): void {
-  const { sim } = cluster;
-  const isUpgrading = first?.includes('finalize') === true;
-  const format = entryFormats.min + cluster.random('format').below(entryFormats.max - entryFormats.min);
-  if (isUpgrading) for (const store of sim.stores) store.formatMax = format;
-  sim.bootstrap();
-  for (const store of isUpgrading ? sim.stores : []) {
-    store.formatMax = entryFormats.max;
-    store.crash();
-    store.start();
-    sim.world.time.advance(1_000);
-  }
-}
-
 async function program(
   cluster: ApiCluster,
   plan: readonly Pair[],
@@ -126,7 +107,7 @@ async function program(
   const setup = cluster.client('setup');
   const remaining = [...plan];
   await setup.db.admin.policy({ moveBytesPerSecond: COPY_BYTES_PER_SECOND });
-  // A restore needs an empty cluster, and the clients need format 2.
+  // A restore needs an empty cluster.
   const isRestoring = plan[0]?.includes('restore') === true;
   if (cluster.sim.options.layout === 'range') {
     const random = cluster.random('ranges');
@@ -134,11 +115,7 @@ async function program(
     for (const key of SPLIT_KEYS) if (!isRestoring && random.chance(0.3)) await setup.db.admin.splitAt(key);
   }
   if (!isRestoring) await setup.db.putMany(ballast());
-  if (isRestoring || !supports(clusterFormat(cluster.config), 'transactions')) {
-    await pairs.run(remaining.shift() as Pair, [setup, cluster.client('other')]);
-    // This finalization must succeed, so its partner starts no move.
-    await pairs.run(['finalize', 'compact'], [setup, setup]);
-  }
+  if (isRestoring) await pairs.run(remaining.shift() as Pair, [setup, cluster.client('other')]);
   await addUsers(setup.db);
   await setup.db.close();
   const root = cluster.client('root', 'root').db;

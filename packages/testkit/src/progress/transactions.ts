@@ -1,5 +1,4 @@
 import type { Db } from '@flotilla/client';
-import { supports } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
 import { type ApiCluster, pick } from './api-cluster.ts';
 import type { Step } from './traffic.ts';
@@ -15,11 +14,7 @@ const TTL_MS_MAX = 30;
 export function overlappingTransactions(cluster: ApiCluster, clients: readonly Db[]): Step {
   return async (traffic, random) => {
     const db = pick(random, clients);
-    // In format 2, transactions that read the same expired records can wait for each other until the stores abort them.
-    const mayExpire = cluster
-      .leaders()
-      .every(([, { format }]) => supports(format, 'expiryIgnoresLaterIntents'));
-    const leases = LEASES.filter(() => mayExpire && random.chance(0.7));
+    const leases = LEASES.filter(() => random.chance(0.7));
     const ttl = 1 + random.below(TTL_MS_MAX);
     await Promise.all(leases.map((key) => traffic.call('a put', () => db.put(key, 'held', { ttl }))));
     await cluster.sleep(random.below(2 * ttl));

@@ -1,4 +1,4 @@
-import { clusterFormat, namedReplicas, supports } from '@flotilla/wire';
+import { namedReplicas } from '@flotilla/wire';
 import { keyRule } from '@flotilla/wire/internal/extent';
 import { missingBounds } from '@flotilla/wire/internal/placed-ranges';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
@@ -13,10 +13,10 @@ export const prefixPlacer: Decision = ({ random, config }) => {
   const map = shardMapOf(config);
   const prefix = map.layout === 'range' ? RANGE_PREFIX : (PREFIXES[random.below(PREFIXES.length)] as string);
   const group = config.groups[random.below(Math.max(1, config.groups.length))];
-  if (group === undefined || !supports(clusterFormat(config), 'prefixPlacement')) return undefined;
-  // A rule without its locks is extended later, as after an upgrade.
+  if (group === undefined) return undefined;
+  // A rule without its locks is extended later, as one of an earlier version is.
   const isPlaced = config.extensions?.prefixPlacements?.some((rule) => rule.prefix === prefix) === true;
-  const coversLocks = map.layout === 'range' && isPlaced && supports(clusterFormat(config), 'placedLocks');
+  const coversLocks = map.layout === 'range' && isPlaced;
   const [bound] = missingBounds(config, { prefix, coversLocks });
   if (bound !== undefined) {
     const params = { shard: bound.shard, depth: map.depthOf(bound.shard), rule: keyRule(bound.key) };

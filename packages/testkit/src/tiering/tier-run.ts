@@ -6,7 +6,6 @@ import {
   type AdminResults,
   type ClusterConfig,
   objectDeadline,
-  supports,
   type TierStatus,
 } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
@@ -36,7 +35,7 @@ export class TierRun {
     this.#client = cluster.addClient('tiers');
   }
 
-  /** Makes all values eligible. The cluster must have the newest format. */
+  /** Makes all values eligible. */
   enable(): void {
     this.#begin();
     this.#request('tierInit', { plan, destination: DESTINATION });
@@ -52,15 +51,12 @@ export class TierRun {
   }
 
   /** Recalls everything, waits for the collection, offloads everything again and lets the groups become idle. No call or move may be open. */
-  finish(upgradeFrom = 1): void {
+  finish(): void {
     const { time } = this.#cluster.world;
     const awaitedUntilMs = time.monoMs() + AWAITED_MS;
     this.enable();
     this.#recallAll();
     this.#expectNoFalseAlarm();
-    // Objects from before the first claim have no proof of their origin, so the operator must take them over.
-    if (supports(upgradeFrom, 'tiering') && !supports(upgradeFrom, 'tierClaims'))
-      this.#request('tierTakeOver', { plan });
     this.#collect();
     // A pass skips the values that the last commands asked for.
     time.advance(Math.max(0, awaitedUntilMs - time.monoMs()));

@@ -1,5 +1,5 @@
 import type { Prng } from '@flotilla/base';
-import { type ClusterConfig, clusterFormat, entryFormats } from '@flotilla/wire';
+import type { ClusterConfig } from '@flotilla/wire';
 import { pick } from '../pick.ts';
 import type { Decision } from './operator.ts';
 
@@ -169,12 +169,6 @@ const undrainSome: Decision = ({ random, config }) => {
   const store = pick(random, draining).storeId;
   return { method: 'undrain', params: { store }, words: `undrain of ${store}` };
 };
-
-/** Tries to finalize the upgrade until the controller has set the format. */
-export const finalizer: Decision = ({ config }) =>
-  clusterFormat(config) < entryFormats.max
-    ? { method: 'finalizeUpgrade', params: {}, words: 'upgrade finalize' }
-    : undefined;
 
 /** Moves replicas between stores, by replacement or drain. */
 export const replacer: Decision = oneOf(

@@ -1,5 +1,5 @@
 import type { Prng } from '@flotilla/base';
-import { type ClusterConfig, clusterFormat, supports } from '@flotilla/wire';
+import type { ClusterConfig } from '@flotilla/wire';
 import { openMoves } from './admin-requests.ts';
 import type { Decision } from './operator.ts';
 
@@ -50,10 +50,6 @@ export class Doubler {
   }
 
   #isDue(config: ClusterConfig): boolean {
-    return (
-      this.#now() >= this.#dueAtMs &&
-      supports(clusterFormat(config), 'doubling') &&
-      (config.depth ?? 0) < DOUBLINGS_MAX
-    );
+    return this.#now() >= this.#dueAtMs && (config.depth ?? 0) < DOUBLINGS_MAX;
   }
 }

@@ -14,7 +14,6 @@ const states: Readonly<Record<ShardState, ShardFacts['state']>> = {
 /** The state machine of a data group as the checks see it. */
 export function stateOf(machine: DataGroup): AppliedState {
   return {
-    format: () => machine.format,
     facts: (number) => factsOf(machine, number),
     keys: (number) => machine.shard(number),
     journal: (number) =>

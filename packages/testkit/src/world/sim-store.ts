@@ -4,7 +4,7 @@ import type { LogStore, StateView } from '@flotilla/ports';
 import { MemoryLogStore, type MemoryWorld } from '@flotilla/storage';
 import type { IntegrityTuning, MoveTuning, StoreNode, TierTuning } from '@flotilla/store';
 import { type MemoryNetwork, MsgpackControlCodec, RunLengthCompressor } from '@flotilla/transport';
-import { entryFormats, type Lineage } from '@flotilla/wire';
+import type { Lineage } from '@flotilla/wire';
 import type { ShardLayout } from '@flotilla/wire/internal/shard-map';
 import { CheckFailure } from '../checkers/failure.ts';
 import type { DiskSabotage } from '../sabotage.ts';
@@ -97,8 +97,6 @@ export class SimStore {
   freeBytes: number = DEFAULT_FREE_BYTES;
   /** If true, the process is restarted after it exits on its own. */
   isSupervised = false;
-  /** The newest format that the installed binary supports; read at each start. */
-  formatMax: number = entryFormats.max;
   crashes = 0;
   powerCuts = 0;
   readonly #world: SimWorld;
@@ -285,7 +283,6 @@ export class SimStore {
           rebuildCooldownMs: 1_000,
         },
         rangeCache: { ...RANGE_CACHE, verifies: this.#options.verifiesCache ?? true },
-        formatMax: this.formatMax,
         onFatal: (reason, code) => this.#exit(gate, reason, code),
         onApplied: (replica, entry) => {
           const { group, generation } = replica;

@@ -1,13 +1,11 @@
 import type { Prng } from '@flotilla/base';
 import { type Db, type Job, JobError, type QueueWorker } from '@flotilla/client';
-import { beforeAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { planStorm, stormKinds } from '../../../../packages/testkit/src/user/storm.ts';
 import { seedsOf } from '../../../support/seeds.ts';
 import { codeOf, keysOf, PREFIX, Scene, sleepIn } from './fixture.ts';
-import { type ClientStarter, loadReleasedClient } from './released-client.ts';
 import { playSchedules } from './seeded-schedules.ts';
 
-const RELEASE = '0.7.0';
 const FAULTS_MS = 4_000;
 const JOBS = 16;
 const ATTEMPTS = 3;
@@ -41,13 +39,7 @@ interface Start {
   wasFrozen: boolean;
 }
 
-let startReleased: ClientStarter;
-
-beforeAll(async () => {
-  startReleased = await loadReleasedClient(RELEASE);
-});
-
-/** The faults may fail any call, of a client of either version. */
+/** The faults may fail any call. */
 function tolerate(error: unknown): void {
   if (!codeOf(error).startsWith('FLOTILLA_')) throw error;
 }
@@ -56,7 +48,6 @@ class Run {
   readonly #scene: Scene;
   readonly #random: Prng;
   readonly #db: Db;
-  readonly #isMixed: boolean;
   readonly #starts = new Map<string, Start[]>();
   readonly #tasks = new Map<string, Task>();
   readonly #acknowledged: string[] = [];
@@ -66,8 +57,7 @@ class Run {
   #started = 0;
   #hadSharedWorker = false;
 
-  constructor(scene: Scene, isMixed: boolean) {
-    this.#isMixed = isMixed;
+  constructor(scene: Scene) {
     this.#scene = scene;
     this.#random = scene.random('queue');
     this.#db = scene.client('app').db;
@@ -94,12 +84,9 @@ class Run {
   #startWorker(slot: number): void {
     const name = `w${++this.#started}`;
     const random = this.#random;
-    const isReleased = this.#isMixed && (slot === 0 || (slot === 1 && random.chance(0.5)));
     // A short timeout turns lost replies into unknown outcomes.
     const timeoutMs = random.chance(0.5) ? 400 : 5_000;
-    const db = isReleased
-      ? startReleased(this.#scene, name, timeoutMs)
-      : this.#scene.clientWith(name, timeoutMs);
+    const db = this.#scene.clientWith(name, timeoutMs);
     this.#scene.process(name).clock.stepWall((random.below(3) - 1) * 3_600_000);
     const handler = async (job: Job<Task>): Promise<void> => {
       const start = { attempt: job.attempt, by: own, hasReturned: false, wasFrozen: false };
@@ -120,7 +107,7 @@ class Run {
       await (random.chance(0.5) ? completion : completion.catch(() => {}));
     };
     const concurrency = 1 + random.below(3);
-    const timeout = !isReleased && random.chance(0.3) ? { timeout: 1_000 } : {};
+    const timeout = random.chance(0.3) ? { timeout: 1_000 } : {};
     const worker = db
       .queue<Task>('mail')
       .work(handler, { concurrency, ttl: 2_000, ...timeout, onError() {} });
@@ -129,7 +116,7 @@ class Run {
       name,
       db,
       worker,
-      isShared: !isReleased && concurrency > 1,
+      isShared: concurrency > 1,
       isClosed: false,
     };
     this.#hadSharedWorker ||= own.isShared;
@@ -138,7 +125,6 @@ class Run {
 
   async #produce(): Promise<void> {
     const random = this.#random;
-    const released = this.#isMixed ? startReleased(this.#scene, 'released app', 10_000) : this.#db;
     const add = async (id: string): Promise<void> => {
       await this.#scene.sleep(random.below(FAULTS_MS));
       const task: Task = {
@@ -148,7 +134,7 @@ class Run {
         returns: random.chance(0.3),
       };
       this.#tasks.set(id, task);
-      const db = random.chance(0.5) ? released : this.#db;
+      const db = this.#db;
       const options = { id, attempts: ATTEMPTS, backoff: 50, delay: random.chance(0.2) ? 500 : 0 };
       await db.transaction(async (tx) => {
         tx.put(`order/${id}`, '');
@@ -278,6 +264,6 @@ test.each([...seedsOf('queue-seeds'), STALL_SEED])(
   (seed) => {
     const isRange = seed % 2 === 0;
     const scene = new Scene(seed, isRange ? 1 : 2, 2, { layout: isRange ? 'range' : 'hash' });
-    return scene.play(() => new Run(scene, seed % 3 === 0).play(isRange));
+    return scene.play(() => new Run(scene).play(isRange));
   },
 );

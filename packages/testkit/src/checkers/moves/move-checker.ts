@@ -16,7 +16,6 @@ import {
   readTimeBody,
   type ShardDigests,
   type SplitEntry,
-  supports,
   TierStep,
 } from '@flotilla/wire';
 import { type Extent, hashedExtent } from '@flotilla/wire/internal/extent';
@@ -33,8 +32,6 @@ import { checkStep } from './step-rules.ts';
 
 /** The state machine of a replica right after it applied an entry. */
 export interface AppliedState {
-  /** The format of the group. */
-  format?(): number;
   /** Undefined unless the group serves the shard. */
   journal?(shard: number): Pick<JournalState, 'isOpen' | 'floor'> | undefined;
   facts(shard: number): ShardFacts;
@@ -94,8 +91,6 @@ export class MoveChecker {
   readonly extents: ExtentModel = new ExtentModel();
   /** The newest config, which orders the splits. */
   config: ClusterConfig | undefined;
-  /** Whether a split has closed a journal, as it does before format 5. */
-  hasSplitClosedJournal = false;
   /** Called for each step that changed the shard's state. */
   onStep: (step: MoveEntry, before: ShardFacts, after: ShardFacts) => void = () => {};
   /** Called for each client batch whose commands were all executed. */
@@ -272,15 +267,9 @@ export class MoveChecker {
   #split(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
     const step = readSplitEntry(new Reader(entry, head.bodyAt));
     const { id, shard } = step;
-    let before = group.shards.get(shard) ?? INITIAL_FACTS;
-    // Before format 5, the first step closes the journal.
-    if (state.journal?.(shard)?.isOpen === false && this.#journaled.delete(shard)) {
-      if (supports(state.format?.() ?? 1, 'journalsThroughSplits'))
-        this.#fail('split', shard, `entry ${group.index} of group ${group.name} closed the journal`);
-      this.hasSplitClosedJournal = true;
-      before = { ...before, revision: before.revision + 1 };
-      group.shards.set(shard, before);
-    }
+    const before = group.shards.get(shard) ?? INITIAL_FACTS;
+    if (state.journal?.(shard)?.isOpen === false && this.#journaled.has(shard))
+      this.#fail('split', shard, `entry ${group.index} of group ${group.name} closed the journal`);
     const after = state.facts(shard);
     if (differences(before, after).length === 0) return;
     const words = `entry ${group.index} of split ${id} in group ${group.name}`;

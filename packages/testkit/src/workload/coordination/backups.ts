@@ -56,7 +56,7 @@ export class Backups implements Activity {
   *finish(caller: Caller): Task {
     for (;;) {
       const failure = yield* this.#backUp(caller, TIMEOUTS_MS[2]);
-      if (failure === undefined || failure.code === 'unsupported') return;
+      if (failure === undefined) return;
     }
   }
 
@@ -90,7 +90,7 @@ export class Backups implements Activity {
       counts.backupIntents += copy.items.filter(({ type }) => type === 'intent').length;
     } else {
       if (!REFUSALS.includes(failure.details.reason)) caller.outcomeOf(failure);
-      if (failure.code !== 'unsupported') counts.failedBackups++;
+      counts.failedBackups++;
     }
     const id = failure === undefined ? caller.uniqueId() : undefined;
     yield* resultOf<unknown>((done) => cut.close(id, done));

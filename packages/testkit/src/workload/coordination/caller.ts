@@ -35,12 +35,8 @@ export interface CallerContext {
   readonly recorder: Recorder;
   readonly events: EventLog;
   readonly counts: CoordinationCounts;
-  /** Whether the run starts at format 1, which has no transactions or watches. */
-  readonly upgrades: boolean;
   /** The current bound on the skew between stores' clocks; undefined if the run has clock faults. */
   readonly clockSpreadMs: (() => number) | undefined;
-  /** Whether the run starts before format 3, so that a transaction cannot yet increment or append. */
-  readonly lacksUpdates: boolean;
   /** Whether many values are large enough to be offloaded. */
   readonly hasLargeValues: boolean;
 }
@@ -107,10 +103,8 @@ export class Caller {
   }
 
   /** Returns whether a failed call may have been applied. Fails the run if no fault explains the failure. */
-  outcomeOf(failure: ClientFailure, hasUpdates = false): 'not-applied' | 'unknown' {
-    const mayBeEarly = hasUpdates ? this.context.lacksUpdates : this.context.upgrades;
-    if (failure.code === 'unsupported' && mayBeEarly) this.context.counts.unsupported++;
-    else failureOutcome(failure);
+  outcomeOf(failure: ClientFailure): 'not-applied' | 'unknown' {
+    failureOutcome(failure);
     return failure.outcome;
   }
 

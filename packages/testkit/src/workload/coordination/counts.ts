@@ -8,8 +8,6 @@ export interface CoordinationCounts {
   conflicts: number;
   /** Commits that ended with an unknown outcome. */
   unknownCommits: number;
-  /** Calls refused because the cluster was still at format 1. */
-  unsupported: number;
   /** Locks granted to a waiter whose place the order check could rely on. */
   lockHandovers: number;
   watchEvents: number;
@@ -30,13 +28,6 @@ export interface CoordinationCounts {
   clientPauses: number;
 }
 
-type AddedCount =
-  'lockHandovers' | 'expiredWatches' | 'points' | 'readSnapshots' | 'lostSnapshots' | 'unopenedSnapshots';
-
-/** The counts in a result. One that was written for 0.2.0 lacks those added since. */
-export type ReportedCounts = Omit<CoordinationCounts, AddedCount> &
-  Partial<Pick<CoordinationCounts, AddedCount>>;
-
 export function emptyCounts(): CoordinationCounts {
   return {
     calls: 0,
@@ -44,7 +35,6 @@ export function emptyCounts(): CoordinationCounts {
     distributed: 0,
     conflicts: 0,
     unknownCommits: 0,
-    unsupported: 0,
     lockHandovers: 0,
     watchEvents: 0,
     resumedWatches: 0,

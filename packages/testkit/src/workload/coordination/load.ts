@@ -50,9 +50,7 @@ export interface CoordinationLoadOptions {
   readonly cluster: SimCluster;
   readonly recorder: Recorder;
   readonly random: Prng;
-  readonly upgrades: boolean;
   readonly clockSpreadMs: CallerContext['clockSpreadMs'];
-  readonly lacksUpdates: boolean;
   readonly hasLargeValues: boolean;
   /** The shard count after the last doubling that the run may have; undefined with key ranges. */
   readonly shardCountMax: number | undefined;
@@ -71,14 +69,12 @@ export class CoordinationLoad {
   readonly #snapshots: readonly Activity[];
 
   constructor(options: CoordinationLoadOptions) {
-    const { workload, cluster, recorder, upgrades, lacksUpdates, hasLargeValues, clockSpreadMs } = options;
+    const { workload, cluster, recorder, hasLargeValues, clockSpreadMs } = options;
     this.#options = options;
     this.#context = {
       recorder,
       events: cluster.world.events,
       counts: this.counts,
-      upgrades,
-      lacksUpdates,
       hasLargeValues,
       clockSpreadMs,
     };

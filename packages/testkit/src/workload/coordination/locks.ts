@@ -114,7 +114,7 @@ class Lock {
     return { token, untilMs };
   }
 
-  /** Ignores the queue, as clients before 0.3.0 do. */
+  /** Ignores the queue, as a plain write to the key of the lock does. */
   *#takeIfFree(caller: Caller, ttlMs: number): Task<Held | undefined> {
     const calledAtMs = caller.context.recorder.nowMs;
     const outcome = yield* caller.write(

@@ -8,7 +8,6 @@ import {
   journalReads,
   journalsContinue,
 } from '@flotilla/client/core';
-import { type ClusterConfig, clusterFormat, supports } from '@flotilla/wire';
 import { ShardMap } from '@flotilla/wire/internal/shard-map';
 import { checkInstant, restoredValues } from '../../checkers/backup-cut.ts';
 import { CheckFailure } from '../../checkers/failure.ts';
@@ -39,7 +38,6 @@ interface Archive {
 
 /** An archiver without files. Each of its points must be one instant of the cluster. It needs a single caller. */
 export class Points implements Activity {
-  readonly #world: SimWorld;
   readonly #history: RecordChange[] = [];
   readonly #skipsBackup: (random: Prng) => boolean;
   #archive: Archive | undefined;
@@ -48,7 +46,6 @@ export class Points implements Activity {
   #wasStopped = false;
 
   constructor(world: SimWorld, skipsBackup: (random: Prng) => boolean) {
-    this.#world = world;
     this.#skipsBackup = skipsBackup;
     world.recordListeners.push((change) => this.#history.push(change));
   }
@@ -66,7 +63,7 @@ export class Points implements Activity {
   *finish(caller: Caller): Task {
     for (;;) {
       const failure = yield* this.#attempt(caller, true);
-      if (failure === undefined || failure.code === 'unsupported') return;
+      if (failure === undefined) return;
       yield* caller.sleep(50);
     }
   }
@@ -77,10 +74,7 @@ export class Points implements Activity {
     if (failure === undefined) return undefined;
     // The step of a crashed archiver can arrive late, and have the higher number.
     if (failure.details.reason === 'archiver-replaced') this.#run = undefined;
-    const isEarly =
-      failure.code === 'unsupported' &&
-      !supports(clusterFormat(caller.core.routes.config as ClusterConfig), 'journals');
-    if (!isEarly && !POINT_REFUSALS.includes(failure.details.reason)) caller.outcomeOf(failure);
+    if (!POINT_REFUSALS.includes(failure.details.reason)) caller.outcomeOf(failure);
     return failure;
   }
 
@@ -102,12 +96,7 @@ export class Points implements Activity {
       const opened = yield* run.journals.open();
       if (opened.failure !== undefined) return opened.failure;
       if (!journalsContinue(this.#archive.positions, opened.value.shards)) {
-        const hasDoubled = this.#archive.positions.length < opened.value.shards.length;
-        if (!this.#wasStopped && !(hasDoubled && this.#world.moves.hasSplitClosedJournal))
-          throw new CheckFailure(
-            'backup',
-            'a journal was lost without a stop, or a doubling before format 5',
-          );
+        if (!this.#wasStopped) throw new CheckFailure('backup', 'a journal was lost without a stop');
         this.#archive = undefined;
         return yield* this.#follow(caller, isFinal);
       }

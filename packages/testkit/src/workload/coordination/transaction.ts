@@ -11,7 +11,7 @@ import {
   type ScannedPage,
   TransactionCommit,
 } from '@flotilla/client/core';
-import { CheckKind, hasUpdates, ReadLevel, shardOf, type TransactionWrite } from '@flotilla/wire';
+import { CheckKind, ReadLevel, shardOf, type TransactionWrite } from '@flotilla/wire';
 import { type Caller, type Found, formatFound } from './caller.ts';
 
 /** One run of a transaction's body, on the client core. A body reads each key once, and before it writes it. */
@@ -161,7 +161,7 @@ export class SimTransaction {
     const { failure, conflict, failedUpdate } = yield* resultOf<TransactionCommit>((done) =>
       new TransactionCommit(core, request, deadlineMs, done).start(),
     );
-    if (failure !== undefined) this.outcome = caller.outcomeOf(failure, hasUpdates(request.writes));
+    if (failure !== undefined) this.outcome = caller.outcomeOf(failure);
     else this.outcome = (conflict ?? failedUpdate) === undefined ? 'committed' : 'not-applied';
     const { owner, shardCount } = core.routes;
     const groupOf = ({ key, shard }: { key: Uint8Array; shard?: number }): number | undefined =>

@@ -128,9 +128,6 @@ class Subscription {
     if (failure?.code === 'cursor-expired' && this.#mayExpire(order)) {
       context.counts.expiredWatches++;
       this.#saved = undefined;
-    } else if (failure?.code === 'unsupported' && withPrevious) {
-      // The run may start before format 3. The final check needs this watch to work.
-      context.counts.unsupported++;
     } else if (failure !== undefined && failure.code !== 'aborted') {
       if (startCursor !== undefined || failure.code === 'cursor-expired')
         throw new CheckFailure('watch', `${name} ended with ${failure.code}: ${failure.message}`);
