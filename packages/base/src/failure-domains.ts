@@ -1,4 +1,3 @@
-import { groupBy } from './group-by.ts';
 import type { StoreId } from './ids.ts';
 
 /** A failure domain is a node (one machine), a zone or a region. Stores in the same domain can fail together. */
@@ -138,7 +137,7 @@ export function chooseStore<T extends PlacementCandidate>(
 
 /** The number of voters for a new group: the most common one among the existing groups, or three. A tie goes to the larger. */
 export function usualVoterCount(groups: readonly { readonly replicas: readonly unknown[] }[]): number {
-  const bySize = [...groupBy(groups, ({ replicas }) => replicas.length)];
+  const bySize = [...Map.groupBy(groups, ({ replicas }) => replicas.length)];
   bySize.sort(([size, some], [otherSize, others]) => others.length - some.length || otherSize - size);
   return bySize[0]?.[0] ?? 3;
 }

@@ -44,7 +44,6 @@ export {
   formatRoundedDuration,
   plural,
 } from './format.ts';
-export { groupBy } from './group-by.ts';
 export { DURATION_BOUNDS_MS, Histogram } from './histogram.ts';
 export type { GroupName, StoreId } from './ids.ts';
 export {

@@ -1,5 +1,4 @@
 import { chooseStore, type PlacementCandidate, type StoreLocation, withLeast } from './failure-domains.ts';
-import { groupBy } from './group-by.ts';
 
 /**
  * Where a group's voters and its leader belong. `survive` and `regions` are requirements, and `leaderRegion` is a
@@ -168,7 +167,7 @@ function survivalViolation(
   }
   let excess = 0;
   const reasons: string[] = [];
-  for (const [domain, inside] of groupBy(voters, (voter) => voter[survive] ?? '')) {
+  for (const [domain, inside] of Map.groupBy(voters, (voter) => voter[survive] ?? '')) {
     const most = domain === '' ? 0 : minorityOf(voters.length);
     if (inside.length <= most) continue;
     excess += inside.length - most;

@@ -1,4 +1,3 @@
-import { groupBy } from '@flotilla/base';
 import { preferredLeaders } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { planLayout } from '../../../packages/client/src/admin/scale/layout.ts';
@@ -48,7 +47,7 @@ test('empty stores do not make each preferred leader a search of all groups', ()
     Map.prototype.get = get;
   }
   expect(lookups / leaders.length).toBeLessThan(100);
-  expect([...groupBy(leaders, ([, store]) => store).values()].map(({ length }) => length)).toEqual(
+  expect([...Map.groupBy(leaders, ([, store]) => store).values()].map(({ length }) => length)).toEqual(
     Array(54).fill(10),
   );
 });

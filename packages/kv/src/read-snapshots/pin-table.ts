@@ -1,4 +1,4 @@
-import { assert, binaryText, EMPTY_BYTES, groupBy, must, prefixEnd } from '@flotilla/base';
+import { assert, binaryText, EMPTY_BYTES, must, prefixEnd } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
 import { foldWrites, RestorePhase, type TransactionWrite } from '@flotilla/wire';
 import { spansOverlap } from '@flotilla/wire/internal/extent';
@@ -166,7 +166,7 @@ export class PinTable {
     const writes = this.#intentIds(shard)
       .filter((id) => committed.has(this.#hashOf(id)))
       .flatMap((id) => prepareIn(this.#intent(shard, id)).part.writes);
-    return groupBy(writes, ({ key }) => binaryText(key));
+    return Map.groupBy(writes, ({ key }) => binaryText(key));
   }
 
   #intent(shard: Shard, id: Uint8Array): Uint8Array {

@@ -1,4 +1,4 @@
-import { binaryText, groupBy } from '@flotilla/base';
+import { binaryText } from '@flotilla/base';
 import {
   foldWrites,
   hasUpdates,
@@ -28,7 +28,7 @@ export function evaluateUpdates(
 ): Part | Outcome {
   if (!hasUpdates(part.writes)) return part;
   const writes: TransactionWrite[] = [];
-  for (const ofKey of groupBy(part.writes, ({ key }) => binaryText(key)).values()) {
+  for (const ofKey of Map.groupBy(part.writes, ({ key }) => binaryText(key)).values()) {
     const { key } = ofKey[0] as TransactionWrite;
     records.find(shard, key, now);
     // The value is cold only if the key has no update, so the placeholder is overwritten.

@@ -1,4 +1,4 @@
-import { formatList, groupBy, type StoreId } from '@flotilla/base';
+import { formatList, type StoreId } from '@flotilla/base';
 import {
   type ClusterConfig,
   type EvidenceFindings,
@@ -96,7 +96,7 @@ export class Findings {
       const title = `store ${reporter} has a proof that store ${storeId} misbehaved`;
       return { severity: 'critical', what: title, evidence: what, next, command };
     });
-    const suspects = groupBy(this.suspicions, ({ storeId }) => storeId);
+    const suspects = Map.groupBy(this.suspicions, ({ storeId }) => storeId);
     const suspicions = [...suspects].map(
       ([storeId, found]): StatusProblem => ({
         severity: 'warning',

@@ -1,4 +1,4 @@
-import { formatDuration, groupBy, plural } from '@flotilla/base';
+import { formatDuration, plural } from '@flotilla/base';
 
 /** With the limit on a name, the list fits the 1,024 bytes of a refusal. */
 const HOLDERS_SHOWN = 3;
@@ -14,7 +14,7 @@ export interface HeldPin {
 
 /** Lists the clients that hold most of these pins, which are in the order of their opening. */
 export function describeHolders(pins: readonly HeldPin[], nowMs: number): string {
-  const holders = [...groupBy(pins, ({ holder }) => holder)]
+  const holders = [...Map.groupBy(pins, ({ holder }) => holder)]
     .map(([holder, held]) => ({
       holder,
       count: new Set(held.map(({ id }) => id)).size,

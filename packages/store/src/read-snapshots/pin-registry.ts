@@ -1,4 +1,4 @@
-import { DISK_RESERVE_BYTES, groupBy, must } from '@flotilla/base';
+import { DISK_RESERVE_BYTES, must } from '@flotilla/base';
 import type { DataGroup, Pin } from '@flotilla/kv';
 import type { StatusProblem } from '@flotilla/wire';
 import { type PinLoss, pinLimits, pinLosses, writePinLost } from '@flotilla/wire/internal/read-snapshots';
@@ -92,8 +92,8 @@ export class PinRegistry {
   conditions(): readonly StatusProblem[] {
     const { now, options } = this.#context;
     const pins = [...this.#open.values()];
-    const byGroup = groupBy(pins, ({ gid }) => gid);
-    const byUser = groupBy(pins, ({ gid, userId }) => `${gid} ${userId}`);
+    const byGroup = Map.groupBy(pins, ({ gid }) => gid);
+    const byUser = Map.groupBy(pins, ({ gid, userId }) => `${gid} ${userId}`);
     const full = pins.filter(
       ({ gid, userId }) =>
         must(byGroup.get(gid), 'its group').length >= pinLimits.perGroup ||
@@ -165,7 +165,7 @@ export class PinRegistry {
   /** Keeps the images within their limit, at the expense of the user who has most. */
   applied(): void {
     while (this.#open.size > 0 && bytesOf(this.#open.values()) > this.#bytesMax) {
-      const byUser = [...groupBy(this.#open.values(), ({ userId }) => userId).values()];
+      const byUser = [...Map.groupBy(this.#open.values(), ({ userId }) => userId).values()];
       const [pins] = byUser.sort((left, right) => bytesOf(right) - bytesOf(left));
       const largest = pins?.sort((left, right) => right.pin.bytes - left.pin.bytes)[0];
       this.#lose(keyOfPin(must(largest, 'an open pin')), 'memory');

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, equalBytes, groupBy, startsWithBytes, type Task, Writer } from '@flotilla/base';
+import { EMPTY_BYTES, equalBytes, startsWithBytes, type Task, Writer } from '@flotilla/base';
 import { type Candidate, compressColdValue, compressionWork, type Reference, ShardState } from '@flotilla/kv';
 import type { Random } from '@flotilla/ports';
 import {
@@ -218,7 +218,7 @@ export class Pass {
     const name = reader.nameOf(object);
     yield* succeeded<void>(`write ${name}`, (done) => destination.put(name, bytes, done));
     yield* this.#verify(name, bytes);
-    for (const [shard, inShard] of groupBy(placed, ({ shard }) => shard)) {
+    for (const [shard, inShard] of Map.groupBy(placed, ({ shard }) => shard)) {
       for (const values of inEntries(inShard, ({ length }) => length, this.#entryBytes))
         yield* this.#refer(shard, object, values);
     }

@@ -1,4 +1,4 @@
-import { groupBy, type Task } from '@flotilla/base';
+import type { Task } from '@flotilla/base';
 import type { WantedValue } from '@flotilla/kv';
 import { type RecallEntry, TierStep } from '@flotilla/wire';
 import type { DataReplica } from '../node/data-replicas.ts';
@@ -71,7 +71,7 @@ export class Recalls {
         recalls.push({ ...wanted, load: loads?.[0] as Load });
     }
     cache.send();
-    for (const [shard, inShard] of groupBy(recalls, ({ shard }) => shard))
+    for (const [shard, inShard] of Map.groupBy(recalls, ({ shard }) => shard))
       this.#recall(replica, shard, inShard);
     return [...lost]
       .sort(([left], [right]) => left - right)

@@ -1,4 +1,4 @@
-import { Fifo, groupBy, resultOf, type Task } from '@flotilla/base';
+import { Fifo, resultOf, type Task } from '@flotilla/base';
 import { type ColdValue, compressionWork, decodeColdValue, storedLength } from '@flotilla/kv';
 import type { ObjectResult } from '@flotilla/ports';
 import { objectPrefix } from '@flotilla/wire';
@@ -62,7 +62,7 @@ export class ValueReader {
 
   /** Fetches values, and combines neighbouring ranges. No fetch ends synchronously. */
   read(fetches: readonly Fetch[]): void {
-    for (const sameObject of groupBy(fetches, ({ value }) => value.object).values()) {
+    for (const sameObject of Map.groupBy(fetches, ({ value }) => value.object).values()) {
       let range: Range | undefined;
       for (const fetch of sameObject.sort((left, right) => left.value.offset - right.value.offset)) {
         const { offset } = fetch.value;

@@ -1,4 +1,4 @@
-import { binaryText, groupBy } from '@flotilla/base';
+import { binaryText } from '@flotilla/base';
 import { CONTENDED_KEYS_MAX, type ContendedKey, readContention } from '@flotilla/wire';
 import { success } from '../admin/replies.ts';
 import { controlReport } from '../admin/survey.ts';
@@ -25,7 +25,7 @@ export function serveContention({ admin, surveys, codec }: FeatureContext, log: 
 
 /** Adds up the entries of each key, and returns the keys with the most waits. */
 function mostContended(entries: readonly ContendedKey[]): ContendedKey[] {
-  return [...groupBy(entries, ({ key }) => binaryText(key)).values()]
+  return [...Map.groupBy(entries, ({ key }) => binaryText(key)).values()]
     .map((ofKey) =>
       ofKey.reduce((sum, { key, waits, longestWaitMs }) => ({
         key,

@@ -1,4 +1,4 @@
-import { binaryText, groupBy, Reader } from '@flotilla/base';
+import { binaryText, Reader } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
 import { ShardState } from '@flotilla/kv';
 import {
@@ -220,7 +220,7 @@ export class KeyQueueService {
    * state is updated first.
    */
   #remove(tickets: readonly Ticket[], why: KeyQueueAnswer = KeyQueueAnswer.dropped): void {
-    const byLine = groupBy(tickets, ({ line }) => line);
+    const byLine = Map.groupBy(tickets, ({ line }) => line);
     for (const [line, leaving] of byLine) {
       line.queue.remove(leaving);
       if (line.queue.isEmpty) this.#lines.delete(line.name);

@@ -1,4 +1,4 @@
-import { DecodeError, groupBy, Reader } from '@flotilla/base';
+import { DecodeError, Reader } from '@flotilla/base';
 import { recoveryEntry } from '@flotilla/kv';
 import { Lane } from '@flotilla/ports';
 import {
@@ -80,7 +80,7 @@ export class ShardCalls {
     this.#queue = [];
     if (this.#context.isStopped()) return;
     const { groups } = this.#context.config();
-    for (const [gid, calls] of groupBy(queue, ({ command }) => this.#ownerOf(command.shard))) {
+    for (const [gid, calls] of Map.groupBy(queue, ({ command }) => this.#ownerOf(command.shard))) {
       const group = groups.find((record) => record.gid === gid);
       for (let at = 0; at < calls.length; at += BATCH_COMMANDS_MAX)
         this.#send(group, calls.slice(at, at + BATCH_COMMANDS_MAX));

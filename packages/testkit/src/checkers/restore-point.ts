@@ -1,4 +1,4 @@
-import { binaryText, groupBy, utf8Decode } from '@flotilla/base';
+import { binaryText, utf8Decode } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import {
   type BackupRecord,
@@ -31,7 +31,7 @@ export class ArchivedState {
     hasher: Hasher,
   ): void {
     for (const [shard, journal] of journals.entries()) this.#replay(shard, journal);
-    const byShard = groupBy([...this.records.values()], ({ key }) => map.locate(key, hasher).shard);
+    const byShard = Map.groupBy([...this.records.values()], ({ key }) => map.locate(key, hasher).shard);
     for (const { shard, recordDigest, records } of marks) {
       const own = byShard.get(shard) ?? [];
       const digest = new RecordDigest(hasher);

@@ -1,4 +1,4 @@
-import { groupBy, type StoreId } from '@flotilla/base';
+import type { StoreId } from '@flotilla/base';
 import type { Clock, Random } from '@flotilla/ports';
 import type { Lineage, LineagePeer, LineagePosition } from '@flotilla/wire';
 import {
@@ -98,7 +98,7 @@ export class LineageLedger {
       this.#isSaving = false;
       if (failure === undefined) {
         this.#durable = lineage;
-        this.#durablePeers = groupBy(lineage.peers, ({ storeId }) => storeId);
+        this.#durablePeers = Map.groupBy(lineage.peers, ({ storeId }) => storeId);
       }
       if (this.#isFlushQueued) this.flush();
       onSaved(failure);

@@ -1,4 +1,4 @@
-import { binaryText, groupBy, viewOf } from '@flotilla/base';
+import { binaryText, viewOf } from '@flotilla/base';
 import { addWithin, counterValue } from '../data/decimal.ts';
 import { Status, TransactionFailure } from '../data/results.ts';
 import { limits } from '../limits.ts';
@@ -97,7 +97,7 @@ export function commutingIncrements({
   writes,
 }: Part): ReadonlyMap<string, readonly TransactionWrite[]> {
   if (!hasUpdates(writes)) return new Map();
-  const byKey = groupBy(writes, ({ key }) => binaryText(key));
+  const byKey = Map.groupBy(writes, ({ key }) => binaryText(key));
   const commutes = ({ update, ttl, isTtlInitial, returnsResult }: TransactionWrite): boolean =>
     update === 'increment' && !returnsResult && (ttl === 'keep' || isTtlInitial === true);
   for (const [name, ofKey] of byKey) if (!ofKey.every(commutes)) byKey.delete(name);

@@ -1,4 +1,4 @@
-import { formatBytes, formatChoices, formatRoundedDuration, groupBy, plural } from '@flotilla/base';
+import { formatBytes, formatChoices, formatRoundedDuration, plural } from '@flotilla/base';
 import type { ClusterStatus, FaultTolerance, StatusProblem } from '@flotilla/client';
 import { ExitCode } from '../../framework/failure.ts';
 import { tableLines } from '../../framework/text/table.ts';
@@ -82,7 +82,7 @@ function storeTable(status: ClusterStatus): string[] {
       Number(left.up) - Number(right.up) ||
       left.storeId.localeCompare(right.storeId, 'en', { numeric: true }),
   );
-  const stores = [...groupBy(sorted, (store) => store.node || store).values()].flat();
+  const stores = [...Map.groupBy(sorted, (store) => store.node || store).values()].flat();
   const hasRegions = stores.some(({ region }) => region !== undefined);
   return tableLines(
     [

@@ -1,4 +1,4 @@
-import { binaryText, groupBy, must, prefixEnd, startsWithBytes } from '@flotilla/base';
+import { binaryText, must, prefixEnd, startsWithBytes } from '@flotilla/base';
 import { foldWrites, type TransactionWrite, transactionLimits } from '@flotilla/wire';
 import { ShardMap } from '@flotilla/wire/internal/shard-map';
 import { BackupError } from './backup-error.ts';
@@ -70,7 +70,7 @@ export async function readBackupPrefix(
     const intents: TransactionWrite[][] = [];
     for await (const writes of committedWrites(source, shard, committed))
       intents.push(writes.filter(hasPrefix));
-    const pending = groupBy(intents.flat(), ({ key }) => binaryText(key));
+    const pending = Map.groupBy(intents.flat(), ({ key }) => binaryText(key));
     const resolve = (record: SavedRecord): SavedRecord | undefined => {
       const writes = pending.size === 0 ? undefined : pending.get(binaryText(record.key));
       if (writes === undefined) return record;

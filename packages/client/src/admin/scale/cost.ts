@@ -1,4 +1,4 @@
-import { formatList, groupBy, IncomingData } from '@flotilla/base';
+import { formatList, IncomingData } from '@flotilla/base';
 import type { ClusterConfig, MovePlan } from '@flotilla/wire';
 import { hasListedMoves } from '@flotilla/wire/internal/pools';
 import { RefusedError } from '../../errors.ts';
@@ -46,7 +46,7 @@ export function costOf(
   for (const { gid, bytes } of incoming) for (const store of voters.get(gid) ?? []) add(store, bytes);
   // Replacements follow a join, unless a store is down.
   const joinsFirst = groups.some(({ isNew }) => isNew) && replacements.every(({ from }) => from.isUp);
-  const moved = groupBy(joinsFirst ? outgoing : [], ({ gid }) => gid);
+  const moved = Map.groupBy(joinsFirst ? outgoing : [], ({ gid }) => gid);
   for (const { group, to } of replacements)
     add(to, (sizes.get(group.gid) ?? 0) - sum(moved.get(group.gid) ?? [], 'bytes'));
   return { copies: Math.round(sum(incoming, 'shards')) + replacements.length, received };
@@ -84,7 +84,7 @@ function estimatedFlows(config: ClusterConfig, sizes: ReadonlyMap<number, number
 function measured(estimate: readonly Flow[], plan: MovePlan, side: 'from' | 'to'): Flow[] {
   const listed = plan.moves.map((move) => ({ gid: move[side], shards: 1, bytes: move.bytes }));
   if (listed.length === plan.count) return listed;
-  const byGroup = groupBy(listed, ({ gid }) => gid);
+  const byGroup = Map.groupBy(listed, ({ gid }) => gid);
   const rest = estimate
     .map((flow) => ({ ...flow, shards: flow.shards - (byGroup.get(flow.gid)?.length ?? 0) }))
     .filter(({ shards }) => shards > 0);

@@ -1,4 +1,4 @@
-import { formatList, groupBy, NODE_PREFIX } from '@flotilla/base';
+import { formatList, NODE_PREFIX } from '@flotilla/base';
 import { knownStores } from '@flotilla/base/internal/store-choice';
 import {
   type ClusterConfig,
@@ -236,7 +236,10 @@ function leaderSteps(config: ClusterConfig, status: ScaleStatus): ScaleStep[] {
     gid === 0 ? [] : { gid, leader, store: preferred.get(gid) ?? leader },
   );
   const imbalance = (field: 'leader' | 'store'): number =>
-    [...groupBy(groups, (group) => group[field]).values()].reduce((sum, { length }) => sum + length ** 2, 0);
+    [...Map.groupBy(groups, (group) => group[field]).values()].reduce(
+      (sum, { length }) => sum + length ** 2,
+      0,
+    );
   if (imbalance('leader') <= imbalance('store')) return [];
   return groups.flatMap(({ gid, leader, store }) =>
     leader === store ? [] : { kind: 'transferLeader', gid, store },

@@ -1,4 +1,3 @@
-import { groupBy } from '@flotilla/base';
 import type { ClusterConfig, ShardRecord } from '@flotilla/wire';
 import { hasListedMoves, type Pool, poolsOf } from '@flotilla/wire/internal/pools';
 
@@ -47,7 +46,7 @@ export function canRebalance(config: ClusterConfig): boolean {
 
 /** Groups the shards of a pool by their owner after the open moves. */
 function shardsByHome({ shards }: ClusterConfig, pool: Pool): ReadonlyMap<number, readonly ShardRecord[]> {
-  return groupBy(
+  return Map.groupBy(
     pool.shards.flatMap((shard) => shards[shard] ?? []),
     ({ owner, intent }) => intent?.target ?? owner,
   );

@@ -1,4 +1,4 @@
-import { groupBy, keyAfter, must } from '@flotilla/base';
+import { keyAfter, must } from '@flotilla/base';
 import { limits, type PageRecord, ReadKind, Status } from '@flotilla/wire';
 import { ALL_KEYS, isEmptySpan, type KeySpan } from '@flotilla/wire/internal/extent';
 import type { ScanStamp } from '@flotilla/wire/internal/scan-stamps';
@@ -300,7 +300,7 @@ export class ScanCursor {
     const { set } = stream;
     const { routes, ports } = this.#core;
     const merged = stamp && { set, stamp };
-    const byShard = groupBy(records, (record) =>
+    const byShard = Map.groupBy(records, (record) =>
       set.others.length === 0 ? set.shard : routes.shards(ports.hasher, record.key)[0]?.shard,
     );
     for (const { shard, depth } of [set, ...set.others]) {

@@ -1,4 +1,4 @@
-import { groupBy, must } from '@flotilla/base';
+import { must } from '@flotilla/base';
 import type { Hasher, TimerId } from '@flotilla/ports';
 import type { KeySpan } from '@flotilla/wire/internal/extent';
 import { PinStep, pinLimits } from '@flotilla/wire/internal/read-snapshots';
@@ -92,7 +92,7 @@ export class PinnedReads implements ReadCore {
     const { id, gids, stores } = this.#pins;
     const queued = this.#queued;
     this.#queued = [];
-    for (const [gid, reads] of groupBy(queued, ({ shard }) =>
+    for (const [gid, reads] of Map.groupBy(queued, ({ shard }) =>
       must(gids.get(shard), 'the group of a shard'),
     )) {
       const target = {

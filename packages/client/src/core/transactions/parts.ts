@@ -1,4 +1,4 @@
-import { binaryText, compareBytes, EMPTY_BYTES, equalBytes, groupBy } from '@flotilla/base';
+import { binaryText, compareBytes, EMPTY_BYTES, equalBytes } from '@flotilla/base';
 import {
   CheckKind,
   commutingIncrements,
@@ -160,7 +160,7 @@ export function followSplits({ routes, ports }: ClientCore, request: Transaction
     const { place, records } = check;
     if (check.kind !== CheckKind.range || !place || !records || !routes.hasSplit(place)) return check;
     const span = { from: check.key, to: check.to.length > 0 ? check.to : undefined };
-    const byShard = groupBy(records, ({ key }) => map.locate(key, ports.hasher).shard);
+    const byShard = Map.groupBy(records, ({ key }) => map.locate(key, ports.hasher).shard);
     return map.descendants(place).flatMap((id) => {
       const page = { ...id, ...span, records: byShard.get(id.shard) ?? [], bounds: map.extent(id.shard) };
       const part = pageCheck(page, span);

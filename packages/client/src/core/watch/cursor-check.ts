@@ -1,4 +1,3 @@
-import { groupBy } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
 import { limits, Status, type WatchFilter, type WatchPosition } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
@@ -48,7 +47,7 @@ export class CursorCheck {
 
   start(filter: WatchFilter, all: readonly WatchPosition[], timeoutMs: number): void {
     const { ports, routes } = this.#core;
-    const byGroup = groupBy(all, ({ shard }) => routes.owner[shard] as number);
+    const byGroup = Map.groupBy(all, ({ shard }) => routes.owner[shard] as number);
     let left = byGroup.size;
     this.#timer = ports.timers.set(timeoutMs, () => this.#end(false));
     for (const [gid, own] of byGroup) {

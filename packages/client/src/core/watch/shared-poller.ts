@@ -1,4 +1,3 @@
-import { groupBy } from '@flotilla/base';
 import type { ShardEvent, WatchFilter, WatchPosition } from '@flotilla/wire';
 import type { ClientFailure } from '../failure.ts';
 import { Poller, type PollerOwner, type PollerServices } from './poller.ts';
@@ -69,10 +68,10 @@ export class SharedPoller implements PollerOwner {
   /** Moves members to one new poller, which starts at the lowest of their positions. Their shards must be the same. */
   static regroup(set: PollerSet, members: readonly Member[]): void {
     const lowest = new Map<number, WatchPosition>();
-    for (const [shared, leaving] of groupBy(members, (member) => member.shared as SharedPoller)) {
+    for (const [shared, leaving] of Map.groupBy(members, (member) => member.shared as SharedPoller)) {
       const { positions, confirmedAtMs } = shared.poller;
       const reached: Start = new Map(positions.map(({ shard, revision }) => [shard, revision]));
-      for (const [former, alike] of groupBy(leaving, (member) => member.start)) {
+      for (const [former, alike] of Map.groupBy(leaving, (member) => member.start)) {
         const own = positions.map((position) => positionOf(former, position));
         const isAhead = own.some(({ shard, revision }) => revision !== reached.get(shard));
         const start = isAhead ? new Map(own.map(({ shard, revision }) => [shard, revision])) : reached;

@@ -1,4 +1,4 @@
-import { formatList, groupBy, type PlacementScope, shell } from '@flotilla/base';
+import { formatList, type PlacementScope, shell } from '@flotilla/base';
 import { isUsable, type KnownStore } from '@flotilla/base/internal/store-choice';
 import type { GroupStatus } from '@flotilla/wire';
 import { type FindingContext, formatGroups } from './context.ts';
@@ -11,7 +11,7 @@ export function findInLeaderRegions(
 ): void {
   const policies = context.config.extensions?.placements ?? {};
   const led = context.groups.filter(({ leader }) => leader !== '');
-  for (const [scope, groups] of groupBy(
+  for (const [scope, groups] of Map.groupBy(
     led,
     ({ gid }): PlacementScope => (gid in policies ? gid : 'default'),
   )) {

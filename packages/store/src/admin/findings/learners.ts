@@ -1,4 +1,4 @@
-import { groupBy, type StoreId, shell } from '@flotilla/base';
+import { type StoreId, shell } from '@flotilla/base';
 import { groupsByStore } from './by-store.ts';
 import { type FindingContext, formatGroup, formatGroups, startCommand } from './context.ts';
 
@@ -55,7 +55,7 @@ function incompleteSites({ config, groups, reports, addProblem }: FindingContext
     regionsOf(gid) === undefined ? learners : [],
   );
   const held = groupsByStore(groups);
-  const sites = groupBy(config.stores, ({ storeId, region }) =>
+  const sites = Map.groupBy(config.stores, ({ storeId, region }) =>
     region ? `region ${region}` : `store ${storeId}`,
   );
   for (const [site, stores] of sites) {

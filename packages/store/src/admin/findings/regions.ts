@@ -1,4 +1,4 @@
-import { formatList, groupBy, type StoreId, shellWord } from '@flotilla/base';
+import { formatList, type StoreId, shellWord } from '@flotilla/base';
 import type { GroupStatus, StoreRecord } from '@flotilla/wire';
 import { freeBytesIn } from '../status/voter-facts.ts';
 import { groupsByStore, type IncomingLink, linksToSilentStores } from './by-store.ts';
@@ -29,7 +29,7 @@ export function findInRegions(context: FindingContext): ReadonlySet<StoreId> {
   const reported = new Set<StoreId>();
   if (silent.size === 0) return reported;
   const held = groupsByStore(context.groups);
-  for (const [region, stores] of groupBy(context.config.stores, (store) => store.region)) {
+  for (const [region, stores] of Map.groupBy(context.config.stores, (store) => store.region)) {
     if (!region || !stores.every(isDown)) continue;
     // The advised command restarts the first store, which should therefore hold replicas.
     const ids = stores

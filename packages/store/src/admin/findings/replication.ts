@@ -2,7 +2,6 @@ import {
   bestReplacements,
   formatList,
   formatRoundedDuration,
-  groupBy,
   planPlacement,
   plural,
   type StoreId,
@@ -152,7 +151,7 @@ function downStores(context: FindingContext): StoreId[] {
 function replaceableStores({ config, reports }: FindingContext, down: readonly StoreId[]): StoreId[] {
   const running = config.stores.filter(({ storeId, draining }) => !draining && reports.has(storeId));
   // A policy treats the stores of one zone alike, and testing all would stall a large cluster.
-  const zones = [...groupBy(running, ({ region, zone }) => `${region}/${zone}`).values()];
+  const zones = [...Map.groupBy(running, ({ region, zone }) => `${region}/${zone}`).values()];
   const records = new Map(config.stores.map((store) => [store.storeId, store]));
   const blocked = new Set(down);
   for (const group of [config.controller, ...config.groups]) {

@@ -1,4 +1,4 @@
-import { formatList, groupBy, plural, type StoreId } from '@flotilla/base';
+import { formatList, plural, type StoreId } from '@flotilla/base';
 import type { GroupStatus, ReplicaStatus, StatusProblem } from '@flotilla/wire';
 import { type VoterObstacle, voterObstacles } from '@flotilla/wire/internal/voters';
 import { isNeeded } from '../status/tolerance.ts';
@@ -19,7 +19,7 @@ export function findInVoters(context: FindingContext): void {
   const excluded = context.groups
     .filter((group) => isNeeded(group) && group.leader !== '')
     .flatMap((group) => excludedVoters(group, context));
-  for (const found of groupBy(excluded, ({ voter, reason }) => `${reason} ${voter.storeId}`).values()) {
+  for (const found of Map.groupBy(excluded, ({ voter, reason }) => `${reason} ${voter.storeId}`).values()) {
     const [first] = found;
     if (first === undefined) continue;
     context.addProblem({ ...describe[first.reason](first, found, context), code: CANNOT_TAKE_OVER });

@@ -1,4 +1,4 @@
-import { groupBy, type StoreId } from '@flotilla/base';
+import type { StoreId } from '@flotilla/base';
 import type { Timers } from '@flotilla/ports';
 import type { Survey } from '../survey.ts';
 import { CAUGHT_UP_MS } from './lag-history.ts';
@@ -52,7 +52,7 @@ export function awaitCatchUp(
     });
   };
   timers.set(CAUGHT_UP_MS, finish);
-  for (const [storeId, open] of groupBy(targets, (target) => target.storeId)) ask(storeId, open);
+  for (const [storeId, open] of Map.groupBy(targets, (target) => target.storeId)) ask(storeId, open);
 }
 
 const groupKey = ({ gid, incarnation }: ReplicaReport): string => `${gid} ${incarnation}`;

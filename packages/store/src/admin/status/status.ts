@@ -1,4 +1,4 @@
-import { groupBy, type StoreId } from '@flotilla/base';
+import type { StoreId } from '@flotilla/base';
 import {
   type ClusterConfig,
   type GroupRecord,
@@ -64,7 +64,7 @@ export function wholeStatus({
   ...start
 }: StatusSurvey): WholeStatus {
   const records = config.number === 0 ? [] : [config.controller, ...config.groups];
-  const owned = groupBy(config.shards.keys(), (shard) => config.shards[shard]?.owner);
+  const owned = Map.groupBy(config.shards.keys(), (shard) => config.shards[shard]?.owner);
   // Owner 0 means no group.
   owned.delete(0);
   const cuts = new CutLinks(reports);

@@ -1,4 +1,4 @@
-import { groupBy, type StoreLocation } from '@flotilla/base';
+import type { StoreLocation } from '@flotilla/base';
 import type { FaultTolerance, GroupStatus, StoreStatus } from '@flotilla/wire';
 import { voterObstacles } from '@flotilla/wire/internal/voters';
 
@@ -39,7 +39,7 @@ export function faultTolerance(
 
 /** Returns how many of the largest domains together hold at most `spare` voters. */
 function domainsWithin(spare: number, voters: readonly StoreLocation[], level: keyof StoreLocation): number {
-  const sizes = [...groupBy(voters, (store) => store[level]).values()].map(({ length }) => length);
+  const sizes = [...Map.groupBy(voters, (store) => store[level]).values()].map(({ length }) => length);
   let [count, lost] = [0, 0];
   for (const size of sizes.sort((one, other) => other - one)) {
     lost += size;

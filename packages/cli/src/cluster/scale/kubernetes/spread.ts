@@ -1,4 +1,4 @@
-import { formatList, groupBy } from '@flotilla/base';
+import { formatList } from '@flotilla/base';
 import type { ClusterStatus } from '@flotilla/client';
 import { CommandFailure } from '../../../framework/failure.ts';
 
@@ -10,7 +10,7 @@ export function checkSpread({ stores, groups }: ClusterStatus, remaining: readon
   for (const level of ['zone', 'node'] as const) {
     const labels = new Map(stores.map((store) => [store.storeId, store[level]]));
     const domainsOf = (ids: readonly string[]): string[][] => [
-      ...groupBy(ids, (id) => labels.get(id) || `unknown ${id}`).values(),
+      ...Map.groupBy(ids, (id) => labels.get(id) || `unknown ${id}`).values(),
     ];
     const left = domainsOf(remaining);
     const isWeakened = groups.some(

@@ -1,4 +1,4 @@
-import { compareBytes, groupBy, plainBytes } from '@flotilla/base';
+import { compareBytes, plainBytes } from '@flotilla/base';
 import { type JournalChange, JournalItemType } from '@flotilla/wire';
 import type { Batches, Extent, Spool } from './spool.ts';
 
@@ -139,7 +139,7 @@ async function appendRanges(
     return last;
   };
   for await (const batch of sorted) {
-    for (const [range, changes] of groupBy(batch, rangeOf)) {
+    for (const [range, changes] of Map.groupBy(batch, rangeOf)) {
       const added = await spool.append([changes]);
       const { at } = extents.get(range) ?? added;
       extents.set(range, { at, bytes: added.at + added.bytes - at });
