@@ -148,20 +148,13 @@ export function utf8Decode(bytes: Uint8Array): string {
   return text;
 }
 
-const HEX = '0123456789abcdef';
-
-export function hexEncode(bytes: Uint8Array): string {
-  let text = '';
-  for (const byte of bytes) text += (HEX[byte >> 4] as string) + (HEX[byte & 15] as string);
-  return text;
-}
-
-/** Decodes hexadecimal text. Returns undefined if it is invalid. */
+/** Decodes hexadecimal text from outside. Returns undefined if it is invalid. */
 export function hexDecode(text: string): Uint8Array | undefined {
-  if (text.length % 2 !== 0 || !/^[0-9a-fA-F]*$/.test(text)) return undefined;
-  const bytes = new Uint8Array(text.length / 2);
-  for (let at = 0; at < bytes.length; at++) bytes[at] = Number.parseInt(text.slice(at * 2, at * 2 + 2), 16);
-  return bytes;
+  try {
+    return Uint8Array.fromHex(text);
+  } catch {
+    return undefined;
+  }
 }
 
 /** Returns a plain view of the same memory. Callers expect `slice` to copy, which a `Buffer`'s does not. */

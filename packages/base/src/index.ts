@@ -9,7 +9,6 @@ export {
   EMPTY_BYTES,
   equalBytes,
   hexDecode,
-  hexEncode,
   keyAfter,
   plainBytes,
   prefixEnd,

@@ -39,7 +39,7 @@ function jsonFieldsOf(this: Readonly<Record<string, unknown>>): object {
     const name = field === 'keyBytes' ? 'key' : field;
     if (!(value instanceof Uint8Array)) fields[name] = value;
     else if (isUtf8(value)) fields[name] = Buffer.from(value).toString();
-    else fields[`${name}Hex`] = Buffer.from(value).toString('hex');
+    else fields[`${name}Hex`] = value.toHex();
   }
   return fields;
 }

@@ -1,4 +1,4 @@
-import { hexEncode, Prng, Writer, Xxh64 } from '@flotilla/base';
+import { Prng, Writer, Xxh64 } from '@flotilla/base';
 import { MemoryStore } from '@flotilla/ports/testing';
 import { DigestSum, MoveStep, sessionLimits } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
@@ -65,7 +65,7 @@ function reinstall(one: Replica, prefix: Uint8Array): void {
 
 function dump(one: Replica): string[] {
   one.group.flush();
-  return one.store.dump(one.prefix).map(([key, value]) => `${hexEncode(key)} ${hexEncode(value)}`);
+  return one.store.dump(one.prefix).map(([key, value]) => `${key.toHex()} ${value.toHex()}`);
 }
 
 function digests(one: Replica): unknown {
@@ -144,7 +144,7 @@ describe('replicas of one group', () => {
         for (const one of all) {
           const out = results.get(one) as Writer;
           if (out.length > 0)
-            expect(hexEncode(out.finish())).toBe(hexEncode((results.get(steady) as Writer).finish()));
+            expect(out.finish().toHex()).toBe((results.get(steady) as Writer).finish().toHex());
         }
         if (index % 100 !== 0) continue;
         const expected = dump(steady);
@@ -196,12 +196,12 @@ describe('stored state', () => {
     rig.put('k', 'v', { flags: 16, ttl: 100 });
     rig.run({ op: 4, key: bytes('n'), value: bytes('5') });
     rig.group.flush();
-    const needle = hexEncode(prefix);
+    const needle = prefix.toHex();
     const items = rig.store.dump(new Uint8Array(0));
     expect(items.length).toBeGreaterThan(4);
     for (const [key, value] of items) {
-      expect(hexEncode(key).startsWith(needle)).toBe(true);
-      expect(hexEncode(value)).not.toContain(needle);
+      expect(key.toHex().startsWith(needle)).toBe(true);
+      expect(value.toHex()).not.toContain(needle);
     }
   });
 

@@ -1,14 +1,4 @@
-import {
-  DecodeError,
-  type GroupName,
-  hexDecode,
-  hexEncode,
-  must,
-  Reader,
-  utf8Decode,
-  utf8Encode,
-  Writer,
-} from '@flotilla/base';
+import { DecodeError, type GroupName, must, Reader, utf8Decode, utf8Encode, Writer } from '@flotilla/base';
 
 /**
  * Declares binary control messages. One declaration gives a message its writer, its reader and its type. Fields are
@@ -97,7 +87,11 @@ export function copied(bytes: Layout<Uint8Array>): Layout<Uint8Array> {
 
 /** A fixed number of bytes, as a hexadecimal string. */
 export function hex(length: number): Layout<string> {
-  return converted(fixedBytes(length), hexEncode, (text) => must(hexDecode(text), 'a hexadecimal string'));
+  return converted(
+    fixedBytes(length),
+    (bytes) => bytes.toHex(),
+    (text) => Uint8Array.fromHex(text),
+  );
 }
 
 export function text16(max: number): Layout<string> {

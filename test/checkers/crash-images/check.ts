@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { EntryKind, groupNameText, hexEncode } from '@flotilla/base';
+import { EntryKind, groupNameText } from '@flotilla/base';
 import { type DataDirectory, openDataDirectory } from '@flotilla/storage';
 import { NodeTimers } from '@flotilla/transport';
 import { digestOfLog, digestsOfState, type Guarantees, PART_BYTES } from './guarantees.ts';
@@ -60,7 +60,7 @@ function problemIn(
 async function commitMore({ logStore, stateStore }: DataDirectory, guarantees: Guarantees): Promise<void> {
   const group = { gid: 999, incarnation: 1 };
   const key = appliedKey(group.gid, 1);
-  for (const part of [groupNameText(group), hexEncode(key.subarray(0, PART_BYTES))]) {
+  for (const part of [groupNameText(group), key.subarray(0, PART_BYTES).toHex()]) {
     guarantees.take({ kind: 'released', part });
   }
   const confState = { voters: [1], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };

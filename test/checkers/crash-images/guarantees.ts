@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { type GroupName, groupNameText, hexEncode } from '@flotilla/base';
+import { type GroupName, groupNameText } from '@flotilla/base';
 import type { LogStore, StateView } from '@flotilla/ports';
 
 /** What one store holds: a digest for each part, which is a group of the log or a generation of the state. */
@@ -53,7 +53,7 @@ export function digestOfLog(log: LogStore, group: GroupName): string {
 export function digestsOfState(state: StateView, from: Uint8Array, to: Uint8Array | undefined): Parts {
   const hashes = new Map<string, ReturnType<typeof createHash>>();
   state.scan(from, to, (key, value) => {
-    const part = hexEncode(key.subarray(0, PART_BYTES));
+    const part = key.subarray(0, PART_BYTES).toHex();
     const hash = hashes.get(part) ?? createHash('sha1');
     hashes.set(part, hash);
     hash.update(`${key.length} ${value.length} `).update(key).update(value);

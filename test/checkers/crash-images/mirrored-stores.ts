@@ -1,5 +1,5 @@
 import { writeSync } from 'node:fs';
-import { assert, groupNameText, hexEncode, prefixEnd } from '@flotilla/base';
+import { assert, groupNameText, prefixEnd } from '@flotilla/base';
 import type { CommitUrgency, LogWrite, SortedRecords, Timers } from '@flotilla/ports';
 import { type DataDirectory, MemoryLogStore, MemoryStateStore } from '@flotilla/storage';
 import {
@@ -75,7 +75,7 @@ export class MirroredStores {
 
   /** Releases a part of the state. */
   release(prefix: Uint8Array): void {
-    this.note({ kind: 'released', part: hexEncode(prefix) });
+    this.note({ kind: 'released', part: prefix.toHex() });
     this.#real.stateStore.release(prefix, prefixEnd(prefix) as Uint8Array);
   }
 
@@ -86,7 +86,7 @@ export class MirroredStores {
 
   #touch(key: Uint8Array): void {
     const prefix = key.subarray(0, PART_BYTES);
-    this.#touched.set(hexEncode(prefix), prefix);
+    this.#touched.set(prefix.toHex(), prefix);
   }
 
   #commit(

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { DecodeError, hexDecode, hexEncode, must } from '@flotilla/base';
+import { DecodeError, must } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { codecs } from './codecs.ts';
 
@@ -14,7 +14,7 @@ interface Recorded {
 }
 
 function revive(_key: string, value: { $hex?: string; $map?: [unknown, unknown][] }): unknown {
-  if (value.$hex !== undefined) return hexDecode(value.$hex);
+  if (value.$hex !== undefined) return Uint8Array.fromHex(value.$hex);
   return value.$map === undefined ? value : new Map(value.$map);
 }
 
@@ -29,7 +29,7 @@ test('every listed message has recorded bytes', () => {
 
 test.each(recorded)('$name has the bytes of line %$', ({ name, bytes, value, acceptsTrailingByte }) => {
   const { encode, decode } = must(codecs[name], `the codec of ${name}`);
-  expect(hexEncode(encode(value))).toBe(hexEncode(bytes));
+  expect(encode(value).toHex()).toBe(bytes.toHex());
   expect(decode(bytes)).toEqual(value);
   const decodeLonger = (): unknown => decode(Uint8Array.of(...bytes, 0));
   if (acceptsTrailingByte) expect(decodeLonger).not.toThrow();

@@ -1,4 +1,4 @@
-import { hexEncode, Prng, utf8Decode, utf8Encode, VirtualTime } from '@flotilla/base';
+import { Prng, utf8Decode, utf8Encode, VirtualTime } from '@flotilla/base';
 import { Db, type KeyInfo, type ScanRange } from '@flotilla/client';
 import type { BrowsedPage } from '@flotilla/wire';
 import { afterEach, expect, test, vi } from 'vitest';
@@ -123,7 +123,7 @@ test('previews read neither large nor cold values', async () => {
     { size: 4_097 },
     { size: 4_096, start: hex('v'.repeat(128)) },
   ]);
-  expect(peek.mock.calls.map(([key]) => hexEncode(key as Uint8Array)).sort()).toEqual(
+  expect(peek.mock.calls.map(([key]) => (key as Uint8Array).toHex()).sort()).toEqual(
     ['cold', 'empty', 'small'].map(hex),
   );
 });

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, type Entry, EntryKind, hexEncode, must, VirtualTime } from '@flotilla/base';
+import { EMPTY_BYTES, type Entry, EntryKind, must, VirtualTime } from '@flotilla/base';
 import type { GroupMachine } from '@flotilla/host';
 import { MemoryStateStore } from '@flotilla/storage';
 import { nodeSigning } from '@flotilla/transport';
@@ -25,7 +25,7 @@ function annotationAfter(
 
 test('a chain covers every entry from its start, whichever config the store knows', () => {
   const chain = (log: readonly (number | string)[], config: readonly [number, number?] = [12, 12]): string =>
-    hexEncode(must(chainOf(annotationAfter(log, config), 12), 'a chain'));
+    must(chainOf(annotationAfter(log, config), 12), 'a chain').toHex();
   const log = ['a', 5, 9, 12, 'b', 9, 12, 'c'];
   for (const config of [[0], [5, 5], [7], [9, 9], [11], [20, 12]] as const)
     expect(chain(log, config)).toBe(chain(log));

@@ -1,4 +1,4 @@
-import { hexEncode, MessageKind, must, utf8Encode, Writer } from '@flotilla/base';
+import { MessageKind, must, utf8Encode, Writer } from '@flotilla/base';
 import { verifyProof } from '@flotilla/client';
 import { Lane } from '@flotilla/ports';
 import { nodeSigning } from '@flotilla/transport';
@@ -70,7 +70,7 @@ test('false configs cannot make a leader restart its chain and sign its log twic
   const signed = new Set<string>();
   rewriteBatches(leader.links, ({ statements, bytes }) => {
     for (const { kind, index, chain } of statements.filter(isChainOfGroup))
-      if (kind === 'log' && index === last) signed.add(hexEncode(chain));
+      if (kind === 'log' && index === last) signed.add(chain.toHex());
     return [bytes];
   });
   for (let at = 0; at < 2; at++)
@@ -214,7 +214,7 @@ test('a controller leader cannot incriminate a store by registering its own key 
   cluster.lead(0, 's3');
   writeFor(cluster, NAMED_WITHIN_MS);
 
-  expect([proven(cluster), cluster.config.stores[0]?.publicKey]).toEqual([['s1'], hexEncode(publicKey)]);
+  expect([proven(cluster), cluster.config.stores[0]?.publicKey]).toEqual([['s1'], publicKey.toHex()]);
   expect(replicaOf(victim).raft).toMatchObject({ role: 'leader', term });
   expect(storesOf(cluster)).toEqual(['s1 s2 s3', 's1 s2 s3']);
   expect(cluster.admin('evidence', {})).toMatchObject({ proofs: [], unconfirmed: ['s1'] });

@@ -1,4 +1,4 @@
-import { compareBytes, hexEncode, must, prefixEnd } from '@flotilla/base';
+import { compareBytes, must, prefixEnd } from '@flotilla/base';
 import { groupPrefix } from '@flotilla/host';
 import type { StateView } from '@flotilla/ports';
 import { expect, test } from 'vitest';
@@ -40,9 +40,9 @@ test('a partially removed replica is not reported as corrupt', () => {
 
 test.each([0, 1])('every row of group %i is read, so that every checksum is verified', (gid) => {
   const { state, keys } = served(gid);
-  const unread = new Set(keys.map((key) => hexEncode(key)));
+  const unread = new Set(keys.map((key) => key.toHex()));
   reportsOf(state, gid, (key) => {
-    unread.delete(hexEncode(key));
+    unread.delete(key.toHex());
     return true;
   });
   expect([...unread]).toEqual([]);

@@ -1,4 +1,4 @@
-import { hexEncode, must, Prng, utf8Encode, Writer } from '@flotilla/base';
+import { must, Prng, utf8Encode, Writer } from '@flotilla/base';
 import { Db } from '@flotilla/client';
 import { ShardState } from '@flotilla/kv';
 import { planRecovery, type RecoveryPlan, rebuildStore } from '@flotilla/store';
@@ -77,7 +77,7 @@ function move(cluster: ClusterFixture, shard: number, gid: number): void {
 function recoverWith(cluster: ClusterFixture, saved: ClusterConfig, ...survivors: string[]): RecoveryPlan {
   const out = new Writer();
   writeConfig(out, saved);
-  const config = hexEncode(out.take());
+  const config = out.take().toHex();
   const recovery = planRecovery(survey(cluster, ...survivors).map((report) => ({ ...report, config })));
   rebuild(cluster, recovery);
   return recovery;

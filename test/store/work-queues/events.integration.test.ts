@@ -1,4 +1,4 @@
-import { hexEncode, Prng, utf8Encode, Xxh64 } from '@flotilla/base';
+import { Prng, utf8Encode, Xxh64 } from '@flotilla/base';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { expect, test } from 'vitest';
 import { listQueues, prefixesOf, restartAll, scrape, startCluster, withDb } from './fixture.ts';
@@ -46,7 +46,7 @@ test.each(['hash', 'range'] as const)(
   async (layout) => {
     const cluster = startCluster({ layout });
     const random = new Prng(1);
-    const id = (): string => hexEncode(Uint8Array.from({ length: 8 }, () => random.below(256)));
+    const id = (): string => Uint8Array.from({ length: 8 }, () => random.below(256)).toHex();
     const folders = ['', 'sessions/', 'shop/orders/', 'shop/', 'shop/users/', 'app:eu:cart:'];
     const prefixes = ['', 'shop/', 'shop/eu/', 'app:eu:', 'x', '{t}/']
       .map((namespace) => `${namespace}queue/{mail}/`)

@@ -1,6 +1,6 @@
 // Counts frames, wire bytes, log commits and allocated heap bytes per call, for stores, clients and simulator combined.
 // A simulated three-store cluster runs the production code on a fixed series of calls.
-import { hexEncode, utf8Encode } from '../../../packages/base/src/index.ts';
+import { utf8Encode } from '../../../packages/base/src/index.ts';
 import { ReadOperation, WriteOperation } from '../../../packages/client/src/core/index.ts';
 import { flushLimits } from '../../../packages/storage/src/limits.ts';
 import { type SimClient, SimCluster } from '../../../packages/testkit/src/internal.ts';
@@ -62,7 +62,7 @@ function addClientAs(cluster: SimCluster, name: string, user: string): SimClient
 /** Adds a user with one prefix for each hundred keys. */
 function enableRoles(cluster: SimCluster): void {
   const prefixes = Array.from({ length: KEYS / 100 }, (_, at) =>
-    hexEncode(utf8Encode(`key-${String(at).padStart(10, '0')}`)),
+    utf8Encode(`key-${String(at).padStart(10, '0')}`).toHex(),
   );
   const changes: AuthChange[] = [
     { action: 'addRole', role: { name: 'app', read: prefixes, write: prefixes } },

@@ -14,7 +14,7 @@ import {
 import { CommandFailure, ExitCode, QuietExit } from '../framework/failure.ts';
 import { type Flags, givenOptions, type OptionsOf } from '../framework/flags.ts';
 import { readAll } from '../framework/stdin.ts';
-import { hexOf, jsonField, jsonRecord } from '../framework/text/bytes.ts';
+import { jsonField, jsonRecord } from '../framework/text/bytes.ts';
 import { expire, ttl } from './expiry.ts';
 import { count, deletePrefix, scan } from './ranges.ts';
 
@@ -99,7 +99,7 @@ const get = defineCommand({
     const { hex } = options;
     if (output.json) await output.value(record === undefined ? null : jsonRecord(record, hex));
     else if (record !== undefined) {
-      await output.write(hex && !isRaw ? hexOf(record.value) : record.value);
+      await output.write(hex && !isRaw ? record.value.toHex() : record.value);
       if (!isRaw) await output.write('\n');
     }
     if (record !== undefined) return;

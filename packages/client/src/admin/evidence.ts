@@ -1,4 +1,4 @@
-import { DecodeError, hexDecode, hexEncode } from '@flotilla/base';
+import { DecodeError, hexDecode } from '@flotilla/base';
 import { nodeSigning } from '@flotilla/transport';
 import {
   type ClusterConfig,
@@ -57,7 +57,7 @@ export function verifyProof(
   try {
     const { author, what } = openProof(bytes, nodeSigning);
     const { clusterId, storeId, incarnation, publicKey } = author;
-    const id = hexEncode(nodeSigning.sha256(bytes)).slice(0, ID_LENGTH);
+    const id = nodeSigning.sha256(bytes).toHex().slice(0, ID_LENGTH);
     const fingerprint = fingerprintOf(publicKey, nodeSigning);
     const proof = { id, clusterId, storeId, incarnation, fingerprint, what, file: `${HEADER}${hex}\n` };
     return { isValid: true, proof };
@@ -92,7 +92,7 @@ export function evidenceReport(config: ClusterConfig, findings: EvidenceFindings
       );
     });
   const unrecorded = findings.proofs
-    .flatMap((bytes) => verified(hexEncode(bytes)))
+    .flatMap((bytes) => verified(bytes.toHex()))
     .filter((proof) =>
       keys.some((key) => key.storeId === proof.storeId && key.fingerprint === proof.fingerprint),
     );

@@ -1,4 +1,4 @@
-import { assert, DecodeError, hexEncode } from '@flotilla/base';
+import { assert, DecodeError } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
 import type { AdminMethod, AdminParams, ClientWelcome } from '@flotilla/wire';
 import { Dispatcher } from './batching/dispatcher.ts';
@@ -265,7 +265,7 @@ export class ClientCore implements LinkOwner {
   requestId(): string {
     const bytes = new Uint8Array(10);
     for (let at = 0; at < bytes.length; at++) bytes[at] = this.ports.random.u32() & 0xff;
-    return hexEncode(bytes);
+    return bytes.toHex();
   }
 
   /** Closes all connections and fails all pending operations with `closed`. */

@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES, hexEncode, utf8Decode, type Writer } from '@flotilla/base';
+import { compareBytes, EMPTY_BYTES, utf8Decode, type Writer } from '@flotilla/base';
 import {
   type Command,
   depthOfField,
@@ -121,7 +121,7 @@ export class FakeShard {
   serveRead(out: Writer, gid: number, read: Read): void {
     if (!this.admit(out, gid, read)) return;
     if (read.kind === ReadKind.get) {
-      const record = this.records.get(hexEncode(read.key));
+      const record = this.records.get(read.key.toHex());
       if (record === undefined) out.u8(Status.absent);
       else writeRecord(out, record.version, record.createVersion, record.value);
       return;
@@ -185,7 +185,7 @@ export class FakeShard {
   }
 
   #run(out: Writer, command: Command): void {
-    const name = hexEncode(command.key);
+    const name = command.key.toHex();
     const found = this.records.get(name);
     if ((command.flags & 4) !== 0 && (found?.version ?? 0) !== command.version) {
       writeConflict(out, found?.version ?? 0);
@@ -198,7 +198,7 @@ export class FakeShard {
         return command.value.length === 0 || compareBytes(record.key, command.value) < 0;
       });
       const now = inside.slice(0, command.ttl);
-      for (const record of now) this.records.delete(hexEncode(record.key));
+      for (const record of now) this.records.delete(record.key.toHex());
       writeRangeDeleted(out, version, now.length, inside[command.ttl]?.key ?? EMPTY_BYTES);
       return;
     }

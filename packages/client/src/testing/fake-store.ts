@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, hexEncode, Reader, utf8Decode, Writer } from '@flotilla/base';
+import { EMPTY_BYTES, Reader, utf8Decode, Writer } from '@flotilla/base';
 import {
   BatchStatus,
   beginFrame,
@@ -177,7 +177,7 @@ export class FakeStore implements FakePeer {
     }
     commandsFrom.expectEnd();
     const { gid, request, timeLeftMs } = head;
-    const session = hexEncode(batch.session);
+    const session = batch.session.toHex();
     const { floor } = batch;
     const seen: SeenWrite = {
       kind: 'write',

@@ -1,4 +1,4 @@
-import { hexEncode, type StoreId } from '@flotilla/base';
+import type { StoreId } from '@flotilla/base';
 import {
   type ClusterConfig,
   type controlFields,
@@ -79,7 +79,7 @@ function registerKey(config: ClusterConfig, command: RegisterKeyCommand): Decisi
   if (config.policy.evidence !== true || known === undefined || known.publicKey !== undefined)
     return unchanged(`store ${command.storeId} needs no key`);
   const cause = `register the key of store ${command.storeId}`;
-  const publicKey = hexEncode(command.publicKey);
+  const publicKey = command.publicKey.toHex();
   const stores = config.stores.map((store) => (store === known ? { ...store, publicKey } : store));
   return { kind: 'changed', cause, message: cause, stores };
 }
@@ -99,6 +99,6 @@ function recordProof(config: ClusterConfig, command: RecordProofCommand): Decisi
     kept = kept.toSpliced(oldest, 1);
   }
   const cause = `record a proof against store ${storeId}`;
-  const proofs = [...kept, { storeId, incarnation, proof: hexEncode(command.proof) }];
+  const proofs = [...kept, { storeId, incarnation, proof: command.proof.toHex() }];
   return { kind: 'changed', cause, message: cause, extensions: { proofs } };
 }

@@ -1,4 +1,4 @@
-import { assert, hexEncode, Writer } from '@flotilla/base';
+import { assert, Writer } from '@flotilla/base';
 import { MemoryStore } from '@flotilla/ports/testing';
 import { type ClusterConfig, type GroupRecord, MovePhase, type StoreInfo } from '@flotilla/wire';
 import { type ControllerCommand, encodeControllerEntry } from '../commands/command.ts';
@@ -128,7 +128,7 @@ export class ControllerHarness {
   /** The whole stored state as text, for comparison. */
   state(): readonly string[] {
     const rows = this.store.dump(this.prefix);
-    return rows.map(([key, value]) => `${hexEncode(key)}=${hexEncode(value)}`);
+    return rows.map(([key, value]) => `${key.toHex()}=${value.toHex()}`);
   }
 }
 

@@ -1,4 +1,4 @@
-import { DecodeError, hexDecode, hexEncode, utf8Decode, utf8Encode } from '@flotilla/base';
+import { DecodeError, hexDecode, utf8Decode, utf8Encode } from '@flotilla/base';
 import type { ControlCodec, ControlValue } from '@flotilla/ports';
 
 /**
@@ -8,7 +8,7 @@ export const jsonCodec: ControlCodec = {
   encode(value: ControlValue): Uint8Array {
     return utf8Encode(
       JSON.stringify(value, (_, item: ControlValue) =>
-        item instanceof Uint8Array ? { $bytes: hexEncode(item) } : item,
+        item instanceof Uint8Array ? { $bytes: item.toHex() } : item,
       ),
     );
   },

@@ -1,4 +1,4 @@
-import { assert, EMPTY_BYTES, hexEncode, Writer } from '@flotilla/base';
+import { assert, EMPTY_BYTES, Writer } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
 import { limits, sealDelta, writeDeletedItem, writeItem, writePage } from '@flotilla/wire';
 import { itemRevision } from '../items/item-codec.ts';
@@ -91,7 +91,7 @@ export class CopyReader {
       const { revision, kind, name } = changes[at] as (typeof changes)[number];
       const stored = this.#store.get(keyUnder(shard.headOf(kind), name));
       if (stored === undefined) {
-        const known = `${kind} ${hexEncode(name)}`;
+        const known = `${kind} ${name.toHex()}`;
         if (deleted.has(known)) continue;
         deleted.add(known);
         writeDeletedItem(items, deletedKindOf(kind), name, revision);

@@ -1,4 +1,4 @@
-import { hexEncode, Prng, type Reader, Writer, Xxh64 } from '@flotilla/base';
+import { Prng, type Reader, Writer, Xxh64 } from '@flotilla/base';
 import { MemoryStore } from '@flotilla/ports/testing';
 import { MoveAnswer, sessionLimits } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
@@ -122,7 +122,7 @@ class Replica {
 
   dump(): string[] {
     this.group.flush();
-    return this.store.dump(this.prefix).map(([key, value]) => `${hexEncode(key)} ${hexEncode(value)}`);
+    return this.store.dump(this.prefix).map(([key, value]) => `${key.toHex()} ${value.toHex()}`);
   }
 }
 
@@ -142,7 +142,7 @@ describe.each([1, 2, 3, 4, 5, 6])('replicas of groups between which a shard move
       for (const one of all) {
         const out = one === steady || random.chance(0.5) ? new Writer(256) : undefined;
         one.group.apply(at + 1, entry.slice(), out);
-        if (out !== undefined) results.push(hexEncode(out.finish()));
+        if (out !== undefined) results.push(out.finish().toHex());
       }
       expect(new Set(results).size, `results of entry ${at + 1}`).toBe(1);
       alwaysRestarted.restart();

@@ -1,4 +1,4 @@
-import { compareBytes, hexEncode, Prng, Writer, Xxh64 } from '@flotilla/base';
+import { compareBytes, Prng, Writer, Xxh64 } from '@flotilla/base';
 import {
   CopyRequestKind,
   ItemKind,
@@ -246,7 +246,7 @@ function presentIn(rig: KvRig): Map<string, Known> {
   const items = new Map<string, Known>();
   for (const { kind, name, value } of storedUnder(rig, 0, generation)) {
     if (kind !== ItemKind.record && kind !== ItemKind.row) continue;
-    items.set(itemText(kind, name), { revision: revisionOf(kind, value), stored: hexEncode(value) });
+    items.set(itemText(kind, name), { revision: revisionOf(kind, value), stored: value.toHex() });
   }
   return items;
 }
@@ -255,7 +255,7 @@ function presentIn(rig: KvRig): Map<string, Known> {
 function isBefore(item: string, cursor: Uint8Array): boolean {
   const [kind, name] = item.split(' ') as [string, string];
   const position = `0${kind}${name}`;
-  return position < hexEncode(cursor);
+  return position < cursor.toHex();
 }
 
 function encodeItems(items: readonly SeenItem[]): Uint8Array {

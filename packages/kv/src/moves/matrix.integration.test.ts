@@ -1,4 +1,4 @@
-import { hexEncode, Prng, Xxh64 } from '@flotilla/base';
+import { Prng, Xxh64 } from '@flotilla/base';
 import { MoveStep } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { GroupKind } from '../records/keys.ts';
@@ -280,7 +280,7 @@ function fingerprint(pair: MovePair): string {
   for (const [key, value] of rig.store.dump(PREFIX)) {
     if (key[0] === 0xff && key[10] === GroupKind.group) continue;
     hasher.hash(value);
-    text += `${hexEncode(key)} ${hasher.high} ${hasher.low}\n`;
+    text += `${key.toHex()} ${hasher.high} ${hasher.low}\n`;
   }
   return text;
 }

@@ -1,4 +1,4 @@
-import { concatBytes, hexEncode, Reader, Xxh64 } from '@flotilla/base';
+import { concatBytes, Reader, Xxh64 } from '@flotilla/base';
 import { type Delta, DigestSum, ItemKind, openDelta, openPage, type Page } from '@flotilla/wire';
 import { getOrdered, getU32, getU53 } from '../records/fields.ts';
 import { Kind } from '../records/keys.ts';
@@ -30,13 +30,13 @@ export function storedUnder(rig: KvRig, shard: number, generation: number): Stor
 export function contentOf(rig: KvRig, shard: number): string[] {
   const generation = rig.group.shard(shard)?.generation ?? 0;
   return storedUnder(rig, shard, generation).map(
-    ({ kind, name, value }) => `${kind} ${hexEncode(name)} ${shortText(value)}`,
+    ({ kind, name, value }) => `${kind} ${name.toHex()} ${shortText(value)}`,
   );
 }
 
 /** Represents large values by their hash, because comparing megabytes of text is slow. */
 function shortText(value: Uint8Array): string {
-  if (value.length < 256) return hexEncode(value);
+  if (value.length < 256) return value.toHex();
   const hasher = new Xxh64();
   hasher.hash(value);
   return `${value.length} bytes ${hasher.high} ${hasher.low}`;
@@ -69,7 +69,7 @@ export interface IndexEntry {
 }
 
 export function itemText(kind: number, name: Uint8Array): string {
-  return `${kind} ${hexEncode(name)}`;
+  return `${kind} ${name.toHex()}`;
 }
 
 /** Returns the change index created by the `BeginExport` entry at log index `begunAt`. */

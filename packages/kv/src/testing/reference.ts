@@ -1,4 +1,4 @@
-import { hexEncode, utf8Decode } from '@flotilla/base';
+import { utf8Decode } from '@flotilla/base';
 import {
   type Command,
   Flag,
@@ -51,7 +51,7 @@ export class ReferenceShard {
   run(command: Command, session: Uint8Array, floor: number, now: number): Result {
     const seq = floor + command.seqOffset;
     const openedAt = sessionOpenedAt(session);
-    const name = hexEncode(session);
+    const name = session.toHex();
     if (command.seqOffset >= sessionLimits.window) return { status: Status.badSession };
     if (openedAt > now + sessionLimits.skewMax) return { status: Status.badSession };
     if (now >= openedAt + sessionLimits.life) return { status: Status.sessionExpired };

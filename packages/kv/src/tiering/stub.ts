@@ -1,4 +1,4 @@
-import { assert, EMPTY_BYTES, equalBytes, hexDecode, hexEncode, must, type Writer } from '@flotilla/base';
+import { assert, EMPTY_BYTES, equalBytes, type Writer } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { type Digest, limits, OBJECT_ID_BYTES } from '@flotilla/wire';
 import { HASH_BYTES, matchesHash, storedHashHi, storedHashLo } from '../items/item-codec.ts';
@@ -78,7 +78,7 @@ export function encodeStub(
   stub[0] = flags;
   setU32(stub, at, recordValueBytes(record));
   setU32(stub, at + OFFSET_AT, offset);
-  stub.set(must(hexDecode(object), 'an object ID'), at + OBJECT_AT);
+  stub.set(Uint8Array.fromHex(object), at + OBJECT_AT);
   if (compressedLength !== undefined) setU32(stub, at + COMPRESSED_LENGTH_AT, compressedLength);
   stub.set(record.subarray(record.length - HASH_BYTES), at + stubBytes(flags));
   const checksumAt = item.length - 2 * HASH_BYTES;
@@ -103,8 +103,7 @@ export function isIntactRecord(hasher: Hasher, item: Uint8Array, keyBytes: numbe
 let lastObject = { bytes: EMPTY_BYTES, id: '' };
 
 function objectIdOf(bytes: Uint8Array): string {
-  if (!equalBytes(bytes, lastObject.bytes))
-    lastObject = { bytes: new Uint8Array(bytes), id: hexEncode(bytes) };
+  if (!equalBytes(bytes, lastObject.bytes)) lastObject = { bytes: new Uint8Array(bytes), id: bytes.toHex() };
   return lastObject.id;
 }
 

@@ -1,4 +1,4 @@
-import { hexEncode, Xxh64 } from '@flotilla/base';
+import { Xxh64 } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
 import { expect, test } from 'vitest';
 import { type EntryBody, entryMessage } from './formats.ts';
@@ -31,7 +31,7 @@ function storedBy(program: Program, log = entries): Record<string, string> {
   const store: Partial<StateStore> = {
     get: () => undefined,
     scan: () => {},
-    put: (key, value) => Object.assign(stored, { [hexEncode(key)]: hexEncode(value) }),
+    put: (key, value) => Object.assign(stored, { [key.toHex()]: value.toHex() }),
     delete: () => {},
   };
   const machine = new LibraryMachine({
@@ -50,7 +50,7 @@ function storedBy(program: Program, log = entries): Record<string, string> {
 }
 
 test('entries keep their bytes', () => {
-  expect(entries.map((entry) => hexEncode(entry))).toMatchInlineSnapshot(`
+  expect(entries.map((entry) => entry.toHex())).toMatchInlineSnapshot(`
     [
       "0105000000000000000100000000000000000900000000000000",
       "01050000000000000001000000000000000101000000000000000100000000000000020000002900000083a473656174a2c3a9a26174d6ff00000001a46c69737495cb3ff8000000000000ffc0d40000c4010702000000a178",
@@ -97,12 +97,10 @@ test('format 1 changes values and ignores wrong ranges, as the package of 0.5.0 
 
 test('format 2 keeps its tags, its raise and its stored form', () => {
   const tagged = [Buffer.of(1), -0, '\ufeff', Object.create(null), new Array(1)];
-  expect(hexEncode(encodeValue(tagged, 2))).toBe(
-    '958100c401018101c08102a420efbbbf810380810481a66c656e67746801',
-  );
+  expect(encodeValue(tagged, 2).toHex()).toBe('958100c401018101c08102a420efbbbf810380810481a66c656e67746801');
   const versions = { format: 2, applyVersion: 3 };
   const raise = entryMessage.encode({ timeMs: 5, raftId: 1, body: { kind: 'raise', versions } });
-  expect(hexEncode(raise)).toBe('020500000000000000010000000000000003020300000000000000');
+  expect(raise.toHex()).toBe('020500000000000000010000000000000003020300000000000000');
   // A restarted node has lost the Buffer, so the raise must drop it on the others too.
   const machine = { applyVersion: 3, initial: () => Buffer.of(1), apply: () => {} };
   expect(storedBy(new MemoryProgram(machine, { log: () => {} }), [...entries, raise])).toEqual({

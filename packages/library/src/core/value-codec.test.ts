@@ -1,4 +1,3 @@
-import { hexEncode } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { encodeValue } from './value-codec.ts';
 
@@ -13,7 +12,7 @@ test.each([
   ['2200-01-01T00:00:00.000Z', 'c70cff0000000000000001b09e1900'],
   ['2600-01-01T00:00:00.000Z', 'c70cff0000000000000004a0fe7280'],
 ])('the date %s has the bytes of earlier releases', (text, bytes) => {
-  for (const format of FORMATS) expect(hexEncode(encodeValue(new Date(text), format))).toBe(bytes);
+  for (const format of FORMATS) expect(encodeValue(new Date(text), format).toHex()).toBe(bytes);
 });
 
 test.each([
@@ -25,11 +24,11 @@ test.each([
   ['7ff6fffffff6ffff', '7ff8000000000000'],
 ])('the NaN %s is written as %s', (bits, written) => {
   for (const format of FORMATS)
-    expect(hexEncode(encodeValue(Buffer.from(bits, 'hex').readDoubleBE(), format))).toBe(`cb${written}`);
+    expect(encodeValue(Buffer.from(bits, 'hex').readDoubleBE(), format).toHex()).toBe(`cb${written}`);
 });
 
 test('arithmetic on a missing field gives the same bytes before and after it is optimized', () => {
   const increment = ({ count }: { count?: number }) => ({ count: (count as number) + 1 });
-  const written = Array.from({ length: 20_000 }, () => hexEncode(encodeValue(increment({}), 3)));
+  const written = Array.from({ length: 20_000 }, () => encodeValue(increment({}), 3).toHex());
   expect([...new Set(written)]).toEqual(['81a5636f756e74cb7ff8000000000000']);
 });

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, FlotillaError, hexEncode } from '@flotilla/base';
+import { EMPTY_BYTES, FlotillaError } from '@flotilla/base';
 import {
   type ClientPorts,
   connectOver,
@@ -59,7 +59,10 @@ export class KeyBrowser {
   /** Returns the prefixes that the caller may read, in hexadecimal and sorted. None contains another. */
   prefixes(caller: KeyCaller): readonly string[] {
     const outermost: string[] = [];
-    for (const prefix of this.#node.accessOf(caller).rights.read.prefixes.map(hexEncode).sort()) {
+    for (const prefix of this.#node
+      .accessOf(caller)
+      .rights.read.prefixes.map((bytes) => bytes.toHex())
+      .sort()) {
       const last = outermost.at(-1);
       if (last === undefined || !prefix.startsWith(last)) outermost.push(prefix);
     }
@@ -78,7 +81,7 @@ export class KeyBrowser {
         ...this.#describe(info, info.ttl),
         preview: hasSizes ? await previewOf(db, info.keyBytes, signal) : undefined,
       }));
-      return { keys: await Promise.all(described), folders: folders.map(hexEncode), hasMore };
+      return { keys: await Promise.all(described), folders: folders.map((bytes) => bytes.toHex()), hasMore };
     });
   }
 
@@ -101,7 +104,7 @@ export class KeyBrowser {
     const { config } = this.#node;
     const { shard } = shardMapOf(config).locate(keyBytes, this.#ports.hasher);
     const ttlMs = Number.isFinite(ttl) ? ttl : null;
-    return { key: hexEncode(keyBytes), version, ttlMs, shard, gid: config.shards[shard]?.owner ?? 0 };
+    return { key: keyBytes.toHex(), version, ttlMs, shard, gid: config.shards[shard]?.owner ?? 0 };
   }
 
   async #asClient<T>({ credential, remoteAddress }: KeyCaller, read: (db: Db) => Promise<T>): Promise<T> {
@@ -142,7 +145,7 @@ async function previewOf(db: Db, key: Uint8Array, signal: AbortSignal): Promise<
   const record = await db.peek(key, { signal });
   if (record === undefined) return undefined;
   if (record.value === undefined) return { size: record.size, isCold: true };
-  return { size: record.value.length, start: hexEncode(record.value.subarray(0, PREVIEW_BYTES)) };
+  return { size: record.value.length, start: record.value.subarray(0, PREVIEW_BYTES).toHex() };
 }
 
 function statusOf(error: FlotillaError): number {

@@ -1,4 +1,3 @@
-import { hexEncode } from '@flotilla/base';
 import {
   type QueueList,
   type QueueTable,
@@ -10,7 +9,7 @@ export function queueTable(list: QueueList): QueueTable {
   const rows = list.queues.map(({ prefix, ...figures }) => {
     if (prefix === undefined) return figures;
     const { namespace, name } = splitQueuePrefix(prefix);
-    return { ...figures, namespace: hexEncode(namespace), name: hexEncode(name) };
+    return { ...figures, namespace: namespace.toHex(), name: name.toHex() };
   });
   return { rows, notes: queueListNotes(list) };
 }

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { hexEncode, type Metric, utf8Decode } from '@flotilla/base';
+import { type Metric, utf8Decode } from '@flotilla/base';
 import type { QueueFigures } from '@flotilla/wire/internal/work-queues';
 import { area, type MetricArea, type StoreReadings } from './metric-area.ts';
 
@@ -47,7 +47,7 @@ export const queueTotals: MetricArea = area('Work queues', [
 
 function byQueue(name: string, help: string, numberOf: (queue: QueueFigures) => number): Metric<Queues> {
   const labelOf = (prefix: Uint8Array): string =>
-    isUtf8(prefix) ? utf8Decode(prefix) : `0x${hexEncode(prefix)}`;
+    isUtf8(prefix) ? utf8Decode(prefix) : `0x${prefix.toHex()}`;
   return {
     name: `flotilla_queue_${name}`,
     kind: 'gauge',

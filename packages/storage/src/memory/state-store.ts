@@ -1,4 +1,4 @@
-import { assert, CorruptionError, hexEncode } from '@flotilla/base';
+import { assert, CorruptionError } from '@flotilla/base';
 import {
   assertSorted,
   putRecords,
@@ -337,7 +337,7 @@ function applyChange(items: Items, change: Change): void {
 function verified(item: Item): Item {
   if (!item.isCorrupt) return item;
   throw new CorruptionError('state: the checksum of a value does not match (injected)', {
-    key: hexEncode(item.key),
+    key: item.key.toHex(),
   });
 }
 

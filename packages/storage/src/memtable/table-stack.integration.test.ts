@@ -1,4 +1,4 @@
-import { compareBytes, hexEncode, Prng } from '@flotilla/base';
+import { compareBytes, Prng } from '@flotilla/base';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { keyBytesMax, tombstoneRangeLimits } from '../limits.ts';
 import { PackedKey } from './packed-key.ts';
@@ -18,7 +18,7 @@ function shown(value: Uint8Array | undefined): string {
 
 function walked(cursor: TableCursor): [string, string][] {
   const seen: [string, string][] = [];
-  for (; cursor.key !== undefined; cursor.advance()) seen.push([hexEncode(cursor.key), shown(cursor.value)]);
+  for (; cursor.key !== undefined; cursor.advance()) seen.push([cursor.key.toHex(), shown(cursor.value)]);
   return seen;
 }
 
@@ -37,7 +37,7 @@ function scanned(
   const seen: [string, string][] = [];
   const walk: Stored['walk'] = (low, high, _reverse, visit) =>
     stored.every(([key, value]) => !isIn(key, low, high) || visit(key, () => value));
-  stack.scan({ walk }, from, to, (key, value) => seen.push([hexEncode(key), shown(value)]) > 0, { reverse });
+  stack.scan({ walk }, from, to, (key, value) => seen.push([key.toHex(), shown(value)]) > 0, { reverse });
   return seen;
 }
 
@@ -56,7 +56,7 @@ function numbered(number: number): Uint8Array {
 class ModelledStack {
   readonly #stack = new TableStack(
     new RecordCache(1 << 14),
-    (key) => this.#disk.get(hexEncode(key))?.length ?? -1,
+    (key) => this.#disk.get(key.toHex())?.length ?? -1,
   );
   readonly #random: Prng;
   readonly #disk = new Map<string, Uint8Array | undefined>();
@@ -84,13 +84,13 @@ class ModelledStack {
     const length = [undefined, 0, 15, 16, 17, 16_384, 16_385][this.#random.below(7)];
     const value = length === undefined ? undefined : new Uint8Array(length).fill(this.#random.below(256));
     this.#stack.write(key, value);
-    for (const writes of [this.#open, this.#all]) writes.set(hexEncode(key), shown(value));
+    for (const writes of [this.#open, this.#all]) writes.set(key.toHex(), shown(value));
     value?.fill(1);
   }
 
   /** Creates consecutive tombstones for scans to skip. */
   deleteRange(): void {
-    const [from, to] = [hexEncode(this.#key()), hexEncode(this.#key())];
+    const [from, to] = [this.#key().toHex(), this.#key().toHex()];
     for (const key of this.#all.keys()) {
       if (key < from || key >= to) continue;
       this.#stack.write(Buffer.from(key, 'hex'), undefined);
@@ -117,24 +117,23 @@ class ModelledStack {
     if (oldest === undefined) return;
     expect(walked(oldest.walk())).toEqual(sorted(oldest.writes));
     for (const cursor = oldest.walk(); cursor.key !== undefined; cursor.advance()) {
-      expect(oldest.formerLength(cursor.key)).toBe(this.#disk.get(hexEncode(cursor.key))?.length ?? -1);
-      this.#disk.set(hexEncode(cursor.key), cursor.value?.slice());
+      expect(oldest.formerLength(cursor.key)).toBe(this.#disk.get(cursor.key.toHex())?.length ?? -1);
+      this.#disk.set(cursor.key.toHex(), cursor.value?.slice());
     }
     this.#stack.retire();
   }
 
   get(): void {
     const key = this.#key();
-    const value = this.#stack.get(key, { get: () => this.#disk.get(hexEncode(key)) });
-    expect(shown(value)).toBe(this.#all.get(hexEncode(key)) ?? DELETED);
+    const value = this.#stack.get(key, { get: () => this.#disk.get(key.toHex()) });
+    expect(shown(value)).toBe(this.#all.get(key.toHex()) ?? DELETED);
   }
 
   scan(): void {
     const [from, to] = [this.#key(), this.#random.below(4) === 0 ? undefined : this.#key()];
     const inRange = (writes: Writes): [string, string][] =>
       sorted(writes).filter(
-        ([key, value]) =>
-          value !== DELETED && key >= hexEncode(from) && (to === undefined || key < hexEncode(to)),
+        ([key, value]) => value !== DELETED && key >= from.toHex() && (to === undefined || key < to.toHex()),
       );
     const stored = inRange(new Map([...this.#disk].map(([key, value]) => [key, shown(value)]))).map(
       ([key]) => [Buffer.from(key, 'hex'), this.#disk.get(key) as Uint8Array] as const,
@@ -251,7 +250,7 @@ test('reused memtables of varying size find all their keys in order', () => {
     const wanted = shown(numbered(count));
     expect(numbers.filter((at) => shown(stack.get(numbered(at), nothingStored)) !== wanted)).toEqual([]);
     const keys = scanned(stack, numbered(0), undefined, false).map(([key]) => key);
-    expect(keys).toEqual(numbers.map((at) => hexEncode(numbered(at))));
+    expect(keys).toEqual(numbers.map((at) => numbered(at).toHex()));
     stack.active.commit();
     stack.seal();
     stack.retire();
@@ -265,11 +264,11 @@ test('interleaved ascending key sequences are sorted correctly', () => {
   for (const first of [2, 0, 9_001, 1]) {
     for (let number = first; number < first + 9_000; number += 3) {
       stack.write(numbered(number), numbered(0));
-      written.push(hexEncode(numbered(number)));
+      written.push(numbered(number).toHex());
     }
     const from = numbered(4_000);
     const keys = scanned(stack, from, undefined, false).map(([key]) => key);
-    expect(keys).toEqual(written.filter((key) => key >= hexEncode(from)).sort());
+    expect(keys).toEqual(written.filter((key) => key >= from.toHex()).sort());
   }
 });
 

@@ -1,4 +1,4 @@
-import { hexDecode, must, utf8Decode } from '@flotilla/base';
+import { utf8Decode } from '@flotilla/base';
 import type { LogFields } from '@flotilla/ports';
 import { type AdminRequest, type AuthChange, adminSpecs, PERMISSION_DENIED } from '@flotilla/wire';
 import { failure, type Respond } from '../admin/replies.ts';
@@ -45,6 +45,6 @@ function changeDetails(change: AuthChange): LogFields {
   if ('user' in change) return { ...change.user, tokens: change.user.tokens.length };
   if (!('role' in change)) return 'name' in change ? { name: change.name } : {};
   const { name, read, write } = change.role;
-  const textOf = (hex: string): string => utf8Decode(must(hexDecode(hex), 'a prefix is hexadecimal'));
+  const textOf = (hex: string): string => utf8Decode(Uint8Array.fromHex(hex));
   return { name, read: read.map(textOf), write: write.map(textOf) };
 }

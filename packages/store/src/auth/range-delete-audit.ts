@@ -3,7 +3,6 @@ import {
   compareBytes,
   EMPTY_BYTES,
   equalBytes,
-  hexEncode,
   prefixEnd,
   utf8Decode,
   utf8Encode,
@@ -48,7 +47,7 @@ interface Sinks {
 
 function field(name: string, bytes: Uint8Array): LogFields {
   const text = utf8Decode(bytes);
-  return equalBytes(utf8Encode(text), bytes) ? { [name]: text } : { [`${name}Hex`]: hexEncode(bytes) };
+  return equalBytes(utf8Encode(text), bytes) ? { [name]: text } : { [`${name}Hex`]: bytes.toHex() };
 }
 
 function detailsOf({ start, end, isProbe }: RangeCommand): LogFields {

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, hexDecode, must } from '@flotilla/base';
+import { EMPTY_BYTES } from '@flotilla/base';
 import type { Credential } from '@flotilla/ports';
 import { ADMIN_ROLE, decodeAuthPolicy, MONITOR_ROLE, type RoleRecord, type UserRecord } from '@flotilla/wire';
 import { KeySet } from './key-set.ts';
@@ -50,7 +50,7 @@ export class RightsTable {
     const keys = (permission: 'read' | 'write'): KeySet => {
       const prefixes = user.roles
         .flatMap((name) => this.#roles.get(name)?.[permission] ?? [])
-        .map((hex) => must(hexDecode(hex), 'a prefix is hexadecimal'));
+        .map((hex) => Uint8Array.fromHex(hex));
       return new KeySet(prefixes);
     };
     const level = user.roles.includes(MONITOR_ROLE) ? Level.monitor : Level.user;

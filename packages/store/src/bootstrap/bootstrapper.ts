@@ -1,4 +1,4 @@
-import { DecodeError, hexEncode, type StoreId } from '@flotilla/base';
+import { DecodeError, type StoreId } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
 import { Lane, type LogSink, type PeerLinks, type Random } from '@flotilla/ports';
 import { FrameKind, type ReplicaPlace, readReplicas, writeReplicas } from '@flotilla/wire';
@@ -164,5 +164,5 @@ export class Bootstrapper {
 function newClusterId(random: Random): string {
   const bytes = new Uint8Array(16);
   for (let at = 0; at < bytes.length; at++) bytes[at] = random.u32() & 0xff;
-  return hexEncode(bytes);
+  return bytes.toHex();
 }

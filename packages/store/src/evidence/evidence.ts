@@ -1,4 +1,4 @@
-import { CorruptionError, type Entry, hexEncode, type Message, type StoreId } from '@flotilla/base';
+import { CorruptionError, type Entry, type Message, type StoreId } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
 import type { Random, Signer, Signing } from '@flotilla/ports';
 import {
@@ -73,7 +73,7 @@ export class Evidence {
     const own = config().stores.find(
       (store) => store.storeId === storeId && store.incarnation === incarnation,
     );
-    this.#hasOtherKey = own?.publicKey !== undefined && own.publicKey !== hexEncode(signer.publicKey);
+    this.#hasOtherKey = own?.publicKey !== undefined && own.publicKey !== signer.publicKey.toHex();
     const epoch = config().extensions?.evidenceEpoch;
     if (this.#hasOtherKey || epoch !== this.#lastEpoch) this.#period = undefined;
     if (!this.#hasOtherKey && epoch !== undefined && epoch > this.#lastEpoch) {
@@ -168,7 +168,7 @@ export class Evidence {
     const use = (privateKey: Uint8Array): void => {
       this.#signer = signing.signer(privateKey);
       log.log('info', 'evidence-key', {
-        fingerprint: fingerprintOf(hexEncode(this.#signer.publicKey), signing),
+        fingerprint: fingerprintOf(this.#signer.publicKey.toHex(), signing),
       });
       this.reconcile();
     };

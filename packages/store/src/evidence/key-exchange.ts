@@ -1,4 +1,4 @@
-import { DecodeError, EMPTY_BYTES, hexEncode, type StoreId } from '@flotilla/base';
+import { DecodeError, EMPTY_BYTES, type StoreId } from '@flotilla/base';
 import type { EvidenceCommand } from '@flotilla/controller';
 import type { Signer } from '@flotilla/ports';
 import { KEY_BYTES } from '@flotilla/wire';
@@ -57,7 +57,7 @@ export class KeyExchange {
     const { incarnation } = (storeId === self ? this.#options : host.peer(storeId)) ?? {};
     const known = config().stores.find((store) => store.storeId === storeId);
     if (incarnation === undefined || known?.incarnation !== incarnation) return;
-    if (known.publicKey === hexEncode(publicKey) && !keys.has(known)) {
+    if (known.publicKey === publicKey.toHex() && !keys.has(known)) {
       keys.add(known, config());
       if (!host.isShortOfRoom) keys.save(commitFailed);
     } else if (known.publicKey === undefined && this.#leadsController())

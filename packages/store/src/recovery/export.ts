@@ -1,12 +1,4 @@
-import {
-  binaryText,
-  concatBytes,
-  equalBytes,
-  groupNameText,
-  hexEncode,
-  plural,
-  sameGroup,
-} from '@flotilla/base';
+import { binaryText, concatBytes, equalBytes, groupNameText, plural, sameGroup } from '@flotilla/base';
 import { recordRange, recoveryEntry, type StoredRecord, storedRecords } from '@flotilla/kv';
 import type { SalvagedState, UnreadableRange } from '@flotilla/ports';
 import { type ClusterConfig, encodeTransactionCommand, Op } from '@flotilla/wire';
@@ -91,7 +83,7 @@ function rangeText({ from, to }: UnreadableRange, keyAt: number): string {
   const boundText = (bound: Uint8Array): string => {
     // The end of a range is often its last key followed by a zero byte.
     const key = bound.subarray(keyAt, bound.at(-1) === 0 ? -1 : undefined);
-    return /^[ -~]*$/.test(binaryText(key)) ? JSON.stringify(binaryText(key)) : `0x${hexEncode(key)}`;
+    return /^[ -~]*$/.test(binaryText(key)) ? JSON.stringify(binaryText(key)) : `0x${key.toHex()}`;
   };
   return `from ${from.length > keyAt ? boundText(from) : 'its start'} to ${to.length > keyAt ? boundText(to) : 'its end'}`;
 }

@@ -1,4 +1,4 @@
-import { compareBytes, hexDecode, hexEncode, must } from '@flotilla/base';
+import { compareBytes } from '@flotilla/base';
 import {
   type Extent,
   HASH_RULE,
@@ -17,11 +17,11 @@ export interface ReportedExtent extends Pick<Extent, 'modulus' | 'residue'> {
 }
 
 export function reportedExtent({ from, to, modulus, residue }: Extent): ReportedExtent {
-  return { from: hexEncode(from), ...(to && { to: hexEncode(to) }), modulus, residue };
+  return { from: from.toHex(), ...(to && { to: to.toHex() }), modulus, residue };
 }
 
 export function parseExtent({ from, to, modulus, residue }: ReportedExtent): Extent {
-  const bytesOf = (bound: string): Uint8Array => must(hexDecode(bound), 'a bound is hexadecimal');
+  const bytesOf = (bound: string): Uint8Array => Uint8Array.fromHex(bound);
   return { from: bytesOf(from), to: to === undefined ? undefined : bytesOf(to), modulus, residue };
 }
 

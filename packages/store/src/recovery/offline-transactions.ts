@@ -1,4 +1,3 @@
-import { hexEncode } from '@flotilla/base';
 import { assignShards, type DataGroup, recoveryEntry, ShardState } from '@flotilla/kv';
 import { type Attempt, encodeTransactionCommand, Op } from '@flotilla/wire';
 import type { OfflineStore } from './offline-store.ts';
@@ -22,7 +21,7 @@ interface Position {
 }
 
 function attemptId({ session, seq }: Attempt): string {
-  return `${hexEncode(session)}/${seq}`;
+  return `${session.toHex()}/${seq}`;
 }
 
 /** Makes all copies serve, because a recovery may choose a frozen or staged one, whose transactions are not loaded. */

@@ -1,7 +1,6 @@
 import {
   formatList,
   type GroupName,
-  hexDecode,
   must,
   type StoreId,
   sameGroup,
@@ -145,9 +144,7 @@ function commonClusterId(reports: readonly SurvivorReport[]): string {
 }
 
 function decodeConfig(text: string | undefined): ClusterConfig[] {
-  return text === undefined || text === ''
-    ? []
-    : [readConfig(must(hexDecode(text), 'a config is hexadecimal'))];
+  return text === undefined || text === '' ? [] : [readConfig(Uint8Array.fromHex(text))];
 }
 
 /**

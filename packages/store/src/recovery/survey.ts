@@ -3,7 +3,6 @@ import {
   type Entry,
   EntryKind,
   groupNameText,
-  hexEncode,
   isReadError,
   READ_ERROR_ADVICE,
   sameGroup,
@@ -67,7 +66,7 @@ function configText(config: ClusterConfig): string {
   if (config.number === 0) return '';
   const out = new Writer(4096);
   writeConfig(out, config);
-  return hexEncode(out.take());
+  return out.take().toHex();
 }
 
 function hasFormerState({ stateStore }: OfflineStore, record: ReplicaRecord, config: ClusterConfig): boolean {

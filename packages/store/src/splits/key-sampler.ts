@@ -1,4 +1,4 @@
-import { DecodeError, EMPTY_BYTES, hexEncode, Reader } from '@flotilla/base';
+import { DecodeError, EMPTY_BYTES, Reader } from '@flotilla/base';
 import type { Timers } from '@flotilla/ports';
 import {
   decodeTransactionCommand,
@@ -125,7 +125,7 @@ function summaryOf(keys: readonly Uint8Array[]): KeySample {
 }
 
 function mostFrequent(names: readonly Uint8Array[]): readonly [Uint8Array, number] {
-  const groups = [...Map.groupBy(names, (name) => hexEncode(name)).values()];
+  const groups = [...Map.groupBy(names, (name) => name.toHex()).values()];
   const [most = []] = groups.sort((left, right) => right.length - left.length);
   return [most[0] ?? EMPTY_BYTES, most.length];
 }

@@ -1,4 +1,4 @@
-import { compareBytes, hexEncode } from '@flotilla/base';
+import { compareBytes } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import {
   boundaryAtOrBefore,
@@ -138,7 +138,7 @@ export function divideRequests(
   const upperCount = steady.filter(isUpper).length;
   if (Math.min(upperCount, steady.length - upperCount) >= REQUEST_SHARE_MIN * second.length) return rule;
   // A hot key can pass the first sample by chance.
-  const keys = Map.groupBy(second, (key) => hexEncode(boundaryAtOrBefore(key)));
+  const keys = Map.groupBy(second, (key) => boundaryAtOrBefore(key).toHex());
   const hasHotKey = [...keys.values()].some(({ length }) => length >= REQUEST_SHARE_MIN * second.length);
   return hasHotKey || rule.kind === 'hash' ? 'hot-key' : 'ascending-keys';
 }

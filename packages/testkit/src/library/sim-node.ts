@@ -1,4 +1,4 @@
-import { hexEncode, type Prng } from '@flotilla/base';
+import type { Prng } from '@flotilla/base';
 import { type AnyMachine, type AssembledNode, assembleNode, RaftError } from '@flotilla/library/assemble';
 import type { LogSink } from '@flotilla/ports';
 import { MemoryLogStore, type MemoryWorld } from '@flotilla/storage';
@@ -247,7 +247,7 @@ export class SimNode {
   #emptyDisk(): Disk {
     const random = this.#random;
     const device: MemoryWorld = { timers: this.#world.time, delayMs: () => 0.2 + 2 * random.unit() };
-    const incarnation = hexEncode(Uint8Array.from({ length: 8 }, () => random.below(256)));
+    const incarnation = Uint8Array.from({ length: 8 }, () => random.below(256)).toHex();
     // The plain disk detects a borrowed value that is kept, and the tables run the production engine.
     const state = random.chance(0.5)
       ? new PlainDisk(device, random)

@@ -1,4 +1,4 @@
-import { concatBytes, DecodeError, hexEncode, Reader } from '@flotilla/base';
+import { concatBytes, DecodeError, Reader } from '@flotilla/base';
 import { RunLengthCompressor } from '@flotilla/transport';
 import { gidOf, isHostRecord, KIND_AT, shardOf } from '../world/state-keys.ts';
 
@@ -91,7 +91,7 @@ function valueAt(record: Uint8Array): number {
 function readStub(record: Uint8Array): Stub {
   const from = new Reader(record, valueAt(record));
   const [length, offset] = [from.u32(), from.u32()];
-  const object = hexEncode(from.raw(OBJECT_ID_BYTES));
+  const object = from.raw(OBJECT_ID_BYTES).toHex();
   const compressedLength = ((record[0] as number) & IS_COMPRESSED) === 0 ? undefined : from.u32();
   return { length, offset, object, compressedLength, version: versionOf(record) };
 }

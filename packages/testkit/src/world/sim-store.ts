@@ -1,4 +1,4 @@
-import { type Entry, EntryKind, hexEncode, type Prng } from '@flotilla/base';
+import { type Entry, EntryKind, type Prng } from '@flotilla/base';
 import type { HostTuning, Replica } from '@flotilla/host';
 import type { LogStore, StateView } from '@flotilla/ports';
 import { MemoryLogStore, type MemoryWorld } from '@flotilla/storage';
@@ -450,7 +450,7 @@ export class SimStore {
   }
 
   #newIncarnation(): string {
-    return hexEncode(Uint8Array.from({ length: 8 }, () => this.#incarnations.below(256)));
+    return Uint8Array.from({ length: 8 }, () => this.#incarnations.below(256)).toHex();
   }
 
   #emptyState(): StateDisk {

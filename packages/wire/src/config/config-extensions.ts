@@ -1,14 +1,4 @@
-import {
-  concatBytes,
-  hexDecode,
-  hexEncode,
-  must,
-  type PlacementPolicies,
-  putU32,
-  Reader,
-  type StoreId,
-  Writer,
-} from '@flotilla/base';
+import { concatBytes, type PlacementPolicies, putU32, Reader, type StoreId, Writer } from '@flotilla/base';
 import { authLimits } from '../auth/policy.ts';
 import { backupLimits } from '../backup/backup-messages.ts';
 import { creationRecord, type RangeCreationRecord } from '../backup/range-creation.ts';
@@ -152,7 +142,7 @@ const configFields: FieldTable<ConfigExtensions> = {
       Array.from({ length: from.count(evidenceLimits.proofs, 1) }, () => ({
         storeId: from.text(64),
         incarnation: from.text(64),
-        proof: hexEncode(from.bytes16(evidenceLimits.proofBytes)),
+        proof: from.bytes16(evidenceLimits.proofBytes).toHex(),
       })),
   },
   standby: { tag: 66, write: clusterRole.write, read: clusterRole.read },
@@ -212,7 +202,7 @@ const configFields: FieldTable<ConfigExtensions> = {
 };
 
 function writeHex(out: Writer, text: string): void {
-  out.bytes16(must(hexDecode(text), 'keys and proofs are hexadecimal'));
+  out.bytes16(Uint8Array.fromHex(text));
 }
 
 function writeTexts(out: Writer, texts: readonly string[]): void {
@@ -246,7 +236,7 @@ const storeFields: FieldTable<{
       for (const key of keys) writeHex(out, key);
     },
     read: (from) =>
-      Array.from({ length: from.count(limits.storesMax, 1) }, () => hexEncode(from.bytes16(KEY_BYTES))),
+      Array.from({ length: from.count(limits.storesMax, 1) }, () => from.bytes16(KEY_BYTES).toHex()),
   },
   regions: textPerStore(12, REGION_LENGTH_MAX),
   nodes: textPerStore(60, NODE_BYTES_MAX),

@@ -1,5 +1,5 @@
 // The sets of keys that shards hold, and the rules that divide them (decision 195).
-import { compareBytes, EMPTY_BYTES, hexDecode, hexEncode, must } from '@flotilla/base';
+import { compareBytes, EMPTY_BYTES, hexDecode } from '@flotilla/base';
 import type { ControlValue, Hasher } from '@flotilla/ports';
 import { fields, invalidField } from '../control-fields.ts';
 import { bytes16, checked, converted, type Layout, optional, struct, u16 } from '../layout.ts';
@@ -33,12 +33,12 @@ export const ALL_KEYS: KeySpan = { from: EMPTY_BYTES, to: undefined };
 export const HASH_RULE: SplitRule = { kind: 'hash' };
 
 export function keyRule(key: Uint8Array): SplitRule {
-  return { kind: 'key', key: hexEncode(key) };
+  return { kind: 'key', key: key.toHex() };
 }
 
 /** The first key of the new shard; undefined for the hash rule. */
 export function boundaryOf(rule: SplitRule): Uint8Array | undefined {
-  return rule.kind === 'key' ? must(hexDecode(rule.key), 'a boundary is hexadecimal') : undefined;
+  return rule.kind === 'key' ? Uint8Array.fromHex(rule.key) : undefined;
 }
 
 export const splitRule: Layout<SplitRule> = converted(
@@ -155,5 +155,5 @@ export function cancellationCause(shard: number): string {
 
 /** Identifies the spread range that a shard is part of, if any. Its shards share its load, so they belong in different groups. */
 export function spreadOf({ from, modulus }: Extent): string | undefined {
-  return modulus > 1 ? `from ${hexEncode(from)}` : undefined;
+  return modulus > 1 ? `from ${from.toHex()}` : undefined;
 }

@@ -1,4 +1,4 @@
-import { hexDecode, utf8Decode, utf8Encode, Xxh64 } from '@flotilla/base';
+import { utf8Decode, utf8Encode, Xxh64 } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
 import { hashTag } from './placement.ts';
 import { shardOf } from './shard-map.ts';
@@ -33,7 +33,7 @@ describe('the hash tag of a key', () => {
   });
 
   test('is found in binary keys too', () => {
-    const key = hexDecode('ff7b00fe7d01') as Uint8Array;
+    const key = Uint8Array.fromHex('ff7b00fe7d01');
     expect(hashTag(key)).toEqual(new Uint8Array([0x00, 0xfe]));
   });
 });

@@ -1,13 +1,4 @@
-import {
-  compareBytes,
-  DecodeError,
-  hexEncode,
-  must,
-  Prng,
-  utf8Decode,
-  utf8Encode,
-  Xxh64,
-} from '@flotilla/base';
+import { compareBytes, DecodeError, must, Prng, utf8Decode, utf8Encode, Xxh64 } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import {
   boundaryBetween,
@@ -44,8 +35,7 @@ function holdersOf(origins: readonly ShardOrigin[], key: Uint8Array) {
   let bit = 0;
   origins.forEach(({ parent, rule }, index) => {
     if (parent !== holders.at(-1)) return;
-    const isGiven =
-      rule.kind === 'key' ? hexEncode(key) >= rule.key : (hasher.hash(hashTag(key)) >>> bit++) & 1;
+    const isGiven = rule.kind === 'key' ? key.toHex() >= rule.key : (hasher.hash(hashTag(key)) >>> bit++) & 1;
     if (isGiven) holders.push(index + 1);
   });
   return holders;

@@ -1,4 +1,4 @@
-import { hexEncode, Writer } from '@flotilla/base';
+import { Writer } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { writeNotReady } from './results.ts';
 import { LOST_VALUE_DELAY_MS, type WaitReason, waitDelays, waitReasonOf } from './wait-reasons.ts';
@@ -15,7 +15,7 @@ const released: Record<WaitReason, string> = {
 test.each(Object.keys(released) as WaitReason[])('%s has its released bytes and its own delay', (reason) => {
   const out = new Writer();
   writeNotReady(out, reason);
-  expect(hexEncode(out.finish())).toBe(released[reason]);
+  expect(out.finish().toHex()).toBe(released[reason]);
   expect(waitReasonOf(waitDelays[reason])).toBe(reason);
 });
 

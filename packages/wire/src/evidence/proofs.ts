@@ -1,4 +1,4 @@
-import { DecodeError, equalBytes, hexDecode, hexEncode, must } from '@flotilla/base';
+import { DecodeError, equalBytes } from '@flotilla/base';
 import type { Signing } from '@flotilla/ports';
 import type { ClusterConfig, StoreRecord } from '../config/config.ts';
 import { bytes16, message, struct } from '../layout.ts';
@@ -75,7 +75,7 @@ export function openProof(bytes: Uint8Array, signing: Pick<Signing, 'verify'>): 
 
 /** The SHA-256 of a public key. Both are hexadecimal. */
 export function fingerprintOf(publicKey: string, signing: Pick<Signing, 'sha256'>): string {
-  return hexEncode(signing.sha256(must(hexDecode(publicKey), 'a public key is hexadecimal')));
+  return signing.sha256(Uint8Array.fromHex(publicKey)).toHex();
 }
 
 /** The stores whose current incarnation has a recorded proof against it. The proofs are not verified here. */

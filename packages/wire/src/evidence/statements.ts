@@ -1,4 +1,4 @@
-import { concatBytes, DecodeError, hexEncode, isStoreId, utf8Encode } from '@flotilla/base';
+import { concatBytes, DecodeError, isStoreId, utf8Encode } from '@flotilla/base';
 import type { Signer, Signing } from '@flotilla/ports';
 import {
   enumeration,
@@ -91,7 +91,7 @@ export function openBatch(bytes: Uint8Array, signing: Pick<Signing, 'verify'>): 
     throw new DecodeError('a batch of statements has an invalid author');
   if (!signing.verify(publicKey, concatBytes(DOMAIN, body), bytes.subarray(body.length)))
     throw new DecodeError('a signature is invalid');
-  return { ...batch, publicKey: hexEncode(publicKey), bytes };
+  return { ...batch, publicKey: publicKey.toHex(), bytes };
 }
 
 /** Asks the group's replica for its last votes, or for a chain at an index from `first` to `last`. */

@@ -1,4 +1,4 @@
-import { hexEncode, type Reader, startsWithBytes, utf8Encode, type Writer } from '@flotilla/base';
+import { type Reader, startsWithBytes, utf8Encode, type Writer } from '@flotilla/base';
 
 export const tierLimits = {
   rules: 64,
@@ -101,7 +101,7 @@ export const OBJECT_ID_BYTES = 16;
 /** Returns a new object ID. No entry can add a reference to the object once a shard's log time has reached `deadline`. */
 export function makeObjectId(deadline: number, random: { u32(): number }): string {
   const unique = Uint8Array.from({ length: 8 }, () => random.u32());
-  return Math.floor(deadline).toString(16).padStart(16, '0') + hexEncode(unique);
+  return Math.floor(deadline).toString(16).padStart(16, '0') + unique.toHex();
 }
 
 export function isObjectId(name: string): boolean {

@@ -1,4 +1,3 @@
-import { hexEncode } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { Op } from '../data/commands.ts';
 import { transactionSamples } from '../testing/transaction-samples.ts';
@@ -29,7 +28,7 @@ test.each<[TransactionWrite, string]>([
   [{ key, value, ttl: 'keep' }, '0100aa 01 01 01000000bb'],
 ])('write %# has a fixed encoding, within the bound of partBytes', (write, hex) => {
   const part = { shard: 2, checks: [], writes: [write] };
-  expect(hexEncode(encodePart(part))).toBe(`0200 0000 0100 ${hex}`.replaceAll(' ', ''));
+  expect(encodePart(part).toHex()).toBe(`0200 0000 0100 ${hex}`.replaceAll(' ', ''));
   expect(encodePart(part).length).toBeLessThanOrEqual(partBytes(part));
 });
 

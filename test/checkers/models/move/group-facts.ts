@@ -1,4 +1,4 @@
-import { compareBytes, hexEncode, Reader, utf8Decode, viewOf, Writer, Xxh64 } from '@flotilla/base';
+import { compareBytes, Reader, utf8Decode, viewOf, Writer, Xxh64 } from '@flotilla/base';
 import { type DataGroup, GROUP_SHARD, readShardNames, ShardState, type ShardStatus } from '@flotilla/kv';
 import type { CellStore } from './cell-store.ts';
 
@@ -65,7 +65,7 @@ function shardOf(key: Uint8Array): number {
 }
 
 function itemId(kind: number, name: Uint8Array): string {
-  return `${kind}${hexEncode(name)}`;
+  return `${kind}${name.toHex()}`;
 }
 
 function itemLabel(kind: number, name: Uint8Array): string {

@@ -119,7 +119,7 @@ const rows: readonly Row[] = [
     'a cursor is valid only in the cluster that issued it',
     ['belongs elsewhere'],
     cursors,
-    changeOf('client/core/watch/cursor.ts')('clusterId !== hexEncode(utf8Encode(scope.clusterId))', 'false'),
+    changeOf('client/core/watch/cursor.ts')('clusterId !== utf8Encode(scope.clusterId).toHex()', 'false'),
   ],
   [
     'watch-position-from-another-history',

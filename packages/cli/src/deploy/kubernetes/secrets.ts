@@ -112,7 +112,7 @@ export async function createSecrets(
   const keys = new KeyDirectory(path);
   await createAuthority(keys, namespace, 'ecdsa', CA_DAYS);
   for (const user of ['jobs', 'app']) createTokenFile(keys.pathOf(user, 'token'));
-  const keyLines = encryptionKeys?.map((key) => `${Buffer.from(key).toString('hex')}\n`);
+  const keyLines = encryptionKeys?.map((key) => `${key.toHex()}\n`);
   if (keyLines === undefined) createEncryptionKey(keys);
   else keys.create('backup-encryption', 'key', keyLines.join(''));
   const lines = [['BACKUP_DEST', backup], ...variables].map(([name, value]) => `${name}=${value}\n`);

@@ -1,4 +1,4 @@
-import { plainBytes } from '@flotilla/base';
+import { hexDecode, plainBytes } from '@flotilla/base';
 import type { KeyRecord } from '@flotilla/client';
 import { CommandFailure } from '../failure.ts';
 
@@ -18,25 +18,22 @@ function textOf(bytes: Uint8Array): string | undefined {
   }
 }
 
-export function hexOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('hex');
-}
-
 /** Parses `00ff`, `0x00ff` or `00 ff`, and throws for anything else. */
 export function bytesOfHex(text: string, what: string): Uint8Array {
-  const digits = text.replace(/^0x/i, '').replace(/\s+/g, '');
-  if (!/^(?:[0-9a-f]{2})*$/i.test(digits)) {
-    throw new CommandFailure(`${what} "${text}" is not hexadecimal: use two hex digits per byte, like 00ff`);
-  }
-  return new Uint8Array(Buffer.from(digits, 'hex'));
+  const bytes = hexDecode(text.replace(/^0x/i, '').replace(/\s+/g, ''));
+  if (bytes !== undefined) return bytes;
+  throw new CommandFailure(`${what} "${text}" is not hexadecimal: use two hex digits per byte, like 00ff`);
 }
 
 /** Returns undefined for anything but padded base64. */
 export function bytesOfBase64(text: unknown): Uint8Array | undefined {
-  if (typeof text !== 'string') return undefined;
-  // The decoder skips invalid characters, so check the round trip.
-  const bytes = Buffer.from(text, 'base64');
-  return bytes.toString('base64') === text ? plainBytes(bytes) : undefined;
+  // The decoder would skip whitespace.
+  if (typeof text !== 'string' || /\s/.test(text)) return undefined;
+  try {
+    return Uint8Array.fromBase64(text, { lastChunkHandling: 'strict' });
+  } catch {
+    return undefined;
+  }
 }
 
 /** Encodes as UTF-8. Rejects lone surrogates, which would silently become U+FFFD. */
@@ -70,7 +67,7 @@ export function jsonField(
   forceHex = false,
 ): Record<string, string> {
   const text = forceHex ? undefined : textOf(bytes);
-  return text === undefined ? { [`${name}Hex`]: hexOf(bytes) } : { [name]: text };
+  return text === undefined ? { [`${name}Hex`]: bytes.toHex() } : { [name]: text };
 }
 
 export function jsonRecord(
@@ -88,7 +85,7 @@ export function jsonRecord(
 /** Formats bytes on one line, quoting text that contains control characters. */
 export function printable(bytes: Uint8Array, forceHex = false): string {
   const text = forceHex ? undefined : textOf(bytes);
-  if (text === undefined) return `0x${hexOf(bytes)}`;
+  if (text === undefined) return `0x${bytes.toHex()}`;
   return printableText(text);
 }
 

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { hexEncode, Prng } from '@flotilla/base';
+import { Prng } from '@flotilla/base';
 import type { SavedRecord } from '@flotilla/client';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { RecordSorter } from './record-sorter.ts';
@@ -29,7 +29,7 @@ function recordsOf(length: number): SavedRecord[] {
 }
 
 function textOf({ key, value, expiresAt }: SavedRecord): string {
-  return `${hexEncode(key)} ${crc32(value)} ${expiresAt}`;
+  return `${key.toHex()} ${crc32(value)} ${expiresAt}`;
 }
 
 test.each([0, 1, 100, 2_000])('sorts %i records of mixed sizes, in files without names', async (count) => {

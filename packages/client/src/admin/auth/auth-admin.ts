@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { DecodeError, hexDecode, hexEncode, must } from '@flotilla/base';
+import { DecodeError } from '@flotilla/base';
 import {
   type AuthChange,
   type AuthPolicy,
@@ -94,7 +94,7 @@ export class AuthAdmin {
   /** Returns the users and roles, and whether they are enforced. */
   async list(options: CallOptions = {}): Promise<AuthInfo> {
     const { enabled, users, roles } = await this.#policy(options);
-    const prefixOf = (hex: string): Uint8Array => must(hexDecode(hex), 'a prefix is hexadecimal');
+    const prefixOf = (hex: string): Uint8Array => Uint8Array.fromHex(hex);
     return {
       enabled,
       users: users.map(({ id: _, tokens, ...user }) => ({ ...user, tokenIds: tokens.map(tokenId) })),
@@ -211,7 +211,7 @@ function userOf(name: string, grants: UserGrants): UserFields {
 function roleOf(name: string, grants: RoleGrants): RoleRecord {
   checkLists(grants, ['read', 'write']);
   const { read = [], write = [] } = grants;
-  const hexOf = (prefix: Bytes): string => hexEncode(bytesOf(prefix, 'a prefix'));
+  const hexOf = (prefix: Bytes): string => bytesOf(prefix, 'a prefix').toHex();
   return { name, read: read.map(hexOf), write: write.map(hexOf) };
 }
 

@@ -1,4 +1,4 @@
-import { hexEncode, utf8Encode } from '@flotilla/base';
+import { utf8Encode } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { encodeFilter, limits, type WatchFilter, type WatchPosition } from '@flotilla/wire';
 import { DEPTH_MAX } from '@flotilla/wire/internal/extent';
@@ -38,7 +38,7 @@ export function encodeCursor(
     ({ shard, depth, revision }) =>
       `${shard.toString(RADIX)}_${depth.toString(RADIX)}_${revision.toString(RADIX)}`,
   );
-  const text = `w1.${hexEncode(utf8Encode(clusterId))}.${hexEncode(encodeFilter(filter))}.${parts.join('-')}`;
+  const text = `w1.${utf8Encode(clusterId).toHex()}.${encodeFilter(filter).toHex()}.${parts.join('-')}`;
   return `${text}.${checksumOf(text, hasher)}`;
 }
 
@@ -62,8 +62,8 @@ function parsePositions(text: string): WatchPosition[] {
 export function decodeCursor(scope: CursorScope, cursor: string): WatchPosition[] | CursorFault {
   const [, text = '', clusterId, filter, parts = '', checksum] = CURSOR.exec(cursor) ?? [];
   if (checksum !== checksumOf(text, scope.hasher)) return 'malformed';
-  if (filter !== hexEncode(encodeFilter(scope.filter))) return 'other-filter';
-  if (clusterId !== hexEncode(utf8Encode(scope.clusterId))) return 'other-cluster';
+  if (filter !== encodeFilter(scope.filter).toHex()) return 'other-filter';
+  if (clusterId !== utf8Encode(scope.clusterId).toHex()) return 'other-cluster';
   const positions = parsePositions(parts);
   const isValid = ({ shard, depth, revision }: WatchPosition): boolean =>
     shard < limits.shardCountMax && depth <= DEPTH_MAX && Number.isSafeInteger(revision) && revision >= 0;

@@ -1,7 +1,6 @@
 import {
   compareBytes,
   concatBytes,
-  hexEncode,
   must,
   prefixEnd,
   UsageError,
@@ -81,7 +80,7 @@ export class Transaction {
     if (limit === 0 || compareBytes(from, to) >= 0) return [];
     if (this.#writes.size === 0) return this.#scanStore(from, to, reverse, limit).rows;
     const { rows: written, skips } = this.#updatedIndex();
-    const origin = reverse ? `<${hexEncode(to)}` : hexEncode(from);
+    const origin = reverse ? `<${to.toHex()}` : from.toHex();
     const { rows, skipped } = reverse
       ? this.#scanStore(from, skips.get(origin) ?? to, reverse, limit)
       : this.#scanStore(skips.get(origin) ?? from, to, reverse, limit);

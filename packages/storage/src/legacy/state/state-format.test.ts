@@ -1,4 +1,4 @@
-import { CorruptionError, hexEncode, utf8Encode, Xxh64 } from '@flotilla/base';
+import { CorruptionError, utf8Encode, Xxh64 } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { encodeState } from '../../testing/lmdb/values.ts';
 import { decodeState } from './state-format.ts';
@@ -18,6 +18,6 @@ test('a corruption error gives the location but not the user key', () => {
   }
   expect(failure).toBeInstanceOf(CorruptionError);
   const reported = `${(failure as Error).message} ${JSON.stringify(failure)}`;
-  expect(reported).toContain(hexEncode(place.subarray(0, 20)));
-  expect(reported).not.toContain(hexEncode(utf8Encode('secret')));
+  expect(reported).toContain(place.subarray(0, 20).toHex());
+  expect(reported).not.toContain(utf8Encode('secret').toHex());
 });

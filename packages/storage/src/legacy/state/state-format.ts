@@ -1,4 +1,4 @@
-import { CorruptionError, EMPTY_BYTES, hexEncode, Reader } from '@flotilla/base';
+import { CorruptionError, EMPTY_BYTES, Reader } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import type { KeyRange } from '../../key-range.ts';
 
@@ -21,7 +21,7 @@ export function decodeState(hasher: Hasher, key: Uint8Array, bytes: Uint8Array):
 }
 
 export function corruptRecord(key: Uint8Array): CorruptionError {
-  const place = hexEncode(key.subarray(0, REPORTED_KEY_BYTES));
+  const place = key.subarray(0, REPORTED_KEY_BYTES).toHex();
   return new CorruptionError(
     `state: the checksum of a value whose key begins with ${place} does not match; the stored data is ` +
       'corrupt. The replica must not serve requests, and must be replaced under a new raft id',

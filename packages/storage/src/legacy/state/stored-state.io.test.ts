@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CorruptionError, EMPTY_BYTES, hexEncode, must, Writer, Xxh64 } from '@flotilla/base';
+import { CorruptionError, EMPTY_BYTES, must, Writer, Xxh64 } from '@flotilla/base';
 import type { StateView } from '@flotilla/ports';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { PAGE_HEADER_BYTES } from '../../btree/page.ts';
@@ -33,7 +33,7 @@ afterEach(() => directory.remove());
 /** Each key belongs to a replica of its own. */
 const keyOf = (at: number): Uint8Array => Uint8Array.of(1, at >> 8, at, ...new Uint8Array(14).fill(2));
 const bytesOf = (length: number, salt = 0): Uint8Array => Uint8Array.from({ length }, (_, at) => at + salt);
-const text = (value: Uint8Array | undefined): string => hexEncode(must(value, 'a value'));
+const text = (value: Uint8Array | undefined): string => must(value, 'a value').toHex();
 
 async function withEnvironment<T>(use: (environment: LmdbEnvironment) => Promise<T> | T): Promise<T> {
   const environment = new LmdbEnvironment(path, PAGE);

@@ -1,4 +1,4 @@
-import { hexEncode, type StoreId } from '@flotilla/base';
+import type { StoreId } from '@flotilla/base';
 import type { ClusterConfig, ClusterOverview, MoveProgress, StatusPage } from '@flotilla/wire';
 import { shardList } from '@flotilla/wire/internal/shard-list';
 import { publishedShard, shardMapOf } from '@flotilla/wire/internal/shard-map';
@@ -63,7 +63,7 @@ function rangesOf(config: ClusterConfig): ClusterOverview['ranges'] {
   const map = shardMapOf(config);
   return map.covering().map(({ shard }) => {
     const { from, to, modulus, residue } = map.extent(shard);
-    return { shard, from: hexEncode(from), to: to && hexEncode(to), modulus, residue };
+    return { shard, from: from.toHex(), to: to?.toHex(), modulus, residue };
   });
 }
 

@@ -1,4 +1,4 @@
-import { hexEncode, must, Xxh64 } from '@flotilla/base';
+import { must, Xxh64 } from '@flotilla/base';
 import type { Division, Extent } from '@flotilla/wire/internal/extent';
 import type { ReadonlyShardMap } from '@flotilla/wire/internal/shard-map';
 import { CheckFailure } from '../failure.ts';
@@ -46,7 +46,7 @@ export class ExtentModel {
 
   holds(shard: number, key: Uint8Array): boolean {
     const { from, to, modulus, residue } = this.#extentOf(shard);
-    const text = hexEncode(key);
+    const text = key.toHex();
     return (
       from <= text && text < to && this.#hasher.hash(key.subarray(...tagBounds(key))) % modulus === residue
     );
@@ -110,7 +110,7 @@ export class ExtentModel {
 
   expectRecord(shard: number, key: Uint8Array): void {
     if (!this.holds(shard, key))
-      fail(shard, `it received the key ${hexEncode(key)}, outside ${format(this.#extentOf(shard))}`);
+      fail(shard, `it received the key ${key.toHex()}, outside ${format(this.#extentOf(shard))}`);
   }
 
   #extentOf(shard: number): ModelExtent {
@@ -135,8 +135,8 @@ function checkBoundary(parent: ModelExtent, key: string): void {
 }
 
 function expectSame(by: string, expected: ModelExtent, depth: number, extent: Extent): void {
-  const to = extent.to === undefined ? UNBOUNDED : hexEncode(extent.to);
-  const actual = format({ ...extent, depth, from: hexEncode(extent.from), to });
+  const to = extent.to === undefined ? UNBOUNDED : extent.to.toHex();
+  const actual = format({ ...extent, depth, from: extent.from.toHex(), to });
   if (actual !== format(expected)) fail(expected.shard, `${by} has ${actual} instead of ${format(expected)}`);
 }
 

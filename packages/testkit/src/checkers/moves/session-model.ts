@@ -1,4 +1,4 @@
-import { hexEncode, Reader } from '@flotilla/base';
+import { Reader } from '@flotilla/base';
 import {
   type Command,
   commandFault,
@@ -74,7 +74,7 @@ export class SessionModel {
   evict({ shard, revision, sessions }: Eviction): boolean {
     const before = this.#rows.size;
     for (const session of sessions) {
-      const key = `${shard} ${hexEncode(session)}`;
+      const key = `${shard} ${session.toHex()}`;
       const row = this.#rows.get(key);
       if (row === undefined || row.revision > revision) continue;
       this.#rows.delete(key);
@@ -104,7 +104,7 @@ export class SessionModel {
   ): ReadonlyMap<number, number | undefined> {
     const from = new Reader(entry, head.bodyAt);
     const { session, floor } = readBatchHead(from);
-    const name = hexEncode(session);
+    const name = session.toHex();
     const openedAt = sessionOpenedAt(session);
     const executed = new Map<number, number | undefined>();
     this.cold.beginEntry();
@@ -128,7 +128,7 @@ export class SessionModel {
       if (served !== epoch || commandFault(command, head.format) !== undefined || isRefused(entry, head, at))
         continue;
       if (command.op === Op.closeSession) {
-        if (this.#closes(`${shard} ${hexEncode(command.value)}`, revision + count + 1))
+        if (this.#closes(`${shard} ${command.value.toHex()}`, revision + count + 1))
           executed.set(shard, count + 1);
         continue;
       }
