@@ -1,4 +1,17 @@
-/** Byte string and UTF-8 helpers that use no platform APIs, so that pure packages can import them. */
+/** Byte string and UTF-8 helpers, which pure packages can import. */
+
+// Every runtime has these two deterministic classes, but ECMAScript does not declare them.
+declare const TextEncoder: new () => {
+  encode(text: string): Uint8Array;
+  encodeInto(text: string, bytes: Uint8Array): { written: number };
+};
+declare const TextDecoder: new (
+  label: string,
+  options: { ignoreBOM: boolean },
+) => { decode(bytes: Uint8Array): string };
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
@@ -56,96 +69,19 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array | undefined {
   return undefined;
 }
 
-/** Encodes text as UTF-8. A lone surrogate becomes U+FFFD, as in the WHATWG encoder. */
+/** Encodes text as UTF-8. A lone surrogate becomes U+FFFD. */
 export function utf8Encode(text: string): Uint8Array {
-  // Most strings are ASCII, whose encoded length is known in advance, which saves a copy.
-  let isAscii = true;
-  for (let unit = 0; unit < text.length && isAscii; unit++) isAscii = text.charCodeAt(unit) < 0x80;
-  const bytes = new Uint8Array(isAscii ? text.length : text.length * 3);
-  const end = utf8EncodeInto(text, bytes, 0);
-  return isAscii ? bytes : bytes.slice(0, end);
+  return encoder.encode(text);
 }
 
-/**
- * Writes the text at `at`; returns the end. `3 * text.length` bytes must be free, or `text.length` where all of it is
- * known to be ASCII.
- */
+/** Writes the text at `at`; returns the end. `3 * text.length` bytes must be free. */
 export function utf8EncodeInto(text: string, bytes: Uint8Array, at: number): number {
-  let end = at;
-  for (let unit = 0; unit < text.length; unit++) {
-    let code = text.charCodeAt(unit);
-    if (code < 0x80) {
-      bytes[end++] = code;
-      continue;
-    }
-    if (code >= 0xd800 && code <= 0xdfff) {
-      const next = unit + 1 < text.length ? text.charCodeAt(unit + 1) : 0;
-      if (code < 0xdc00 && next >= 0xdc00 && next <= 0xdfff) {
-        code = 0x10000 + ((code - 0xd800) << 10) + (next - 0xdc00);
-        unit++;
-      } else {
-        code = 0xfffd;
-      }
-    }
-    if (code < 0x800) {
-      bytes[end++] = 0xc0 | (code >> 6);
-    } else {
-      if (code < 0x10000) {
-        bytes[end++] = 0xe0 | (code >> 12);
-      } else {
-        bytes[end++] = 0xf0 | (code >> 18);
-        bytes[end++] = 0x80 | ((code >> 12) & 0x3f);
-      }
-      bytes[end++] = 0x80 | ((code >> 6) & 0x3f);
-    }
-    bytes[end++] = 0x80 | (code & 0x3f);
-  }
-  return end;
+  return at + encoder.encodeInto(text, bytes.subarray(at)).written;
 }
 
-/** Decodes UTF-8, replacing each maximal invalid subpart with U+FFFD. */
+/** Decodes UTF-8, replacing each maximal invalid subpart with U+FFFD. A leading U+FEFF is kept. */
 export function utf8Decode(bytes: Uint8Array): string {
-  let text = '';
-  let at = 0;
-  while (at < bytes.length) {
-    const first = bytes[at++] as number;
-    if (first < 0x80) {
-      text += String.fromCharCode(first);
-      continue;
-    }
-    let more = 0;
-    let code = 0xfffd;
-    let low = 0x80;
-    let high = 0xbf;
-    if (first >= 0xc2 && first <= 0xdf) {
-      more = 1;
-      code = first & 0x1f;
-    } else if (first >= 0xe0 && first <= 0xef) {
-      more = 2;
-      code = first & 0x0f;
-      if (first === 0xe0) low = 0xa0;
-      if (first === 0xed) high = 0x9f;
-    } else if (first >= 0xf0 && first <= 0xf4) {
-      more = 3;
-      code = first & 0x07;
-      if (first === 0xf0) low = 0x90;
-      if (first === 0xf4) high = 0x8f;
-    }
-    while (more > 0) {
-      const next = at < bytes.length ? (bytes[at] as number) : -1;
-      if (next < low || next > high) {
-        code = 0xfffd;
-        break;
-      }
-      code = (code << 6) | (next & 0x3f);
-      low = 0x80;
-      high = 0xbf;
-      at++;
-      more--;
-    }
-    text += String.fromCodePoint(code);
-  }
-  return text;
+  return decoder.decode(bytes);
 }
 
 /** Decodes hexadecimal text from outside. Returns undefined if it is invalid. */

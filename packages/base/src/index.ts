@@ -15,7 +15,6 @@ export {
   startsWithBytes,
   utf8Decode,
   utf8Encode,
-  utf8EncodeInto,
 } from './bytes.ts';
 export { Reader, Writer } from './codec.ts';
 export { type ConfigCause, decodeCause, encodeCause } from './config-causes.ts';

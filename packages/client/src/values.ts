@@ -1,3 +1,4 @@
+import { utf8Decode, utf8Encode } from '@flotilla/base';
 import { limits } from '@flotilla/wire';
 import { boundedRange, type KeyRange, prefixRange } from './core/index.ts';
 import { InvalidArgumentError, NotJsonError } from './errors.ts';
@@ -10,10 +11,6 @@ import { printable } from './printable.ts';
  * has 1 to 1,024 bytes, and a value at most 1 MiB.
  */
 export type Bytes = string | Uint8Array;
-
-const encoder = new TextEncoder();
-/** Preserves a leading byte order mark, so that text round-trips. */
-const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 const SHORT_BYTES_MAX = 64;
 
@@ -31,7 +28,7 @@ function encode(text: string): Uint8Array {
 
 /** The encoder replaces every lone surrogate with U+FFFD, which would make distinct keys collide. */
 function encodeAny(text: string): Uint8Array {
-  if (text.isWellFormed()) return encoder.encode(text);
+  if (text.isWellFormed()) return utf8Encode(text);
   throw new InvalidArgumentError(
     'a string with a lone surrogate cannot be encoded as UTF-8: pass a well-formed string or bytes',
   );
@@ -46,7 +43,7 @@ export function bytesOf(given: Bytes, what: string, advice = ''): Uint8Array {
 /** Decodes UTF-8. Short ASCII bypasses the decoder, which would first move the array off the V8 heap. */
 export function textOf(bytes: Uint8Array): string {
   const isPlain = bytes.length <= SHORT_BYTES_MAX && isAscii(bytes);
-  return isPlain ? Reflect.apply(String.fromCharCode, undefined, bytes) : decoder.decode(bytes);
+  return isPlain ? Reflect.apply(String.fromCharCode, undefined, bytes) : utf8Decode(bytes);
 }
 
 function isAscii(bytes: Uint8Array): boolean {
@@ -109,7 +106,7 @@ export function incrementOf(by: number | bigint): Uint8Array {
   if (typeof by === 'bigint' && (by > INT64_MAX || by < -INT64_MAX - 1n)) {
     throw new InvalidArgumentError(`an increment of ${by} does not fit 64 bits`);
   }
-  return encoder.encode(String(by));
+  return utf8Encode(String(by));
 }
 
 /** A range of keys, which are ordered by their bytes. */
@@ -196,7 +193,7 @@ export class KeyRecord {
 
   /** The value as UTF-8 text. */
   text(): string {
-    return decoder.decode(this.value);
+    return utf8Decode(this.value);
   }
 
   /** The value parsed as JSON. Throws `NotJsonError` if it is not JSON. */
@@ -207,7 +204,7 @@ export class KeyRecord {
 
 export function jsonOf(key: string, value: Uint8Array): unknown {
   try {
-    return JSON.parse(decoder.decode(value));
+    return JSON.parse(utf8Decode(value));
   } catch (cause) {
     throw new NotJsonError(`the value of "${key}" is not JSON: read it with text() or value`, { cause });
   }
