@@ -140,7 +140,7 @@ async function changeCart(db: Db, id: string, items: string): Promise<void> {
 async function checkOut(db: Db, id: string): Promise<void> {
   await db.transaction(async (tx) => {
     tx.delete(`carts/${id}`);
-    db.queue('reminders').in(tx).remove?.(id);
+    db.queue('reminders').in(tx).remove(id);
   });
 }
 

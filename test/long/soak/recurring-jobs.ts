@@ -35,7 +35,7 @@ export async function recurringJobs({ db, deployment }: Context, signal: AbortSi
 
   for await (const record of space.scan({ prefix: 'done/' })) assert.equal(record.text(), '1', record.key);
   assert.equal((await space.queue('reminders').stats()).due, 1);
-  await space.transaction(async (tx) => space.queue('reminders').in(tx).remove?.('last'));
+  await space.transaction(async (tx) => space.queue('reminders').in(tx).remove('last'));
   assert.equal(await space.count({ prefix: 'queue/{reminders}/' }), 0);
   assert.deepEqual(errors, []);
 }

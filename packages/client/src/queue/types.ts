@@ -29,8 +29,8 @@ export interface JobOptions {
 export interface QueueTx<Input> {
   /** Adds a job if the transaction commits, and returns its ID. Without `ifExists`, an ID that is in use fails the transaction. */
   add(data: Input, options?: JobOptions): string;
-  /** Deletes the job, if there is one, when the transaction commits. `Queue.in` always provides this method. */
-  remove?(id: string): void;
+  /** Deletes the job, if there is one, when the transaction commits. */
+  remove(id: string): void;
 }
 
 /** The options of `remove`. */

@@ -100,7 +100,7 @@ const misuses: [string, (db: Db) => unknown][] = [
   ],
   ['ifExists needs the ID', (db) => db.queue('mail').add(1, { ifExists: 'keep' })],
   ['did you mean "ifExists"', (db) => db.queue('mail').add(1, { id: 'a', ifExist: 'keep' } as never)],
-  ['1 to 256 bytes, not 0', (db) => db.queue('mail').in(db.begin()).remove?.('')],
+  ['1 to 256 bytes, not 0', (db) => db.queue('mail').in(db.begin()).remove('')],
   ['no priorities', (db) => db.queue('mail').add(1, { priority: 1 } as never)],
   ['over the limit of 1048576', (db) => db.queue('mail').add('x'.repeat(1_048_576))],
   ['outside the transaction', (db) => db.queue('mail').in(db.namespace('shop/').begin())],

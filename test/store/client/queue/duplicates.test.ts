@@ -61,11 +61,11 @@ test.each(Object.entries(states))('a transaction removes a job that is %s, if it
     await prepare(db, cluster);
     const before = await recordsOf(db);
     const rolledBack = db.begin();
-    db.queue('mail').in(rolledBack).remove?.('a');
+    db.queue('mail').in(rolledBack).remove('a');
     await rolledBack.rollback();
     expect(await recordsOf(db)).toEqual(before);
     const tx = db.begin();
-    db.queue('mail').in(tx).remove?.('a');
+    db.queue('mail').in(tx).remove('a');
     await tx.commit();
     expect(await keysOf(db)).toEqual([]);
   }),
@@ -81,7 +81,7 @@ test('a job whose timer has a newer layout can be kept, but not replaced or remo
     await expect(order(db, (mail) => mail.add('new', { id: 'a', ifExists: 'replace' }))).rejects.toThrow(
       `"${timer?.key}" has version 2`,
     );
-    expect(await order(db, (mail) => mail.remove?.('a')).catch(codeOf)).toBe('FLOTILLA_UNSUPPORTED');
+    expect(await order(db, (mail) => mail.remove('a')).catch(codeOf)).toBe('FLOTILLA_UNSUPPORTED');
     expect([await recordsOf(db), (await db.get('orders'))?.text()]).toEqual([before, '1']);
   }));
 
@@ -101,7 +101,7 @@ test.each([true, false])('any three calls with one ID act in their order (a job 
       }
       const result = db.transaction(async (tx) => {
         for (const [at, call] of calls.entries())
-          if (call === 'remove') mail.in(tx).remove?.('a');
+          if (call === 'remove') mail.in(tx).remove('a');
           else mail.in(tx).add(at, { id: 'a', delay: at, ifExists: call === 'add' ? undefined : call });
       });
       if (isRefused) expected = initial;
@@ -119,7 +119,7 @@ test.each([true, false])('any three calls with one ID act in their order (a job 
 
 test('a transaction can remove the job with a random ID that it has added', () =>
   withClient(async (db) => {
-    await order(db, (mail) => mail.remove?.(mail.add(1)));
+    await order(db, (mail) => mail.remove(mail.add(1)));
     expect(await keysOf(db)).toEqual([]);
   }));
 
@@ -164,9 +164,9 @@ test.each(['keep', 'replace', 'remove'] as const)('in complete, %s sees the curr
     await using _ = mail.work(
       (job) =>
         job.complete(async (tx) => {
-          if (call === 'remove') mail.in(tx).remove?.('a');
+          if (call === 'remove') mail.in(tx).remove('a');
           else mail.in(tx).add('new', { id: 'a', ifExists: call, delay: 60_000 });
-          mail.in(tx).remove?.('b');
+          mail.in(tx).remove('b');
         }),
       { onError },
     );
