@@ -82,11 +82,7 @@ export function exposure(
 }
 
 /** Whether a group of `size` voters would lose its quorum with the node of `store`, if that store joined these members. */
-export function concentratesOnNode(
-  store: StoreLocation,
-  members: readonly StoreLocation[],
-  size: number,
-): boolean {
+function concentratesOnNode(store: StoreLocation, members: readonly StoreLocation[], size: number): boolean {
   return size >= 3 && exposure('node', [...sharing('node', store, members), store], size) > 0;
 }
 

@@ -1,7 +1,7 @@
 import { assert } from './assert.ts';
 
 /** Bucket upper bounds for durations in ms, from a memory copy to a stalled disk. */
-export const DURATION_BOUNDS_MS: readonly number[] = [
+const DURATION_BOUNDS_MS: readonly number[] = [
   0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000,
 ];
 

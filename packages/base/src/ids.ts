@@ -1,4 +1,3 @@
-import { isCount } from './assert.ts';
 import { UsageError } from './errors.ts';
 
 /** Permanent name of a store: 1 to 64 characters `a-z A-Z 0-9 . _ -`, first one alphanumeric. */
@@ -44,11 +43,4 @@ export function parseStoreId(text: string): StoreId {
     `"${text}" is not a store id: use 1 to 64 of the characters a-z A-Z 0-9 . _ - and begin with a letter or digit`,
     { text },
   );
-}
-
-/** Parses the ID of a data group (1 … 4294967294). */
-export function parseGid(text: string): number {
-  const gid = Number(text);
-  if (/^[0-9]{1,10}$/.test(text) && isCount(gid) && gid >= 1 && gid <= GID_MAX) return gid;
-  throw new UsageError(`"${text}" is not a group id: use a whole number from 1 to ${GID_MAX}`, { text });
 }

@@ -22,10 +22,9 @@ export { DISK_RESERVE_BYTES, IncomingData, type StoreDisk } from './disk-room.ts
 export { durationMs, durationText, parseDuration } from './duration.ts';
 export type { ErrorDetails, Outcome, Retry } from './errors.ts';
 export { CorruptionError, DecodeError, FlotillaError, NewerFormatError, UsageError } from './errors.ts';
-export type { FailureDomain, PlacementCandidate, StoreLocation } from './failure-domains.ts';
+export type { PlacementCandidate, StoreLocation } from './failure-domains.ts';
 export {
   chooseStore,
-  concentratesOnNode,
   quorumDomain,
   sharesNodes,
   usualVoterCount,
@@ -42,7 +41,7 @@ export {
   formatRoundedDuration,
   plural,
 } from './format.ts';
-export { DURATION_BOUNDS_MS, Histogram } from './histogram.ts';
+export { Histogram } from './histogram.ts';
 export type { GroupName, StoreId } from './ids.ts';
 export {
   CONTROLLER_GID,
@@ -50,7 +49,6 @@ export {
   groupNameText,
   isStoreId,
   LIBRARY_CLUSTER_PREFIX,
-  parseGid,
   parseStoreId,
   sameGroup,
 } from './ids.ts';

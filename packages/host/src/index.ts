@@ -13,13 +13,12 @@ export {
 } from './offline/offline-replica.ts';
 export { isNewerFormat, isWaitingForUpgrade } from './replica/faults.ts';
 export { generationPrefix, groupPrefix, machinePrefix, metaKey, REPLICAS_END } from './replica/layout.ts';
-export type { ChangeNote, MembershipState } from './replica/membership.ts';
+export type { MembershipState } from './replica/membership.ts';
 export { encodeChangeNote, settlingChange } from './replica/membership.ts';
 export type { ReplicaWatch } from './replica/registry.ts';
 export { Replica } from './replica/replica.ts';
 export type {
   GroupMachine,
-  MachineFactory,
   Proposal,
   ReadBatch,
   Refusal,
@@ -31,4 +30,4 @@ export { storedReplicas } from './replica/stored-replicas.ts';
 export type { HostStats } from './stats.ts';
 export type { LinkTimingStats } from './timing/link-timing.ts';
 export type { HostTuning } from './tuning.ts';
-export { checkTuning, hostTuning, wanTuning } from './tuning.ts';
+export { checkTuning, hostTuning } from './tuning.ts';

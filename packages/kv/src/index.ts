@@ -1,8 +1,6 @@
-export { NewerFormatError } from '@flotilla/base';
-export type { Gates, Placement } from './commands/prepare.ts';
 export { prepareBatch } from './commands/prepare.ts';
 export type { ReadContext, ScanSteps } from './commands/shard-reads.ts';
-export type { DataGroupOptions } from './data-group.ts';
+
 export { DataGroup } from './data-group.ts';
 export {
   backupEntry,
@@ -29,11 +27,9 @@ export { ShardState } from './shards/shard.ts';
 export type { ShardNames } from './shards/shard-record.ts';
 export { readShardNames } from './shards/shard-record.ts';
 export type {
-  ExportStatus,
   ShardLoad,
   ShardStatus,
   SplitStatus,
-  StagingStatus,
 } from './shards/shard-status.ts';
 export { localBytesOf } from './shards/shard-status.ts';
 export type { StoredShard } from './shards/stored-shards.ts';

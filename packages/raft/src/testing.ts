@@ -2,7 +2,6 @@
 
 export type { MembershipChange } from './confchange/membership.ts';
 export {
-  changeMembership,
   changeSimply,
   EMPTY_CONF_STATE,
   enterJoint,
@@ -10,20 +9,9 @@ export {
 } from './confchange/membership.ts';
 export { viewProgress } from './describe.ts';
 export { MemoryStorage } from './log/memory-storage.ts';
-export type { Draft } from './messages.ts';
+
 export { draft } from './messages.ts';
-export type { ClusterOptions } from './testing/cluster.ts';
-export {
-  bytesOf,
-  confOf,
-  entryOf,
-  messageOf,
-  TEST_CONFIG,
-  TestMember,
-  textOf,
-  UNLIMITED,
-} from './testing/cluster.ts';
-export { Inflights } from './tracker/inflights.ts';
+
 export type { VoteResult } from './tracker/quorum.ts';
 export { jointIndex, jointVote, majorityIndex, majorityVote } from './tracker/quorum.ts';
 export { Tracker } from './tracker/tracker.ts';

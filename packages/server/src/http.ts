@@ -23,7 +23,7 @@ export interface HttpHandlers {
 
 /** Static files by URL path, supplied by the caller that starts the store. */
 export type StaticPages = ReadonlyMap<string, StaticPage>;
-export interface StaticPage {
+interface StaticPage {
   readonly contentType: string;
   readonly body: Uint8Array;
 }

@@ -19,7 +19,7 @@ import { type RunningStore, type StartHooks, startStore } from './start-store.ts
 /** Runs a store as a process: signals, lifecycle events and exit codes. */
 
 /** The exit code for an internal error or a storage failure. */
-export const EXIT_BROKEN = 70;
+const EXIT_BROKEN = 70;
 
 /** Once a V8 flag has changed, Node no longer uses the code cache of its own modules, so the store starts first. */
 const FLAG_DELAY_MS = 2_000;

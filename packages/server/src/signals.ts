@@ -1,1 +1,1 @@
-export { onShutdownSignal, SAME_SIGNAL_MS, type ShutdownHooks } from './shutdown-signals.ts';
+export { SAME_SIGNAL_MS } from './shutdown-signals.ts';

@@ -2,4 +2,4 @@
 
 export { openAccess } from './auth/open-access.ts';
 export { dutyOf } from './moves/cleanup.ts';
-export { type MoveView, type NextStep, nextStep } from './moves/target/next-step.ts';
+export { nextStep } from './moves/target/next-step.ts';

@@ -2,7 +2,7 @@
 export { checkAppends } from './checkers/exactly-once.ts';
 export { checkScans } from './checkers/scans.ts';
 export { FinalChecks } from './final-checks.ts';
-export { type Patch, patched } from './patching/patch.ts';
+export type { Patch } from './patching/patch.ts';
 export { caseOptions, caseText, readCase } from './sim-case.ts';
 export { SimCluster } from './sim-cluster.ts';
 export { SimRead, SimWrite } from './workload/calls.ts';

@@ -1,4 +1,4 @@
-export { formatAddress, type HostPort, isRebindable, parseAddress, senderOf } from './address.ts';
+export { formatAddress, isRebindable, parseAddress, senderOf } from './address.ts';
 export { RunLengthCompressor, ZstdCompressor } from './codec/compressors.ts';
 export { MsgpackControlCodec } from './codec/msgpack-codec.ts';
 export { PlainControlCodec } from './codec/plain-codec.ts';
@@ -7,22 +7,21 @@ export type { LinkPolicy } from './memory/link-policy.ts';
 export {
   MemoryNetwork,
   MemoryNetworkHub,
-  type MemoryNetworkOptions,
 } from './memory/network.ts';
 export type { PeerMeshOptions } from './peers/options.ts';
 export { PeerMesh } from './peers/peer-mesh.ts';
 export { Traffic } from './peers/traffic.ts';
-export { defaultPeerMeshTuning, type PeerMeshTuning } from './peers/tuning.ts';
+export { defaultPeerMeshTuning } from './peers/tuning.ts';
 export { NodeClock, NodeRandom, NodeTimers, nodeJitter } from './platform/node-platform.ts';
 export { nodeSigning } from './platform/node-signing.ts';
 export { realTimers } from './platform/real-timers.ts';
 export { createWasmHasher } from './platform/wasm-hasher.ts';
-export { type CertificateName, certificateNameIn, certificateNameText } from './tls/certificate-name.ts';
+export { certificateNameIn } from './tls/certificate-name.ts';
 export { provenName } from './tls/peer-verification.ts';
 export { TlsIdentity, type TlsMaterial } from './tls/tls-identity.ts';
 export { copyOutOfFrame } from './ws/frame-copy.ts';
-export { ListenError } from './ws/listen-error.ts';
+
 export { WsNetwork } from './ws/network.ts';
 export type { WsNetworkOptions } from './ws/options.ts';
 export type { Refusal } from './ws/refusal.ts';
-export { defaultWsTuning, SUBPROTOCOL, type WsTuning } from './ws/tuning.ts';
+export { defaultWsTuning, type WsTuning } from './ws/tuning.ts';

@@ -76,7 +76,6 @@ export * from './config/region-name.ts';
 export {
   type ReplicaPlace,
   readReplicas,
-  sameReplica,
   sameReplicas,
   writeReplicas,
 } from './config/replica-place.ts';
@@ -91,7 +90,6 @@ export {
   readClientWelcome,
   readHello,
   readRefusal,
-  type Welcome,
   writeAddressBook,
   writeClientWelcome,
   writeHello,
@@ -151,14 +149,11 @@ export {
   type MoveEntry,
   type MoveOutcome,
   MoveStep,
-  readDigests,
-  readFrozenState,
   readMoveEntry,
   readMoveOutcome,
   type ShardDigests,
   type TrimExport,
   writeDigests,
-  writeFrozenState,
   writeMoveEntry,
   writeMoveOutcome,
 } from './moves/move-entries.ts';

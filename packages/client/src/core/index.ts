@@ -5,19 +5,18 @@ export { type JournalPositions, journalReads, journalsContinue } from './backup/
 export { type JournalSurvey, Journals } from './backup/journals.ts';
 export { ClientCore } from './client-core.ts';
 export type { ClientEvent } from './client-event.ts';
-export { type ClientFailure, type FailureCode, failure, type RetryReason } from './failure.ts';
+export { type ClientFailure, type FailureCode, failure } from './failure.ts';
 export { hasLockQueues, LockWaiter } from './locks/lock-waiter.ts';
 export { AdminCall } from './operations/admin-call.ts';
 export { RangeCount } from './operations/count.ts';
 export { DeleteRange } from './operations/delete-range.ts';
-export { GetMany, peekKind, type ReadChoice } from './operations/get-many.ts';
-export { BY_KEY, Operation, Phase, ReadOperation, WriteOperation } from './operations/operation.ts';
+export { GetMany, peekKind } from './operations/get-many.ts';
+export { ReadOperation, WriteOperation } from './operations/operation.ts';
 export { boundedRange, isEmptyRange, type KeyRange, prefixRange } from './operations/range.ts';
 export { ScanCursor, type ScannedPage, type ScanOptions } from './operations/scan.ts';
 export { type BulkWrite, WriteMany } from './operations/write-many.ts';
-export { type ClientOptions, type ClientPorts, type Settings, settingsOf } from './options.ts';
-export { conflictDelayMs } from './retry/backoff.ts';
-export { Routes } from './routing/routes.ts';
+export { type ClientOptions, type ClientPorts, settingsOf } from './options.ts';
+
 export { SnapshotOpening } from './snapshots/opening.ts';
 export type { PinnedReads } from './snapshots/pinned-reads.ts';
 export { type Conflict, TransactionCommit } from './transactions/commit.ts';
@@ -29,5 +28,5 @@ export {
   pageCheck,
   type TransactionRequest,
 } from './transactions/parts.ts';
-export { Reservation } from './transactions/reserve.ts';
+
 export { type StreamEvent, WatchStream, type WatchStreamOptions } from './watch/watch-stream.ts';

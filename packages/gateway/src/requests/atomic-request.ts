@@ -60,7 +60,7 @@ export const requestTtl: Optional<number> = optional(
   'How long the cluster remembers the ID. Default and minimum: one hour.',
 );
 
-export const atomicFields: { checks: Optional<Check[]>; writes: Optional<Write[]> } = {
+const atomicFields: { checks: Optional<Check[]>; writes: Optional<Write[]> } = {
   checks: optional(list(check, limits.transactionKeys), 'Conditions that must all hold.'),
   writes: optional(list(write, limits.transactionKeys), 'Applied together, or not at all.'),
 };

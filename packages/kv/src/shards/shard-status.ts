@@ -44,7 +44,7 @@ export interface SplitStatus {
 }
 
 /** A frozen shard retains its export until `Forget`. */
-export interface ExportStatus {
+interface ExportStatus {
   readonly moveId: number;
   readonly r0: number;
   /** Total weight of the change index, in bytes. */

@@ -16,7 +16,7 @@ import { entriesBytes } from '../log/storage.ts';
 import { type Draft, draft } from '../messages.ts';
 
 /** Volatile state reported to the host. */
-export interface SoftState {
+interface SoftState {
   /** 0 while unknown. */
   readonly leaderId: RaftId;
   readonly role: Role;

@@ -16,7 +16,7 @@ import { appendEmpty, appendOwn, broadcastAppend } from './replication.ts';
  * Why a proposal was not appended. `forwarded` means that it was sent to the leader and its outcome is
  * unknown. `conf-change-*` means that it conflicts with the configuration or with a pending change.
  */
-export type ProposalRefusal =
+type ProposalRefusal =
   | 'no-leader'
   | 'not-leader'
   | 'forwarded'

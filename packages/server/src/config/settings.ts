@@ -24,7 +24,7 @@ import {
  * (`log-level`), defaults, validation and help are all derived from it.
  */
 
-export type LogLevelName = 'debug' | 'info' | 'warn' | 'error';
+type LogLevelName = 'debug' | 'info' | 'warn' | 'error';
 
 export interface StoreConfig {
   readonly id: string;

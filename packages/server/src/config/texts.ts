@@ -53,7 +53,7 @@ export function sizeText(bytes: number): string {
   return `${bytes}B`;
 }
 
-export const DEFAULT_PORT = 7401;
+const DEFAULT_PORT = 7401;
 export const DEFAULT_HOST = '127.0.0.1';
 
 export interface HostPort {
@@ -172,4 +172,4 @@ function mayBeToken(text: string): boolean {
   return text.length >= TOKEN_CHARACTERS_MIN && (!/[./\\]/.test(text) || /=["'\s]*$/.test(text));
 }
 
-export { editDistance, nearest } from '@flotilla/base';
+export { nearest } from '@flotilla/base';

@@ -5,7 +5,7 @@ import { ShardState, type StoredShard, storedShards } from '@flotilla/kv';
 import type { StateView } from '@flotilla/ports';
 import type { StoppedState } from '@flotilla/storage';
 
-export interface ShardReport {
+interface ShardReport {
   readonly shard: number;
   readonly state: keyof typeof ShardState;
   readonly epoch: number;

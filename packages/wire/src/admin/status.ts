@@ -24,7 +24,7 @@ import { readUserLoads, type UserLoad } from './user-load.ts';
 
 /** `critical`: something is unavailable now. `advice`: nothing has failed yet. */
 export const severities = ['critical', 'warning', 'advice'] as const;
-export type Severity = (typeof severities)[number];
+type Severity = (typeof severities)[number];
 
 /** A problem, its details, and the suggested fix. */
 export type StatusProblem = {
@@ -43,7 +43,7 @@ export type StatusProblem = {
   readonly code?: string | undefined;
 };
 
-export const clusterHealths = ['healthy', 'degraded', 'unavailable'] as const;
+const clusterHealths = ['healthy', 'degraded', 'unavailable'] as const;
 /** @useDeclaredType */
 export type ClusterHealth = (typeof clusterHealths)[number];
 

@@ -4,7 +4,7 @@ import { count, enumOf, finiteNumber, groupId, listOf, record, resultOf, text } 
 
 /** The recent Raft role transitions of a store's replicas, for troubleshooting. */
 
-export const raftRoles = ['follower', 'pre-candidate', 'candidate', 'leader'] as const;
+const raftRoles = ['follower', 'pre-candidate', 'candidate', 'leader'] as const;
 
 export type Transition = {
   /** The store's wall clock, in ms since the Unix epoch. */

@@ -60,7 +60,7 @@ export interface ShardMark {
 }
 
 /** Limit on the records, and on the system items, of one page. */
-export const BACKUP_PAGE_ITEMS_MAX = 16_384;
+const BACKUP_PAGE_ITEMS_MAX = 16_384;
 
 const HAS_EXPIRY = 1;
 const HAS_VALUE = 2;

@@ -80,7 +80,6 @@ type RequestOf<Step extends keyof typeof BackupStep> = Extract<
   BackupRequest,
   { step: (typeof BackupStep)[Step] }
 >;
-export type Unmark = RequestOf<'unmark'>;
 export type BackupPageRead = RequestOf<'page'>;
 export type BackupEntry = RequestOf<'mark' | 'renew' | 'unmark'>;
 export type BackupRead = RequestOf<'confirm' | 'page'>;

@@ -76,7 +76,7 @@ export interface ConfigDelta extends Extended {
   readonly origins?: readonly ShardOrigin[];
 }
 
-export interface ShardPatch extends ShardRecord {
+interface ShardPatch extends ShardRecord {
   readonly shard: number;
 }
 

@@ -73,9 +73,6 @@ export type Hello = ValueOf<typeof hello>;
 export const writeHello = hello.write;
 export const readHello = hello.decode;
 
-/** The response to a peer's hello, with the same fields for the accepting store. */
-export type Welcome = Hello;
-
 /** The response to a client's hello. */
 const clientWelcome = extensibleMessage(
   struct({

@@ -25,7 +25,7 @@ export interface EntryPart {
   readonly key: Uint8Array | undefined;
 }
 
-export type EntryPartName =
+type EntryPartName =
   keyof typeof Op | keyof typeof MoveStep | keyof typeof TierStep | 'evictSessions' | 'expire' | 'split';
 
 function nameOf<Name extends string>(codes: Readonly<Record<Name, number>>, code: number): Name {

@@ -34,7 +34,6 @@ export type Digest = ValueOf<typeof digest>;
 const digests = struct({ records: digest, rows: digest });
 export type ShardDigests = ValueOf<typeof digests>;
 export const writeDigests = digests.write;
-export const readDigests = digests.read;
 
 /** Every step and request names its move and its shard. */
 export const moveName = { moveId: u53, shard: u16 };
@@ -121,8 +120,6 @@ export type MoveAnswer = (typeof MoveAnswer)[keyof typeof MoveAnswer];
 /** Final state of a frozen source. */
 export const frozenState = struct({ revision: u53, time: u53, digests });
 export type FrozenState = ValueOf<typeof frozenState>;
-export const writeFrozenState = frozenState.write;
-export const readFrozenState = frozenState.read;
 
 export const CURSOR_BYTES_MAX: number = 1 + limits.systemNameBytes;
 

@@ -57,7 +57,7 @@ export interface Page extends PageHead {
   readonly items: Uint8Array;
 }
 
-export interface DeltaHead {
+interface DeltaHead {
   readonly moveId: number;
   readonly shard: number;
   /** The delta holds the current state of every item whose latest revision is in (from, to]. */

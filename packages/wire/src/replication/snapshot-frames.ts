@@ -58,6 +58,5 @@ export const SnapshotAckStatus = { next: 0, done: 1, refused: 2 } as const;
 export type SnapshotAckStatus = (typeof SnapshotAckStatus)[keyof typeof SnapshotAckStatus];
 
 const ack = extensibleMessage(struct({ stream: u53, number: u32, verdict: u8 as Layout<SnapshotAckStatus> }));
-export type SnapshotAck = ValueOf<typeof ack>;
 export const writeSnapshotAck = ack.write;
 export const readSnapshotAck = ack.decode;

@@ -100,7 +100,7 @@ export interface Resolve {
   readonly commits: boolean;
 }
 
-export interface Reserve {
+interface Reserve {
   readonly op: typeof Op.reserve;
   readonly priority: number;
   readonly part: Part;
