@@ -15,9 +15,11 @@ const TABLE = 'tools/tidy/layers.ts';
 
 const sourceExtension = { regex: '^\\..*\\.js$', message: 'Import the .ts file.' };
 const otherPackage = {
-  regex: `^(\\.\\./)+((${Object.keys(layers).join('|')})/(src|contract)|packages|test|tools)/`,
+  regex: `^(\\.\\./)+((${Object.keys(layers).join('|')})/(src|contract)|packages|tools)/`,
   message: 'Import another package by its name.',
 };
+
+const testFolder = { group: ['../**/test/**'], message: 'A package may not import from test/.' };
 
 const fileHandles = [
   {
@@ -34,13 +36,16 @@ const fileHandles = [
 ];
 
 /** Patterns for the imports that the row of a package or of one of its folders does not allow. */
-function outside(owner: string, row: LayerRow): object[] {
+function outside(owner: string, row: LayerRow, isTestSupport = false): object[] {
   const node = nodePackages.includes(owner) ? ['node:*'] : row.pure ? [] : (nodeModules[owner] ?? []);
   const allowed = [...row.packages.map((name) => `@flotilla/${name}`), ...row.externals, ...node];
-  const closed = Object.entries(folderEntries).filter(([folder]) => folder.startsWith(`${owner}/`));
+  const closed = Object.entries(folderEntries).filter(
+    ([folder]) => !isTestSupport && folder.startsWith(`${owner}/`),
+  );
   return [
     sourceExtension,
     otherPackage,
+    testFolder,
     ...closed.map(([folder, entries]) => ({
       group: [`**/${nameOf(folder)}/**`, ...entries.map((file) => `!**/${nameOf(folder)}/${file}`)],
       message: `Import ${folder} through ${entries.join(', ')} (${TABLE}).`,
@@ -66,13 +71,11 @@ function importsOf(path: string, row: LayerRow): OxlintOverride[] {
   });
   const patterns = outside(owner, row);
   const reserved = Object.entries(folderImporters).filter(([folder]) => folder.startsWith(`${owner}/`));
-  const all = [
-    ...reserved.map(([folder, importers]) => ({
-      regex: `^(\\./|(\\.\\./)+)${nameOf(folder)}/`,
-      message: `Only ${importers.join(' and ')} may import ${folder} (${TABLE}).`,
-    })),
-    ...patterns,
-  ];
+  const reservations = reserved.map(([folder, importers]) => ({
+    regex: `^(\\./|(\\.\\./)+)${nameOf(folder)}/`,
+    message: `Only ${importers.join(' and ')} may import ${folder} (${TABLE}).`,
+  }));
+  const all = [...reservations, ...patterns];
   const within = (file: string): boolean => file.startsWith(`${path}/`);
   return [
     restrict([`${path}/**`], all),
@@ -80,7 +83,8 @@ function importsOf(path: string, row: LayerRow): OxlintOverride[] {
       reserved.flatMap(([folder, importers]) => [`${folder}/**`, ...importers]).filter(within),
       patterns,
     ),
-    restrict([`${path}/testing/**`, 'storage/src/datadir/open-file.ts'].filter(within), all, []),
+    restrict(['storage/src/datadir/open-file.ts'].filter(within), all, []),
+    restrict([`${path}/testing/**`], [...reservations, ...outside(owner, row, true)], []),
   ].filter(({ files }) => files.length > 0);
 }
 
@@ -140,7 +144,18 @@ export default defineConfig({
     {
       // pnpm already limits a test to the packages that its manifest declares.
       files: ['packages/**/*.{test,bench}.ts', 'packages/*/contract/**'],
-      rules: { 'no-restricted-imports': ['error', { patterns: [sourceExtension, otherPackage] }] },
+      rules: {
+        'no-restricted-imports': [
+          'error',
+          {
+            patterns: [
+              sourceExtension,
+              otherPackage,
+              { ...testFolder, group: [...testFolder.group, '!**/test/support/seeds.ts'] },
+            ],
+          },
+        ],
+      },
     },
     {
       files: ['packages/base/src/byte-view.ts'],

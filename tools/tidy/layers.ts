@@ -61,7 +61,7 @@ export const folders: Readonly<Record<string, LayerRow>> = {
   'library/src/core': { ...pure('base', 'ports', 'wire', 'host', 'store'), externals: ['msgpackr'] },
 };
 
-/** Folders that other code may import only through the listed files. Tests may import any file. */
+/** Folders that other code may import only through the listed files. Tests and their support may import any file. */
 export const folderEntries: Readonly<Record<string, readonly string[]>> = {
   'storage/src/legacy': ['convert.ts', 'read-offline.ts'],
 };
