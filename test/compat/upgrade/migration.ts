@@ -63,7 +63,7 @@ export async function migrate(release: Checkout, change: Change): Promise<void> 
       ...(certificates?.flags ?? []),
     ]);
     assert.equal(code, 1, err);
-    assert.match(err, /older than version 0\.8\.0/);
+    assert.match(err, /this client is too old for store s\d: update it to version 0\.8\.0 or later/);
   });
 }
 
@@ -78,7 +78,9 @@ async function upgradeOneStore(
   const copy = describeRelease(release.name).format < TABLES_FORMAT ? `${store.data}.copy` : undefined;
   await store.stop();
   if (copy !== undefined) cpSync(store.data, copy, { recursive: true });
-  await store.spawn(workingTree).line(/wrong-format/);
+  const running = store.spawn(workingTree);
+  await running.line(/"code":"wrong-format"/);
+  await running.line(/migrating from format \d to 7, and waits for a quorum of the controller group/);
   await write();
   await store.stop();
   if (copy !== undefined) {
