@@ -247,7 +247,7 @@ async function copy(source: Store, target: Store): Promise<void> {
   let digest = 0;
   const read = (from: Uint8Array, number: number) => {
     const { items, next } = scanItems(view, from, prefixEnd(prefix), wire.limits.snapshotChunkBytes);
-    digest = addToDigest(hasher, digest, items, true);
+    digest = addToDigest(hasher, digest, items);
     const chunk = encoded(wire.writeSnapshotChunk, { stream: 1, number, last: false, digest, items });
     return { chunk, next };
   };

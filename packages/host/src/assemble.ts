@@ -158,7 +158,6 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     ...streaming,
     backlog,
     reported: schedule,
-    formatOf: (storeId) => peers.get(storeId)?.formats[1] ?? 1,
   });
   const receiver: SnapshotReceiver = new SnapshotReceiver({
     ...streaming,

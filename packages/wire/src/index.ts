@@ -62,7 +62,7 @@ export {
   policyExtensionNames,
   type ReplicaTarget,
 } from './config/config-extensions.ts';
-export { configForProtocol, readConfigNumber } from './config/config-header.ts';
+export { configForClient, readConfigNumber } from './config/config-header.ts';
 export {
   type PlacementChange,
   placementLimits,

@@ -1,5 +1,5 @@
 /** The client and peer protocols that this version speaks. A connection negotiates one in its handshake. */
-export const protocol = { min: 1, max: 4 } as const;
+export const protocol = { min: 4, max: 4 } as const;
 
 /** The protocols between nodes of the Raft library. No store speaks them, so the two refuse each other. */
 export const libraryProtocol = { min: 1_001, max: 1_001 } as const;

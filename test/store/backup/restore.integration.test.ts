@@ -471,7 +471,7 @@ describe('a restore and a doubling', () => {
       cluster.pause('s5');
       let doubling: Promise<unknown> | undefined;
       const from = after(small, async () => {
-        doubling = db.admin.doubleShards({ from: SHARDS, force: true });
+        doubling = db.admin.doubleShards({ from: SHARDS });
       });
       const stop = new AbortController();
       const onProgress = ({ records }: RestoreProgress): void => {

@@ -1,7 +1,7 @@
 import { must, type StoreId } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
 import { DataGroup, ShardState } from '@flotilla/kv';
-import { type ClusterConfig, entryFormats } from '@flotilla/wire';
+import { type ClusterConfig, entryFormats, SERVED_FORMAT } from '@flotilla/wire';
 import { incarnationName } from '../../../packages/controller/src/commands/set-format.ts';
 import { ControllerHarness, joinCommand } from '../../../packages/controller/src/testing/harness.ts';
 import { LoadMeter } from '../../../packages/store/src/admin/status/load-meter.ts';
@@ -192,7 +192,7 @@ export class BalancingModel {
   }
 
   #machineOf(gid: number): DataGroup {
-    return Object.assign(Object.create(DataGroup.prototype), {
+    return Object.assign(Object.create(DataGroup.prototype, { format: { value: SERVED_FORMAT } }), {
       loads: () =>
         this.config.shards
           .map(({ owner, epoch }, shard) => ({

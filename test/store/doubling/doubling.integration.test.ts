@@ -33,7 +33,7 @@ function scenario(
 }
 
 async function double(cluster: ClusterFixture, db: Db, from: number): Promise<void> {
-  await db.admin.doubleShards({ from, force: true });
+  await db.admin.doubleShards({ from });
   cluster.until(() =>
     cluster.stores.every((store) => !store.isRunning || store.node.config.shards.length === 2 * from),
   );
@@ -160,23 +160,18 @@ scenario('writes whose replies were lost before two doublings take effect once',
   expect(await db.count({ prefix: 'k/' })).toBe(KEYS.length);
 });
 
-scenario(
-  'a doubling does not start during a backup, without space or with a store down',
-  async (cluster, db) => {
-    await fill(db);
-    const cut = await openCut(cluster.core, {});
-    await refused(db.admin.doubleShards({ from: 4 }), 'backup-running');
-    await cut.close(undefined);
-    const { number } = cluster.config;
-    expect((await db.admin.doubleShards({ from: 4, plan: true })).message).toContain('4 shards into 8');
-    cluster.store('s3').freeBytes = hostTuning.diskLowBytes;
-    cluster.run(3_000);
-    await refused(db.admin.doubleShards({ from: 4, force: true }), 'no-space');
-    cluster.store('s3').crash();
-    await refused(db.admin.doubleShards({ from: 4 }), 'store-down');
-    expect(cluster.config.number).toBe(number);
-  },
-);
+scenario('a doubling does not start during a backup or without space', async (cluster, db) => {
+  await fill(db);
+  const cut = await openCut(cluster.core, {});
+  await refused(db.admin.doubleShards({ from: 4 }), 'backup-running');
+  await cut.close(undefined);
+  const { number } = cluster.config;
+  expect((await db.admin.doubleShards({ from: 4, plan: true })).message).toContain('4 shards into 8');
+  cluster.store('s3').freeBytes = hostTuning.diskLowBytes;
+  cluster.run(3_000);
+  await refused(db.admin.doubleShards({ from: 4 }), 'no-space');
+  expect(cluster.config.number).toBe(number);
+});
 
 scenario('a doubling waits for disk space and says so', async (cluster, db) => {
   const id = await doubleHalfway(cluster, db);

@@ -103,7 +103,7 @@ test('a split proposes nothing while the home of an intent is unavailable', () =
       await sleep(cluster, 0);
     const home = cluster.leader(3 - gid);
     home.crash();
-    await db.admin.doubleShards({ from: 2, force: true });
+    await db.admin.doubleShards({ from: 2 });
     await commit;
     cluster.run(6_000);
     const applied = () => cluster.leader(gid).node.host.replica(gid)?.applied.index;

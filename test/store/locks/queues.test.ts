@@ -98,7 +98,7 @@ scenario('the order survives a doubling, in both halves of a shard', async (clus
   const names = ['a', 'b', 'c', 'd', 'e', 'f'];
   const queues = [];
   for (const name of names) queues.push(await lineUp(cluster, db, name, 3));
-  await db.admin.doubleShards({ from: 4, force: true });
+  await db.admin.doubleShards({ from: 4 });
   cluster.until(() => cluster.stores.every(({ node }) => node.config.shards.length === 8));
   for (const serve of queues) await serve();
   const halves = await Promise.all(names.map(async (name) => (await ownerOf(db, name)).shard >> 2));

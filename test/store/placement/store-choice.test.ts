@@ -132,7 +132,6 @@ describe.each<[string, Traits, string]>([
       config,
       live,
       overdue: new Map([['s3', 1]]),
-      nodeOf: (storeId) => live.get(storeId)?.node,
       healthOf: () => ({ hasQuorum: true, bytes: 0 }),
     });
     expect(repairs).toMatchObject([{ to: expected }]);

@@ -99,10 +99,7 @@ class Pair {
       () => admin.move(random.below(shards.length), pick(random, gids)).catch(unlessOfFlotilla),
       () => admin.join({ [Math.max(...gids) + 1]: ['s1', 's2', 's3'] }).catch(unlessOfFlotilla),
       () => admin.leave(pick(random, gids)).catch(unlessOfFlotilla),
-      () =>
-        primary.db.admin
-          .doubleShards({ from: Math.min(8, shards.length), force: true })
-          .catch(unlessOfFlotilla),
+      () => primary.db.admin.doubleShards({ from: Math.min(8, shards.length) }).catch(unlessOfFlotilla),
       async () => {
         const victims = random.below(3) === 0 ? site.cluster.stores : [pick(random, site.cluster.stores)];
         for (const store of victims) store.powerCut();

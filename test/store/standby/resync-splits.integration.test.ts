@@ -1,7 +1,6 @@
 import { must } from '@flotilla/base';
 import { followStandby, planPromotion } from '@flotilla/client/internal/standby';
 import { afterEach, expect, test, vi } from 'vitest';
-import { clientProtocolMin } from '../../../packages/store/src/splits/old-clients.ts';
 import { type Site, type SiteOptions, Sites } from '../../support/store/standby-rig.ts';
 
 afterEach(() => vi.restoreAllMocks());
@@ -60,7 +59,7 @@ test.for([
     await old.demote();
     old.follow(next, options);
     await expectPromotes(scene);
-    expect(clientProtocolMin(await old.db.admin.config())).toBe(4);
+    expect((await old.db.admin.config()).extensions?.mergeEpoch).toBeDefined();
     await expect(old.connect().watch({ prefix: '', cursor }).ready).rejects.toMatchObject({
       name: 'CursorExpiredError',
     });

@@ -203,7 +203,7 @@ test.each([1, 2, 3])(
       };
       const reshape = async (): Promise<void> => {
         await cluster.advance(1_000);
-        await db.admin.doubleShards({ from: 8, force: true, timeout: 60_000 });
+        await db.admin.doubleShards({ from: 8, timeout: 60_000 });
       };
       await Promise.all([
         cluster.advance(1_050).then(() => cluster.storm(7_000)),

@@ -248,7 +248,7 @@ export class Site {
 
   async doubleShards(): Promise<void> {
     const from = (await this.db.admin.config()).shards.length;
-    await this.db.admin.doubleShards({ from, force: true });
+    await this.db.admin.doubleShards({ from });
     await this.#sites.until(() => this.cluster.newestConfig()?.shards.length === 2 * from);
   }
 

@@ -178,11 +178,11 @@ export class Admin {
    */
   async doubleShards(options: DoubleShardsOptions): Promise<ChangeResult> {
     checkOptions('admin.doubleShards', options, doubleShardsRules);
-    const { from, force, ...call } = options;
+    const { from, ...call } = options;
     const params = {
       ...this.#plannedChange(call),
       from: wholeNumber(from, 'from', 1),
-      force: force === true,
+      force: false,
     };
     return this.#call('doubleShards', params, call);
   }

@@ -21,8 +21,6 @@ export interface PlanOptions extends CallOptions {
 export interface DoubleShardsOptions extends PlanOptions {
   /** The shard count to double. A call has no effect if this count has been doubled before, so it can be repeated. */
   readonly from: number;
-  /** Starts even if protocol 1 clients may be connected. They are disconnected and cannot return. */
-  readonly force?: boolean;
 }
 
 /** The options of `moves`. */
@@ -37,7 +35,7 @@ export type RestoreOptions = RestoreClusterOptions &
 
 export const doubleShardsRules: OptionRules<DoubleShardsOptions> = {
   ...adminPlanRules,
-  options: { from: 'value', force: 'boolean', ...adminPlanRules.options },
+  options: { from: 'value', ...adminPlanRules.options },
   suggest: () => 'use { from: 64 } with the current shard count',
 };
 

@@ -1,5 +1,5 @@
-import { must, type PlacementPolicy, type PlacementScope, Writer } from '@flotilla/base';
-import { configForProtocol, diffConfig, placementLimits, readConfig, writeConfig } from '@flotilla/wire';
+import { must, type PlacementPolicy, type PlacementScope } from '@flotilla/base';
+import { diffConfig, placementLimits } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import type { ControllerCommand } from '../commands/command.ts';
 import { incarnationName } from '../commands/set-format.ts';
@@ -60,15 +60,6 @@ describe('the config', () => {
     });
     harness.reload();
     expect(configs.map(({ number }) => harness.group.configAt(number))).toEqual(configs);
-  });
-
-  test('has no regions for protocol 1 clients', () => {
-    const out = new Writer();
-    writeConfig(out, cluster().config);
-    const encoded = out.take();
-    const regionFor = (protocol: number) =>
-      readConfig(configForProtocol(encoded, protocol)).stores[1]?.region;
-    expect([1, 2].map(regionFor)).toEqual([undefined, 'us']);
   });
 
   test('keeps the region of a store that restarts without one, until it names another', () => {

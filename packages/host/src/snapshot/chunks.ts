@@ -1,5 +1,5 @@
 import { assert, Writer } from '@flotilla/base';
-import { type Hasher, RecordCursor, type StateView, scanPage, writeRecord } from '@flotilla/ports';
+import { type Hasher, type StateView, scanPage, writeRecord } from '@flotilla/ports';
 import { SNAPSHOT_CHUNK_ITEMS_MAX } from '@flotilla/wire';
 import { PREFIX_BYTES } from '../replica/layout.ts';
 
@@ -40,18 +40,7 @@ function itemBytes(suffix: Uint8Array, value: Uint8Array): number {
 
 const ODD_MULTIPLIER = 0x9e3779b1;
 
-/** Adds a chunk's items to `digest`. Both ends use it. Stores before 0.3.0 hash each key and each value. */
-export function addToDigest(
-  hasher: Hasher,
-  digest: number,
-  items: Uint8Array,
-  hashesChunks: boolean,
-): number {
-  if (hashesChunks) return (Math.imul(digest, ODD_MULTIPLIER) + hasher.hash(items)) >>> 0;
-  let sum = digest;
-  for (const item = new RecordCursor(items); item.next();) {
-    const keyHash = hasher.hash(item.suffix());
-    sum = (sum + (keyHash ^ Math.imul(hasher.hash(item.value()), ODD_MULTIPLIER))) | 0;
-  }
-  return sum >>> 0;
+/** Adds a chunk's items to `digest`. Both ends use it. */
+export function addToDigest(hasher: Hasher, digest: number, items: Uint8Array): number {
+  return (Math.imul(digest, ODD_MULTIPLIER) + hasher.hash(items)) >>> 0;
 }

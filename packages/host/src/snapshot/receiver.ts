@@ -327,12 +327,7 @@ export class SnapshotReceiver {
       if (!(cause instanceof DecodeError)) throw cause;
       return cause.message;
     }
-    const digest = addToDigest(
-      this.#hasher,
-      stream.digest,
-      staged.records,
-      stream.offer.hashesChunks === true,
-    );
+    const digest = addToDigest(this.#hasher, stream.digest, staged.records);
     const isRefused = this.#failpoints.take('snapshot-chunk-refused');
     if (digest !== chunk.digest || isRefused) return 'the digest does not match';
     stream.digest = digest;

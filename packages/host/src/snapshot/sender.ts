@@ -25,7 +25,6 @@ import {
   readSnapshotAck,
   readSnapshotSummaryReply,
   SnapshotAckStatus,
-  supports,
   writeSnapshotChunk,
   writeSnapshotMeta,
   writeSnapshotOffer,
@@ -66,7 +65,6 @@ interface Stream {
   /** The lane was full, so no further chunk is read until the next tick. */
   isBlocked: boolean;
   digest: number;
-  readonly hashesChunks: boolean;
   /** When the last acknowledgement arrived, for the timeout. */
   acknowledgedAt: number;
 }
@@ -89,7 +87,6 @@ export class SnapshotSender {
   readonly #log: LogSink;
   readonly #reported: (replica: Replica) => void;
   readonly #guard: (replica: Replica, work: () => void) => void;
-  readonly #formatOf: (storeId: StoreId) => number;
   readonly #now: () => number;
   readonly #failpoints: Failpoints;
   readonly #streams = new Map<number, Stream>();
@@ -108,8 +105,6 @@ export class SnapshotSender {
     readonly reported: (replica: Replica) => void;
     /** See `ReplicaRunner.guard`. */
     readonly guard: (replica: Replica, work: () => void) => void;
-    /** The highest format that a store supports. */
-    readonly formatOf: (storeId: StoreId) => number;
     readonly now: () => number;
     readonly failpoints?: Failpoints | undefined;
   }) {
@@ -121,7 +116,6 @@ export class SnapshotSender {
     this.#log = options.log;
     this.#reported = options.reported;
     this.#guard = options.guard;
-    this.#formatOf = options.formatOf;
     this.#now = options.now;
     this.#failpoints = options.failpoints ?? noFailpoints;
     this.#background = options.background;
@@ -147,11 +141,7 @@ export class SnapshotSender {
       return;
     }
     const prefix = generationPrefix(replica.group, replica.generation);
-    const format = this.#formatOf(storeId);
-    const isIncremental =
-      this.#tuning.incrementalSnapshots !== false &&
-      supports(format, 'incrementalSnapshots') &&
-      !isNewVoter(replica, message.to);
+    const isIncremental = this.#tuning.incrementalSnapshots !== false && !isNewVoter(replica, message.to);
     const stream: Stream = {
       id: ++this.#lastId,
       replica,
@@ -169,7 +159,6 @@ export class SnapshotSender {
       summarized: isIncremental ? new SummarizedChunks() : undefined,
       isBlocked: false,
       digest: 0,
-      hashesChunks: supports(format, 'chunkDigests'),
       acknowledgedAt: this.#now(),
     };
     this.#streams.set(stream.id, stream);
@@ -322,7 +311,7 @@ export class SnapshotSender {
       stream: stream.id,
       term: stream.message.term,
       meta: metaOut.take(),
-      ...(stream.hashesChunks ? { hashesChunks: true } : {}),
+      hashesChunks: true,
     });
     return this.#links.send(stream.storeId, Lane.bulk, FrameKind.snapshotOffer, out.take(), 'normal');
   }
@@ -399,7 +388,7 @@ export class SnapshotSender {
   #nextChunk(stream: Stream, from: Uint8Array): Chunk {
     const bytesMax = this.#failpoints.take('snapshot-chunk-of-one') ? 0 : limits.snapshotChunkBytes;
     const { items, next } = scanItems(stream.view, from, stream.end, bytesMax);
-    return { items, next, digest: addToDigest(this.#hasher, stream.digest, items, stream.hashesChunks) };
+    return { items, next, digest: addToDigest(this.#hasher, stream.digest, items) };
   }
 }
 

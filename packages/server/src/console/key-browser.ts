@@ -10,14 +10,7 @@ import {
 import type { Credential } from '@flotilla/ports';
 import type { StoreNode } from '@flotilla/store';
 import { MemoryNetworkHub } from '@flotilla/transport';
-import {
-  type BrowsedKey,
-  type BrowsedPage,
-  type BrowsedRecord,
-  clusterFormat,
-  supports,
-  type ValuePreview,
-} from '@flotilla/wire';
+import type { BrowsedKey, BrowsedPage, BrowsedRecord, ValuePreview } from '@flotilla/wire';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { HttpError } from '../http-error.ts';
 import { type KeyQuery, listKeys } from './key-listing.ts';
@@ -75,11 +68,9 @@ export class KeyBrowser {
       const signal = AbortSignal.timeout(2 * TIMEOUT_MS);
       const source = readableKeys(db, this.#node.accessOf(caller).rights.read);
       const { keys, folders, hasMore } = await listKeys(source, query, this.#ports.clock, signal);
-      // In older formats, only reading a value reveals its size.
-      const hasSizes = supports(clusterFormat(this.#node.config), 'existsReads');
       const described = keys.map(async (info) => ({
         ...this.#describe(info, info.ttl),
-        preview: hasSizes ? await previewOf(db, info.keyBytes, signal) : undefined,
+        preview: await previewOf(db, info.keyBytes, signal),
       }));
       return { keys: await Promise.all(described), folders: folders.map((bytes) => bytes.toHex()), hasMore };
     });

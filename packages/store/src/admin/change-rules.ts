@@ -39,7 +39,6 @@ export interface ChangeContext extends StoreStates {
   readonly isRetry: boolean;
   /** Whether automatic balancing has started all open moves. */
   readonly isBalancing: () => boolean;
-  readonly nodeOf: (storeId: string) => string | undefined;
   readonly preview: (command: ControllerCommand) => Preview;
 }
 
@@ -94,13 +93,13 @@ const rules: ChangeRules = {
   placePrefix: checksSpace,
   rebalance: {
     ...checksSpace,
-    command: ({ byWeight }, context) => rebalanceCommand(byWeight === true, context),
+    command: (_, context) => rebalanceCommand(context),
   },
 
   doubleShards: {
     surveys: true,
     command: ({ from }) => ({ kind: 'doubleShards', from }),
-    precheck({ force, plan }, { config, reports, isBalancing }, preview) {
+    precheck({ plan }, { config, reports, isBalancing }, preview) {
       const { answer } = preview();
       // The caller could not foresee these moves, so its client waits for them.
       if (!answer.ok && answer.code === 'moves-open' && isBalancing())
@@ -109,7 +108,7 @@ const rules: ChangeRules = {
       if (!answer.ok) return answer;
       if (!answer.changed) return undefined;
       const view = new ClusterView(config, reports);
-      const problem = doublingProblem(view, force);
+      const problem = doublingProblem(view);
       if (problem !== undefined || !plan) return problem;
       return success({ ...answer, message: `${answer.message}\n${doublingEstimate(view)}` });
     },
@@ -178,9 +177,9 @@ const rules: ChangeRules = {
   },
 
   cancelReplace: {
-    precheck({ gid }, { config, nodeOf }) {
+    precheck({ gid }, { config }) {
       const group = groupOf(config, gid);
-      return group && cancelProblem(config, group, nodeOf);
+      return group && cancelProblem(config, group);
     },
     lists: (params, { gid }) => gid === params.gid,
   },

@@ -76,7 +76,6 @@ export interface ChangesOptions {
   readonly relay: Relay;
   readonly log: LogSink;
   readonly now: () => number;
-  readonly nodeOf: ChangeContext['nodeOf'];
   readonly stampFor: (replica: Replica) => number;
   /** Surveys all stores, or `only` some. The map contains those that responded. */
   readonly reports: (done: (reports: Reports) => void, only?: readonly StoreId[]) => void;
@@ -139,7 +138,6 @@ export class Changes {
       config: machine.config,
       configBeforeSurvey,
       isRetry: machine.hasAnswered(params.requestId),
-      nodeOf: this.#options.nodeOf,
       preview: (command) => machine.preview(command),
       isBalancing: () => hasOnlyAutomaticMoves(machine),
       reports,
@@ -284,7 +282,7 @@ function leaderNotReady(): AdminReply {
   return leaderChanged('its new leader is not ready yet');
 }
 
-export function notFinalized(format: number): AdminReply {
+function notFinalized(format: number): AdminReply {
   const advice = 'upgrade all stores, then run flotilla upgrade finalize';
   return failure('upgrade-not-finalized', `this change needs cluster format ${format}: ${advice}`);
 }

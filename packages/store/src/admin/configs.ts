@@ -8,7 +8,7 @@ import {
   type ClusterConfig,
   CONFIG_SUMMARIES_MAX,
   type ConfigSummary,
-  configForProtocol,
+  configForClient,
   parseAdminResult,
   readConfig,
   writeConfig,
@@ -27,7 +27,7 @@ export function serveConfigs(context: FeatureContext): void {
   context.admin.serve('configs', (call) => readConfigs(context, call, call.reply));
   context.admin.serve('config', (call) => {
     const { caller, reply } = call;
-    readConfigs(context, call, caller === undefined ? reply : configResponder(reply, caller.protocol));
+    readConfigs(context, call, caller === undefined ? reply : clientResponder(reply));
   });
 }
 
@@ -138,12 +138,12 @@ function configReply(machine: ControllerGroup, { number }: AdminParams['config']
   return success({ config: out.take() });
 }
 
-/** Converts the reply to a `config` request, which another store may have encoded, for the client's protocol. */
-function configResponder(reply: Respond, protocol: number): Respond {
+/** Converts the reply to a `config` request, which another store may have encoded, for a client. */
+function clientResponder(reply: Respond): Respond {
   return (answer) => {
     if (!answer.ok) return reply(answer);
     const { config } = parseAdminResult('config', answer.result);
-    reply(success({ config: configForProtocol(config, protocol) }));
+    reply(success({ config: configForClient(config) }));
   };
 }
 

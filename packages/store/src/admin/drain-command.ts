@@ -1,6 +1,6 @@
 import { IncomingData, type StoreId } from '@flotilla/base';
 import type { DrainCommand } from '@flotilla/controller';
-import { type ClusterConfig, clusterFormat, supports } from '@flotilla/wire';
+import type { ClusterConfig } from '@flotilla/wire';
 import { groupBytes, type StoreStates } from './replicas-check.ts';
 
 /** Adds what apply cannot see: the stores that are down, lack room for one of the groups, or are drained next. */
@@ -10,7 +10,6 @@ export function drainCommand(
   store: StoreId,
   together: readonly StoreId[] = [],
 ): DrainCommand {
-  if (!supports(clusterFormat(config), 'storeChoice')) return { kind: 'drain', store };
   const held = config.groups.filter(({ replicas }) => replicas.some(({ storeId }) => storeId === store));
   const bytes = Math.max(0, ...held.map((group) => groupBytes(group, reports)));
   const unavailable = config.stores.flatMap(({ storeId, draining }) => {

@@ -90,17 +90,13 @@ export function setReplicasProblem(
 }
 
 /** Without its target, a group would continue a drain on stores that the controller chooses without regard to nodes. */
-export function cancelProblem(
-  config: ClusterConfig,
-  group: GroupRecord,
-  nodeOf: (storeId: StoreId) => string | undefined,
-): AdminReply | undefined {
+export function cancelProblem(config: ClusterConfig, group: GroupRecord): AdminReply | undefined {
   const hasTarget = config.extensions?.replicaTargets?.some(({ gid }) => gid === group.gid) === true;
   const draining = config.stores
     .filter((store) => store.draining && group.replicas.some(({ storeId }) => storeId === store.storeId))
     .map(({ storeId }) => storeId);
   if (!hasTarget || draining.length === 0) return undefined;
-  if (!sharesNodes(config.stores.map(({ storeId }) => ({ node: nodeOf(storeId) })))) return undefined;
+  if (!sharesNodes(config.stores)) return undefined;
   return failure(
     'store-draining',
     `${formatGroup(group.gid)} is moving because of a drain: stop that with flotilla drain ${draining.join(' ')} --undo, or choose other stores with flotilla replicas`,

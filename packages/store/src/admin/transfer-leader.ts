@@ -49,7 +49,6 @@ function transferLeader(context: FeatureContext, replica: Replica, store: StoreI
   const poll = (): void => {
     const leader = replica.leaderStore();
     if (leader === store) {
-      // An older store refuses the request, but keeps every new leadership for as long.
       context.admin.relay.toStore(store, { internal: 'pinLeader', gid }, 0, () => {});
       reply(success({ leader }));
     } else if (waitedMs >= TRANSFER_MS) {

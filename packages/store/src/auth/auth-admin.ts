@@ -4,15 +4,12 @@ import {
   ADMIN_ROLE,
   type AdminRequest,
   type ClusterConfig,
-  clusterFormat,
   decodeAuthPolicy,
-  features,
   parseAdminResult,
-  supports,
 } from '@flotilla/wire';
 import { siteRoleOf } from '@flotilla/wire/internal/cluster-role';
 import { extensibleMessage, u53 } from '@flotilla/wire/layout';
-import { type Changes, notFinalized } from '../admin/changes.ts';
+import type { Changes } from '../admin/changes.ts';
 import { latestConfig } from '../admin/configs.ts';
 import { failure, type Respond, success } from '../admin/replies.ts';
 import type { Survey } from '../admin/survey.ts';
@@ -97,10 +94,6 @@ class AuthChanges {
   }
 
   execute(config: ClusterConfig, request: ChangeRequest, access: Access, reply: Respond): void {
-    if (!supports(clusterFormat(config), 'accessControl')) {
-      reply(notFinalized(features.accessControl));
-      return;
-    }
     const { change } = request.params;
     const enables =
       change.action === 'enable' || (change.action === 'import' && decodeAuthPolicy(change.policy).enabled);

@@ -4,7 +4,6 @@ import {
   FrameKind,
   isKeyRead,
   type Poll,
-  protocolSupports,
   type Read,
   type WatchFilter,
   writeBatchDenied,
@@ -19,7 +18,7 @@ import { frameRules, mayWatch, readRules } from './rules.ts';
 
 const STALE_RETRY_MS = 100;
 
-export type Caller = Pick<ClientConnection, 'access' | 'protocol'>;
+export type Caller = Pick<ClientConnection, 'access'>;
 
 export function checkFrame(connection: ClientConnection, kind: number, body: Uint8Array): boolean {
   const rule = frameRules[kind];
@@ -46,17 +45,17 @@ function frameName(kind: number): string {
  * would then wait until its timeout.
  */
 export function checkRedirect(connection: ClientConnection, request: number, action: string): boolean {
-  const { access, protocol, replies } = connection;
-  if (access.has('user') || !protocolSupports(protocol, 'accessControl')) return true;
+  const { access, replies } = connection;
+  if (access.has('user')) return true;
   writeBatchDenied(replies, request, access.deny(action, 'user'));
   connection.replied();
   return false;
 }
 
-export function checkRead({ access, protocol }: Caller, read: Read, out: Writer): boolean {
+export function checkRead({ access }: Caller, read: Read, out: Writer): boolean {
   const need = readRules[read.kind](access.rights, read);
   if (need === undefined) return true;
-  writeDenied(out, access.deny(isKeyRead(read.kind) ? 'get' : 'scan', need), protocol);
+  writeDenied(out, access.deny(isKeyRead(read.kind) ? 'get' : 'scan', need));
   return false;
 }
 

@@ -122,11 +122,11 @@ function needOf(rights: Rights, command: Command, isOwnSession: boolean): Need |
  * Returns the result of a denied command. A client also holds a session that is not its own if it connected before
  * its user was added. Such a session is reported as expired, which makes the client fetch a new one.
  */
-function deny({ access, protocol }: Caller, op: Op, need: Need): Uint8Array {
+function deny({ access }: Caller, op: Op, need: Need): Uint8Array {
   const message = access.deny(opNames.get(op) ?? `operation ${op}`, need);
   const out = new Writer(16 + message.length);
   if (need !== 'session') {
-    writeDenied(out, message, protocol);
+    writeDenied(out, message);
   } else if (hasSession(op)) {
     writeStatus(out, Status.sessionExpired);
   } else {

@@ -23,7 +23,6 @@ const REMEDIES: Readonly<Record<Obstacle['kind'], Remedy>> = {
   'no-space': { next: 'add disk space, or delete unneeded data', command: 'flotilla top' },
   'store-down': { next: 'start that store', command: 'flotilla status' },
   unmeasured: { next: 'check that all groups have a leader', command: 'flotilla status' },
-  pinned: { next: 'finish the upgrade', command: 'flotilla upgrade finalize' },
   'no-receiver': {
     next: 'add stores, or groups with --groups per-store, and spread the leaders',
     command: 'flotilla scale --plan',

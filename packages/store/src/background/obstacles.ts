@@ -1,6 +1,6 @@
 import { DISK_RESERVE_BYTES, IncomingData, type StoreId } from '@flotilla/base';
 import type { Preview } from '@flotilla/controller';
-import { clusterFormat, type GroupRecord, supports } from '@flotilla/wire';
+import type { GroupRecord } from '@flotilla/wire';
 import { poolsOf } from '@flotilla/wire/internal/pools';
 import type { ClusterView } from './cluster-view.ts';
 import { type Conflict, conflictOf, conflictText, type WorkKind } from './conflicts.ts';
@@ -37,7 +37,7 @@ export type Work =
     };
 
 export interface Obstacle {
-  readonly kind: Conflict | 'no-space' | 'store-down' | 'unmeasured' | 'pinned' | 'no-receiver' | 'cancelled';
+  readonly kind: Conflict | 'no-space' | 'store-down' | 'unmeasured' | 'no-receiver' | 'cancelled';
   /** A clause that can follow "because". */
   readonly text: string;
 }
@@ -100,9 +100,7 @@ function silentReceiver({ moves, after }: Change, { reports }: ClusterView): Obs
 /** Half of the shard's load must fit a group whose leader would still be less busy than its present one. */
 function immovableHalf(shard: number, view: ClusterView): Obstacle | undefined {
   const { config, reports } = view;
-  const { owner = 0, pinned } = config.shards[shard] ?? {};
-  if (pinned && !supports(clusterFormat(config), 'unpinning'))
-    return { kind: 'pinned', text: `both halves would inherit the pin of shard ${shard}` };
+  const { owner = 0 } = config.shards[shard] ?? {};
   const leaderWork = new Map<number, number>();
   for (const storeId of reports.keys()) {
     const work = view.workOf(storeId);

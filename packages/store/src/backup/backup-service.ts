@@ -9,9 +9,7 @@ import {
   FrameKind,
   isBackupRead,
   LOST_VALUE_DELAY_MS,
-  protocolSupports,
   readBackupRequest,
-  supports,
   writeBatchWait,
 } from '@flotilla/wire';
 import { propose } from '../calls/propose.ts';
@@ -36,9 +34,7 @@ export class BackupService {
   }
 
   serve(): void {
-    this.#options.clients.serve(FrameKind.backup, (connection, body) => {
-      if (protocolSupports(connection.protocol, 'backups')) this.#onRequest(connection, body);
-    });
+    this.#options.clients.serve(FrameKind.backup, (connection, body) => this.#onRequest(connection, body));
   }
 
   #onRequest(connection: ClientConnection, body: Uint8Array): void {
@@ -46,9 +42,7 @@ export class BackupService {
     const [request, gid, step] = [from.u32(), from.u32(), readBackupRequest(from)];
     const call = StepCall.admit(this.#options, connection, request, gid);
     if (call === undefined) return;
-    if (!supports(call.replica.machine.format, 'backups')) {
-      call.defer('the group has not switched to format 2 yet');
-    } else if (step.step === BackupStep.page) {
+    if (step.step === BackupStep.page) {
       // The request refers to the buffer of its connection.
       const page = { ...step, cursor: step.cursor.slice() };
       this.#options.host.background.schedule('backup', () => this.#readPage(call, page));

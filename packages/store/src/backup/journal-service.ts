@@ -12,7 +12,6 @@ import {
   journalPieces,
   journalReport,
   journalRequest,
-  supports,
 } from '@flotilla/wire';
 import { propose } from '../calls/propose.ts';
 import type { FeatureContext } from '../node/context.ts';
@@ -70,9 +69,7 @@ export class JournalService {
 
   #serve(call: StepCall, request: JournalRequest): void {
     const { replica, connection } = call;
-    if (!supports(replica.machine.format, 'journals')) {
-      call.defer('the group has not switched to format 4 yet');
-    } else if (connection.isCrowded()) {
+    if (connection.isCrowded()) {
       call.defer('the client has not read its earlier replies');
     } else if (isJournalEntry(request)) {
       propose(this.#options, replica, journalEntry(request), (outcome) =>

@@ -52,20 +52,11 @@ export class FirstConfig {
     }
     const unknown = replica.members.map(({ storeId }) => storeId).filter((id) => !this.#announced.has(id));
     if (unknown.length === 0) {
-      this.#propose(replica, this.#commonFormat(replica.members));
+      this.#propose(replica, Math.min(...this.#announced.values()));
     } else if (this.#warnings.takeIfDue()) {
       const why = `this store has not connected to ${formatList(unknown)}: start all bootstrap stores, and check their addresses`;
       ports.log.log('warn', 'bootstrap-blocked', { why });
     }
-  }
-
-  #commonFormat(members: readonly ReplicaPlace[]): number {
-    // An older store that is no member cannot join a cluster with key ranges, so its format does not count.
-    const counts = (storeId: StoreId): boolean =>
-      this.#options.store.layout !== 'range' || members.some((member) => member.storeId === storeId);
-    return Math.min(
-      ...[...this.#announced].filter(([storeId]) => counts(storeId)).map(([, format]) => format),
-    );
   }
 
   #propose(replica: Replica, format: number): void {

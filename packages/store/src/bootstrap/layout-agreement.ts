@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, formatList, type StoreId } from '@flotilla/base';
 import { Lane } from '@flotilla/ports';
-import { FrameKind, supports } from '@flotilla/wire';
+import { FrameKind } from '@flotilla/wire';
 import type { StoreContext } from '../node/context.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
 
@@ -10,7 +10,7 @@ const WARNING_MS = 5_000;
 
 /**
  * Delays the first config until the bootstrap stores agree on the layout, which can never change. A store that wants key
- * ranges says so in every tick. The others send nothing, like the versions that have only the hash layout.
+ * ranges says so in every tick. The others send nothing.
  */
 export class LayoutAgreement {
   readonly acceptsFrames = 'always';
@@ -20,9 +20,9 @@ export class LayoutAgreement {
   readonly #rangeStores = new Map<StoreId, number>();
   readonly #warnings: PeriodicTask;
 
-  constructor(context: StoreContext, formatMax: number) {
+  constructor(context: StoreContext) {
     this.#context = context;
-    this.#wantsRanges = context.options.layout === 'range' && supports(formatMax, 'rangeLayout');
+    this.#wantsRanges = context.options.layout === 'range';
     if (this.#wantsRanges) this.#rangeStores.set(context.storeId, 0);
     this.#warnings = new PeriodicTask(context.now, WARNING_MS, WARNING_MS);
   }
@@ -58,7 +58,7 @@ export class LayoutAgreement {
     if (wanting.length === 0 || others.length === 0) return undefined;
     return (
       `the range layout is requested by ${formatList(wanting)}, but not by ${formatList(others)}: ` +
-      'run all bootstrap stores with the same version and the same --layout'
+      'run all bootstrap stores with the same --layout'
     );
   }
 }

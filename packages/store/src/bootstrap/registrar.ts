@@ -1,5 +1,5 @@
 import { utf8Encode } from '@flotilla/base';
-import { type ClusterConfig, clusterFormat, inRegion, type StoreInfo, supports } from '@flotilla/wire';
+import { type ClusterConfig, clusterFormat, inRegion, type StoreInfo } from '@flotilla/wire';
 import { NODE_BYTES_MAX } from '@flotilla/wire/internal/node-name';
 import type { InternalCommand } from '../admin/changes.ts';
 import type { Respond } from '../admin/replies.ts';
@@ -40,11 +40,11 @@ export class Registrar {
     const format = clusterFormat(this.#config());
     // The registration promises that no older binary can open this data directory.
     if (this.#format.stored < format) return;
-    const { region: _, node: __, ...self } = this.#self;
+    const { region, node: _, ...self } = this.#self;
     const node = this.#node();
     this.#task.runIfDue((done) =>
       this.#command(
-        { kind: 'registerStore', ...inRegion(self, this.#region()), ...(node && { node }), format },
+        { kind: 'registerStore', ...inRegion(self, region), ...(node && { node }), format },
         (reply) => {
           if (!reply.ok && reply.code === 'placement-violated') this.#stop(reply.message);
           done();
@@ -60,16 +60,10 @@ export class Registrar {
     this.#onFatal(`store ${storeId} cannot move to region ${region}: ${advice} (${refusal})`, 70);
   }
 
-  /** Returns the region to register. Format 1 cannot record a region. */
-  #region(): string | undefined {
-    return clusterFormat(this.#config()) > 1 ? this.#self.region : undefined;
-  }
-
   /** Returns the node to register, if the config can record it. */
   #node(): string | undefined {
     const { node } = this.#self;
-    if (!node || !supports(clusterFormat(this.#config()), 'storeChoice')) return undefined;
-    return utf8Encode(node).length <= NODE_BYTES_MAX ? node : undefined;
+    return node && utf8Encode(node).length <= NODE_BYTES_MAX ? node : undefined;
   }
 
   /**
@@ -80,7 +74,7 @@ export class Registrar {
     const { storeId, incarnation, address, zone, addressVersion } = this.#self;
     const known = this.#config().stores.find((store) => store.storeId === storeId);
     if (known?.incarnation !== incarnation) return false;
-    const region = this.#region() ?? known.region;
+    const region = this.#self.region ?? known.region;
     const hasMoved = region !== known.region || this.#node() !== known.node;
     if (hasMoved && known.addressVersion <= addressVersion) return false;
     return known.addressVersion >= addressVersion || (known.address === address && known.zone === zone);

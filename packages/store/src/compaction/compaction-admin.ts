@@ -1,14 +1,7 @@
 import { must, type StoreId } from '@flotilla/base';
 import type { CompactCommand } from '@flotilla/controller';
-import {
-  type AdminReply,
-  type CompactionParams,
-  type CompactionRecord,
-  clusterFormat,
-  features,
-  supports,
-} from '@flotilla/wire';
-import { type Changes, notFinalized } from '../admin/changes.ts';
+import type { AdminReply, CompactionParams, CompactionRecord } from '@flotilla/wire';
+import type { Changes } from '../admin/changes.ts';
 import { failure, type Respond, success } from '../admin/replies.ts';
 import type { Survey } from '../admin/survey.ts';
 import type { FeatureContext } from '../node/context.ts';
@@ -45,11 +38,8 @@ class CompactionAdmin {
   }
 
   start(store: StoreId, author: string, hops: number, reply: Respond): void {
-    const { config, admin, changes } = this.#options;
-    // The controller's leader may run a binary that lacks this method.
-    if (config().number > 0 && !supports(clusterFormat(config()), 'compaction'))
-      reply(notFinalized(features.compaction));
-    else if (!this.#isLeader)
+    const { admin, changes } = this.#options;
+    if (!this.#isLeader)
       admin.relay.toLeader(0, { method: 'compact', params: { store }, author }, hops, reply);
     else {
       this.#survey({}, (reports) => {

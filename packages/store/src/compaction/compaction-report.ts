@@ -32,13 +32,9 @@ export function compactingStore(config: ClusterConfig, reports: CompactionReport
   return undefined;
 }
 
-/** Version 0.2.0 reports the size of its file, the free part and the room for a copy. */
 const formerSizes = struct({ file: u53, free: u53, room: u53 });
 
-/**
- * The report between the fields that only version 0.2.0 uses. The sizes are 0, because a leader of that version would
- * otherwise order compactions of a store that frees its space by itself.
- */
+/** The fields around the report are always 0. Stores of 0.8.0 expect them. */
 export const compactionReport = extensibleMessage(
   converted(
     struct({ formerSizes, report, hasFailed: appended(u8) }),

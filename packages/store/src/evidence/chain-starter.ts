@@ -1,7 +1,6 @@
 import type { Replica } from '@flotilla/host';
-import { supports } from '@flotilla/wire';
 import { type ProposalContext, propose } from '../calls/propose.ts';
-import { isDataReplica } from '../node/data-replicas.ts';
+import { isLedGroup } from '../node/data-replicas.ts';
 import { chainOf, lastEnded, startChainEntry } from './chains.ts';
 
 /** Proposes the entry that starts an epoch's chain, in each led data group that has none. */
@@ -16,8 +15,7 @@ export class ChainStarter {
   }
 
   round(replica: Replica): void {
-    if (!replica.isServing || !isDataReplica(replica) || !supports(replica.machine.format, 'evidence'))
-      return;
+    if (!isLedGroup(replica)) return;
     const { annotation } = replica;
     const hasStarted = chainOf(annotation, this.#epoch) !== undefined || lastEnded(annotation) >= this.#epoch;
     if (hasStarted || this.#inFlight.has(replica)) return;

@@ -60,7 +60,6 @@ import { LockWaitService } from '../locks/lock-wait-service.ts';
 import { LogClock } from '../log-clock.ts';
 import { Moves } from '../moves/moves.ts';
 import { moveTuning } from '../moves/tuning.ts';
-import { KnownNodes } from '../placement/known-nodes.ts';
 import { LeaderPlacementDriver } from '../placement/leader-placement-driver.ts';
 import { LearnerDriver } from '../placement/learner-driver.ts';
 import { MemberDriver } from '../placement/member-driver.ts';
@@ -78,7 +77,6 @@ import { sessionIssuer } from '../rpc/session-issuer.ts';
 import { SessionEvictor } from '../sessions/session-evictor.ts';
 import { KeySampler } from '../splits/key-sampler.ts';
 import { MapChangeDriver } from '../splits/map-change-driver.ts';
-import { clientProtocolMin } from '../splits/old-clients.ts';
 import { SplitCoordinator } from '../splits/split-coordinator.ts';
 import { SplitDriver } from '../splits/split-driver.ts';
 import { SplitFinder } from '../splits/split-finder.ts';
@@ -163,11 +161,7 @@ export class StoreComponents {
       wallMs: () => ports.clock.wallMs(),
       accessOf: (socket) => this.authorizer.accessOf(socket),
       newSession: sessionIssuer(store, this.logClock),
-      config: () => ({
-        number: holder.config.number,
-        encoded: holder.encoded,
-        protocolMin: clientProtocolMin(holder.config),
-      }),
+      config: () => ({ number: holder.config.number, encoded: holder.encoded }),
       bootstrapConflict: () => this.layouts.conflict(),
       migration: () => migrationText(store),
       relay: (storeId, client) => relay.open(storeId, client),
@@ -182,7 +176,6 @@ export class StoreComponents {
       ...context,
       relay: admin.relay,
       reports,
-      nodeOf: (id) => nodes.nodeOf(id),
     });
     this.changes = changes;
     serveChanges(context, changes);
@@ -196,7 +189,7 @@ export class StoreComponents {
     register(new LogTimeMonitor(this.logClock, ports.log));
 
     // Joining the cluster and following its config
-    this.layouts = register(new LayoutAgreement(context, format.max));
+    this.layouts = register(new LayoutAgreement(context));
     register(new FirstConfig({ ...context, layouts: this.layouts, store: options, formatMax: format.max }));
     registerForMigration(new UpgradeDriver({ ...context, format }));
     serveUpgrades({ ...context, format, changes });
@@ -254,7 +247,6 @@ export class StoreComponents {
     servePlacedPrefixes(context);
     serveLeaderTransfers(context);
     serveDrainPlans(context, reports);
-    const nodes = register(new KnownNodes(context, reports));
 
     // Maintenance
     this.integrity = register(
@@ -271,7 +263,6 @@ export class StoreComponents {
       new RepairDriver({
         ...context,
         proven,
-        nodeOf: (id) => nodes.nodeOf(id),
         survey: reports,
         propose: (command) => changes.decided(command),
       }),
@@ -444,7 +435,6 @@ export class StoreComponents {
         users: admission.accounts.loads,
         unsplit: splitFinder.unsplit(),
         lagging: lag.report(),
-        ...nodes.report(),
         standby: standbyReport(context, this.logClock),
         lastPointMs: journals.storeStats().journals.lastPointMs,
         ...makeReport({
@@ -455,12 +445,10 @@ export class StoreComponents {
           health: this.health,
           stuck: this.moveStalls.stuck(),
           hasSpike: spikes.hasSpike,
-          oldClients: clients.oldClients(),
         }),
       }),
       usage: () => collectUsage(host, counters()),
       proven,
-      nodes,
       moves: movesAdmin.survey,
       tierStatus: (done) => tiering.admin.status(done),
     });

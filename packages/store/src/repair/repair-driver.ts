@@ -35,7 +35,6 @@ export interface RepairDriverOptions {
   readonly log: LogSink;
   readonly proven: ProvenStores;
   readonly now: () => number;
-  readonly nodeOf: (storeId: StoreId) => string | undefined;
   readonly survey: (done: (reports: Reports) => void) => void;
   readonly propose: (command: RepairCommand) => void;
 }
@@ -116,7 +115,7 @@ export class RepairDriver {
   }
 
   #repair(reports: Reports): void {
-    const { log, propose, nodeOf } = this.#options;
+    const { log, propose } = this.#options;
     const active = this.#observe();
     if (active === undefined) return;
     const live = new Map([...reports].map(([storeId, { vitals }]) => [storeId, vitals]));
@@ -125,7 +124,7 @@ export class RepairDriver {
     }
     const overdue = this.#overdue(active);
     const healthOf = (group: GroupRecord): GroupHealth => groupHealth(group, reports);
-    const { repairs, blocked } = planRepairs({ config: active.config, overdue, live, nodeOf, healthOf });
+    const { repairs, blocked } = planRepairs({ config: active.config, overdue, live, healthOf });
     this.#problems = [...blocked].map(([obstacle, gids]) => blockedProblem(obstacle, gids));
     for (const command of repairs) {
       const { gid, from, to, downMs } = command;

@@ -35,7 +35,10 @@ function plan(
 ): string[] {
   const running = config.stores.filter(({ storeId }) => storeId !== 'c1');
   const { repairs, blocked } = planRepairs({
-    config,
+    config: {
+      ...config,
+      stores: config.stores.map((store) => ({ ...store, node: stores[store.storeId]?.node })),
+    },
     overdue: new Map([['c1', 60_000]]),
     live: new Map(
       running.map(({ storeId }) => [
@@ -43,7 +46,6 @@ function plan(
         { diskTotalBytes: 1e12, diskFreeBytes: DISK_RESERVE_BYTES + (stores[storeId]?.spareBytes ?? 1_000) },
       ]),
     ),
-    nodeOf: (storeId) => stores[storeId]?.node,
     healthOf: () => ({ hasQuorum: true, bytes: 100 }),
     ...facts,
   });

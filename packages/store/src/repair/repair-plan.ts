@@ -25,7 +25,6 @@ export interface RepairFacts {
   readonly overdue: ReadonlyMap<StoreId, number>;
   /** The stores that answered the survey. */
   readonly live: ReadonlyMap<StoreId, Omit<StoreDisk, 'storeId'>>;
-  readonly nodeOf: (storeId: StoreId) => string | undefined;
   readonly healthOf: (group: GroupRecord) => GroupHealth;
 }
 
@@ -98,13 +97,13 @@ function mustWait({ config, overdue }: RepairFacts, group: GroupRecord, from: St
 }
 
 function candidatesOf(
-  { config, overdue, live, nodeOf, healthOf }: RepairFacts,
+  { config, overdue, live, healthOf }: RepairFacts,
   data: IncomingData,
 ): readonly Candidate[] {
   const groups = [config.controller, ...config.groups];
   const reports = config.stores.map(({ storeId }) => {
     const up = live.has(storeId) && !overdue.has(storeId);
-    return { ...live.get(storeId), storeId, up, node: nodeOf(storeId) };
+    return { ...live.get(storeId), storeId, up };
   });
   const stores = knownStores(config, reports, groups);
   const candidates = new Map(stores.map((store) => [store.storeId, { ...store, incoming: 0 }]));

@@ -92,7 +92,7 @@ describe('client connections', () => {
     clusterId: () => 'c',
     wallMs: () => 0,
     newSession: () => EMPTY_BYTES,
-    config: () => ({ number: 1, encoded: EMPTY_BYTES, protocolMin: 1 }),
+    config: () => ({ number: 1, encoded: EMPTY_BYTES }),
     accessOf: openAccess,
     relay: () => undefined,
     bootstrapConflict: () => undefined,

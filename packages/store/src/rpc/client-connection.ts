@@ -12,7 +12,7 @@ import {
 } from '@flotilla/ports';
 import {
   beginFrame,
-  configForProtocol,
+  configForClient,
   FRAME_HEADER_BYTES,
   FrameKind,
   limits,
@@ -31,13 +31,10 @@ import type { Access } from '../auth/access.ts';
 import { assignSession } from '../auth/session-owner.ts';
 import type { ConfigChange } from '../config/holder.ts';
 import type { ClientEnd, RelayedClient } from '../relay/tunnel-ends.ts';
-import { clientProtocolMin, oldClientRefusal } from '../splits/old-clients.ts';
 import type { Backlog, BackloggedClient } from './backlog.ts';
 import { allocateReply, isUnshared, recycleReply } from './reply-buffers.ts';
 
 const HELLO_MS = 3_000;
-/** Clients of this protocol, which came with version 0.6.0, connect with newer credentials after a denial. */
-const REAUTHENTICATION_PROTOCOL = 3;
 /** A reply frame of this size is sent before the turn ends. */
 const REPLY_BYTES_SOFT = 262_144;
 /** Reads are deferred once a client has more than this unread, until it is down to half. */
@@ -60,11 +57,7 @@ export interface ConnectionOwner {
   readonly wallMs: () => number;
   readonly newSession: () => Uint8Array;
   readonly accessOf: (socket: Socket) => Access;
-  readonly config: () => {
-    readonly number: number;
-    readonly encoded: Uint8Array;
-    readonly protocolMin: number;
-  };
+  readonly config: () => { readonly number: number; readonly encoded: Uint8Array };
   /** Why the first config must wait, if it must. */
   readonly bootstrapConflict: () => string | undefined;
   /** What the migration of an older cluster waits for, while there is one. */
@@ -108,8 +101,6 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
   idleSamples = 0;
   /** Requests that await a reply. */
   inFlight = 0;
-  /** Negotiated in the handshake. Everything sent to this client must be valid in it. */
-  protocol: number = protocol.min;
 
   constructor(owner: ConnectionOwner, socket: Socket) {
     this.#owner = owner;
@@ -135,12 +126,11 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
 
   /**
    * Follows a change of the socket's credential. The connection stays open, so that the client learns of it from a
-   * denial (decision 234). It closes if the other end of its tunnel has the first credential, or if the client could not replace it.
+   * denial (decision 234). It closes if the other end of its tunnel has the first credential.
    */
   credentialChanged(): void {
     this.access.changeCredential(this.#owner.accessOf(this.#socket).credential);
-    const isOld = this.isOpen && this.protocol < REAUTHENTICATION_PROTOCOL;
-    if (isOld || this.#state === 'relaying')
+    if (this.#state === 'relaying')
       this.close('the store no longer accepts the credential of this connection');
   }
 
@@ -271,15 +261,13 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
 
   /** Sends only the delta if the client has the config that it is based on. */
   pushConfig(change: ConfigChange): void {
-    const protocolMin = clientProtocolMin(change.config);
-    if (this.isOpen && this.protocol < protocolMin) this.close(oldClientRefusal(protocolMin));
     if (this.#state !== 'open' || this.#failpoints.take('client-config-skipped')) return;
     if (!this.access.has('user')) return;
     const isNext = change.delta !== undefined && this.#sentConfig === change.from;
     if (isNext && !this.#failpoints.take('client-config-whole')) {
-      this.sendFrame(FrameKind.configDelta, configForProtocol(change.delta, this.protocol));
+      this.sendFrame(FrameKind.configDelta, configForClient(change.delta));
     } else {
-      this.sendFrame(FrameKind.config, configForProtocol(change.encoded, this.protocol));
+      this.sendFrame(FrameKind.config, configForClient(change.encoded));
     }
     this.#sentConfig = change.config.number;
   }
@@ -323,8 +311,6 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
         'wrong-protocol',
         `store ${this.#owner.storeId} speaks protocol ${protocol.min} to ${protocol.max}, the client ${theirs}: update the older one`,
       );
-    } else if (hello.protocolMax < this.#owner.config().protocolMin) {
-      this.#refuse('wrong-protocol', oldClientRefusal(this.#owner.config().protocolMin));
     } else if (cluster === '') {
       this.#refuse(
         'no-cluster',
@@ -367,7 +353,6 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
     const owner = this.#owner;
     owner.timers.clear(this.#helloTimer);
     this.#state = 'open';
-    this.protocol = version;
     const config = owner.config();
     this.#sentConfig = config.number;
     const out = new Writer(4096);
@@ -380,7 +365,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
         ? EMPTY_BYTES
         : assignSession(owner.newSession(), this.access.rights),
       wallMs: owner.wallMs(),
-      config: configForProtocol(config.encoded, version),
+      config: configForClient(config.encoded),
       capabilities: ALL_CAPABILITIES,
     });
     this.#socket.send(sealFrame(out, FrameKind.welcome, owner.hasher, true));

@@ -5,7 +5,6 @@ import {
   BatchStatus,
   FrameKind,
   limits,
-  protocolSupports,
   SERVED_FORMAT,
   writeBatchStatus,
   writeBatchWait,
@@ -21,7 +20,6 @@ import { Backlog } from './backlog.ts';
 import { ClientConnection, type ConnectionOwner } from './client-connection.ts';
 import type { EarlyRejection } from './service-stats.ts';
 
-const OLD_CLIENTS_LISTED = 10;
 /** Well below the silence after which a client no longer takes its connection for slow. */
 const PROGRESS_MS = 250;
 
@@ -71,14 +69,6 @@ export class ClientRouter {
 
   get connections(): number {
     return this.#connections.size;
-  }
-
-  /** Returns the addresses of some protocol 1 clients, including those that another store relays to this one. */
-  oldClients(): readonly string[] {
-    const old = [...this.#connections].filter(
-      ({ isOpen, protocol }) => isOpen && !protocolSupports(protocol, 'doubling'),
-    );
-    return old.slice(0, OLD_CLIENTS_LISTED).map(({ remoteAddress }) => remoteAddress);
   }
 
   accept(socket: Socket): SocketHandler | undefined {

@@ -1,7 +1,7 @@
 import { EMPTY_BYTES, resultOf, runTask, type Task } from '@flotilla/base';
 import type { Replica, ReplicaWatch } from '@flotilla/host';
 import { evictionEntry, type RowSummary } from '@flotilla/kv';
-import { sessionLimits, supports } from '@flotilla/wire';
+import { sessionLimits } from '@flotilla/wire';
 import { type ProposalOutcome, propose } from '../calls/propose.ts';
 import type { StoreContext } from '../node/context.ts';
 import { type DataReplica, isLedGroup } from '../node/data-replicas.ts';
@@ -32,7 +32,7 @@ export class SessionEvictor {
       if (this.#running.size === RUNS_MAX) return;
       if (this.#running.has(replica)) continue;
       this.#waiting.delete(replica);
-      if (this.#leads(replica) && supports(replica.machine.format, 'sessionEviction')) this.#examine(replica);
+      if (this.#leads(replica)) this.#examine(replica);
     }
   }
 

@@ -1,7 +1,7 @@
 import type { DataGroup } from '@flotilla/kv';
 import { creationEntry } from '@flotilla/kv/internal/create-ranges';
 import { mergeEntry } from '@flotilla/kv/internal/merge';
-import { type ClusterConfig, supports } from '@flotilla/wire';
+import type { ClusterConfig } from '@flotilla/wire';
 import { propose } from '../calls/propose.ts';
 import type { StoreContext } from '../node/context.ts';
 import { isLedGroup } from '../node/data-replicas.ts';
@@ -13,8 +13,6 @@ interface MapChange {
   readonly id: number;
   /** The groups that have not reported. */
   readonly pending: readonly number[];
-  /** What a group's format must support. */
-  readonly feature: 'resync' | 'rangeCreation';
   readonly report: 'groupMerged' | 'rangesCreated';
   entryOf(gid: number): Uint8Array;
   isApplied(gid: number, machine: DataGroup): boolean;
@@ -39,8 +37,7 @@ export class MapChangeDriver {
     if (change === undefined) return;
     for (const gid of change.pending) {
       const replica = host.replica(gid);
-      if (this.#busy.has(gid) || !isLedGroup(replica) || !supports(replica.machine.format, change.feature))
-        continue;
+      if (this.#busy.has(gid) || !isLedGroup(replica)) continue;
       this.#busy.add(gid);
       const release = (): void => void timers.set(REPEAT_MS, () => this.#busy.delete(gid));
       propose(this.#context, replica, change.entryOf(gid), ({ kind }) => {
@@ -58,7 +55,6 @@ function mergeOf({ extensions }: ClusterConfig): MapChange | undefined {
   return {
     id: merge.id,
     pending: merge.pending,
-    feature: 'resync',
     report: 'groupMerged',
     entryOf: () => mergeEntry(merge),
     isApplied: (_, machine) => [...machine.shards()].every(({ fence }) => fence >= merge.id),
@@ -73,7 +69,6 @@ function creationOf({ shards, origins = [], extensions }: ClusterConfig): MapCha
   return {
     id: creation.id,
     pending: creation.pending,
-    feature: 'rangeCreation',
     report: 'rangesCreated',
     entryOf: (gid) => creationEntry({ ...creation, origins, shards: shardsOf(gid) }),
     isApplied: (gid, machine) =>

@@ -1,7 +1,7 @@
 import { formatRoundedDuration, TransferWindow } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
 import { localBytesOf, type ShardStatus, type SplitStatus, splitEntry } from '@flotilla/kv';
-import { type CopyLimit, limits, type StatusProblem, supports } from '@flotilla/wire';
+import { type CopyLimit, limits, type StatusProblem } from '@flotilla/wire';
 import { propose } from '../calls/propose.ts';
 import { COPY_WINDOW_BYTES_MAX } from '../moves/tuning.ts';
 import type { StoreContext } from '../node/context.ts';
@@ -86,8 +86,7 @@ export class SplitDriver {
     this.#tasks = new Map();
     for (const gid of work?.gids ?? []) {
       const replica = host.replica(gid);
-      if (work === undefined || !isLedGroup(replica) || !supports(replica.machine.format, work.feature))
-        continue;
+      if (work === undefined || !isLedGroup(replica)) continue;
       const known = former.get(replica);
       const task = known?.id === work.id ? known : this.#newTask(work, replica);
       this.#tasks.set(replica, task);

@@ -9,8 +9,6 @@ export interface SplitWork {
   readonly id: number;
   /** For messages, such as `doubling 7`. */
   readonly name: string;
-  /** What a group's format must support. */
-  readonly feature: 'doubling' | 'rangeLayout';
   /** The groups that have not reported. */
   readonly gids: readonly number[];
   /** The depth of the shards before they split. */
@@ -33,7 +31,6 @@ function doublingWork({ shards, depth = 0, extensions }: ClusterConfig): SplitWo
   return {
     id,
     name: `doubling ${id}`,
-    feature: 'doubling',
     gids: pending,
     depth,
     state: paused ? 'paused' : 'running',
@@ -49,7 +46,6 @@ function singleSplitWork({ shards, extensions }: ClusterConfig): SplitWork | und
   return {
     id,
     name: `split ${id}`,
-    feature: 'rangeLayout',
     gids: [must(shards[shard], 'a splitting shard exists').owner],
     depth,
     division: { rule, upper: shards.length },

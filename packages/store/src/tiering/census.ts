@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, must, resultOf, type Task } from '@flotilla/base';
+import { must, resultOf, type Task } from '@flotilla/base';
 import { advanceSweep, beginSweep, followSplits, isCollectable, type Sweep } from '@flotilla/kv';
 import { isObjectId, objectPrefix } from '@flotilla/wire';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
@@ -95,12 +95,12 @@ export class CensusTaker {
             );
       const next = slice.ok ? advanceSweep(followSplits(sweep, shardMapOf(config())), slice.value) : 'repeat';
       if (slice.ok && typeof next !== 'string') {
-        const ofEvents = objectNumbers.decode(slice.value.ofEvents ?? EMPTY_BYTES);
+        const ofEvents = objectNumbers.decode(slice.value.ofEvents);
         for (const [object, bytes] of objectNumbers.decode(slice.value.objects)) {
           referenced.set(object, (referenced.get(object) ?? 0) + bytes);
           if (!ofEvents.has(object)) ofRecords.add(object);
         }
-        for (const [object, bytes] of objectNumbers.decode(slice.value.savings ?? EMPTY_BYTES))
+        for (const [object, bytes] of objectNumbers.decode(slice.value.savings))
           savings.set(object, (savings.get(object) ?? 0) + bytes);
         sweep = next;
         advancedAtMs = now();

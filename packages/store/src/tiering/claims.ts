@@ -4,14 +4,12 @@ import type { Random } from '@flotilla/ports';
 import {
   type AdminReply,
   type ChangeResult,
-  clusterFormat,
   foreignEpoch,
   initialClaim,
   isClaimMarker,
   isObjectId,
   markerOf,
   objectPrefix,
-  supports,
   type TierClaim,
   type TieringConfig,
 } from '@flotilla/wire';
@@ -50,11 +48,8 @@ export class Claims {
     this.#random = context.ports.random.fork('claims');
   }
 
-  /** The claim of this cluster; undefined before format 4. */
-  get current(): TierClaim | undefined {
-    const config = this.#context.config();
-    if (!supports(clusterFormat(config), 'tierClaims')) return undefined;
-    return config.extensions?.tierClaim ?? initialClaim;
+  get current(): TierClaim {
+    return this.#context.config().extensions?.tierClaim ?? initialClaim;
   }
 
   /**
@@ -89,7 +84,7 @@ export class Claims {
 
   /** Looks for a conflict. Also renews the claim, unless this process has done so within `ageMsMax`. */
   *confirm(ageMsMax: number): Task {
-    if (this.current?.sequence === 0 || this.#context.now() - this.#renewedAtMs >= ageMsMax)
+    if (this.current.sequence === 0 || this.#context.now() - this.#renewedAtMs >= ageMsMax)
       return yield* this.renew();
     yield* confirmOwnership(this.#context);
     yield* this.#compare();
@@ -102,7 +97,6 @@ export class Claims {
   *renew(adoptedEpoch?: number): Task {
     const startedAtMs = this.#context.now();
     yield* confirmOwnership(this.#context);
-    if (this.current === undefined) return;
     let claim = yield* this.#compare();
     for (let attempt = 0; claim !== undefined && attempt < RENEWAL_ATTEMPTS; attempt++) {
       const { epoch, sequence, isAdopted } = claim;
@@ -143,7 +137,8 @@ export class Claims {
 
   /** Returns a claim whose marker was the last in the destination, or undefined once a conflict has its marker. */
   *#compare(): Task<TierClaim | undefined> {
-    for (let claim = this.current; claim !== undefined; claim = this.current) {
+    for (;;) {
+      const claim = this.current;
       const { epoch, sequence, conflictEpoch } = claim;
       const markers = yield* this.#listWith(markerOf(claim));
       const found = foreignEpoch(claim, markers);
@@ -151,12 +146,11 @@ export class Claims {
         yield* this.#prune(markers);
         return claim;
       }
-      if (found === conflictEpoch) break;
+      if (found === conflictEpoch) return undefined;
       // This store's config may be outdated, so only the controller can tell that the marker is foreign.
       if (yield* this.#commit({ kind: 'tierConflict', epoch, sequence, conflictEpoch: found }))
         this.#context.log.log('error', 'tier-destination-shared', { destination: this.#tiering.destination });
     }
-    return undefined;
   }
 
   /** Writes a marker, and then returns all in ascending order. */

@@ -72,7 +72,6 @@ export class Collection {
 
   *run(): Task<Figures> {
     const { claims, retention } = this.#options;
-    const hasClaim = claims.current !== undefined;
     yield* claims.confirm(CLAIM_AGE_MS_MAX);
     yield* retention.load();
     let { census, missingObjects } = yield* this.inspect();
@@ -81,7 +80,7 @@ export class Collection {
     const { sweep, referenced } = census;
     // Another history would have left an object that this one does not know, or deleted one that it needs.
     const isOwn = missingObjects === 0 && listed.every((object) => referenced.has(object));
-    if (hasClaim && claims.current?.isAdopted === false && isOwn) yield* claims.renew(retention.epoch);
+    if (!claims.current.isAdopted && isOwn) yield* claims.renew(retention.epoch);
     yield* this.#delete(census);
     const sparse = this.#worthRewriting(census).filter(([object]) => isCollectable(sweep, object));
     if (sparse.length > 0 && this.#mayDelete) {
@@ -101,7 +100,7 @@ export class Collection {
   get #mayDelete(): boolean {
     const { claims, retention } = this.#options;
     const claim = claims.current;
-    return claim?.epoch === retention.epoch && permitsDeletion(claim);
+    return claim.epoch === retention.epoch && permitsDeletion(claim);
   }
 
   #report(census: Census, missingObjects: number): void {

@@ -79,7 +79,7 @@ export class Collector {
     const context = this.#context;
     const { run } = tiering;
     if (!this.#leads || this.#isRunning) return;
-    const current = `${context.host.replica(0)?.raft.term} ${this.#claims.current?.epoch}`;
+    const current = `${context.host.replica(0)?.raft.term} ${this.#claims.current.epoch}`;
     const isFirst = current !== this.#scheduledFor;
     if (isFirst) [this.#scheduledFor, this.#findings, this.#refusal] = [current, undefined, undefined];
     if (this.#period.takeIfDue() || isFirst) [this.#isDue, this.#needsInspection] = [true, true];
@@ -133,7 +133,7 @@ export class Collector {
   }
 
   *#runCollection(): ReturnType<Collection['run']> {
-    const epoch = this.#claims.current?.epoch ?? 0;
+    const epoch = this.#claims.current.epoch;
     if (this.#retention?.epoch !== epoch) this.#retention = new Retention(this.#context, epoch);
     const collection = new Collection(this.#context, {
       groups: this.#groups,

@@ -11,12 +11,9 @@ export interface Findings {
 
 const TAKE_OVER = 'flotilla tier take-over';
 
-/** Explains why a cluster with this claim deletes no objects. A claim is absent before format 4. */
-export function suspensionOf(
-  claim: TierClaim | undefined,
-  findings: Findings | undefined,
-): StatusProblem | undefined {
-  if (claim?.conflictEpoch !== undefined)
+/** Explains why a cluster with this claim deletes no objects. */
+export function suspensionOf(claim: TierClaim, findings: Findings | undefined): StatusProblem | undefined {
+  if (claim.conflictEpoch !== undefined)
     return {
       severity: 'warning',
       what: 'no objects are deleted, because another copy of this cluster has written to the tiering destination',
@@ -24,15 +21,7 @@ export function suspensionOf(
       next: 'stop the other copy permanently if it still runs, then let the remaining cluster take over; the other copy will lose cold values',
       command: TAKE_OVER,
     };
-  if (claim?.isAdopted === true || (findings?.retainedBytes ?? 0) === 0) return undefined;
-  if (claim === undefined)
-    return {
-      severity: 'warning',
-      what: 'no objects are deleted from the tiering destination until the upgrade is finalized',
-      evidence: 'before format 4, a cluster cannot tell whether a copy of it needs them',
-      next: 'upgrade all stores, then finalize the upgrade',
-      command: 'flotilla upgrade finalize',
-    };
+  if (claim.isAdopted || (findings?.retainedBytes ?? 0) === 0) return undefined;
   return {
     severity: 'warning',
     what: 'no objects are deleted, because the tiering destination has unreferenced objects of unknown origin',

@@ -1,6 +1,6 @@
 import { Reader, resultOf, type Task } from '@flotilla/base';
 import { tierEntry } from '@flotilla/kv';
-import { isAllowedOnFullDisk, supports, type TierEntry, tierLimits } from '@flotilla/wire';
+import { isAllowedOnFullDisk, type TierEntry, tierLimits } from '@flotilla/wire';
 import { type ProposalOutcome, propose } from '../calls/propose.ts';
 import type { StoreContext } from '../node/context.ts';
 import type { DataReplica } from '../node/data-replicas.ts';
@@ -43,8 +43,6 @@ export function readState<T>(
 export function* commit(context: StoreContext, replica: DataReplica, step: TierEntry): Task<number> {
   const { host, now } = context;
   const group = `group ${replica.group.gid}`;
-  if (!supports(replica.machine.format, 'tiering'))
-    throw new TaskFailure(`${group} has not switched to format 3 yet`);
   const entry = tierEntry(step, 0);
   const options = {
     isAllowedOnFullDisk: isAllowedOnFullDisk(entry),

@@ -88,10 +88,10 @@ export function readTierRequest(value: ControlValue): GroupRequest | ProbeReques
 export type SliceReply = Omit<ReferenceSlice, 'references'> & {
   /** The referenced bytes of each object. */
   readonly objects: Uint8Array;
-  /** The subset of `objects` that only events refer to. Stores before 0.4.0 omit it. */
-  readonly ofEvents: Uint8Array | undefined;
-  /** The bytes that compression saves in each object. Stores before 0.4.0 omit it. */
-  readonly savings: Uint8Array | undefined;
+  /** The subset of `objects` that only events refer to. */
+  readonly ofEvents: Uint8Array;
+  /** The bytes that compression saves in each object. */
+  readonly savings: Uint8Array;
 };
 
 const sliceFields = {
@@ -105,8 +105,8 @@ const sliceFields = {
 export const readSliceReply: (value: ControlValue) => SliceReply = resultOf<SliceReply>({
   ...sliceFields,
   objects: bytes,
-  ofEvents: optionalOf(bytes),
-  savings: optionalOf(bytes),
+  ofEvents: bytes,
+  savings: bytes,
 });
 
 /** The numbers of stubs in a slice. */

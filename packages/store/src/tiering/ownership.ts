@@ -1,5 +1,5 @@
 import { must, type Task, utf8Encode } from '@flotilla/base';
-import { clusterFormat, isRecoveredFrom, lastRecoveredId, supports } from '@flotilla/wire';
+import { isRecoveredFrom, lastRecoveredId } from '@flotilla/wire';
 import type { TierContext } from './context.ts';
 import { succeeded } from './destination.ts';
 import { TaskFailure } from './task.ts';
@@ -12,9 +12,9 @@ export class NotOwner extends TaskFailure {}
  * refer to objects that this one would delete, and it would delete those that this one uploads. A recovered cluster may be a
  * rehearsal, so it changes nothing until the operator has let it take over.
  *
- * Clusters before format 4 know no claims. A later one stops such copies of itself with the marker of a last recovery.
+ * A copy of the cluster may still run at a format below 4, which has no claims. The marker of a last recovery stops it.
  */
-export function* confirmOwnership({ destination, tiering, clusterId, config }: TierContext): Task {
+export function* confirmOwnership({ destination, tiering, clusterId }: TierContext): Task {
   const { owner, takenOverBy = owner } = must(tiering(), 'the config of tiering');
   const own = clusterId();
   if (own !== takenOverBy)
@@ -24,17 +24,12 @@ export function* confirmOwnership({ destination, tiering, clusterId, config }: T
   const prefix = `${owner}/owners/`;
   const markers = [...(yield* destination.listAll(prefix)).keys()];
   const fence = lastRecoveredId(owner);
-  const hasClaims = supports(clusterFormat(config()), 'tierClaims');
-  for (const id of hasClaims ? [own, fence] : [own]) {
+  for (const id of [own, fence]) {
     if (id === owner || markers.includes(id)) continue;
     yield* succeeded<void>(`write ${prefix}${id}`, (done) =>
       destination.put(prefix + id, utf8Encode(id), done),
     );
   }
-  if (!hasClaims && markers.includes(fence))
-    throw new NotOwner(
-      `the destination has been claimed at format 4: stop any other copy of this cluster permanently, then finalize the upgrade or delete ${prefix}${fence}`,
-    );
   const other = markers.find(
     (id) => id !== own && id !== fence && isRecoveredFrom(id, owner) && !isRecoveredFrom(own, id),
   );

@@ -4,7 +4,6 @@ import type { Random } from '@flotilla/ports';
 import {
   makeObjectId,
   objectDeadline,
-  supports,
   type TierRule,
   TierStep,
   tierRuleFinder,
@@ -177,9 +176,7 @@ export class Pass {
   /** Turns the packed values into the bytes of an object. */
   *#encode(): Task<{ readonly bytes: Uint8Array; readonly placed: readonly PlacedValue[] }> {
     const { host, ports } = this.#context;
-    const compressor = supports(this.options.replica.machine.format, 'coldCompression')
-      ? ports.compressor
-      : undefined;
+    const { compressor } = ports;
     const out = new Writer(this.#packedBytes);
     const placed: PlacedValue[] = [];
     const stepBytes = (): number => host.background.stepBytes('tier');

@@ -8,7 +8,6 @@ import {
   Op,
   POLL_WAIT_MS,
   type Poll,
-  protocolSupports,
   readPoll,
   writeBatchStatus,
   writeBatchWait,
@@ -87,9 +86,7 @@ export class PollService implements PollOwner {
     this.#release = new PeriodicTask(options.now, POLL_WAIT_MS);
     this.#eviction = new FeedEviction(options.now, options.logTime);
     const { clients } = options;
-    clients.serve(FrameKind.poll, (connection, body) => {
-      if (protocolSupports(connection.protocol, 'watches')) this.#onPoll(connection, body);
-    });
+    clients.serve(FrameKind.poll, (connection, body) => this.#onPoll(connection, body));
     clients.serve(FrameKind.pollCancel, (connection, body) => this.#onCancel(connection, body));
     clients.onClosed((connection) => this.#onClosed(connection));
   }

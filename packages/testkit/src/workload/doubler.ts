@@ -39,7 +39,7 @@ export class Doubler {
     const from = config.shards.length;
     return {
       method: 'doubleShards',
-      params: { plan: false, from, force: random.chance(0.8) },
+      params: { plan: false, from, force: false },
       words: `doubling of ${from} shards`,
     };
   };

@@ -57,7 +57,7 @@ export class LineageGuard {
     return this.#ledger.lineage;
   }
 
-  /** Why there must be no link to the sender. A sender without a lineage is an earlier release, and passes. */
+  /** Why there must be no link to the sender. A sender that keeps no lineage passes. */
   validate(theirs: Hello): Rejection | undefined {
     if (theirs.lineage === undefined) return undefined;
     const local = this.#checkSelf(theirs, theirs.lineage);

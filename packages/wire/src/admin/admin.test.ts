@@ -169,21 +169,6 @@ test('a status page is parsed and validated', () => {
   expect(() => parseAdminResult('status', { ...page, health: 'fine' })).toThrow('result.health');
 });
 
-test('a paused doubling has its code even if the store sends none', () => {
-  const paused = { severity: 'advice', what: 'doubling 7 is paused', evidence: '', next: '', command: '' };
-  const head = { health: 'healthy', headline: '', clusterId: 'c', configNumber: 7, shardCount: 4, next: '' };
-  const problems = [paused, { ...paused, what: 'store s1 is empty' }];
-  const page = parseAdminResult('status', {
-    ...head,
-    problems,
-    stores: [],
-    groups: [],
-    moves: [],
-    hottest: [],
-  });
-  expect(page.problems.map(({ code }) => code)).toEqual(['doubling-paused', undefined]);
-});
-
 test('a page of transitions is parsed up to its limits', () => {
   const one = {
     atMs: 1.5,

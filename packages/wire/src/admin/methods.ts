@@ -96,9 +96,9 @@ export interface AdminParams {
   readonly leave: Change & Planned & { readonly gids: readonly number[] };
   readonly move: Change & Planned & { readonly shard: number; readonly gid: number };
   readonly unpin: Change & { readonly shard: number | 'all' };
-  /** Without `byWeight`, key ranges are balanced by count, for which the `scale` of version 0.6.0 waits. */
+  /** Only stores of 0.8.0 read `byWeight`. Without it, they balance key ranges by count. */
   readonly rebalance: Change & Planned & { readonly byWeight?: boolean | undefined };
-  /** `from` is the shard count to double. `force` disconnects protocol 1 clients. */
+  /** `from` is the shard count to double. Only stores of 0.8.0 read `force`, and they require it. */
   readonly doubleShards: Change & Planned & { readonly from: number; readonly force: boolean };
   /** Opens the split of a key range, unless the shard is already deeper than `depth`. */
   readonly splitShard: Change & { readonly shard: number; readonly depth: number; readonly rule: SplitRule };
@@ -222,7 +222,7 @@ export interface AdminResults {
   readonly tierStatus: TierStatus;
   readonly verifyCold: ColdCheck;
   readonly whoami: Identity;
-  /** Includes the hashes of tokens. `credential` is the caller's kind and ID, since version 0.7.0. */
+  /** Includes the hashes of tokens. `credential` is the caller's kind and ID. */
   readonly authPolicy: { readonly policy: string | undefined; readonly credential?: string | undefined };
   readonly limitUser: ChangeResult;
   readonly changeAuth: ChangeResult;

@@ -109,9 +109,9 @@ export type ReplicaStatus = {
   readonly match: number;
   /** From the start of a snapshot until the replica has installed it. `totalBytes` is an estimate. */
   readonly snapshot?: { readonly bytes: number; readonly totalBytes: number } | undefined;
-  /** True if the replica is too far behind to take over. Absent otherwise, and before version 0.8.0. */
+  /** True if the replica is too far behind to take over. Absent otherwise. */
   readonly behind?: boolean | undefined;
-  /** The running voters of the group that this voter is not connected to. Absent if there are none, and before version 0.8.0. */
+  /** The running voters of the group that this voter is not connected to. Absent if there are none. */
   readonly cutFrom?: readonly StoreId[] | undefined;
 };
 
@@ -131,7 +131,7 @@ export type GroupStatus = {
   readonly shards: number;
   /** Recent reads and writes per second. */
   readonly operations: number;
-  /** The size of its keys and values. Absent without a leader, and before version 0.4.0. */
+  /** The size of its keys and values. Absent without a leader. */
   readonly bytes?: number | undefined;
   readonly commitIndex: number;
   readonly appliedIndex: number;
@@ -189,9 +189,9 @@ export type StatusPage = {
   readonly layout?: 'range' | undefined;
   /** The open split of a key range. */
   readonly split?: { readonly shard: number; readonly cancelling: boolean } | undefined;
-  /** Absent until a group has shards, and before version 0.5.0. */
+  /** Absent until a group has shards. */
   readonly tolerance?: FaultTolerance | undefined;
-  /** The latest time to which restore points can restore the cluster. Absent if it is not followed, and before version 0.5.0. */
+  /** The latest time to which restore points can restore the cluster. Absent if it is not followed. */
   readonly lastRestorePointMs?: number | undefined;
   /** Present if the cluster is a standby or is demoted. */
   readonly standby?: StandbyStatus | undefined;
@@ -218,7 +218,7 @@ export function readSlowCopies(value: ControlValue, name = 'slowCopies'): readon
   return slowCopyList(value, name);
 }
 
-const problemFields = record<StatusProblem>({
+const problem = record<StatusProblem>({
   severity: enumOf(severities),
   what: text,
   evidence: text,
@@ -226,12 +226,6 @@ const problemFields = record<StatusProblem>({
   command: text,
   code: optionalOf(textUpTo(64)),
 });
-
-/** Reads a problem, and derives its code. Stores of version 0.2.0 send no code. */
-function problem(value: ControlValue, where: string): StatusProblem {
-  const found = problemFields(value, where);
-  return /^doubling \d+ is paused$/.test(found.what) ? { ...found, code: 'doubling-paused' } : found;
-}
 
 const storeStatus = record<StoreStatus>({
   storeId,

@@ -3,7 +3,7 @@ import type { ReplicaStatus } from './status.ts';
 
 /**
  * The rule that says whether a voter can take over when others fail (decision 235). It reads only the status, so that the
- * stores and the command line share it, and it also applies to the status of an older store.
+ * stores and the command line share it.
  */
 
 /** Why a voter does not count. A voter is `absent` if it does not report, has stopped, or does not vote yet. */

@@ -2,7 +2,6 @@ import { Writer } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { type ClusterConfig, defaultPolicy, newGroupRecord, readConfig, writeConfig } from './config.ts';
 import { applyConfigDelta, diffConfig, readConfigDelta, writeConfigDelta } from './config-delta.ts';
-import { configForProtocol } from './config-header.ts';
 
 const plain: ClusterConfig = {
   number: 1,
@@ -44,10 +43,6 @@ test('deltas set, keep and remove optional fields', () => {
   for (const next of [extended, plain]) {
     expect(throughDelta(extended, { ...next, number: 3 })).toStrictEqual({ ...next, number: 3 });
   }
-});
-
-test('a protocol 1 client receives the format 1 layout', () => {
-  expect(configForProtocol(encoded(extended), 1)).toEqual(encoded({ ...plain, number: 2, format: 1 }));
 });
 
 test('an unknown field is skipped', () => {

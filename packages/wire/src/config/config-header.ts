@@ -1,6 +1,6 @@
-import { DecodeError, Reader, Writer } from '@flotilla/base';
+import { DecodeError, Reader, type Writer } from '@flotilla/base';
 import { type ShardOrigin, shardOrigins } from '../data/shard-map.ts';
-import { protocolSupports, supports } from '../versions.ts';
+import { supports } from '../versions.ts';
 import { readExtensions, withoutAuth } from './config-extensions.ts';
 
 /**
@@ -57,19 +57,10 @@ export function readConfigNumber(encoded: Uint8Array): number {
   return from.u53();
 }
 
-/**
- * Converts an encoded config or delta for a client, which must not receive the users and roles. Protocol 1 clients
- * reject every layout but the first.
- */
-export function configForProtocol(encoded: Uint8Array, protocol: number): Uint8Array {
+/** Converts an encoded config or delta for a client, which must not receive the users and roles. */
+export function configForClient(encoded: Uint8Array): Uint8Array {
   if (encoded.length === 0 || encoded[0] === Layout.withoutFormat) return encoded;
   const from = new Reader(encoded);
-  const { format } = readConfigHeader(from, 'config');
-  if (protocolSupports(protocol, 'configExtensions') || encoded[0] !== Layout.withFormat)
-    return withoutAuth(encoded, from.at);
-  readExtensions(from, format);
-  const out = new Writer(encoded.length);
-  writeConfigHeader(out, 1);
-  out.raw(from.raw(from.remaining));
-  return out.take();
+  readConfigHeader(from, 'config');
+  return withoutAuth(encoded, from.at);
 }

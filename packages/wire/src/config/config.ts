@@ -82,7 +82,7 @@ export interface MemberChange {
   readonly cancelling: boolean;
 }
 
-/** A placeholder keeps the format 1 layout, which protocol 1 clients read. */
+/** A placeholder keeps the format 1 layout. */
 export const NO_REPLICA: ReplicaPlace = { raftId: 0, storeId: '', storeIncarnation: '' };
 
 /** Returns the replica that a change adds, if any. */

@@ -40,15 +40,14 @@ export const FrameKind = {
   /** The sender's disk is nearly full, or has recovered. No body; applies until the connection closes. */
   diskShort: 29,
   diskRoom: 30,
-  /** Stores of 0.4.0 send this to ask for short queues. It is ignored. No body. */
-  lightClients: 31,
+  // 31 has been used, and stays reserved.
   /** Between stores, bulk lane. */
   snapshotOffer: 32,
   snapshotChunk: 33,
   snapshotAck: 34,
   moveAsk: 35,
   moveReply: 36,
-  /** Bulk lane: the comparison that makes a snapshot incremental. Since protocol 2. */
+  /** Bulk lane: the comparison that makes a snapshot incremental. */
   snapshotSummary: 37,
   snapshotSummaryReply: 38,
   /** The sender's state store or log is too slow to lead, or has recovered. Consensus lane, like `diskShort`. */
@@ -58,7 +57,7 @@ export const FrameKind = {
   lineageRefusal: 42,
   /** The sender's durable position. Sent on the consensus lane, to stores whose handshake carried a lineage. */
   lineagePosition: 43,
-  /** Bulk lane: a relayed client connection, towards the store that serves it and back. Since protocol 2. */
+  /** Bulk lane: a relayed client connection, towards the store that serves it and back. */
   relayRequest: 44,
   relayReply: 45,
   /** The sender has too many unapplied entries, or accepts entries again. Consensus lane, like `diskShort`. */
@@ -73,17 +72,17 @@ export const FrameKind = {
   /** The reads and the steps of a snapshot. Sent only to a store with the capability `pins`. */
   pinnedRead: 54,
   readSnapshot: 55,
-  /** Asks for the events of a watch, and is answered by a `reply`. Since protocol 2. */
+  /** Asks for the events of a watch, and is answered by a `reply`. */
   poll: 58,
   /** A transaction asks for a ticket in the queue of a key, and is answered by a `reply`. Since format 3. */
   keyTurn: 59,
-  /** Ends a standing poll: its request u32. Sent only in a cluster of format 3. */
+  /** Ends a standing poll: its request u32. */
   pollCancel: 61,
-  /** One step of a backup in one group, answered by a `reply`. Since protocol 2. */
+  /** One step of a backup in one group, answered by a `reply`. */
   backup: 60,
   /** Waits until a lock's waiter may continue, and is answered by a `reply`. Since format 3. */
   turn: 62,
-  /** A step of an archiver. Sent only in a cluster of format 4. */
+  /** A step of an archiver. */
   journal: 63,
   /**
    * A `write` or a `read` that has met a lock, and that the client does not count among its batches in flight. Sent only
@@ -105,7 +104,7 @@ export const FrameKind = {
   statements: 71,
   publicKey: 72,
   proof: 73,
-  /** Between stores, consensus lane: the sender has no config yet, and wants the range layout. No body. Since protocol 3. */
+  /** Between stores, consensus lane: the sender has no config yet, and wants the range layout. No body. */
   wantsRanges: 74,
 } as const;
 export type FrameKind = (typeof FrameKind)[keyof typeof FrameKind];

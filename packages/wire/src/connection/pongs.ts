@@ -1,4 +1,4 @@
-/** One-byte bodies of the pongs that a client receives. Clients before 0.7.0 ignore the body. */
+/** One-byte bodies of the pongs that a client receives. */
 export const PongTag = {
   /** The echo of a ping that measures the queues of the connection. */
   measurement: 1,

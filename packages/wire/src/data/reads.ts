@@ -13,7 +13,7 @@ import { type RangeValidation, readValidation, writeValidation } from './scan-st
  * bytes16 · hasEnd u8 · to bytes16 · reverse u8 · limit u16 · bytes u32. A scan continues after the last key
  * of its page: forward from that key + 0x00, reverse up to that key exclusive.
  *
- * Since protocol 2, a scan can merge several shards of the group into one page. Its kind then has the bit
+ * A scan can merge several shards of the group into one page. Its kind then has the bit
  * `MERGED`, and it ends with the further shards as bytes16: (shard u16 · epoch u32)…
  * For a store with the capability `groupScans`, a digest of all shards of the group can replace that list.
  *
@@ -31,9 +31,9 @@ const OTHER_SHARD_BYTES = 6;
 export const ReadKind = {
   get: 1,
   scan: 2,
-  /** A scan whose records have their TTLs but empty values. Since protocol 2. */
+  /** A scan whose records have their TTLs but empty values. */
   scanKeys: 3,
-  /** A scan whose records have their TTLs and values. Since protocol 2. */
+  /** A scan whose records have their TTLs and values. */
   scanWithTtl: 4,
   /** A get that does not fetch a cold value. Only for a cluster with tiering, because older stores do not know it. */
   peek: 5,

@@ -45,7 +45,7 @@ export const BatchStatus = {
   malformed: 6,
   /** The replica cannot serve the requested read level now: retry after ms u32 · reason text. */
   notNow: 7,
-  /** The caller lacks the permission for a poll or a backup step: reason text. Since protocol 2. */
+  /** The caller lacks the permission for a poll or a backup step: reason text. */
   denied: 8,
 } as const;
 export type BatchStatus = (typeof BatchStatus)[keyof typeof BatchStatus];

@@ -1,6 +1,5 @@
 import { DecodeError, EMPTY_BYTES, putU53, type Reader, type Writer } from '@flotilla/base';
 import { limits } from '../limits.ts';
-import { protocolSupports } from '../versions.ts';
 import { type Division, division as divisionLayout } from './extent.ts';
 import { readPageEnd, type ScanStamp } from './scan-stamps.ts';
 import { type WaitReason, waitDelays } from './wait-reasons.ts';
@@ -47,17 +46,17 @@ export const Status = {
   gap: 18,
   /** Like `page`, with the remaining ms u53 (0: no expiry) after each value. It is decoded as a `page`. */
   pageWithTtl: 19,
-  /** The shard has split since the request's depth: its depth u8 · epoch u32 · revision at the split u53. Since protocol 2. */
+  /** The shard has split since the request's depth: its depth u8 · epoch u32 · revision at the split u53. */
   split: 20,
-  /** Read: a merged scan is not possible now; scan each of its shards separately. Since protocol 2. */
+  /** Read: a merged scan is not possible now; scan each of its shards separately. */
   notMerged: 21,
   /** Peek: the value is cold: version u53 · createVersion u53 · length of the value u32. */
   coldRecord: 22,
   /** Count: records u32 · next key bytes16 (empty: done). Since format 4. */
   counted: 23,
-  /** Like `split`, and decoded as such, followed by the rule and the new number. Since protocol 3. */
+  /** Like `split`, and decoded as such, followed by the rule and the new number. */
   splitWithDivision: 24,
-  /** The caller lacks a permission: reason text. Since protocol 2. */
+  /** The caller lacks a permission: reason text. */
   denied: 28,
   /** A transaction command failed: `TransactionFailure` u8 · shard u16 · index u32 · number u53. Since format 2. */
   transactionFailed: 64,
@@ -238,9 +237,9 @@ export function writeRefused(out: Writer, why: string): void {
   out.text(why);
 }
 
-/** Writes the result of a denied command. A protocol 1 client receives the same text as a refusal. */
-export function writeDenied(out: Writer, why: string, protocol: number): void {
-  out.u8(protocolSupports(protocol, 'accessControl') ? Status.denied : Status.refused);
+/** Writes the result of a denied command. */
+export function writeDenied(out: Writer, why: string): void {
+  out.u8(Status.denied);
   out.text(why);
 }
 

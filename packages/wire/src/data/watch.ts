@@ -4,7 +4,7 @@ import { POSITION_BYTES } from './open-polls.ts';
 import { type Result, readResult, Status } from './results.ts';
 
 /**
- * Messages of watches, since protocol 2. A feed makes a shard record the changes that match a filter, as events. A
+ * Messages of watches. A feed makes a shard record the changes that match a filter, as events. A
  * client reads them with one poll per group.
  *
  *   filter:   kind u8, plus 128 for previous values · key or prefix
@@ -121,7 +121,7 @@ export interface Poll {
   readonly mayWait: boolean;
   /**
    * The store holds the poll until it has something to report or is cancelled. With a `bytesMax` of 0, events do not end
-   * the wait either, and the poll only shows that its feeds are in use. Sent only in a cluster of format 3.
+   * the wait either, and the poll only shows that its feeds are in use.
    */
   readonly isStanding?: boolean;
   /**

@@ -30,7 +30,7 @@ const offer = extensibleMessage(
     term: u53,
     /** `writeSnapshotMeta` bytes. */
     meta: bytes32(limits.snapshotChunkBytes),
-    /** The digests of this stream hash whole chunks instead of items. Only for receivers that support `chunkDigests`. */
+    /** Always true. Without it, a receiver of 0.8.0 would hash each item instead of whole chunks. */
     hashesChunks: omittable(appended(converted(bool, (isSet) => isSet || undefined, Boolean))),
   }),
 );

@@ -13,7 +13,7 @@ import {
 import { limits } from '../limits.ts';
 
 /**
- * The frames of an incremental snapshot, since protocol 2. A summary precedes each chunk. The receiver answers with
+ * The frames of an incremental snapshot. A summary precedes each chunk. The receiver answers with
  * the segments that it lacks, and the chunk then carries only those.
  */
 

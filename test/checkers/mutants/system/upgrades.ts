@@ -5,6 +5,7 @@ const admin = changeOf('store/upgrade/upgrade-admin.ts');
 const setFormat = changeOf('controller/commands/set-format.ts');
 
 const cluster: Script = { test: 'test/store/admin/upgrade.test.ts' };
+const migration: Script = { test: 'test/store/admin/migration.test.ts' };
 const controller: Script = { test: 'packages/controller/src/commands/set-format.test.ts' };
 
 const rows: readonly Row[] = [
@@ -47,14 +48,28 @@ const rows: readonly Row[] = [
     changeOf('store/moves/target/move-driver.ts')(' && led.machine.format >= clusterFormat(config)', ''),
   ],
   [
-    'upgrade-confuses-old-clients',
-    'each connection receives configs in the layout of its protocol',
-    ['protocol 1 client'],
-    cluster,
-    changeOf('store/rpc/client-connection.ts')(
-      'configForProtocol(change.delta, this.protocol)',
-      'change.delta',
+    'migration-cancels-every-move-again',
+    'a migration cancels a move only once, because one that is past its cut-over must finish',
+    ['cancelled only once'],
+    migration,
+    changeOf('store/upgrade/migration.ts')(' && !cancelled.has(moveKey(move))', ''),
+  ],
+  [
+    'migration-without-expiry',
+    'the mark of an abandoned backup expires during a migration',
+    ['abandoned backup'],
+    migration,
+    changeOf('store/node/components.ts')(
+      'registerForMigration(new ExpiryDriver',
+      'register(new ExpiryDriver',
     ),
+  ],
+  [
+    'group-serves-before-its-migration',
+    'a group admits no request before it has reached the served format',
+    ['until it has followed the config'],
+    migration,
+    changeOf('store/rpc/client-router.ts')('replica.machine.format < SERVED_FORMAT', 'false'),
   ],
 ];
 

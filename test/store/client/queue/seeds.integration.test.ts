@@ -191,7 +191,7 @@ class Run {
     const split = (): Promise<unknown> =>
       isRange
         ? admin.splitAt(['order/', 'queue/', 'r'][this.#random.below(3)] as string, limit)
-        : admin.doubleShards({ from: 2, force: true, ...limit });
+        : admin.doubleShards({ from: 2, ...limit });
     while (this.#scene.nowMs < this.#endMs) {
       await (this.#random.chance(0.6) ? move() : split()).catch(tolerate);
       await this.#scene.sleep(this.#random.below(1_500));

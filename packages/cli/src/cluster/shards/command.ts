@@ -22,7 +22,7 @@ const actions = {
   cancel: { summary: 'range layout: cancel the open split', options: [] },
   double: {
     summary: 'hash layout: double the shard count (irreversible)',
-    options: ['from', 'plan', 'force', 'wait'],
+    options: ['from', 'plan', 'wait'],
   },
 } satisfies Record<string, ActionSpec>;
 
@@ -40,7 +40,6 @@ const shardsFlags = {
     { parse: integerIn(1, limits.shardCountMax) },
   ],
   plan: ['--plan', 'dry run: check the cluster and show the cost'],
-  force: ['--force', 'start even if protocol 1 clients may be connected; they cannot reconnect'],
   wait: ['--no-wait', 'return when the doubling has started'],
 } as const satisfies Flags;
 
@@ -50,11 +49,7 @@ async function double(context: Context, options: OptionsOf<typeof shardsFlags>):
   const current = (await database.admin.config()).shards.length;
   const from = options.from ?? current;
   const { plan } = options;
-  const { configNumber, changed, message } = await database.admin.doubleShards({
-    from,
-    plan,
-    force: options.force,
-  });
+  const { configNumber, changed, message } = await database.admin.doubleShards({ from, plan });
   if (!output.json) for (const line of message.split('\n')) await output.line(plan ? `plan: ${line}` : line);
   await output.flush();
   const waits = !plan && options.wait && from === current;

@@ -113,9 +113,10 @@ test('every finding quotes the values in its command and has no placeholder', ()
 });
 
 test('the start command of a supervised store starts its whole machine', () => {
-  const config = configOf({ s1: 'h:7401', 's1.2': 'h:7402', 's1.3': 'other:7403' });
+  const plain = configOf({ s1: 'h:7401', 's1.2': 'h:7402', 's1.3': 'other:7403' });
+  const config = { ...plain, stores: plain.stores.map((store) => ({ ...store, node: 'm1' })) };
   const words = (id: string) =>
-    argumentsOf(startCommand({ config, nodeOf: () => 'm1' }, id), {
+    argumentsOf(startCommand({ config }, id), {
       DATA_OF_s1: '/a',
       DATA_OF_s1_3: '/b',
     })?.join(' ');

@@ -9,8 +9,6 @@ export interface StartOptions {
   readonly launchOf?: ((storeId: StoreId) => Launch) | undefined;
   /** Whether findings may name files. Only admins learn where private keys and tokens are kept. */
   readonly showsPaths?: boolean;
-  /** The last known node of a store that did not report. */
-  readonly nodeOf?: (storeId: StoreId) => string | undefined;
 }
 
 export interface FindingOptions extends StartOptions {
@@ -47,13 +45,7 @@ export function formatGroups(gids: readonly number[]): string {
  * it is not starting. For a store of `--processes`, the command starts all stores of its machine.
  */
 export function startCommand(
-  {
-    config: { stores },
-    accessFlags,
-    launchOf,
-    showsPaths,
-    nodeOf,
-  }: StartOptions & Pick<FindingContext, 'config'>,
+  { config: { stores }, accessFlags, launchOf, showsPaths }: StartOptions & Pick<FindingContext, 'config'>,
   down: StoreId,
 ): string {
   const { first: storeId, count, ids } = processesOf(stores, down);
@@ -71,7 +63,7 @@ export function startCommand(
   if (settingsFile?.isComplete) return words.join(' ');
   words.push(shell`--listen ${address}`, '--data', variable('data', storeId, 'the existing data directory'));
   if (count > 1) words.push(`--processes ${count}`);
-  const node = nodeOf?.(down);
+  const node = stores.find((store) => store.storeId === down)?.node;
   if (node) words.push(shell`--node ${node}`);
   const others = stores.filter((store) => !ids.includes(store.storeId)).slice(0, 3);
   if (others.length > 0) words.push(shell`--join ${others.map((store) => store.address).join(',')}`);

@@ -1,6 +1,5 @@
 import { formatList, shell } from '@flotilla/base';
 import { isWaitingForUpgrade } from '@flotilla/host';
-import { clusterFormat, supports } from '@flotilla/wire';
 import { type FindingContext, formatGroup, formatGroups } from './context.ts';
 import { leaderlessProblem, storesWithLostData, toleratedFailures } from './quorum.ts';
 
@@ -110,13 +109,12 @@ function unassignedShards({ config, addProblem }: FindingContext): void {
     });
     return;
   }
-  const canChoose = groups.length === 0 && supports(clusterFormat(config), 'groupChoice');
   addProblem({
     severity: 'warning',
     what,
     evidence: groups.length === 0 ? 'there is no data group' : '',
     next: 'create groups to own them',
-    command: canChoose ? 'flotilla scale --groups fewest' : 'flotilla scale',
+    command: groups.length === 0 ? 'flotilla scale --groups fewest' : 'flotilla scale',
   });
 }
 

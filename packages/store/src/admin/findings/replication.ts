@@ -9,13 +9,7 @@ import {
 } from '@flotilla/base';
 import { isUsable, receivers } from '@flotilla/base/internal/store-choice';
 import { intendedStores, policyOf, repairDelayMs } from '@flotilla/controller';
-import {
-  type ClusterConfig,
-  clusterFormat,
-  type GroupRecord,
-  incomingReplica,
-  supports,
-} from '@flotilla/wire';
+import { type GroupRecord, incomingReplica } from '@flotilla/wire';
 import {
   groupsReducedByRecovery,
   REDUNDANT_VOTERS,
@@ -62,13 +56,9 @@ function tooFewReplicas(context: FindingContext): void {
     evidence: groups.some(({ replicas }) => replicas.length === 1)
       ? 'a group with one replica loses its data with one disk'
       : 'a group with two replicas stops when either store fails',
-    next: `${command === '' ? 'start more stores, then ' : ''}${upgradeFirst(config)}${remedy}`,
+    next: `${command === '' ? 'start more stores, then ' : ''}${remedy}`,
     command,
   });
-}
-
-function upgradeFirst(config: ClusterConfig): string {
-  return supports(clusterFormat(config), 'replicaTargets') ? '' : 'run flotilla upgrade finalize, then ';
 }
 
 function underReplicatedController(context: FindingContext): void {
@@ -83,7 +73,7 @@ function underReplicatedController(context: FindingContext): void {
     evidence:
       `it has ${plural(controller.replicas.length, 'replica')} and ${formatGroup(most.gid)} has ${most.replicas.length}; ` +
       'without the controller, the cluster can be neither changed nor repaired',
-    next: `${upgradeFirst(config)}give it ${count} replicas`,
+    next: `give it ${count} replicas`,
     command: replicasCommand(context, controller, count),
   });
 }

@@ -1,27 +1,17 @@
-import { shell } from '@flotilla/base';
-import { sessionLimits, supports } from '@flotilla/wire';
+import { sessionLimits } from '@flotilla/wire';
 import type { FindingContext } from './context.ts';
 
 const REUSE = 'reuse clients instead of connecting for each request';
 
 /** Reports the shard that is nearest to its limit of session rows. */
-export function findInSessions({ config, reports, addProblem }: FindingContext): void {
+export function findInSessions({ reports, addProblem }: FindingContext): void {
   const [fullest] = [...reports.values()]
     .flatMap(({ sessionRows }) => sessionRows ?? [])
     .sort((one, other) => other.rows - one.rows);
   if (fullest === undefined) return;
   const { rowsPerShard, reservedFrom } = sessionLimits;
   const what = `shard ${fullest.shard} has ${fullest.rows} of at most ${rowsPerShard} client sessions`;
-  const { format = 1 } = config;
-  if (!supports(format, 'sessionEviction')) {
-    addProblem({
-      severity: 'warning',
-      what,
-      evidence: `format ${format} keeps each session for 30 minutes, and new clients cannot write to a full shard`,
-      next: `${REUSE}, or finalize the upgrade so that stores evict sessions`,
-      command: shell`flotilla upgrade finalize`,
-    });
-  } else if (fullest.rows >= reservedFrom * rowsPerShard) {
+  if (fullest.rows >= reservedFrom * rowsPerShard) {
     const evidence =
       'sessions are opened faster than they are evicted, so the writes of some new clients wait';
     addProblem({ severity: 'warning', what, evidence, next: REUSE, command: '' });

@@ -27,11 +27,11 @@ export function leaveCommand(gids: readonly number[], context: Context): Control
   return { ...command, moves: movesForLeave(config, preview(command).after, weightsOf(context)) };
 }
 
-export function rebalanceCommand(byWeight: boolean, context: Context): ControllerCommand {
+export function rebalanceCommand(context: Context): ControllerCommand {
   const { config, reports } = context;
   const loads = shardLoads(config, reports);
   const command = { kind: 'rebalance', loads: encodeLoads(loads) } as const;
-  if (!byWeight || !hasListedMoves(config)) return command;
+  if (!hasListedMoves(config)) return command;
   return { ...command, moves: movesForRebalance(config, weightsOf(context), loads.length > 0) };
 }
 

@@ -1,5 +1,6 @@
 import type { Host } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
+import { SERVED_FORMAT } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { LoadMeter } from './load-meter.ts';
 
@@ -17,7 +18,10 @@ class FakeReplica {
     const loads = (): object[] =>
       [...this.counts].map(([shard, counts]) => ({ shard, epoch: this.epoch, ...counts }));
     this.counts = new Map();
-    return Object.assign(Object.create(DataGroup.prototype), { loads, shard: () => ({ epoch: this.epoch }) });
+    return Object.assign(Object.create(DataGroup.prototype, { format: { value: SERVED_FORMAT } }), {
+      loads,
+      shard: () => ({ epoch: this.epoch }),
+    });
   }
 }
 

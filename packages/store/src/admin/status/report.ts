@@ -82,19 +82,9 @@ const baseReport = message(
 );
 export const encodeReport = baseReport.encode;
 
-/** The node of a store in the run that has this incarnation and address version; empty if it has none. */
-const knownNode = struct({
-  storeId: text16(64),
-  incarnation: text16(1024),
-  addressVersion: u53,
-  node: text16(1024),
-});
-export type KnownNode = ValueOf<typeof knownNode>;
-const knownNodes = message(list(knownNode, limits.storesMax));
-
 export interface StoreReport extends ValueOf<typeof baseReport> {
   readonly vitals: Vitals;
-  /** Present only on request, and never in protocol format 1. Encoded separately: see `reportReply`. */
+  /** Present only on request. Encoded separately: see `reportReply`. */
   readonly usage?: Usage;
   /** Also encoded separately. */
   readonly users?: readonly UserLoad[];
@@ -106,11 +96,9 @@ export interface StoreReport extends ValueOf<typeof baseReport> {
   readonly lastPointMs?: number | undefined;
   /** From the leader of shard 0. Also encoded separately. */
   readonly standby?: StandbyStatus | undefined;
-  /** The addresses of some of its protocol 1 clients. Also encoded separately. */
-  readonly oldClients?: readonly string[];
   /** The snapshots that its leaders are sending. Also encoded separately. */
   readonly snapshots?: readonly SnapshotReport[];
-  /** The followers of its leaders that are behind or not yet measured. Also encoded separately; absent before version 0.8.0. */
+  /** The followers of its leaders that are behind or not yet measured. Also encoded separately. */
   readonly lagging?: readonly LaggingFollowers[];
   /** It has too many unapplied entries to serve as a leader. Also encoded separately. */
   readonly hasBacklog?: true;
@@ -118,8 +106,6 @@ export interface StoreReport extends ValueOf<typeof baseReport> {
   readonly sessionRows?: SessionRows;
   /** The shards that it leads and cannot split. Also encoded separately. */
   readonly unsplit?: readonly UnsplitShard[];
-  /** The nodes of the stores that it cannot reach. Also encoded separately. */
-  readonly absentNodes?: readonly KnownNode[];
 }
 
 function roleOf(replica: Replica): ReplicaRole {
@@ -166,12 +152,11 @@ export interface ReportInputs {
   readonly loads: LoadMeter;
   readonly health: Pick<Health, 'describeStall'>;
   readonly hasSpike: boolean;
-  readonly oldClients: readonly string[];
   readonly stuck: readonly StuckMove[];
 }
 
 export function makeReport(inputs: ReportInputs): StoreReport {
-  const { storeId, host, vitals, stuck, hasSpike, oldClients } = inputs;
+  const { storeId, host, vitals, stuck, hasSpike } = inputs;
   const replicas = [...host.replicas()].map((replica) => reportOf(replica, inputs));
   for (const { group, raftId, why } of host.unopened()) {
     replicas.push({
@@ -205,12 +190,11 @@ export function makeReport(inputs: ReportInputs): StoreReport {
     ...(hasSpike ? { hasSpike } : {}),
     ...(hasBackup ? { hasBackup } : {}),
     ...(isBacklogLarge === true || isBacklogFull === true ? { hasBacklog: true } : {}),
-    ...(oldClients.length > 0 ? { oldClients } : {}),
   };
 }
 
 /**
- * The reply to a report request. A store of protocol format 1 rejects trailing bytes in `report` but ignores unknown
+ * The reply to a report request. A store rejects trailing bytes in `report` but ignores unknown
  * fields, so additions go into fields of their own.
  */
 export function reportReply(report: StoreReport): ControlObject {
@@ -226,19 +210,16 @@ export function reportReply(report: StoreReport): ControlObject {
     hasBackup: report.hasBackup,
     lastPointMs: report.lastPointMs,
     ...(report.standby && { standby: report.standby }),
-    oldClients: report.oldClients,
     snapshots: report.snapshots,
     ...(report.lagging && { lagging: lagReport.encode(report.lagging) }),
     ...(report.hasBacklog && { hasBacklog: true }),
     ...(report.unsplit?.length ? { unsplit: report.unsplit.slice(0, UNSPLIT_SHARDS_MAX) } : {}),
-    ...(report.absentNodes && { absentNodes: knownNodes.encode(report.absentNodes) }),
     ...(report.sessionRows && { sessionRows: sessionRowsReport.encode(report.sessionRows) }),
   };
 }
 
 export function decodeReport(bytes: Uint8Array, fields: ControlObject = {}): StoreReport {
-  const { conditions, incarnation, node, slowCopies, usage, hasSpike, hasBackup, oldClients, snapshots } =
-    fields;
+  const { conditions, incarnation, node, slowCopies, usage, hasSpike, hasBackup, snapshots } = fields;
   const report = baseReport.decode(bytes);
   const vitals = {
     ...report.vitals,
@@ -254,9 +235,6 @@ export function decodeReport(bytes: Uint8Array, fields: ControlObject = {}): Sto
     ...(fields.sessionRows instanceof Uint8Array
       ? { sessionRows: sessionRowsReport.decode(fields.sessionRows) }
       : {}),
-    ...(fields.absentNodes instanceof Uint8Array
-      ? { absentNodes: knownNodes.decode(fields.absentNodes) }
-      : {}),
     ...(fields.lagging instanceof Uint8Array ? { lagging: lagReport.decode(fields.lagging) } : {}),
     ...(fields.hasBacklog === true ? { hasBacklog: true } : {}),
     ...(fields.users === undefined ? {} : { users: readUserLoads(fields.users) }),
@@ -266,8 +244,5 @@ export function decodeReport(bytes: Uint8Array, fields: ControlObject = {}): Sto
     ...(typeof fields.lastPointMs === 'number' ? { lastPointMs: fields.lastPointMs } : {}),
     ...(fields.standby !== undefined && { standby: readStandbyStatus(fields.standby) }),
     ...(snapshots === undefined ? {} : { snapshots: readSnapshotReports(snapshots) }),
-    ...(Array.isArray(oldClients)
-      ? { oldClients: oldClients.filter((each) => typeof each === 'string') }
-      : {}),
   };
 }

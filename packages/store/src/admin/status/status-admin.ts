@@ -1,7 +1,6 @@
 import type { ClusterOverview, TierStatus } from '@flotilla/wire';
 import type { ProvenStores } from '../../evidence/proven-stores.ts';
 import type { FeatureContext } from '../../node/context.ts';
-import type { KnownNodes } from '../../placement/known-nodes.ts';
 import { listMoves } from '../moves/moves-page.ts';
 import type { MovesReport } from '../moves/moves-report.ts';
 import { type ControlObject, type Respond, success } from '../replies.ts';
@@ -17,7 +16,6 @@ export interface StatusSources {
   readonly report: () => StoreReport;
   readonly usage: () => Usage;
   readonly proven: ProvenStores;
-  readonly nodes: KnownNodes;
   readonly moves: Survey<MovesReport>;
   readonly tierStatus: (done: (status: TierStatus) => void) => void;
 }
@@ -35,16 +33,9 @@ export class StatusAdmin {
     const { admin, surveys, host } = context;
     this.#context = context;
     this.#sources = sources;
-    const survey = surveys.define('report', { encode: reportReply, decode: decodeReport }, ({ usage }) =>
+    this.survey = surveys.define('report', { encode: reportReply, decode: decodeReport }, ({ usage }) =>
       usage === true ? { ...sources.report(), usage: sources.usage() } : sources.report(),
     );
-    this.survey = (params, done, only) => {
-      const learn = (reports: StatusSurvey['reports']): void => {
-        sources.nodes.learn(reports);
-        done(reports);
-      };
-      survey(params, learn, only);
-    };
     admin.serve('status', ({ params, caller, reply }) =>
       this.#page(params.after, caller?.access.has('admin') === true, reply),
     );
@@ -94,7 +85,7 @@ export class StatusAdmin {
 
   #withConfig(reports: StatusSurvey['reports']): StatusSurvey {
     const { clusterId, config, options, storeId } = this.#context;
-    const { proven, nodes } = this.#sources;
+    const { proven } = this.#sources;
     return {
       clusterId: clusterId(),
       config: config(),
@@ -103,7 +94,6 @@ export class StatusAdmin {
       launchOf: options.launchOf,
       isDev: options.isDev,
       proven,
-      nodeOf: (id) => nodes.nodeOf(id),
       observer: storeId,
     };
   }

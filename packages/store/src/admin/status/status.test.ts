@@ -191,7 +191,7 @@ test('the largest page with cut links fits in one control message', () => {
   expect(elements({ ok: true, result: page })).toBeLessThanOrEqual(2_048);
 });
 
-test('a follower of an older leader counts only if a report shows that it has the committed entries', () => {
+test('a follower that its leader has not measured counts only if a report shows that it has the committed entries', () => {
   const found = (match: number, commitIndex: number): string[] => {
     const config = configOf(2);
     const replicas = [
@@ -206,7 +206,10 @@ test('a follower of an older leader counts only if a report shows that it has th
     const leads = { ...leader(1, [...config.shards.keys()]), commitIndex: 20_000, matches };
     const follows: ReplicaReport = { ...leader(1, []), role: 'follower', raftId: 2, commitIndex };
     const reports = new Map([
-      ['s1', reportOf('s1', [leader(0, []), leads])],
+      [
+        's1',
+        { ...reportOf('s1', [leader(0, []), leads]), lagging: [{ gid: 1, behind: [], unmeasured: [2] }] },
+      ],
       ['s2', reportOf('s2', [follows])],
     ]);
     const { problems } = makeStatus({ clusterId: 'c', config: { ...config, groups }, reports, after: '' });

@@ -73,12 +73,7 @@ export function wholeStatus({
   );
   const held = groupsByStore(groups);
   const stores = config.stores.map((store) =>
-    storeStatus(
-      store,
-      held.get(store.storeId) ?? [],
-      reports.get(store.storeId),
-      start.nodeOf?.(store.storeId),
-    ),
+    storeStatus(store, held.get(store.storeId) ?? [], reports.get(store.storeId)),
   );
   const problems = findProblems(config, groups, reports, { ...start, clusterId, isDev }, proven?.(config));
   const standby = reportedStandby(config, groups, reports);
@@ -240,10 +235,9 @@ function groupStatus(
 }
 
 function storeStatus(
-  { storeId, incarnation, address, zone, region }: StoreRecord,
+  { storeId, incarnation, address, zone, region, node }: StoreRecord,
   groups: readonly GroupStatus[],
   report: StoreReport | undefined,
-  lastNode: string | undefined,
 ): StoreStatus {
   const vitals = report?.vitals;
   return {
@@ -252,7 +246,7 @@ function storeStatus(
     address,
     zone,
     region,
-    node: vitals?.node ?? lastNode,
+    node: vitals?.node ?? node,
     slowCopies: vitals?.slowCopies,
     up: report !== undefined,
     replicas: groups.filter(({ replicas, learners = [] }) =>

@@ -54,7 +54,7 @@ export const baseVitals = struct({
 export interface Vitals extends ValueOf<typeof baseVitals> {
   /** Problems that the store has detected by itself. Encoded separately: see `reportReply`. */
   readonly conditions: readonly StatusProblem[];
-  /** Identifies the data directory. Also encoded separately; absent in protocol format 1. */
+  /** Identifies the data directory. Also encoded separately. */
   readonly incarnation?: string;
   /** The machine that the store runs on, if known. Also encoded separately. */
   readonly node?: string | undefined;

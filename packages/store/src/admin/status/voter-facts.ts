@@ -29,8 +29,7 @@ export function lacksEntries(
 }
 
 /**
- * Whether nothing in the reports shows how far a running member lags. A new leader has no history of it yet, and a leader
- * before version 0.8.0 keeps none.
+ * Whether nothing in the reports shows how far a running member lags. A new leader has no history of it yet.
  */
 export function hasUnknownLag(
   { raftId, role, commitIndex }: ReplicaReport,
@@ -39,7 +38,7 @@ export function hasUnknownLag(
 ): boolean {
   if (role === 'unknown' || lacksEntries(raftId, leader, lagging)) return false;
   if (Math.max(commitIndex, leader.matches.get(raftId) ?? 0) >= leader.commitIndex) return false;
-  return lagging?.some(({ gid, unmeasured }) => gid === leader.gid && unmeasured.includes(raftId)) ?? true;
+  return lagging?.some(({ gid, unmeasured }) => gid === leader.gid && unmeasured.includes(raftId)) === true;
 }
 
 /** The pairs of running stores between which messages do not pass in both directions. */

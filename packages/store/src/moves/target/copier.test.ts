@@ -56,7 +56,6 @@ let steps: MoveEntry[];
 let stepped: (reply: MoveStepResult) => void;
 let proposed: { chunk: Chunk; settle: (reply: MoveStepResult) => void }[];
 let time: VirtualTime;
-let peerFormat: number;
 let background: BackgroundScheduler;
 let facts: MoveFacts;
 let copier: Copier;
@@ -68,7 +67,6 @@ beforeEach(() => {
   steps = [];
   proposed = [];
   time = new VirtualTime();
-  peerFormat = 2;
   background = new BackgroundScheduler(time, () => now);
   const sink: LogSink = { log: (_level, event) => void events.push(event) };
   facts = new MoveFacts(new MoveLog(order, sink, new MoveStats(), now), now);
@@ -87,7 +85,7 @@ beforeEach(() => {
       storeId: 's9',
       links,
       hasher,
-      host: { background, peer: () => ({ formats: [1, peerFormat] }) },
+      host: { background },
       now: () => now,
       tuning: moveTuning,
     } as unknown as MoveContext,
@@ -129,34 +127,15 @@ function apply(): void {
   });
 }
 
-/** Lets the window grow to two pages. */
+/** Lets the window grow to two pages, and leaves their requests unanswered. */
 function widen(): void {
-  for (let at = 0; at < 4; at++) {
-    copy('page', source, start);
+  for (copy('page', source, start); requests.length === 1; copy('page', source, start)) {
     answer(page());
     apply();
   }
 }
 
 describe('a copy', () => {
-  test('sends a source of format 2 one request at a time, each from the end of the previous response', () => {
-    copy('page', source, start);
-    copy('page', source, start);
-    expect(requests).toMatchObject([
-      { to: 's2', question: { kind: CopyRequestKind.page, cursor: EMPTY_BYTES, minView: 10 } },
-    ]);
-    answer(page());
-    copy('page', source, start);
-    expect(requests).toEqual([]);
-    apply();
-    widen();
-    copy('page', source, start);
-    answer(page());
-    copy('page', source, start);
-    expect(requests).toMatchObject([{ question: { cursor: Uint8Array.of(1, 5) } }]);
-    expect(proposed.length).toBe(1);
-  });
-
   test('requests changes once on resume without counting that as a round', () => {
     copier.resume();
     expect(copier.isCatchingUp).toBe(true);
@@ -264,10 +243,8 @@ describe('a copy', () => {
   test.each([
     ['continues with the next', page(0, 6, Uint8Array.of(1, 5)), 2],
     ['drops the next if it leaves a gap', page(0, 7, Uint8Array.of(1, 6)), 1],
-  ])('requests pages ahead from a source of format 3, and %s', (_what, second, count) => {
+  ])('requests pages ahead, and %s', (_what, second, count) => {
     widen();
-    peerFormat = 3;
-    copy('page', source, start);
     expect(requests.map(({ question }) => 'isNext' in question)).toEqual([false, true]);
     requests.shift()?.answer(page());
     answer(second);
@@ -276,8 +253,6 @@ describe('a copy', () => {
 
   test('ignores the pages that follow a lost one', () => {
     widen();
-    peerFormat = 3;
-    copy('page', source, start);
     requests.shift()?.answer(undefined);
     answer(page());
     expect(proposed).toEqual([]);
@@ -287,8 +262,6 @@ describe('a copy', () => {
 
   test('stops requesting ahead from the leader once a follower is available again', () => {
     widen();
-    peerFormat = 3;
-    copy('page', source, start);
     for (const request of requests.splice(0)) request.answer({ verdict: MoveReplyStatus.notSource });
     copy('page', source, start);
     answer(page());
@@ -463,9 +436,7 @@ describe('a copy', () => {
 
 test('drops a page requested after a failed one without avoiding its store', () => {
   widen();
-  copy('page', source, start);
-  answer(page());
-  copy('page', source, start);
+  requests.shift()?.answer(page());
   proposed.shift()?.settle({ status: MoveStepStatus.unknown });
   answer(page(0, 6, Uint8Array.of(1, 5)));
   expect(proposed).toEqual([]);
@@ -476,9 +447,7 @@ test('drops a page requested after a failed one without avoiding its store', () 
 
 test('does not avoid the store of a page proposed after a failed one', () => {
   widen();
-  copy('page', source, start);
-  answer(page());
-  copy('page', source, start);
+  requests.shift()?.answer(page());
   const reader = requests[0]?.to;
   answer(page(0, 6, Uint8Array.of(1, 5)));
   proposed.shift()?.settle({ status: MoveStepStatus.unknown });

@@ -11,7 +11,6 @@ import {
   MoveStep,
   type MoveStepResult,
   MoveStepStatus,
-  supports,
 } from '@flotilla/wire';
 import type { MoveContext } from '../context.ts';
 import type { MoveCalls } from '../move-calls.ts';
@@ -226,10 +225,9 @@ export class Copier {
   }
 
   #mayRequestAhead(source: GroupRecord, { storeId, unanswered, pageBytes }: Sequence): boolean {
-    const { host, storeId: own } = this.#options.context;
+    const { storeId: own } = this.#options.context;
     // The local store responds without a round trip.
     if (storeId === own || pageBytes === undefined || unanswered >= PAGE_REQUESTS_MAX) return false;
-    if (!supports(host.peer(storeId)?.formats[1] ?? 1, 'pipelinedPages')) return false;
     // A sequence ends when a better source, such as the local replica, has become available.
     return this.#pickSource(source) === storeId;
   }

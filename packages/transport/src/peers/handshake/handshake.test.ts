@@ -7,6 +7,7 @@ import {
   FrameKind,
   type Hello,
   openFrame,
+  protocol,
   Role,
   readHello,
   readRefusal,
@@ -76,8 +77,8 @@ function frameOf(kind: number, write: (out: Writer) => void): Uint8Array {
 
 const goodHello: Hello = {
   role: Role.peer,
-  protocolMin: 1,
-  protocolMax: 1,
+  protocolMin: protocol.min,
+  protocolMax: protocol.max,
   formatMin: 1,
   formatMax: 1,
   clusterId: 'c1',
