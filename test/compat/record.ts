@@ -12,23 +12,27 @@ import { generateLibrary } from './fixture/generate-library.ts';
 import { generateLibraryVersions } from './fixture/generate-library-versions.ts';
 import { generatePlaced } from './fixture/generate-placed.ts';
 import { generateProcesses } from './fixture/generate-processes.ts';
-import { generateQueue } from './fixture/generate-queue.ts';
+import { generateQueue, generateSchedule } from './fixture/generate-queue.ts';
 import { generateStandby } from './fixture/generate-standby.ts';
 import { generateSuccession } from './fixture/generate-succession.ts';
 import { generateTiered } from './fixture/generate-tiered.ts';
 import { generateUnfinished } from './fixture/generate-unfinished.ts';
+import { generateVoters } from './fixture/generate-voters.ts';
 import { LIBRARY_SINCE } from './fixture/library.ts';
 import { LIBRARY_VERSIONS_SINCE } from './fixture/library-versions.ts';
 import { PLACED_SINCE } from './fixture/placed.ts';
 import { PROCESSES_SINCE } from './fixture/processes.ts';
-import { QUEUE_SINCE } from './fixture/queue.ts';
+import { QUEUE_SINCE, SCHEDULE_SINCE } from './fixture/queue.ts';
 import { STANDBY_SINCE } from './fixture/standby.ts';
 import { SUCCESSION_SINCE } from './fixture/succession.ts';
 import { TIERED_SINCE } from './fixture/tiered.ts';
 import { UNFINISHED_SINCE } from './fixture/unfinished.ts';
+import { SCENES } from './fixture/voters.ts';
 import { compareVersions, installRelease, recordingOf } from './releases.ts';
 
 type Recorder = readonly [part: string, since: string, record: (release: Checkout) => void | Promise<void>];
+
+const [release, ...only] = process.argv.slice(2);
 
 const recorders: readonly Recorder[] = [
   ['data', '0.1.0', generateFixture],
@@ -43,10 +47,13 @@ const recorders: readonly Recorder[] = [
   ['standby', STANDBY_SINCE, generateStandby],
   ['succession', SUCCESSION_SINCE, generateSuccession],
   ['queue', QUEUE_SINCE, generateQueue],
+  ['schedule', SCHEDULE_SINCE, generateSchedule],
+  ...SCENES.filter((scene) => scene.createdBy === undefined || scene.release === release).map(
+    (scene): Recorder => [scene.part, scene.release, (checkout) => generateVoters(checkout, scene)],
+  ),
 ];
 
 const parts = recorders.map(([part]) => part);
-const [release, ...only] = process.argv.slice(2);
 if (release === undefined || only.some((part) => !parts.includes(part))) {
   console.error(`usage: node tools/bootstrap.mjs test/compat/record.ts VERSION [${parts.join('|')}]...`);
   process.exit(1);
