@@ -18,7 +18,7 @@ import {
 import { type OpenedCluster, openCluster } from './fixture/opened-cluster.ts';
 import { setClock } from './fixture/stores.ts';
 import { readExpected, unpacked } from './recorded-files.ts';
-import { recordedReleases } from './releases.ts';
+import { testedReleases } from './releases.ts';
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -30,7 +30,7 @@ function open(release: string): Promise<OpenedCluster> {
   return openCluster(unpacked(release, 'adapters'));
 }
 
-describe.each(recordedReleases(ADAPTERS_SINCE))('the entries that the adapters of %s stored', (release) => {
+describe.each(testedReleases(ADAPTERS_SINCE))('the entries that the adapters of %s stored', (release) => {
   test('Keyv reads, lists, replaces and clears them', async () => {
     await using cluster = await open(release);
     for (const cache of openCaches(() => new KeyvFlotilla(cluster.db))) {
@@ -62,7 +62,7 @@ describe.each(recordedReleases(ADAPTERS_SINCE))('the entries that the adapters o
   });
 });
 
-test.each(recordedReleases(PARTS_SINCE))(
+test.each(testedReleases(PARTS_SINCE))(
   'the adapters read, list, replace and clear the values that %s stored in parts',
   async (release) => {
     await using cluster = await open(release);

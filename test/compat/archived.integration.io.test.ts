@@ -16,9 +16,9 @@ import {
 } from './fixture/archived.ts';
 import { describeRecords } from './fixture/fixture.ts';
 import { SHARDS } from './fixture/generate.ts';
-import { Stores, setClock } from './fixture/stores.ts';
+import { expectMigrated, Stores, setClock } from './fixture/stores.ts';
 import { readExpected, unpackFiles } from './recorded-files.ts';
-import { recordedReleases } from './releases.ts';
+import { testedReleases } from './releases.ts';
 
 let data: string;
 let archive: string;
@@ -61,58 +61,55 @@ function expectRestored({ phase, time, records }: Archived['points'][number]): P
   );
 }
 
-describe.each(recordedReleases(ARCHIVED_SINCE))(
-  'a store and its encrypted archive that %s left',
-  (release) => {
-    const { killedAtMs, records, points } = readExpected<Archived>(release, 'archived');
+describe.each(testedReleases(ARCHIVED_SINCE))('a store and its encrypted archive that %s left', (release) => {
+  const { killedAtMs, records, points } = readExpected<Archived>(release, 'archived');
 
-    beforeEach(() => {
-      [data, archive] = [temporaryDirectory(), temporaryDirectory()];
-      unpackFiles(release, 'archived', data);
-      unpackFiles(release, 'archive', archive);
-      setClock(killedAtMs + 10_000);
+  beforeEach(() => {
+    [data, archive] = [temporaryDirectory(), temporaryDirectory()];
+    unpackFiles(release, 'archived', data);
+    unpackFiles(release, 'archive', archive);
+    setClock(killedAtMs + 10_000);
+  });
+
+  afterEach(() => {
+    vi.restoreAllMocks();
+    removeDirectories();
+  });
+
+  test('the compressed tables keep their records and receipts through a compaction', async () => {
+    await withStore({ data }, async (db, address) => {
+      await expectIntact(db, 'journal', records);
+      await expectMigrated(db);
+      await workingTree.output(['compact', 's1', '--endpoints', address]);
     });
+    await withStore({ data }, (db) => expectIntact(db, 'journal', records));
+  });
 
-    afterEach(() => {
-      vi.restoreAllMocks();
-      removeDirectories();
+  test.each(points)('$phase needs the key, and restores its records and receipts', async (point) => {
+    const verify = ['backup', 'verify', archive, '--at', point.time];
+    expect(await workingTree.run(verify)).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('encrypted'),
     });
+    await workingTree.output([...verify, encryptionFlag()]);
+    await expectRestored(point);
+  });
 
-    test('the compressed tables keep their records and receipts through a compaction', async () => {
-      await withStore({ data }, async (db, address) => {
-        await expectIntact(db, 'journal', records);
-        for (const command of [['verify'], ['upgrade', 'finalize'], ['compact', 's1']])
-          await workingTree.output([...command, '--endpoints', address]);
+  test('an archiver continues from the journals, without a new backup', async () => {
+    const events: string[] = [];
+    await withStore({ data }, async (db) => {
+      const stop = new AbortController();
+      await db.admin.follow({
+        to: encryptedBackupStore(new DirectoryStore(archive), [ENCRYPTION_KEY]),
+        every: 100,
+        signal: stop.signal,
+        onEvent({ event }) {
+          if (event !== 'retrying') events.push(event);
+          if (events.length === 2) stop.abort();
+        },
       });
-      await withStore({ data }, (db) => expectIntact(db, 'journal', records));
     });
-
-    test.each(points)('$phase needs the key, and restores its records and receipts', async (point) => {
-      const verify = ['backup', 'verify', archive, '--at', point.time];
-      expect(await workingTree.run(verify)).toMatchObject({
-        code: 1,
-        err: expect.stringContaining('encrypted'),
-      });
-      await workingTree.output([...verify, encryptionFlag()]);
-      await expectRestored(point);
-    });
-
-    test('an archiver continues from the journals, without a new backup', async () => {
-      const events: string[] = [];
-      await withStore({ data }, async (db) => {
-        const stop = new AbortController();
-        await db.admin.follow({
-          to: encryptedBackupStore(new DirectoryStore(archive), [ENCRYPTION_KEY]),
-          every: 100,
-          signal: stop.signal,
-          onEvent({ event }) {
-            if (event !== 'retrying') events.push(event);
-            if (events.length === 2) stop.abort();
-          },
-        });
-      });
-      expect(events).toEqual(['resumed', 'point']);
-      await expectRestored({ phase: 'journal', time: 'latest', records });
-    });
-  },
-);
+    expect(events).toEqual(['resumed', 'point']);
+    await expectRestored({ phase: 'journal', time: 'latest', records });
+  });
+});

@@ -9,7 +9,7 @@ import { describeRecords } from './fixture/fixture.ts';
 import { Stores, setClock } from './fixture/stores.ts';
 import { SHOP_PREFIX, TOKENS, UNFINISHED_SINCE, type Unfinished } from './fixture/unfinished.ts';
 import { readExpected, unpackFiles } from './recorded-files.ts';
-import { recordedReleases } from './releases.ts';
+import { testedReleases } from './releases.ts';
 
 const OPERATOR_TOKEN = 'operator-token-of-the-new-cluster';
 
@@ -25,7 +25,7 @@ afterEach(() => {
   removeDirectories();
 });
 
-describe.each(recordedReleases(UNFINISHED_SINCE))('the signed backups of %s', (release) => {
+describe.each(testedReleases(UNFINISHED_SINCE))('the signed backups of %s', (release) => {
   const { backups, killedAtMs, auth } = readExpected<Unfinished>(release, 'unfinished');
 
   test.each(Object.entries(backups))(

@@ -7,9 +7,9 @@ import { removeDirectories, temporaryDirectory } from '../support/process/resour
 import { settled } from '../support/process/shards.ts';
 import { describeRecords, type Expected } from './fixture/fixture.ts';
 import { sendIncrement } from './fixture/increment.ts';
-import { Stores, setClock } from './fixture/stores.ts';
+import { expectMigrated, Stores, setClock } from './fixture/stores.ts';
 import { readExpected, unpackFiles } from './recorded-files.ts';
-import { recordedReleases } from './releases.ts';
+import { compareVersions, testedReleases } from './releases.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -17,12 +17,12 @@ let data: string;
 let expected: Expected;
 
 /** Runs a store on the directory for the duration of `work`. */
-async function withStore(work: (db: Db, address: string) => Promise<void>): Promise<void> {
+async function withStore(work: (db: Db) => Promise<void>): Promise<void> {
   await using stores = new Stores();
   const { node, address } = await stores.start({ id: 's1', data });
   expect(node.clusterId).toBe(expected.clusterId);
   await using db = await connect(address);
-  await work(db, address);
+  await work(db);
 }
 
 async function expectIntact(db: Db): Promise<void> {
@@ -33,11 +33,6 @@ async function expectIntact(db: Db): Promise<void> {
     expect(await sendIncrement(db, request), `retry on ${request.key}`).toEqual(reply);
   }
   expect(await describeRecords(db), 'records after the retries').toEqual(expected.records);
-}
-
-async function completeMove(db: Db): Promise<void> {
-  await db.admin.policy({ moveBytesPerSecond: 0 });
-  expect((await settled(db)).shards[expected.move.shard]?.owner).toBe(expected.move.target);
 }
 
 async function expectExpiryOnTime(): Promise<void> {
@@ -55,7 +50,7 @@ async function expectExpiryOnTime(): Promise<void> {
   });
 }
 
-describe.each(recordedReleases())('a data directory that %s left after SIGKILL', (release) => {
+describe.each(testedReleases())('a data directory that %s left after SIGKILL', (release) => {
   beforeEach(() => {
     data = temporaryDirectory();
     unpackFiles(release, 'data', data);
@@ -68,11 +63,22 @@ describe.each(recordedReleases())('a data directory that %s left after SIGKILL',
     removeDirectories();
   });
 
-  test('keeps its records, sessions and TTLs, and completes its open move', async () => {
+  test('keeps its records, sessions and TTLs through the end of its move, a restart and another move', async () => {
+    const { shard, source, target } = expected.move;
+    // A migration cancels the move.
+    const isMigrated = compareVersions(release, '0.8.0') < 0;
+    const [owner, other] = isMigrated ? [source, target] : [target, source];
     await withStore(async (db) => {
       await expectIntact(db);
-      expect(await db.admin.moves()).toMatchObject([expected.move]);
-      await completeMove(db);
+      expect(await db.admin.moves()).toMatchObject(isMigrated ? [] : [expected.move]);
+      await db.admin.policy({ moveBytesPerSecond: 0 });
+      expect((await settled(db)).shards[shard]?.owner).toBe(owner);
+      await expectMigrated(db);
+    });
+    await withStore(async (db) => {
+      await expectIntact(db);
+      await db.admin.move(shard, other);
+      await settled(db);
       await expectIntact(db);
     });
     await expectExpiryOnTime();
@@ -88,25 +94,10 @@ describe.each(recordedReleases())('a data directory that %s left after SIGKILL',
     await beginRecovery(recovery);
     await finishRecovery(recovery);
     expected = { ...expected, clusterId: recovery.plan.clusterId };
-    await withStore(async (db, address) => {
+    await withStore(async (db) => {
       expect(await db.admin.moves()).toEqual([]);
       await expectIntact(db);
-      await workingTree.output(['upgrade', 'finalize', '--endpoints', address]);
-    });
-    await expectExpiryOnTime();
-  });
-
-  test('keeps its records, sessions and TTLs through finalization and a restart', async () => {
-    await withStore(async (db, address) => {
-      await completeMove(db);
-      await workingTree.output(['upgrade', 'finalize', '--endpoints', address]);
-      await expectIntact(db);
-    });
-    await withStore(async (db) => {
-      await expectIntact(db);
-      await db.admin.move(expected.move.shard, expected.move.source);
-      await settled(db);
-      await expectIntact(db);
+      await expectMigrated(db);
     });
     await expectExpiryOnTime();
   });

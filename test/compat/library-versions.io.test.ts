@@ -13,7 +13,7 @@ import {
   sample,
 } from './fixture/library-versions.ts';
 import { unpacked } from './recorded-files.ts';
-import { recordedReleases } from './releases.ts';
+import { testedReleases } from './releases.ts';
 
 afterEach(removeDirectories);
 
@@ -27,7 +27,7 @@ async function expectToContinue(kind: StateKind, dataDir: string): Promise<void>
   );
 }
 
-describe.each(recordedReleases(LIBRARY_VERSIONS_SINCE))(
+describe.each(testedReleases(LIBRARY_VERSIONS_SINCE))(
   'a state with two versions of apply, from flotilla/raft %s',
   (release) => {
     test.each(STATE_KINDS)('its directory keeps all values, and takes a third version: %s', async (kind) => {

@@ -4,11 +4,11 @@ import { removeDirectories, temporaryDirectory } from '../support/process/resour
 import { LIBRARY_SINCE, type Replay, replay } from './fixture/library.ts';
 import { openApplication, STATE_KINDS } from './fixture/library-program.ts';
 import { readExpected, unpackFiles } from './recorded-files.ts';
-import { recordedReleases } from './releases.ts';
+import { testedReleases } from './releases.ts';
 
 afterEach(removeDirectories);
 
-describe.each(recordedReleases(LIBRARY_SINCE))(
+describe.each(testedReleases(LIBRARY_SINCE))(
   'a directory that flotilla/raft %s left after SIGKILL',
   (release) => {
     test.each(STATE_KINDS)(

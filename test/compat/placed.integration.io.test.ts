@@ -1,6 +1,5 @@
 import { must } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
-import { supports } from '@flotilla/wire';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { removeDirectories, temporaryDirectory } from '../support/process/resources.ts';
 import { settled } from '../support/process/shards.ts';
@@ -16,7 +15,7 @@ import {
 import { LAYOUTS, REGION } from './fixture/recorded-cluster.ts';
 import { setClock } from './fixture/stores.ts';
 import { readExpected, unpacked } from './recorded-files.ts';
-import { describeRelease, recordedReleases } from './releases.ts';
+import { compareVersions, testedReleases } from './releases.ts';
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -37,7 +36,7 @@ async function expectHistory(db: Db, { cursor, keys }: Placed['watch']): Promise
   expect(seen.sort()).toEqual(keys);
 }
 
-const recordings = recordedReleases(PLACED_SINCE).flatMap((release) =>
+const recordings = testedReleases(PLACED_SINCE).flatMap((release) =>
   LAYOUTS.map((layout) => [layout, release] as const),
 );
 
@@ -47,7 +46,7 @@ describe.each(recordings)('a %s cluster with a placed prefix that %s left', (lay
 
   beforeEach(() => setClock(killedAtMs + 10_000));
 
-  test('keeps its shards, records, watch history and rule, and splits again after finalization', async () => {
+  test('keeps its shards, records, watch history and rule, and splits again', async () => {
     await using cluster = await openCluster(unpacked(release, `${part}/store`));
     const { db } = cluster;
     await expectRecords(db, records);
@@ -58,10 +57,9 @@ describe.each(recordings)('a %s cluster with a placed prefix that %s left', (lay
       { prefix: PLACED_PREFIX, regions: [REGION], shards: placedShards, groups: [2] },
     ]);
     expect(prefixes[0]?.coversLocks === true).toBe(
-      layout === 'range' && supports(describeRelease(release).format, 'placedLocks'),
+      layout === 'range' && compareVersions(release, '0.7.0') >= 0,
     );
 
-    await cluster.output('upgrade', 'finalize');
     await expect(db.admin.move(must(placedShards[0], 'a placed shard'), 1)).rejects.toThrow(/prefix/);
     if (layout === 'range') await db.admin.splitAt(`${WATCHED_PREFIX}t`);
     else await cluster.output('shards', 'double', `--from=${shards.length}`);

@@ -5,9 +5,9 @@ import { removeDirectories, temporaryDirectory } from '../support/process/resour
 import { endAll } from '../support/process/running.ts';
 import { describeRecords } from './fixture/fixture.ts';
 import { PROCESSES_SINCE, STORE_IDS, type Supervised, startProcesses } from './fixture/processes.ts';
-import { setClock } from './fixture/stores.ts';
+import { expectMigrated, setClock } from './fixture/stores.ts';
 import { readExpected, unpackFiles } from './recorded-files.ts';
-import { recordedReleases } from './releases.ts';
+import { testedReleases } from './releases.ts';
 
 afterEach(async () => {
   await endAll();
@@ -22,7 +22,7 @@ function setClocks(wallMs: number): string {
   return `--import=data:text/javascript,${encodeURIComponent(script)}`;
 }
 
-test.each(recordedReleases(PROCESSES_SINCE))(
+test.each(testedReleases(PROCESSES_SINCE))(
   'the stores that --processes of %s left after SIGKILL keep their identities and records',
   async (release) => {
     const data = temporaryDirectory();
@@ -33,6 +33,7 @@ test.each(recordedReleases(PROCESSES_SINCE))(
 
     await using db = await connect({ endpoints: address, clusterId, timeout: 60_000 });
     expect(await describeRecords(db)).toEqual(records);
+    await expectMigrated(db);
     const { stores } = await db.admin.status();
     expect(stores.map(({ storeId, node }) => [storeId, node])).toEqual(
       STORE_IDS.map((id) => [id, 'node-s1']),

@@ -1,7 +1,15 @@
+import { occurrenceOf } from '@flotilla/client';
 import * as testkit from '@flotilla/testkit';
 import { expect, test } from 'vitest';
 import { withClient } from '../store/client/fixture.ts';
-import { QUEUE_JOBS, QUEUE_SINCE, type RecordedQueue, writeQueue } from './fixture/queue.ts';
+import {
+  QUEUE_JOBS,
+  QUEUE_SINCE,
+  type RecordedQueue,
+  SCHEDULE_EVERY_MS,
+  SCHEDULE_SINCE,
+  writeQueue,
+} from './fixture/queue.ts';
 import { readExpected } from './recorded-files.ts';
 import { recordedReleases } from './releases.ts';
 
@@ -45,4 +53,25 @@ test.each(releases)('a queue of %s with a job in each state drains', (release) =
     expect(runs.sort()).toEqual(Object.entries(QUEUE_JOBS).map(([id, data], at) => [id, attempts[at], data]));
     expect(await db.count()).toBe(0);
   }),
+);
+
+test.each(recordedReleases(SCHEDULE_SINCE))(
+  'a schedule of %s catches up from its last occurrence',
+  (release) =>
+    withClient(async (db, cluster) => {
+      for (const { key, value } of readExpected<RecordedQueue>(release, 'schedule').records)
+        await db.put(key, value);
+      const reports = db.queue('reports');
+      const runs: [at: number | undefined, data: unknown][] = [];
+      reports.work((job) => runs.push([occurrenceOf(job)?.at, job.data]));
+      await cluster.advance(3.5 * SCHEDULE_EVERY_MS);
+      // Without its record, the schedule would wait for the next occurrence.
+      reports.schedule('often', 'new', { every: SCHEDULE_EVERY_MS });
+      await cluster.advance(0.4 * SCHEDULE_EVERY_MS);
+      const first = runs[0]?.[0] ?? 0;
+      expect(runs).toEqual([
+        [first, 'recorded'],
+        [first + 2 * SCHEDULE_EVERY_MS, 'new'],
+      ]);
+    }),
 );

@@ -18,6 +18,13 @@ export function recordedReleases(since = '0.1.0'): string[] {
     .sort(compareVersions);
 }
 
+/** The releases whose recordings a test opens: all with FLOTILLA_SIZE=large, and otherwise the oldest and the latest. */
+export function testedReleases(since?: string): string[] {
+  const releases = recordedReleases(since);
+  if (process.env.FLOTILLA_SIZE === 'large') return releases;
+  return releases.filter((_, at) => at === 0 || at === releases.length - 1);
+}
+
 export function compareVersions(left: string, right: string): number {
   return left.localeCompare(right, 'en', { numeric: true });
 }

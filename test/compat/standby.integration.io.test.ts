@@ -13,7 +13,7 @@ import { LAYOUTS, type Layout } from './fixture/recorded-cluster.ts';
 import { STANDBY_PHASES, STANDBY_SINCE, type Switch } from './fixture/standby.ts';
 import { setClock } from './fixture/stores.ts';
 import { readExpected, unpacked } from './recorded-files.ts';
-import { recordedReleases } from './releases.ts';
+import { compareVersions, testedReleases } from './releases.ts';
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -30,7 +30,9 @@ async function expectServing(
   expect(await commitAtomic(db, 'new')).toBe(false);
 }
 
-describe.each(recordedReleases(STANDBY_SINCE))('a primary and its standby of %s', (release) => {
+describe.each(testedReleases(STANDBY_SINCE))('a primary and its standby of %s', (release) => {
+  const isBefore080 = compareVersions(release, '0.8.0') < 0;
+
   function recording(layout: Layout, stage: 'following' | 'demoted' | 'promoted') {
     const expected = readExpected<Switch>(release, `standby-${layout}`);
     setClock(expected.endedAtMs + 10_000);
@@ -43,7 +45,7 @@ describe.each(recordedReleases(STANDBY_SINCE))('a primary and its standby of %s'
     };
   }
 
-  test.each(LAYOUTS)('follow through finalization, and switch without loss: %s', async (layout) => {
+  test.each(LAYOUTS)('follow after the upgrade, and switch without loss: %s', async (layout) => {
     const { open, store, destination, records } = recording(layout, 'following');
     await using primary = await open('following/primary');
     await using standby = await open('following/standby');
@@ -59,18 +61,9 @@ describe.each(recordedReleases(STANDBY_SINCE))('a primary and its standby of %s'
         firstPoint: async () => undefined,
       }),
     );
-    const replicate = async (key: string): Promise<void> => {
-      const since = Date.now();
-      await primary.db.put(key, key);
-      await until(
-        `a point with ${key}`,
-        () => follower.events.some(({ time = 0 }) => time >= since),
-        120_000,
-      );
-    };
-    await replicate('upgraded');
-    for (const cluster of [standby, primary]) await cluster.output('upgrade', 'finalize');
-    await replicate('finalized');
+    const since = Date.now();
+    await primary.db.put('upgraded', 'upgraded');
+    await until('a later point', () => follower.events.some(({ time = 0 }) => time >= since), 120_000);
     const last = await describeRecords(primary.db);
 
     await primary.output('standby', 'demote', ...destination);
@@ -90,16 +83,18 @@ describe.each(recordedReleases(STANDBY_SINCE))('a primary and its standby of %s'
     await expectServing(standby.db, archived, STANDBY_PHASES.slice(0, -1));
   });
 
-  test('a takeover from the stopped primary needs no force, and says that it judges by the points', async () => {
+  test('a takeover from the stopped primary needs no force, and judges by its signs of life, or else its points', async () => {
     const { open, destination } = recording('hash', 'following');
     await using standby = await open('following/standby');
-    expect(
-      await standby.run('standby', 'promote', ...destination, '--accept-loss', '--take-over'),
-    ).toMatchObject({
-      code: 0,
-      out: expect.stringContaining('is recorded'),
-      err: expect.stringContaining('the spacing of its restore points'),
-    });
+    const { code, out, err } = await standby.run(
+      'standby',
+      'promote',
+      ...destination,
+      '--accept-loss',
+      '--take-over',
+    );
+    expect([code, out]).toEqual([0, expect.stringContaining('is recorded')]);
+    expect(err.includes('the spacing of its restore points'), err).toBe(isBefore080);
   });
 
   test('a recorded demotion allows a promotion without loss', async () => {
@@ -113,6 +108,8 @@ describe.each(recordedReleases(STANDBY_SINCE))('a primary and its standby of %s'
     const { open, destination, records, primaryId } = recording('hash', 'demoted');
     await using primary = await open('demoted/primary');
     await expectDemoted(primary);
+    const { extensions } = await primary.db.admin.config();
+    expect(extensions?.demotion?.cause).toBe(isBefore080 ? undefined : 'switch');
     await primary.output('standby', 'demote', ...destination, '--undo');
     await expectServing(primary.db, records);
 

@@ -12,14 +12,14 @@ import { describeShards } from './fixture/placed.ts';
 import { setClock } from './fixture/stores.ts';
 import { pinnedShards, SUCCESSION_SINCE, type Succession, tokenIdsOf } from './fixture/succession.ts';
 import { readExpected, unpacked } from './recorded-files.ts';
-import { recordedReleases } from './releases.ts';
+import { testedReleases } from './releases.ts';
 
 afterEach(() => {
   vi.restoreAllMocks();
   removeDirectories();
 });
 
-describe.each(recordedReleases(SUCCESSION_SINCE))('a former primary and its successor of %s', (release) => {
+describe.each(testedReleases(SUCCESSION_SINCE))('a former primary and its successor of %s', (release) => {
   function recording(stage: 'taken-over' | 'resynced') {
     const expected = readExpected<Succession>(release, 'succession');
     setClock(expected.endedAtMs + 10_000);

@@ -8,7 +8,7 @@ import { workingTree } from '../support/process/checkout.ts';
 import { removeDirectories, temporaryDirectory } from '../support/process/resources.ts';
 import { until } from '../support/process/waits.ts';
 import { describeRecords } from './fixture/fixture.ts';
-import { Stores, setClock } from './fixture/stores.ts';
+import { expectMigrated, Stores, setClock } from './fixture/stores.ts';
 import {
   ARCHIVE_PREFIX,
   acquireAs,
@@ -20,7 +20,7 @@ import {
   WAITERS,
 } from './fixture/tiered.ts';
 import { readExpected, unpackFiles } from './recorded-files.ts';
-import { recordedReleases } from './releases.ts';
+import { testedReleases } from './releases.ts';
 
 /** Longer than the default retention of watch events, and shorter than the recorded one. */
 const LATER_MS = 7_200_000;
@@ -59,7 +59,7 @@ async function expectEvidence(db: Db, address: string): Promise<void> {
   expect([isOn, proofs, suspicions.filter(({ kind }) => kind !== 'withheld')]).toEqual([true, [], []]);
 }
 
-describe.each(recordedReleases(TIERED_SINCE))('a cluster with tiered storage that %s left', (release) => {
+describe.each(testedReleases(TIERED_SINCE))('a cluster with tiered storage that %s left', (release) => {
   beforeEach(async () => {
     data = temporaryDirectory();
     unpackFiles(release, 'tiered', data);
@@ -78,12 +78,11 @@ describe.each(recordedReleases(TIERED_SINCE))('a cluster with tiered storage tha
     removeDirectories();
   });
 
-  test('grants a lock to its waiters in their order of arrival, before and after finalization', async () => {
+  test('grants a lock to its waiters in their order of arrival', async () => {
     setClock(expected.killedAtMs);
-    await withCluster(async (db, address) => {
+    await withCluster(async (db) => {
       let { key, token } = expected.lock;
       for (const [at, waiter] of WAITERS.entries()) {
-        if (at === WAITERS.length / 2) await run(address, 'upgrade', 'finalize');
         await db.delete(key, { ifVersion: token });
         for (const later of WAITERS.slice(at + 1).reverse())
           expect(await acquireAs(db, key, later), `waiter ${later} before ${waiter}`).toBeUndefined();
@@ -94,13 +93,13 @@ describe.each(recordedReleases(TIERED_SINCE))('a cluster with tiered storage tha
     });
   });
 
-  test('keeps its cold values, watch history and evidence through finalization, a collection and a recall', async () => {
+  test('keeps its cold values, watch history and evidence through a collection and a recall', async () => {
     setClock(expected.killedAtMs + LATER_MS);
     await withCluster(async (db, address) => {
       await expectValuesAndHistory(db);
       expect(await coldBytesOf(db)).toBe(expected.coldBytes);
       await expectEvidence(db, address);
-      await run(address, 'upgrade', 'finalize');
+      await expectMigrated(db);
       await run(address, 'tier', 'run', '--wait');
     });
     // The restart empties the cache of cold values.

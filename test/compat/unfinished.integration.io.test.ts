@@ -6,7 +6,7 @@ import { removeDirectories, temporaryDirectory } from '../support/process/resour
 import { settled } from '../support/process/shards.ts';
 import { until } from '../support/process/waits.ts';
 import { describeRecords } from './fixture/fixture.ts';
-import { Stores, setClock } from './fixture/stores.ts';
+import { expectMigrated, Stores, setClock } from './fixture/stores.ts';
 import {
   describeEvents,
   SHOP_PREFIX,
@@ -15,7 +15,7 @@ import {
   type Unfinished,
 } from './fixture/unfinished.ts';
 import { readExpected, unpackFiles } from './recorded-files.ts';
-import { recordedReleases } from './releases.ts';
+import { testedReleases } from './releases.ts';
 
 let data: string;
 let expected: Unfinished;
@@ -65,10 +65,9 @@ async function expectUsable(db: Db): Promise<void> {
     writes: [key, ...expected.locked].map((each) => ({ type: 'put', key: each, value: 'new' })),
   });
   await describeEvents(db, expected.watch.cursor, (events) => events.some((event) => event.startsWith(key)));
-  expect((await db.admin.verify()).problems).toEqual([]);
 }
 
-describe.each(recordedReleases(UNFINISHED_SINCE))(
+describe.each(testedReleases(UNFINISHED_SINCE))(
   'a cluster that %s left during transactions and a doubling',
   (release) => {
     beforeEach(() => {
@@ -93,27 +92,16 @@ describe.each(recordedReleases(UNFINISHED_SINCE))(
       ]);
     });
 
-    test('keeps its records, users and watch cursors, and finishes its work in its own format', async () => {
+    test('keeps its records, users and watch cursors, finishes its work, and is intact after a restart', async () => {
       await withCluster(async (db, endpoints) => {
         await expectIntact(db, endpoints);
         await completeDoubling(db);
         await expectIntact(db, endpoints);
-        await expectUsable(db);
-      });
-    });
-
-    test('finishes its doubling after finalization, and is intact after a restart', async () => {
-      await withCluster(async (db) => {
-        await db.admin.finalizeUpgrade();
-        await until(
-          'all groups',
-          async () => (await db.admin.upgradeStatus()).state === 'finalized' || undefined,
-        );
-        await completeDoubling(db);
       });
       await withCluster(async (db, endpoints) => {
         await expectIntact(db, endpoints);
         await expectUsable(db);
+        await expectMigrated(db);
       });
     });
   },
