@@ -297,7 +297,6 @@ test.each([
 
 test('concurrent scans are sent to every group in early batches', async () => {
   const harness = new FacadeHarness();
-  for (const store of harness.cluster.stores.values()) store.protocol = 2;
   await using db = await harness.connect();
   await harness.run(db.put('alice', 'hello'));
   const scan = async (): Promise<number> => (await Array.fromAsync(db.keys({ prefix: 'a' }))).length;

@@ -310,7 +310,7 @@ export class Db implements AsyncDisposable {
   }
 
   /**
-   * Returns the length of a value, or undefined if the key is absent. From format 4, it does not read the value.
+   * Returns the length of a value, or undefined if the key is absent. It does not read the value.
    * @internal
    */
   valueSize(key: Bytes, options?: ReadOptions): Promise<number | undefined> {

@@ -18,7 +18,6 @@ const keys = Array.from({ length: 400 }, (_, at) => `k${1000 + at}`);
 
 async function filled() {
   const harness = new FacadeHarness();
-  harness.cluster.format = 2;
   const db = await harness.connect();
   await harness.run(db.putMany(keys.map((key) => [key, key] as const)));
   return { harness, cluster: harness.cluster, db };

@@ -160,13 +160,13 @@ export class OutOfRangeError extends ClientError {
   readonly key: string;
   /**
    * The value to which the increment could not be added. Beyond 2^53 it is rounded; `details.current` has the exact
-   * decimal text. Absent until the upgrade to 0.4.0 is finalized.
+   * decimal text.
    */
-  readonly current?: number;
-  constructor(key: string, message: string, current?: string) {
-    super(message, { details: current === undefined ? { key } : { key, current } });
+  readonly current: number;
+  constructor(key: string, message: string, current: string) {
+    super(message, { details: { key, current } });
     this.key = key;
-    if (current !== undefined) this.current = Number(current);
+    this.current = Number(current);
   }
 }
 

@@ -1,3 +1,4 @@
+import { must } from '@flotilla/base';
 import { TransactionFailure } from '@flotilla/wire';
 import { NotANumberError, OutOfRangeError, OverflowError, ValueTooLargeError } from './errors.ts';
 import { textOf } from './values.ts';
@@ -19,10 +20,10 @@ export function updateError(
     case TransactionFailure.outOfRange: {
       const [by, min, max] = textOf(operand).split(',');
       const bounds = [min && `min ${min}`, max && `max ${max}`].filter(Boolean).join(', ');
-      const text = current && textOf(current);
+      const text = textOf(must(current, 'the value that violates the bounds'));
       return new OutOfRangeError(
         key,
-        `adding ${by} to "${key}"${text === undefined ? '' : `, which is ${text},`} would give a value outside its bounds (${bounds}): nothing was changed`,
+        `adding ${by} to "${key}", which is ${text}, would give a value outside its bounds (${bounds}): nothing was changed`,
         text,
       );
     }

@@ -56,7 +56,7 @@ function groupRows(view, { chosen, choose }) {
     const id = gid === 0 ? 'controller' : `${gid}`;
     const replicas = replicasOf(group);
     const change = /** @type {const} */ (['joining', 'leaving']).find((name) =>
-      view.changes?.[name].includes(gid),
+      view.changes[name].includes(gid),
     );
     const state = leader === '' ? 'no leader' : (change ?? '');
     return {

@@ -84,7 +84,7 @@ async function load(wanted) {
   const result = await fetchPage(hexOf(parseKey(prefix ?? '')), wanted.at(-1));
   if (result === undefined) return;
   const { body, error = '', summary } = result;
-  showRows(body ?? { keys: [], hasMore: false });
+  showRows(body ?? { keys: [], folders: [], hasMore: false });
   setText(byId('keys-error'), sentence(error));
   showStatus(summary ?? (body === undefined ? '' : summaryOf(body)));
 }
@@ -111,7 +111,7 @@ async function fetchPage(hex, after) {
 }
 
 /** @param {BrowsedPage} page */
-function showRows({ keys, folders = [], hasMore }) {
+function showRows({ keys, folders, hasMore }) {
   const parent = hexOf(parseKey(pathOf(prefix ?? '').join('')));
   /** @param {string} key */
   const nameOf = (key) => key.slice(parent.length) || key;
@@ -131,7 +131,7 @@ function showRows({ keys, folders = [], hasMore }) {
 }
 
 /** @param {BrowsedPage} page */
-function summaryOf({ keys, folders = [], hasMore }) {
+function summaryOf({ keys, folders, hasMore }) {
   const counts = Object.entries({ folder: folders.length, key: keys.length })
     .flatMap(([noun, count]) => (count > 0 ? pluralText(count, noun) : []))
     .join(', ');

@@ -63,7 +63,7 @@ function draw() {
   const shown = historyOf(past.columns, past.events, past.nowMs, spanMs);
   const chosen = Number(fragment().get('group')) || undefined;
   charts.show(shown);
-  showOmissions(view, shown);
+  showOmissions(shown);
   showTime(shown, shardOrder(view));
   showScaling(view, stores);
   firstStores.show(stores);

@@ -64,7 +64,7 @@ function rangeRows({ ranges = [], status, owners, keys, bytes, operations, pinne
     const obstacle = status.unsplit?.find((each) => each.shard === shard)?.reason;
     const from = keyText(bytesOfHex(range.from));
     const to = keyText(bytesOfHex(range.to ?? ''));
-    const count = keys?.[shard] ?? null;
+    const count = keys[shard] ?? null;
     const reason = obstacle === undefined ? '' : `not split: ${obstacle}`;
     const state = status.split?.shard === shard && !status.split.cancelling ? 'splitting' : reason;
     const note = [pins.has(shard) ? 'pinned' : '', state].filter((part) => part !== '').join(', ');

@@ -14,7 +14,7 @@ const REPLICAS_MAX = 5;
  * @param {readonly StoreRow[]} stores
  */
 export function showScaling(view, stores) {
-  const { joining = [], leaving = [], replicas = [], draining = [] } = view.changes ?? {};
+  const { joining, leaving, replicas, draining } = view.changes;
   const unwanted = stores.filter(({ id }) => draining.includes(id));
   const emptying = unwanted.filter(({ store }) => store.replicas > 0);
   const left = emptying.reduce((sum, { store }) => sum + store.replicas, 0);

@@ -58,7 +58,7 @@ export function showShards(next, chosen) {
  * Sizes come from group leaders, so a total is a lower bound while one is missing or does not count keys.
  * @param {ClusterView} view
  */
-function totalsText({ status, bytes, keys = [] }) {
+function totalsText({ status, bytes, keys }) {
   const isLed = status.groups.every(({ leader, shards }) => leader !== '' || shards === 0);
   const size = `${isLed ? '' : 'at least '}${sizeText(bytes.reduce((sum, each) => sum + each, 0))}`;
   const counted = keys.filter((count) => count !== null);
@@ -114,13 +114,13 @@ function describe() {
     return;
   }
   const { owners, operations, bytes, keys, moves, pinned } = view;
-  const count = keys?.[shard] ?? null;
+  const count = keys[shard] ?? null;
   const owner = owners[shard] ?? 0;
   const move = moves.find((each) => each.shard === shard);
   const details = [
     `shard ${shard}`,
     owner === 0 ? 'unassigned' : `group ${owner}`,
-    ...(pinned?.includes(shard) ? ['pinned'] : []),
+    ...(pinned.includes(shard) ? ['pinned'] : []),
     ...(count === null ? [] : [pluralText(count, 'key')]),
     sizeText(bytes[shard] ?? 0),
     rateText(operations[shard] ?? 0),

@@ -3,7 +3,7 @@
 import { byId, make, progressBar, renderIfChanged, setText } from './dom.js';
 import { groupAttributes } from './palette.js';
 import { shareOf } from './shards.js';
-import { durationText, listText, pluralText, sentence, sizeText, timeText } from './text.js';
+import { durationText, pluralText, sentence, sizeText, timeText } from './text.js';
 
 /** Renders the health summary, problems and active moves. */
 
@@ -85,15 +85,9 @@ function backupText(backup, nowMs) {
 
 /**
  * Says what the charts lack.
- * @param {ClusterView} view
  * @param {History} history
  */
-export function showOmissions({ status, counters = [] }, { columns }) {
-  const reporting = new Set(counters.map(({ storeId }) => storeId));
-  const older = status.stores.filter(({ storeId, up }) => up && !reporting.has(storeId));
-  const names = listText(older.map(({ storeId }) => storeId));
-  byId('older').hidden = older.length === 0;
-  setText(byId('older'), `Stores of an older version report no errors, key counts, CPU or memory: ${names}.`);
+export function showOmissions({ columns }) {
   // The stores of a new cluster start at slightly different times.
   const partial = columns.slice(1).findLast(({ isPartial }) => isPartial);
   setText(

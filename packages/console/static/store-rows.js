@@ -21,7 +21,7 @@ export const storeStates = /** @type {const} */ ([
  * @param {Traffic | undefined} traffic the latest
  */
 export function storeRows(view, traffic) {
-  const { status, counters = [], changes } = view;
+  const { status, counters, changes } = view;
   const sizes = replicaSizes(view);
   const replicas = Map.groupBy(
     status.groups.flatMap((group) => replicasOf(group).map((replica) => ({ ...replica, group }))),
@@ -38,7 +38,7 @@ export function storeRows(view, traffic) {
     const own = replicas.get(id) ?? [];
     const outage = status.problems.find(({ what }) => what === `region ${region} is down`);
     const finding = findings.get(id) ?? outage?.what ?? '';
-    const state = stateOf(store, own, finding !== '', changes?.draining.includes(id) === true);
+    const state = stateOf(store, own, finding !== '', changes.draining.includes(id));
     const operations =
       accepted.get(id) ??
       own.reduce((sum, { group }) => sum + (group.leader === id ? group.operations : 0), 0);

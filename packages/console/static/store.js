@@ -52,8 +52,7 @@ async function refresh() {
   if (result === undefined) return;
   // The hour before a store failed stays on the page.
   if (result.body?.length) asked.columns = result.body;
-  const empty =
-    'the store reports no history: it has just started, cannot be reached or runs an older version';
+  const empty = 'the store reports no history: it has just started or cannot be reached';
   setText(byId('store-note'), sentence(result.error ?? (result.body?.length === 0 ? empty : '')));
 }
 

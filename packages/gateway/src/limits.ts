@@ -5,7 +5,7 @@ export const limits = {
   transactionKeys: 10_000,
   /** How far the cluster's clock may be from the gateway's for an expiry time to count as exact. */
   expiryAlignmentMs: 1000,
-  /** What combined commands may write. A cluster accepts more only from format 3 on. */
+  /** What combined commands may write. */
   transactionWrites: 1000,
   /** An inline command or a length header. */
   lineBytes: 65_536,

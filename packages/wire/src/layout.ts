@@ -193,6 +193,22 @@ export function appended<T>(layout: Layout<T>, tag?: number): Layout<T | undefin
   };
 }
 
+/** A field that the u8 `tag` precedes. */
+export function tagged<T>(tag: number, layout: Layout<T>): Layout<T> {
+  return {
+    bytesMin: 1 + layout.bytesMin,
+    write(out, value) {
+      out.u8(tag);
+      layout.write(out, value);
+    },
+    read(from) {
+      const found = from.u8();
+      if (found !== tag) throw new DecodeError(`expected the tag ${tag}, got ${found}`, { found });
+      return layout.read(from);
+    },
+  };
+}
+
 type Omittable = { readonly isOmittable: true };
 
 /** Makes a field an optional property, which a decoded struct lacks if it is undefined. */

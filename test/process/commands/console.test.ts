@@ -114,7 +114,6 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     for (const hasText of [/\d %/, /%[\d.]+ [MG]iB/])
       await page.locator('#stores tr', { hasText }).nth(2).waitFor();
     expect(await page.locator('#ramp-labels').textContent()).toMatch(/^0\/s([\d,.]+\/s){2}$/);
-    expect(await page.locator('#older').isHidden()).toBe(true);
   });
 
   test('shows the sizes of tiered storage once it is initialized', async () => {
@@ -227,11 +226,10 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     return other;
   }
 
-  test('names the stores that are too old to report the stats', async () => {
+  test('shows partial totals while stores do not report their stats', async () => {
     const keys = lastView.owners.map((_, shard) => (shard === 0 ? 1_234 : null));
-    const counters = lastView.counters?.filter(({ storeId }) => storeId === 's1') ?? [];
+    const counters = lastView.counters.filter(({ storeId }) => storeId === 's1');
     await using other = await pageShowing({ ...lastView, keys, counters });
-    expect(await other.locator('#older').textContent()).toMatch(/older version.*: s2, s3\.$/);
     expect(await other.locator('#totals').textContent()).toMatch(/^at least 1,234 keys/);
     const memory = await other.locator('#stores td:nth-last-child(2)').allTextContents();
     expect(memory.sort().join('')).toMatch(/iB––$/);

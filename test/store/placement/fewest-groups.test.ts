@@ -86,6 +86,6 @@ test('a cluster without groups gets the command that creates them', async () => 
   await cluster.bootstrap().drive(async () => {
     const { admin } = await cluster.connect();
     expect((await admin.status()).problems).toMatchObject([{ command }]);
-    expect(noGroups(await admin.config()).message).toContain(`\`${command}\``);
+    expect(noGroups().message).toContain(`\`${command}\``);
   });
 });

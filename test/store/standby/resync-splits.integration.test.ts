@@ -1,5 +1,5 @@
 import { must } from '@flotilla/base';
-import { followStandby, planPromotion } from '@flotilla/client/internal/standby';
+import { followStandby } from '@flotilla/client/internal/standby';
 import { afterEach, expect, test, vi } from 'vitest';
 import { type Site, type SiteOptions, Sites } from '../../support/store/standby-rig.ts';
 
@@ -68,20 +68,6 @@ test.for([
     await old.db.admin.splitAt('y');
     const restored = await old.restored(await old.pointAfter({ y: '6' }));
     expect(await restored.values()).toEqual({ ...VALUES, y: '6' });
-  }),
-);
-
-test.for([
-  ['t', true],
-  ['mt', false],
-] as const)('the plan of a promotion warns of old clients only after a merge ("%s")', ([wanted, merges]) =>
-  withSplits(['m', wanted], async ({ old, next, options, last }) => {
-    await old.demote();
-    old.follow(next, options);
-    await old.reach(last);
-    const onWarning = vi.fn();
-    await planPromotion(old.connect().admin, { ...next.source, onWarning });
-    expect(onWarning.mock.calls).toEqual(merges ? [[expect.stringContaining('version 0.7.0')]] : []);
   }),
 );
 

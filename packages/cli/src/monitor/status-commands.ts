@@ -45,7 +45,7 @@ const doctor = defineCommand({
     const { checkedStatus } = await import('./health/checked-status.ts');
     const cluster = await checkedStatus(context, database);
     const advice = await hotShardAdvice(cluster, (shard) => database.admin.sampleKeys(shard));
-    // Stores of 0.2.0 have no such method, and the other findings do not depend on it.
+    // The other findings do not depend on this call.
     const contended = await database.admin.contendedKeys().catch(() => []);
     const { ownExpiryProblems } = await import('../framework/own-expiry.ts');
     const own = ownExpiryProblems(context.globals.access);

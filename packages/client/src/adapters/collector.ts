@@ -1,4 +1,4 @@
-import type { Hooks } from './connection.ts';
+import type { Db } from '../db.ts';
 import type { CallError } from './errors.ts';
 import type { Parts } from './parts.ts';
 
@@ -8,7 +8,7 @@ const DELAY_PER_VALUE_MS = 50;
 
 /** Decides when unused parts are collected. */
 export class Collector {
-  readonly #db: Hooks;
+  readonly #db: Db;
   readonly #parts: Parts;
   #cancelTimer: (() => void) | undefined;
   #running: Promise<void> | undefined;
@@ -16,7 +16,7 @@ export class Collector {
   #hasWritten = false;
   #isDenied = false;
 
-  constructor(db: Hooks, parts: Parts) {
+  constructor(db: Db, parts: Parts) {
     this.#db = db;
     this.#parts = parts;
     // An earlier process may have left parts behind.
@@ -62,7 +62,7 @@ export class Collector {
 
   #schedule(): void {
     if (this.#cancelTimer !== undefined || this.#isDenied) return;
-    this.#cancelTimer = this.#db.setTimer?.(this.#delayMs, () => void this.collect());
+    this.#cancelTimer = this.#db.setTimer(this.#delayMs, () => void this.collect());
   }
 
   #cancel(): void {

@@ -3,13 +3,6 @@ import type { Db } from '../db.ts';
 import { warnOnce } from '../warnings.ts';
 import { warnedErrors } from './errors.ts';
 
-/** The client can come from an older package than the adapter, and then lacks these methods. */
-export type Hooks = Partial<Pick<Db, 'delayDrain' | 'namespaceBytes' | 'setTimer' | 'waitingForTransfers'>>;
-
-export function namespaceBytesOf(db: Hooks): number {
-  return db.namespaceBytes?.() ?? 0;
-}
-
 /** The client of an adapter, which may still be connecting. */
 export class Connection {
   /** Set until the attempt to connect has ended. It never rejects. */
@@ -50,8 +43,7 @@ export class Connection {
 
   /** Lets `close({ drain: true })` complete the adapter's calls. None of them ends while the connection is pending. */
   delayDrain(delay: DrainDelay, isNeeded: boolean): void {
-    const hooks: Hooks | undefined = this.#db;
-    if (this.pending === undefined) hooks?.delayDrain?.(delay, isNeeded);
+    if (this.pending === undefined) this.#db?.delayDrain(delay, isNeeded);
     else this.#earlyDelays.push(delay);
   }
 }

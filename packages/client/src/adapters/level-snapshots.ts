@@ -1,8 +1,7 @@
+import type { Db } from '../db.ts';
 import type { Snapshot } from '../snapshots/snapshot.ts';
-import type { Hooks } from './connection.ts';
 import type { CursorSource } from './cursor.ts';
 import type { Entries } from './entries.ts';
-import { adapterError } from './errors.ts';
 import type { Records } from './records.ts';
 
 /** One iterator's use of a snapshot. */
@@ -21,7 +20,7 @@ class SharedSnapshot implements IteratorSnapshot {
   #iterators = 1;
   #hasStarted = false;
   #snapshot: Snapshot | undefined;
-  #db: Hooks | undefined;
+  #db: Db | undefined;
 
   constructor(entries: Entries<Uint8Array>) {
     this.#entries = entries;
@@ -41,7 +40,7 @@ class SharedSnapshot implements IteratorSnapshot {
   }
 
   soon(callback: () => void): (() => void) | undefined {
-    return this.#db?.setTimer?.(0, callback);
+    return this.#db?.setTimer(0, callback);
   }
 
   async #open(records: Records<Uint8Array>): Promise<CursorSource> {
@@ -49,10 +48,6 @@ class SharedSnapshot implements IteratorSnapshot {
     await Promise.resolve();
     this.#hasStarted = true;
     this.#db = records.db;
-    if (typeof records.db.snapshot !== 'function') {
-      const message = 'the option snapshots needs a client of 0.7.0: import it from the same package';
-      throw adapterError('FLOTILLA_UNSUPPORTED', 'never', message);
-    }
     this.#snapshot = await records.db.snapshot({ prefix: this.#entries.prefix });
     if (this.#iterators === 0) await this.#snapshot.close();
     return records.at(this.#snapshot);

@@ -3,7 +3,6 @@ import type { Snapshot } from '../snapshots/snapshot.ts';
 import type { Bytes, KeyRecord } from '../values.ts';
 import { warnOnce } from '../warnings.ts';
 import { Collector } from './collector.ts';
-import { type Hooks, namespaceBytesOf } from './connection.ts';
 import type { CursorSource } from './cursor.ts';
 import { adapterError, limitError } from './errors.ts';
 import {
@@ -50,12 +49,12 @@ export class Records<V> {
   readonly #keyBytesMax: number;
 
   constructor(client: Db, prefix: string, encoding: Encoding<V>) {
-    const db = (client as Hooks).waitingForTransfers?.() ?? client;
+    const db = client.waitingForTransfers();
     this.db = db;
     this.parts = new Parts(db, prefix);
     this.collector = new Collector(db, this.parts);
     this.#encoding = encoding;
-    this.#keyBytesMax = KEY_BYTES_MAX - namespaceBytesOf(db);
+    this.#keyBytesMax = KEY_BYTES_MAX - db.namespaceBytes();
   }
 
   get(key: Key): Promise<V | undefined> {

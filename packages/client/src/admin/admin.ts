@@ -227,7 +227,7 @@ export class Admin {
 
   /**
    * Lists the work queues that the user may read, with bounded counts of their jobs. The role `monitor` also receives the others,
-   * without their names. It needs stores of version 0.8.0.
+   * without their names.
    */
   queues(options: CallOptions = {}): Promise<QueueList> {
     return this.#call('listQueues', {}, options);

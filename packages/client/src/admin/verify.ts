@@ -1,5 +1,5 @@
 import type { GroupStatus, VerifyProblem, VerifyStatus } from '@flotilla/wire';
-import { DeadlineError, RefusedError, UnavailableError, UnsupportedError } from '../errors.ts';
+import { DeadlineError, RefusedError, UnavailableError } from '../errors.ts';
 import type { CallOptions } from '../promise-operations.ts';
 
 /** The options of `verify`. */
@@ -87,9 +87,6 @@ function resultOf(problems: readonly VerifyReportProblem[]): VerifyReport['resul
 
 /** Rethrows errors that concern the whole call, such as an abort. */
 function describeFailure(cause: unknown): string {
-  if (cause instanceof UnsupportedError) {
-    return 'this store, or the one that relays the request, runs a version without integrity checks: upgrade it';
-  }
   if (cause instanceof RefusedError || cause instanceof DeadlineError || cause instanceof UnavailableError)
     return cause.message;
   throw cause;

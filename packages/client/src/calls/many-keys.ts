@@ -1,6 +1,6 @@
 import { binaryText, EMPTY_BYTES } from '@flotilla/base';
 import { Op, ReadKind, Status } from '@flotilla/wire';
-import { type BulkWrite, GetMany, peekKind, WriteMany } from '../core/index.ts';
+import { type BulkWrite, GetMany, WriteMany } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { adviceByName, checkOptions, type OptionRules, typeName } from '../options/check.ts';
 import { callOptions, PREVIEWS, readRules } from '../options/rules.ts';
@@ -93,7 +93,7 @@ export function peekMany(
   given: Iterable<Bytes>,
   options: ReadOptions,
 ): Promise<(KeyRecord | ColdRecord | undefined)[]> {
-  return readKeys('peekMany', scope, given, options, peekKind(scope.core));
+  return readKeys('peekMany', scope, given, options, ReadKind.peek);
 }
 
 async function readKeys(

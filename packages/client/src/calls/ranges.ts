@@ -1,5 +1,5 @@
 import { keyAfter, Reader } from '@flotilla/base';
-import { type PageRecord, supports } from '@flotilla/wire';
+import type { PageRecord } from '@flotilla/wire';
 import { boundedRange, type KeyRange, RangeCount, ScanCursor, type ScanOptions } from '../core/index.ts';
 import { errorOf } from '../errors.ts';
 import { adviceByName, checkOptions, type OptionRules } from '../options/check.ts';
@@ -153,10 +153,10 @@ export async function count(scope: ReadScope, options: ScanRange): Promise<numbe
 export interface Expiry {
   /** The remaining time to live in ms, or `Infinity`. */
   readonly ttl: number;
-  /** The Unix time in ms by the cluster's clock. Undefined without an expiry, and until the upgrade to 0.4.0 is finalized. */
+  /** The Unix time in ms by the cluster's clock. Undefined without an expiry. */
   readonly at: number | undefined;
   /** The version of the record that has this expiry. */
-  readonly version?: number;
+  readonly version: number;
 }
 
 /** Scans the range of one key, because a get does not report the TTL. */
@@ -167,10 +167,9 @@ export async function expiryOf(
 ): Promise<Expiry | undefined> {
   checkOptions('a read', options, readRules);
   const shardKey = keys.stored(key);
-  const expiries = supports(core.routes.config?.format ?? 0, 'exactExpiry');
-  const choice = { ...scanOptions(options, true), withTtl: true, expiries, shardKey };
+  const choice = { ...scanOptions(options, true), withTtl: true, expiries: true, shardKey };
   const open = (): ScanCursor => new ScanCursor(core, boundedRange(shardKey, keyAfter(shardKey)), choice);
   for await (const { ttl, value, version } of iterate(open, options, (record) => record))
-    return { ttl: ttl as number, at: (expiries && new Reader(value).u53()) || undefined, version };
+    return { ttl: ttl as number, at: new Reader(value).u53() || undefined, version };
   return undefined;
 }

@@ -1,5 +1,5 @@
-import { Op, ReadKind, supports } from '@flotilla/wire';
-import { type ClientCore, peekKind } from '../core/index.ts';
+import { Op, ReadKind } from '@flotilla/wire';
+import type { ClientCore } from '../core/index.ts';
 import { ConflictError, type Expectation } from '../errors.ts';
 import { checkOptions } from '../options/check.ts';
 import { readRules } from '../options/rules.ts';
@@ -48,7 +48,7 @@ export function peek(
   key: Bytes,
   options: ReadOptions | undefined,
 ): Promise<KeyRecord | ColdRecord | undefined> {
-  return readKey(scope, key, options, peekKind(scope.core));
+  return readKey(scope, key, options, ReadKind.peek);
 }
 
 export async function exists(scope: Scope, key: Bytes, options: ReadOptions | undefined): Promise<boolean> {
@@ -60,9 +60,7 @@ export async function valueSize(
   key: Bytes,
   options: ReadOptions | undefined,
 ): Promise<number | undefined> {
-  const { core } = scope;
-  const kind = supports(core.routes.config?.format ?? 0, 'existsReads') ? ReadKind.exists : peekKind(core);
-  const record = await readKey(scope, key, options, kind);
+  const record = await readKey(scope, key, options, ReadKind.exists);
   return record?.value === undefined ? record?.size : record.value.length;
 }
 

@@ -1,6 +1,13 @@
 import { assert, DecodeError } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
-import type { AdminMethod, AdminParams, ClientWelcome } from '@flotilla/wire';
+import {
+  type AdminMethod,
+  type AdminParams,
+  type ClientWelcome,
+  clusterFormat,
+  readConfig,
+  SERVED_FORMAT,
+} from '@flotilla/wire';
 import { Dispatcher } from './batching/dispatcher.ts';
 import type { ChannelEnd } from './connection/channel.ts';
 import { Closure } from './connection/closure.ts';
@@ -35,6 +42,11 @@ interface RouteWait {
   timer: TimerId | undefined;
 }
 
+/** Stores of this version admit no client below `SERVED_FORMAT`. Earlier ones do, and could misread its requests. */
+const OLD_CLUSTER =
+  'the cluster is older than version 0.8.0, or its upgrade to 0.8.0 is not finalized: ' +
+  'run `flotilla upgrade finalize` of version 0.8.0 once all stores have that version, ' +
+  'or stop all stores and start them with the version of this client';
 const CLOSED = failure('closed', 'the client was closed');
 
 /**
@@ -300,11 +312,14 @@ export class ClientCore implements LinkOwner {
       const reason = `the store belongs to cluster ${welcome.clusterId}, this client to ${this.#clusterId}`;
       return { refusal: 'wrong-cluster', reason: `${reason}: check the endpoints` };
     }
+    const config = welcome.config.length > 0 ? readConfig(welcome.config) : undefined;
+    if (config === undefined || clusterFormat(config) < SERVED_FORMAT)
+      return { refusal: 'wrong-protocol', reason: OLD_CLUSTER };
     if (!this.links.register(link, welcome.storeId)) {
       return { refusal: 'twice', reason: `store ${welcome.storeId} is already connected` };
     }
     this.#clusterId = welcome.clusterId;
-    if (welcome.config.length > 0) this.onConfig(welcome.config);
+    if (this.routes.take(config)) this.#onRoutes();
     return this.#ended && { refusal: 'ended', reason: this.#ended.message };
   }
 
@@ -374,8 +389,7 @@ export class ClientCore implements LinkOwner {
     if (hasMerged) this.#onMerge();
     this.#configFailures = 0;
     this.#dispatcher.onRoutes();
-    // Before 0.6.0, a store without a config sent an empty one.
-    if (this.routes.shardCount > 0) this.#endRouteWaits(undefined);
+    this.#endRouteWaits(undefined);
   }
 
   /** The numbers of shards now name other keys, or none (decision 215). */

@@ -108,7 +108,7 @@ export const retryReasons: { readonly [name in RetryReasonName]: RetryReason } =
   noConfig: { kind: 'route', text: 'no store has sent a cluster config yet' },
   noOwner: {
     kind: 'route',
-    text: 'no group owns this shard yet: create groups with `flotilla scale --groups fewest`, or with `flotilla scale` before format 7',
+    text: 'no group owns this shard yet: create groups with `flotilla scale --groups fewest`',
   },
   noGroup: { kind: 'route', text: 'the group is not in the latest known config' },
   moved: { kind: 'route', text: 'the shard is not at the group named by the latest known config' },

@@ -4,7 +4,6 @@ import { expiryOf } from '../calls/ranges.ts';
 import { type Scope, uncongested } from '../calls/scope.ts';
 import { write } from '../calls/single-key.ts';
 import { TimeLimit } from '../calls/time-limit.ts';
-import { hasLockQueues } from '../core/index.ts';
 import { ConflictError, DeadlineError } from '../errors.ts';
 import type { Bytes } from '../values.ts';
 import { checkLeaseOptions, type HeldLease, type Lease, type LeaseOptions, LOST_AT } from './lease.ts';
@@ -58,10 +57,9 @@ export class DetachedLock {
 
   /** Returns false if the token no longer held the lock. */
   release(token: number): Promise<boolean> {
-    return this.#changeIfHeld(token, (scope, ifVersion, limit) => {
-      const op = hasLockQueues(this.#scope.core) ? Op.release : Op.delete;
-      return write(scope, op, this.#lock.key, EMPTY_BYTES, { ...limit.next(), ifVersion });
-    });
+    return this.#changeIfHeld(token, (scope, ifVersion, limit) =>
+      write(scope, Op.release, this.#lock.key, EMPTY_BYTES, { ...limit.next(), ifVersion }),
+    );
   }
 
   async #wait(value: Bytes, options: LeaseOptions): Promise<Lease | undefined> {

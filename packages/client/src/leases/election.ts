@@ -38,7 +38,7 @@ export class Election {
     try {
       yield last;
       for (;;) {
-        await changes.next('any', Number.POSITIVE_INFINITY);
+        await changes.next();
         const closed = this.#scope.core.closure.current;
         if (closed !== undefined) throw errorOf(closed);
         const leader = await this.#read(signal).catch((error) => {

@@ -7,20 +7,18 @@ const POLL_LAST_MS = 1_024;
 /** A watch costs a write and leaves a feed in its shard, so short waits do without one. */
 const WATCH_FROM_MS = 512;
 
-type Interest = 'delete' | 'any';
-
 /**
- * Tells a waiter when to look at a key again: after an event, and otherwise at a jittered interval. The watch only makes
- * that sooner, so it may fail, as it does in a cluster of format 1.
+ * Tells an observer when to look at a key again: after an event, and otherwise at a jittered interval. The watch only makes
+ * that sooner, so it may fail.
  */
 export class KeyChanges {
   readonly #scope: Scope;
   readonly #signal: AbortSignal | undefined;
   readonly #closed = new AbortController();
-  /** What happened since the last wait ended. */
-  readonly #seen = new Set<Interest>();
   readonly #key: Uint8Array;
   #pollMs = POLL_FIRST_MS;
+  /** Whether the key may have changed since the last wait ended. */
+  #hasChanged = false;
   #wake: (() => void) | undefined;
 
   constructor(scope: Scope, key: Uint8Array, signal: AbortSignal | undefined) {
@@ -30,7 +28,7 @@ export class KeyChanges {
   }
 
   /** Resolves when the key may have changed. It also resolves when the signal aborts or the client closes. */
-  next(interest: Interest, withinMs: number): Promise<void> {
+  next(): Promise<void> {
     const { core } = this.#scope;
     const { timers, random } = core.ports;
     const pollMs = this.#pollMs;
@@ -41,15 +39,15 @@ export class KeyChanges {
         timers.clear(timer);
         stopListening();
         this.#signal?.removeEventListener('abort', end);
-        this.#seen.clear();
+        this.#hasChanged = false;
         this.#wake = undefined;
         resolve();
       };
-      const timer = timers.set(Math.max(0, Math.min(withinMs, pollMs - random.below(pollMs / 2))), end);
+      const timer = timers.set(pollMs - random.below(pollMs / 2), end);
       const stopListening = core.onClosed(end);
       this.#signal?.addEventListener('abort', end);
       this.#wake = () => {
-        if (this.#seen.has(interest) || this.#signal?.aborted === true) end();
+        if (this.#hasChanged || this.#signal?.aborted === true) end();
       };
       this.#wake();
     });
@@ -62,14 +60,13 @@ export class KeyChanges {
   async #follow(): Promise<void> {
     const events = watch(this.#scope, { key: this.#key, signal: this.#closed.signal });
     await events.ready;
-    // The key may have been deleted before the watch began.
-    this.#note(true);
-    for await (const { type } of events) this.#note(type === 'delete');
+    // The key may have changed before the watch began.
+    this.#note();
+    for await (const _ of events) this.#note();
   }
 
-  #note(isDelete: boolean): void {
-    this.#seen.add('any');
-    if (isDelete) this.#seen.add('delete');
+  #note(): void {
+    this.#hasChanged = true;
     this.#wake?.();
   }
 }

@@ -12,7 +12,7 @@ import {
   type Terms,
   termsOf,
 } from './lease.ts';
-import { waitForLease } from './wait.ts';
+import { waitForLease } from './queue.ts';
 
 /** The options of `lease` and `register`. */
 export type KeyLeaseOptions = LeaseOptions & {

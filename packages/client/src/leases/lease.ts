@@ -4,7 +4,7 @@ import { NO_WAITER, Op, withWaiter } from '@flotilla/wire';
 import { tracked } from '../calls/pending.ts';
 import { type Scope, uncongested } from '../calls/scope.ts';
 import { get, write } from '../calls/single-key.ts';
-import { type FailureCode, failure, hasLockQueues } from '../core/index.ts';
+import { type FailureCode, failure } from '../core/index.ts';
 import {
   ConflictError,
   DeadlineError,
@@ -235,12 +235,11 @@ export class HeldLease implements Lease {
   }
 
   async #delete(): Promise<void> {
-    const op = hasLockQueues(this.#scope.core) ? Op.release : Op.delete;
     let ifVersion: number;
     do {
       ifVersion = this.#version;
       try {
-        await write(this.#scope, op, this.#terms.key, '', { ifVersion });
+        await write(this.#scope, Op.release, this.#terms.key, '', { ifVersion });
         return;
       } catch (error) {
         if (!(error instanceof ConflictError || error instanceof SessionExpiredError)) throw error;

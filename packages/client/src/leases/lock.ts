@@ -7,7 +7,7 @@ import { ConflictError, PermissionDeniedError } from '../errors.ts';
 import type { CallOptions } from '../promise-operations.ts';
 import { type Bytes, type KeyRecord, keyOf, textOf } from '../values.ts';
 import { acquire, checkLeaseOptions, type Lease, type LeaseOptions } from './lease.ts';
-import { hasQueues, waitForLease } from './wait.ts';
+import { waitForLease } from './queue.ts';
 
 /** A lock or an election, by its name. */
 export class NamedLock {
@@ -36,12 +36,10 @@ export class NamedLock {
   /** Returns undefined if the lock is held or has waiters. */
   async attempt(options: LeaseOptions, value: Bytes = EMPTY_BYTES): Promise<Lease | undefined> {
     checkLeaseOptions('a lock', options);
-    const { ttl: _, ...limits } = options;
     try {
-      return await admitted(this.#scope.core, async () => {
-        const op = (await hasQueues(this.#scope, this.key, limits)) ? Op.acquire : Op.put;
-        return await acquire(this.#scope, this.key, value, options, op);
-      });
+      return await admitted(this.#scope.core, () =>
+        acquire(this.#scope, this.key, value, options, Op.acquire),
+      );
     } catch (error) {
       if (error instanceof ConflictError) return undefined;
       throw this.#explain(error, 'read and write');

@@ -1,10 +1,11 @@
+import { admitted } from '../calls/pending.ts';
 import type { Scope } from '../calls/scope.ts';
 import { type FailureCode, failure, LockWaiter } from '../core/index.ts';
-import { errorOf } from '../errors.ts';
-import { checkSignal, watchSignal } from '../promise-operations.ts';
+import { DeadlineError, errorOf } from '../errors.ts';
+import { checkSignal, timeoutOf, watchSignal } from '../promise-operations.ts';
 import { rejection } from '../rejection.ts';
-import { textOf } from '../values.ts';
-import { hold, type Lease, type Terms, TIMER_MS_MAX } from './lease.ts';
+import { type Bytes, textOf } from '../values.ts';
+import { hold, type Lease, type LeaseOptions, type Terms, TIMER_MS_MAX, termsOf } from './lease.ts';
 
 /**
  * How long a caller that gives up waits until it has left the queue. A process often exits next, and its place would then
@@ -12,20 +13,40 @@ import { hold, type Lease, type Terms, TIMER_MS_MAX } from './lease.ts';
  */
 const WITHDRAW_MS = 250;
 
-export function stayedLocked(key: Uint8Array): string {
+function stayedLocked(key: Uint8Array): string {
   return `"${textOf(key)}" stayed locked until the deadline: increase the timeout, or omit it to keep waiting`;
 }
 
-/** Waits in the queue of a key, also while the cluster is unavailable. A timeout beyond the range of a timer never passes. */
-export async function waitInQueue(
+/**
+ * Acquires a lease, waiting in the queue of its key while another caller holds it or the cluster is unavailable. Without
+ * a timeout it waits indefinitely. The options must have been checked.
+ */
+export async function waitForLease(
+  scope: Scope,
+  key: Uint8Array,
+  value: Bytes,
+  options: LeaseOptions,
+): Promise<Lease> {
+  const terms = termsOf(key, value, options.ttl);
+  const { core } = scope;
+  const deadlineMs = core.deadlineMs(timeoutOf(options) ?? Number.POSITIVE_INFINITY);
+  for (;;) {
+    const lease = await admitted(core, () => waitInQueue(scope, terms, deadlineMs, options.signal));
+    if (lease !== undefined) return lease;
+  }
+}
+
+/** Returns undefined if the grant came too late to be used, and there is time for another. */
+async function waitInQueue(
   scope: Scope,
   terms: Terms,
-  timeoutMs: number,
+  deadlineMs: number,
   signal: AbortSignal | undefined,
-): Promise<Lease> {
+): Promise<Lease | undefined> {
   checkSignal(signal);
   const { core, keys } = scope;
-  const { timers } = core.ports;
+  const { timers, clock } = core.ports;
+  const timeoutMs = Math.max(1, Math.ceil(deadlineMs - clock.monoMs()));
   const stored = { ...terms, key: keys.stored(terms.key) };
   const [token, sentAtMs] = await new Promise<[number, number]>((resolve) => {
     let isQueued = false;
@@ -71,11 +92,17 @@ export async function waitInQueue(
           ? stayedLocked(terms.key)
           : `"${textOf(terms.key)}" was not granted in time: see \`flotilla status\`, or increase the timeout`,
       );
+    // A timeout beyond the range of a timer never passes.
     const timer = timeoutMs > TIMER_MS_MAX ? undefined : timers.set(timeoutMs, late);
     const unwatch = watchSignal(signal, { giveUp });
     const ignoreClose = core.onClosed(({ code, message }) => giveUp(code, message));
     const ignoreDrain = core.work.onDrain(() => giveUp('closed', 'the client was closed'));
     waiter.start();
   });
-  return hold(scope, terms, token, sentAtMs);
+  try {
+    return hold(scope, terms, token, sentAtMs);
+  } catch (error) {
+    if (error instanceof DeadlineError && clock.monoMs() < deadlineMs) return undefined;
+    throw error;
+  }
 }

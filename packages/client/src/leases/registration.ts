@@ -4,7 +4,7 @@ import type { Bytes } from '../values.ts';
 import { Emitter } from '../watch/emitter.ts';
 import { checkedTerms, type KeyLeaseOptions, leaseKey } from './key-lease.ts';
 import type { Lease, Terms } from './lease.ts';
-import { waitForLease } from './wait.ts';
+import { waitForLease } from './queue.ts';
 
 /** The events of a registration, with the argument of each. */
 export interface RegistrationEvents {

@@ -3,6 +3,7 @@ import {
   type ClusterConfig,
   defaultPolicy,
   encodeOtherShards,
+  entryFormats,
   everyShard,
   limits,
   MovePhase,
@@ -46,7 +47,7 @@ export class FakeCluster {
   readonly removedGroups: Set<number> = new Set();
   clusterId = 'fleet';
   configNumber = 1;
-  format = 1;
+  format: number = entryFormats.max;
   sessions = 0;
   readonly hasher: Xxh64 = new Xxh64();
 

@@ -7,6 +7,7 @@ import {
   ReadKind,
   Status,
   writeConflict,
+  writeCounted,
   writeGap,
   writeOk,
   writeRangeDeleted,
@@ -120,7 +121,7 @@ export class FakeShard {
 
   serveRead(out: Writer, gid: number, read: Read): void {
     if (!this.admit(out, gid, read)) return;
-    if (read.kind === ReadKind.get) {
+    if (read.kind === ReadKind.get || read.kind === ReadKind.peek || read.kind === ReadKind.exists) {
       const record = this.records.get(read.key.toHex());
       if (record === undefined) out.u8(Status.absent);
       else writeRecord(out, record.version, record.createVersion, record.value);
@@ -137,6 +138,10 @@ export class FakeShard {
       this.gaps--;
       // The bound is exclusive for a reverse scan.
       writeGap(out, read.reverse ? new Uint8Array([...first.key, 0]) : first.key);
+      return;
+    }
+    if (read.kind === ReadKind.count) {
+      writeCounted(out, Math.min(inside.length, read.limit), inside[read.limit]?.key ?? EMPTY_BYTES);
       return;
     }
     let bytes = 0;

@@ -12,6 +12,7 @@ import {
   limits,
   makeSession,
   openFrame,
+  protocol,
   type Read,
   type ReadHead,
   readBatchHead,
@@ -32,6 +33,7 @@ import {
   writeRefusal,
   writeWait,
 } from '@flotilla/wire';
+import { ALL_CAPABILITIES } from '@flotilla/wire/internal/capabilities';
 import type { FakeCluster } from './fake-cluster.ts';
 import type { FakeEnd, FakePeer } from './fake-network.ts';
 
@@ -73,6 +75,9 @@ export type Action =
   /** Returns the same result for every operation. */
   | { readonly result: (out: Writer) => void };
 
+const writeKinds: readonly number[] = [FrameKind.write, FrameKind.soleWrite, FrameKind.blockedWrite];
+const readKinds: readonly number[] = [FrameKind.read, FrameKind.soleRead, FrameKind.blockedRead];
+
 export class FakeStore implements FakePeer {
   readonly id: string;
   readonly address: string;
@@ -81,9 +86,6 @@ export class FakeStore implements FakePeer {
   script: (seen: Seen) => Action = () => 'serve';
   /** If set, the store rejects handshakes. */
   refusal: { code: string; message: string } | undefined;
-  knowsConfig = true;
-  protocol = 1;
-  capabilities = 0;
   issuesSessions = true;
   onAdmin: ((end: FakeEnd, body: Uint8Array) => void) | undefined;
   onPoll: ((end: FakeEnd, body: Uint8Array) => void) | undefined;
@@ -120,8 +122,8 @@ export class FakeStore implements FakePeer {
     if (!this.ends.has(end)) return;
     const { kind, body } = openFrame(bytes, this.#cluster.hasher, limits.clientFrameBytes);
     if (kind === FrameKind.hello) this.#greet(end, body);
-    else if (kind === FrameKind.write) this.#write(end, body);
-    else if (kind === FrameKind.read) this.#read(end, body);
+    else if (writeKinds.includes(kind)) this.#write(end, body);
+    else if (readKinds.includes(kind)) this.#read(end, body);
     else if (kind === FrameKind.poll) this.onPoll?.(end, body);
     else if (kind === FrameKind.admin) this.onAdmin?.(end, body);
     else if (kind === FrameKind.ping) {
@@ -151,13 +153,13 @@ export class FakeStore implements FakePeer {
     const session = makeSession(cluster.time.wallMs(), { u32: () => number });
     this.#send(end, FrameKind.welcome, (out) =>
       writeClientWelcome(out, {
-        protocol: this.protocol,
-        capabilities: this.capabilities,
+        protocol: protocol.max,
+        capabilities: ALL_CAPABILITIES,
         clusterId: cluster.clusterId,
         storeId: this.id,
         session: this.issuesSessions ? session : EMPTY_BYTES,
         wallMs: cluster.time.wallMs(),
-        config: this.knowsConfig ? cluster.configBytes() : EMPTY_BYTES,
+        config: cluster.configBytes(),
       }),
     );
   }

@@ -5,7 +5,6 @@ import {
   hasUpdates,
   type IncrementResults,
   ReadLevel,
-  supports,
   type TransactionWrite,
 } from '@flotilla/wire';
 import { getMany, listOf, peekMany } from '../calls/many-keys.ts';
@@ -364,8 +363,7 @@ export class TransactionBuffer implements Tx {
     if (alignTo === undefined) return keepTtl === true ? this.#writesOf(key)[0]?.alignTo : undefined;
     if (ttl === undefined)
       throw new InvalidArgumentError('alignTo needs a ttl: add ttl: alignTo - Date.now()');
-    const time = wholeNumber(alignTo, 'alignTo', 1);
-    return supports(this.#scope.core.routes.config?.format ?? 0, 'exactExpiry') ? time : undefined;
+    return wholeNumber(alignTo, 'alignTo', 1);
   }
 
   #update(update: 'append' | 'increment', key: Uint8Array, value: Uint8Array, options: UpdateOptions): void {

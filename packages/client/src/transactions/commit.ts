@@ -3,6 +3,7 @@ import {
   CheckKind,
   type IncrementResults,
   partBytes,
+  ReadKind,
   ReadLevel,
   resultCount,
   Status,
@@ -13,7 +14,6 @@ import {
   type Conflict,
   checksToReread,
   GetMany,
-  peekKind,
   TransactionCommit,
   type TransactionRequest,
 } from '../core/index.ts';
@@ -82,7 +82,7 @@ export async function validate(
   const choice = { level: ReadLevel.linearizable, maxAgeMs: 0 };
   const { results } = await runToEnd(
     options.signal,
-    (done) => new GetMany(core, keys, choice, core.deadlineMs(options.timeout), done, peekKind(core)),
+    (done) => new GetMany(core, keys, choice, core.deadlineMs(options.timeout), done, ReadKind.peek),
   );
   const versions = results.map((result) =>
     result?.status === Status.record || result?.status === Status.coldRecord ? result.version : 0,

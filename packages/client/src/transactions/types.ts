@@ -72,7 +72,6 @@ export type TransactionResult<T> = CommitResult &
 export interface TxPutOptions extends Pick<WriteOptions, 'ttl' | 'keepTtl'> {
   /**
    * A Unix time in ms. The key expires at exactly this time if `ttl` ends within one second of it by the cluster's clock.
-   * Ignored until the upgrade to 0.4.0 is finalized.
    */
   readonly alignTo?: number;
 }

@@ -24,7 +24,16 @@ beforeEach(() => {
     timers: time,
     overview: (done) => {
       polls++;
-      done({ status, owners: [1], operations: [5], bytes: [9], moves: [] });
+      done({
+        status,
+        owners: [1],
+        operations: [5],
+        bytes: [9],
+        keys: [1],
+        pinned: [],
+        counters: [],
+        moves: [],
+      });
     },
     changes: () => ({ joining: [], leaving: [], replicas: [], draining: [] }),
     configs: (from, done) => done([{ number: 1, cause: `from ${from}`, author: 'a', atMs: 7 }]),

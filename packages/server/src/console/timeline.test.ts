@@ -20,7 +20,7 @@ function overviewOf(change: {
     stores: [],
     groups: [group],
   } as unknown as ClusterOverview['status'];
-  return { status, owners: [], operations, bytes: [], moves };
+  return { status, owners: [], operations, bytes: [], keys: [], pinned: [], counters: [], moves };
 }
 
 function move(state: MoveState, pauseMs?: number): MoveProgress {

@@ -14,7 +14,7 @@ function overviewAt(atMs: number, stores: Readonly<Record<string, Partial<StoreC
     ],
   } as unknown as ClusterOverview['status'];
   const counters = Object.entries(stores).map(([storeId, counts]) => ({ storeId, atMs, ...zero, ...counts }));
-  return { status, owners: [], operations: [30, 12], bytes: [], counters, moves: [] };
+  return { status, owners: [], operations: [30, 12], bytes: [], keys: [], pinned: [], counters, moves: [] };
 }
 
 test('rates are summed over the stores, and latency is that of the slowest', () => {

@@ -13,8 +13,8 @@ type Rates = Record<(typeof counterNames)[number], number>;
 
 /** Returns the traffic between two overviews. A store that is missing from either contributes no rates. */
 export function trafficBetween(earlier: TrafficSource | undefined, later: TrafficSource): Traffic {
-  const baselines = new Map(earlier?.counters?.map((counters) => [counters.storeId, counters]));
-  const measured = (later.counters ?? []).flatMap((counters) => {
+  const baselines = new Map(earlier?.counters.map((counters) => [counters.storeId, counters]));
+  const measured = later.counters.flatMap((counters) => {
     const rates = ratesBetween(baselines.get(counters.storeId), counters);
     return rates === undefined ? [] : [{ storeId: counters.storeId, ...rates }];
   });
@@ -40,7 +40,7 @@ export function trafficBetween(earlier: TrafficSource | undefined, later: Traffi
       percent: Math.round(cpuMs / 10),
       operations: rounded(reads + writes),
     })),
-    memoryBytes: (later.counters ?? []).reduce((sum, { memoryBytes }) => sum + memoryBytes, 0),
+    memoryBytes: later.counters.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0),
   };
 }
 

@@ -5,6 +5,7 @@ import { LoadRecorder } from './load-recorder.ts';
 import { SpikeDetector } from './spikes.ts';
 
 const START_HOUR = 500_000;
+const lastDay = { reads: 0, writes: 0, commits: 0, multiShardCommits: 0, crossGroupCommits: 0 };
 
 class Machine {
   monoMs = 0;
@@ -36,7 +37,7 @@ class Machine {
   }
 
   hours(): number[] {
-    return decodeLoadHistory(encodeLoadHistory(this.recorder.history())).samples.map(
+    return decodeLoadHistory(encodeLoadHistory({ ...this.recorder.history(), lastDay })).samples.map(
       ({ hour }) => hour - START_HOUR,
     );
   }
@@ -87,7 +88,11 @@ test.each([100_000, -100_000, -2])(
 
 test.each([0, LOAD_HISTORY_HOURS + 1])('a reply with a sample that is %i hours old is rejected', (age) => {
   const history = new Machine().recorder.history();
-  const bytes = encodeLoadHistory({ ...history, samples: [{ ...history.current, hour: START_HOUR - age }] });
+  const bytes = encodeLoadHistory({
+    ...history,
+    lastDay,
+    samples: [{ ...history.current, hour: START_HOUR - age }],
+  });
   expect(() => decodeLoadHistory(bytes)).toThrow('too old or out of order');
 });
 

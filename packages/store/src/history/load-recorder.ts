@@ -71,7 +71,7 @@ export class LoadRecorder {
     this.#open = this.#openHour();
   }
 
-  history(): LoadHistory {
+  history(): Omit<LoadHistory, 'lastDay'> {
     const { disk, diskFullBytes } = this.#options;
     return {
       diskLimitBytes: Math.max(0, disk.totalBytes() - diskFullBytes),

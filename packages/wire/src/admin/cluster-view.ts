@@ -32,7 +32,7 @@ export interface Traffic {
   /** Null unless every running store was measured. */
   readonly reads: number | null;
   readonly writes: number | null;
-  /** Reads and writes together, which every version reports. Set if only some stores were measured. */
+  /** Reads and writes together. Set if only some stores were measured. */
   readonly operations: number | null;
   /** The highest p99 latency of any store. */
   readonly readMs: number | null;
@@ -83,10 +83,10 @@ export interface ClusterOverview {
   /** Recent reads and writes per second. */
   readonly operations: readonly number[];
   readonly bytes: readonly number[];
-  /** Null where the shard's group has no leader, or its leader is too old to report keys. */
-  readonly keys?: readonly (number | null)[];
+  /** Null where the shard's group has no leader. */
+  readonly keys: readonly (number | null)[];
   /** The shards that `move` has pinned, in ascending order. */
-  readonly pinned?: readonly number[];
+  readonly pinned: readonly number[];
   /** In the range layout, the shards that can hold keys, in key order. The bounds are hexadecimal. */
   readonly ranges?:
     | readonly {
@@ -97,8 +97,8 @@ export interface ClusterOverview {
         readonly residue: number;
       }[]
     | undefined;
-  /** The counters of the stores that responded and are new enough to report them. */
-  readonly counters?: readonly (StoreCounters & { readonly storeId: StoreId })[];
+  /** The counters of the stores that responded. */
+  readonly counters: readonly (StoreCounters & { readonly storeId: StoreId })[];
   /** Open and recently finished moves. */
   readonly moves: readonly MoveProgress[];
   /** The backup that completed last, and the time of its data. */
@@ -129,7 +129,7 @@ export interface ClusterView extends ClusterOverview {
   /** Events since the previous message. The first message carries the retained history. */
   readonly events: readonly ClusterEvent[];
   readonly loads: readonly LoadColumn[];
-  readonly changes?: MembershipChanges;
+  readonly changes: MembershipChanges;
   /** Absent while no shard is moving. */
   readonly progress?: OverallProgress | undefined;
 }

@@ -25,7 +25,7 @@ export interface BrowsedKey {
 export interface BrowsedPage {
   readonly keys: readonly BrowsedKey[];
   /** In hexadecimal. Each is a prefix that ends with the requested delimiter, and `keys` omits its keys. */
-  readonly folders?: readonly string[];
+  readonly folders: readonly string[];
   /** The next page starts after the greatest key or folder. */
   readonly hasMore: boolean;
 }

@@ -1,13 +1,12 @@
 import {
-  appended,
   checked,
   extensibleMessage,
   f64,
   type Layout,
   list,
   type Message,
-  omittable,
   struct,
+  tagged,
   u32,
   u53,
 } from '../layout.ts';
@@ -49,8 +48,8 @@ export interface LoadHistory {
   readonly current: LoadSample;
   /** Earlier hours in ascending order. An hour is absent if the store was not running at its end. */
   readonly samples: readonly LoadSample[];
-  /** The last 24 to 25 hours, or the time since the store started. Absent before 0.8.0. */
-  readonly lastDay?: OperationCounts | undefined;
+  /** The last 24 to 25 hours, or the time since the store started. */
+  readonly lastDay: OperationCounts;
 }
 
 const sample: Layout<LoadSample> = struct({
@@ -79,7 +78,7 @@ const history: Message<LoadHistory> = extensibleMessage(
       diskLimitBytes: u53,
       current: sample,
       samples,
-      lastDay: omittable(appended(operationCounts, LAST_DAY_TAG)),
+      lastDay: tagged(LAST_DAY_TAG, operationCounts),
     }),
     orderProblem,
   ),

@@ -223,7 +223,7 @@ export interface AdminResults {
   readonly verifyCold: ColdCheck;
   readonly whoami: Identity;
   /** Includes the hashes of tokens. `credential` is the caller's kind and ID. */
-  readonly authPolicy: { readonly policy: string | undefined; readonly credential?: string | undefined };
+  readonly authPolicy: { readonly policy: string | undefined; readonly credential: string };
   readonly limitUser: ChangeResult;
   readonly changeAuth: ChangeResult;
   readonly upgradeStatus: UpgradeStatus;
@@ -421,7 +421,7 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
   authPolicy: {
     access: 'admin',
     params: {},
-    result: resultOf({ policy: optionalOf(readEncodedPolicy), credential: optionalOf(text) }),
+    result: resultOf({ policy: optionalOf(readEncodedPolicy), credential: text }),
   },
   limitUser: { access: 'change', params: { ...change, ...limitChangeFields }, result: changeResult },
   changeAuth: { access: 'change', params: { ...change, change: readAuthChange }, result: changeResult },

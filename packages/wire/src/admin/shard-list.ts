@@ -1,12 +1,12 @@
 import { must } from '@flotilla/base';
 import { type MapDescription, ShardMap, shardOrigins } from '../data/shard-map.ts';
 import {
-  appended,
   extensibleMessage,
   list,
   type Message,
   optional,
   struct,
+  tagged,
   text16,
   u16,
   u32,
@@ -30,8 +30,8 @@ export interface ShardInfo {
   readonly usage: { readonly keys: number; readonly bytes: number; readonly operations: number } | undefined;
   /** Why it does not split, although it is large or busy. */
   readonly obstacle: string | undefined;
-  /** Whether `move` has pinned it, so that balancing does not move it. Stores before 0.7.0 do not report it. */
-  readonly pinned?: boolean | undefined;
+  /** Whether `move` has pinned it, so that balancing does not move it. */
+  readonly pinned: boolean;
 }
 
 /** Origins take half the space of bounds. */
@@ -40,7 +40,7 @@ interface ShardList {
   /** By shard number. */
   readonly shards: readonly Pick<ShardInfo, 'gid' | 'usage' | 'obstacle'>[];
   /** The numbers of the pinned shards. */
-  readonly pinned: readonly number[] | undefined;
+  readonly pinned: readonly number[];
 }
 
 const PINNED_TAG = 1;
@@ -56,19 +56,19 @@ export const shardList: Message<ShardList> = extensibleMessage(
       }),
       limits.shardCountMax,
     ),
-    pinned: appended<readonly number[]>(list(u16, limits.shardCountMax), PINNED_TAG),
+    pinned: tagged<readonly number[]>(PINNED_TAG, list(u16, limits.shardCountMax)),
   }),
 );
 
 /** Returns the shards that can hold keys, in key order. */
 export function decodeShardList(bytes: Uint8Array): ShardInfo[] {
   const { origins, shards, pinned } = shardList.decode(bytes);
-  const pins = pinned && new Set(pinned);
+  const pins = new Set(pinned);
   const map = new ShardMap({ shardCount: shards.length, origins });
   return map.covering().map(({ shard }) => ({
     shard,
     ...map.extent(shard),
     ...must(shards[shard], 'a shard of the map'),
-    pinned: pins?.has(shard),
+    pinned: pins.has(shard),
   }));
 }

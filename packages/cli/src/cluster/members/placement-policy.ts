@@ -106,7 +106,6 @@ async function show({ output }: Context, database: Db, scope: PlacementScope): P
     leader: status.groups.find((group) => group.gid === gid)?.leader ?? '',
     violation: relocations.find((relocation) => relocation.gid === gid)?.reason,
   }));
-  // Stores of earlier versions lack the method.
   const placed = config.extensions?.prefixPlacements?.length
     ? (await database.admin.placedPrefixes()).prefixes
     : [];

@@ -1,6 +1,5 @@
 import { type ClusterConfig, watchPolicyOf } from '@flotilla/client';
 import { durationText, parseBytes, parseDuration, sizeText } from '@flotilla/server/texts';
-import { supports } from '@flotilla/wire';
 import { positive } from '../../framework/arguments.ts';
 import type { Flags } from '../../framework/flags.ts';
 
@@ -24,9 +23,8 @@ export const watchFlags = {
   ],
 } as const satisfies Flags;
 
-/** The settings in force, including defaults. A cluster of an earlier format has fixed limits, and no lines. */
+/** The settings in force, including defaults. */
 export function watchPolicyLines(config: ClusterConfig): readonly string[] {
-  if (!supports(config.format ?? 1, 'watchPolicy')) return [];
   const { retentionMs, retentionBytes, prefixFeeds } = watchPolicyOf(config);
   return [
     `watch-retention ${durationText(retentionMs)}`,

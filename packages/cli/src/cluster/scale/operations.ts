@@ -1,8 +1,8 @@
 import type { LoadHistory, OperationCounts } from '@flotilla/client';
 
-/** Sums the operations of the last day. Stores before 0.8.0 report none. */
+/** Sums the operations of the last day. */
 export function totalOperations(histories: Iterable<LoadHistory>): OperationCounts {
-  const all = [...histories].flatMap(({ lastDay }) => lastDay ?? []);
+  const all = [...histories].map(({ lastDay }) => lastDay);
   const sum = (name: keyof OperationCounts): number => all.reduce((total, each) => total + each[name], 0);
   return {
     reads: sum('reads'),

@@ -13,6 +13,7 @@ const first: ShardInfo = {
   residue: 0,
   usage: { keys: 1_200, bytes: 100, operations: 7 },
   obstacle: 'hot-key',
+  pinned: false,
 };
 const last = { ...first, shard: 1, from: boundary, to: undefined, usage: undefined };
 
@@ -46,5 +47,7 @@ test('a pin is shown in both layouts, also beside another note', () => {
 
 test('JSON names binary bounds differently, and omits what is absent', () => {
   expect(shardJson(first, false)).toMatchObject({ from: '', toHex: '61c3', keys: 1_200 });
-  expect(Object.keys(shardJson(last, false)).join()).toBe('shard,fromHex,gid,modulus,residue,obstacle');
+  expect(Object.keys(shardJson(last, false)).join()).toBe(
+    'shard,fromHex,gid,modulus,residue,obstacle,pinned',
+  );
 });

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Db, LoadHistory, LoadSample } from '@flotilla/client';
 import { afterAll, afterEach, describe, expect, test, vi } from 'vitest';
+import { totalOperations } from '../../cluster/scale/operations.ts';
 import { connector } from '../../framework/connect.ts';
 import { Latencies } from '../../measure/bench/latencies.ts';
 import { runInProcess } from '../../testing/run-in-process.ts';
@@ -18,7 +19,7 @@ describe('a running cluster, with synthetic histories', () => {
   /** `day` is 0 now and negative in the past. */
   type Shape = (day: number) => Partial<LoadSample>;
 
-  function history(hours: number, shape: Shape): LoadHistory {
+  function history(hours: number, shape: Shape): Omit<LoadHistory, 'lastDay'> {
     const idle = { diskBytes: GIB, stateBytes: 0, work: 0, utilization: 0 };
     const sample = (hour: number): LoadSample => ({ ...idle, hour, ...shape((hour - hours) / 24) });
     return {
@@ -29,7 +30,7 @@ describe('a running cluster, with synthetic histories', () => {
   }
 
   /** Two groups on s1 to s3, of which s1 has the shape. s4 is empty, and s5 is draining. */
-  function serve(hours: number, shape: Shape, down = '', lastDay?: LoadHistory['lastDay']): void {
+  function serve(hours: number, shape: Shape, down = '', lastDay = totalOperations([])): void {
     const stores = ['s1', 's2', 's3', 's4', 's5'].map((id) => store(id, id !== down));
     vi.spyOn(connector, 'open').mockResolvedValue({
       admin: {

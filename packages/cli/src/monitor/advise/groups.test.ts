@@ -4,16 +4,13 @@ import { needOf } from './groups.ts';
 
 const IDLE = { reads: 0, writes: 0, commits: 0, multiShardCommits: 0, crossGroupCommits: 0 };
 
-function changeFor(
-  counts: Partial<OperationCounts> | undefined,
-  { busy = 0.9, hoursAgo = 24, leader = 's1' } = {},
-) {
+function changeFor(counts: Partial<OperationCounts>, { busy = 0.9, hoursAgo = 24, leader = 's1' } = {}) {
   const sample = { hour: 100, diskBytes: 0, stateBytes: 0, work: 0, utilization: 0 };
   const history: LoadHistory = {
     diskLimitBytes: 1,
     current: sample,
     samples: [{ ...sample, hour: sample.hour - hoursAgo, utilization: busy }],
-    lastDay: counts && { ...IDLE, ...counts },
+    lastDay: { ...IDLE, ...counts },
   };
   return needOf(new Map([['s1', history]]), [leader])?.change;
 }
@@ -30,8 +27,7 @@ test('more groups are needed only by a leader that reads have saturated within a
     changeFor({ reads }, { busy: 0.8 }),
     changeFor({ reads }, { hoursAgo: 25 }),
     changeFor({ reads }, { leader: 's2' }),
-    changeFor(undefined),
-  ]).toEqual(Array(7).fill(undefined));
+  ]).toEqual(Array(6).fill(undefined));
 });
 
 test('fewer groups are needed only if many commits cross groups, and reads do not outweigh them', () => {

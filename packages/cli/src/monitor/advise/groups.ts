@@ -58,7 +58,7 @@ export function needOf(histories: Histories, leaders: readonly string[]): Need |
 
 function saturationByReads(histories: Histories, leaders: readonly string[]): Need | undefined {
   for (const [storeId, { current, samples, lastDay }] of histories) {
-    if (lastDay === undefined || !leaders.includes(storeId)) continue;
+    if (!leaders.includes(storeId)) continue;
     if (lastDay.reads < Math.max(READS_MIN, READS_PER_WRITE_MIN * lastDay.writes)) continue;
     const day = [current, ...samples.filter(({ hour }) => hour >= current.hour - 24)];
     const peak = Math.max(...day.map(({ utilization }) => utilization));

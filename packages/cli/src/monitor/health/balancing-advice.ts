@@ -1,5 +1,4 @@
 import type { ClusterStatus, Db, StatusProblem } from '@flotilla/client';
-import { supports } from '@flotilla/wire';
 import { withoutAdvice } from '../../cluster/scale/advice.ts';
 
 type Admin = Pick<Db['admin'], 'config'>;
@@ -16,8 +15,7 @@ export async function balancingAdvice(
   if (status.health !== 'healthy' || Math.min(groups.length, voters.size) < 2) return [];
   if (status.moves.length > 0 || status.problems.some(({ command }) => command === TURN_ON)) return [];
   const config = await admin.config().catch(withoutAdvice);
-  if (config === undefined || config.policy.auto || !supports(config.format ?? 1, 'defaultBalancing'))
-    return [];
+  if (config === undefined || config.policy.auto) return [];
   // In a cluster that started with balancing, an operator has turned it off.
   if ((await admin.config(1).catch(withoutAdvice))?.policy.auto !== false) return [];
   return [

@@ -12,13 +12,12 @@ interface Shard {
   readonly obstacle?: string;
 }
 
-const RANGES = { isRange: true, format: 6, auto: true, secondLeader: 's2' };
+const RANGES = { isRange: true, auto: true, secondLeader: 's2' };
 const HASHED = { isRange: false };
 
 function adviceFor(shards: readonly Shard[], change: Partial<typeof RANGES>): ReturnType<typeof pinAdvice> {
-  const { isRange, format, auto, secondLeader } = { ...RANGES, ...change };
+  const { isRange, auto, secondLeader } = { ...RANGES, ...change };
   const config = {
-    format,
     shards,
     groups: [{ gid: 1 }, { gid: 2 }],
     origins: isRange ? [] : undefined,
@@ -64,12 +63,12 @@ test.each<[string, Shard[], Partial<typeof RANGES>, string[]]>([
   expect(commands).toEqual(targets.map((target) => `flotilla unpin ${target}`));
 });
 
-test('the advice names the shards, and the steps before and after the command', async () => {
-  expect(await adviceFor(pins(3, LARGE), { format: 5, auto: false })).toMatchObject([
+test('the advice names the shards, and the step after the command', async () => {
+  expect(await adviceFor(pins(3, LARGE), { auto: false })).toMatchObject([
     {
       what: 'pinned shards keep the groups uneven: group 1 has shards 0, 1 and 2',
       evidence: 'manual moves have pinned 180 MiB there, of 180 MiB in 2 groups',
-      next: expect.stringMatching(/^run flotilla upgrade finalize, then .*, and run flotilla rebalance$/),
+      next: expect.stringMatching(/^remove the pins .*, and run flotilla rebalance$/),
     },
   ]);
 });

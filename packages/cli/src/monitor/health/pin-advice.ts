@@ -1,7 +1,6 @@
 import { formatBytes, formatCount, formatList } from '@flotilla/base';
 import type { ClusterConfig, ClusterStatus, Db, ShardInfo, StatusProblem } from '@flotilla/client';
 import { poolsOf } from '@flotilla/client/internal/shares';
-import { supports } from '@flotilla/wire';
 import { SPLIT_BYTES_DEFAULT } from '@flotilla/wire/internal/extent';
 import { withoutAdvice } from '../../cluster/scale/advice.ts';
 import { HOT_OPERATIONS, TOLERANCE } from './hot-shard.ts';
@@ -80,15 +79,11 @@ function unevenGroup(
       severity: 'advice',
       what: `pinned shards keep the groups uneven: group ${gid} has shards ${formatList(numbers)}`,
       evidence: `manual moves have pinned ${text(sum(amounts))} there, of ${text(total)} in ${gids.length} groups`,
-      next: `${upgradeFirst(config)}remove the pins that you do not need, one at a time or with --all${then}`,
+      next: `remove the pins that you do not need, one at a time or with --all${then}`,
       command: `flotilla unpin ${hasAllPins ? '--all' : pinned[amounts.indexOf(Math.max(...amounts))]?.shard}`,
     };
   }
   return undefined;
-}
-
-function upgradeFirst({ format = 1 }: ClusterConfig): string {
-  return supports(format, 'unpinning') ? '' : 'run flotilla upgrade finalize, then ';
 }
 
 function sum(amounts: readonly number[]): number {

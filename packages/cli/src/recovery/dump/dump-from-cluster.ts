@@ -1,27 +1,6 @@
 import type { Db, KeyRecord, ReadOptions, SavedRecord } from '@flotilla/client';
 import type { Context } from '../../framework/command-spec.ts';
-import { failureOf } from '../../framework/failure.ts';
 import { endOf, RecordPrinter } from './record-printer.ts';
-
-/** Scans with TTLs. If a store is too old to report them, continues without. */
-async function* dumpedRecords(
-  database: Db,
-  prefix: Uint8Array,
-  { globals, output }: Context,
-): AsyncGenerator<KeyRecord> {
-  let after: Uint8Array | undefined;
-  try {
-    for await (const record of database.scan({ prefix, withTtl: true, ...globals.read })) {
-      after = record.keyBytes;
-      yield record;
-    }
-  } catch (error) {
-    if (failureOf(error).report.code !== 'FLOTILLA_UNSUPPORTED') throw error;
-    const message = 'the dump omits expiry times, because some stores are too old to report them';
-    output.warn(message);
-    yield* database.scan({ prefix, ...(after === undefined ? {} : { after }), ...globals.read });
-  }
-}
 
 /** Reads a value and its TTL atomically. This asks every shard, and the expiry is early by up to the duration of the call. */
 async function scanOne(database: Db, key: Uint8Array, read: ReadOptions): Promise<SavedRecord | undefined> {
@@ -60,6 +39,6 @@ async function withExpiry(
 export async function dumpFromCluster(database: Db, prefix: Uint8Array, context: Context): Promise<void> {
   const { output, globals } = context;
   const printer = new RecordPrinter(output, (record) => withExpiry(database, record, globals.read));
-  await printer.print(dumpedRecords(database, prefix, context));
+  await printer.print(database.scan({ prefix, withTtl: true, ...globals.read }));
   printer.checkLargeValues();
 }

@@ -1,6 +1,6 @@
 import { PassThrough, Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
-import { ConflictError, type Db, KeyRecord, UnsupportedError, type WriteOptions } from '@flotilla/client';
+import { ConflictError, type Db, KeyRecord, type WriteOptions } from '@flotilla/client';
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { LINE_BYTES_MAX } from '../../data/transfer/line-reader.ts';
@@ -547,16 +547,5 @@ describe('conditions and expiry', () => {
     expiry.mockResolvedValue({ ttl: 7, at: NOW + 7, version: 2 });
     get.mockResolvedValue(new KeyRecord('a', Buffer.from('a'), Buffer.from('new'), 3, 1));
     expect(await runInProcess(['dump', ''])).toMatchObject({ code: 0, out: line });
-  });
-
-  test('dump continues with a warning when it meets a store that does not report TTLs', async () => {
-    scan.mockImplementation(async function* ({ withTtl, after } = {}) {
-      if (after === undefined) yield found('a');
-      if (withTtl) throw new UnsupportedError('too old');
-      yield found('b');
-    } as Db['scan']);
-    const { code, out, err } = await runInProcess(['dump', '']);
-    expect([code, out]).toEqual([0, '{"key":"a","value":"v"}\n{"key":"b","value":"v"}\n']);
-    expect(err).toMatch(/^warning: the dump omits expiry times/);
   });
 });

@@ -51,7 +51,7 @@ export interface ReconcileOptions {
 /** It has a value and a TTL only with `overwrite`. */
 type LiveRecord = KeyInfo & { readonly value?: Uint8Array };
 
-/** Before format 4, an expiry can be neither read nor written exactly. */
+/** The expiries in a dump, and those that an earlier load has set, can be inexact. */
 const EXPIRY_TOLERANCE_MS = 1_000;
 /** A record with an expiry counts as this much larger. Few are then in flight, because a write that waits a second expires late. */
 const EXPIRY_BYTES = 32 * 1024;

@@ -21,7 +21,7 @@ export function eventText(event: StandbyEvent): string {
     case 'splitting':
       return `splitting to ${plural(event.shardCount, 'shard')}, as the primary did`;
     case 'merging':
-      return `merging to ${plural(event.shardCount, 'shard')}, because the primary lacks the later splits. Clients of this cluster then need version 0.7.0 or later`;
+      return `merging to ${plural(event.shardCount, 'shard')}, because the primary lacks the later splits`;
     case 'stopped':
       return `warning: cannot follow (${event.reason}), and will retry: ${event.message}`;
     case 'retrying':

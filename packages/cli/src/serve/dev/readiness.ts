@@ -81,12 +81,7 @@ export async function makeReady(
   if (database === undefined) return undefined;
   try {
     await waiter.until(() => createInitialGroups(database, plan));
-    if (watch.restore !== undefined) {
-      // A restore needs the newest format.
-      const byMs = performance.now() + FINALIZE_MS;
-      await waiter.until(() => finalize(database, byMs));
-      if (watch.shouldContinue()) await watch.restore(database);
-    }
+    if (watch.shouldContinue()) await watch.restore?.(database);
     const isServed = await waiter.until(() => checkAssigned(database));
     const registeredByMs = performance.now() + REGISTER_MS;
     const ids = plan.stores.map(({ id }) => id);

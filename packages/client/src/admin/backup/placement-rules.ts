@@ -1,6 +1,6 @@
 import { concatBytes, formatList, shell, startsWithBytes, utf8Encode } from '@flotilla/base';
 import type { ClusterConfig, PrefixPlacement } from '@flotilla/wire';
-import { hasLockBounds, lockObstacle } from '@flotilla/wire/internal/placed-locks';
+import { hasLockBounds } from '@flotilla/wire/internal/placed-locks';
 import { lockPrefixesOf, placedShards, prefixesOf } from '@flotilla/wire/internal/placed-ranges';
 import { poolObstacle, prefixPlacementsOf } from '@flotilla/wire/internal/pools';
 import { refusal } from './restore-target.ts';
@@ -63,11 +63,7 @@ function checkKeys(config: ClusterConfig, keys: readonly PlacedKeys[]): void {
   ];
   if (missing.length > 0) {
     const what = `the backup keeps ${formatList(missing.map(ruleText))}, and this cluster does not`;
-    const isOld = missing.some(
-      ({ prefix, coversLocks }) => coversLocks && lockObstacle(config, prefix) === 'format',
-    );
-    const commands = [...(isOld ? ['flotilla upgrade finalize'] : []), ...missing.map(commandOf)];
-    const lines = [`${what}. ${SKIP_ADVICE}. Otherwise, first run:`, ...commands];
+    const lines = [`${what}. ${SKIP_ADVICE}. Otherwise, first run:`, ...missing.map(commandOf)];
     throw refusal('placement-missing', lines.join('\n  '));
   }
   const pending = keys.flatMap((each) => ruleFor(config, each) ?? []).find((rule) => !isMet(config, rule));

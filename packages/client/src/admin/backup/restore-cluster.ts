@@ -1,14 +1,5 @@
 import { FlotillaError } from '@flotilla/base';
-import {
-  type ClusterConfig,
-  clusterFormat,
-  hasUpdates,
-  isRestorableId,
-  RestorePhase,
-  RestoreStep,
-  restoreLimits,
-  supports,
-} from '@flotilla/wire';
+import { type ClusterConfig, isRestorableId, RestorePhase, RestoreStep, restoreLimits } from '@flotilla/wire';
 import { siteRoleOf } from '@flotilla/wire/internal/cluster-role';
 import { ShardMap } from '@flotilla/wire/internal/shard-map';
 import { fetchConfig } from '../../calls/admin-call.ts';
@@ -19,11 +10,10 @@ import {
   InvalidArgumentError,
   OverloadedError,
   UnavailableError,
-  UnsupportedError,
 } from '../../errors.ts';
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../../promise-operations.ts';
 import { BackupError } from './backup-error.ts';
-import { addDecisions, committedWrites } from './intents.ts';
+import { addDecisions } from './intents.ts';
 import { checkPlacement } from './placement-rules.ts';
 import { parsePointId } from './points/catalog.ts';
 import type { RestoreSource } from './ports.ts';
@@ -154,7 +144,6 @@ export async function restoreCluster(
     if (options.skipPlacement !== true) checkPlacement(config, source.prefixPlacements);
     const committed = new Set<string>();
     await steps.each(shards, SHARDS_AT_ONCE, ({ shard }) => addDecisions(source, shard, committed));
-    if (!supports(clusterFormat(config), 'sharedCounters')) await refusePendingIncrements(source, committed);
     if (!result.resumed) await secure();
     const conflicts = auth === undefined ? [] : await authConflicts(core, auth, call);
     const onLoaded = (records: number, bytes: number): void => {
@@ -203,18 +192,6 @@ export function floorsOf(
     );
   }
   return { revisionFloor, timeFloor };
-}
-
-/** A cluster of an older format would reject such an intent only after the restore has closed its shards. */
-async function refusePendingIncrements(source: RestoreSource, committed: ReadonlySet<string>): Promise<void> {
-  for (const { shard } of source.shards) {
-    for await (const writes of committedWrites(source, shard, committed)) {
-      if (!hasUpdates(writes)) continue;
-      throw new UnsupportedError(
-        'the backup has pending increments, which need format 4: upgrade all stores, then run `flotilla upgrade finalize`',
-      );
-    }
-  }
 }
 
 /** Completes all shards, which stay closed. */

@@ -1,10 +1,10 @@
-import { type ClusterConfig, clusterFormat, RestorePhase, supports } from '@flotilla/wire';
+import { type ClusterConfig, RestorePhase } from '@flotilla/wire';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
-import { adminCall, fetchConfig } from '../../calls/admin-call.ts';
+import { adminCall } from '../../calls/admin-call.ts';
 import type { ClientCore } from '../../core/index.ts';
 import { RefusedError } from '../../errors.ts';
 import type { CallOptions } from '../../promise-operations.ts';
-import { cancelOpenSplit, repeatSplits, type SplitProgress } from '../splits/run-splits.ts';
+import { cancelOpenSplit, type SplitProgress } from '../splits/run-splits.ts';
 import { openChange, openCreation, requestRanges, waitForConfig } from './create-ranges.ts';
 import { inspectShards } from './inspect-shards.ts';
 import { continuesOrigins } from './origins.ts';
@@ -58,13 +58,6 @@ export async function prepareShards(
     await checkSuitable(core, config, states, source, call);
     await beforeChanges?.();
     const total = source.shardCount - config.shards.length;
-    // Before format 6, closed shards cannot get further ranges.
-    if (!supports(clusterFormat(config), 'rangeCreation')) {
-      if (!isOpen) return { config, hasBegun: false };
-      await repeatSplits({ core }, origins, { ...call, onProgress });
-      await spreadShards(core, call);
-      return { config: await fetchConfig(core, call), hasBegun: false };
-    }
     const isSplitting = config.extensions?.split !== undefined;
     if (total === 0 && !isOpen && !isSplitting) return { config, hasBegun: wasOpen };
     // A split would wait for its closed shard.

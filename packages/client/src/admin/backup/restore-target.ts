@@ -1,7 +1,7 @@
 import { formatList } from '@flotilla/base';
-import { type ClusterConfig, clusterFormat, RestorePhase, RestoreStep, supports } from '@flotilla/wire';
+import { type ClusterConfig, RestorePhase, RestoreStep } from '@flotilla/wire';
 import { layoutOf } from '@flotilla/wire/internal/shard-map';
-import { RefusedError, UnsupportedError } from '../../errors.ts';
+import { RefusedError } from '../../errors.ts';
 import type { RestoreSource } from './ports.ts';
 import type { RestoreSteps, ShardState } from './restore-steps.ts';
 
@@ -19,9 +19,11 @@ export function refusal(reason: string, message: string): RefusedError {
   return new RefusedError(message, { details: { reason } });
 }
 
-export function noGroups(config: ClusterConfig): RefusedError {
-  const command = supports(clusterFormat(config), 'groupChoice') ? 'scale --groups fewest' : 'join 1 --wait';
-  return refusal('no-groups', `the cluster has no data group: create one with \`flotilla ${command}\``);
+export function noGroups(): RefusedError {
+  return refusal(
+    'no-groups',
+    'the cluster has no data group: create one with `flotilla scale --groups fewest`',
+  );
 }
 
 function newClusterAdvice({ shardCount, origins }: RestoreSource): string {
@@ -70,12 +72,7 @@ export function checkCluster(clusterId: string, config: ClusterConfig, source: R
     const counts = `the backup has a shard count of ${source.shardCount}, this cluster of ${config.shards.length}`;
     throw refusal('shard-count', `${counts}: ${newCluster}`);
   }
-  if (!supports(clusterFormat(config), 'restores')) {
-    throw new UnsupportedError(
-      'a restore needs a newer format than the cluster has: upgrade all stores, then run `flotilla upgrade finalize`',
-    );
-  }
-  if (config.groups.length === 0) throw noGroups(config);
+  if (config.groups.length === 0) throw noGroups();
 }
 
 export function checkBackup({ phase, backupId }: ShardState, wanted: string): void {

@@ -1,6 +1,6 @@
-import { type StoreLocation, sharesNodes } from '@flotilla/base';
+import type { StoreLocation } from '@flotilla/base';
 import { knownStores } from '@flotilla/base/internal/store-choice';
-import { type ClusterConfig, clusterFormat, type MembersResult, supports } from '@flotilla/wire';
+import type { ClusterConfig, MembersResult } from '@flotilla/wire';
 import { adminCall } from '../../calls/admin-call.ts';
 import type { ClientCore } from '../../core/index.ts';
 import { InvalidArgumentError } from '../../errors.ts';
@@ -25,7 +25,6 @@ const drainRules: OptionRules<DrainOptions> = {
 };
 
 interface Prepared {
-  readonly format: number;
   readonly locations: readonly StoreLocation[];
   readonly stores: readonly string[];
   readonly targets: readonly DrainTarget[];
@@ -47,7 +46,7 @@ export class Drains {
   async start(name: string, options: DrainOptions): Promise<MembersResult> {
     checkOptions('admin.drain', options, drainRules);
     const { plan, together = [], ...call } = options;
-    const { format, locations, stores, targets, notes } = await this.#prepare([name].concat(together), call);
+    const { locations, stores, targets, notes } = await this.#prepare([name].concat(together), call);
     const own = resolveNames([name], locations);
     const drain = (store: string, isDryRun: boolean): Promise<MembersResult> =>
       adminCall(
@@ -58,10 +57,8 @@ export class Drains {
       );
     if (plan === true && own.length > 1)
       return described(await adminCall(this.#core, 'planDrain', { stores }, call), targets, notes, true);
-    // A refusal must come before the first store is marked. Early releases cannot plan several drains.
-    const plansFirst = sharesNodes(locations) || supports(format, 'storeChoice');
-    if (stores.length > 1 && targets.length === 0 && plansFirst)
-      await adminCall(this.#core, 'planDrain', { stores }, call);
+    // A refusal must come before the first store is marked.
+    if (stores.length > 1 && targets.length === 0) await adminCall(this.#core, 'planDrain', { stores }, call);
     if (plan !== true && targets.length > 0) {
       for (const store of stores) await drain(store, true);
       await this.#setTargets(targets, false, call);
@@ -107,14 +104,13 @@ export class Drains {
     const locations = knownStores(config, status.stores);
     const stores = resolveNames(names, locations);
     checkRemainingNodes(names, config, locations);
-    const format = clusterFormat(config);
-    const targets = supports(format, 'replicaTargets') ? drainTargets(config, status, stores) : [];
+    const targets = drainTargets(config, status, stores);
     await this.#setTargets(targets, true, call);
     const notes = [
       ...ambiguityNotes([...new Set(names)], locations),
       ...unplannedNotes(config, locations, stores, targets),
     ];
-    return { format, locations, stores, targets, notes };
+    return { locations, stores, targets, notes };
   }
 
   async #setTargets(targets: readonly DrainTarget[], plan: boolean, call: CallOptions): Promise<void> {

@@ -1,13 +1,6 @@
 import { FlotillaError } from '@flotilla/base';
 import { knownStores } from '@flotilla/base/internal/store-choice';
-import {
-  type ClusterConfig,
-  clusterFormat,
-  features,
-  type MovePlan,
-  type MoveProgress,
-  supports,
-} from '@flotilla/wire';
+import type { ClusterConfig, MovePlan, MoveProgress } from '@flotilla/wire';
 import { adminCall } from '../../calls/admin-call.ts';
 import { sleep } from '../../calls/timer.ts';
 import type { ClientCore } from '../../core/index.ts';
@@ -94,7 +87,7 @@ export async function runScale(
   const { plan: isDryRun, estimate, onStep, onProgress, ...call } = others;
   const names = checkTarget({ without, stores, groups }).without ?? [];
   let state: ClusterState | undefined = await observe(call);
-  const isNewChoice = fewestGroups !== undefined && changesChoice(state[0], fewestGroups);
+  const isNewChoice = fewestGroups !== undefined && fewestGroups !== (state[0].policy.fewestGroups === true);
   const locations = knownStores(state[0], state[1].stores);
   checkRemainingNodes(names, state[0], locations);
   // Names are resolved once, because the node of a store is briefly unknown when it restarts.
@@ -119,7 +112,7 @@ export async function runScale(
   for (let failure: string | undefined; ;) {
     // A store that lags may not know the last step yet.
     const current = state && state[0].number >= configNumber ? state : undefined;
-    if (current && fewestGroups !== undefined && changesChoice(current[0], fewestGroups))
+    if (current && fewestGroups !== undefined && fewestGroups !== (current[0].policy.fewestGroups === true))
       throw refusal('scale-conflict', CHOICE_CONFLICT);
     const planned = current && (await planFrom(current));
     if (planned !== undefined) plan = withNotes(planned.plan);
@@ -162,17 +155,6 @@ export async function runScale(
     await sleep(core, POLL_MS, call.signal);
     state = await observe(call).catch(tolerate);
   }
-}
-
-/** Throws `RefusedError` if the cluster cannot remember the choice. Stores of earlier versions would ignore it. */
-function changesChoice(config: ClusterConfig, fewestGroups: boolean): boolean {
-  if (supports(clusterFormat(config), 'groupChoice') || !fewestGroups)
-    return fewestGroups !== (config.policy.fewestGroups === true);
-  throw refusal(
-    'upgrade-not-finalized',
-    `choosing the fewest groups needs cluster format ${features.groupChoice}: upgrade all stores and run ` +
-      'flotilla upgrade finalize, or give a number of groups',
-  );
 }
 
 /** Identifies what a step achieves. Repeating it may involve other group IDs or another receiving store. */

@@ -19,7 +19,7 @@ export interface ScaleTarget {
   readonly groups?: number | undefined;
   /**
    * If true, aims for the fewest groups that load the stores equally. If false, aims for one per store, unless the cluster has
-   * more groups than stores. The cluster's policy remembers the choice, and is the default. True needs format 7.
+   * more groups than stores. The cluster's policy remembers the choice, and is the default.
    */
   readonly fewestGroups?: boolean | undefined;
 }

@@ -119,7 +119,6 @@ export async function cancelOpenSplit(core: ClientCore, options: CallOptions): P
   return adminCall(core, 'cancelSplit', { requestId: core.requestId(), id: extensions.split.id }, options);
 }
 
-/** A store would advise a cluster of an older format to finalize its upgrade, which does not help. */
 function checkLayout({ origins }: ClusterConfig): void {
   if (origins !== undefined) return;
   throw new RefusedError(

@@ -1,5 +1,5 @@
 import { assert, must, utf8Decode } from '@flotilla/base';
-import { type ClusterConfig, clusterFormat, pointHeader, supports } from '@flotilla/wire';
+import { type ClusterConfig, pointHeader } from '@flotilla/wire';
 import type { ClusterRole, Demotion } from '@flotilla/wire/internal/cluster-role';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import {
@@ -15,7 +15,7 @@ import {
 import { adminCall, fetchConfig } from '../../calls/admin-call.ts';
 import { sleep } from '../../calls/timer.ts';
 import type { ClientCore } from '../../core/index.ts';
-import { errorOf, UnavailableError, UnsupportedError } from '../../errors.ts';
+import { errorOf, UnavailableError } from '../../errors.ts';
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../../promise-operations.ts';
 import { RestoreSteps } from '../backup/restore-steps.ts';
 import { noGroups, refusal, SMALL_STEPS_MAX } from '../backup/restore-target.ts';
@@ -115,11 +115,7 @@ export class StandbyCluster {
           `doubling ${doubling.id} of this cluster must finish first: see \`flotilla status\``,
         );
       }
-      if (!supports(clusterFormat(config), 'standby'))
-        throw new UnsupportedError(
-          'a standby or a demotion needs format 5: upgrade all stores, then run `flotilla upgrade finalize`',
-        );
-      if (config.groups.length === 0) throw noGroups(config);
+      if (config.groups.length === 0) throw noGroups();
       return config;
     }
   }
@@ -267,15 +263,12 @@ export class StandbyCluster {
   /** Names the successor of a demoted cluster. It needs no claim, because it changes nothing if the role has changed since `view`. */
   async recordSuccessor({ config }: StandbyView, successorId: string): Promise<void> {
     const { standby, demotion } = config.extensions ?? {};
-    const isMissing =
-      supports(clusterFormat(config), 'demotionCauses') && demotion?.successorId === undefined;
-    if (standby?.role === 'demoted' && isMissing)
+    if (standby?.role === 'demoted' && demotion?.successorId === undefined)
       await this.#recordRole(standby, { cause: 'replaced', successorId });
   }
 
   async #recordRole(role: ClusterRole, demotion: Demotion | undefined): Promise<void> {
-    const hasCauses = supports(clusterFormat(must(this.#lastSeen.config, 'a config')), 'demotionCauses');
-    const params = { requestId: this.core.requestId(), ...role, ...(hasCauses && demotion && { demotion }) };
+    const params = { requestId: this.core.requestId(), ...role, ...(demotion && { demotion }) };
     await adminCall(this.core, 'recordRole', params, this.call);
   }
 

@@ -25,7 +25,7 @@ export async function planOnly(cluster: StandbyCluster, options: PromoteOptions)
   await checkDestination(cluster, view, reached, options);
   const isPrimary = reached.state === 'promoted' && !isDrill(view);
   const plan = { ...reached, ...(!isPrimary && (await observePrimary(cluster, reached, options))) };
-  await announce(plan, view, options);
+  await options.onPlan?.(plan);
   // The silence has just been observed.
   await checkTakeover(
     cluster,
@@ -33,14 +33,6 @@ export async function planOnly(cluster: StandbyCluster, options: PromoteOptions)
     plan.activity?.kind === 'silent' ? { ...options, force: true } : options,
   );
   return plan;
-}
-
-async function announce(planned: PromotionPlan, view: StandbyView, options: PromoteOptions): Promise<void> {
-  await options.onPlan?.(planned);
-  if (view.config.extensions?.mergeEpoch !== undefined)
-    options.onWarning?.(
-      'a resync has merged shards of this cluster, so it refuses clients before version 0.7.0: update any older applications, gateways and archivers',
-    );
 }
 
 /** Checks the takeover of a promotion, if it has one. An unusable destination must not prevent the promotion. */
@@ -65,7 +57,7 @@ export async function promote(cluster: StandbyCluster, options: PromoteOptions):
   let view = await cluster.inspect();
   let planned: Omit<PromotionResult, 'changed'> = await walkToLastPoint(cluster, view, options);
   await checkDestination(cluster, view, planned, options);
-  await announce(planned, view, options);
+  await options.onPlan?.(planned);
   if (isDrill(view)) return takeOverIfAsked(cluster, planned, options);
   if (planned.state === 'committed') {
     checkResumable(planned, options);

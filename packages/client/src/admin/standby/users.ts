@@ -5,7 +5,6 @@ import {
   type PromotedPolicy,
   promotedPolicy,
 } from '@flotilla/wire/internal/promoted-policy';
-import { credentialsOf } from '@flotilla/wire/internal/revocations';
 import { adminCall } from '../../calls/admin-call.ts';
 import { RefusedError } from '../../errors.ts';
 import { credentialText } from '../auth/credential-text.ts';
@@ -76,13 +75,7 @@ async function decide(
 ): Promise<Decision> {
   const { policy, credential } = await adminCall(core, 'authPolicy', {}, call);
   const [own, primary] = [decodeAuthPolicy(policy), decodeAuthPolicy(auth)];
-  // A store of version 0.6.0 names only the caller's user.
-  const user = credential === undefined ? (await adminCall(core, 'whoami', {}, call)).user : undefined;
-  const caller =
-    credential === undefined
-      ? own.users.filter(({ name }) => name === user).flatMap(credentialsOf)
-      : [credential];
-  const result = promotedPolicy(own, primary, { caller, keepUsers });
+  const result = promotedPolicy(own, primary, { caller: [credential], keepUsers });
   if ('reason' in result) throw refusal(result.reason, result.message);
   return { ...result, own, primary };
 }

@@ -6,11 +6,9 @@ import {
   BackupStep,
   backupLimits,
   type ClusterConfig,
-  clusterFormat,
   JournalStep,
   journalReport,
   readBackupPageResult,
-  supports,
 } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
@@ -100,14 +98,12 @@ export class Cut {
   archivedAt(done: (answer: Answer<number>) => void): void {
     if (this.failure !== undefined) {
       done({ failure: this.failure });
-    } else if (supports(clusterFormat(this.#core.routes.config as ClusterConfig), 'journals')) {
-      const { gid } = must(this.shards[0], 'a shard of the cut');
-      const request = { journal: { step: JournalStep.confirm } };
-      const decode = (from: Reader): number => journalReport.read(from).archivedAt;
-      this.#calls.start({ gid, request, timeoutMs: this.#timeoutMs, decode }, done);
-    } else {
-      done({ value: 0 });
+      return;
     }
+    const { gid } = must(this.shards[0], 'a shard of the cut');
+    const request = { journal: { step: JournalStep.confirm } };
+    const decode = (from: Reader): number => journalReport.read(from).archivedAt;
+    this.#calls.start({ gid, request, timeoutMs: this.#timeoutMs, decode }, done);
   }
 
   /** Removes the shard's mark in the background. If that fails, {@link close} removes it. */
@@ -186,11 +182,6 @@ export class Cut {
 }
 
 function checkCluster(config: ClusterConfig): ClientFailure | undefined {
-  if (!supports(clusterFormat(config), 'backups')) {
-    const advice =
-      'upgrade all stores, then run `flotilla upgrade finalize`; until then, use `flotilla dump`';
-    return failure('unsupported', `a backup needs a newer format than the cluster has: ${advice}`);
-  }
   if (config.groups.length > 0) return undefined;
   const message = 'the cluster has no data group, so there is nothing to back up';
   return failure('refused', message, 'not-applied', { reason: 'no-groups' });

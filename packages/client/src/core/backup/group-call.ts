@@ -11,7 +11,6 @@ import {
   readBackupStatus,
   writeBackupRequest,
 } from '@flotilla/wire';
-import { Capability } from '@flotilla/wire/internal/capabilities';
 import { type PinRequest, pinRequest } from '@flotilla/wire/internal/read-snapshots';
 import type { ClientCore } from '../client-core.ts';
 import type { Link } from '../connection/link.ts';
@@ -129,11 +128,6 @@ class GroupCall<T> extends UnbatchedCall {
 
   #send(link: Link): void {
     const step = this.#options.request;
-    if ('pin' in step && (link.capabilities & Capability.pins) === 0) {
-      const message = `store ${this.#storeId} does not serve snapshots: upgrade all stores to version 0.7.0 or later`;
-      this.end({ failure: failure('unsupported', message) });
-      return;
-    }
     const write = (out: Writer, request: number): void => {
       out.u32(request);
       out.u32(this.#options.gid);

@@ -2,7 +2,6 @@ import { formatList, type Reader, resultOf, resultsOf, type Start, type Task } f
 import {
   backupLimits,
   type ClusterConfig,
-  clusterFormat,
   type JournalEntry,
   type JournalRange,
   type JournalRequest,
@@ -10,7 +9,6 @@ import {
   JournalStep,
   journalPieces,
   journalReport,
-  supports,
 } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, failure } from '../failure.ts';
@@ -88,10 +86,6 @@ export class Journals {
     const unrouted = yield* this.#awaitRoutes();
     if (unrouted !== undefined) return { failure: unrouted };
     const config = core.routes.config as ClusterConfig;
-    if (!supports(clusterFormat(config), 'journals')) {
-      const advice = 'upgrade all stores, then run `flotilla upgrade finalize`';
-      return { failure: failure('unsupported', `restore points need format 4: ${advice}`) };
-    }
     const gids = config.shards
       .flatMap(({ owner, intent }) => [owner, intent?.target ?? 0])
       .filter((gid) => gid !== 0);

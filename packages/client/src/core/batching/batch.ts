@@ -13,14 +13,12 @@ import {
   NO_SESSION,
   type Result,
   readResult,
-  supports,
   writeBatchHead,
   writeCommand,
   writeRead,
   writeReadHead,
   writeWriteHead,
 } from '@flotilla/wire';
-import { Capability } from '@flotilla/wire/internal/capabilities';
 import type { Link, Pending } from '../connection/link.ts';
 import { type Operation, Phase, type ReadOperation, type WriteOperation } from '../operations/operation.ts';
 import { tuning } from '../options.ts';
@@ -141,15 +139,10 @@ export class Batch implements Pending {
   }
 }
 
-/** Whether the store holds operations that have met a lock. */
-export function holdsBlocked({ capabilities }: Link): boolean {
-  return (capabilities & Capability.intentWaits) !== 0;
-}
-
 /** `isSole` says that the lane can send no other batch until the reply. */
-export function frameKindOf({ isWrite, isForBlocked }: Lane, link: Link, isSole: boolean): FrameKind {
-  if (isForBlocked && holdsBlocked(link)) return isWrite ? FrameKind.blockedWrite : FrameKind.blockedRead;
-  if (isSole && holdsBlocked(link)) return isWrite ? FrameKind.soleWrite : FrameKind.soleRead;
+export function frameKindOf({ isWrite, isForBlocked }: Lane, isSole: boolean): FrameKind {
+  if (isForBlocked) return isWrite ? FrameKind.blockedWrite : FrameKind.blockedRead;
+  if (isSole) return isWrite ? FrameKind.soleWrite : FrameKind.soleRead;
   return isWrite ? FrameKind.write : FrameKind.read;
 }
 
@@ -169,10 +162,8 @@ export function formatOfBatch(list: readonly WriteOperation[], routes: Routes): 
   let format: number = routes.hasTiering ? features.recordedColdWaits : ENTRY_FORMAT;
   for (const operation of list) {
     format = Math.max(format, commandFormat(operation));
-    if (operation.doubtful && supports(routes.config?.format ?? 0, 'sessionEviction'))
-      format = Math.max(format, features.sessionEviction);
-    if ((operation.flags & Flag.bounds) !== 0 && supports(routes.config?.format ?? 0, 'incrementResults'))
-      format = Math.max(format, features.incrementResults);
+    if (operation.doubtful) format = Math.max(format, features.sessionEviction);
+    if ((operation.flags & Flag.bounds) !== 0) format = Math.max(format, features.incrementResults);
   }
   return format;
 }

@@ -1,21 +1,10 @@
-import {
-  commandFormat,
-  ENTRY_FORMAT,
-  hasSession,
-  protocolSupports,
-  type Read,
-  ReadKind,
-  Status,
-} from '@flotilla/wire';
-import { Capability } from '@flotilla/wire/internal/capabilities';
-import { namesWholeGroup } from '@flotilla/wire/internal/group-digest';
+import { hasSession, type Read, Status } from '@flotilla/wire';
 import type { Link } from '../connection/link.ts';
 import { failure, retryReasons } from '../failure.ts';
 import type { Operation, ReadOperation, WriteOperation } from '../operations/operation.ts';
 import { tuning } from '../options.ts';
 import type { Session } from '../retry/session.ts';
 import type { Lane } from '../routing/group.ts';
-import { holdsBlocked } from './batch.ts';
 import type { DispatchContext } from './dispatch-context.ts';
 
 /** Selects the operations for a lane's next batch. */
@@ -25,9 +14,6 @@ const RECORD_BYTES_TYPICAL = 1024;
 
 /** Frame, request and entry headers. */
 const HEAD_BYTES = 96;
-
-export const NEEDS_NEWER_FORMAT =
-  'this call needs a newer format than the cluster has: upgrade all stores, then run `flotilla upgrade finalize`';
 
 /** Returns the next operation that still belongs to the lane, rerouting those that do not. */
 function nextOf(dispatcher: DispatchContext, lane: Lane): Operation | undefined {
@@ -52,17 +38,12 @@ export function collectWrites(
   nowMs: number,
 ): { list: WriteOperation[]; session: Session | undefined; bytes: number } | undefined {
   const list: WriteOperation[] = [];
-  const format = dispatcher.routes.config?.format ?? ENTRY_FORMAT;
   let session: Session | undefined;
   let fresh: Session | undefined;
   let bytes = HEAD_BYTES;
   while (list.length < maxOperations) {
     const operation = nextOf(dispatcher, lane) as WriteOperation | undefined;
     if (operation === undefined) break;
-    if (commandFormat(operation) > format) {
-      dispatcher.fail(operation, 'unsupported', NEEDS_NEWER_FORMAT);
-      continue;
-    }
     if (operation.session?.canRetry(nowMs) === false) {
       endSession(dispatcher, operation);
       continue;
@@ -120,18 +101,13 @@ export function failExpired(dispatcher: DispatchContext, operation: WriteOperati
 /** After this many waits for a lock, a scan reads each shard separately. Only then do the stores protect it from starvation. */
 const MERGED_LOCK_WAITS_MAX = 4;
 
-function canMerge({ capabilities, protocol }: Link, read: Read & Operation): boolean {
-  if (read.wantsStamp === true || read.validation !== undefined)
-    return (capabilities & Capability.scanStamps) !== 0 && read.lockWaits < MERGED_LOCK_WAITS_MAX;
-  return namesWholeGroup(read)
-    ? (capabilities & Capability.groupScans) !== 0
-    : protocolSupports(protocol, 'mergedScans');
+function canMerge({ wantsStamp, validation, lockWaits }: Read & Operation): boolean {
+  return (wantsStamp !== true && validation === undefined) || lockWaits < MERGED_LOCK_WAITS_MAX;
 }
 
 export function collectReads(
   dispatcher: DispatchContext,
   lane: Lane,
-  link: Link,
   maxOperations: number,
 ): { list: ReadOperation[]; bytes: number } | undefined {
   const list: ReadOperation[] = [];
@@ -141,23 +117,13 @@ export function collectReads(
   while (list.length < countMax) {
     const operation = nextOf(dispatcher, lane) as ReadOperation | undefined;
     if (operation === undefined) break;
-    if (operation.otherShards !== undefined && !canMerge(link, operation)) {
+    if (operation.otherShards !== undefined && !canMerge(operation)) {
       operation.result = { status: Status.notMerged };
       dispatcher.settle(operation);
       continue;
     }
     // A second lock makes the scan read each shard separately.
-    if (operation.otherShards !== undefined)
-      operation.reportsLocks = operation.lockWaits === 0 && holdsBlocked(link);
-    if (operation.kind > ReadKind.scan && !protocolSupports(link.protocol, 'scanVariants')) {
-      if (operation.needsTtl) {
-        const message = `the version of Flotilla on ${link.storeId} does not report TTLs: upgrade the stores first`;
-        dispatcher.fail(operation, 'unsupported', message);
-        continue;
-      }
-      // An older store sends the values too.
-      operation.kind = ReadKind.scan;
-    }
+    if (operation.otherShards !== undefined) operation.reportsLocks = operation.lockWaits === 0;
     const pages = Math.min(operation.bytesMax, operation.limit * RECORD_BYTES_TYPICAL);
     const isFull = bytes + operation.bytes > dispatcher.settings.batchBytesMax;
     if (list.length > 0 && (isFull || pageBytes + pages > tuning.readFramePageBytes)) break;

@@ -521,7 +521,7 @@ export class Dispatcher implements DispatchContext {
       settings.batchCommandsMax,
       isProbe ? tuning.probeCommands : Number.MAX_SAFE_INTEGER,
     );
-    const kind = frameKindOf(lane, link, isProbe || !this.#hasCapacity(lane, 1));
+    const kind = frameKindOf(lane, isProbe || !this.#hasCapacity(lane, 1));
     const request = link.nextRequest();
     if (lane.isWrite) {
       lane.probedLink = isProbe && needsEmptyProbe(lane, link) ? link : undefined;
@@ -540,7 +540,7 @@ export class Dispatcher implements DispatchContext {
       link.request(out, kind, request, batch, batch.operations === this.#count);
       return true;
     }
-    const reads = collectReads(this, lane, link, maxOperations);
+    const reads = collectReads(this, lane, maxOperations);
     if (reads === undefined) return false;
     const out = encodeReads(reads.list, lane, request, this.routes, reads.bytes, now);
     const batch = new Batch(this.#replyHandler, lane, link, reads.list, reads.bytes, now);

@@ -1,4 +1,4 @@
-import { FrameKind, hasSession, Op, supports } from '@flotilla/wire';
+import { FrameKind, hasSession, Op } from '@flotilla/wire';
 import type { Link } from '../connection/link.ts';
 import { type Operation, WriteOperation } from '../operations/operation.ts';
 import type { Session } from '../retry/session.ts';
@@ -42,11 +42,9 @@ export class FinalCommands {
         gid,
         commands.filter((command) => !hasSession(command.op) || assignSequence(command, newest)),
       );
-    if (supports(routes.config?.format ?? 0, 'sessionEviction')) {
-      for (const { id, shards } of sessions)
-        for (const shard of shards)
-          this.#add({ op: Op.closeSession, value: id, shard, depth: routes.depthOf(shard) });
-    }
+    for (const { id, shards } of sessions)
+      for (const shard of shards)
+        this.#add({ op: Op.closeSession, value: id, shard, depth: routes.depthOf(shard) });
     for (const [gid, commands] of this.#byGroup) {
       const link = leaderLink(gid);
       if (link === undefined) continue;

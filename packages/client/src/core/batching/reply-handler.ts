@@ -1,10 +1,10 @@
 import {
   type BatchReply,
   BatchStatus,
+  features,
   Op,
   type Result,
   Status,
-  supports,
   TransactionFailure,
   waitReasonOf,
 } from '@flotilla/wire';
@@ -20,7 +20,7 @@ import {
   throttleDelayMs,
 } from '../retry/backoff.ts';
 import { isReachable } from '../routing/targets.ts';
-import { type Batch, type BatchOwner, holdsBlocked } from './batch.ts';
+import type { Batch, BatchOwner } from './batch.ts';
 import { failExpired } from './collect.ts';
 import type { DispatchContext } from './dispatch-context.ts';
 import { failOverloaded, recordReply } from './overload.ts';
@@ -284,7 +284,7 @@ export class ReplyHandler implements BatchOwner {
     return now - operation.arrivingSinceMs;
   }
 
-  #locked({ lane, link, operationsInFlight }: Batch, operation: Operation, retryAfterMs: number): void {
+  #locked({ lane, operationsInFlight }: Batch, operation: Operation, retryAfterMs: number): void {
     const dispatcher = this.#dispatcher;
     if (operation instanceof WriteOperation && operation.yieldsToLocks()) {
       operation.result = { status: Status.notReady, retryAfterMs };
@@ -293,7 +293,7 @@ export class ReplyHandler implements BatchOwner {
     }
     const waits = operation.lockWaits++;
     const isPrepare = operation instanceof WriteOperation && operation.op === Op.prepare;
-    const mayWait = waits === 0 && !isPrepare && holdsBlocked(link) && operationsInFlight <= tuning.busyLane;
+    const mayWait = waits === 0 && !isPrepare && operationsInFlight <= tuning.busyLane;
     if (mayWait && dispatcher.resendBlocked(operation, lane)) return;
     // The backoff stays short: the operation that has waited longest is next, and the others wait for it.
     const delayMs = retryAfterMs + conflictDelayMs(dispatcher.ports.random, waits);
@@ -310,7 +310,7 @@ export class ReplyHandler implements BatchOwner {
     const dispatcher = this.#dispatcher;
     if (operation instanceof WriteOperation) {
       // The cached config does not show tiering yet.
-      if (!supports(batch.format, 'recordedColdWaits')) dispatcher.needConfig();
+      if (batch.format < features.recordedColdWaits) dispatcher.needConfig();
       else if (operation.session === undefined) {
         // The number belongs to a transaction, which starts a new attempt.
         operation.result = { status: Status.notReady, retryAfterMs };

@@ -1,4 +1,4 @@
-import { BatchStatus } from '@flotilla/wire';
+import { BatchStatus, SERVED_FORMAT } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { Harness } from '../../testing/harness.ts';
 
@@ -98,17 +98,20 @@ test('a store of another cluster is refused, in both directions', () => {
   expect(mixed.cluster.seen.filter((seen) => seen.store === 's1').length).toBe(before);
 });
 
-test('a client connected only to a store without a config tries the others', () => {
-  const harness = new Harness({ groups: [1] }, (cluster) => {
-    cluster.store('s1').knowsConfig = false;
-    for (const id of ['s2', 's3']) cluster.store(id).stop();
-  }).connect();
-  expect(harness.started).toBe('connected');
-  for (const id of ['s2', 's3']) harness.cluster.store(id).start();
-  const write = harness.write('a', {}, 10_000);
-  harness.time.advance(9_000);
-  expect(write.end).toBe('ok');
-});
+test.each([1, SERVED_FORMAT - 1])(
+  'a cluster of format %i is refused at once, and receives no request',
+  (format) => {
+    const harness = new Harness({}, (cluster) => {
+      cluster.format = format;
+    });
+    const write = harness.write('a', {}, 10_000);
+    harness.connect();
+    const message = expect.stringContaining('run `flotilla upgrade finalize` of version 0.8.0');
+    expect(harness.started).toMatchObject({ code: 'protocol', retry: 'never', message });
+    expect(write.failure).toMatchObject({ code: 'protocol', outcome: 'not-applied', message });
+    expect(harness.cluster.seen).toEqual([]);
+  },
+);
 
 test('stores are connected on demand, one connection each', () => {
   const harness = new Harness({ groups: [1] }).connect();

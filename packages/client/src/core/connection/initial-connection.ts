@@ -7,6 +7,7 @@ import type { Links } from './links.ts';
 
 const ADVICE = 'check that the cluster is running and that the endpoints are correct';
 const CLUSTER_ADVICE = 'correct the endpoints, or the cluster ID if the cluster was restored or recovered';
+const VERSION_ADVICE = 'see docs/operations/upgrading.md for the versions that work together';
 const CREDENTIALS_ADVICE = 'give this client a token or a certificate that the cluster accepts';
 const TLS_ADVICE = 'check the TLS settings of this client against those of the stores';
 /** The transport's reasons for a handshake that failed although the store runs. */
@@ -21,7 +22,7 @@ const RATE_LIMITED = 'too-many-attempts';
 /** Refusals that a retry cannot fix. */
 const permanentRefusals: Readonly<Record<string, { readonly code: FailureCode; readonly advice: string }>> = {
   'wrong-cluster': { code: 'cluster-mismatch', advice: CLUSTER_ADVICE },
-  'wrong-protocol': { code: 'protocol', advice: ADVICE },
+  'wrong-protocol': { code: 'protocol', advice: VERSION_ADVICE },
   unauthenticated: { code: 'refused', advice: CREDENTIALS_ADVICE },
   forbidden: { code: 'refused', advice: CREDENTIALS_ADVICE },
 };

@@ -63,10 +63,6 @@ export class Link implements ChannelEvents, StandbyOwner {
   /** Addresses to try, in turn. */
   addresses: string[];
   session: Session | undefined;
-  /** Negotiated in the last handshake. */
-  protocol = 0;
-  /** The bits of `Capability` that the store announced. */
-  capabilities = 0;
   /** Commands and reads in flight. */
   inFlight = 0;
   /** Write batches in flight, of all groups, except those that were sent to wait for a lock. */
@@ -329,8 +325,6 @@ export class Link implements ChannelEvents, StandbyOwner {
       return;
     }
     this.storeId = welcome.storeId;
-    this.protocol = welcome.protocol;
-    this.capabilities = welcome.capabilities ?? 0;
     this.#failures = 0;
     this.#isAbandoned = false;
     this.#pongDueMs = Number.POSITIVE_INFINITY;

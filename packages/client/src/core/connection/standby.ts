@@ -54,7 +54,6 @@ export class Standby implements ChannelEvents {
 
   onWelcome(welcome: ClientWelcome, channel: Channel): void {
     if (welcome.storeId !== this.#owner.storeId) {
-      // A store of protocol 1 ignores the request to relay.
       channel.fail('refused', `store ${welcome.storeId} answered instead`, 'wrong-store');
       return;
     }

@@ -1,4 +1,4 @@
-import { Flag, lockLimits, Op, Status, supports, withWaiter } from '@flotilla/wire';
+import { Flag, lockLimits, Op, Status, withWaiter } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, failure } from '../failure.ts';
 import { WriteOperation } from '../operations/operation.ts';
@@ -38,11 +38,6 @@ class LockCommand extends WriteOperation {
   settled(): void {
     this.#done(this);
   }
-}
-
-/** Whether the cluster's format has lock queues, as far as the client knows. */
-export function hasLockQueues({ routes }: ClientCore): boolean {
-  return supports(routes.config?.format ?? 0, 'lockQueues');
 }
 
 /**

@@ -1,5 +1,5 @@
-import { isTooLate, keyAfter, usableMs } from '@flotilla/base';
-import { limits, ReadKind, Status, supports } from '@flotilla/wire';
+import { isTooLate, usableMs } from '@flotilla/base';
+import { limits, ReadKind, Status } from '@flotilla/wire';
 import { TRIM_EVERY_MS } from '../batching/overload.ts';
 import { type ClientFailure, type FailureCode, failure, SHARDS_MERGED } from '../failure.ts';
 import { advisedDelayMs } from '../retry/backoff.ts';
@@ -15,8 +15,6 @@ const READS_MAX = 256;
 const SHARE = 1 / 4;
 /** Fewer records are not worth a round trip. */
 const RECORDS_MIN = 16;
-/** The size of a page of keys from a store that cannot count. */
-const PAGE_BYTES = 262_144;
 
 type CountOptions = Pick<ScanOptions, 'level' | 'maxAgeMs' | 'limit' | 'timeoutMs'>;
 
@@ -38,7 +36,7 @@ class CountRead extends ReadOperation {
 
 /**
  * Counts the keys of a range in the shards that cover it. Each read counts a bounded number and names the key at which to resume, so
- * no key is counted twice after a move or a split. Before format 4 it reads pages of keys instead.
+ * no key is counted twice after a move or a split.
  */
 export class RangeCount {
   total = 0;
@@ -139,9 +137,6 @@ export class RangeCount {
       this.#continue(0, halves, read.key);
     } else if (result?.status === Status.gap) {
       this.#continue(0, [read], result.next.slice());
-    } else if (result?.status === Status.page && (result.records.length > 0 || !result.more)) {
-      const { records, more } = result;
-      this.#continue(records.length, more ? [read] : [], keyAfter((records.at(-1) ?? read).key));
     } else {
       this.#finish(unexpectedStatus('count', result?.status));
     }
@@ -163,17 +158,15 @@ export class RangeCount {
   #send({ shard, depth, from }: Position, records: number): void {
     const core = this.#core;
     const { to } = this.#range;
-    const canCount = supports(core.routes.config?.format ?? 0, 'countReads');
     const read = new CountRead(this);
-    read.kind = canCount ? ReadKind.count : ReadKind.scanKeys;
+    read.kind = ReadKind.count;
     read.isContinuation = this.#results > 0;
     read.shard = shard;
     read.depth = depth;
     read.key = from;
     read.hasEnd = to !== undefined;
     if (to !== undefined) read.to = to;
-    read.limit = Math.min(records, canCount ? limits.countRecords : limits.scanPageRecords);
-    read.bytesMax = canCount ? 0 : PAGE_BYTES;
+    read.limit = Math.min(records, limits.countRecords);
     read.level = this.#options.level;
     read.maxAgeMs = this.#options.maxAgeMs;
     read.deadlineMs = core.deadlineMs(this.#options.timeoutMs);

@@ -1,5 +1,4 @@
 import { ReadKind, type ReadLevel, type Result, Status } from '@flotilla/wire';
-import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, failure } from '../failure.ts';
 import { Bulk } from './bulk.ts';
 import { ReadOperation } from './operation.ts';
@@ -26,11 +25,6 @@ class Item extends ReadOperation {
 export interface ReadChoice {
   readonly level: ReadLevel;
   readonly maxAgeMs: number;
-}
-
-/** The kind of read that does not wait for a cold value. Without tiering that is a get, which every store knows. */
-export function peekKind({ routes }: ClientCore): ReadKind {
-  return routes.hasTiering ? ReadKind.peek : ReadKind.get;
 }
 
 export class GetMany extends Bulk<Item> {

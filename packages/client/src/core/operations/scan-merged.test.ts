@@ -1,27 +1,14 @@
 import { Prng, utf8Encode } from '@flotilla/base';
-import { everyShard, limits } from '@flotilla/wire';
-import { Capability } from '@flotilla/wire/internal/capabilities';
+import { everyShard } from '@flotilla/wire';
 import { namesWholeGroup } from '@flotilla/wire/internal/group-digest';
 import { expect, test } from 'vitest';
 import { Harness, type HarnessOptions } from '../../testing/harness.ts';
 import { boundedRange, prefixRange } from './range.ts';
 
-// Scans against stores that merge the shards of a group. The other tests of scans use stores of protocol 1.
-
 const keysOf = (count: number): string[] => Array.from({ length: count }, (_, at) => `k${10_000 + at}`);
 
-/** The stores in `groupScans` have that capability. */
-function filled(
-  count: number,
-  options: HarnessOptions & { groupScans?: readonly string[] },
-  oldStores: readonly string[] = [],
-) {
-  const harness = new Harness(options, ({ stores }) => {
-    for (const store of stores.values()) {
-      store.protocol = oldStores.includes(store.id) ? 1 : 2;
-      if (options.groupScans?.includes(store.id)) store.capabilities = Capability.groupScans;
-    }
-  }).warm();
+function filled(count: number, options: HarnessOptions) {
+  const harness = new Harness(options).warm();
   const keys = keysOf(count);
   harness.fill(keys);
   return { harness, cluster: harness.cluster, keys };
@@ -44,25 +31,19 @@ test('a short scan takes one read per group', () => {
   const from = boundedRange(utf8Encode('k11000'));
   expect(harness.drain(harness.cursor(from, { limit: 100 }))).toEqual(keys.slice(1_000, 1_100));
   expect(cluster.reads.flatMap(({ reads }) => reads.map(({ limit }) => limit))).toEqual([61, 61]);
-  expect(widths(harness)).toEqual([32, 32]);
+  expect(widths(harness)).toEqual(['group', 'group']);
   expect(harness.drain(harness.cursor(prefixRange(utf8Encode('k120'))))).toEqual(keys.slice(2_000, 2_100));
-  expect(widths(harness)).toEqual([32, 32]);
+  expect(widths(harness)).toEqual(['group', 'group']);
 });
 
-test('a group with more shards than a read may name gets several reads', () => {
-  const { harness, keys } = filled(200, { shards: limits.mergedScanShards + 1, groups: [1] });
+test('a scan of all keys takes one read for a whole group', () => {
+  const { harness, keys } = filled(200, { shards: 1_024 });
   expect(harness.drain(harness.cursor())).toEqual(keys);
-  expect(widths(harness)).toEqual([limits.mergedScanShards, 1]);
-});
-
-test('only a store that announces it gets one read for a whole group', () => {
-  const { harness, keys } = filled(200, { shards: 1_024, groupScans: ['s1'] });
-  expect(harness.drain(harness.cursor())).toEqual(keys);
-  expect(widths(harness).sort()).toEqual([128, 128, 128, 128, 'group']);
+  expect(widths(harness).sort()).toEqual(['group', 'group']);
 });
 
 test('after a move, only the list with the moved shard is read shard by shard, and only once', () => {
-  const { harness, cluster, keys } = filled(200, { shards: 260, groupScans: ['s1', 's2'] });
+  const { harness, cluster, keys } = filled(200, { shards: 260 });
   cluster.shard(258).moveTo(2);
   expect(harness.drain(harness.cursor())).toEqual(keys);
   expect(widths(harness).sort()).toEqual([1, 1, 1, 128, 128, 2, 2, 'group', 'group']);
@@ -73,19 +54,7 @@ test('after a move, only the list with the moved shard is read shard by shard, a
 test('a long scan continues shard by shard after its first pages', () => {
   const { harness, keys } = filled(4_000, { shards: 8 });
   expect(harness.drain(harness.cursor())).toEqual(keys);
-  expect(widths(harness)).toEqual([4, 4, ...Array(8).fill(1)]);
-});
-
-test('a scan that reports its pages reads each shard separately at stores without stamps', () => {
-  const { harness, keys } = filled(100, { shards: 8, groupScans: ['s1'] });
-  expect(harness.drain(harness.cursor(boundedRange(), { onPage: () => {} }))).toEqual(keys);
-  expect(widths(harness)).toEqual(Array(8).fill(1));
-});
-
-test('a store of protocol 1 gets no merged scan', () => {
-  const { harness, keys } = filled(100, { shards: 8 }, ['s1']);
-  expect(harness.drain(harness.cursor())).toEqual(keys);
-  expect(widths(harness).sort()).toEqual([1, 1, 1, 1, 4]);
+  expect(widths(harness)).toEqual(['group', 'group', ...Array(8).fill(1)]);
 });
 
 test.each([0, 2])('after one scan has found that shard %i moved, the next is merged again', (shard) => {
@@ -94,7 +63,7 @@ test.each([0, 2])('after one scan has found that shard %i moved, the next is mer
   expect(harness.drain(harness.cursor())).toEqual(keys);
   expect(widths(harness)).toContain(1);
   expect(harness.drain(harness.cursor())).toEqual(keys);
-  expect(widths(harness).sort()).toEqual([3, 5]);
+  expect(widths(harness)).toEqual(['group', 'group']);
 });
 
 test('after one scan has found that the shards split, the next is merged again', () => {
@@ -103,7 +72,7 @@ test('after one scan has found that the shards split, the next is merged again',
   expect(harness.drain(harness.cursor())).toEqual(keys);
   expect(widths(harness)).toContain(1);
   expect(harness.drain(harness.cursor())).toEqual(keys);
-  expect(widths(harness)).toEqual([4, 4]);
+  expect(widths(harness)).toEqual(['group', 'group']);
 });
 
 test('a scan finds shards at their move target while their source is down', () => {
@@ -135,8 +104,8 @@ test('a declined page keeps its deadline', () => {
 test.each([1, 2, 3])('random scans agree with a model while shards move and split (seed %i)', (seed) => {
   const random = new Prng(seed);
   for (let round = 0; round < 25; round++) {
-    const options = { shards: 1 + random.below(12), groupScans: round % 3 === 0 ? [] : ['s1'] };
-    const { harness, cluster, keys } = filled(random.below(2_500), options, random.chance(0.2) ? ['s2'] : []);
+    const options = { shards: 1 + random.below(12) };
+    const { harness, cluster, keys } = filled(random.below(2_500), options);
     // A run of keys in one shard takes several merged pages.
     const run = keysOf(random.below(200)).map((key) => `k105{tag}${key}`);
     harness.fill(run);

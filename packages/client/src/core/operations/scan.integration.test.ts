@@ -54,7 +54,8 @@ test('a scan continues past gaps, in both directions', () => {
 });
 
 test('while one shard supplies many pages, the others buffer only their share of bytes', () => {
-  const harness = new Harness({ shards: 64 }).warm();
+  const groups = Array.from({ length: 64 }, (_, at) => at + 1);
+  const harness = new Harness({ shards: 64, groups }).warm();
   const large = 'x'.repeat(150_000);
   const run = Array.from({ length: 20 }, (_, at) => `a{tag}${at}`);
   const later = Array.from({ length: 20 }, (_, at) => `b{other}${at}`);

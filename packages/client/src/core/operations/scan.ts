@@ -39,7 +39,7 @@ export interface ScanOptions extends ReadChoice {
   /** The records need no values. */
   readonly keysOnly?: boolean;
   readonly withTtl?: boolean;
-  /** The values are expiry times. It needs format 4. */
+  /** The values are expiry times. */
   readonly expiries?: boolean;
   /** How many records the caller will probably take. It only sizes the first pages. */
   readonly expected?: number;
@@ -415,7 +415,6 @@ export class ScanCursor {
     page.kind = keysOnly ? ReadKind.scanKeys : withTtl ? ReadKind.scanWithTtl : ReadKind.scan;
     if (this.#options.expiries === true) page.kind = ReadKind.scanExpiries;
     page.isContinuation = this.#hasResults;
-    page.needsTtl = withTtl;
     page.shard = set.shard;
     page.depth = set.depth;
     page.otherShards = set.otherShards;

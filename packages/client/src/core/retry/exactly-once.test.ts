@@ -130,19 +130,21 @@ test('a write that waits for a cold value takes a new sequence number only after
   const harness = new Harness({ stores: ['s1'], groups: [1] }).warm();
   const store = harness.cluster.store('s1');
   const cold = { result: scriptedResults.notReady(waitDelays.recalling) };
-  let step = 0;
-  store.script = () => (step++ === 0 ? 'break' : cold);
+  store.script = () => cold;
   const write = harness.append('a', 'x', 2000);
   harness.time.advance(1000);
   const unrecorded = attempts(harness, 'a');
   expect([unrecorded.length > 2, new Set(unrecorded).size]).toEqual([true, 1]);
   const config = harness.cluster.config();
   const tiering = { destination: '/cold', owner: 'c', rules: [], run: 0, collection: undefined };
-  store.pushConfig({ ...config, number: config.number + 1, format: 3, extensions: { tiering } });
+  store.pushConfig({ ...config, number: config.number + 1, extensions: { tiering } });
+  // A recorded wait also ends the doubt about an attempt without a reply.
+  let step = 0;
+  store.script = () => (step++ === 0 ? 'break' : cold);
   harness.time.advance(1100);
   const recorded = attempts(harness, 'a').slice(unrecorded.length);
-  expect([recorded[0], recorded.length > 2]).toEqual([unrecorded[0], true]);
-  expect(new Set(recorded).size).toBe(recorded.length);
+  expect([recorded[0], recorded[1], recorded.length > 3]).toEqual([unrecorded[0], unrecorded[0], true]);
+  expect(new Set(recorded).size).toBe(recorded.length - 1);
   expect(write.end).toBe('deadline/not-applied');
 });
 

@@ -48,7 +48,7 @@ export class Routes {
     return this.config?.extensions?.mergeEpoch ?? 0;
   }
 
-  /** Whether the cached config has tiering. Tiering is never turned off, and implies that every store supports it. */
+  /** Whether the cached config has tiering. Tiering is never turned off. */
   get hasTiering(): boolean {
     return this.config?.extensions?.tiering !== undefined;
   }

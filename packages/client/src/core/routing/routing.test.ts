@@ -160,28 +160,19 @@ test('a read omitted from a full reply is retried immediately, ahead of later re
 });
 
 test('operations that were submitted before any config is known wait for it', () => {
-  const harness = new Harness({}, (cluster) => {
-    for (const store of cluster.stores.values()) store.knowsConfig = false;
-  }).connect();
+  const harness = new Harness();
   const write = harness.write('a');
-  harness.time.advance(300);
   expect(write.end).toBe('open');
-  for (const store of harness.cluster.stores.values()) store.pushConfig();
-  harness.time.advance(100);
+  harness.connect().time.advance(100);
   expect(write.end).toBe('ok');
 });
 
 test('the timeout error does not report a wait for a config that has since arrived', () => {
   const harness = new Harness({}, (cluster) => {
-    for (const store of cluster.stores.values()) {
-      store.knowsConfig = false;
-      store.script = () => 'ignore';
-    }
-  }).connect();
+    for (const store of cluster.stores.values()) store.script = () => 'ignore';
+  });
   const write = harness.write('a', {}, 500);
-  harness.time.advance(100);
-  for (const store of harness.cluster.stores.values()) store.pushConfig();
-  harness.time.advance(500);
+  harness.connect().time.advance(500);
   expect(write.end).toBe('deadline/unknown');
   expect(write.failure?.message).toContain('the store did not respond in time');
 });
@@ -241,18 +232,4 @@ test('a search for a leader that ended long ago does not slow the next one', () 
   harness.cluster.leaders.set(1, 's2');
   while (write.end === 'open') harness.time.runNext();
   expect(harness.time.monoMs() - begin).toBeLessThan(220);
-});
-
-test('scans and counts do not start with the empty config of an older store', () => {
-  const harness = new Harness({}, (cluster) => {
-    for (const store of cluster.stores.values()) store.knowsConfig = false;
-  }).connect();
-  const { core, cluster, time } = harness;
-  const shardCounts: number[] = [];
-  core.whenRouted(core.deadlineMs(5_000), () => shardCounts.push(core.routes.shardCount));
-  core.onConfig(cluster.configBytes({ ...cluster.config(), number: 0, shards: [] }));
-  expect(shardCounts).toEqual([]);
-  cluster.pushConfig();
-  time.advance(100);
-  expect(shardCounts).toEqual([cluster.shards.length]);
 });

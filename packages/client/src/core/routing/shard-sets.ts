@@ -9,7 +9,7 @@ export interface ShardSet extends ShardId {
   readonly others: readonly ShardId[];
   /** How a request names `others`: as a list, or by the digest of the group. Undefined if there are none. */
   readonly otherShards: Uint8Array | undefined;
-  /** For a whole group: the same shards as lists, which older stores and a group with further shards also accept. */
+  /** For a whole group: the same shards as lists, which a group with further shards also accepts. */
   readonly parts?: readonly ShardSet[];
 }
 

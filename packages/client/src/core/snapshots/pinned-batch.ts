@@ -10,7 +10,6 @@ import {
   writeRead,
   writeReadHead,
 } from '@flotilla/wire';
-import { Capability } from '@flotilla/wire/internal/capabilities';
 import { pinId, pinLosses } from '@flotilla/wire/internal/read-snapshots';
 import type { ClientCore } from '../client-core.ts';
 import type { Link } from '../connection/link.ts';
@@ -89,8 +88,6 @@ export class PinnedBatch extends UnbatchedCall {
     else if (link === undefined) this.#end(snapshotLost('replica', this.#target.storeId));
     else if (link.hasRefusedCredentials) this.#end(failure('denied', lockedOutText(link.describe())));
     else if (link.readiness(this.ports.clock.monoMs()) !== 'open') this.wait(RETRY_MS, () => this.#attempt());
-    else if ((link.capabilities & Capability.pins) === 0)
-      this.#end(snapshotLost('replica', this.#target.storeId));
     else this.send(link, FrameKind.pinnedRead, (out, request) => this.#write(out, request));
   }
 

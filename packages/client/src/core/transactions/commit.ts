@@ -5,7 +5,6 @@ import {
   type FailedTransaction,
   type FailedUpdate,
   features,
-  formatOfWrites,
   hasUpdates,
   type IncrementResults,
   Op,
@@ -13,7 +12,6 @@ import {
   partsOf,
   readIncrementResults,
   Status,
-  supports,
   type TransactionCheck,
   type TransactionCommand,
   TransactionFailure,
@@ -21,7 +19,6 @@ import {
   waitDelays,
   waitReasonOf,
 } from '@flotilla/wire';
-import { NEEDS_NEWER_FORMAT } from '../batching/collect.ts';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure, retryReasons } from '../failure.ts';
 import { unexpectedStatus } from '../operations/get-many.ts';
@@ -158,13 +155,6 @@ export class TransactionCommit {
       this.#validate(ranges, () => this.#finish());
       return;
     }
-    // The dispatcher would refuse only the steps that need the format, after others have taken locks.
-    const format = formatOfWrites(this.#request.writes);
-    if (format > Math.max(features.transactions, core.routes.config?.format ?? 0)) {
-      const { code = 'unsupported', message = NEEDS_NEWER_FORMAT } = core.links.permanentFailure() ?? {};
-      this.#fail(failure(code, message));
-      return;
-    }
     if (nowMs >= this.#deadline.atMs) {
       const why = core.links.isConnected
         ? 'no attempt succeeded in time'
@@ -186,7 +176,7 @@ export class TransactionCommit {
     const others = this.#parts.filter((part) => part !== home);
     const remote = others.filter((part) => !isLocal(part));
     const { priority, tickets } = this.#request;
-    const exclusive = remote.flatMap((part) => exclusivePart(core, part).writes.map(({ key }) => key));
+    const exclusive = remote.flatMap((part) => exclusivePart(part).writes.map(({ key }) => key));
     if (remote.length > 0 && tickets?.wantHot(exclusive)) {
       this.#startWhenGranted(tickets);
       return;
@@ -235,15 +225,11 @@ export class TransactionCommit {
   #send(shard: number, command: TransactionCommand, isDoubtful = false): void {
     const step = new Step(shard, command, this.#deadline.atMs, () => this.#settled(step, partsOf(command)));
     // Only an entry of this format reports the value at which a bound was violated.
-    if (
-      hasUpdates(this.#request.writes) &&
-      supports(this.#core.routes.config?.format ?? 0, 'incrementResults')
-    )
-      step.format = Math.max(step.format, features.incrementResults);
+    if (hasUpdates(this.#request.writes)) step.format = Math.max(step.format, features.incrementResults);
     step.doubtful = isDoubtful;
     step.pausesTimeout = this.#deadline.waitsForTransfers;
     step.changesData = command.op === Op.commit && this.#request.writes.length > 0;
-    const key = command.op === Op.prepare ? busiestKey(exclusivePart(this.#core, command.part)) : undefined;
+    const key = command.op === Op.prepare ? busiestKey(exclusivePart(command.part)) : undefined;
     if (key !== undefined && this.#request.tickets?.canAdd(key) === true) step.queueKey = key;
     this.#attempt?.session.shards.add(shard);
     this.#steps.add(step);

@@ -5,7 +5,6 @@ import {
   hasUpdates,
   type Part,
   partBytes,
-  supports,
   type TransactionCheck,
   type TransactionWrite,
   transactionLimits,
@@ -105,8 +104,8 @@ export function homeOf({ homeKeys }: ClientCore, parts: readonly Part[]): Part |
 }
 
 /** Omits the increments that can share their locks. A queue would make them commit one at a time. */
-export function exclusivePart({ routes }: ClientCore, part: Part): Part {
-  if (!hasUpdates(part.writes) || !supports(routes.config?.format ?? 0, 'sharedCounters')) return part;
+export function exclusivePart(part: Part): Part {
+  if (!hasUpdates(part.writes)) return part;
   const shared = commutingIncrements(part);
   return { ...part, writes: part.writes.filter(({ key }) => !shared.has(binaryText(key))) };
 }

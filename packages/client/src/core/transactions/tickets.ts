@@ -1,5 +1,4 @@
 import { compareBytes, equalBytes } from '@flotilla/base';
-import { ENTRY_FORMAT, supports } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import type { ClientFailure } from '../failure.ts';
 import { KeyQueueCall, type TicketOwner } from './key-queue-call.ts';
@@ -41,10 +40,9 @@ export class Tickets {
     return this.#tickets;
   }
 
-  /** Whether {@link want} would add a ticket. Stores of an earlier version would not answer. */
+  /** Whether {@link want} would add a ticket. */
   canAdd(key: Uint8Array): boolean {
-    const format = this.#core.routes.config?.format ?? ENTRY_FORMAT;
-    return supports(format, 'turns') && this.#tickets.length < TICKETS_MAX && this.#find(key) === undefined;
+    return this.#tickets.length < TICKETS_MAX && this.#find(key) === undefined;
   }
 
   /**

@@ -1,13 +1,4 @@
-import {
-  encodeFilter,
-  FilterKind,
-  features,
-  type Op,
-  Status,
-  supports,
-  type WatchFilter,
-  watchLimits,
-} from '@flotilla/wire';
+import { encodeFilter, FilterKind, features, type Op, Status, type WatchFilter } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, cursorExpired, failure } from '../failure.ts';
 import { Bulk } from '../operations/bulk.ts';
@@ -21,11 +12,6 @@ export function historyLost(shard: number): ClientFailure {
     ...cursorExpired(`shard ${shard} no longer has all changes after the cursor`),
     details: { shard },
   };
-}
-
-/** Whether the cluster has a watch policy. Its stores then accept standing polls, and evict feeds without polls. */
-export function hasWatchPolicy({ routes }: ClientCore): boolean {
-  return supports(routes.config?.format ?? 1, 'watchPolicy');
 }
 
 /** A key whose shard holds every matching key, if there is one. */
@@ -80,7 +66,6 @@ export class FeedCommands extends Bulk<Item> {
   isFull = false;
   readonly #request: FeedRequest;
   readonly #shards: readonly ShardId[];
-  readonly #hasPolicy: boolean;
   readonly #body: Uint8Array;
   readonly #done: (all: FeedCommands) => void;
   readonly #items: Item[] = [];
@@ -93,7 +78,6 @@ export class FeedCommands extends Bulk<Item> {
   ) {
     super(core, shards.length, request.timeoutMs);
     this.#shards = shards;
-    this.#hasPolicy = hasWatchPolicy(core);
     this.#request = request;
     this.#body = encodeFilter(request.filter);
     this.#done = done;
@@ -117,7 +101,7 @@ export class FeedCommands extends Bulk<Item> {
     if (result.status === Status.cursorExpired) return historyLost(shard);
     if (result.status === Status.tooManyFeeds) {
       this.isFull = true;
-      return tooManyFeeds(shard, this.#request.filter, this.#hasPolicy);
+      return tooManyFeeds(shard, this.#request.filter);
     }
     if (result.status !== Status.ok) return unexpectedStatus('watch', result.status);
     this.revisions.set(shard, result.version);
@@ -129,11 +113,8 @@ export class FeedCommands extends Bulk<Item> {
   }
 }
 
-function tooManyFeeds(shard: number, { kind }: WatchFilter, hasPolicy: boolean): ClientFailure {
-  const [name, limit] =
-    kind === FilterKind.key ? ['keys', watchLimits.keyFeeds] : ['prefixes', watchLimits.prefixFeeds];
-  const message = hasPolicy
-    ? `this user watches too many ${name} in shard ${shard}: end a watch, watch a common prefix instead, or raise the limit with \`flotilla policy --watch-feeds\``
-    : `${limit} ${name} are already watched in shard ${shard}: watch a common prefix instead, or retry ${watchLimits.feedIdle / 60_000} minutes after another watch has ended`;
+function tooManyFeeds(shard: number, { kind }: WatchFilter): ClientFailure {
+  const name = kind === FilterKind.key ? 'keys' : 'prefixes';
+  const message = `this user watches too many ${name} in shard ${shard}: end a watch, watch a common prefix instead, or raise the limit with \`flotilla policy --watch-feeds\``;
   return failure('overloaded', message, 'not-applied', { shard });
 }

@@ -5,13 +5,7 @@ import type { ClientCore } from '../client-core.ts';
 import type { ClientFailure } from '../failure.ts';
 import type { ShardId } from '../routing/routes.ts';
 import { CursorCheck, lowestPositions } from './cursor-check.ts';
-import {
-  FeedCommands,
-  type FeedRequest,
-  halvesOfFilter,
-  hasWatchPolicy,
-  shardsOfFilter,
-} from './feed-commands.ts';
+import { FeedCommands, type FeedRequest, halvesOfFilter, shardsOfFilter } from './feed-commands.ts';
 
 /** The feed commands that a client has in flight, unless one filter needs more. */
 const WINDOW_COMMANDS = 1_024;
@@ -226,7 +220,7 @@ export class FeedQueue {
 
   #onFull(series: Series, round: Round, reason: ClientFailure): void {
     const nowMs = this.#core.ports.clock.monoMs();
-    const waitMs = hasWatchPolicy(this.#core) ? Math.min(FULL_WAIT_MS, series.request.timeoutMs) : 0;
+    const waitMs = Math.min(FULL_WAIT_MS, series.request.timeoutMs);
     for (const call of round.calls) {
       call.fullSinceMs ??= nowMs;
       if (nowMs >= call.fullSinceMs + waitMs) this.#answer(series, call, reason);

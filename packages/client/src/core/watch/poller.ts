@@ -6,11 +6,10 @@ import {
   type WatchPosition,
   waitReasonOf,
 } from '@flotilla/wire';
-import { Capability } from '@flotilla/wire/internal/capabilities';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, failure } from '../failure.ts';
 import { FAILURES_MAX, retryDelayMs } from '../retry/backoff.ts';
-import { hasWatchPolicy, historyLost } from './feed-commands.ts';
+import { historyLost } from './feed-commands.ts';
 import type { Heartbeats } from './heartbeats.ts';
 import type { LeaderSearches } from './leader-search.ts';
 import { PollRequest, type PollResponse } from './poll-request.ts';
@@ -149,7 +148,6 @@ export class Poller {
       if (isHold && request.staysOpen) this.#idle.push(...this.#recall(request));
     // Events gather while these shards wait. A poller that counted as current would take others back to its positions.
     if (isHold) for (const source of this.#idle) source.isCurrent = false;
-    if (isHold && !hasWatchPolicy(this.#core)) return;
     for (const [request, open] of this.#polls)
       if (open.isHold && !isHold) this.#idle.push(...this.#recall(request));
     const byGroup = new Map<number, Source[]>();
@@ -174,8 +172,7 @@ export class Poller {
       return;
     }
     const mayWait = isHold || sources.every((source) => source.isCurrent);
-    const isStanding = mayWait && hasWatchPolicy(this.#core);
-    const staysOpen = isStanding && !isHold && (link.capabilities & Capability.openPolls) !== 0;
+    const staysOpen = mayWait && !isHold;
     if (staysOpen) sources.sort((left, right) => left.shard - right.shard);
     const request: PollRequest = new PollRequest(
       ports,
@@ -183,7 +180,7 @@ export class Poller {
       {
         gid,
         mayWait,
-        isStanding,
+        isStanding: mayWait,
         staysOpen,
         bytesMax: isHold ? 0 : Math.ceil((this.#owner.requestBytes * sources.length) / this.#sources.length),
         filter: this.#filter,

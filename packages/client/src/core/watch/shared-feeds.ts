@@ -2,15 +2,12 @@ import { binaryText } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
 import { encodeFilter, FEED_RENEWAL_MS, Op, type WatchFilter, type WatchPosition } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
-import { hasWatchPolicy } from './feed-commands.ts';
 import { type FeedCall, FeedQueue } from './feed-queue.ts';
 import { Heartbeats } from './heartbeats.ts';
 import { LeaderSearches } from './leader-search.ts';
 import type { PollerServices } from './poller.ts';
 import { type Consumer, Member, type PollerSet, SharedPoller } from './shared-poller.ts';
 
-/** At format 2, only renewals show that a feed is in use. */
-const FORMAT_2_RENEWAL_MS = 300_000;
 const RENEW_RETRY_MS = 30_000;
 /** Leaves time for retries before a renewal is late. */
 const RENEWAL_MS = FEED_RENEWAL_MS - 4 * RENEW_RETRY_MS;
@@ -130,8 +127,7 @@ class SharedFeed implements PollerSet {
   #scheduleRenewal(isRetry: boolean): void {
     const { core, queue } = this.services;
     const { ports, settings } = core;
-    const intervalMs = hasWatchPolicy(core) ? RENEWAL_MS : FORMAT_2_RENEWAL_MS;
-    const withinMs = isRetry ? RENEW_RETRY_MS : intervalMs;
+    const withinMs = isRetry ? RENEW_RETRY_MS : RENEWAL_MS;
     this.#renewTimer = ports.timers.set(withinMs - ports.random.below(withinMs / 2), () => {
       const request = { op: Op.renewFeed, filter: this.filter, timeoutMs: settings.timeoutMs } as const;
       this.#renewal = queue.add(request, (outcome) => {

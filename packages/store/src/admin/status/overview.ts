@@ -71,7 +71,7 @@ function rangesOf(config: ClusterConfig): ClusterOverview['ranges'] {
 export function encodeShardList(inputs: Omit<OverviewInputs, 'moves'>): Uint8Array {
   const { owners, keys, bytes, operations, pinned, status } = makeOverview({ ...inputs, moves: [] });
   const shards = owners.map((gid, shard) => {
-    const count = keys?.[shard] ?? null;
+    const count = keys[shard] ?? null;
     return {
       gid,
       usage:

@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, resultOf, runTask, type Task, utf8Encode } from '@flotilla/base';
-import { hasLockQueues, LockWaiter } from '@flotilla/client/core';
+import { LockWaiter } from '@flotilla/client/core';
 import { lockLimits, Op } from '@flotilla/wire';
 import { CheckFailure } from '../../checkers/failure.ts';
 import type { Outcome } from '../../checkers/history.ts';
@@ -41,13 +41,12 @@ class Lock {
   *use(caller: Caller): Task {
     const ttlMs = caller.pick(TTLS_MS);
     caller.onCommit();
-    const held =
-      hasLockQueues(caller.core) && caller.random.chance(0.9)
-        ? yield* this.#queue(caller, ttlMs, caller.timeoutMs())
-        : yield* this.#takeIfFree(caller, ttlMs);
+    const held = caller.random.chance(0.9)
+      ? yield* this.#queue(caller, ttlMs, caller.timeoutMs())
+      : yield* this.#takeIfFree(caller, ttlMs);
     if (held === undefined) return;
     yield* caller.sleep(caller.random.unit() * HOLD_MS_MAX);
-    const handsOver = hasLockQueues(caller.core) && caller.random.chance(0.7);
+    const handsOver = caller.random.chance(0.7);
     yield* this.#release(caller, held, handsOver ? Op.release : Op.delete);
   }
 
@@ -57,7 +56,7 @@ class Lock {
    */
   *finish(caller: Caller): Task {
     const spreadMs = caller.context.clockSpreadMs?.();
-    if (spreadMs === undefined || !hasLockQueues(caller.core)) return;
+    if (spreadMs === undefined) return;
     const ttlMs = lockLimits.placeTtlMax;
     const limitMs = Math.max(...TTLS_MS) + spreadMs + FINAL_SLACK_MS;
     const first = yield* this.#queue(caller, ttlMs, limitMs);

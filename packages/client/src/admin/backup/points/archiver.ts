@@ -225,9 +225,7 @@ export class Archiver {
       survey = await answerOf(this.#journals.open());
     }
     if (!continues(survey))
-      this.#abandon(
-        'the journal has ended: it outgrew its limit or was stopped, the shard count doubled before format 5, or writes were lost',
-      );
+      this.#abandon('the journal has ended: it outgrew its limit or was stopped, or writes were lost');
     this.#checkChain();
     const policies = await this.#policiesAt(survey);
     const step = nextStep(this.#phase, {

@@ -1,6 +1,6 @@
 import { must } from '@flotilla/base';
 import type { StandbyProblem, StandbyState } from '@flotilla/wire/internal/standby';
-import { RefusedError, UnsupportedError } from '../../../errors.ts';
+import { RefusedError } from '../../../errors.ts';
 import { openRestorePoint } from '../../backup/points/open-point.ts';
 import { readPointFile } from '../../backup/points/point-file.ts';
 import type { RestoreSource } from '../../backup/ports.ts';
@@ -104,10 +104,6 @@ function asRefusal(error: unknown): never {
 }
 
 function checkShards({ config, marker }: StandbyView, states: readonly StandbyState[]): void {
-  if (states.some(({ transactionRevision }) => transactionRevision === undefined))
-    throw new UnsupportedError(
-      'a resync needs format 6: upgrade all stores of this cluster, then run `flotilla upgrade finalize`',
-    );
   if (marker?.role === 'demoted' && states.some((state) => state.marker?.role !== 'demoted'))
     throw refusal(
       'not-demoted',
