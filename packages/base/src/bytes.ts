@@ -7,7 +7,7 @@ declare const TextEncoder: new () => {
 };
 declare const TextDecoder: new (
   label: string,
-  options: { ignoreBOM: boolean },
+  options?: { ignoreBOM: boolean },
 ) => { decode(bytes: Uint8Array): string };
 
 const encoder = new TextEncoder();
@@ -82,6 +82,21 @@ export function utf8EncodeInto(text: string, bytes: Uint8Array, at: number): num
 /** Decodes UTF-8, replacing each maximal invalid subpart with U+FFFD. A leading U+FEFF is kept. */
 export function utf8Decode(bytes: Uint8Array): string {
   return decoder.decode(bytes);
+}
+
+/** Returns the encoding that the byte order mark of a file names. Windows PowerShell saves text as UTF-16 with one. */
+export function markedEncoding([first, second, third]: Uint8Array): string | undefined {
+  if (first === 0xff && second === 0xfe) return 'utf-16le';
+  if (first === 0xfe && second === 0xff) return 'utf-16be';
+  return first === 0xef && second === 0xbb && third === 0xbf ? 'utf-8' : undefined;
+}
+
+/**
+ * Decodes a file whose parser accepts only ASCII, such as one of tokens or PEM blocks. Invalid bytes become U+FFFD, so
+ * they are tolerated in comments.
+ */
+export function decodeTextFile(bytes: Uint8Array): string {
+  return new TextDecoder(markedEncoding(bytes) ?? 'utf-8').decode(bytes);
 }
 
 /** Decodes hexadecimal text from outside. Returns undefined if it is invalid. */

@@ -1,10 +1,5 @@
 /** The text of token, certificate and key files, as editors, manifests and variables leave it. */
 
-/** Recovers ASCII text from a UTF-16 file that was read as UTF-8. Windows PowerShell saves such files. */
-function withoutUtf16(text: string): string {
-  return text.replace(/^\uFFFD{2}/, '').replaceAll('\0', '');
-}
-
 /** Returns the lines of a token file that are neither empty nor comments, with their numbers. */
 export function tokenLines(text: string): { readonly token: string; readonly line: number }[] {
   return text
@@ -15,12 +10,12 @@ export function tokenLines(text: string): { readonly token: string; readonly lin
 
 /** Returns the first token of a file. A text without one is returned whole, because a token may begin with `#`. */
 export function firstToken(text: string): string {
-  return tokenLines(withoutUtf16(text))[0]?.token ?? text.trim();
+  return tokenLines(text)[0]?.token ?? text.trim();
 }
 
 /** Rewrites PEM blocks that are indented, on one line or written with `\n` in the form that OpenSSL reads. */
 export function normalizePem(text: string): string {
-  return withoutUtf16(text).replace(
+  return text.replace(
     /-----BEGIN ([A-Z\d ]+)-----([^-]+)-----END \1-----\n?/g,
     (_block, label: string, body: string, at: number) => {
       const lines = body.replace(/\\+[nr]|\s/g, '').replace(/.{1,64}/g, '$&\n');

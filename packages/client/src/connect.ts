@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { assert, InvariantError, UsageError } from '@flotilla/base';
+import { assert, decodeTextFile, InvariantError, UsageError } from '@flotilla/base';
 import { firstToken } from '@flotilla/base/internal/secret-text';
 import {
   MsgpackControlCodec,
@@ -216,7 +216,7 @@ function tokenProvider(token: string | (() => string)): () => string {
 }
 
 function pemText(pem: string | Uint8Array | undefined): string | undefined {
-  return pem === undefined || typeof pem === 'string' ? pem : Buffer.from(pem).toString('utf8');
+  return pem === undefined || typeof pem === 'string' ? pem : decodeTextFile(pem);
 }
 
 /**

@@ -22,7 +22,6 @@ describe('TlsIdentity', () => {
     ['on one line', (pem) => pem.replaceAll('\n', '')],
     ['folded by YAML', (pem) => pem.replaceAll('\n', ' ')],
     ['a JSON string', (pem) => JSON.stringify(pem.replaceAll('\n', '\r\n'))],
-    ['UTF-16', (pem) => Buffer.from(`\uFEFF${pem}`, 'utf16le').toString()],
   ])('reads PEM text that is %s', (_, change) => {
     const { ca, cert } = new TlsIdentity({ ca: authority.ca, ...issued }).options;
     const changed = { ca: change(authority.ca), cert: change(issued.cert), key: change(issued.key) };

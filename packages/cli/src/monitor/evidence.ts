@@ -1,4 +1,4 @@
-import { formatChoices, formatList } from '@flotilla/base';
+import { decodeTextFile, formatChoices, formatList } from '@flotilla/base';
 import { type EvidenceReport, type Proof, verifyProof } from '@flotilla/client';
 import { timestampText } from '../cluster/config/text.ts';
 import { type Context, defineCommand } from '../framework/command-spec.ts';
@@ -54,9 +54,7 @@ async function exportProof({ output, database }: Context, id: string): Promise<v
 }
 
 async function verify({ output, io }: Context, file: string): Promise<void> {
-  const bytes = Buffer.from(await readAll(file, io));
-  // Windows PowerShell redirects output as UTF-16.
-  const result = verifyProof(bytes.toString(bytes.toString('hex', 0, 2) === 'fffe' ? 'utf16le' : 'utf8'));
+  const result = verifyProof(decodeTextFile(await readAll(file, io)));
   if (!result.isValid) {
     const message = `${inputName(file)} is not a valid proof: ${result.reason}`;
     throw new CommandFailure(message, ExitCode.refused, 'FLOTILLA_DECODE');

@@ -1,8 +1,9 @@
+import { isUtf8 } from 'node:buffer';
 import { readFileSync, statSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import { resolve } from 'node:path';
 import { Readable } from 'node:stream';
-import { text } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
 import { isDeepStrictEqual } from 'node:util';
 import { usingFile } from '@flotilla/base';
 import type { StoreConfig } from '@flotilla/server/config';
@@ -22,7 +23,9 @@ async function readConfigFile(path: string | undefined): Promise<{ path: string;
   if (path === undefined) return undefined;
   const bytes = usingFile(path, () => readFileSync(resolvePath(path)));
   try {
-    return { path, text: await text(decodeInput(Readable.from([bytes]))) };
+    const text = await buffer(decodeInput(Readable.from([bytes])));
+    if (!isUtf8(text)) throw new Error('the text is not UTF-8: save it as UTF-8');
+    return { path, text: text.toString() };
   } catch (error) {
     throw new CommandFailure(`${path}: ${(error as Error).message}`);
   }

@@ -7,9 +7,11 @@ import { readTextFile, resolveDataPath } from './texts.ts';
 const directory = mkdtempSync(join(tmpdir(), 'flotilla-texts-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-test.each(['token\r\n', '\ufefftoken\r\n'])('%j is read from UTF-8 and UTF-16', (text) => {
+test('a file is read as UTF-8, unless its byte order mark names UTF-16', () => {
   const path = join(directory, 'token');
+  const text = '\ufefftoken\r\n';
   for (const bytes of [
+    Buffer.from(text.slice(1)),
     Buffer.from(text),
     Buffer.from(text, 'utf16le'),
     Buffer.from(text, 'utf16le').swap16(),

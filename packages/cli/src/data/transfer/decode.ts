@@ -1,5 +1,6 @@
 import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
+import { markedEncoding } from '@flotilla/base';
 import { type Chunks, malformedInput, peek } from './source.ts';
 
 /** Turns a file that may be compressed or in another encoding into UTF-8. */
@@ -13,21 +14,11 @@ const unsupported: readonly (readonly [RegExp, string])[] = [
   [/^28b52ffd/, 'this is compressed with zstd: pipe it through zstd -dc'],
   [/^fd377a58/, 'this is compressed with xz: pipe it through xz -dc'],
   [/^425a683[1-9]/, 'this is compressed with bzip2: pipe it through bzip2 -dc'],
-  [/^(fffe0000|0000feff|(?!00)..000000|000000(?!00)..)/, 'this is UTF-32: save it as UTF-8'],
+  [/^(fffe0000|0000feff)/, 'this is UTF-32: save it as UTF-8'],
 ];
 
-async function signatureOf(chunks: Chunks): Promise<[string, (offset: number) => Chunks]> {
-  const { head, from } = await peek(chunks, (bytes) => bytes.length >= SIGNATURE_BYTES);
-  return [head.toString('hex', 0, SIGNATURE_BYTES), from];
-}
-
-/**
- * Returns the variant of UTF-16 that the input starts with, if any. Without a byte order mark, UTF-16 is recognized
- * by the zero bytes of two ASCII characters.
- */
-function utf16Of(signature: string): string | undefined {
-  if (/^(fffe|((?!00)..00){2})/.test(signature)) return 'utf-16le';
-  return /^(feff|(00(?!00)..){2})/.test(signature) ? 'utf-16be' : undefined;
+function peekSignature(chunks: Chunks): ReturnType<typeof peek> {
+  return peek(chunks, (bytes) => bytes.length >= SIGNATURE_BYTES);
 }
 
 async function* gunzip(chunks: Chunks): AsyncGenerator<Uint8Array> {
@@ -41,29 +32,52 @@ async function* gunzip(chunks: Chunks): AsyncGenerator<Uint8Array> {
   }
 }
 
-async function* transcode(chunks: Chunks, encoding: string): AsyncGenerator<Uint8Array> {
+async function* transcode(chunks: Chunks, encoding: string, advice: string): AsyncGenerator<Uint8Array> {
   const decoder = new TextDecoder(encoding, { fatal: true });
   const convert = (chunk?: Uint8Array): Uint8Array => {
     try {
       return Buffer.from(decoder.decode(chunk, { stream: chunk !== undefined }));
     } catch {
-      throw malformedInput(`the text is truncated or is not valid ${encoding}`);
+      throw malformedInput(`the text is truncated or is not valid ${encoding}: ${advice}`);
     }
   };
   for await (const chunk of chunks) yield convert(chunk);
   yield convert();
 }
 
+/** UTF-16 without a byte order mark can be valid UTF-8, in which every other character is NUL. */
+async function* refuseNul(chunks: Chunks, advice: string): AsyncGenerator<Uint8Array> {
+  for await (const chunk of chunks) {
+    const at = chunk.indexOf(0);
+    yield at === -1 ? chunk : chunk.subarray(0, at);
+    if (at !== -1)
+      throw malformedInput(
+        `the text has a NUL character, as UTF-16 without a byte order mark does: ${advice}`,
+      );
+  }
+}
+
+interface DecodeOptions {
+  /** Applies to text without a byte order mark. If it is `utf-8`, the text may contain NUL. */
+  readonly encoding?: string | undefined;
+  /** Says what to do about text in another encoding. */
+  readonly advice?: string;
+}
+
 /**
- * Removes gzip compression and the byte order mark. `encoding` applies to text that is not recognized as
- * Unicode. UTF-8 is passed through unchecked, so that the reader can name the invalid line.
+ * Removes gzip compression and the byte order mark. UTF-8 is passed through without validation, so that the reader can
+ * name the invalid line.
  */
-export async function* decodeInput(chunks: Chunks, encoding = 'utf-8'): AsyncGenerator<Uint8Array> {
-  let [signature, from] = await signatureOf(chunks);
-  if (signature.startsWith('1f8b')) [signature, from] = await signatureOf(gunzip(from(0)));
-  const refusal = unsupported.find(([pattern]) => pattern.test(signature));
+export async function* decodeInput(
+  chunks: Chunks,
+  { encoding, advice = 'save it as UTF-8' }: DecodeOptions = {},
+): AsyncGenerator<Uint8Array> {
+  let { head, from } = await peekSignature(chunks);
+  if (head.toString('hex', 0, 2) === '1f8b') ({ head, from } = await peekSignature(gunzip(from(0))));
+  const refusal = unsupported.find(([pattern]) => pattern.test(head.toString('hex', 0, SIGNATURE_BYTES)));
   if (refusal !== undefined) throw malformedInput(refusal[1]);
-  const actual = utf16Of(signature) ?? encoding;
-  if (signature.startsWith('efbbbf')) yield* from(3);
-  else yield* actual === 'utf-8' ? from(0) : transcode(from(0), actual);
+  const marked = markedEncoding(head);
+  const actual = marked ?? encoding ?? 'utf-8';
+  const text = actual === 'utf-8' ? from(marked === undefined ? 0 : 3) : transcode(from(0), actual, advice);
+  yield* encoding === 'utf-8' ? text : refuseNul(text, advice);
 }

@@ -22,6 +22,9 @@ export interface InputOptions extends TableOptions {
   readonly prefix?: Uint8Array | undefined;
 }
 
+const NAME_THE_ENCODING =
+  'name the encoding, like --encoding utf-16le. To store NUL characters, use --encoding utf-8';
+
 const HEAD_BYTES_MAX = 65_536;
 
 /** What `npm run` prints to standard output before the output of the script. */
@@ -109,7 +112,8 @@ export function readEntries(chunks: Chunks, options: InputOptions): Entries {
 }
 
 async function* readAnyFormat(chunks: Chunks, options: InputOptions): Entries {
-  const { head, from } = await peek(decodeInput(chunks, options.encoding), hasFirstLine);
+  const text = decodeInput(chunks, { encoding: options.encoding, advice: NAME_THE_ENCODING });
+  const { head, from } = await peek(text, hasFirstLine);
   const banner = NPM_BANNER.exec(head.toString('latin1', 0, HEAD_BYTES_MAX))?.[0] ?? '';
   if (banner !== '') options.warn('the npm banner at the start is ignored; npm run --silent omits it');
   const start = head.toString('utf8', banner.length, HEAD_BYTES_MAX).trimStart();

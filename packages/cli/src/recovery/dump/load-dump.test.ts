@@ -74,7 +74,13 @@ test.each<[string, string | Buffer, ...string[]]>([
   ['CSV with semicolons', 'sep=;\nValue;Key;\n"Zoë, ""Z""\r\n€";007;\n;;\n1.50;b'],
   ['CSV with spaces', 'key, value\n007, "Zoë, ""Z""\r\n€"\nb, 1.50\n'],
   ['TSV in UTF-16', Buffer.from('\ufeffkey\tvalue\r007\t"Zoë, ""Z""\r\n€"\rb\t1.50', 'utf16le')],
-  ['big-endian UTF-16 without a mark', Buffer.from(jsonLines, 'utf16le').swap16()],
+  ['big-endian UTF-16 without a mark', Buffer.from(jsonLines, 'utf16le').swap16(), '--encoding', 'utf-16be'],
+  [
+    'a mark that contradicts the option',
+    Buffer.from(`\ufeff${csv}`, 'utf16le').swap16(),
+    '--encoding',
+    'latin1',
+  ],
   ['Windows-1252', Buffer.from(csv.replace('€', '\x80'), 'latin1'), '--encoding', 'windows-1252'],
   ['gzip', gzipSync(csv)],
   [
@@ -96,6 +102,10 @@ test.each<[string, string | Buffer, ...string[]]>([
     const { code, err, stored } = await load(input, flags, chunkBytes);
     expect({ code, err, stored }).toEqual({ code: 0, err: '', stored: expected });
   }
+});
+
+test('--encoding utf-8 keeps a NUL character', async () => {
+  expect((await load('key,value\na,1\x002\n', ['--encoding', 'utf-8'])).stored).toEqual({ a: '1\x002' });
 });
 
 test('a record is stored identically from an array and from JSON Lines', async () => {
@@ -147,6 +157,10 @@ test.each<[string | Buffer, RegExp]>([
   ['key,value\na\n', /:2: the header has 2 columns and this row has 1/],
   ['key,value\na,"1\nb,"2"\n', /line 2: a quote that opens a cell is not closed/],
   ['key,value\na,1\nb,"2\n', /line 3: a quote that opens a cell is not closed/],
+  [Buffer.from(jsonLines, 'utf16le'), /a NUL character.*--encoding utf-16le/],
+  [Buffer.from('key,value\na,1\n', 'utf16le').swap16(), /a NUL character.*--encoding/],
+  // As after >> in Windows PowerShell.
+  [Buffer.concat([Buffer.from('key,value\na,1\n'), Buffer.from('b,2\n', 'utf16le')]), /a NUL character/],
   [Buffer.from('key,value\na,é\n', 'latin1'), /:2: not UTF-8.*--encoding/],
   [Buffer.from('[{"key":"a","value":"é  "}]', 'latin1'), /line 1: not UTF-8.*--encoding/],
   ['[\n{"key":"a","value":1},\n\n{"key":"b"}]', /:4: record 2: "value" is missing/],
@@ -179,6 +193,7 @@ test.each([
     /^error: [^\n]*:3: with --prefix, the key has 1025/,
   ],
   ['key\tvalue\tttl\na\t1\n2\t\\N', '--escapes backslash', /:2: the header has 3 columns.*line break as \\n/],
+  ['key,value\na', '--encoding utf-16le', /not valid utf-16le.*--encoding/],
   [jsonLines, '--hex', /--hex needs --prefix/],
   [jsonLines, '--time-zone Europe/Atlantis', /--time-zone: .* is unknown/],
   [jsonLines, '--time-zone BST', /--time-zone: .* is ambiguous/],

@@ -111,7 +111,7 @@ function inputOptions(fileName: string, options: LoadOptions, warn: InputOptions
     timeZone,
     isWholeRecord,
     mayLackValue: keyField !== undefined && valueField === undefined,
-    encoding: encoding ?? 'utf-8',
+    encoding,
     keyField: keyField ?? 'key',
     valueField: valueField ?? 'value',
     ignoredFields: ignoreFields?.split(',').map((name) => name.trim()) ?? [],
@@ -158,7 +158,7 @@ const loadFlags = {
   ],
   encoding: [
     '--encoding <name>',
-    'encoding of text that is not UTF-8 or UTF-16, such as windows-1252',
+    'encoding of text without a byte order mark, such as windows-1252',
     { parse: encodingOf },
   ],
   keyField: ['--key-field <name>', 'field or column that holds the key (default: key)'],

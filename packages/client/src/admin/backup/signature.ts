@@ -1,4 +1,5 @@
 import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
+import { decodeTextFile } from '@flotilla/base';
 import { normalizePem } from '@flotilla/base/internal/secret-text';
 import { InvalidArgumentError } from '../../errors.ts';
 
@@ -15,7 +16,7 @@ const PREFIX = 'flotilla backup manifest\n';
 function readKey(pem: Pem, what: string, parse: (pem: string) => KeyObject): KeyObject {
   let cause: unknown;
   try {
-    const key = parse(normalizePem(Buffer.from(pem).toString()));
+    const key = parse(normalizePem(decodeTextFile(Buffer.from(pem))));
     if (key.asymmetricKeyType?.startsWith('ml-dsa-') === true) return key;
   } catch (error) {
     cause = error;

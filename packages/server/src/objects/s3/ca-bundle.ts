@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
+import { decodeTextFile } from '@flotilla/base';
 import { normalizePem } from '@flotilla/base/internal/secret-text';
 
 /** The CAs of `AWS_CA_BUNDLE`. The AWS command line reads this variable, but the SDK does not. */
@@ -23,7 +24,7 @@ function isCertificate(data: string | Buffer): boolean {
 
 /** Returns the certificates of a file, or what is wrong with it. */
 export function parseCaBundle(bytes: Buffer): readonly string[] | string {
-  const text = normalizePem(bytes.toString());
+  const text = normalizePem(decodeTextFile(bytes));
   const blocks = text.match(BLOCK) ?? [];
   const corrupt = blocks.findIndex((block) => !isCertificate(block));
   if (corrupt >= 0)
