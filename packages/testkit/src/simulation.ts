@@ -510,9 +510,7 @@ class Simulation {
     const byKey = new Map<string, Operation[]>();
     const finals = new Map<string, string | undefined>();
     for (const operation of history) {
-      const list = byKey.get(operation.key);
-      if (list === undefined) byKey.set(operation.key, [operation]);
-      else list.push(operation);
+      byKey.getOrInsert(operation.key, []).push(operation);
       if (operation.client === 'last') {
         const { outcome } = operation;
         finals.set(operation.key, outcome.kind === 'found' ? outcome.value : undefined);

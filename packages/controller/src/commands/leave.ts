@@ -81,9 +81,7 @@ function pausedText(shards: readonly ShardRecord[], gids: readonly number[]): re
   const byMove = new Map<number, number[]>();
   for (const [shard, { owner, intent }] of shards.entries()) {
     if (intent?.phase !== MovePhase.moving || !intent.paused || !gids.includes(owner)) continue;
-    const held = byMove.get(intent.moveId) ?? [];
-    held.push(shard);
-    byMove.set(intent.moveId, held);
+    byMove.getOrInsert(intent.moveId, []).push(shard);
   }
   return [...byMove]
     .sort(([left], [right]) => left - right)

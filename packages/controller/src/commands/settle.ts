@@ -84,9 +84,7 @@ function settle(config: ClusterConfig, end: MoveEnd, reports: readonly ReportedM
     if (record.intent?.moveId !== moveId || ended.has(shard)) continue;
     if (end === 'tooLate' && !isPausedOrCancelling(record.intent)) continue;
     ended.set(shard, applyOutcome(record, end));
-    const shards = byMove.get(moveId) ?? [];
-    shards.push(shard);
-    byMove.set(moveId, shards);
+    byMove.getOrInsert(moveId, []).push(shard);
   }
   if (ended.size === 0) return unchanged('none of these moves is open');
   const shards = followUp(config, ended);

@@ -152,9 +152,7 @@ export class DivergenceCheck {
   }
 
   #comparisonWith(id: string): Comparison {
-    const comparison = this.#comparisons.get(id) ?? new Comparison();
-    this.#comparisons.set(id, comparison);
-    return comparison;
+    return this.#comparisons.getOrInsertComputed(id, () => new Comparison());
   }
 }
 

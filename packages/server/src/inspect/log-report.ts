@@ -44,8 +44,7 @@ export function reportLog(log: StoredLog): LogReport {
         if (entry.index <= compacted) continue;
         first ??= entry.index;
         last = entry.index;
-        const term = terms.get(entry.term) ?? { term: entry.term, entries: 0, bytes: 0 };
-        terms.set(entry.term, term);
+        const term = terms.getOrInsert(entry.term, { term: entry.term, entries: 0, bytes: 0 });
         term.entries++;
         term.bytes += entry.data.length;
         for (const { name } of partsOf(group, entry)) commands[name] = (commands[name] ?? 0) + 1;

@@ -72,11 +72,9 @@ export class LmdbEnvironment {
 
   /** Opens a named table. The set of tables is fixed and independent of the groups. */
   table(name: string): LmdbTable {
-    const table =
-      this.#tables.get(name) ??
-      this.#root.openDB<Uint8Array, Uint8Array>(name, { ...tableOptions } as lmdb.DatabaseOptions);
-    this.#tables.set(name, table);
-    return table;
+    return this.#tables.getOrInsertComputed(name, () =>
+      this.#root.openDB<Uint8Array, Uint8Array>(name, { ...tableOptions } as lmdb.DatabaseOptions),
+    );
   }
 
   /** The flags that are in effect, as LMDB itself reports them. */

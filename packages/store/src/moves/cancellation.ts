@@ -58,11 +58,12 @@ export class CancellationDriver {
 
   #advance(order: MoveOrder): void {
     const key = moveKey(order);
-    let cancel = this.#cancels.get(key);
-    if (cancel === undefined) {
-      cancel = { order, backOff: new BackOff(), isInFlight: false, answer: undefined };
-      this.#cancels.set(key, cancel);
-    }
+    const cancel = this.#cancels.getOrInsertComputed(key, () => ({
+      order,
+      backOff: new BackOff(),
+      isInFlight: false,
+      answer: undefined,
+    }));
     if (cancel.isInFlight || cancel.answer !== undefined || this.#inFlight >= OPEN_MAX) return;
     if (cancel.backOff.isOver(this.#context.now())) this.#request(cancel);
   }

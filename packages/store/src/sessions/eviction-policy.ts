@@ -13,9 +13,7 @@ export function chooseEvictions(rows: readonly RowSummary[], rowsMax: number): U
   const byUser = new Map<number, RowSummary[]>();
   for (const row of rows) {
     const user = sessionUser(row.session);
-    const own = byUser.get(user);
-    if (own === undefined) byUser.set(user, [row]);
-    else own.push(row);
+    byUser.getOrInsert(user, []).push(row);
   }
   let left = rowsMax;
   return [...byUser.values()]

@@ -20,9 +20,7 @@ export class ChangeHistory {
     let order = 0;
     world.recordListeners.push((change) => {
       const part = this.partOf(change.key);
-      const changes = this.parts.get(part) ?? [];
-      changes.push({ ...change, order: order++, previous: values.get(change.key) });
-      this.parts.set(part, changes);
+      this.parts.getOrInsert(part, []).push({ ...change, order: order++, previous: values.get(change.key) });
       values.set(change.key, change.value);
     });
   }
@@ -30,9 +28,7 @@ export class ChangeHistory {
   partOf(key: string): number {
     if (this.#shardCountMax !== undefined)
       return shardOf(utf8Encode(key), this.#shardCountMax, this.#world.hasher);
-    const part = this.#keyParts.get(key) ?? this.#keyParts.size;
-    this.#keyParts.set(key, part);
-    return part;
+    return this.#keyParts.getOrInsertComputed(key, () => this.#keyParts.size);
   }
 
   /** The parts of the other matching keys that are still in the same range as a key. */

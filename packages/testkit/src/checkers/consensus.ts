@@ -17,22 +17,13 @@ export class ConsensusChecker {
 
   group(name: GroupName): GroupWatch<ReplicaWatch> {
     const text = groupNameText(name);
-    let group = this.#groups.get(text);
-    if (group === undefined) {
-      group = new GroupWatch(name, this.#hasher);
-      this.#groups.set(text, group);
-    }
-    return group;
+    return this.#groups.getOrInsertComputed(text, () => new GroupWatch(name, this.#hasher));
   }
 
   /** Returns the replica with this Raft ID. An ID is permanently bound to one store. */
   replica(store: string, name: GroupName, raftId: number): ReplicaWatch {
     const group = this.group(name);
-    let replica = group.replicas.get(raftId);
-    if (replica === undefined) {
-      replica = new ReplicaWatch(group, store, raftId);
-      group.replicas.set(raftId, replica);
-    }
+    const replica = group.replicas.getOrInsertComputed(raftId, () => new ReplicaWatch(group, store, raftId));
     if (replica.store !== store) {
       group.fail('replica identity', `raft id ${raftId} lives on ${replica.store} and on ${store}`);
     }

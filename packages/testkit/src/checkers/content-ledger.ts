@@ -16,11 +16,7 @@ export class ContentLedger {
 
   /** Records the digest of a serving or frozen copy. */
   isAt(replica: string, shard: number, revision: number, high: number, low: number): void {
-    let revisions = this.#shards.get(shard);
-    if (revisions === undefined) {
-      revisions = new Map();
-      this.#shards.set(shard, revisions);
-    }
+    const revisions = this.#shards.getOrInsertComputed(shard, () => new Map());
     const known = revisions.get(revision);
     if (known === undefined) {
       revisions.set(revision, { high, low, by: replica });

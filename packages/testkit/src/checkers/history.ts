@@ -150,9 +150,7 @@ export function byKey(
 ): Map<string, Operation[]> {
   const keys = new Map<string, Operation[]>();
   for (const operation of operations) {
-    const list = keys.get(operation.key);
-    if (list === undefined) keys.set(operation.key, [operation]);
-    else list.push(operation);
+    keys.getOrInsert(operation.key, []).push(operation);
   }
   for (const scan of scans) {
     const last = scan.records.at(-1)?.key;

@@ -276,9 +276,7 @@ function prune(situations: SearchNodes, open: readonly Item[]): SearchNodes {
   for (const situation of situations.values()) {
     const { value, exact, version } = situation.state;
     const key = `${situation.placed & ~optional}|${exact ? version : ''}|${value === undefined ? '' : `'${value}`}`;
-    const same = byState.get(key);
-    if (same === undefined) byState.set(key, [situation]);
-    else same.push(situation);
+    byState.getOrInsert(key, []).push(situation);
   }
   const kept: SearchNodes = new Map();
   for (const same of byState.values()) {

@@ -22,11 +22,7 @@ export function checkScans(operations: readonly Operation[], scans: readonly Sca
   const keys = new Map<string, Writes>();
   for (const operation of operations) {
     if (!mayChange(operation)) continue;
-    let writes = keys.get(operation.key);
-    if (writes === undefined) {
-      writes = { creators: [], removals: [] };
-      keys.set(operation.key, writes);
-    }
+    const writes = keys.getOrInsert(operation.key, { creators: [], removals: [] });
     (operation.call.kind === 'delete' ? writes.removals : writes.creators).push(operation);
   }
   for (const scan of scans) checkScan(scan, keys);

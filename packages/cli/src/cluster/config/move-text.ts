@@ -90,8 +90,7 @@ export function planLines(plan: MovePlan): string[] {
   const routes = new Map<string, { from: number; to: number; shards: number[]; bytes: number }>();
   for (const { shard, from, to, bytes } of plan.moves) {
     const name = `${from} ${to}`;
-    const route = routes.get(name) ?? { from, to, shards: [], bytes: 0 };
-    routes.set(name, route);
+    const route = routes.getOrInsert(name, { from, to, shards: [], bytes: 0 });
     route.shards.push(shard);
     route.bytes += bytes;
   }

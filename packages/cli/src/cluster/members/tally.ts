@@ -17,8 +17,7 @@ export class ReplicaTally {
 
   update(open: readonly ReplicaProgress[]): WorkState {
     for (const { gid, snapshot } of open) {
-      const group = this.#groups.get(gid) ?? { sentBytes: 0, share: 0 };
-      this.#groups.set(gid, group);
+      const group = this.#groups.getOrInsert(gid, { sentBytes: 0, share: 0 });
       if (snapshot === undefined) continue;
       const { bytes, totalBytes } = snapshot;
       // A lower count belongs to another snapshot.

@@ -48,8 +48,7 @@ export class WatchedPuts {
   #eventOf(key: string, version: number): Promise<void> | undefined {
     const hasArrived = (): boolean => (this.#delivered.get(key) ?? 0) >= version;
     if (hasArrived()) return undefined;
-    const waiters = this.#waiters.get(key) ?? new Set();
-    this.#waiters.set(key, waiters);
+    const waiters = this.#waiters.getOrInsert(key, new Set());
     return new Promise((resolve, reject) => {
       const stopWaiting = (): void => {
         clearTimeout(timer);

@@ -134,8 +134,7 @@ export class CutRounds {
     let mayBeRunning = false;
     for (const { shard, attempt, markExpiresAt } of positions) {
       if (markExpiresAt === 0 || this.#ownAttempts.has(attempt)) continue;
-      const first = this.#foreignMarks.get(shard) ?? { expiresAt: markExpiresAt, seenAtMs: nowMs };
-      this.#foreignMarks.set(shard, first);
+      const first = this.#foreignMarks.getOrInsert(shard, { expiresAt: markExpiresAt, seenAtMs: nowMs });
       if (markExpiresAt > first.expiresAt) return { failure: backupRunning() };
       mayBeRunning ||= nowMs - first.seenAtMs < backupLimits.abandonedAfter;
     }

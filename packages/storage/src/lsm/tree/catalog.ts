@@ -163,8 +163,7 @@ function decodeVersion(values: readonly Uint8Array[]): Version {
   for (const value of values) {
     const from = new Reader(value);
     const id = from.u53();
-    const slices = runs.get(id) ?? [];
-    runs.set(id, slices);
+    const slices = runs.getOrInsert(id, []);
     slices.push({
       from: from.bytes16(BOUND_BYTES_MAX),
       to: from.bytes16(BOUND_BYTES_MAX),

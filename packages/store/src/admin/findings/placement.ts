@@ -35,8 +35,11 @@ function concentratedQuorums(context: FindingContext): void {
     const levels = levelsOf(policy, regions);
     const domain = domainWithQuorum(levels, voters);
     if (domain === undefined) continue;
-    const finding = found.get(domain.name) ?? { gids: [], stores: new Set(), command: '' };
-    found.set(domain.name, finding);
+    const finding = found.getOrInsertComputed(domain.name, () => ({
+      gids: [],
+      stores: new Set(),
+      command: '',
+    }));
     finding.gids.push(gid);
     for (const storeId of domain.stores) finding.stores.add(storeId);
     if (finding.command !== '') continue;

@@ -142,12 +142,13 @@ export class MoveChecker {
 
   #group(name: GroupName): Group {
     const text = groupNameText(name);
-    let group = this.#groups.get(text);
-    if (group === undefined) {
-      group = { name: text, group: name, index: 0, stamp: 0, shards: new Map() };
-      this.#groups.set(text, group);
-    }
-    return group;
+    return this.#groups.getOrInsertComputed(text, () => ({
+      name: text,
+      group: name,
+      index: 0,
+      stamp: 0,
+      shards: new Map(),
+    }));
   }
 
   #batch(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {

@@ -156,11 +156,7 @@ export class SessionModel {
   }
 
   #executes(key: string, floor: number, seq: number, revision: number): boolean {
-    let row = this.#rows.get(key);
-    if (row === undefined) {
-      row = { floor: 0, revision, kept: new Set() };
-      this.#rows.set(key, row);
-    }
+    const row = this.#rows.getOrInsertComputed(key, () => ({ floor: 0, revision, kept: new Set() }));
     if (row.kept.has(seq) || seq < row.floor) return false;
     row.kept.add(seq);
     row.revision = revision;

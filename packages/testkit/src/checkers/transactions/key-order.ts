@@ -40,8 +40,7 @@ function addAccesses(transaction: ListTransaction, keys: Map<string, KeyAccesses
   const firstReads = new Map<string, readonly string[]>();
   for (const step of transaction.steps) {
     const { key } = step;
-    const accesses: KeyAccesses = keys.get(key) ?? { writeByElement: new Map(), reads: [] };
-    keys.set(key, accesses);
+    const accesses = keys.getOrInsertComputed(key, () => ({ writeByElement: new Map(), reads: [] }));
     if (step.kind === 'append') {
       const write = writes.get(key) ?? { writer: transaction, elements: [] };
       const earlier = accesses.writeByElement.get(step.element);
