@@ -137,6 +137,7 @@ export function parseEndpoints(given: string | readonly string[]): string[] {
  * ```
  */
 export async function connect(target: string | ConnectOptions): Promise<Db> {
+  checkRuntime();
   const isOptions = typeof target === 'object' && target !== null && !Array.isArray(target);
   const options: ConnectOptions = isOptions ? target : { endpoints: target as string };
   checkOptions('connect', options, connectRules);
@@ -163,6 +164,14 @@ export async function connect(target: string | ConnectOptions): Promise<Db> {
     onForeignEndpoint: warnOfForeignEndpoint,
   };
   return await connectOver(ports, { ...options, ...timeouts, endpoints });
+}
+
+/** npm only warns of an older Node.js, on which some later call would fail. The newest built-in in use is the test. */
+function checkRuntime(): void {
+  if ('getOrInsert' in Map.prototype) return;
+  throw new UsageError(
+    'the client needs Node.js 26, Deno 2.8 or Bun 1.3, or a later version: upgrade this runtime',
+  );
 }
 
 function processName(): string {

@@ -197,6 +197,12 @@ test.each([
   ]);
 });
 
+test('connect refuses a runtime that lacks a built-in', async () => {
+  const script = `delete Map.prototype.getOrInsert;
+    require('@flotilla/client').connect('127.0.0.1:${port}').catch((error) => console.log(error.message));`;
+  expect(await clientOnly.run('node', '--eval', script)).toContain('the client needs Node.js 26');
+});
+
 test('Node.js prints no warning for a store, the command or the libraries', async () => {
   const listen = await freePorts(1);
   const installed = new Installation(full, { flotilla: FLOTILLA, node: 'node' }, listen);
