@@ -58,10 +58,7 @@ export interface AssembledNode {
 export function assembleNode(ports: NodePorts, settings: NodeSettings): AssembledNode {
   const { id, peers, machine, tuning, join = false, warnings = (): readonly string[] => [] } = settings;
   const { incarnation, clusterId } = ports;
-  let settleClosed: (outcome: Promise<void>) => void;
-  const closed = new Promise<void>((resolve) => {
-    settleClosed = resolve;
-  });
+  const { promise: closed, resolve: settleClosed } = Promise.withResolvers<void>();
   // An application need not await it, and an unhandled rejection would end the process.
   const released = closed.catch(() => {});
   const callbacks = new Callbacks(settings, ports.log);

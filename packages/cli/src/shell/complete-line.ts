@@ -1,5 +1,4 @@
 import { readdir } from 'node:fs/promises';
-import type { KeyInfo } from '@flotilla/client';
 import { resolvePath } from '@flotilla/server/texts';
 import type { Context } from '../framework/command-spec.ts';
 import type { Connections } from '../framework/connections.ts';
@@ -59,11 +58,10 @@ async function keys(prefix: string, globals: Globals, connections: Connections):
   const database = await connections.open(globals, globals.timeoutMs);
   try {
     const range = { prefix, timeout: LOOKUP_MS, ...globals.read };
-    const found: KeyInfo[] = [];
-    for await (const key of database.keys({ ...range, limit: KEYS_MAX })) found.push(key);
+    const found = await Array.fromAsync(database.keys({ ...range, limit: KEYS_MAX }));
     // The editor inserts what all candidates have in common, which depends on the last key too.
     if (found.length === KEYS_MAX)
-      for await (const key of database.keys({ ...range, limit: 1, reverse: true })) found.push(key);
+      found.push(...(await Array.fromAsync(database.keys({ ...range, limit: 1, reverse: true }))));
     // Binary keys and control characters cannot be typed.
     const typable = found.filter(({ key, keyBytes }) => printable(keyBytes) === key);
     return [...new Set(typable.map(({ key }) => key))];

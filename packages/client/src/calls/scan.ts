@@ -7,6 +7,7 @@ export interface Scan<T> extends AsyncGenerator<T, void, undefined> {
   toArray(): Promise<T[]>;
 }
 
+/** With `Array.fromAsync`, the stack of an error would not name the caller. */
 async function collect<T>(results: AsyncIterable<T>): Promise<T[]> {
   const all: T[] = [];
   for await (const result of results) all.push(result);

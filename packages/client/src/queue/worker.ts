@@ -189,10 +189,7 @@ export class Worker<T> implements QueueWorker {
   /** Runs a job after the worker's other jobs, and claims none beside it. */
   async #runAlone(timer: Timer): Promise<void> {
     const others = endOf([...this.#attempts]);
-    let start = (): void => {};
-    const started = new Promise<void>((resolve) => {
-      start = resolve;
-    });
+    const { promise: started, resolve: start } = Promise.withResolvers<void>();
     const attempt = await this.#claim(timer, started, true);
     if (typeof attempt === 'string') return;
     this.#context.reporter.report(

@@ -6,7 +6,7 @@ import { SILENT_SITE_MS } from './candidate.ts';
 export function unlistedEndpoints({ routes, settings }: ClientCore): string[] {
   const advertised = new Set(routes.config?.stores.map(({ address }) => address));
   const endpoints = new Set(settings.endpoints);
-  return endpoints.size === 1 ? [] : [...endpoints].filter((address) => !advertised.has(address));
+  return endpoints.size === 1 ? [] : [...endpoints.difference(advertised)];
 }
 
 /** Returns the first matching store of another cluster that responds at an unlisted endpoint. */

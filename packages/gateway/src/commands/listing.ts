@@ -59,8 +59,6 @@ export async function* keysOf(
   }
 }
 
-export async function pageOf(source: KeySource, query: Required<KeyQuery>): Promise<string[]> {
-  const page: string[] = [];
-  for await (const key of keysOf(source, query)) page.push(key);
-  return page;
+export function pageOf(source: KeySource, query: Required<KeyQuery>): Promise<string[]> {
+  return Array.fromAsync(keysOf(source, query));
 }

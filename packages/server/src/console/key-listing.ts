@@ -45,8 +45,7 @@ export async function listKeys(
   const endMs = clock.monoMs() + PAGE_MS;
   const limit = PAGE_ENTRIES + 1;
   for (let range = rangeAfter(query.after, query); ;) {
-    const found: KeyInfo[] = [];
-    for await (const info of db.keys({ ...range, limit, withTtl: true, signal })) found.push(info);
+    const found = await Array.fromAsync(db.keys({ ...range, limit, withTtl: true, signal }));
     for (const info of found) {
       const folder = folderOf(info.keyBytes, query);
       if (folder !== undefined && equalBytes(folder, folders.at(-1) ?? EMPTY_BYTES)) continue;

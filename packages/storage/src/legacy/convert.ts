@@ -110,10 +110,7 @@ async function copyRecords(
   { timers, log, stateSizes, stateTuning }: ConversionOptions,
 ): Promise<void> {
   // A running store waits for disk space, but a conversion gives up.
-  let giveUp: (why: unknown) => void;
-  const jobFailure = new Promise<never>((_resolve, reject) => {
-    giveUp = reject;
-  });
+  const { promise: jobFailure, reject: giveUp } = Promise.withResolvers<never>();
   jobFailure.catch(() => {});
   const store = new DiskStateStore(environment, {
     timers,

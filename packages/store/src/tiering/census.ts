@@ -49,7 +49,7 @@ export class CensusTaker {
    * listing that lacks it.
    */
   *missingObjects({ ofRecords, sizes }: Census): Task<string[]> {
-    const unlisted = [...ofRecords].filter((object) => !sizes.has(object));
+    const unlisted = [...ofRecords.difference(sizes)];
     if (unlisted.length === 0) return [];
     const listed = yield* this.#list();
     const absent = unlisted.filter((object) => !listed.has(object));

@@ -35,7 +35,7 @@ export function withRevocations(policy: AuthPolicy, ...sources: readonly AuthPol
   const records = sources.map(revocationsOf);
   const current = new Set(itemsOf(policy));
   const known = new Set([...records.flatMap(({ items }) => items), ...sources.flatMap(itemsOf)]);
-  const all = [...known].filter((item) => !current.has(item));
+  const all = [...known.difference(current)];
   let room =
     authLimits.policyBytes -
     encodeAuthPolicy({ ...policy, revocations: { isComplete: false, items: [] } }).length;

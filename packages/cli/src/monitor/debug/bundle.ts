@@ -43,12 +43,6 @@ export interface Bundle {
 /** Number of recent config summaries to include. */
 const CONFIGS_MAX = 200;
 
-async function listOf<T>(items: AsyncIterable<T>): Promise<readonly T[]> {
-  const list: T[] = [];
-  for await (const item of items) list.push(item);
-  return list;
-}
-
 /** The JSON form of a config without the boundaries of key ranges, which are parts of keys. */
 export function withoutBoundaries(config: ClusterConfig): Record<string, unknown> {
   const { origins, extensions } = config;
@@ -87,7 +81,7 @@ export async function gatherBundle(sources: BundleSources): Promise<Bundle> {
   const [moves, config, configs, stores] = await Promise.all([
     part('moves', () => sources.moves()),
     part('current config', () => sources.config()),
-    part('config history', () => listOf(sources.configs(first))),
+    part('config history', () => Array.fromAsync(sources.configs(first))),
     Promise.all(status.stores.map(async (store) => [store.storeId, await storePart(store)] as const)),
   ]);
   return { status, moves, config, configs, stores: Object.fromEntries(stores), missing: missing.sort() };

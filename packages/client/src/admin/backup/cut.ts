@@ -30,11 +30,8 @@ async function* pagesOf(cut: Cut, shard: number, valuesAbove: number): AsyncGene
 /** Fixes one instant across all shards. The caller must close the cut, because its shards cannot move until then. */
 export async function openCut(core: ClientCore, { signal }: CutOptions = {}): Promise<BackupCut> {
   checkSignal(signal);
-  let onOpened: () => void;
-  const opened = new Promise<void>((resolve) => {
-    onOpened = resolve;
-  });
-  const cut = new Cut(core, () => onOpened());
+  const opened = Promise.withResolvers<void>();
+  const cut = new Cut(core, () => opened.resolve());
   const unwatch = watchSignal(signal, cut);
   const close = (completed?: { readonly id: string }): Promise<void> =>
     new Promise((resolve) => {
@@ -42,7 +39,7 @@ export async function openCut(core: ClientCore, { signal }: CutOptions = {}): Pr
       cut.close(completed?.id, (failure) => resolve(failure && rejection(errorOf(failure))));
     });
   cut.start();
-  await opened;
+  await opened.promise;
   const { failure } = cut;
   if (failure !== undefined) {
     await close();

@@ -33,13 +33,10 @@ export async function planUsers(
   const { own, primary, policy, kept, dropped } = decision;
   const [before, after, atPrimary] = [namesOf(own), namesOf(policy), namesOf(primary)];
   return {
-    added: [...after].filter((name) => !before.has(name)),
+    added: [...after.difference(before)],
     replaced: differingNames(own, policy),
-    removed: [...[...before].filter((name) => !after.has(name)), ...dropped.map(textOf)],
-    kept: [
-      ...[...after].filter((name) => !atPrimary.has(name)),
-      ...kept.filter(({ kind }) => kind !== 'shared').map(textOf),
-    ],
+    removed: [...before.difference(after), ...dropped.map(textOf)],
+    kept: [...after.difference(atPrimary), ...kept.filter(({ kind }) => kind !== 'shared').map(textOf)],
     warnings: warningsOf(decision),
   };
 }

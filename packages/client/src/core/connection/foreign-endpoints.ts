@@ -33,7 +33,7 @@ export class ForeignEndpoints {
     for (const address of this.#foreign) report(address, clusterId);
 
     const advertised = new Set(stores.map(({ address }) => address));
-    const unlisted = [...this.#endpoints].filter((address) => !advertised.has(address));
+    const unlisted = [...this.#endpoints.difference(advertised)];
     if (unlisted.length === 0 || this.#endpoints.size === 1) return;
     // Unlisted endpoints are usually other names of the same stores, unless they outnumber them.
     const delayMs = this.#endpoints.size > stores.length ? 0 : PROBE_DELAY_MS;

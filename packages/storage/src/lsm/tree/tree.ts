@@ -175,7 +175,7 @@ export class Tree {
   /** The files that may exist although the current version does not name them. */
   unusedFiles(): number[] {
     const live = tablesOf([this.version]);
-    return [...this.#files].filter((number) => !live.has(number));
+    return [...this.#files.difference(live)];
   }
 
   /** Keeps the files of the current version until the returned function is called. `evict` demands that call. */
@@ -256,7 +256,7 @@ export class Tree {
     if (this.#options.space?.isShort === true)
       this.#pins.limit(this.version, storageTuning.snapshotSpareBytes);
     const live = tablesOf([this.version, ...this.#pins.versions]);
-    const numbers = [...this.#files].filter((number) => !live.has(number));
+    const numbers = [...this.#files.difference(live)];
     if (numbers.length === 0 || this.#failedJob === 'remove') return false;
     for (const number of numbers) this.#options.readers.forget(number);
     this.#run({ kind: 'remove', numbers }, () => {

@@ -61,7 +61,7 @@ export class PeerDirectory {
     const before = this.#wanted;
     this.#wanted = new Set(storeIds.filter((storeId) => storeId !== this.#storeId));
     this.#wantsAll = all;
-    return [...before].filter((storeId) => !this.#wanted.has(storeId));
+    return [...before.difference(this.#wanted)];
   }
 
   addressOf(storeId: StoreId): string | undefined {

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandFailure } from '../../../framework/failure.ts';
 
 const RETRY_MS = 60_000;
@@ -83,7 +84,8 @@ export class Retries {
       onRetry?.(error, attempts);
     }
     const delayMs = Math.min(DELAY_MS_MAX, DELAY_MS_MIN * 2 ** attempts);
-    await wait((delayMs * (1 + Math.random())) / 2, signal);
+    // An abort only ends the wait.
+    await sleep((delayMs * (1 + Math.random())) / 2, undefined, { signal }).catch(() => {});
     signal?.throwIfAborted();
     return { failedAt, wasRejected, getRetryCount: () => attempts, getRetryDelay: () => 0 };
   }
@@ -97,17 +99,4 @@ export class Retries {
     if (this.#attemptsMax !== undefined) return attempts >= this.#attemptsMax;
     return failingMs >= (this.#hasAnswered ? (this.#options.retryMs ?? RETRY_MS) : FIRST_CONTACT_RETRY_MS);
   }
-}
-
-/** Ends early when the signal fires. */
-function wait(ms: number, signal: AbortSignal | undefined): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      clearTimeout(timer);
-      signal?.removeEventListener('abort', end);
-      resolve();
-    };
-    const timer = setTimeout(end, ms);
-    signal?.addEventListener('abort', end);
-  });
 }

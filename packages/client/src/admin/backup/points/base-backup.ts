@@ -29,14 +29,12 @@ export class BaseBackup {
     const { to, signKey, onProgress } = options;
     const { signal } = this.#stop;
     const cluster = clusterOf(signal);
-    let onStarted: () => void;
-    this.started = new Promise((resolve) => {
-      onStarted = resolve;
-    });
+    const started = Promise.withResolvers<void>();
+    this.started = started.promise;
     const openCut: BackupCluster['openCut'] = async () => {
       const cut = await cluster.openCut();
       this.time = clusterTimeOf(cut.shards);
-      onStarted();
+      started.resolve();
       return cut;
     };
     const write: BackupStore['write'] = async (name, data) => {
@@ -62,7 +60,7 @@ export class BaseBackup {
       )
       .then((outcome) => {
         this.outcome = outcome;
-        onStarted();
+        started.resolve();
       });
   }
 

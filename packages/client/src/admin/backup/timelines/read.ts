@@ -63,7 +63,7 @@ async function readPoints(
 function branchesOf(points: readonly LinkedPoint[]): { points: readonly LinkedPoint[]; branch?: string }[] {
   const continued = new Set(points.flatMap(({ previous, isBroken }) => (isBroken ? [] : (previous ?? []))));
   const inner = new Set([...continued].map(({ previous }) => previous));
-  const tips = [...continued].filter((point) => !inner.has(point));
+  const tips = [...continued.difference(inner)];
   if (tips.length < 2) return [{ points }];
   return tips.map((tip) => {
     const path = new Set<LinkedPoint>();
