@@ -50,8 +50,8 @@ export function availableBytesOf(stats: StatsFs): number {
 }
 
 /**
- * Returns the unit of a file system's block counts. Counts are in units of `frsize`, which older Node.js versions
- * omit. On virtiofs, `bsize` is far larger.
+ * Returns the unit of a file system's block counts. Counts are in units of `frsize`, which Node.js 26.0
+ * omits. On virtiofs, `bsize` is far larger.
  */
 function blockBytesOf({ bsize, frsize }: StatsFs & { readonly frsize?: number }): number {
   return frsize || bsize;
