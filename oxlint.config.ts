@@ -21,6 +21,12 @@ const otherPackage = {
 
 const testFolder = { group: ['../**/test/**'], message: 'A package may not import from test/.' };
 
+const STATE_MACHINES = ['kv', 'controller'];
+const oldFormats = {
+  regex: '^@flotilla/wire/internal/versions$',
+  message: 'Only apply depends on the formats below SERVED_FORMAT. Import from @flotilla/wire.',
+};
+
 const fileHandles = [
   {
     name: 'node:fs/promises',
@@ -44,6 +50,7 @@ function outside(owner: string, row: LayerRow, isTestSupport = false): object[] 
   );
   return [
     sourceExtension,
+    ...(STATE_MACHINES.includes(owner) ? [] : [oldFormats]),
     otherPackage,
     testFolder,
     ...closed.map(([folder, entries]) => ({

@@ -161,6 +161,7 @@ export * from './moves/move-messages.ts';
 export * from './replication/raft-frames.ts';
 export * from './replication/snapshot-frames.ts';
 export * from './replication/snapshot-summaries.ts';
+export { supports } from './serving-gates.ts';
 export * from './tiering/claim.ts';
 export * from './tiering/tier-entries.ts';
 export * from './tiering/tiering.ts';
@@ -174,8 +175,5 @@ export {
   isSupportedFormat,
   libraryProtocol,
   protocol,
-  protocolFeatures,
-  protocolSupports,
   SERVED_FORMAT,
-  supports,
 } from './versions.ts';

@@ -27,7 +27,6 @@ export const features = {
   policyExtensions: 2,
   /** Shard items other than records and sessions, and move cursors that can name them. */
   systemItems: 2,
-  incrementalSnapshots: 2,
   /** The `expire` command and the `keepTtl` flag. */
   ttlUpdates: 2,
   transactions: 2,
@@ -54,26 +53,16 @@ export const features = {
   evidence: 3,
   /** Transactions of more than 1,000 writes. */
   largeTransactions: 3,
-  /** Every store answers `keyTurn` frames. Apply does not depend on it. */
-  turns: 3,
   /** Feeds and histories per user, the watch policy, previous values and standing polls. */
   watchPolicy: 3,
-  /** A store serves requests for the page after the one that it served last. */
-  pipelinedPages: 3,
   /** The policy of a new cluster sets no move rate, and leaves the number of concurrent moves to the stores. */
   unlimitedMoves: 3,
-  /** A store accepts snapshots whose digests hash whole chunks. */
-  chunkDigests: 3,
   /** Stubs, age samples, tier entries and the tiering field of the config. */
   tiering: 3,
   /** The session row records that a command has met a cold value. The retry needs a new sequence number. */
   recordedColdWaits: 3,
   /** The claim on the tiering destination, and its commands. A takeover ends a conflict. */
   tierClaims: 4,
-  /** Every store serves the read kind `exists`. Apply does not depend on it. */
-  existsReads: 4,
-  /** Every store serves the read kind `count`. Apply does not depend on it. */
-  countReads: 4,
   /** An intent stores increments instead of their results, and shares their keys with other intents. */
   sharedCounters: 4,
   /** Journal entries and frames, and the items of a shard's journal. */
@@ -127,28 +116,7 @@ export const features = {
 } as const;
 export type Feature = keyof typeof features;
 
-/** Pass the format of whatever acts: the entry's during apply, the group's before proposing, or the config's. */
+/** Pass the format of whatever acts: the entry's, the group's or the config's. */
 export function supports(format: number, feature: Feature): boolean {
   return format >= features[feature];
-}
-
-/** The first client protocol that has each feature. */
-export const protocolFeatures = {
-  configExtensions: 2,
-  /** The status `denied`. */
-  accessControl: 2,
-  mergedScans: 2,
-  /** The read kinds after `scan`, which return keys or TTLs. */
-  scanVariants: 2,
-  watches: 2,
-  backups: 2,
-  doubling: 2,
-  /** Configs with origins, and split points with their rules. Only a cluster with key ranges sends them. */
-  rangeLayout: 3,
-  /** Configs that undo splits. */
-  merges: 4,
-} as const;
-
-export function protocolSupports(protocol: number, feature: keyof typeof protocolFeatures): boolean {
-  return protocol >= protocolFeatures[feature];
 }

@@ -12,9 +12,9 @@ import {
   limitChangeFields,
   MONITOR_ROLE,
   readAuthChange,
-  supports,
 } from '@flotilla/wire';
 import { credentialsOf, withRevocations } from '@flotilla/wire/internal/revocations';
+import { supports } from '@flotilla/wire/internal/versions';
 import { type Decision, type Refused, refused, unchanged } from '../commands/decision.ts';
 import * as field from '../commands/fields.ts';
 import type { CommandSpecs } from '../commands/spec.ts';

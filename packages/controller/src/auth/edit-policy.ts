@@ -4,9 +4,9 @@ import {
   decodeAuthPolicy,
   type LimitChange,
   type RoleRecord,
-  supports,
   type UserFields,
 } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import { type Refused, refused } from '../commands/decision.ts';
 
 interface Named {

@@ -9,9 +9,9 @@ import {
   type ReplicaPlace,
   type ShardRecord,
   type StoreInfo,
-  supports,
 } from '@flotilla/wire';
 import { type ShardLayout, shardMapOf } from '@flotilla/wire/internal/shard-map';
+import { supports } from '@flotilla/wire/internal/versions';
 import { controllerLimits } from '../format.ts';
 import { formatList } from '../text.ts';
 import { type ControllerView, type Decision, refused, unchanged } from './decision.ts';

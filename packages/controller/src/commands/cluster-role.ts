@@ -1,10 +1,11 @@
-import { type ClusterConfig, clusterFormat, features, supports } from '@flotilla/wire';
+import { type ClusterConfig, clusterFormat, features } from '@flotilla/wire';
 import {
   type ClusterRole,
   clusterRoleFields,
   type Demotion,
   demotionField,
 } from '@flotilla/wire/internal/cluster-role';
+import { supports } from '@flotilla/wire/internal/versions';
 import { type Decision, refused, unchanged } from './decision.ts';
 import * as field from './fields.ts';
 import type { CommandSpecs } from './spec.ts';

@@ -1,6 +1,7 @@
 import { GID_MAX, isCount, isStoreId, type StoreId, utf8Encode } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
-import { controlFields, limits, type ReplicaPlace, type StoreInfo, supports } from '@flotilla/wire';
+import { controlFields, limits, type ReplicaPlace, type StoreInfo } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import { controllerLimits } from '../format.ts';
 
 /**

@@ -7,9 +7,9 @@ import {
   limits,
   type PolicyExtensions,
   samePolicy,
-  supports,
   withPublicKey,
 } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import { formatMs } from '../text.ts';
 import { type Decision, refused, unchanged } from './decision.ts';
 import * as field from './fields.ts';

@@ -1,4 +1,5 @@
-import { backupLimits, type ClusterConfig, clusterFormat, features, supports } from '@flotilla/wire';
+import { backupLimits, type ClusterConfig, clusterFormat, features } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import { type Decision, unchanged } from './decision.ts';
 import * as field from './fields.ts';
 import type { CommandSpecs } from './spec.ts';

@@ -1,12 +1,5 @@
 import { must } from '@flotilla/base';
-import {
-  type ClusterConfig,
-  clusterFormat,
-  features,
-  limits,
-  type ShardRecord,
-  supports,
-} from '@flotilla/wire';
+import { type ClusterConfig, clusterFormat, features, limits, type ShardRecord } from '@flotilla/wire';
 import {
   cancellationCause,
   DEPTH_MAX,
@@ -19,6 +12,7 @@ import {
   splitObstacle,
 } from '@flotilla/wire/internal/extent';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
+import { supports } from '@flotilla/wire/internal/versions';
 import { homeOf, sendTo } from '../planner/intents.ts';
 import { type Decision, type Refused, refused, unchanged } from './decision.ts';
 import * as field from './fields.ts';

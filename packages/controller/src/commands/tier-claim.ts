@@ -6,9 +6,9 @@ import {
   features,
   initialClaim,
   permitsDeletion,
-  supports,
   type TierClaim,
 } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import { type Decision, unchanged } from './decision.ts';
 import * as field from './fields.ts';
 import type { CommandSpecs } from './spec.ts';

@@ -3,11 +3,11 @@ import {
   type CollectionRecord,
   type ConfigExtensions,
   features,
-  supports,
   type TieringConfig,
   type TierRule,
   tierLimits,
 } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import { formatMs } from '../text.ts';
 import { type ControllerView, type Decision, refused, unchanged } from './decision.ts';
 import * as field from './fields.ts';

@@ -1,12 +1,6 @@
 import type { StoreId } from '@flotilla/base';
-import {
-  type ClusterConfig,
-  features,
-  type GroupRecord,
-  limits,
-  type StoreRecord,
-  supports,
-} from '@flotilla/wire';
+import { type ClusterConfig, features, type GroupRecord, limits, type StoreRecord } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import { type Decision, refused, unchanged } from '../commands/decision.ts';
 import * as field from '../commands/fields.ts';
 import type { CommandSpecs } from '../commands/spec.ts';

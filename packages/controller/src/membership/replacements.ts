@@ -8,8 +8,8 @@ import {
   type ReplicaPlace,
   type ReplicaTarget,
   type StoreRecord,
-  supports,
 } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import { suitableStores, votersOf } from '../placement/constraints.ts';
 import { wouldLeaveRegions } from '../placement/prefix-check.ts';
 import { avoidLearnerStores, learnerStores, placeLearners, withoutLearner } from './learners.ts';

@@ -6,10 +6,10 @@ import {
   readRegion,
   type StoreInfo,
   type StoreRecord,
-  supports,
   withPublicKey,
 } from '@flotilla/wire';
 import { NODE_BYTES_MAX } from '@flotilla/wire/internal/node-name';
+import { supports } from '@flotilla/wire/internal/versions';
 import { type ControllerView, type Decision, refused, unchanged } from '../commands/decision.ts';
 import * as field from '../commands/fields.ts';
 import type { CommandSpecs } from '../commands/spec.ts';

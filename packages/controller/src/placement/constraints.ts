@@ -13,8 +13,8 @@ import {
   type GroupRecord,
   type ReplicaTarget,
   type StoreRecord,
-  supports,
 } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import { stepsToTarget } from '../membership/targets.ts';
 
 /** Applies placement policies and, since format 5, the planners' rule for choosing stores to membership changes. */

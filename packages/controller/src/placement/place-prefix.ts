@@ -1,11 +1,12 @@
 import { must, utf8Encode } from '@flotilla/base';
-import { type ClusterConfig, features, type JoinGroup, type PrefixPlacement, supports } from '@flotilla/wire';
+import { type ClusterConfig, features, type JoinGroup, type PrefixPlacement } from '@flotilla/wire';
 import { hasHashTag } from '@flotilla/wire/internal/extent';
 import { isPlacedByTag, placedShards } from '@flotilla/wire/internal/placed-ranges';
 import { readRegions } from '@flotilla/wire/internal/placement-policies';
 import { poolGroups, poolsOf, prefixPlacementsOf, sameRegions } from '@flotilla/wire/internal/pools';
 import { prefixPlacementLimits, samePrefixPlacements } from '@flotilla/wire/internal/prefix-placements';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
+import { supports } from '@flotilla/wire/internal/versions';
 import { changedConfig, type Decision, type Refused, refused, unchanged } from '../commands/decision.ts';
 import { refuseWhileDoubling } from '../commands/doubling.ts';
 import * as field from '../commands/fields.ts';

@@ -1,6 +1,7 @@
 import { DecodeError, Reader, Writer } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
-import { type ClusterConfig, features, limits, supports } from '@flotilla/wire';
+import { type ClusterConfig, features, limits } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import type { PlannedMove } from './intents.ts';
 import { planUnassigned } from './planner.ts';
 import { planPools } from './pools.ts';

@@ -1,5 +1,6 @@
 import { assert, must } from '@flotilla/base';
-import { limits, supports } from '@flotilla/wire';
+import { limits } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import { LOAD_MAX } from './loads.ts';
 
 /**

@@ -9,8 +9,8 @@ import {
   type JournalState,
   JournalStep,
   journalLimits,
-  supports,
 } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import type { GroupRecord } from '../group/group-record.ts';
 import { ShardMismatchError } from '../integrity/shard-check.ts';
 import { ItemHandle } from '../items/item-handle.ts';

@@ -8,10 +8,10 @@ import {
   limits,
   Op,
   Status,
-  supports,
   type TransactionCommand,
   WAITER_BYTES,
 } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import type { LockTable } from '../locks/lock-table.ts';
 import { setU16, setU32 } from '../records/fields.ts';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';

@@ -1,5 +1,6 @@
 import { compareBytes } from '@flotilla/base';
-import { ItemKind, supports } from '@flotilla/wire';
+import { ItemKind } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 
 /**
  * Returns the cursor that follows all items.

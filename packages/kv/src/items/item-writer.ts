@@ -1,6 +1,7 @@
 import { EMPTY_BYTES } from '@flotilla/base';
 import { type Hasher, ingest, RecordCursor, type SortedRecords, type StateStore } from '@flotilla/ports';
-import { ItemKind, type LiveItemKind, supports } from '@flotilla/wire';
+import { ItemKind, type LiveItemKind } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import type { ChangeIndex } from '../moves/change-index.ts';
 import { PinnedCopy } from '../read-snapshots/pinned-copy.ts';
 import { expiryKey } from '../records/keys.ts';

@@ -1,13 +1,7 @@
 import { DecodeError, Reader } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import {
-  type DeletedItemKind,
-  ItemKind,
-  type LiveItemKind,
-  limits,
-  SESSION_BYTES,
-  supports,
-} from '@flotilla/wire';
+import { type DeletedItemKind, ItemKind, type LiveItemKind, limits, SESSION_BYTES } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import { itemRevision, matchesHash } from '../items/item-codec.ts';
 import { liveKindOf } from '../items/item-kinds.ts';
 import { isCold, isCompressed, isValidRecord } from '../records/record-format.ts';

@@ -14,8 +14,8 @@ import {
   openDelta,
   openPage,
   type Page,
-  supports,
 } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import { compareToCursor, cursorEnd } from '../items/cursor.ts';
 import { ItemHandle } from '../items/item-handle.ts';
 import { isLiveKind, liveKindOf } from '../items/item-kinds.ts';

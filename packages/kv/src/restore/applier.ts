@@ -10,13 +10,13 @@ import {
   RestorePhase,
   type RestoreState,
   RestoreStep,
-  supports,
   writeOk,
   writeRefused,
   writeWait,
 } from '@flotilla/wire';
 import { holdsKey } from '@flotilla/wire/internal/extent';
 import { isStandbyStep, StandbyStep, standbyRequest, standbyState } from '@flotilla/wire/internal/standby';
+import { supports } from '@flotilla/wire/internal/versions';
 import type { JournalTable } from '../backup/journal-table.ts';
 import { cursorAt } from '../items/cursor.ts';
 import type { ItemWriter } from '../items/item-writer.ts';

@@ -1,4 +1,5 @@
-import { Status, sessionLimits, sessionOpenedAt, sessionUser, supports } from '@flotilla/wire';
+import { Status, sessionLimits, sessionOpenedAt, sessionUser } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import { message, struct, u32, u53, type ValueOf } from '@flotilla/wire/layout';
 import type { Shard } from '../shards/shard.ts';
 import { SystemItemType } from '../system/system-format.ts';

@@ -1,8 +1,9 @@
 import { assert, Writer } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
-import { limits, supports } from '@flotilla/wire';
+import { limits } from '@flotilla/wire';
 import { type Extent, hashedExtent } from '@flotilla/wire/internal/extent';
 import { type ShardLayout, shardCountAt } from '@flotilla/wire/internal/shard-map';
+import { supports } from '@flotilla/wire/internal/versions';
 import { GROUP_SHARD, GroupKind, type KeySpace, kindPrefixEnd } from '../records/keys.ts';
 import { Shard } from './shard.ts';
 import { readShard, writeShard } from './shard-record.ts';

@@ -1,5 +1,5 @@
 import { DecodeError, EMPTY_BYTES } from '@flotilla/base';
-import { ItemKind, RestorePhase, readJournalChanges, supports } from '@flotilla/wire';
+import { ItemKind, RestorePhase, readJournalChanges } from '@flotilla/wire';
 import {
   type StandbyMarker,
   type StandbyRequest,
@@ -7,6 +7,7 @@ import {
   type StandbyState,
   StandbyStep,
 } from '@flotilla/wire/internal/standby';
+import { supports } from '@flotilla/wire/internal/versions';
 import { itemRevision } from '../items/item-codec.ts';
 import { kindPrefixEnd } from '../records/keys.ts';
 import { readMarker, writeMarker } from '../restore/marker.ts';

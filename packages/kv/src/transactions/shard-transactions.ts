@@ -1,4 +1,5 @@
-import { type Attempt, type CounterChange, supports } from '@flotilla/wire';
+import type { Attempt, CounterChange } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import { Reservations } from './reservations.ts';
 import { keySpan, type Span, type SpanSet } from './spans.ts';
 

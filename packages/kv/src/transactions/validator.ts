@@ -3,11 +3,11 @@ import type { StateStore } from '@flotilla/ports';
 import {
   CheckKind,
   type Part,
-  supports,
   type TransactionCheck,
   TransactionFailure,
   transactionLimits,
 } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import { failedTransaction, type Outcome } from '../commands/outcome.ts';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
 import { isExpired, recordExpiresAt, recordVersion } from '../records/record-format.ts';

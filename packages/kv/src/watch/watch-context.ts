@@ -1,4 +1,5 @@
-import { defaultWatchPolicy, FEED_RENEWAL_MS, supports, type WatchPolicy, watchLimits } from '@flotilla/wire';
+import { defaultWatchPolicy, FEED_RENEWAL_MS, type WatchPolicy, watchLimits } from '@flotilla/wire';
+import { supports } from '@flotilla/wire/internal/versions';
 import type { Feed } from './feed.ts';
 import { FilterPool } from './filter-pool.ts';
 import { SharedReads } from './shared-reads.ts';

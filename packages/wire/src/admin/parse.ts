@@ -1,7 +1,6 @@
 import { DecodeError } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
 import { fields, readFields } from '../control-fields.ts';
-import type { AdminFailure } from './envelope.ts';
 import {
   type AdminMethod,
   type AdminRequest,
@@ -12,8 +11,6 @@ import {
 
 /** Both sides validate their input. The functions throw `DecodeError` with the path of the invalid field. */
 
-const UNKNOWN_METHOD = 'method is not known here: the client may be newer than this store';
-
 /** A store replies to it with the code `unknown-method`. */
 export class UnknownMethodError extends DecodeError {}
 
@@ -22,19 +19,14 @@ export function parseAdminRequest(value: ControlValue): AdminRequest {
   const request = fields(value, 'request');
   const params = fields(request.params, 'params');
   const method = adminMethods.find((each) => each === request.method);
-  if (method === undefined) throw new UnknownMethodError(UNKNOWN_METHOD, { where: 'method' });
+  if (method === undefined)
+    throw new UnknownMethodError('method is not known here: the client may be newer than this store', {
+      where: 'method',
+    });
   return { method, params: readFields<object>(adminSpecs[method].params, params, 'params.') } as AdminRequest;
 }
 
 /** Client side: validates the result of a successful response. */
 export function parseAdminResult<M extends AdminMethod>(method: M, value: ControlValue): AdminResults[M] {
   return adminSpecs[method].result(value);
-}
-
-/**
- * Whether a failure means that the store lacks the method. Stores up to version 0.2.0 have no code for an unknown
- * method, so their reply is recognized by its text.
- */
-export function isUnknownMethod({ code, message }: AdminFailure): boolean {
-  return code === 'unknown-method' || (code === 'bad-request' && message.endsWith(UNKNOWN_METHOD));
 }

@@ -1,16 +1,14 @@
 // Whether a placement rule covers the locks and elections of its prefix, and whether it could (decision 222).
 import { shardMapOf } from '../data/shard-map.ts';
-import { supports } from '../versions.ts';
-import { type ClusterConfig, clusterFormat } from './config.ts';
+import type { ClusterConfig } from './config.ts';
 import { missingBounds, type PlacedKeys, placedShards } from './placed-ranges.ts';
 
 /** `closed` is a cluster that must keep the shards of another one. */
-export type LockObstacle = 'spread' | 'format' | 'closed';
+export type LockObstacle = 'spread' | 'closed';
 
 /** What an operator can do about each obstacle. */
 export const lockRemedies: Readonly<Record<LockObstacle, string>> = {
   spread: 'their keys are in a spread range, which cannot be split: take them through db.namespace(PREFIX)',
-  format: 'upgrade all stores, run flotilla upgrade finalize, and place the prefix again',
   closed: 'place the prefix again on the primary, or once the restore has finished',
 };
 
@@ -29,7 +27,6 @@ export function hasLockBounds(config: ClusterConfig, prefix: string): boolean {
 export function lockObstacle(config: ClusterConfig, prefix: string): LockObstacle | undefined {
   const bounds = missingBounds(config, { prefix, coversLocks: true });
   if (bounds.some(({ shard }) => shardMapOf(config).extent(shard).modulus > 1)) return 'spread';
-  if (!supports(clusterFormat(config), 'placedLocks')) return 'format';
   const { role = 'primary' } = config.extensions?.standby ?? {};
   return bounds.length > 0 && role !== 'primary' ? 'closed' : undefined;
 }

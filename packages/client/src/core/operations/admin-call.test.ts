@@ -34,10 +34,9 @@ test('a change whose response was lost is retried with the same request id', () 
   expect(new Set(seen.map((request) => JSON.stringify(request.params))).size).toBe(1);
 });
 
-/** The response of version 0.1.0. */
 const unknownMethod = {
   ok: false,
-  code: 'bad-request',
+  code: 'unknown-method',
   message: 'the request cannot be read: method is not known here: the client may be newer than this store',
   retry: 'never',
 };

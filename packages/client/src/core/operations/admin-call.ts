@@ -4,7 +4,6 @@ import {
   type AdminParams,
   type AdminResults,
   FrameKind,
-  isUnknownMethod,
   PERMISSION_DENIED,
   parseAdminReply,
   parseAdminResult,
@@ -100,7 +99,7 @@ export class AdminCall<M extends AdminMethod = AdminMethod> extends UnbatchedCal
       if (reply.ok) {
         this.result = parseAdminResult(this.method, reply.result);
         this.#finish();
-      } else if (isUnknownMethod(reply) && this.#link !== undefined) {
+      } else if (reply.code === 'unknown-method' && this.#link !== undefined) {
         this.#outdated.add(this.#link);
         this.#lastError = this.#unsupportedText();
         this.#retryAfter(0);

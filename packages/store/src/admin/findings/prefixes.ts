@@ -13,7 +13,6 @@ function placeCommand({ prefix, regions }: PrefixPlacement): string {
 
 function unplacedLocks(config: ClusterConfig, rule: PrefixPlacement): StatusProblem {
   const obstacle = lockObstacle(config, rule.prefix);
-  const commands = { spread: '', closed: '', format: `flotilla upgrade finalize && ${placeCommand(rule)}` };
   return {
     severity: 'advice',
     what: `the locks and elections of prefix "${rule.prefix}" are not confined to ${formatList(rule.regions)}`,
@@ -23,7 +22,7 @@ function unplacedLocks(config: ClusterConfig, rule: PrefixPlacement): StatusProb
       obstacle === undefined
         ? 'place the prefix again; held locks and their waiters are kept'
         : lockRemedies[obstacle],
-    command: obstacle === undefined ? placeCommand(rule) : commands[obstacle],
+    command: obstacle === undefined ? placeCommand(rule) : '',
   };
 }
 

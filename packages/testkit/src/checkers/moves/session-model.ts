@@ -6,6 +6,7 @@ import {
   type EntryHead,
   type Eviction,
   emptyCommand,
+  features,
   hasSession,
   isRefused,
   limits,
@@ -18,7 +19,6 @@ import {
   sessionOpenedAt,
   sessionUser,
   shardOfField,
-  supports,
 } from '@flotilla/wire';
 import { ColdModel } from './cold-model.ts';
 
@@ -139,7 +139,7 @@ export class SessionModel {
       if (now >= openedAt + sessionLimits.life) continue;
       const waits = this.cold.blocks(shard, command);
       // A wait that is recorded takes the sequence number and a revision, as an execution does.
-      if (waits && !supports(head.format, 'recordedColdWaits')) continue;
+      if (waits && head.format < features.recordedColdWaits) continue;
       if (!this.#executes(`${shard} ${name}`, floor, floor + seqOffset, revision + count + 1)) continue;
       executed.set(shard, count + 1);
       if (!waits) this.cold.executed(shard, command);
