@@ -209,7 +209,8 @@ export class HostCluster {
   readonly seed: number;
 
   constructor(count = 3, tuning: Partial<HostTuning> = {}, seed = 1) {
-    this.tuning = tuning;
+    // The tests count and intercept the frames of full snapshots. Those of the store cover incremental ones.
+    this.tuning = { incrementalSnapshots: false, ...tuning };
     this.seed = seed;
     this.stores = Array.from({ length: count }, (_, at) => new HostStore(this, `s${at + 1}`));
   }
