@@ -103,7 +103,7 @@ export function storedValue(key: string): string {
 }
 
 /** Makes a running store found the cluster at `format`, and lose the commands of the migration. */
-export function keepAtFormat({ node: { host } }: StoreFixture, format: number): void {
+function keepAtFormat({ node: { host } }: StoreFixture, format: number): void {
   const original = host.propose.bind(host);
   host.propose = (replica, proposal) => {
     if (replica.group.gid === 0) {

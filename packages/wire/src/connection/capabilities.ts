@@ -1,8 +1,8 @@
 /**
- * The bits with which a store's welcome announces requests that not every store of its protocol understands. A client
- * must also work without each of them, or refuse the call that needs it.
+ * The bits with which a store's welcome announces requests that not every store of its protocol understands. Every store
+ * since 0.8.0 sets the bits below, so only clients of 0.8.0 test them.
  */
-export const Capability = {
+const Capability = {
   /** A merged scan can name all shards of a group by their digest. */
   groupScans: 1,
   /** A merged scan can return a stamp, and a later read can validate the range against it. */

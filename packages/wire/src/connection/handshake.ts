@@ -85,7 +85,7 @@ const clientWelcome = extensibleMessage(
     wallMs: f64,
     /** Encoded cluster config, empty while the store knows none. */
     config: bytes32(limits.clientFrameBytes),
-    /** The bits of `Capability`. Absent before 0.6.0. */
+    /** The bits of `Capability`. */
     capabilities: omittable(appended(u32, CAPABILITIES_TAG)),
   }),
 );

@@ -130,7 +130,7 @@ export function partsOf(command: TransactionCommand): readonly Part[] {
 }
 
 /** The oldest entry format that can express a transaction with these writes. */
-export function formatOfWrites(writes: readonly TransactionWrite[]): number {
+function formatOfWrites(writes: readonly TransactionWrite[]): number {
   if (writes.some(({ alignTo }) => alignTo !== undefined)) return features.exactExpiry;
   if (resultCount(writes) > 0) return features.incrementResults;
   if (writes.length > transactionLimits.writesInFormat2) return features.largeTransactions;
