@@ -114,9 +114,9 @@ export interface JobInfo {
   readonly attempts: number | undefined;
   /** When the job is due or has failed, as a Unix time in ms by the cluster's clock. Undefined in the other states. */
   readonly at: number | undefined;
-  /** When a running job was claimed, as a Unix time in ms by the cluster's clock. Workers of version 0.7.0 do not record it. */
+  /** When a running job was claimed, as a Unix time in ms by the cluster's clock. Absent if version 0.7.0 claimed it. */
   readonly startedAt?: number | undefined;
-  /** The process that runs a running job, as `HOST:PID`. Workers of version 0.7.0 do not record it. */
+  /** The process that runs a running job, as `HOST:PID`. Absent if version 0.7.0 claimed it. */
   readonly worker?: string | undefined;
   /** The error of the last failed attempt with its causes, shortened to 1,000 characters. */
   readonly error: string | undefined;

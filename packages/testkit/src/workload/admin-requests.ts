@@ -93,10 +93,9 @@ export function moveOf(shard: number): Decision {
 export const moveShard: Decision = (situation) =>
   moveOf(situation.random.below(situation.config.shards.length))(situation);
 
-const rebalance: Decision = ({ random, config }) => ({
+const rebalance: Decision = ({ random }) => ({
   method: 'rebalance',
-  // Clients of version 0.6.0 do not ask for weights.
-  params: { plan: random.chance(0.3), ...(config.number % 4 > 0 && { byWeight: true }) },
+  params: { plan: random.chance(0.3) },
   words: 'rebalance',
 });
 

@@ -68,7 +68,7 @@ export function originsAt(
   );
 }
 
-/** A standby serves no client, so the doubling need not wait for old clients or for stores that are down. */
+/** Without `force`, a store of 0.8.0 refuses the doubling while another store is down. */
 async function double({ core, call }: StandbyCluster, { config }: StandbyView, plan: boolean): Promise<void> {
   const params = { requestId: core.requestId(), plan, from: config.shards.length, force: true };
   await adminCall(core, 'doubleShards', params, call).catch(stopIfRefused('double'));

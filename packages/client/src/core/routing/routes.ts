@@ -73,7 +73,7 @@ export class Routes {
     return spansOverlap(this.#extent(id), span);
   }
 
-  /** The released methods `holds` and `children` also accept the shards of a future doubling. */
+  /** A shard that the map lacks counts as one of a future doubling. */
   #extent(id: ShardId): Extent {
     if (this.#map.has(id)) return this.#map.extent(id.shard, id.depth);
     return hashedExtent(id.shard, shardCountAt(this.#map.extent(0, 0).modulus, id.depth));
