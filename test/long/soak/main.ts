@@ -1,7 +1,7 @@
 // The soak test: runs the installed product in real time, mostly idle, with seeded bursts of ordinary use.
 //
-//   npm run test:long -- soak [--minutes 30] [--seed N] [--scale 1] [--only TEXT] [--layout range]
-//     [--heap-snapshots DIRECTORY | --steady [--plant-leak]]
+//   npm run test:long -- soak [--minutes 30] [--seed N] [--scale 1] [--only TEXT] [--one-cluster]
+//     [--layout range] [--heap-snapshots DIRECTORY | --steady [--plant-leak]]
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, writeFileSync } from 'node:fs';
@@ -29,23 +29,17 @@ import { checkEvidence } from './evidence.ts';
 import { PERIODS } from './growth.ts';
 import { HeapSnapshots } from './heap-snapshots.ts';
 import { httpActivities } from './http-activities.ts';
-import { idleWorker } from './idle-worker.ts';
-import { libraryCluster } from './library-cluster.ts';
-import { libraryRecovery } from './library-recovery.ts';
-import { libraryReplay } from './library-replay.ts';
-import { libraryVersions } from './library-versions.ts';
 import { lockActivities } from './lock-activities.ts';
 import { summarizeLogs } from './logs.ts';
 import { Observers } from './observers.ts';
 import { audit, backupAndDoubling, load, operatorActivities } from './operator-activities.ts';
-import { placedPrefix } from './placed-prefix.ts';
 import { manualSplits, startSplitting } from './range-splits.ts';
 import { rangesBySize } from './ranges-by-size.ts';
 import { recurringJobs } from './recurring-jobs.ts';
 import { requestIds } from './request-ids.ts';
 import { ResourceSamples } from './resources.ts';
-import { restingCluster } from './resting-cluster.ts';
 import { scanningTransactions } from './scanning-transactions.ts';
+import { separateActivities } from './separate-activities.ts';
 import { shellActivities } from './shell-activities.ts';
 import { snapshotReads } from './snapshots.ts';
 import { Standby } from './standby.ts';
@@ -77,6 +71,10 @@ const options = readOptions('Runs the installed product under light use, and fai
   },
   scale: { fallback: '1', help: 'multiplies the records that each burst writes' },
   only: { fallback: '', help: 'runs only the activities whose name contains this text' },
+  'one-cluster': {
+    fallback: false,
+    help: 'omits the activities with separate clusters, and the switches to the standby',
+  },
   layout: { fallback: 'hash', help: 'the shard layout: hash or range' },
   'heap-snapshots': {
     fallback: '',
@@ -143,18 +141,12 @@ function allActivities(): [string, Activity][] {
     'scanning transactions': scanningTransactions,
     'a work queue': workQueue,
     'recurring jobs': recurringJobs,
-    'a placed prefix': placedPrefix,
     ...(layout === 'range' && { 'manual splits': manualSplits, 'ranges by size': rangesBySize }),
     'request IDs': requestIds,
-    'a cluster at rest': restingCluster,
-    'a worker thread at rest': idleWorker,
-    'a cluster of the Raft library': libraryCluster,
-    'upgrade and recovery of the Raft library': libraryRecovery,
-    'versions of apply': libraryVersions,
-    'changed code in the Raft library': libraryReplay,
     ...storageActivities,
     ...tierActivities,
     ...operatorActivities,
+    ...(!options['one-cluster'] && separateActivities),
   }).filter(([name]) => name.includes(options.only));
 }
 
@@ -226,6 +218,14 @@ async function runSteadyRounds(context: Context, observers: Observers, standby: 
   levels.check();
 }
 
+async function switchSites(context: Context, standby: Standby): Promise<void> {
+  await step('switch to the standby', () => standby.promote(context));
+  await step('resync and switch back', () => standby.switchBack(failure.reject));
+  await step('take over, and fence the primary', () => standby.takeOver(failure.reject));
+  await step('resync the fenced cluster and switch back', () => standby.switchBack(failure.reject));
+  await step('hold a drill beside the primary', () => standby.drill(context, failure.reject));
+}
+
 function checkLogs(deployment: Deployment): void {
   const { errors } = summarizeLogs(deployment);
   assert(errors.length === 0, `errors were logged:\n${errors.slice(0, 10).join('\n')}`);
@@ -269,11 +269,7 @@ async function soak(deployment: Deployment): Promise<void> {
     await (options.steady ? runSteadyRounds : runRounds)(context, observers, standby);
     printLine(`the cluster has ${(await db.admin.config()).shards.length} shards`);
     await observers.close();
-    await step('switch to the standby', () => standby.promote(context));
-    await step('resync and switch back', () => standby.switchBack(failure.reject));
-    await step('take over, and fence the primary', () => standby.takeOver(failure.reject));
-    await step('resync the fenced cluster and switch back', () => standby.switchBack(failure.reject));
-    await step('hold a drill beside the primary', () => standby.drill(context, failure.reject));
+    if (!options['one-cluster']) await switchSites(context, standby);
     await step('stop the standby', () => standby.stop());
   }
   report(deployment, samples);

@@ -2,19 +2,13 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readdirSync, renameSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { printLine } from '../../../tools/bench/lib/program.ts';
 import { verifyDataset } from '../../compat/upgrade/dataset.ts';
 import { nextPoint, timesOf } from '../../support/process/archiver.ts';
 import { writeRecords } from './application-activities.ts';
 import { busyMove } from './busy-move.ts';
 import { type Activity, BULK, type Context, RECORDS } from './context.ts';
 import { ARCHIVE } from './deployment.ts';
-import { enabledTls } from './enabled-tls.ts';
-import { foreignEndpoint } from './foreign-endpoint.ts';
-import { hotSpot } from './hot-spot.ts';
 import { importFormats } from './import-formats.ts';
-import { kubernetesInstallation } from './kubernetes-installation.ts';
-import { lastingFindings } from './lasting-findings.ts';
 import { exportCorruptCopy } from './offline-export.ts';
 import { pinnedShard } from './pinned-shard.ts';
 import { prefixHistory } from './prefix-history.ts';
@@ -22,14 +16,8 @@ import { readErrors } from './read-errors.ts';
 import { restorePoints } from './restore-points.ts';
 import { restoredPrefix } from './restored-prefix.ts';
 import { restoredQueue } from './restored-queue.ts';
-import { rotatedAuthority } from './rotated-authority.ts';
-import { rotatedToken } from './rotated-token.ts';
-import { scalerAndSlowFollower } from './scaled-cluster.ts';
 import { signals } from './signals.ts';
-import { slowNetwork } from './slow-network.ts';
-import { supervisedStores } from './supervised-stores.ts';
 import { throttledBackup } from './throttled-backup.ts';
-import { timelines } from './timelines.ts';
 
 /** What operators do, through the installed command. */
 
@@ -139,16 +127,6 @@ function scaleOutAndIn(context: Context): Promise<void> {
   });
 }
 
-let scalingRounds = 0;
-
-/** The separate cluster costs about 40 s of CPU, which is too much for the first round of a short run. */
-async function scaling(context: Context, signal: AbortSignal): Promise<void> {
-  await scaleOutAndIn(context);
-  if (++scalingRounds % 2 === 1) return;
-  printLine('scale: running the Kubernetes scaler and a slow follower');
-  await scalerAndSlowFollower(context, signal);
-}
-
 /** Only s3 restarts, so that the other processes show what grows over the whole run. */
 function restart(context: Context, signal: AbortSignal): Promise<void> {
   const { deployment, random } = context;
@@ -204,20 +182,10 @@ export const operatorActivities: Readonly<Record<string, Activity>> = {
   'restore of a queue': restoredQueue,
   'restore points': restorePoints,
   'history of a prefix': prefixHistory,
-  'timelines of backups': timelines,
   'join and leave': joinAndLeave,
-  scale: scaling,
+  scale: scaleOutAndIn,
   'moves under load': busyMove,
-  'hot spot': hotSpot,
   'pinned shard': pinnedShard,
-  'endpoint of another cluster': foreignEndpoint,
-  'slow network': slowNetwork,
   restart,
-  'lasting findings': lastingFindings,
-  'several processes': supervisedStores,
   signals,
-  'enabling TLS': enabledTls,
-  'Kubernetes installation': kubernetesInstallation,
-  'CA rotation': rotatedAuthority,
-  'token rotation': rotatedToken,
 };

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { RespClient } from '../../process/gateway/resp-client.ts';
 import { type Activity, BULK, type Context, RECORDS, together } from './context.ts';
-import { missingObject } from './missing-object.ts';
 import { assertValue, makeValue } from './values.ts';
 
 const PREFIX = 'soak/archive/';
@@ -82,5 +81,4 @@ async function archive(context: Context, signal: AbortSignal): Promise<void> {
 
 export const tierActivities: Readonly<Record<string, Activity>> = {
   'cold values': archive,
-  'missing cold object': missingObject,
 };
