@@ -10,7 +10,8 @@ export default {
     // The root package's runtime dependencies are native modules, which its generated bundle imports.
     'package.json': ['dependencies'],
     // Tools load these by path.
-    '{*.config.ts,test/support/process/bundle.ts,tools/docs-site/generator/config.ts}': ['exports'],
+    '{*.config.ts,test/support/process/bundle.ts,tools/processor-time.ts,tools/docs-site/generator/config.ts}':
+      ['exports'],
     // Applications import the published libraries.
     'packages/{client,library,testkit}/src/index.ts': ['exports', 'types', 'nsExports', 'nsTypes'],
     'packages/library/src/{api,machine-api}.ts': ['types'],

@@ -171,7 +171,7 @@ export default defineConfig({
         'typescript/no-restricted-types': 'off',
       },
     },
-    { files: ['**/*.config.ts'], rules: { 'import/no-default-export': 'off' } },
+    { files: ['**/*.config.ts', 'tools/processor-time.ts'], rules: { 'import/no-default-export': 'off' } },
     {
       // A fake cluster creates its stores, which use most of its members. A cycle of values is an error here too.
       files: ['packages/client/src/testing/fake-{cluster,store}.ts'],

@@ -15,6 +15,8 @@ import { SlowFirst } from './tools/slow-first.ts';
 //   npm run test:integration   x.integration[.io].test.ts (slow, or needs an external program) and test/process/
 //   npm run test:long          x.long.test.ts
 //   npm test                   everything else, and test/process/smoke.test.ts
+//
+// A test with the tag `release` runs only in the long suite `release-tests`.
 
 type Options = TestProjectInlineConfiguration['test'];
 
@@ -24,11 +26,8 @@ const parallel = { maxWorkers: Math.max(2, availableParallelism() - 1), sequence
 // The same work takes more processor time the more stores compete for a core. `freePorts` has a range for each worker.
 const clusters = { maxWorkers: availableParallelism() > 2 ? 3 : 2, sequence: { groupOrder: 1 } };
 const serial = { maxWorkers: 1, fileParallelism: false, sequence: { groupOrder: 2 } };
-// Only a hung test should reach these timeouts. Some tests take two minutes on a slow, busy machine.
-const quick = { testTimeout: 180_000, hookTimeout: 180_000 };
-const slow = { testTimeout: 360_000, hookTimeout: 240_000 };
-/** In CI, the integration tests on virtual time get no processor time for minutes, while other tests use all cores. */
-const idle = { testTimeout: 1_800_000, hookTimeout: 1_800_000 };
+// Only a hung test should reach this timeout. Some tests take two minutes on a slow, busy machine.
+const TIMEOUT_MS = 360_000;
 /** Makes a project start the bundled command. It is built below node_modules, so that it finds lmdb. */
 const bundled = {
   globalSetup: 'test/support/process/bundle.ts',
@@ -94,8 +93,7 @@ function projectsOf(
   suite: string,
   stem: string,
   exclude: readonly string[],
-  ioOptions: Options,
-  virtualOptions: Options,
+  ioOptions?: Options,
 ): TestProjectInlineConfiguration[] {
   const files = `{examples,packages,test,tools}/**/${stem}`;
   const others = [...exclude, long, 'test/process/**'];
@@ -104,7 +102,6 @@ function projectsOf(
     project(`${suite}:virtual`, [`${files}.test.ts`], [...others, '**/*.io.test.ts'], {
       ...parallel,
       ...virtual,
-      ...virtualOptions,
     }),
   ];
 }
@@ -113,22 +110,24 @@ export default defineConfig({
   resolve: { conditions },
   ssr: { resolve: { conditions } },
   test: {
+    testTimeout: TIMEOUT_MS,
+    hookTimeout: TIMEOUT_MS,
+    tags: [{ name: 'release', description: 'Runs only in the release check.' }],
     sequence: { sequencer: SlowFirst },
     // Import CommonJS packages exactly as Node does, so that tests match production.
     deps: { interopDefault: false },
     setupFiles: ['tools/test-setup.ts'],
     projects: [
-      ...projectsOf('quick', '*', ['**/*.integration.*'], quick, quick),
-      project('quick:smoke', [smoke], [], { ...parallel, ...slow }),
-      ...projectsOf('integration', '*.integration', [], { ...slow, ...bundled }, idle),
+      ...projectsOf('quick', '*', ['**/*.integration.*']),
+      project('quick:smoke', [smoke], [], parallel),
+      ...projectsOf('integration', '*.integration', [], bundled),
       ...projectsWithIo('integration:process', 'test/process/**/*.test.ts', [smoke, timed, long], {
         ...clusters,
-        ...slow,
         ...bundled,
       }),
       // Tests that measure real time run last, one at a time.
-      project('integration:timed', [timed], [], { ...serial, ...slow, ...bundled }),
-      project('long', [long], [], { ...serial, ...slow, isolate: true }),
+      project('integration:timed', [timed], [], { ...serial, ...bundled }),
+      project('long', [long], [], { ...serial, isolate: true }),
     ],
   },
 });

@@ -38,7 +38,7 @@ export const suites = {
     purpose: 'The tests with the tag `release`, which repeat at another level or size what CI checks.',
     kind: 'black-box',
     minutes: 30,
-    args: vitest('--project=integration:*', '--tags-filter=release'),
+    args: vitest('--project=!long', '--tags-filter=release'),
   },
   recordings: {
     purpose: 'The recorded data of every release. CI opens only the oldest and the latest of each kind.',

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { countTests, type FileResult, slowestFiles } from './test-report.ts';
+import { countTests, type FileResult } from './test-report.ts';
 
 function file(name: string, status: string, ...tests: readonly string[]): FileResult {
   return {
@@ -35,14 +35,4 @@ test('a file or a run that fails outside any test counts as one failure', () => 
     'failed: /b.test.ts: title: reason',
   ]);
   expect(countTests(files, 1, undefined, vi.fn()).failed).toBe(1);
-});
-
-test('at most twenty slow files are listed, slowest first', () => {
-  const timed = Array.from({ length: 30 }, (_, at) => ({
-    name: `/repo/${at}.ts`,
-    startTime: 500,
-    endTime: 500 + at * 1000,
-  }));
-  expect(slowestFiles(timed.slice(0, 7), '/repo')).toEqual(['slow:    6 s  6.ts', 'slow:    5 s  5.ts']);
-  expect(slowestFiles(timed, '/repo').at(-1)).toBe('slow:   10 s  10.ts');
 });

@@ -1,13 +1,14 @@
-// `npm test`: static checks, then the quick tests. `--check` runs only the checks, `--integration` only the integration
-// tests. Other arguments go to vitest (`npm test -- packages/raft`). The last line is `N passed, N failed, N skipped`.
-// `--project` replaces the suite's selection of projects.
+// `npm test`: types, format and lint, then the quick tests. `--check` runs all static checks instead, and `--integration`
+// the integration tests. Other arguments go to vitest, and omit the static checks (`npm test -- packages/raft`).
+// `--project` replaces the suite's selection of projects, and `--tags-filter` its omission of the tag `release`.
+// The last line is `N passed, N failed, N skipped`.
 //
 // FLOTILLA_ALLOWED_SKIPS, if set, lists the paths (space-separated) whose tests may skip; any other skip is a failure.
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { finish, step } from './steps.mjs';
-import { countTests, slowestFiles } from './test-report.ts';
+import { countTests } from './test-report.ts';
 
 const modules = join(import.meta.dirname, '..', 'node_modules');
 const report = join(modules, '.cache', 'flotilla', `vitest-${process.pid}.json`);
@@ -21,7 +22,6 @@ const vitest = join(modules, 'vitest', 'vitest.mjs');
 function count(exitCode) {
   if (!existsSync(report)) return { passed: 0, failed: 1, skipped: 0 };
   const { testResults } = JSON.parse(readFileSync(report, 'utf8'));
-  for (const line of slowestFiles(testResults, dirname(modules))) console.log(line);
   const allowedSkips = process.env.FLOTILLA_ALLOWED_SKIPS?.split(' ').filter((path) => path !== '');
   return countTests(testResults, exitCode, allowedSkips, console.log);
 }
@@ -30,23 +30,30 @@ const checkOnly = process.argv.includes('--check');
 const suite = process.argv.includes('--integration') ? 'integration' : 'quick';
 const filters = process.argv.slice(2).filter((word) => word !== '--check' && word !== '--integration');
 
-if (suite === 'quick') {
-  // The compiler and the type-aware linter are Go programs, which otherwise spend much of their time collecting garbage.
-  const go = { environment: { GOGC: '400' } };
-  // Each of the default four checkers repeats work of the others, which pays only if it has a core.
-  const checkers = ['--checkers', `${Math.min(4, availableParallelism())}`];
-  await step('types of packages', [tsc, '-b', ...checkers], go);
-  await step('types of tests', [tsc, '-p', 'tsconfig.test.json', ...checkers], go);
+/** @param {string} option @param {string} value */
+const unlessGiven = (option, value) =>
+  filters.some((word) => word.startsWith(option)) ? [] : [`${option}=${value}`];
+
+// The compiler and the type-aware linter are Go programs, which otherwise spend much of their time collecting garbage.
+const go = { environment: { GOGC: '400' } };
+// Each of the default four checkers repeats work of the others, which pays only if it has a core.
+const checkers = ['--checkers', `${Math.min(4, availableParallelism())}`];
+
+if (checkOnly || (suite === 'quick' && filters.length === 0)) {
+  await step('types of sources and tests', [tsc, '-p', 'tsconfig.test.json', ...checkers], go);
   await step('format and lint', [biome, 'check', '--error-on-warnings', '.']);
+}
+if (checkOnly) {
+  await step('types of each package', [tsc, '-b', ...checkers], go);
   await step('promises, switches and import cycles', [oxlint, '--type-aware'], go);
   await step('unused dependencies and exports', [knip, '--no-progress']);
   await step('source patches', ['--conditions=flotilla-source', 'test/checkers/mutants/main.ts', 'check']);
-}
-if (!checkOnly) {
+} else {
   mkdirSync(dirname(report), { recursive: true });
-  const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`];
-  const projects = filters.some((word) => word.startsWith('--project')) ? [] : [`--project=${suite}:*`];
-  await step(`${suite} tests`, [vitest, 'run', ...projects, ...reporters, ...filters], { count });
+  const reporters = ['default', 'json', './tools/processor-time.ts'].map((name) => `--reporter=${name}`);
+  const selection = [...unlessGiven('--project', `${suite}:*`), ...unlessGiven('--tags-filter', '!release')];
+  const args = [vitest, 'run', ...selection, ...reporters, `--outputFile.json=${report}`, ...filters];
+  await step(`${suite} tests`, args, { count });
   rmSync(report, { force: true });
 }
 

@@ -16,17 +16,14 @@ jobs:
   test:
     name: ${{ matrix.phase }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 30
     strategy:
       fail-fast: false
       matrix:
-        phase: [quick, guard, simulation, integration, soak, timed, kubernetes]
+        phase: [check, quick, simulation, integration, guard, soak]
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: .ci/run ${{ matrix.phase }}
-        env:
-          # The runner has Docker and kind.
-          FLOTILLA_KUBERNETES: kind

@@ -13,7 +13,7 @@ export interface Step {
   readonly command: readonly [file: string, ...args: string[]];
 }
 
-const CI_MINUTES = 60;
+const CI_MINUTES = 30;
 const SOAK_MINUTES = 120;
 /** Each Kubernetes step builds the images, and creates and deletes its own cluster. */
 const CLUSTER_MINUTES = 6;

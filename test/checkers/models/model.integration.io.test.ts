@@ -1,10 +1,8 @@
 import { spawn } from 'node:child_process';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { must } from '@flotilla/base';
-import { expect, type TestContext, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { models } from './models.ts';
-import { checkIfChanged, inputsOf } from './unchanged.ts';
 
 // Searches run in child processes because they patch modules on load. On a busy machine, time-limited
 // searches cover fewer states.
@@ -30,43 +28,35 @@ function model(...args: readonly string[]): Promise<Ended> {
   });
 }
 
-/** Skips a test that has passed with the current sources of its model. Its record is in the model's folder. */
-function ifChanged(name: string, part: string, check: () => Promise<void>) {
-  return async ({ skip }: TestContext): Promise<void> => {
-    const record = join(import.meta.dirname, name, `${part}.passed`);
-    skip(!(await checkIfChanged(record, inputsOf(name), check)), 'passed before with the same sources');
-  };
-}
-
-test(
-  'a one-minute search of the move model finds no violation',
-  {
-    timeout: 300_000,
-  },
-  ifChanged('move', 'searches', async () => {
-    const { code, output } = await model('move', '--clean', '--minutes', '1', '--seed', '1');
-    expect(output).not.toContain('then:');
-    expect(code).toBe(0);
-    // The smaller searches finish on any machine.
-    for (const search of ['two-writes', 'one-write', 'trimmed', 'no-writes']) {
-      expect(output).toMatch(new RegExp(`^${search} .* empty `, 'm'));
-      expect(output).not.toMatch(new RegExp(`^${search} .* not empty `, 'm'));
-    }
-  }),
-);
-
-// The larger searches and the faulty variants run in the `model-raft` suite of `npm run test:long`.
-test.each(['elections', 'one-term', 'swap-small', 'learner', 'proposal'])(
-  'the exhaustive Raft search %s finds no violation',
-  { timeout: 300_000 },
-  async (search) => {
-    const { code, output } = await model('raft', '--clean', '--search', search, '--minutes', '4');
-    expect(output).not.toContain('then:');
-    expect(code).toBe(0);
+test('a one-minute search of the move model finds no violation', {
+  tags: 'release',
+  timeout: 300_000,
+}, async () => {
+  const { code, output } = await model('move', '--clean', '--minutes', '1', '--seed', '1');
+  expect(output).not.toContain('then:');
+  expect(code).toBe(0);
+  // The smaller searches finish on any machine.
+  for (const search of ['two-writes', 'one-write', 'trimmed', 'no-writes']) {
     expect(output).toMatch(new RegExp(`^${search} .* empty `, 'm'));
-    expect(output).not.toContain('not empty');
-  },
-);
+    expect(output).not.toMatch(new RegExp(`^${search} .* not empty `, 'm'));
+  }
+});
+
+// The larger searches and the faulty variants run in the long suites `model-move` and `model-raft`.
+test.each([
+  ['move', 'one-write'],
+  ['raft', 'elections'],
+  ['raft', 'one-term'],
+  ['raft', 'swap-small'],
+  ['raft', 'learner'],
+  ['raft', 'proposal'],
+])('the exhaustive search of %s named %s finds no violation', async (name, search) => {
+  const { code, output } = await model(name, '--clean', '--search', search, '--minutes', '4');
+  expect(output).not.toContain('then:');
+  expect(code).toBe(0);
+  expect(output).toMatch(new RegExp(`^${search} .* empty `, 'm'));
+  expect(output).not.toContain('not empty');
+});
 
 // The large search and the faulty variants run in the `model-split` suite.
 test('the exhaustive searches of the split model find no violation', { timeout: 400_000 }, async () => {
@@ -76,19 +66,16 @@ test('the exhaustive searches of the split model find no violation', { timeout: 
   expect(code).toBe(0);
 });
 
-test(
-  'the model of splits at a key finds violations only in its faulty variants',
-  {
-    timeout: 300_000,
-  },
-  ifChanged('key-split', 'searches', async () => {
-    const { code, output } = await model('key-split');
-    expect(output).not.toMatch(/then:|not empty/);
-    expect(output).toMatch(/^cancellations .* empty /m);
-    expect(output).toMatch(/^(\d+) of \1 faulty/m);
-    expect(code).toBe(0);
-  }),
-);
+test('the model of splits at a key finds violations only in its faulty variants', {
+  tags: 'release',
+  timeout: 300_000,
+}, async () => {
+  const { code, output } = await model('key-split');
+  expect(output).not.toMatch(/then:|not empty/);
+  expect(output).toMatch(/^cancellations .* empty /m);
+  expect(output).toMatch(/^(\d+) of \1 faulty/m);
+  expect(code).toBe(0);
+});
 
 test('the model of succession finds violations only in its faulty variants', async () => {
   const { code, output } = await model('succession');
@@ -103,21 +90,18 @@ test('the default model is move', async () => {
   expect(unnamed).toMatchObject({ code: 0, output: expect.stringMatching(/^search two-writes: /m) });
 });
 
-test(
-  'every faulty move variant produces its expected violation',
-  {
-    timeout: 900_000,
-  },
-  ifChanged('move', 'variants', async () => {
-    const { variants } = must(
-      models.find(({ name }) => name === 'move'),
-      'the model of moves',
-    );
-    const { code, output } = await model('move', '--variants');
-    expect(output).toContain(`${variants.length} of ${variants.length} faulty`);
-    expect(code).toBe(0);
-  }),
-);
+test('every faulty move variant produces its expected violation', {
+  tags: 'release',
+  timeout: 900_000,
+}, async () => {
+  const { variants } = must(
+    models.find(({ name }) => name === 'move'),
+    'the model of moves',
+  );
+  const { code, output } = await model('move', '--variants');
+  expect(output).toContain(`${variants.length} of ${variants.length} faulty`);
+  expect(code).toBe(0);
+});
 
 test('a faulty Raft variant prints a trace with the initial node IDs', { timeout: 120_000 }, async () => {
   const { code, output } = await model('raft', '--variant', 'vote-twice');

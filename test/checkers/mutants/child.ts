@@ -48,6 +48,7 @@ async function run({ texts, files }: Task): Promise<Verdict> {
       watch: false,
       bail: 1,
       isolate: false,
+      strictTags: false,
       fileParallelism: false,
       pool: 'threads',
       reporters: [reporter],
