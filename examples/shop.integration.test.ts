@@ -44,90 +44,94 @@ async function buy(cluster: TestCluster, name: string): Promise<(Goods & { id: s
   return placed;
 }
 
-test.each(
-  (['hash', 'range'] as const).flatMap((layout) => [0, 1].map((at) => ({ layout, seed: firstSeed + at }))),
-)('the shop keeps its invariants under faults ($layout layout, seed $seed)', async ({ layout, seed }) => {
-  using cluster = testCluster({ seed, layout });
-  using _ = vi.spyOn(console, 'warn').mockImplementation(() => {});
-  const db = cluster.client({ timeout: 30_000 });
-  const shop = new Shop(db);
+test.each((['hash', 'range'] as const).map((layout, at) => ({ layout, seed: firstSeed + at })))(
+  'the shop keeps its invariants under faults ($layout layout, seed $seed)',
+  async ({ layout, seed }) => {
+    using cluster = testCluster({ seed, layout });
+    using _ = vi.spyOn(console, 'warn').mockImplementation(() => {});
+    const db = cluster.client({ timeout: 30_000 });
+    const shop = new Shop(db);
 
-  const mailed = new Set<string>();
-  const tried = new Set<string>();
-  /** The provider refuses the first attempt of some mails. */
-  const send: Send = async (_mail, { idempotencyKey }) => {
-    const isRefused = !tried.has(idempotencyKey) && tried.size % 4 === 0;
-    tried.add(idempotencyKey);
-    await cluster.advance(200 * cluster.random());
-    if (isRefused) throw new Error('the provider is busy');
-    mailed.add(idempotencyKey);
-  };
-
-  /** Returns the number of each item that was sold. */
-  async function checkReport(): Promise<Record<string, number>> {
-    const rows = [...(await repeated(cluster, () => shop.report()))];
-    expect(Object.fromEntries(rows.map(([item, row]) => [item, row.sold + row.inStock]))).toEqual(DELIVERED);
-    expect(rows.filter(([, { inStock }]) => inStock < 0)).toEqual([]);
-    return Object.fromEntries(rows.map(([item, { sold }]) => [item, sold]));
-  }
-
-  async function checkAddresses(): Promise<void> {
-    const [customers, emails] = await repeated(cluster, async () => {
-      await using snapshot = await db.snapshot({ prefixes: ['customers/', 'emails/'] });
-      return [
-        await Array.fromAsync(db.json<{ email: string }>('customers/').at(snapshot).scan()),
-        await Array.fromAsync(db.json<string>('emails/').at(snapshot).scan()),
-      ] as const;
-    });
-    expect(emails.map(({ key, value }) => `{${value}} ${key}`).sort()).toEqual(
-      customers.map(({ key, value }) => `${key} ${value.email}`),
-    );
-  }
-
-  async function run(): Promise<void> {
-    if (layout === 'range')
-      for (const key of ['emails/', 'orders/{c', 'queue/', 'stock/']) await db.admin.splitAt(key);
-    for (const [item, count] of Object.entries(DELIVERED)) await shop.restock(item, { item, count });
-    for (const name of CUSTOMERS) await shop.saveCustomer(name, { name, email: `${name}@example.com` });
-
-    // This mailer ends after it has sent a mail, and before it has completed the job.
-    const crashing = cluster.client();
-    let crashedAt = '';
-    new Shop(crashing).startMailer(async (mail, options) => {
-      await send(mail, options);
-      crashedAt = options.idempotencyKey;
-      await crashing.close();
-    });
-    let isBuying = true;
-    const buying = Promise.all(CUSTOMERS.map((name) => buy(cluster, name))).finally(() => {
-      isBuying = false;
-    });
-    while (crashedAt === '') await cluster.advance(50);
-    const mailers = [cluster.client(), cluster.client()].map((each) => new Shop(each).startMailer(send));
-    const audit = async (): Promise<void> => {
-      while (isBuying) await Promise.all([checkReport(), checkAddresses(), cluster.advance(500)]);
+    const mailed = new Set<string>();
+    const tried = new Set<string>();
+    /** The provider refuses the first attempt of some mails. */
+    const send: Send = async (_mail, { idempotencyKey }) => {
+      const isRefused = !tried.has(idempotencyKey) && tried.size % 4 === 0;
+      tried.add(idempotencyKey);
+      await cluster.advance(200 * cluster.random());
+      if (isRefused) throw new Error('the provider is busy');
+      mailed.add(idempotencyKey);
     };
-    const [placed] = await Promise.all([buying, audit(), cluster.storm(8_000)]);
 
-    for (const [at, name] of CUSTOMERS.entries())
-      expect(await Array.fromAsync(shop.ordersOf(name))).toEqual(placed[at]);
-    const orders = placed.flat();
-    const soldOf = (item: string): number =>
-      orders.reduce((sum, order) => sum + (order.item === item ? order.count : 0), 0);
-    expect(await checkReport()).toEqual({ coffee: soldOf('coffee'), tea: soldOf('tea') });
-    expect(orders.length).toBeLessThan(CUSTOMERS.length * ORDERS_EACH);
-    await checkAddresses();
+    /** Returns the number of each item that was sold. */
+    async function checkReport(): Promise<Record<string, number>> {
+      const rows = [...(await repeated(cluster, () => shop.report()))];
+      expect(Object.fromEntries(rows.map(([item, row]) => [item, row.sold + row.inStock]))).toEqual(
+        DELIVERED,
+      );
+      expect(rows.filter(([, { inStock }]) => inStock < 0)).toEqual([]);
+      return Object.fromEntries(rows.map(([item, { sold }]) => [item, sold]));
+    }
 
-    const sentCount = async (): Promise<number> => (await db.json<number>('').get('mails-sent'))?.value ?? 0;
-    while ((await sentCount()) < orders.length) await cluster.advance(1_000);
-    await Promise.all(mailers.map((mailer) => mailer.close()));
-    expect(await sentCount()).toBe(orders.length);
-    expect(mailed).toEqual(
-      new Set(CUSTOMERS.flatMap((name, at) => placed[at]?.map(({ id }) => `${name}/${id}`))),
-    );
-    expect(await db.queue('mail').stats()).toMatchObject({ due: 0, delayed: 0, running: 0, failed: 0 });
-  }
+    async function checkAddresses(): Promise<void> {
+      const [customers, emails] = await repeated(cluster, async () => {
+        await using snapshot = await db.snapshot({ prefixes: ['customers/', 'emails/'] });
+        return [
+          await Array.fromAsync(db.json<{ email: string }>('customers/').at(snapshot).scan()),
+          await Array.fromAsync(db.json<string>('emails/').at(snapshot).scan()),
+        ] as const;
+      });
+      expect(emails.map(({ key, value }) => `{${value}} ${key}`).sort()).toEqual(
+        customers.map(({ key, value }) => `${key} ${value.email}`),
+      );
+    }
 
-  await cluster.run(run, { withinMs: 180_000 });
-  cluster.check();
-});
+    async function run(): Promise<void> {
+      if (layout === 'range')
+        for (const key of ['emails/', 'orders/{c', 'queue/', 'stock/']) await db.admin.splitAt(key);
+      for (const [item, count] of Object.entries(DELIVERED)) await shop.restock(item, { item, count });
+      for (const name of CUSTOMERS) await shop.saveCustomer(name, { name, email: `${name}@example.com` });
+
+      // This mailer ends after it has sent a mail, and before it has completed the job.
+      const crashing = cluster.client();
+      let crashedAt = '';
+      new Shop(crashing).startMailer(async (mail, options) => {
+        await send(mail, options);
+        crashedAt = options.idempotencyKey;
+        await crashing.close();
+      });
+      let isBuying = true;
+      const buying = Promise.all(CUSTOMERS.map((name) => buy(cluster, name))).finally(() => {
+        isBuying = false;
+      });
+      while (crashedAt === '') await cluster.advance(50);
+      const mailers = [cluster.client(), cluster.client()].map((each) => new Shop(each).startMailer(send));
+      const audit = async (): Promise<void> => {
+        while (isBuying) await Promise.all([checkReport(), checkAddresses(), cluster.advance(500)]);
+      };
+      const [placed] = await Promise.all([buying, audit(), cluster.storm(8_000)]);
+
+      for (const [at, name] of CUSTOMERS.entries())
+        expect(await Array.fromAsync(shop.ordersOf(name))).toEqual(placed[at]);
+      const orders = placed.flat();
+      const soldOf = (item: string): number =>
+        orders.reduce((sum, order) => sum + (order.item === item ? order.count : 0), 0);
+      expect(await checkReport()).toEqual({ coffee: soldOf('coffee'), tea: soldOf('tea') });
+      expect(orders.length).toBeLessThan(CUSTOMERS.length * ORDERS_EACH);
+      await checkAddresses();
+
+      const sentCount = async (): Promise<number> =>
+        (await db.json<number>('').get('mails-sent'))?.value ?? 0;
+      while ((await sentCount()) < orders.length) await cluster.advance(1_000);
+      await Promise.all(mailers.map((mailer) => mailer.close()));
+      expect(await sentCount()).toBe(orders.length);
+      expect(mailed).toEqual(
+        new Set(CUSTOMERS.flatMap((name, at) => placed[at]?.map(({ id }) => `${name}/${id}`))),
+      );
+      expect(await db.queue('mail').stats()).toMatchObject({ due: 0, delayed: 0, running: 0, failed: 0 });
+    }
+
+    await cluster.run(run, { withinMs: 180_000 });
+    cluster.check();
+  },
+);

@@ -1,3 +1,4 @@
+// @module-tag release
 import { connect } from '@flotilla/client';
 import { afterEach, expect, test, vi } from 'vitest';
 import { workingTree } from '../support/process/checkout.ts';

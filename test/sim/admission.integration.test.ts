@@ -40,17 +40,20 @@ describe('fair shares', () => {
     ['scans', 200, (db) => Array.fromAsync(db.scan({ prefix: 'k', limit: 500 }))],
     ['puts', 2_000, (db, caller) => db.put(`p${caller}`, 'x')],
     ['large puts', 40, (db, caller) => db.put(`p${caller}`, LARGE)],
-  ])('beside greedy %s, a put and a get take at most 8 times as long, or 20 ms', (_, count, call) =>
-    run(async (cluster, db) => {
-      const light = cluster.client('light').db;
-      modelCosts(cluster, workCosts);
-      const aloneMs = await lightMedianMs(cluster, light, 'x', 21);
-      const greedy = new GreedyCallers(cluster, count, (caller) => call(db, caller));
-      await cluster.sleep(60);
-      expect(await lightMedianMs(cluster, light, 'x', 21)).toBeLessThan(lightMsMax(aloneMs));
-      expect(greedy.errors).toEqual([]);
-      expect(greedy.completed).toBeGreaterThan(count / 2);
-    }),
+  ])(
+    'beside greedy %s, a put and a get take at most 8 times as long, or 20 ms',
+    { tags: 'release' },
+    (_, count, call) =>
+      run(async (cluster, db) => {
+        const light = cluster.client('light').db;
+        modelCosts(cluster, workCosts);
+        const aloneMs = await lightMedianMs(cluster, light, 'x', 21);
+        const greedy = new GreedyCallers(cluster, count, (caller) => call(db, caller));
+        await cluster.sleep(60);
+        expect(await lightMedianMs(cluster, light, 'x', 21)).toBeLessThan(lightMsMax(aloneMs));
+        expect(greedy.errors).toEqual([]);
+        expect(greedy.completed).toBeGreaterThan(count / 2);
+      }),
   );
 
   test.each<Load>([
@@ -124,22 +127,25 @@ test.each<Load>([
         { timeout },
       ),
   ],
-])('fifty times the callers complete nearly as many %s, and the others are refused', (_, count, call) =>
-  run(async (cluster, db) => {
-    modelCosts(cluster, slowerCosts(80));
-    const few = new GreedyCallers(cluster, count, (caller) => call(db, caller));
-    const [best = 0] = await ratesOf(cluster, 2_000, few);
-    await few.stop();
-    const many = new GreedyCallers(cluster, 50 * count, (caller) => call(db, caller));
-    await cluster.sleep(4_000);
-    many.errors.length = 0;
-    const [rate] = await ratesOf(cluster, 3_000, many);
-    expect(rate).toBeGreaterThan(0.8 * best);
-    const refused = many.errors.filter(
-      ({ code, outcome }) => code === 'FLOTILLA_OVERLOADED' && outcome === 'not-applied',
-    );
-    expect(refused.length).toBeGreaterThan(many.errors.length / 2);
-  }, false),
+])(
+  'fifty times the callers complete nearly as many %s, and the others are refused',
+  { tags: 'release' },
+  (_, count, call) =>
+    run(async (cluster, db) => {
+      modelCosts(cluster, slowerCosts(80));
+      const few = new GreedyCallers(cluster, count, (caller) => call(db, caller));
+      const [best = 0] = await ratesOf(cluster, 2_000, few);
+      await few.stop();
+      const many = new GreedyCallers(cluster, 50 * count, (caller) => call(db, caller));
+      await cluster.sleep(4_000);
+      many.errors.length = 0;
+      const [rate] = await ratesOf(cluster, 3_000, many);
+      expect(rate).toBeGreaterThan(0.8 * best);
+      const refused = many.errors.filter(
+        ({ code, outcome }) => code === 'FLOTILLA_OVERLOADED' && outcome === 'not-applied',
+      );
+      expect(refused.length).toBeGreaterThan(many.errors.length / 2);
+    }, false),
 );
 
 describe('a rate limit', () => {

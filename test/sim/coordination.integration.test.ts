@@ -12,7 +12,9 @@ function run(options: SimulationOptions) {
   return result;
 }
 
-test('transactions, watches and backups keep their guarantees through faults, moves and splits', () => {
+test('transactions, watches and backups keep their guarantees through faults, moves and splits', {
+  tags: 'release',
+}, () => {
   const names = [
     'distributed',
     'conflicts',

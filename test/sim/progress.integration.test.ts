@@ -14,7 +14,7 @@ test.each([
   expect(counts.calls).toBeGreaterThan(50);
 });
 
-test('a seed determines all events of its progress run', async () => {
+test('a seed determines all events of its progress run', { tags: 'release' }, async () => {
   const { counts } = await runProgress({ seed: 1 });
   expect((await runProgress({ seed: 1 })).counts).toEqual(counts);
 });

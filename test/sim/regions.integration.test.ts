@@ -1,7 +1,7 @@
 import { report, simulate } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
 
-test('runs across regions pass under regional faults and placement policies', () => {
+test('runs across regions pass under regional faults and placement policies', { tags: 'release' }, () => {
   const run = (seed: number) => {
     const options = {
       seed,

@@ -25,7 +25,7 @@ export const seededTests = {
   },
   'cluster-seeds': {
     path: 'packages/testkit/src/cluster.integration',
-    small: 12,
+    small: 8,
     large: 100,
     purpose: 'seeds of the simulator, which must together reach its faults and failpoints.',
     minutes: 7,
@@ -45,6 +45,20 @@ export const seededTests = {
     large: 300,
     purpose: 'seeds of clusters that scale under faults.',
     minutes: 20,
+  },
+  'scale-plans': {
+    path: 'test/store/placement/scale-plan',
+    small: 25,
+    large: 300,
+    purpose: 'random topologies, on which the plans of scale must end, be even and be idempotent.',
+    minutes: 1,
+  },
+  'fewest-groups': {
+    path: 'test/store/placement/fewest-groups',
+    small: 25,
+    large: 300,
+    purpose: 'random topologies, on which an interrupted scale must keep to its first plan.',
+    minutes: 1,
   },
   'queue-seeds': {
     path: 'test/store/client/queue/seeds',

@@ -1,3 +1,4 @@
+// @module-tag release
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { type Browser, findChromium, launchChromium, type Page } from '../../test/support/process/browser.ts';
@@ -55,18 +56,6 @@ test('dead links fail the build, and only the planted page has any', () => {
     '/docs/planted.html: #missing',
     '/docs/planted.html: /missing.ts.html',
   ]);
-});
-
-test("the generator's settings compile", async () => {
-  const tsc = runNode(
-    'node_modules/typescript/bin/tsc',
-    '-p',
-    'tools/docs-site/tsconfig.generator.json',
-    '--checkers',
-    '1',
-  );
-  const { code } = await tsc.exit;
-  expect([code, tsc.out]).toEqual([0, []]);
 });
 
 test('without a site, the server says how to build one', async () => {

@@ -1,3 +1,4 @@
+// @module-tag release
 // Runs the release check with stand-in steps, in a repository of its own.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,18 +1,19 @@
 import { setImmediate } from 'node:timers/promises';
 import { failpointDescriptions } from '@flotilla/ports';
 import { describe, expect, test } from 'vitest';
-import { seedsOf } from '../../../test/support/seeds.ts';
+import { seededTests, seedsOf } from '../../../test/support/seeds.ts';
 import { layoutOfSeed } from './cluster-shape.ts';
 import { MOVING, run } from './simulation.fixture.ts';
 import type { SimulationResult } from './simulation.ts';
 import { faultKinds } from './world/faults.ts';
 
-// Runs whole clusters under load and faults with all checkers. This file takes longest in the integration suite, so
-// other simulations belong in other files.
+// Runs whole clusters under load and faults with all checkers.
 
 const seeds = seedsOf('cluster-seeds');
 const SECONDS = 30;
-const STRIKES_MIN = 8;
+/** Fewer seeds cannot reach the means, the rare failpoints, or each kind of fault several times. */
+const isComplete = seeds.length >= seededTests['cluster-seeds'].large;
+const STRIKES_MIN = isComplete ? 8 : 1;
 /** Some failpoints need conditions so specific that a hundred short runs may miss them. */
 const FAILPOINTS_MISSING_MAX = 6;
 
@@ -67,12 +68,14 @@ describe(`${seeds.length} clusters, half of them with shard moves, tolerate faul
     await setImmediate();
   });
 
-  test('the runs exercise enough operations, faults and moves', () => {
-    expect(lowMeans()).toEqual([]);
-  });
-
   test('the runs inject every kind of fault', () => {
     expect(missingKinds()).toEqual([]);
+  });
+
+  if (!isComplete) return;
+
+  test('the runs exercise enough operations, faults and moves', () => {
+    expect(lowMeans()).toEqual([]);
   });
 
   test('the runs trigger nearly all failpoints', () => {

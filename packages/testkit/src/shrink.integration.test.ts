@@ -31,6 +31,7 @@ function firstFailure(sabotage: SimulationOptions['sabotage']): [SimulationOptio
 
 test.each(planted)(
   `%s is replayed by the command that is printed, and shrinks to ${ACTIONS_MAX} fault actions at most`,
+  { tags: 'release' },
   (_title, sabotage, enoughActions) => {
     const [options, failed] = firstFailure(sabotage);
     expect(failed.schedule.faults.length).toBeGreaterThan(ACTIONS_MAX);

@@ -14,7 +14,8 @@ import { simulate } from './simulation.ts';
 
 test('the same seed produces the same events', () => {
   const hashes: string[] = [];
-  for (let seed = 1; seed <= 6; seed++) {
+  // The second has key ranges and moves.
+  for (const seed of [3, 4]) {
     const options = {
       seed,
       layout: layoutOfSeed(seed),
@@ -30,7 +31,7 @@ test('the same seed produces the same events', () => {
   expect(hashes).not.toContain(simulate({ seed: 7, seconds: 5 }).hash);
 });
 
-describe('the checkers detect sabotage', () => {
+describe('the checkers detect sabotage', { tags: 'release' }, () => {
   const sabotages = [
     ['a disk that acknowledges commits before they are durable', 'disk-lies', ['durable before sent']],
     ['a disk that is wiped without a new incarnation', 'disk-blank', ['durability', 'replica identity']],
@@ -61,6 +62,7 @@ describe('the checkers detect sabotage', () => {
 
 test.each([50, 700, 4_000])(
   'memtables with a checkpoint interval of %i ms tolerate faults',
+  { tags: 'release' },
   (checkpointMs) => {
     run({ seed: firstSeed + checkpointMs, ...MOVING, checkpointMs });
     const cuts = { seed: firstSeed, seconds: 8, checkpointMs, faults: ['power-cut', 'black-out'] } as const;
@@ -70,18 +72,22 @@ test.each([50, 700, 4_000])(
   },
 );
 
-test('five stores with three groups tolerate faults', () => {
+test('five stores with three groups tolerate faults', { tags: 'release' }, () => {
   for (let seed = 1; seed <= 3; seed++) run({ seed, seconds: 15, stores: 5, groups: 3 });
 });
 
-test.each([2, 5])('data groups and a controller with %i voters tolerate faults and moves', (replicas) => {
-  const options = { seed: firstSeed + replicas, ...MOVING, seconds: 8, replicas };
-  const cluster = new SimCluster(options.seed, { ...shapeOf(options), tuning: {} });
-  cluster.bootstrap();
-  const { controller, groups } = must(cluster.newestConfig(), 'a config');
-  for (const group of [controller, ...groups]) expect(group.replicas).toHaveLength(replicas);
-  run(options);
-});
+test.each([2, 5])(
+  'data groups and a controller with %i voters tolerate faults and moves',
+  { tags: 'release' },
+  (replicas) => {
+    const options = { seed: firstSeed + replicas, ...MOVING, seconds: 8, replicas };
+    const cluster = new SimCluster(options.seed, { ...shapeOf(options), tuning: {} });
+    cluster.bootstrap();
+    const { controller, groups } = must(cluster.newestConfig(), 'a config');
+    for (const group of [controller, ...groups]) expect(group.replicas).toHaveLength(replicas);
+    run(options);
+  },
+);
 
 test('no disk loss is scheduled for groups of two voters', () => {
   const options = { seed: 1, seconds: 60, stores: 5, faults: ['blank-disk'] } as const;

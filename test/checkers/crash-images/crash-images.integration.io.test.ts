@@ -35,10 +35,14 @@ describe.skipIf(why !== undefined)('real data files after a power cut', { timeou
   afterAll(() => rmSync(folder, { recursive: true }));
 
   test('acknowledged commits survive, later ones are atomic, and log and state are consistent', async () => {
-    expect(await examine({ folder, seed, images: [0, ...images] })).toBeUndefined();
+    expect(await examine({ folder, seed, images: [0, ...randomImages.slice(0, 4)] })).toBeUndefined();
   });
 
-  test.each(Object.keys(sabotages))('detects the disk fault %s', async (sabotage) => {
+  test('the same holds at every commit of the table catalog', { tags: 'release' }, async () => {
+    expect(await examine({ folder, seed, images })).toBeUndefined();
+  });
+
+  test.each(Object.keys(sabotages))('detects the disk fault %s', { tags: 'release' }, async (sabotage) => {
     const failed = await examine({ folder, seed, images, sabotage });
     expect(failed?.problem).toBeDefined();
     // An exit code means a bug in the checks; an LMDB crash gives a signal.

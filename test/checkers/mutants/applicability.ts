@@ -1,8 +1,11 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { noAssertions, type Patch } from '../../support/patches.ts';
 import { models } from '../models/models.ts';
 import { patchedTexts } from './apply.ts';
 import { mutants } from './named/index.ts';
 import { allSites } from './places.ts';
+import { root } from './suites.ts';
 import { survivors } from './survivors.ts';
 import { sabotages } from './system/index.ts';
 
@@ -46,4 +49,13 @@ export function survivorProblems(): readonly string[] {
   return survivors
     .filter(({ place }) => !names.has(place))
     .map(({ place }) => `survivor "${place}": no such code; update test/checkers/mutants/survivors.ts`);
+}
+
+/** One message for each sabotage whose scripted test was renamed or deleted. */
+export function scriptProblems(): readonly string[] {
+  return sabotages.flatMap(({ name, world }) =>
+    'test' in world && !existsSync(join(root, world.test))
+      ? [`sabotage ${name}: ${world.test} does not exist`]
+      : [],
+  );
 }

@@ -3,24 +3,12 @@ import { runSabotage } from './system/ask.ts';
 import { sabotages } from './system/index.ts';
 import { searchOrder } from './system/seeds.ts';
 
-/** A sample of sabotages of different kinds that are caught within a few seeds. */
+/** A sample of sabotages of different kinds that are caught within a few seeds. The long suite `mutants-system` runs all. */
 const sample = [
   'answers-before-the-commit',
   'log-dropped-beyond-the-durable-state',
-  'table-not-synced',
-  'read-at-whatever-is-applied',
-  'doubt-forgotten',
-  'session-row-removed-early',
   'writes-after-the-freeze',
-  'rows-left-behind-and-nothing-compared',
-  'owner-without-a-new-epoch',
-  'progress-backup-keeps-its-marks',
-  'progress-expired-records-deadlock',
   'range-cache-misses-writes',
-  'snapshot-omits-intents',
-  'tier-offload-any-version',
-  'tier-command-on-a-stub',
-  'tier-collect-without-events',
 ];
 const SAMPLE_SEEDS = 200;
 const TEST_MS_MAX = 300_000;

@@ -1,3 +1,4 @@
+// @module-tag release
 import { connect } from '@flotilla/client';
 import { expect, test } from 'vitest';
 import { pause } from '../../support/process/waits.ts';

@@ -9,7 +9,7 @@ const SEED_OFFSET = Number(process.env.FLOTILLA_SEED ?? 0);
 const REPORTED_EVENTS = 30;
 
 export interface ScenarioOptions extends LabOptions {
-  /** Defines one test per network. Defaults to the reliable network only. */
+  /** Defines one test per network. CI runs the first. Defaults to the reliable network only. */
   readonly networks?: readonly NetworkKind[];
 }
 
@@ -19,9 +19,9 @@ export function scenario(
   options: ScenarioOptions,
   body: (lab: Lab, network: NetworkKind) => void,
 ): void {
-  for (const network of options.networks ?? ['reliable']) {
+  for (const [at, network] of (options.networks ?? (['reliable'] as const)).entries()) {
     const full = network === 'reliable' ? title : `${title} (${network} network)`;
-    test(full, () => {
+    test(full, { tags: at === 0 ? [] : ['release'] }, () => {
       runScenario(full, options, network, body);
     });
   }

@@ -54,7 +54,9 @@ function shardCount({ cluster }: Site): number {
   return must(cluster.newestConfig(), 'a config').shards.length;
 }
 
-test('every point across 200 splits is exact, and an early cursor misses nothing', async () => {
+test('every point across 200 splits is exact, and an early cursor misses nothing', {
+  tags: 'release',
+}, async () => {
   const sites = new Sites();
   const site = sites.add(range);
   const { db, store, points } = site;

@@ -1,3 +1,4 @@
+// @module-tag release
 import { Prng } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { imbalanceOf, RangeLife } from '../../support/store/range-life.ts';

@@ -476,7 +476,7 @@ describe('a hot shard', () => {
     for (const key of keys) expect(cluster.get(key)).toBe(value);
   });
 
-  test('moves despite small appends to large records', () => {
+  test('moves despite small appends to large records', { tags: 'release' }, () => {
     const { cluster, keys, stop, to } = withHotShard(Op.append, 'y', 20);
     cluster.move(0, to);
     cluster.until(() => cluster.config.shards[0]?.owner === to, 90_000);

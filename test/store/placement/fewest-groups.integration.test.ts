@@ -2,7 +2,7 @@ import { Prng, quorumDomain, type StoreLocation } from '@flotilla/base';
 import { openBackup } from '@flotilla/client';
 import { afterEach, expect, test, vi } from 'vitest';
 import { idsOf } from '../../../packages/client/src/admin/scale/goal.ts';
-import { firstSeed } from '../../support/seeds.ts';
+import { seedsOf } from '../../support/seeds.ts';
 import { Model, shuffled, spread } from '../../support/store/placement-model.ts';
 import { Sites } from '../../support/store/standby-rig.ts';
 
@@ -57,7 +57,7 @@ test('three machines with four processes each get four groups, none of which dep
 });
 
 test('on random topologies, an interrupted run ends, uses every store, and keeps to its first plan', () => {
-  for (let seed = firstSeed; seed < firstSeed + 100; seed++) {
+  for (const seed of seedsOf('fewest-groups')) {
     const random = new Prng(seed);
     const [zones, perNode] = [random.below(5), 1 + random.below(2)];
     const model = new Model(5 + random.below(8), (at) => {

@@ -51,7 +51,7 @@ function threeHours(
 
 const configNumber = (cluster: ClusterFixture): number => cluster.leader(0).node.config.number;
 
-test('a spike moves no shard, but the same load does once it has lasted', () => {
+test('a spike moves no shard, but the same load does once it has lasted', { tags: 'release' }, () => {
   const cluster = twoGroups();
   admin(cluster, 'policy', { auto: true });
   const before = configNumber(cluster);

@@ -9,7 +9,7 @@ import { expect, test } from 'vitest';
 import { idsOf } from '../../../packages/client/src/admin/scale/goal.ts';
 import { planScale } from '../../../packages/client/src/admin/scale/plan.ts';
 import { storeRecord } from '../../../packages/controller/src/testing/harness.ts';
-import { firstSeed } from '../../support/seeds.ts';
+import { seedsOf } from '../../support/seeds.ts';
 import { Model, SHARD_BYTES, SHARDS, shuffled, spread } from '../../support/store/placement-model.ts';
 
 function onThreeOf(count: number, locate?: (at: number) => Partial<StoreLocation>): Model {
@@ -20,7 +20,7 @@ function onThreeOf(count: number, locate?: (at: number) => Partial<StoreLocation
 }
 
 test('on random topologies, scaling ends, is even and idempotent, and never worsens exposure', () => {
-  for (let seed = firstSeed; seed < firstSeed + 150; seed++) {
+  for (const seed of seedsOf('scale-plans')) {
     const random = new Prng(seed);
     const [zones, perNode, voters] = [
       random.below(5),

@@ -91,7 +91,9 @@ async function run(hasSnapshots: boolean) {
   return { ...counts, rate: counts.transfers / counts.ms };
 }
 
-test('snapshots, an archiver, a backup and a rebalancing all finish, and writers keep 90% of their rate', async () => {
+test('snapshots, an archiver, a backup and a rebalancing all finish, and writers keep 90% of their rate', {
+  tags: 'release',
+}, async () => {
   const [without, beside] = [await run(false), await run(true)];
   expect(beside.snapshots).toBeGreaterThan(10);
   expect(beside.rate / without.rate).toBeGreaterThan(0.9);

@@ -117,7 +117,7 @@ test.for([true, false])('a follower takes over the load (it finishes: %s)', (fin
   }),
 );
 
-test('the command can be killed at every step, and repeated', async () => {
+test('the command can be killed at every step, and repeated', { tags: 'release' }, async () => {
   for (let [step, isFinished] = [1, false]; !isFinished; step++) {
     await withPair(async ({ primary, standby }) => {
       await primary.demote();

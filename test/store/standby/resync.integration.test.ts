@@ -198,6 +198,7 @@ test.for([
 
 test.for(['standby', 'demoted'] as const)(
   'the resync of a %s cluster can be killed at every step',
+  { tags: 'release' },
   async (role) => {
     for (let [step, isLoaded] = [1, false]; !isLoaded; step++) {
       await withPair(async (pair) => {

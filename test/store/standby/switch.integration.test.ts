@@ -15,7 +15,7 @@ afterEach(() => vi.restoreAllMocks());
 
 const soon = { timeout: 600 };
 
-test('three switches there and back lose no write, and versions rise', async () => {
+test('three switches there and back lose no write, and versions rise', { tags: 'release' }, async () => {
   const sites = new Sites();
   const bank = new Bank(sites, new Prng(1));
   await sites.run(async () => {
@@ -189,7 +189,7 @@ test('only an empty cluster with the same shard count becomes a standby', () =>
     });
   }));
 
-test('two followers race a promotion', () =>
+test('two followers race a promotion', { tags: 'release' }, () =>
   withPair(async ({ sites, primary, standby: former }) => {
     sites.destroy(former);
     const bank = new Bank(sites, new Prng(2));
@@ -210,7 +210,8 @@ test('two followers race a promotion', () =>
       await bank.check(standby, false);
       for (const site of [standby, restored]) sites.destroy(site);
     }
-  }));
+  }),
+);
 
 test('a follower takes over from an abandoned promotion', () =>
   withPair(async ({ primary, standby }) => {
@@ -220,7 +221,7 @@ test('a follower takes over from an abandoned promotion', () =>
     expect(standby.marker?.role).toBe('following');
   }));
 
-test('a demotion and its undo can be killed at every step', () =>
+test('a demotion and its undo can be killed at every step', { tags: 'release' }, () =>
   withPair(async ({ primary, standby }) => {
     const to = primary.store;
     for (let [step, isDone] = [1, false]; !isDone; step++) {
@@ -237,10 +238,12 @@ test('a demotion and its undo can be killed at every step', () =>
       expect((await primary.db.admin.config()).extensions?.standby?.role).toBe('primary');
       isDone = demoted !== undefined && undone !== undefined;
     }
-  }));
+  }),
+);
 
 test.for(['follower', 'promotion'])(
   'a %s can be killed at every step, also of a doubling',
+  { tags: 'release' },
   async (command) => {
     const sites = new Sites();
     const shape = { groups: 1, shards: 2 };

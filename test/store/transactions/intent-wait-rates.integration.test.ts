@@ -1,3 +1,4 @@
+// @module-tag release
 import { Prng } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
 import { testCluster } from '@flotilla/testkit';

@@ -91,7 +91,7 @@ describe.each(['hash', 'range'] as const)('in the %s layout', (layout) => {
     return reader.stream.startCursor as string;
   }
 
-  test('starts and resumes take one round of commands, and one read of each event', () =>
+  test('starts and resumes take one round of commands, and one read of each event', { tags: 'release' }, () =>
     withScene(async (scene) => {
       const { cluster, db, start, outcomes, commands } = scene;
       const started = start(200);
@@ -109,7 +109,8 @@ describe.each(['hash', 'range'] as const)('in the %s layout', (layout) => {
       // One renewal serves them all.
       cluster.run(28 * 60_000);
       expect([SHARDS, 2 * SHARDS]).toContain(commands());
-    }));
+    }),
+  );
 
   test('resumes that keep arriving share rounds, and an unrelated watch does not wait for them', () =>
     withScene((scene) => {
@@ -128,27 +129,31 @@ describe.each(['hash', 'range'] as const)('in the %s layout', (layout) => {
       expect(commands()).toBeLessThanOrEqual(12 * SHARDS + 1);
     }));
 
-  test('resumes that are spread over 10 s take the commands of the first, and miss no event', () =>
-    withScene(async (scene) => {
-      const { cluster, db, start, outcomes, commands } = scene;
-      const first = cursorNow(scene);
-      await db.put('a', '');
-      const second = cursorNow(scene);
-      await db.put('h', '');
-      const readers: Reader[] = [];
-      for (let step = 0; step < 100; step++) {
-        readers.push(...start(1, { cursor: first }), ...start(1, { cursor: second }));
-        cluster.run(100);
-      }
-      expect([outcomes(readers), commands()]).toEqual([['ready'], SHARDS]);
-      expect(readers.map(({ keys }) => keys.toSorted())).toEqual(
-        readers.map((_, at) => (at % 2 === 0 ? ['a', 'h'] : ['h'])),
-      );
-      // They keep the feed renewed without the first.
-      for (const reader of readers.slice(0, -1)) reader.cancel();
-      cluster.run(28 * 60_000);
-      expect([SHARDS, 2 * SHARDS]).toContain(commands());
-    }));
+  test(
+    'resumes that are spread over 10 s take the commands of the first, and miss no event',
+    { tags: 'release' },
+    () =>
+      withScene(async (scene) => {
+        const { cluster, db, start, outcomes, commands } = scene;
+        const first = cursorNow(scene);
+        await db.put('a', '');
+        const second = cursorNow(scene);
+        await db.put('h', '');
+        const readers: Reader[] = [];
+        for (let step = 0; step < 100; step++) {
+          readers.push(...start(1, { cursor: first }), ...start(1, { cursor: second }));
+          cluster.run(100);
+        }
+        expect([outcomes(readers), commands()]).toEqual([['ready'], SHARDS]);
+        expect(readers.map(({ keys }) => keys.toSorted())).toEqual(
+          readers.map((_, at) => (at % 2 === 0 ? ['a', 'h'] : ['h'])),
+        );
+        // They keep the feed renewed without the first.
+        for (const reader of readers.slice(0, -1)) reader.cancel();
+        cluster.run(28 * 60_000);
+        expect([SHARDS, 2 * SHARDS]).toContain(commands());
+      }),
+  );
 
   test('beside a running watch, a cursor from before a split takes no command, and an expired one is rejected', () =>
     withScene(async (scene) => {

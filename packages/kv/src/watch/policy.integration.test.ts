@@ -21,7 +21,7 @@ import { upgradeEntry, watchPolicyEntry } from '../entries.ts';
 import { Move } from '../testing/move.ts';
 import { bytes, KvRig } from '../testing/rig.ts';
 
-// The rules of watches from format 3 on. `watch.test.ts` covers those of format 2.
+// The rules of watches from format 3 on. `watch.integration.test.ts` covers those of format 2.
 
 const [ALICE, BOB] = [1, 2];
 const KILOBYTE = 'x'.repeat(1_000);

@@ -12,6 +12,7 @@ import { TreeCursor } from './cursor.ts';
 // A false alarm would stop a healthy store, so the checks must accept everything that this version of LMDB writes.
 test.each(['batch', 'transaction'] as const)(
   'every commit of a random workload passes the checks (%s)',
+  { tags: 'release', timeout: 180_000 },
   async (mode) => {
     const directory = temporaryDirectory();
     const environment = new LmdbEnvironment(join(directory.path, 'state'));
@@ -60,5 +61,4 @@ test.each(['batch', 'transaction'] as const)(
         );
     }
   },
-  180_000,
 );

@@ -66,37 +66,36 @@ test('a conversion that runs out of space changes no file', async () => {
   expect(filesOf(path)).toEqual(before);
 });
 
-test(
-  'kill -9 during a conversion leaves the whole directory, and the next attempt succeeds',
-  async () => {
-    // Format 1 converts the log too. The state takes several commits.
-    await fill(path, 1, 1_400);
-    const before = await contentsOf(path);
+test('kill -9 during a conversion leaves the whole directory, and the next attempt succeeds', {
+  tags: 'release',
+  timeout: 60_000 + KILLS * 30_000,
+}, async () => {
+  // Format 1 converts the log too. The state takes several commits.
+  await fill(path, 1, 1_400);
+  const before = await contentsOf(path);
+  await rewriteAsLmdb(path);
+  const steps = Number(spawnSync(process.execPath, childArguments(), spawnOptions).stdout);
+  expect(steps).toBeGreaterThan(20);
+  const random = new Prng(firstSeed);
+  let killsWithBothForms = 0;
+  for (let round = 0; round < KILLS; round++) {
     await rewriteAsLmdb(path);
-    const steps = Number(spawnSync(process.execPath, childArguments(), spawnOptions).stdout);
-    expect(steps).toBeGreaterThan(20);
-    const random = new Prng(firstSeed);
-    let killsWithBothForms = 0;
-    for (let round = 0; round < KILLS; round++) {
-      await rewriteAsLmdb(path);
-      const lastStep = 1 + Math.floor((round * steps + random.below(steps)) / KILLS);
-      const killer = random.chance(0.5) ? 'self' : 'parent';
-      const child = spawn(process.execPath, childArguments({ lastStep, killer }), spawnOptions);
-      const delayMs = random.below(30);
-      let errors = '';
-      child.stderr.on('data', (data) => {
-        errors += data;
-        setTimeout(() => child.kill('SIGKILL'), delayMs);
-      });
-      await once(child, 'close');
-      const where = `step ${lastStep} of ${steps}, FLOTILLA_SEED=${firstSeed}`;
-      expect(['', 'kill'], where).toContain(errors);
-      if (['data.mdb', 'tables'].every((name) => existsSync(join(path, 'state', name)))) killsWithBothForms++;
-      expect(await contentsOf(path), where).toEqual(before);
-      await withDirectory(path, () => {});
-      expect(await contentsOf(path), where).toEqual(before);
-    }
-    expect(killsWithBothForms).toBeGreaterThan(0);
-  },
-  60_000 + KILLS * 30_000,
-);
+    const lastStep = 1 + Math.floor((round * steps + random.below(steps)) / KILLS);
+    const killer = random.chance(0.5) ? 'self' : 'parent';
+    const child = spawn(process.execPath, childArguments({ lastStep, killer }), spawnOptions);
+    const delayMs = random.below(30);
+    let errors = '';
+    child.stderr.on('data', (data) => {
+      errors += data;
+      setTimeout(() => child.kill('SIGKILL'), delayMs);
+    });
+    await once(child, 'close');
+    const where = `step ${lastStep} of ${steps}, FLOTILLA_SEED=${firstSeed}`;
+    expect(['', 'kill'], where).toContain(errors);
+    if (['data.mdb', 'tables'].every((name) => existsSync(join(path, 'state', name)))) killsWithBothForms++;
+    expect(await contentsOf(path), where).toEqual(before);
+    await withDirectory(path, () => {});
+    expect(await contentsOf(path), where).toEqual(before);
+  }
+  expect(killsWithBothForms).toBeGreaterThan(0);
+});

@@ -80,14 +80,14 @@ const rows: readonly Row[] = [
     'leader-as-fresh-as-its-quorum',
     'the staleness of a leader accounts for unapplied entries',
     ['leader staleness is the age of its first committed but unapplied entry'],
-    { test: 'test/host/leases.test.ts' },
+    { test: 'test/host/leases.integration.test.ts' },
     staleness('this.noteLeaderCommit(replica.raft.commitIndex, ', 'this.noteLeaderCommit(0, '),
   ],
   [
     'age-kept-over-a-suspension',
     'staleness is unknown after the clock may have been suspended',
     ['staleness is unbounded after a suspension'],
-    { test: 'test/host/leases.test.ts' },
+    { test: 'test/host/leases.integration.test.ts' },
     stalls('    if (stepped) this.steppedAt = now;\n', ''),
   ],
 ];

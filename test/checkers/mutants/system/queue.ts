@@ -6,12 +6,12 @@ const handler = changeOf('client/queue/handler.ts');
 const worker = changeOf('client/queue/worker.ts');
 const transition = changeOf('client/queue/transition.ts');
 const batch = changeOf('client/queue/batch.ts');
-const working: Script = { test: 'test/store/client/queue/working.test.ts' };
+const working: Script = { test: 'test/store/client/queue/working.integration.test.ts' };
 const turns = changeOf('client/queue/turns.ts');
 const attempt = changeOf('client/queue/attempt.ts');
 
 const faults: Script = { test: 'test/store/client/queue/faults.integration.test.ts' };
-const ending: Script = { test: 'test/store/client/queue/ending.test.ts' };
+const ending: Script = { test: 'test/store/client/queue/ending.integration.test.ts' };
 const sharing: Script = { test: 'test/store/client/queue/sharing.integration.test.ts' };
 
 const rows: readonly Row[] = [

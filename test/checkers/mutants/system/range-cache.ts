@@ -85,7 +85,7 @@ export const rangeCache: readonly Sabotage[] = sabotagesOf([
     'scan-steps-forget-locks',
     'a scan in steps respects the locks that it met in earlier steps',
     ['has committed by its last step'],
-    { test: 'packages/kv/src/scans/merged-scan.test.ts' },
+    { test: 'packages/kv/src/scans/merged-scan.integration.test.ts' },
     changeOf('kv/scans/merged-scan.ts')('this.page.noteLocks(source.shard);', ''),
   ],
 ]);

@@ -10,7 +10,7 @@ const replacements = changeOf('controller/membership/replacements.ts');
 /** Five stores under light load. Groups are resized, and stores stay down until they are replaced. */
 const repairing: World = { seconds: 10, stores: 5, clients: 1, thinkMs: 200, repairPercent: 100 };
 
-const selfRepair: Script = { test: 'test/store/membership/self-repair.test.ts' };
+const selfRepair: Script = { test: 'test/store/membership/self-repair.integration.test.ts' };
 const replicaCount: Script = { test: 'test/store/membership/replica-count.integration.test.ts' };
 const decisions: Script = { test: 'packages/store/src/repair/repair-plan.test.ts' };
 

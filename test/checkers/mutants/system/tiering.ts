@@ -85,7 +85,7 @@ const rows: readonly Row[] = [
     'tier-unswept-half',
     'a sweep continues through the shards that splits append',
     ['keeps the objects of new shards'],
-    { test: 'test/store/tiering/collection.test.ts' },
+    { test: 'test/store/tiering/collection.integration.test.ts' },
     sweep('shardCount: map.count', 'shardCount: sweep.shardCount'),
   ],
   [

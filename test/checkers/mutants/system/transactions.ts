@@ -28,10 +28,10 @@ const failing: World = {
 const moving: World = { ...append, stores: 3, groups: 3, movesMs: 80 };
 const lossy: World = { ...moving, workload: 'bank', seconds: 6, faults: ['move-frames'] };
 
-const stateMachine: Script = { test: 'packages/kv/src/transactions/safety.test.ts' };
+const stateMachine: Script = { test: 'packages/kv/src/transactions/safety.integration.test.ts' };
 const commands: Script = { test: 'packages/kv/src/transactions/applier.test.ts' };
-const stores: Script = { test: 'test/store/transactions/recovery.test.ts' };
-const waits: Script = { test: 'test/store/transactions/intent-waits.test.ts' };
+const stores: Script = { test: 'test/store/transactions/recovery.integration.test.ts' };
+const waits: Script = { test: 'test/store/transactions/intent-waits.integration.test.ts' };
 const client: Script = { test: 'packages/client/src/core/transactions/commit.test.ts' };
 
 const LOCKED_WRITE = `if (

@@ -4,7 +4,7 @@ import { type Row, type Sabotage, type Script, sabotagesOf } from './sabotage.ts
 const admin = changeOf('store/upgrade/upgrade-admin.ts');
 const setFormat = changeOf('controller/commands/set-format.ts');
 
-const cluster: Script = { test: 'test/store/admin/upgrade.test.ts' };
+const cluster: Script = { test: 'test/store/admin/upgrade.integration.test.ts' };
 const migration: Script = { test: 'test/store/admin/migration.test.ts' };
 const controller: Script = { test: 'packages/controller/src/commands/set-format.test.ts' };
 

@@ -16,7 +16,7 @@ const writer = changeOf('kv/items/item-writer.ts');
 const watch: World = { workload: 'watch', seconds: 3, thinkMs: 40, faults: [] };
 const moving: World = { ...watch, stores: 3, groups: 3, movesMs: 100 };
 
-const stateMachine: Script = { test: 'packages/kv/src/watch/watch.test.ts' };
+const stateMachine: Script = { test: 'packages/kv/src/watch/watch.integration.test.ts' };
 const cluster: Script = { test: 'test/store/watches/confirmation.test.ts' };
 const policy: Script = { test: 'packages/kv/src/watch/policy.integration.test.ts' };
 const scale: Script = { test: 'test/store/watches/scale.integration.test.ts' };
