@@ -353,7 +353,7 @@ test('a switch needs neither a signing key, nor the encryption key of an earlier
   });
 });
 
-test('a promotion after a demotion by version 0.6.0 is lossless, and prevents the undo', () =>
+test('a promotion after a demotion by version 0.6.0 adds the note that its undo reads', () =>
   withPair(async ({ primary, standby }) => {
     const { files, db, store: to } = primary;
     await primary.demote();
@@ -363,6 +363,8 @@ test('a promotion after a demotion by version 0.6.0 is lossless, and prevents th
     files.delete(name);
     files.set(`${note}.json`, Buffer.from(JSON.stringify({ time: point.time, sha256: positionsSha256 })));
     expect(await standby.promote(primary)).toMatchObject({ isLossless: true });
+    expect(files.has(`${note}-promoted.json`)).toBe(true);
+    for (const each of recordsOf(primary)) files.delete(each);
     await expect(undoDemotion(db.admin, { to })).rejects.toThrow(standby.db.clusterId);
   }));
 

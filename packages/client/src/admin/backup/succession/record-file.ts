@@ -86,7 +86,7 @@ export async function readRecord(
     throw new BackupError('newer-format', `a later version of Flotilla wrote ${name}: upgrade this command`);
   if (sha256 !== checksumOf(name, record) || !isContents(record, kind))
     throw corruptFile(name, 'its checksum does not match');
-  // The commands of version 0.6.0 take no signing key, and their demotions and undos must stay valid.
+  // The commands of version 0.6.0 took no signing key, and their stored demotions and undos must stay valid.
   const needsSignature = record.kind === 'takeover' ? record.successorId !== ownId : signature !== undefined;
   if (
     verifyKey !== undefined &&

@@ -11,7 +11,7 @@ import {
   readRecord,
   writeRecord,
 } from './record-file.ts';
-import { readNotes } from './released-notes.ts';
+import { notePromotion, readNotes } from './released-notes.ts';
 import { entriesOf, lastEntries } from './state.ts';
 
 const RECORDS_MAX = 2_000;
@@ -51,6 +51,8 @@ export class SuccessionRecords {
   async add(statement: Statement, seen: readonly Entry[], period: Period, time = 0): Promise<void> {
     const { clusterId } = this;
     const last = lastEntries(seen, period);
+    if (statement.kind === 'takeover')
+      await notePromotion(this.#store, clusterId, last, statement.successorId);
     await writeRecord(
       this.#store,
       Math.max(time, period.since, ...last.map((entry) => entry.time ?? 0)),

@@ -1,7 +1,7 @@
 import { isCount } from '@flotilla/base';
 import { BackupError, corruptFile } from '../backup-error.ts';
 import type { ArchiveStore } from '../ports.ts';
-import { callStore, readJson } from '../store-io.ts';
+import { callStore, readJson, writeJson } from '../store-io.ts';
 import type { Entry } from './record.ts';
 import { clusterName } from './record-file.ts';
 
@@ -48,4 +48,15 @@ export async function readNotes(store: ArchiveStore, clusterId: string): Promise
     }
   }
   return entries;
+}
+
+/** A standby migrates before its primary. Without this note, an undo of 0.6.0 would open a second primary. */
+export async function notePromotion(
+  store: ArchiveStore,
+  clusterId: string,
+  last: readonly Entry[],
+  successorId: string,
+): Promise<void> {
+  if (last.some(({ name }) => name === nameOf(clusterId, 'demotion')))
+    await writeJson(store, nameOf(clusterId, 'takeover'), { clusterId: successorId });
 }
