@@ -182,7 +182,7 @@ export class Admin {
     const params = {
       ...this.#plannedChange(call),
       from: wholeNumber(from, 'from', 1),
-      force: false,
+      force: true,
     };
     return this.#call('doubleShards', params, call);
   }

@@ -16,7 +16,6 @@ export { boundedRange, isEmptyRange, type KeyRange, prefixRange } from './operat
 export { ScanCursor, type ScannedPage, type ScanOptions } from './operations/scan.ts';
 export { type BulkWrite, WriteMany } from './operations/write-many.ts';
 export { type ClientOptions, type ClientPorts, settingsOf } from './options.ts';
-
 export { SnapshotOpening } from './snapshots/opening.ts';
 export type { PinnedReads } from './snapshots/pinned-reads.ts';
 export { type Conflict, TransactionCommit } from './transactions/commit.ts';
@@ -28,5 +27,4 @@ export {
   pageCheck,
   type TransactionRequest,
 } from './transactions/parts.ts';
-
 export { type StreamEvent, WatchStream, type WatchStreamOptions } from './watch/watch-stream.ts';
