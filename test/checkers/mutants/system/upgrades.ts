@@ -50,7 +50,7 @@ const rows: readonly Row[] = [
   [
     'migration-cancels-every-move-again',
     'a migration cancels a move only once, because one that is past its cut-over must finish',
-    ['cancelled only once'],
+    ['cancelled only once', 'survives a kill'],
     migration,
     changeOf('store/upgrade/migration.ts')(' && !cancelled.has(moveKey(move))', ''),
   ],
