@@ -26,7 +26,7 @@ export interface FirstConfigOptions {
 
 /**
  * Proposes the first config of a cluster on the controller's leader, in the newest format that all stores support. It waits
- * for a connection to every bootstrap store, because a cluster that starts in an older format keeps that format's policy.
+ * for a connection to every bootstrap store, because only its hello says which formats it supports.
  */
 export class FirstConfig {
   readonly #options: FirstConfigOptions;

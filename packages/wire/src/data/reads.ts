@@ -35,7 +35,7 @@ export const ReadKind = {
   scanKeys: 3,
   /** A scan whose records have their TTLs and values. */
   scanWithTtl: 4,
-  /** A get that does not fetch a cold value. Only for a cluster with tiering, because older stores do not know it. */
+  /** A get that does not fetch a cold value. */
   peek: 5,
   /** Like `scanKeys`, but each value is the record's expiry time as a u53, or 0. Since format 4. */
   scanExpiries: 6,

@@ -20,8 +20,8 @@ export const waitDelays = {
 export type WaitReason = keyof typeof waitDelays;
 
 /**
- * The delay of a `notNow` reply to a backup or journal request whose page has a lost cold value. It ends the backup,
- * but clients before 0.3.0 retry until their timeout. In replies to other requests, it is an ordinary delay.
+ * The delay of a `notNow` reply to a backup or journal request whose page has a lost cold value. It ends the backup.
+ * In replies to other requests, it is an ordinary delay.
  */
 export const LOST_VALUE_DELAY_MS = 1_001;
 
