@@ -87,6 +87,6 @@ export async function notConverted(
 function conversionAdvice(part: string, cause: unknown): string {
   if (isReadError(cause)) return READ_ERROR_ADVICE;
   return cause instanceof CorruptionError
-    ? REBUILD_ADVICE
+    ? `Start the other stores with this version, and wait until they have migrated the cluster. ${REBUILD_ADVICE}`
     : `Make sure that the disk works and has space for a second copy of the ${part}, and try again`;
 }
