@@ -1,5 +1,5 @@
-import { must } from '@flotilla/base';
-import { backupEntry, ShardState } from '@flotilla/kv';
+import { must, utf8Encode } from '@flotilla/base';
+import { backupEntry, ShardState, splitEntry } from '@flotilla/kv';
 import { ANONYMOUS } from '@flotilla/ports';
 import {
   BackupStep,
@@ -103,14 +103,15 @@ test.each([1, 6])('a migration from format %i survives a kill at each step', (fo
 test('a store without a quorum says what it waits for, and keeps its storage format', () => {
   const old = new OldCluster(4);
   const { cluster } = old;
-  old.pause({ kind: 'move', shard: firstShardOf(cluster, 1), gid: 2 });
+  const shard = firstShardOf(cluster, 1);
+  old.pause({ kind: 'move', shard, gid: 2 });
   cluster.run(100);
   for (const store of cluster.stores) store.crash();
   const first = cluster.store('s1');
   first.start();
   cluster.run(6_000);
   const why =
-    'the cluster is migrating from format 4 to 7, and waits for the end of 1 shard move, which needs a quorum of ' +
+    `the cluster is migrating from format 4 to 7, and waits for the move of shard ${shard}, which needs a quorum of ` +
     'groups 1 and 2 and the controller group: start s2 and s3 with this version, or see flotilla recover if a ' +
     'quorum is lost for good';
   expect(refusalOf(cluster)).toEqual({ code: 'no-cluster', message: why });
@@ -163,9 +164,67 @@ test('the mark of an abandoned backup delays a move only until it expires', () =
   old.pause({ kind: 'leave', gids: [3] });
   restart(old.cluster.stores);
   old.cluster.run(10_000);
-  expect(old.cluster.config.format).toBe(2);
+  const shards = old.cluster.config.shards.flatMap(({ owner }, shard) => (owner === 3 ? shard : []));
+  expect(refusalOf(old.cluster).message).toBe(
+    `the cluster is migrating from format 2 to 7, and waits for the moves of shards ${shards.join(' and ')}`,
+  );
   expectMigrated(old.cluster, old.keys, 120_000);
 });
+
+test('a member registers its region during the migration, and a new store joins only after it', () => {
+  const old = new OldCluster(2, 4);
+  const { cluster } = old;
+  old.apply(3, backupEntry({ step: BackupStep.mark, attempt: 1 }));
+  old.pause({ kind: 'leave', gids: [3] });
+  cluster.store('s2').region = 'east';
+  restart(running(cluster));
+  cluster.store('s4').start();
+  cluster.run(5_000);
+  expect(cluster.store('s4').node.config.format).toBe(2);
+  expect(cluster.config.stores.map(({ region }) => region)).toEqual([undefined, 'east', undefined]);
+});
+
+test.each([
+  { format: 5, kind: 'leave', hasSwitched: false },
+  { format: 5, kind: 'move', hasSwitched: true },
+  { format: 6, kind: 'move', hasSwitched: false },
+  { format: 6, kind: 'leave', hasSwitched: true },
+] as const)('a move of a splitting shard ends: %o', ({ format, kind, hasSwitched }) => {
+  const old = new OldCluster(format, 3, 'range');
+  const { cluster } = old;
+  const owner = startSplit(old, hasSwitched ? 4_096 : 1);
+  expect(cluster.shard(cluster.leader(owner), owner, 0)?.depth ?? 0).toBe(hasSwitched ? 1 : 0);
+  for (const store of cluster.stores)
+    loseProposals(store, (gid, entry) => gid === owner && entry[1] === EntryBody.split);
+  old.pause(kind === 'leave' ? { kind, gids: [owner] } : { kind, shard: 0, gid: (owner % 3) + 1 });
+  expect(cluster.config.extensions?.split?.cancelling).toBe(true);
+  restart(cluster.stores);
+  expectMigrated(cluster, old.keys);
+  expect(cluster.config.extensions?.split).toBeUndefined();
+  const hasStayed = cluster.config.shards.map((shard) => shard.owner === owner);
+  expect(hasStayed).toEqual(new Array(hasSwitched ? 2 : 1).fill(kind === 'move'));
+});
+
+test('a split without a move waits for the migration, and then finishes', () => {
+  const old = new OldCluster(6, 3, 'range');
+  const { cluster } = old;
+  const owner = startSplit(old, 1);
+  cluster.run(1_000);
+  expect(cluster.shard(cluster.leader(owner), owner, 0)?.depth ?? 0).toBe(0);
+  restart(cluster.stores);
+  cluster.until(() => cluster.config.shards.length === 2);
+  expectMigrated(cluster, old.keys);
+});
+
+/** Opens a split of shard 0, and applies its first step. Returns the shard's group. */
+function startSplit(old: OldCluster, bytesMax: number): number {
+  const rule = { kind: 'key', key: utf8Encode('key 1').toHex() } as const;
+  old.commit({ kind: 'splitShard', shard: 0, depth: 0, rule });
+  const { number: id, shards } = old.cluster.config;
+  const { owner } = must(shards[0], 'the shard');
+  old.apply(owner, splitEntry({ id, shard: 0, depth: 0, bytesMax, division: { rule, upper: 1 } }));
+  return owner;
+}
 
 test('a move that is past its cut-over is cancelled only once', () => {
   const old = new OldCluster(5);

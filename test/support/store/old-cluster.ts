@@ -25,8 +25,8 @@ export class OldCluster {
   readonly cluster: ClusterFixture;
   readonly keys: readonly string[];
 
-  constructor(format: number, count = 3) {
-    const cluster = new ClusterFixture({ count, shardCount: SHARDS });
+  constructor(format: number, count = 3, layout: 'hash' | 'range' = 'hash') {
+    const cluster = new ClusterFixture({ count, layout, shardCount: layout === 'hash' ? SHARDS : 1 });
     this.cluster = cluster;
     const stores = ['s1', 's2', 's3'];
     for (const store of cluster.stores.slice(0, 3)) {
@@ -86,12 +86,8 @@ export class OldCluster {
       writeCommand(out, { ...emptyCommand(), shard, epoch, seqOffset, ...record });
     }
     const entry = out.take();
-    const malformed = prepareBatch(entry, 0, {
-      shardCount: SHARDS,
-      knownShards: SHARDS,
-      hasher,
-      layout: 'hash',
-    });
+    const { shardCount, layout = 'hash' } = this.cluster.storeOptions;
+    const malformed = prepareBatch(entry, 0, { shardCount, knownShards: shardCount, hasher, layout });
     if (malformed !== undefined) throw new Error(malformed);
     this.apply(owner, entry);
     return keys;
@@ -110,7 +106,7 @@ function keepAtFormat({ node: { host } }: StoreFixture, format: number): void {
       const { body } = readControllerEntryHead(proposal.data);
       const { author, command } = codec.decode(body) as { author: string; command: { kind: string } };
       if (command.kind === 'found') proposal.data[0] = format;
-      if (author !== 'test' && ['cancel', 'resume', 'setFormat'].includes(command.kind))
+      if (author !== 'test' && ['cancel', 'resume', 'splitEnded', 'setFormat'].includes(command.kind))
         return proposal.lost();
     }
     original(replica, proposal);

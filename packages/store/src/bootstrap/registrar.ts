@@ -5,6 +5,7 @@ import type { InternalCommand } from '../admin/changes.ts';
 import type { Respond } from '../admin/replies.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
 import type { StoreOptions } from '../ports.ts';
+import { isMigrating } from '../upgrade/migration.ts';
 import type { StoreFormat } from '../upgrade/store-format.ts';
 
 const REPEAT_MS = 500;
@@ -37,6 +38,8 @@ export class Registrar {
   tick(): void {
     // Without a config, the controller cannot be found.
     if (this.#config().number === 0 || this.#isKnown()) return;
+    // A migration needs the addresses and regions of its members. A new store may have found a cluster that an older version still serves.
+    if (isMigrating(this.#config()) && this.#record() === undefined) return;
     const format = clusterFormat(this.#config());
     // The registration promises that no older binary can open this data directory.
     if (this.#format.stored < format) return;
@@ -60,10 +63,18 @@ export class Registrar {
     this.#onFatal(`store ${storeId} cannot move to region ${region}: ${advice} (${refusal})`, 70);
   }
 
-  /** Returns the node to register, if the config can record it. */
+  /** Returns the node to register, unless its name is too long. */
   #node(): string | undefined {
     const { node } = this.#self;
     return node && utf8Encode(node).length <= NODE_BYTES_MAX ? node : undefined;
+  }
+
+  /** Returns the config's record of this data directory. */
+  #record(): StoreInfo | undefined {
+    const { storeId, incarnation } = this.#self;
+    return this.#config().stores.find(
+      (store) => store.storeId === storeId && store.incarnation === incarnation,
+    );
   }
 
   /**
@@ -71,9 +82,9 @@ export class Registrar {
    * although it raises the address version. A config for every restart would only clutter the history.
    */
   #isKnown(): boolean {
-    const { storeId, incarnation, address, zone, addressVersion } = this.#self;
-    const known = this.#config().stores.find((store) => store.storeId === storeId);
-    if (known?.incarnation !== incarnation) return false;
+    const { address, zone, addressVersion } = this.#self;
+    const known = this.#record();
+    if (known === undefined) return false;
     const region = this.#self.region ?? known.region;
     const hasMoved = region !== known.region || this.#node() !== known.node;
     if (hasMoved && known.addressVersion <= addressVersion) return false;

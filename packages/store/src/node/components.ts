@@ -220,7 +220,7 @@ export class StoreComponents {
     serveAuth({ ...context, authorizer: this.authorizer, changes });
     const { storeId, incarnation, address, addressVersion, zone, region, node } = options;
     const self = { storeId, incarnation, address, addressVersion, zone, region, node };
-    register(new Registrar({ ...context, self, format, onFatal: options.onFatal }));
+    registerForMigration(new Registrar({ ...context, self, format, onFatal: options.onFatal }));
 
     // Placement of shards, leaders and replicas
     const replicas = registerForMigration(
@@ -236,7 +236,7 @@ export class StoreComponents {
     const copiedBytes = (): number => this.moves.progress().reduce((sum, { bytes }) => sum + bytes, 0);
     registerForMigration(new Migration({ ...context, changes, copiedBytes }));
     const movesAdmin = new MovesAdmin(context, () => this.moves.progress());
-    const splits = register(new SplitDriver(context));
+    const splits = registerForMigration(new SplitDriver(context));
     register(new MapChangeDriver(context));
     // Transfer leadership first: a replica cannot take over while it has an unapplied membership change.
     register(new LeaderPlacementDriver({ ...context, proven, stamps: this.logClock }));

@@ -1,11 +1,11 @@
 import { formatRoundedDuration, TransferWindow } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
 import { localBytesOf, type ShardStatus, type SplitStatus, splitEntry } from '@flotilla/kv';
-import { type CopyLimit, limits, type StatusProblem } from '@flotilla/wire';
+import { type CopyLimit, clusterFormat, limits, type StatusProblem } from '@flotilla/wire';
 import { propose } from '../calls/propose.ts';
 import { COPY_WINDOW_BYTES_MAX } from '../moves/tuning.ts';
 import type { StoreContext } from '../node/context.ts';
-import { type DataReplica, isLedGroup } from '../node/data-replicas.ts';
+import { type DataReplica, isLedAtAnyFormat, isLedGroup } from '../node/data-replicas.ts';
 import { type SplitWork, splitWorkOf } from './split-work.ts';
 
 /** The delay after a step that was refused, or that waits for transactions to end. */
@@ -86,7 +86,7 @@ export class SplitDriver {
     this.#tasks = new Map();
     for (const gid of work?.gids ?? []) {
       const replica = host.replica(gid);
-      if (work === undefined || !isLedGroup(replica)) continue;
+      if (work === undefined || !this.#mayDrive(replica, work)) continue;
       const known = former.get(replica);
       const task = known?.id === work.id ? known : this.#newTask(work, replica);
       this.#tasks.set(replica, task);
@@ -119,6 +119,12 @@ export class SplitDriver {
     return busy.window.isAtMax ? 'round-trip' : 'replication';
   }
 
+  /** A cancellation cannot wait for a migration, which waits for the shard's move and thus for the end of the split. */
+  #mayDrive(replica: Replica | undefined, { state }: SplitWork): replica is DataReplica {
+    if (state !== 'cancelling') return isLedGroup(replica);
+    return isLedAtAnyFormat(replica) && replica.machine.format >= clusterFormat(this.#context.config());
+  }
+
   #newTask({ id, name, shardsOf }: SplitWork, replica: DataReplica): GroupTask {
     const shards = shardsOf(replica.group.gid).reverse();
     const window = new TransferWindow(COPY_WINDOW_BYTES_MAX);
@@ -131,7 +137,7 @@ export class SplitDriver {
   #advance(task: GroupTask, isScheduled: boolean): number {
     const { host, now, config } = this.#context;
     const work = splitWorkOf(config());
-    if (work?.id !== task.id || !isLedGroup(task.replica)) return 0;
+    if (work?.id !== task.id || !this.#mayDrive(task.replica, work)) return 0;
     this.#openShards(task, work);
     if (task.open.length === 0 && now() >= task.reportAtMs) this.#report(task, work);
     let chargedBytes = 0;

@@ -20,20 +20,19 @@ export function isMigrating(config: ClusterConfig): boolean {
 export function migrationText({ config, host, storeId }: StoreContext): string | undefined {
   if (!isMigrating(config())) return undefined;
   const { shards, stores } = config();
-  const moving = shards.filter(({ intent }) => intent !== undefined);
-  const gids = new Set(moving.flatMap(({ owner, intent }) => [0, owner, intent?.target ?? 0]));
-  const moves =
-    moving.length === 1 ? '1 shard move, which needs' : `${moving.length} shard moves, which need`;
-  const awaited =
-    moving.length === 0
-      ? 'a quorum of the controller group'
-      : `the end of ${moves} a quorum of ${formatGroups([...gids].sort((a, b) => a - b))}`;
+  const state = `the cluster is migrating from format ${clusterFormat(config())} to ${SERVED_FORMAT}`;
+  const moving = shards.flatMap(({ owner, intent }, shard) =>
+    intent === undefined ? [] : { shard, gids: [owner, intent.target] },
+  );
+  const moves = `${moving.length === 1 ? 'the move of shard' : 'the moves of shards'} ${formatList(moving.map(({ shard }) => shard))}`;
   const absent = stores.map((store) => store.storeId).filter((id) => id !== storeId && !host.peer(id));
-  const advice =
-    absent.length === 0
-      ? ''
-      : `: start ${formatList(absent)} with this version, or see flotilla recover if a quorum is lost for good`;
-  return `the cluster is migrating from format ${clusterFormat(config())} to ${SERVED_FORMAT}, and waits for ${awaited}${advice}`;
+  if (absent.length === 0)
+    return `${state}, and waits for ${moving.length === 0 ? 'the controller group' : moves}`;
+  const needed = new Set([0, ...moving.flatMap(({ gids }) => gids)]);
+  const quorum = `a quorum of ${formatGroups([...needed].sort((a, b) => a - b))}`;
+  const awaited =
+    moving.length === 0 ? quorum : `${moves}, which ${moving.length === 1 ? 'needs' : 'need'} ${quorum}`;
+  return `${state}, and waits for ${awaited}: start ${formatList(absent)} with this version, or see flotilla recover if a quorum is lost for good`;
 }
 
 export interface MigrationOptions extends StoreContext {
