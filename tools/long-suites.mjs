@@ -37,7 +37,7 @@ export const suites = {
   'release-tests': {
     purpose: 'The tests with the tag `release`, which repeat at another level or size what CI checks.',
     kind: 'black-box',
-    minutes: 30,
+    minutes: 45,
     args: vitest('--project=!long', '--tags-filter=release'),
   },
   recordings: {

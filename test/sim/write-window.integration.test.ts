@@ -114,13 +114,14 @@ function run(groups: number, program: (scenario: Scenario) => Promise<void>): Pr
 }
 
 describe('a light client stays fast', () => {
-  test('beside a writer to five groups', () =>
+  test('beside a writer to five groups', { tags: 'release' }, () =>
     run(5, async (scenario) => {
       const load = await scenario.checkLight(4, () => scenario.write(8_000, [1, 2, 3, 4, 5]));
       expect(scenario.cluster.leaders()).toHaveLength(5);
       expect(load.hasQueued).toBe(true);
       expect(load.utilization).toBeGreaterThan(SATURATED);
-    }));
+    }),
+  );
 
   test.each([1_000, 4_000])('on a store that %i callers saturate as a follower', (callers) =>
     run(4, async (scenario) => {

@@ -1,4 +1,4 @@
-// The seeds and sizes of seeded tests. CI runs the small size from seed 1. Each row is also a long suite, which runs the
+// The seeds and sizes of seeded tests. The default is the small size from seed 1. Each row is also a long suite, which runs the
 // large size from a new seed.
 //
 //   FLOTILLA_SEED=N                    the first seed

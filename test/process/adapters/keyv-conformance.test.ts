@@ -1,3 +1,4 @@
+// @module-tag release
 import { KeyvFlotilla } from '@flotilla/client/keyv';
 import * as vitest from 'vitest';
 import { Keyv5, keyvIteratorTests, keyvTestSuite } from '../../../tools/keyv-suite/index.ts';

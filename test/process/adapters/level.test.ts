@@ -1,3 +1,4 @@
+// @module-tag release
 import { randomBytes, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createRequire } from 'node:module';

@@ -1,3 +1,4 @@
+// @module-tag release
 import { testBundles } from './bundlers.ts';
 import { applicationWith } from './fixture.ts';
 

@@ -1,3 +1,4 @@
+// @module-tag release
 import { connect } from '@flotilla/client';
 import { afterEach, expect, test } from 'vitest';
 import { Cluster } from '../../support/process/cluster.ts';

@@ -99,7 +99,9 @@ test('the runbook recovers the records and three replicas, and a former member i
   await expectRecords(1);
 });
 
-test('the runbook moves the intact records of a corrupt single replica to a new cluster', async () => {
+test('the runbook moves the intact records of a corrupt single replica to a new cluster', {
+  tags: 'release',
+}, async () => {
   rmSync(data(1), { recursive: true });
   // Each record fills a block.
   const lines = RECORDS.map((_, at) =>
@@ -130,7 +132,7 @@ test('the runbook moves the intact records of a corrupt single replica to a new 
   });
 });
 
-test('a plan and a refusal change nothing', async () => {
+test('a plan and a refusal change nothing', { tags: 'release' }, async () => {
   const before = contentsOf(data(1));
   const { out } = await call(['recover', data(1), '--plan', '--json']);
   expect(JSON.parse(out)).toMatchObject({ needed: true, survivors: ['s1'], fenced: ['s2', 's3', 's4'] });
@@ -152,6 +154,7 @@ test('a plan and a refusal change nothing', async () => {
 
 test.each(['marking', 'rewriting'])(
   'a recovery that is interrupted while %s completes when repeated',
+  { tags: 'release' },
   async (phase) => {
     const recovery = await prepareRecovery([data(1), data(4)], undefined);
     await beginRecovery(recovery);

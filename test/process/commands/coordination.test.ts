@@ -1,3 +1,4 @@
+// @module-tag release
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SAME_SIGNAL_MS } from '@flotilla/server/signals';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag release
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@flotilla/client';

@@ -18,7 +18,9 @@ test('--replay with --twice replays a saved run', async () => {
   expect(line).toMatch(/^seed \d+ .* 0 faults .* [0-9a-f]{16}$/);
 });
 
-test('--json prints one value per run and writes the summary to standard error', async () => {
+test('--json prints one value per run and writes the summary to standard error', {
+  tags: 'release',
+}, async () => {
   const { code, out, err } = await flotilla([
     'sim',
     '--json',

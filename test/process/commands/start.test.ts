@@ -1,3 +1,4 @@
+// @module-tag release
 import { afterAll, expect, test } from 'vitest';
 import { Cluster } from '../../support/process/cluster.ts';
 import { removeDirectories } from '../../support/process/resources.ts';

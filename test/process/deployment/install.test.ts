@@ -427,7 +427,7 @@ describe('with a cluster from the tarball', () => {
     expect(await backup('verify')).toMatch(/^verified backup/);
   });
 
-  test('bench measures the cluster, and inspect reads a stopped store', async () => {
+  test('bench measures the cluster, and inspect reads a stopped store', { tags: 'release' }, async () => {
     const load = ['--duration', '200ms', '--warmup', '0s', '--callers', '2', '--out', 'bench.json'];
     await full.run(FLOTILLA, 'bench', ...load);
     expect(await full.run(FLOTILLA, 'bench', '--compare', 'bench.json,bench.json')).toContain('p99');
@@ -502,7 +502,9 @@ describe('dev --secure from the tarball', () => {
     },
   );
 
-  test('runs on ML-DSA certificates, and restores only a backup with the right signature', async () => {
+  test('runs on ML-DSA certificates, and restores only a backup with the right signature', {
+    tags: 'release',
+  }, async () => {
     await full.run(FLOTILLA, 'cert', 'ca', '--algorithm=ml-dsa', '--dir=ml-dsa/certs');
     const run = await startSecure('--dir=ml-dsa', '--stores=2', '--shards=2', '--tls-post-quantum=require');
     for (const name of ['right', 'wrong']) await run(`${FLOTILLA} cert backup-key --dir=${name}`);
@@ -677,7 +679,7 @@ test('import and require give the same classes', async () => {
   expect(await full.run('node', '--eval', script)).toBe('true');
 });
 
-test('the simulator runs in worker threads', async () => {
+test('the simulator runs in worker threads', { tags: 'release' }, async () => {
   const options = '--seed 7 --seeds 2 --workers 2 --seconds 1 --progress off';
   const output = await full.run(FLOTILLA, 'sim', ...options.split(' '));
   expect(output.match(/^seed \d+ /gm)).toHaveLength(2);
@@ -736,7 +738,9 @@ test('the packages contain no paths of the build machine and no registry', () =>
   }
 });
 
-test('a git install has the same files as the tarball and runs a cluster and the library', async () => {
+test('a git install has the same files as the tarball and runs a cluster and the library', {
+  tags: 'release',
+}, async () => {
   const fromGit = await new Application(env).install(await workingTreeAsRepository());
   expect([...filesOf(fromGit, 'flotilla').keys()]).toEqual([...filesOf(full, 'flotilla').keys()]);
   const dev = await startCluster(fromGit);

@@ -1,3 +1,4 @@
+// @module-tag release
 import { join } from 'node:path';
 import { connect } from '@flotilla/client';
 import { Redis } from 'ioredis';

@@ -1,3 +1,4 @@
+// @module-tag release
 import { isDeepStrictEqual } from 'node:util';
 import { Prng } from '@flotilla/base';
 import { afterAll, expect, test } from 'vitest';

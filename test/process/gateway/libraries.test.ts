@@ -1,3 +1,4 @@
+// @module-tag release
 import { once } from 'node:events';
 import type { Server } from 'node:http';
 import { createRequire } from 'node:module';

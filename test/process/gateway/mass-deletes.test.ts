@@ -1,3 +1,4 @@
+// @module-tag release
 import { connect, type Db, type Lease } from '@flotilla/client';
 import { Gateway } from '@flotilla/gateway';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag release
 import { connect, type Db } from '@flotilla/client';
 import { Gateway, type GatewayOptions } from '@flotilla/gateway';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';

@@ -118,7 +118,9 @@ test("the archiver's unit has the command and the variables of the guide", () =>
   for (const value of values) expect(guide).toContain(value.replace(INSTALLED, 'flotilla'));
 });
 
-test("the archiver's unit restarts it without limit during an outage, but not after a final error", async () => {
+test("the archiver's unit restarts it without limit during an outage, but not after a final error", {
+  tags: 'release',
+}, async () => {
   const follow = [
     'backup',
     'follow',
@@ -146,7 +148,10 @@ function startStore(store: number, text: string): Running {
   return paste(`exec ${ownPaths(command).replace('%i', `s${store}`)}`);
 }
 
-test("the unit's command starts a secured cluster, on which the alerts' runbooks work", async () => {
+test("the unit's command starts a secured cluster, on which the alerts' runbooks work", {
+  tags: 'release',
+  timeout: 600_000,
+}, async () => {
   await outputOf(paste(block('2. Create certificates')));
   for (const store of [1, 2]) startStore(store, settings);
   const third = startStore(3, settings);
@@ -162,7 +167,7 @@ test("the unit's command starts a secured cluster, on which the alerts' runbooks
     return 's4';
   });
   await outputOf(asAdmin(block('Adding a store')));
-}, 600_000);
+});
 
 /** Deletes keys of the secured cluster, and pastes the commands of the runbook. */
 async function expectRunbookRestoresKeys(): Promise<void> {
@@ -265,10 +270,13 @@ async function expectRunbookRestoresKeys(): Promise<void> {
   expect(await contents()).toEqual(['a=tea', 'b=rice']);
 }
 
-test('the commands for one machine start a secured cluster, where the runbook restores deleted keys', async () => {
+test('the commands for one machine start a secured cluster, where the runbook restores deleted keys', {
+  tags: 'release',
+  timeout: 600_000,
+}, async () => {
   await expectSecuredCluster(`${block('2. Create certificates')}${block('On one machine')}`);
   await expectRunbookRestoresKeys();
-}, 600_000);
+});
 
 test.skipIf(!has('systemd-analyze'))('systemd accepts the units without a warning', () => {
   const verify = (text: string): object => {

@@ -1,3 +1,4 @@
+// @module-tag release
 import { Prng } from '@flotilla/base';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { Proxies } from '../../support/process/proxies.ts';

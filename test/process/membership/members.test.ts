@@ -1,3 +1,4 @@
+// @module-tag release
 import { Prng } from '@flotilla/base';
 import { connect, type Db, RefusedError } from '@flotilla/client';
 import type { ClusterConfig } from '@flotilla/wire';

@@ -1,3 +1,4 @@
+// @module-tag release
 import { connect } from '@flotilla/client';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { Appenders } from '../../support/process/appenders.ts';

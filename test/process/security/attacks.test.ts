@@ -1,3 +1,4 @@
+// @module-tag release
 import { join } from 'node:path';
 import { connect, type Db } from '@flotilla/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';

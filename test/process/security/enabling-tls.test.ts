@@ -1,3 +1,4 @@
+// @module-tag release
 import { connect, type Db } from '@flotilla/client';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { freePorts, removeDirectories } from '../../support/process/resources.ts';

@@ -1,3 +1,4 @@
+// @module-tag release
 import { connect } from '@flotilla/client';
 import { afterAll, expect, test } from 'vitest';
 import { Bank } from '../../support/process/bank.ts';

@@ -1,3 +1,4 @@
+// @module-tag release
 import { connect, type Db } from '@flotilla/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster } from '../../support/process/cluster.ts';

@@ -1,3 +1,4 @@
+// @module-tag release
 import { randomBytes } from 'node:crypto';
 import { connect, type Db } from '@flotilla/client';
 import { afterAll, expect, test } from 'vitest';

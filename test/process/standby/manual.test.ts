@@ -1,3 +1,4 @@
+// @module-tag release
 import { writeFileSync } from 'node:fs';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { outputOf } from '../../support/process/application.ts';

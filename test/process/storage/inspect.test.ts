@@ -3,7 +3,7 @@ import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } fr
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { unpackFiles } from '../../compat/recorded-files.ts';
-import { recordedReleases } from '../../compat/releases.ts';
+import { testedReleases } from '../../compat/releases.ts';
 import { Cluster } from '../../support/process/cluster.ts';
 import { contentsOf } from '../../support/process/directory-contents.ts';
 import { flipBitIn, tableFiles } from '../../support/process/on-disk.ts';
@@ -144,17 +144,21 @@ test.each<[string, (data: string) => void, RegExp, number]>([
   expect(contentsOf(data)).toEqual(before);
 });
 
-test.each(recordedReleases())('inspect reads a directory of %s without converting it', async (release) => {
-  const data = temporaryDirectory();
-  unpackFiles(release, 'data', data);
-  const before = fingerprint(data);
-  for (const what of ['log', 'state']) {
-    const { code, values } = await inspect(what, data);
-    expect(code).toBe(0);
-    expect(values).toMatchObject([{ damage: [] }, ...[0, 1, 2].map((gid) => ({ gid, damage: [] }))]);
-  }
-  expect(fingerprint(data)).toEqual(before);
-});
+test.each(testedReleases())(
+  'inspect reads a directory of %s without converting it',
+  { tags: 'release' },
+  async (release) => {
+    const data = temporaryDirectory();
+    unpackFiles(release, 'data', data);
+    const before = fingerprint(data);
+    for (const what of ['log', 'state']) {
+      const { code, values } = await inspect(what, data);
+      expect(code).toBe(0);
+      expect(values).toMatchObject([{ damage: [] }, ...[0, 1, 2].map((gid) => ({ gid, damage: [] }))]);
+    }
+    expect(fingerprint(data)).toEqual(before);
+  },
+);
 
 test('inspect reports an unknown group and exits 1', async () => {
   for (const what of ['log', 'state']) {

@@ -259,7 +259,7 @@ describe('a restore', () => {
     }),
   );
 
-  it('shows in the status, hides its data, and resumes', () =>
+  it('shows in the status, hides its data, and resumes', { tags: 'release' }, () =>
     inCluster({}, async (db, cluster) => {
       await interrupt(db, largeBackup, 100);
       expect(await db.admin.status()).toMatchObject({
@@ -281,7 +281,8 @@ describe('a restore', () => {
       expect(await cluster.client().admin.restore({ from: largeBackup })).toMatchObject({ resumed: true });
       expect(await waiting).toEqual(restored);
       expect((await db.admin.status()).headline).not.toContain('restore');
-    }));
+    }),
+  );
 
   it('continues while its shards move to a new group', () =>
     inCluster({ groups: 1 }, async (db, cluster) => {

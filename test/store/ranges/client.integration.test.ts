@@ -76,7 +76,7 @@ async function requestsOf(work: () => Promise<unknown>): Promise<number> {
   return submit.mock.calls.length;
 }
 
-test('among 256 ranges, a call uses only the shards that it needs', () =>
+test('among 256 ranges, a call uses only the shards that it needs', { tags: 'release' }, () =>
   withRanges(async (db, rig) => {
     await rig.split(series(255, 20, 20));
     // Windows of 1, 1, 2, 4, 8, 16, 32 and three times 64 sections.
@@ -108,7 +108,8 @@ test('among 256 ranges, a call uses only the shards that it needs', () =>
     expect(await requestsOf(() => db.deleteRange({ prefix }))).toBe(6);
     expect(await db.count()).toBe(100);
     expect(watchPolicyOf(rig.cluster.config).prefixFeeds).toBe(16_384);
-  }));
+  }),
+);
 
 test.each([1, 2])('range calls match a sorted list while shards split (seed %i)', (seed) =>
   withRanges(async (db, rig) => {

@@ -43,6 +43,7 @@ test('a queue is reported once after a leader change, a move, a partition and a 
 
 test.each(['hash', 'range'] as const)(
   'queues are found among other keys after a restart, in the %s layout',
+  { tags: 'release' },
   async (layout) => {
     const cluster = startCluster({ layout });
     const random = new Prng(1);
