@@ -9,6 +9,7 @@ import { libraryCluster } from './library-cluster.ts';
 import { libraryRecovery } from './library-recovery.ts';
 import { libraryReplay } from './library-replay.ts';
 import { libraryVersions } from './library-versions.ts';
+import { migratedCluster } from './migrated-cluster.ts';
 import { missingObject } from './missing-object.ts';
 import { placedPrefix } from './placed-prefix.ts';
 import { restingCluster } from './resting-cluster.ts';
@@ -21,6 +22,7 @@ import { timelines } from './timelines.ts';
 
 /** The activities that start a cluster of their own. */
 export const separateActivities: Readonly<Record<string, Activity>> = {
+  'migration of an older cluster': migratedCluster,
   'timelines of backups': timelines,
   'hot spot': hotSpot,
   'endpoint of another cluster': foreignEndpoint,
