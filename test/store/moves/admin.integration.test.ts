@@ -140,7 +140,13 @@ describe('a cluster change', () => {
       ok: true,
       result: { changed: true },
     });
-    expect(config().policy).toEqual({ auto: true, moveBytesPerSecond: 0, movesPerStore: 4 });
+    expect(config().policy).toEqual({
+      auto: true,
+      autoCompact: true,
+      replaceAfterMs: 600_000,
+      moveBytesPerSecond: 0,
+      movesPerStore: 4,
+    });
     for (const method of ['pause', 'resume', 'cancel']) {
       expect(sendAdmin(method, { moveId: 77 })).toMatchObject({ ok: false, code: 'unknown-move' });
     }
