@@ -6,9 +6,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
  */
 const slow = [
   'src/cluster.integration',
-  'scenarios/changes.integration',
   'scenarios/groups.integration',
-  'sim/tiering.integration',
   'process/deployment/install',
   'process/faults/chaos',
   'process/guides/guides',

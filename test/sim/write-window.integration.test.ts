@@ -1,3 +1,4 @@
+// @module-tag release
 import { must, utf8Encode } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
 import { shardOf } from '@flotilla/wire';

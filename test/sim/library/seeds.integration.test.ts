@@ -13,7 +13,7 @@ describe.each(stateKinds)('a library cluster with its state in %s', (kind) => {
     },
   );
 
-  test('repeats a seed exactly, and meets every kind of event', async () => {
+  test('repeats a seed exactly, and meets every kind of event', { tags: 'release' }, async () => {
     const runs: RunCounts[] = [];
     for (const seed of [4, 7, 4]) runs.push(await runSeed(seed, kind));
     expect(runs.at(-1)).toEqual(runs[0]);

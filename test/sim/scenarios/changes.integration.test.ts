@@ -1,3 +1,4 @@
+// @module-tag release
 import { must } from '@flotilla/base';
 import { type ClusterConfig, readConfig } from '@flotilla/wire';
 import { expect } from 'vitest';

@@ -67,6 +67,7 @@ test.each([
   ['large values and a distant follower', 1, 100_000, 150],
 ])(
   'the status is constant with %s, across a change of leader and idle times',
+  { tags: 'release' },
   (_, callers, bytes, delayMs) => {
     const { cluster } = start();
     cluster.delayMs = (from, to) => ([from, to].some((name) => name.startsWith('s3')) ? delayMs : 5);

@@ -5,7 +5,7 @@ const admin = changeOf('store/upgrade/upgrade-admin.ts');
 const setFormat = changeOf('controller/commands/set-format.ts');
 
 const cluster: Script = { test: 'test/store/admin/upgrade.integration.test.ts' };
-const migration: Script = { test: 'test/store/admin/migration.test.ts' };
+const migration: Script = { test: 'test/store/admin/migration.integration.test.ts' };
 const controller: Script = { test: 'packages/controller/src/commands/set-format.test.ts' };
 
 const rows: readonly Row[] = [

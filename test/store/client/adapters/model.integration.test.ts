@@ -107,6 +107,7 @@ describe.each(['hash', 'range'] as const)(`in the %s layout (FLOTILLA_SEED=${see
 
   test.each(adapters)(
     'a writer of %s that is killed at any step leaves a whole value and no parts',
+    { tags: 'release' },
     (_, open) =>
       withScene(async ({ db, cluster, fireTimers }) => {
         const survivor = await open(db);
