@@ -68,6 +68,7 @@ test.each(recordings)(
       endpoints: address,
       clusterId: expected.clusterId,
       timeout: TIMEOUT_MS,
+      wait: true,
     });
     await expectIntact(db, expected);
     expect((await db.admin.config()).policy).toEqual(expected.policy);
