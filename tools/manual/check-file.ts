@@ -9,7 +9,7 @@ import { mentionsInSource } from './source-mentions.ts';
 /** Text that starts with the program's name, but is no command. */
 const NOT_COMMANDS = [
   // Sentences.
-  'runs on Node',
+  'needs Node',
   'for bash',
   'for zsh',
   'for fish',
@@ -25,6 +25,9 @@ const NOT_COMMANDS = [
   // The command that CONTRIBUTING.md adds.
   'pin',
 ];
+
+/** Removed commands, which only the changelog may name. */
+const REMOVED = ['upgrade rollback'];
 
 /** Quotes the commands of other programs without their names. */
 const COMPARISON = 'docs/guide/coming-from.md';
@@ -46,6 +49,7 @@ export async function checkCommands(file: string, text: string): Promise<readonl
     if (file === COMPARISON && mention.kind === 'short') continue;
     const command = mention.words.join(' ');
     if (NOT_COMMANDS.some((start) => command.startsWith(start))) continue;
+    if (file === 'CHANGELOG.md' && REMOVED.includes(command)) continue;
     const error = await checkMention(mention);
     if (error === undefined) continue;
     violations.push({

@@ -84,7 +84,7 @@ const mistakes = [
   ['user add NAME --token-id ID', '--token-id is only for user revoke'],
   ['move SHARD', "missing required argument 'gid'"],
   ['compact s1 s2', 'too many arguments'],
-  ['upgrade finalize DIR', 'takes no directory'],
+  ['upgrade finalize DIR', 'too many arguments'],
   ['status --timeout 5x', '--timeout'],
   ['backup prune DEST --keep-for 7x', '--keep-for'],
   ['policy --auto enabled', 'neither on nor off'],
