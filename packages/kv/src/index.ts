@@ -1,6 +1,7 @@
 export { prepareBatch } from './commands/prepare.ts';
 export type { ReadContext, ScanSteps } from './commands/shard-reads.ts';
-
+/** @public The README shows it. */
+export type { DataGroupOptions } from './data-group.ts';
 export { DataGroup } from './data-group.ts';
 export {
   backupEntry,

@@ -9,9 +9,9 @@ export {
 } from './confchange/membership.ts';
 export { viewProgress } from './describe.ts';
 export { MemoryStorage } from './log/memory-storage.ts';
-
 export { draft } from './messages.ts';
-
+/** @public The README shows it. */
+export { confOf, TEST_CONFIG } from './testing/cluster.ts';
 export type { VoteResult } from './tracker/quorum.ts';
 export { jointIndex, jointVote, majorityIndex, majorityVote } from './tracker/quorum.ts';
 export { Tracker } from './tracker/tracker.ts';

@@ -3,7 +3,6 @@ export type { DataDirectory, DirectoryExpectations } from './datadir/data-direct
 export { openDataDirectory } from './datadir/data-directory.ts';
 export type { DirectoryHealth } from './datadir/directory-health.ts';
 export { SampledDiskSpace } from './datadir/disk-space.ts';
-
 export { DataDirectoryError } from './datadir/errors.ts';
 export type { StoreIdentity } from './datadir/identity.ts';
 export { requireIdentity, STORAGE_FORMAT_VERSION } from './datadir/identity.ts';
@@ -13,7 +12,6 @@ export { readDataDirectory } from './datadir/read-directory.ts';
 export type { StoppedLogs, StoppedState, StoppedStore } from './datadir/stopped-directory.ts';
 export { openStoppedLogs, openStoppedState } from './datadir/stopped-directory.ts';
 export { syncDirectory } from './datadir/sync-directory.ts';
-
 export { DiskStateStore } from './lsm/disk/disk-state-store.ts';
 export { MemoryDisk } from './lsm/memory-disk.ts';
 export type { MemoryWorld } from './memory/commits.ts';
@@ -24,6 +22,5 @@ export { MemoryTableView } from './memory/table-view.ts';
 export { type StateSizes, stateSizesOf } from './memory-budget.ts';
 export { decodeFile } from './read-errors/read-again.ts';
 export type { StoredLog } from './stored-log.ts';
-
 export { SegmentedLogStore } from './wal/segmented-log-store.ts';
 export { readStoredLogs } from './wal/stored-logs.ts';

@@ -20,7 +20,6 @@ export { certificateNameIn } from './tls/certificate-name.ts';
 export { provenName } from './tls/peer-verification.ts';
 export { TlsIdentity, type TlsMaterial } from './tls/tls-identity.ts';
 export { copyOutOfFrame } from './ws/frame-copy.ts';
-
 export { WsNetwork } from './ws/network.ts';
 export type { WsNetworkOptions } from './ws/options.ts';
 export type { Refusal } from './ws/refusal.ts';
