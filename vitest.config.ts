@@ -16,7 +16,7 @@ import { SlowFirst } from './tools/slow-first.ts';
 //   npm run test:long          x.long.test.ts
 //   npm test                   everything else, and test/process/smoke.test.ts
 //
-// A test with the tag `release` runs only in the long suite `release-tests`.
+// A test with the tag `release` is omitted from CI. The long suite `release-tests` includes it.
 
 type Options = TestProjectInlineConfiguration['test'];
 

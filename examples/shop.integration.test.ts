@@ -1,3 +1,4 @@
+// @module-tag release
 import { FlotillaError, SnapshotLostError } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
 import { expect, test, vi } from 'vitest';

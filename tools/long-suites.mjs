@@ -35,10 +35,10 @@ const seededSuites = Object.entries(seededTests).map(([name, { path, large, purp
 /** @type {Record<string, Suite>} */
 export const suites = {
   'release-tests': {
-    purpose: 'The tests with the tag `release`, which repeat at another level or size what CI checks.',
+    purpose: 'The quick and integration tests, including those with the tag `release`, which CI omits.',
     kind: 'black-box',
-    minutes: 45,
-    args: vitest('--project=!long', '--tags-filter=release'),
+    minutes: 75,
+    args: vitest('--project=!long'),
   },
   recordings: {
     purpose: 'The recorded data of every release. CI opens only the oldest and the latest of each kind.',

@@ -1,3 +1,4 @@
+// @module-tag release
 import { join } from 'node:path';
 import { openRaft, recoverRaft, restoreRaft } from '@flotilla/library';
 import { afterEach, expect, test } from 'vitest';

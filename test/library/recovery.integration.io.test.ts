@@ -1,3 +1,4 @@
+// @module-tag release
 import { cpSync, existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { openRaft, recoverRaft, restoreRaft, type State } from '@flotilla/library';

@@ -1,3 +1,4 @@
+// @module-tag release
 import type { Db } from '@flotilla/client';
 import { describe, expect, test, vi } from 'vitest';
 import { ApiCluster, tokenOf } from '../../packages/testkit/src/progress/api-cluster.ts';

@@ -54,7 +54,7 @@ test('snapshots are right or lost through faults, moves and splits', () => {
   expect(missing).toEqual([]);
 });
 
-test('a seed determines every event of a run with client crashes', () => {
+test('a seed determines every event of a run with client crashes', { tags: 'release' }, () => {
   const options = { seed: firstSeed, workload: 'coordination', seconds: 2 } as const;
   expect(run(options).hash).toBe(run(options).hash);
 });

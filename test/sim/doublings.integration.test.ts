@@ -1,3 +1,4 @@
+// @module-tag release
 import { report, simulate } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
 

@@ -1,3 +1,4 @@
+// @module-tag release
 import { expect, test } from 'vitest';
 import { ApiCluster } from '../../packages/testkit/src/progress/api-cluster.ts';
 import { runProgress } from '../../packages/testkit/src/progress/progress-run.ts';

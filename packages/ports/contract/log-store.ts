@@ -392,7 +392,9 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
     });
 
     for (let seed = 1; seed <= 6; seed++) {
-      test(`random writes and a plain model agree (seed ${seed})`, async () => {
+      test(`random writes and a plain model agree (seed ${seed})`, {
+        tags: seed > 2 ? ['release'] : [],
+      }, async () => {
         const random = new Prng(seed);
         const names = [1, 2, 3].map((gid) => ({ gid, incarnation: gid * 5 }));
         const models = new Map(names.map((name) => [name, new Model(name)]));

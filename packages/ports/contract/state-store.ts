@@ -428,7 +428,9 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
     });
 
     for (let seed = 1; seed <= 6; seed++) {
-      test(`random writes and a plain model agree (seed ${seed})`, async () => {
+      test(`random writes and a plain model agree (seed ${seed})`, {
+        tags: seed > 2 ? ['release'] : [],
+      }, async () => {
         const random = new Prng(seed);
         let model = new Map<string, string>();
         let committed = new Map<string, string>();

@@ -32,7 +32,7 @@ test('mutation sites exist and have unique names', () => {
   expect(new Set(places.map(({ name }) => name)).size).toBe(places.length);
 });
 
-describe('the runner', () => {
+describe('the runner', { tags: 'release' }, () => {
   const runner = new Runner(60_000, 'inherit');
   const files = filesOf('raft').filter((file) => /\/(election|roles)\.test\.ts$/.test(file));
   const file = 'packages/raft/src/election/roles.ts';

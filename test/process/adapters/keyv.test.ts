@@ -1,3 +1,4 @@
+// @module-tag release
 import { randomUUID } from 'node:crypto';
 import type { Db } from '@flotilla/client';
 import { KeyvFlotilla } from '@flotilla/client/keyv';

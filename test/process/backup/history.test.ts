@@ -1,3 +1,4 @@
+// @module-tag release
 import { cpSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Db, type FollowEvent } from '@flotilla/client';

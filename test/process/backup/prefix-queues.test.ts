@@ -1,3 +1,4 @@
+// @module-tag release
 import { connect, Db, UnavailableError } from '@flotilla/client';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { Cluster } from '../../support/process/cluster.ts';

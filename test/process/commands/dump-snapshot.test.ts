@@ -1,3 +1,4 @@
+// @module-tag release
 import { Writable } from 'node:stream';
 import { connect, type Db } from '@flotilla/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';

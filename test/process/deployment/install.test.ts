@@ -420,7 +420,7 @@ describe('with a cluster from the tarball', () => {
     expect(await full.run(FLOTILLA, 'scan', 'c:')).toBe('c:1\tx\nc:2\ty');
   });
 
-  test.skipIf(!hasS3Server)('a backup is written to S3 and read back', async () => {
+  test.skipIf(!hasS3Server)('a backup is written to S3 and read back', { tags: 'release' }, async () => {
     const s3 = await startS3Server('backups');
     const backup = (action: string) => outputOf(full.start(FLOTILLA, ['backup', action, 's3://backups'], s3));
     expect(await backup('create')).toMatch(/^created full backup/);
@@ -440,7 +440,7 @@ describe('with a cluster from the tarball', () => {
   });
 });
 
-describe('dev --secure from the tarball', () => {
+describe('dev --secure from the tarball', { tags: 'release' }, () => {
   /** Returns a function that runs a command with the variables that `dev` printed. */
   async function startSecure(...flags: readonly string[]): Promise<(line: string) => Promise<string>> {
     const dev = full.start(FLOTILLA, ['dev', '--secure', `--port=${await freePorts(2)}`, ...flags]);
@@ -545,7 +545,7 @@ test('the test kit throws the classes of flotilla/client', async () => {
   await expectOutputInEachFormat(full, 'true');
 });
 
-test('the test kit commits transactions across groups', async () => {
+test('the test kit commits transactions across groups', { tags: 'release' }, async () => {
   await compile(
     full,
     `import { testCluster } from 'flotilla/testkit';
@@ -654,7 +654,9 @@ describe('flotilla/raft from the tarball', () => {
       expect(await full.run('node', ...args)).toBe(`${at + 1}`);
   });
 
-  test('the test kit runs a machine, and throws the classes of flotilla/raft', async () => {
+  test('the test kit runs a machine, and throws the classes of flotilla/raft', {
+    tags: 'release',
+  }, async () => {
     await compile(
       full,
       `import { RaftError } from 'flotilla/raft';

@@ -1,3 +1,4 @@
+// @module-tag release
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Db } from '@flotilla/client';

@@ -34,7 +34,7 @@ async function examplesOf(command: string): Promise<string[]> {
   return lines.slice(lines.indexOf('Examples:') + 1, -2).map((line) => line.trim());
 }
 
-test('every example in the help is a valid command', async () => {
+test('every example in the help is a valid command', { tags: 'release' }, async () => {
   const { cwd, env } = makeShellContext(cluster.endpoints);
   writeFileSync(join(cwd, 'entry.txt'), 'entry\n');
   writeFileSync(join(cwd, 'records.jsonl'), '{"key":"user:1","value":{"name":"a"}}\n');
@@ -64,7 +64,9 @@ test('npm run example runs the program of the README, which prints the documente
   expect([code, running.out], running.err.join('\n')).toEqual([0, ['7', "{ item: 'tea', count: 3 }"]]);
 });
 
-test('the shop prints the output of its guide, stops gracefully, and repeats nothing in a second run', async () => {
+test('the shop prints the output of its guide, stops gracefully, and repeats nothing in a second run', {
+  tags: 'release',
+}, async () => {
   const guide = readFileSync(join(root, 'docs/guide/shop.md'), 'utf8');
   const [, output = ''] =
     /^\$ node tools\/bootstrap.mjs examples\/shop.ts\n([\s\S]*?)\n```$/m.exec(guide) ?? [];

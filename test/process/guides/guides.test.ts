@@ -68,7 +68,7 @@ test('the commands in the guides behave as documented', async () => {
     await runStep({ ...step, command: ownPorts(step.command) }, shell);
 });
 
-test("under npm run, a relative path starts at the caller's directory", async () => {
+test("under npm run, a relative path starts at the caller's directory", { tags: 'release' }, async () => {
   const cwd = temporaryDirectory();
   const operation = { client: 'a', call: 'delete', key: 'k', invoked: 1, outcome: 'unknown' };
   writeFileSync(join(cwd, 'history.jsonl'), JSON.stringify(operation));

@@ -1,3 +1,4 @@
+// @module-tag release
 import { once } from 'node:events';
 import { Agent } from 'node:http';
 import { connect as connectTcp } from 'node:net';

@@ -1,3 +1,4 @@
+// @module-tag release
 import { existsSync, renameSync } from 'node:fs';
 import { connect } from '@flotilla/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -66,9 +67,7 @@ test('verify finds a flipped bit in a value that the running store has read, and
   await expectNoCorruptionLeft(files);
 });
 
-test('a merge that meets a flipped bit keeps the table and reports the loss, and the replica is rebuilt', {
-  tags: 'release',
-}, async () => {
+test('a merge that meets a flipped bit keeps the table and reports the loss, and the replica is rebuilt', async () => {
   const incomplete = await cluster.run(['verify']);
   expect(incomplete.code).toBe(3);
   expect(incomplete.out).toMatch(/^Incomplete: 4 of 6 .*\n {2}s3: unchecked: /);

@@ -1,3 +1,4 @@
+// @module-tag release
 import { expect, test } from 'vitest';
 import { findChromium, launchChromium } from '../../support/process/browser.ts';
 import { credentialOf, secure, tokenOf } from '../../support/store/auth.ts';

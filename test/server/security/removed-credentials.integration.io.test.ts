@@ -1,3 +1,4 @@
+// @module-tag release
 import { once } from 'node:events';
 import { connect, type Db } from '@flotilla/client';
 import { Gateway } from '@flotilla/gateway';

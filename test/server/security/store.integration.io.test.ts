@@ -126,6 +126,7 @@ describe('a cluster with TLS and tokens', () => {
 
   test.each(['its disk', 'the grant'])(
     '`wait` outlasts a first store that has missed a token, by losing %s',
+    { tags: 'release' },
     async (lost) => {
       await Promise.all(['s1', 's2', 's3'].map((id) => certify(id)));
       const port = await freePorts(3);

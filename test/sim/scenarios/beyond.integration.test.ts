@@ -1,3 +1,4 @@
+// @module-tag release
 import { must } from '@flotilla/base';
 import { type SimStore, SimWrite } from '@flotilla/testkit/internal';
 import { MoveStep } from '@flotilla/wire';

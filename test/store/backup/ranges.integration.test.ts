@@ -1,3 +1,4 @@
+// @module-tag release
 import { must, utf8Decode, utf8Encode } from '@flotilla/base';
 import { countChanges, openBackup, type RestoreSource, readBackupPrefix } from '@flotilla/client';
 import { backupIds } from '@flotilla/client/internal/timelines';

@@ -1,3 +1,4 @@
+// @module-tag release
 import { Prng } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
 import { BalancingModel, CAPACITY, type Demand } from './model.ts';

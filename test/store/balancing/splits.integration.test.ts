@@ -1,3 +1,4 @@
+// @module-tag release
 import { Prng } from '@flotilla/base';
 import { DataGroup } from '@flotilla/kv';
 import { limits } from '@flotilla/wire';

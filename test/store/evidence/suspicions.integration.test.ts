@@ -1,3 +1,4 @@
+// @module-tag release
 import { MessageKind, must, Prng } from '@flotilla/base';
 import { Lane } from '@flotilla/ports';
 import { encodeProof, FrameKind } from '@flotilla/wire';

@@ -1,3 +1,4 @@
+// @module-tag release
 import { expect, test } from 'vitest';
 import { ClusterFixture, type ClusterOptions } from '../../support/store/cluster.ts';
 

@@ -1,3 +1,4 @@
+// @module-tag release
 import { ShardState } from '@flotilla/kv';
 import { decodeMoveStepResult, FrameKind, MoveAnswer, MoveStep, MoveStepStatus, Op } from '@flotilla/wire';
 import { expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag release
 import type { Db } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
 import { describe, expect, test } from 'vitest';

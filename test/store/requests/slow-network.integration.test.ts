@@ -1,3 +1,4 @@
+// @module-tag release
 import type { Db, ReadOptions } from '@flotilla/client';
 import { ANONYMOUS } from '@flotilla/ports';
 import { describe, expect, test } from 'vitest';

@@ -128,7 +128,7 @@ test.for([1, 2, 3])('a merge continues after moves and a restart of all stores (
   ),
 );
 
-test('a resync that merges can be killed at every step', async () => {
+test('a resync that merges can be killed at every step', { tags: 'release' }, async () => {
   for (let [step, hasSplit] = [1, false]; !hasSplit; step++) {
     await withSplits(['m', 't'], async (scene) => {
       const { old, next, options } = scene;

@@ -165,6 +165,7 @@ test('a role covers the IDs that start with its prefix', () =>
 
 test.each([1, 2, 3])(
   'under faults, exactly the IDs that settle as applied are applied, once: seed %i',
+  { tags: 'release' },
   (seed) =>
     withClients(async (db, other, cluster) => {
       const ledgers = [1, 2].map(

@@ -1,3 +1,4 @@
+// @module-tag release
 import { utf8Decode, utf8Encode } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
 import { WatchStream, type WatchStreamOptions, WriteOperation } from '@flotilla/client/core';

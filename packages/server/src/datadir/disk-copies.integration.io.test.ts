@@ -1,3 +1,4 @@
+// @module-tag release
 import { cpSync, mkdtempSync, readFileSync, renameSync, rmSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

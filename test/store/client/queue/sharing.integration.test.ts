@@ -1,3 +1,4 @@
+// @module-tag release
 import type { Job } from '@flotilla/client';
 import { testCluster } from '@flotilla/testkit';
 import { expect, test, vi } from 'vitest';
