@@ -1,6 +1,6 @@
 // The soak test: runs the installed product in real time, mostly idle, with seeded bursts of ordinary use.
 //
-//   npm run test:long -- soak [--minutes 30] [--seed N] [--scale 1] [--only TEXT] [--one-cluster]
+//   npm run test:long -- soak [--minutes 30] [--seed N] [--scale 1] [--only TEXT] [--brief]
 //     [--layout range] [--heap-snapshots DIRECTORY | --steady [--plant-leak]]
 
 import assert from 'node:assert/strict';
@@ -64,16 +64,19 @@ const SAMPLE_MS = 5_000;
 const PAUSE_MS_MAX = { firstRound: 10_000, later: 40_000 };
 
 const options = readOptions('Runs the installed product under light use, and fails on any fault or leak.', {
-  minutes: { fallback: '30', help: 'length of the run; one round always completes, or five with --steady' },
+  minutes: {
+    fallback: '30',
+    help: 'length of the run; one round completes unless --brief is given, or five with --steady',
+  },
   seed: {
     fallback: process.env.FLOTILLA_SEED ?? `${Math.floor(Date.now() / 1000)}`,
     help: 'selects the bursts',
   },
   scale: { fallback: '1', help: 'multiplies the records that each burst writes' },
   only: { fallback: '', help: 'runs only the activities whose name contains this text' },
-  'one-cluster': {
+  brief: {
     fallback: false,
-    help: 'omits the activities with separate clusters, and the switches to the standby',
+    help: 'runs activities on the main cluster only, without pauses, until the time is up',
   },
   layout: { fallback: 'hash', help: 'the shard layout: hash or range' },
   'heap-snapshots': {
@@ -87,6 +90,7 @@ const options = readOptions('Runs the installed product under light use, and fai
   'plant-leak': { fallback: false, help: 'makes store s2 leak 100 bytes per request, so --steady must fail' },
 });
 if (options['plant-leak'] && !options.steady) refuse('--plant-leak needs --steady');
+if (options.brief && options.steady) refuse('--brief cannot be combined with --steady');
 const heapDirectory = options['heap-snapshots'];
 if (heapDirectory !== '' && options.steady) refuse('--heap-snapshots cannot be combined with --steady');
 const heap = heapDirectory === '' ? undefined : new HeapSnapshots(resolve(heapDirectory));
@@ -146,7 +150,7 @@ function allActivities(): [string, Activity][] {
     ...storageActivities,
     ...tierActivities,
     ...operatorActivities,
-    ...(!options['one-cluster'] && separateActivities),
+    ...(!options.brief && separateActivities),
   }).filter(([name]) => name.includes(options.only));
 }
 
@@ -168,12 +172,13 @@ async function runRounds(context: Context, observers: Observers, standby: Standb
   const schedule = new Prng(random.below(2 ** 31));
   for (let round = 0; round === 0 || elapsedMs() < durationMs; round++) {
     const left = allActivities();
-    while (left.length > 0 && (round === 0 || elapsedMs() < durationMs)) {
+    const mustComplete = round === 0 && !options.brief;
+    while (left.length > 0 && (mustComplete || elapsedMs() < durationMs)) {
       const [name, activity] = left.splice(schedule.below(left.length), 1)[0] as [string, Activity];
       await run(context, name, activity);
       const pauseMs = schedule.below(round === 0 ? PAUSE_MS_MAX.firstRound : PAUSE_MS_MAX.later);
       // Resident memory takes several rounds to reach its peak, which must happen within the warm-up.
-      if (elapsedMs() < durationMs / PERIODS) continue;
+      if (options.brief || elapsedMs() < durationMs / PERIODS) continue;
       await Promise.race([sleep(Math.max(0, Math.min(pauseMs, durationMs - elapsedMs()))), failure.promise]);
     }
     if (round === 0 && layout === 'hash') await run(context, 'backup and doubling', backupAndDoubling);
@@ -269,7 +274,7 @@ async function soak(deployment: Deployment): Promise<void> {
     await (options.steady ? runSteadyRounds : runRounds)(context, observers, standby);
     printLine(`the cluster has ${(await db.admin.config()).shards.length} shards`);
     await observers.close();
-    if (!options['one-cluster']) await switchSites(context, standby);
+    if (!options.brief) await switchSites(context, standby);
     await step('stop the standby', () => standby.stop());
   }
   report(deployment, samples);
