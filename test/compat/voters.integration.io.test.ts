@@ -5,7 +5,7 @@ import { removeDirectories } from '../support/process/resources.ts';
 import { settled } from '../support/process/shards.ts';
 import { until } from '../support/process/waits.ts';
 import { describeRecords } from './fixture/fixture.ts';
-import { expectMigrated, Stores, setClock } from './fixture/stores.ts';
+import { expectMigrated, Stores, setClock, untilMigrated } from './fixture/stores.ts';
 import { describeEvents } from './fixture/unfinished.ts';
 import { LOAD_PREFIX, SCENES, type Scene, SPLIT_KEY, VOTERS, type Voters } from './fixture/voters.ts';
 import { readExpected, unpacked } from './recorded-files.ts';
@@ -61,14 +61,15 @@ test.each(recordings)(
     setClock(expected.killedAtMs + 10_000);
     const data = unpacked(release, part);
     await using stores = new Stores();
-    const { address } = await stores.open({ id: 's1', data: join(data, 's1') });
+    const first = await stores.open({ id: 's1', data: join(data, 's1') });
+    const { address } = first;
     const launch = (id: string) => stores.launch({ id, data: join(data, id), join: address });
     await launch('s2');
+    await untilMigrated(first);
     await using db = await connect({
       endpoints: address,
       clusterId: expected.clusterId,
       timeout: TIMEOUT_MS,
-      wait: true,
     });
     await expectIntact(db, expected);
     expect((await db.admin.config()).policy).toEqual(expected.policy);
