@@ -246,6 +246,8 @@ function report(deployment: Deployment, samples: ResourceSamples): void {
   printLine(`warnings: ${warnings.join(', ') || 'none'}`);
   printLine(`the servers used ${Math.round((100 * samples.processorMs) / elapsedMs())} % of one core`);
   assert(samples.processorMs > 1_000, 'the samples are not those of the servers');
+  // Caches fill during the whole of a brief run.
+  if (options.brief) return;
   const growing = trends
     .filter((trend) => trend.isGrowing)
     .map(({ server, resource }) => `${server} ${resource}`);
