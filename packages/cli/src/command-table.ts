@@ -23,7 +23,8 @@ import { evidenceCommand } from './monitor/evidence.ts';
 import { healthCommands } from './monitor/status-commands.ts';
 import { verifyCommand } from './monitor/verify.ts';
 import { backupCommand } from './recovery/backup/command.ts';
-import { transferCommands } from './recovery/dump/load-dump.ts';
+import { dumpCommand } from './recovery/dump/dump.ts';
+import { loadCommand } from './recovery/dump/load.ts';
 import { inspectCommand } from './recovery/offline/inspect.ts';
 import { recoverCommand } from './recovery/offline/recover.ts';
 import { restoreCommand } from './recovery/restore/command.ts';
@@ -43,7 +44,7 @@ export const commandTable: readonly Section[] = [
   { heading: 'Watch and coordinate', commands: [watchCommand, ...lockCommands, queueCommand] },
   {
     heading: 'Import, export and back up',
-    commands: [...transferCommands, backupCommand, restoreCommand, standbyCommand],
+    commands: [loadCommand, dumpCommand, backupCommand, restoreCommand, standbyCommand],
   },
   {
     heading: 'Monitor a cluster',

@@ -6,19 +6,14 @@ import { LoadPlan, planFailure } from '../../data/transfer/load-plan.ts';
 import { withQueueWarning } from '../../data/transfer/queue-warning.ts';
 import { IGNORED_FIELD } from '../../data/transfer/record.ts';
 import { timeZoneOf } from '../../data/transfer/time-zone.ts';
-import { type CommandSpec, defineCommand } from '../../framework/command-spec.ts';
+import { defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure } from '../../framework/failure.ts';
-import { type Flags, needing, type OptionsOf, rejectFlags } from '../../framework/flags.ts';
+import type { Flags, OptionsOf } from '../../framework/flags.ts';
 import type { Output } from '../../framework/output.ts';
 import { untilSignal } from '../../framework/signals/until-signal.ts';
 import { inputBytes, inputName, openInput } from '../../framework/stdin.ts';
 import { bytesOfArgument } from '../../framework/text/bytes.ts';
 import { Progress } from '../../framework/text/progress.ts';
-import { sourceFlags } from '../source/source-flags.ts';
-import { dumpFromCluster } from './dump-from-cluster.ts';
-import { dumpFromSnapshot } from './dump-from-snapshot.ts';
-
-/** Bulk import and export. */
 
 const FORMATS = ['json', 'jsonl', 'map', 'csv', 'tsv', 'etcd', 'consul'] as const;
 
@@ -175,7 +170,7 @@ const loadFlags = {
 } as const satisfies Flags;
 type LoadOptions = OptionsOf<typeof loadFlags>;
 
-const load = defineCommand({
+export const loadCommand = defineCommand({
   usage: 'load <file>',
   summary: 'import JSON, CSV, TSV, etcd or Consul records; - is standard input',
   examples: ['load records.jsonl', 'load users.csv.gz --key-field id --prefix user:'],
@@ -258,56 +253,3 @@ const load = defineCommand({
       throw plan === undefined ? loadFailure(name, summary) : planFailure(name, summary);
   },
 });
-
-function checkSnapshotSource(otherSource: string | undefined, readLevel: string): void {
-  if (otherSource !== undefined)
-    throw new CommandFailure(
-      '--snapshot reads a running cluster, but --from-disk and --from-backup read files: use one of them',
-    );
-  if (readLevel !== 'linearizable')
-    throw new CommandFailure(`--snapshot reads from the leaders: omit --read ${readLevel}`);
-}
-
-const dump = defineCommand({
-  usage: 'dump [prefix]',
-  summary: 'export the records with a key prefix as JSON Lines, for load',
-  examples: ['dump user: > users.jsonl', 'dump "" --snapshot | gzip > everything.jsonl.gz'],
-  flags: {
-    hex: ['--hex', 'the prefix is hexadecimal'],
-    snapshot: ['--snapshot', 'export the state of one instant; holds all writes for a moment at the start'],
-    fromDisk: [
-      '--from-disk <dir>',
-      'read the data directory of a stopped store; the prefix is then optional',
-    ],
-    includeStale: [
-      '--include-stale',
-      'with --from-disk: add the values that unreadable data may have replaced or deleted',
-    ],
-    fromBackup: ['--from-backup <dest>', 'read a backup instead of the cluster; the prefix is then optional'],
-    ...needing('--from-backup', sourceFlags),
-  },
-  async run(context, args, options) {
-    const { output, globals } = context;
-    const prefix = bytesOfArgument(args[0] ?? '', 'the prefix', options.hex);
-    if (options.snapshot) checkSnapshotSource(options.fromDisk ?? options.fromBackup, globals.read.read);
-    if (options.fromBackup === undefined) rejectFlags(options, sourceFlags, 'needs --from-backup DEST');
-    else if (options.fromDisk !== undefined)
-      throw new CommandFailure('--from-backup and --from-disk both select the source: use one of them');
-    if (options.fromDisk !== undefined) {
-      const { dumpFromDisk } = await import('./dump-from-disk.ts');
-      return dumpFromDisk(options.fromDisk, prefix, options.includeStale, output);
-    }
-    if (options.includeStale) throw new CommandFailure('--include-stale needs --from-disk');
-    if (options.fromBackup !== undefined) {
-      const { dumpFromBackup } = await import('./dump-from-backup.ts');
-      return dumpFromBackup(options.fromBackup, prefix, options, output);
-    }
-    if (args.length === 0)
-      throw new CommandFailure('missing required argument \'prefix\': use "" for all keys');
-    const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : LOAD_TIMEOUT_MS);
-    if (options.snapshot) await dumpFromSnapshot(database, prefix, output);
-    else await dumpFromCluster(database, prefix, context);
-  },
-});
-
-export const transferCommands: readonly CommandSpec[] = [load, dump];
