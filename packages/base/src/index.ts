@@ -69,6 +69,7 @@ export {
   withPlacement,
 } from './placement-policy.ts';
 export { Prng } from './prng.ts';
+export { escapeControls, quote } from './quote.ts';
 export type { ConfState, Entry, HardState, Message, RaftId, SnapshotMeta } from './raft-values.ts';
 export { APPEND_THREAD, APPLY_THREAD, EntryKind, MessageKind } from './raft-values.ts';
 export { isReadError, READ_ERROR_ADVICE } from './read-error.ts';

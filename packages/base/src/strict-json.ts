@@ -1,4 +1,5 @@
 import { UsageError } from './errors.ts';
+import { quote } from './quote.ts';
 
 /** Parses JSON that people and other programs have written. */
 
@@ -30,7 +31,7 @@ export function parseStrictJson(text: string, depthMax: number = Number.POSITIVE
   throw errorAt(
     text,
     repeated.at,
-    `the field ${shown(repeated.name)} appears twice: merge the two, or remove one`,
+    `the field ${quote(repeated.name, SHOWN_LENGTH_MAX)} appears twice: merge the two, or remove one`,
   );
 }
 
@@ -139,11 +140,7 @@ function unexpected(token: string, expected: Expected): string {
   if (/^['‘“„]/.test(token)) return `write strings in straight double quotes, not in ${token[0]}`;
   if (/^\s/.test(token))
     return 'remove the invisible character, such as a no-break space or a byte order mark';
-  return `expected ${expectations[expected]}, found ${token.startsWith('"') ? 'a string' : shown(token)}`;
-}
-
-function shown(text: string): string {
-  return JSON.stringify(text.length > SHOWN_LENGTH_MAX ? `${text.slice(0, SHOWN_LENGTH_MAX)}…` : text);
+  return `expected ${expectations[expected]}, found ${token.startsWith('"') ? 'a string' : quote(token, SHOWN_LENGTH_MAX)}`;
 }
 
 function errorAt(text: string, offset: number, why: string): UsageError {

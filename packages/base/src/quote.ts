@@ -1,0 +1,17 @@
+/** Text from users and from stored records, made safe for messages, logs and terminals. */
+
+const QUOTED_LENGTH_MAX = 200;
+const CONTROLS = /[\p{Cc}\u2028\u2029]/gu;
+
+/** Writes each control character and line separator as an escape of JSON. `JSON.stringify` keeps those above U+001F. */
+export function escapeControls(text: string): string {
+  return text.replace(CONTROLS, (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}
+
+/**
+ * Quotes a key, a name or an argument for a message: in double quotes, on one line, without control characters, and
+ * shortened if it is long. The output may change between releases: never store it in replicated state.
+ */
+export function quote(text: string, lengthMax: number = QUOTED_LENGTH_MAX): string {
+  return escapeControls(JSON.stringify(text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text));
+}
