@@ -29,6 +29,7 @@ export interface WorkSource<T> {
 
 /** What all attempts of a worker share. */
 export interface AttemptContext<T> extends WorkSource<T> {
+  readonly ttl: number;
   readonly timeout: number | undefined;
   readonly reporter: Reporter;
   readonly turns: Turns;
@@ -48,6 +49,9 @@ export interface AttemptStart {
   /** Whether the worker runs no other job beside this one. */
   readonly isAlone: boolean;
 }
+
+/** The share of the TTL for which a running handler keeps its slot after the loss of its claim. */
+const LOST_SLOT = 1 / 3;
 
 type Phase = 'waiting' | 'running' | 'completing' | 'failing' | 'handed back';
 
@@ -109,13 +113,14 @@ export class Attempt<T> {
     return Math.min(this.#claim.state.attempt, this.#retries.attempts);
   }
 
-  /** Frees the slot. The handler's result is still recorded if no other worker has taken the job by then. */
+  /** The handler can still complete the job. It keeps its slot for a while, because the next job might block that completion. */
   #onLost(reason: unknown): void {
     if (this.#phase === 'waiting') this.handBack('its claim was lost');
     if (this.#phase !== 'running') return;
     this.#isLost = true;
     this.#report(reason);
-    this.#end();
+    const { scope, ttl } = this.#context;
+    void this.ended.then(setTimer(scope.core, LOST_SLOT * ttl, () => this.isCompleting || this.#end()));
   }
 
   async #run(start: AttemptStart): Promise<void> {

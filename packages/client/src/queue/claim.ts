@@ -9,7 +9,9 @@ import { traced } from '../telemetry.ts';
 import type { TransactionBuffer } from '../transactions/buffer.ts';
 import { runTransaction } from '../transactions/run.ts';
 import type { Tx, Write } from '../transactions/types.ts';
+import type { Bytes } from '../values.ts';
 import type { Commit } from './batch.ts';
+import { currentFence, type Fence, ownFence } from './fence.ts';
 import {
   encode,
   FAILURES,
@@ -32,6 +34,7 @@ const RENEWED_AT = 1 / 3;
 export const ALONE_AFTER_CRASHES = 2;
 const LATE = 'its claim was not renewed in time';
 const TAKEN = 'the job was removed, or another worker has taken it';
+const GONE = 'the job was removed, or another attempt has completed it';
 
 function pointTo({ id, at }: Timer): Write {
   return { type: 'put', key: POINTERS + id, value: encode({ at }) };
@@ -60,7 +63,7 @@ export function crashesOf({ state: { crashes = 0, running } }: Timer): number {
   return running === true ? crashes + 1 : crashes;
 }
 
-/** One worker's right to run a job. Every change checks the timer that the claim wrote last, so a lost claim changes nothing. */
+/** One worker's right to run a job. Every change checks the timer that the claim wrote last, so a lost claim can only complete the job. */
 export class Claim {
   readonly id: string;
   readonly #scope: Scope;
@@ -77,6 +80,8 @@ export class Claim {
   #renewal: Promise<void> | undefined;
   #isRenewing = true;
   #hasEnded = false;
+  /** Whether the worker has put the job back or failed it, as after a timeout. */
+  #isGivenUp = false;
   #cancelTimers: (() => void)[] = [];
 
   /**
@@ -194,60 +199,78 @@ export class Claim {
     this.#lost.abort(reason);
   }
 
-  /**
-   * Deletes the job in one transaction with the writes of `body`. `outer` is the scope of that transaction. The payload's
-   * version is checked too, because a restore can leave a job with two timers.
-   */
+  /** Deletes the job in one transaction with the writes of `body`. `outer` is the scope of that transaction. */
   async complete<R>(outer: Scope, payloadVersion: number, body: (tx: Tx) => Promise<R>): Promise<R> {
     const inner = this.#scope.keys.within(outer.keys) as KeySpace;
-    const payloadKey = inner.stored(PAYLOADS + this.id);
-    const run = async (tx: Tx): Promise<R> => {
+    const run = async (tx: Tx, fence: () => Promise<Fence>): Promise<R> => {
       this.#resumeRenewals();
       // These come first, so that the body can add a job with the same ID.
-      for (const kind of [PAYLOADS, POINTERS, RUNNING]) tx.delete(inner.stored(kind + this.id));
+      for (const kind of [PAYLOADS, POINTERS, RUNNING, FAILURES]) tx.delete(inner.stored(kind + this.id));
       const result = await body(tx);
-      await this.#pauseRenewals();
-      const key = inner.stored(this.#timer.key);
-      tx.check({ key, value: this.#timer.value });
-      tx.check({ key: payloadKey, version: payloadVersion });
-      const stored = this.#scope.keys.stored(this.#timer.key);
-      if (!(tx as TransactionBuffer).writes.some((write) => equalBytes(write.key, stored))) tx.delete(key);
+      const { check, keys } = await fence();
+      tx.check({ key: inner.stored(PAYLOADS + this.id), version: payloadVersion });
+      tx.check({ ...check, key: inner.stored(check.key) });
+      for (const key of keys) {
+        const stored = this.#scope.keys.stored(key);
+        if (!(tx as TransactionBuffer).writes.some((write) => equalBytes(write.key, stored)))
+          tx.delete(inner.stored(key));
+      }
       return result;
     };
-    return await this.#completeBy(inner, () =>
-      traced(outer, 'transaction', runTransaction(outer, run, {}) as Promise<R>),
+    return await this.#completeBy(inner, (fence) =>
+      traced(outer, 'transaction', runTransaction(outer, (tx) => run(tx, fence), {}) as Promise<R>),
     );
   }
 
   /** Deletes the job without other writes, so that `commit` may combine the change with others. */
   async delete(payloadVersion: number, commit: Commit): Promise<void> {
     const { id } = this;
-    await this.#completeBy(KeySpace.root, async () => {
-      await this.#pauseRenewals();
-      const { key, value } = this.#timer;
-      const keys = [key, PAYLOADS + id, POINTERS + id, RUNNING + id];
+    await this.#completeBy(KeySpace.root, async (fence) => {
+      const { check, keys } = await fence();
       return await commit({
         id,
-        checks: [
-          { key, value },
-          { key: PAYLOADS + id, version: payloadVersion },
-        ],
-        writes: keys.map((each) => ({ type: 'delete', key: each })),
+        checks: [{ key: PAYLOADS + id, version: payloadVersion }, check],
+        writes: [...keys, PAYLOADS + id, POINTERS + id, RUNNING + id].map((key) => ({ type: 'delete', key })),
       });
     });
   }
 
-  /** `inner` maps the keys of the queue to those that the conflicts of `commit` name. */
-  async #completeBy<R>(inner: KeySpace, commit: () => Promise<R>): Promise<R> {
+  /**
+   * Completes the job, whichever attempt has it now. `commit` must check the payload's version, which identifies the job and admits
+   * one completion. `inner` maps the keys of the queue to those that its conflicts name.
+   */
+  async #completeBy<R>(inner: KeySpace, commit: (fence: () => Promise<Fence>) => Promise<R>): Promise<R> {
+    const isWanted = this.#forOneTtl();
+    let hasMoved = false;
+    let last: Fence | undefined;
+    const fence = async (): Promise<Fence> => {
+      await this.#pauseRenewals();
+      const isLate = hasMoved || this.#ageMs >= this.#ttl;
+      last = isLate ? await currentFence(this.#scope, this.#timer) : ownFence(this.#timer);
+      if (this.#isGivenUp) throw this.#lostError('its worker has given it up', undefined);
+      return last;
+    };
+    const isConflictAt = (error: unknown, key: Bytes): error is ConflictError =>
+      error instanceof ConflictError && error.key === inner.describe(key);
+    const follow = async (): Promise<R> => {
+      for (;;) {
+        try {
+          return await commit(fence);
+        } catch (error) {
+          if (last === undefined || !isConflictAt(error, last.check.key) || !isWanted()) throw error;
+          hasMoved = true;
+        }
+      }
+    };
     try {
-      const result = await repeat(this.#scope, this.#forOneTtl(), commit);
+      const result = await repeat(this.#scope, isWanted, follow);
       this.#end();
       return result;
     } catch (error) {
-      const own = [this.#timer.key, PAYLOADS + this.id].map((key) => inner.describe(key));
-      if (error instanceof ConflictError && error.expected !== 0 && own.includes(error.key)) {
-        this.abandon(TAKEN);
-        throw this.#lostError(TAKEN, error);
+      // A body that adds the job's ID twice expects the version 0.
+      if (isConflictAt(error, PAYLOADS + this.id) && error.expected !== 0) {
+        this.abandon(GONE);
+        throw this.#lostError(GONE, error);
       }
       this.#resumeRenewals();
       throw error;
@@ -282,6 +305,7 @@ export class Claim {
 
   async #finish(transitionAt: (now: number) => Transition): Promise<boolean> {
     this.#end();
+    this.#isGivenUp = true;
     await this.#renewal;
     const { successor, writes } = transitionAt(await clusterNow(this.#scope));
     const all: Write[] = [...writes, { type: 'delete', key: RUNNING + this.id }];
@@ -294,17 +318,20 @@ export class Claim {
     return this.#scope.core.ports.clock.monoMs() - this.#sentAtMs;
   }
 
-  /** After one TTL the job is due again anyway. */
+  /** Allows repeats for one TTL, after which the job is due again. It counts from the first failure, which a stall may have caused. */
   #forOneTtl(): () => boolean {
     const { clock } = this.#scope.core.ports;
-    const untilMs = clock.monoMs() + this.#ttl;
-    return () => clock.monoMs() < untilMs;
+    let untilMs: number | undefined;
+    return () => {
+      untilMs ??= clock.monoMs() + this.#ttl;
+      return clock.monoMs() < untilMs;
+    };
   }
 
   #lostError(why: string, cause: unknown): LeaseLostError {
     const job = `the job ${JSON.stringify(this.id)} in "${this.#scope.keys.describe('')}"`;
     return new LeaseLostError(
-      `attempt ${this.state.attempt} of ${job} has ended because ${why}: stop its work`,
+      `attempt ${this.state.attempt} of ${job} has lost its claim because ${why}: stop its work`,
       {
         details: { id: this.id },
         cause,

@@ -28,12 +28,14 @@ type JobRecords = Readonly<
   Record<'payload' | 'pointer' | 'running' | 'failure' | 'timer', KeyRecord | undefined>
 >;
 
+type Reader = Pick<LateTx, 'getMany'>;
+
 export function timerKeyOf(scope: Scope, id: string, pointer: KeyRecord | undefined): string | undefined {
   const decoded = pointer && decodePointer(scope, pointer);
   return decoded === undefined || isUnreadable(decoded) ? undefined : timerKey(decoded.at, id);
 }
 
-export async function locate(tx: LateTx, scope: Scope, id: string): Promise<JobRecords> {
+export async function locate(tx: Reader, scope: Scope, id: string): Promise<JobRecords> {
   const keys = [PAYLOADS, POINTERS, RUNNING, FAILURES].map((kind) => kind + id);
   const [payload, pointer, running, failure] = await tx.getMany(keys);
   const key = timerKeyOf(scope, id, pointer);
@@ -42,7 +44,7 @@ export async function locate(tx: LateTx, scope: Scope, id: string): Promise<JobR
 }
 
 /** Like `locate`, but throws if a record of the job has a newer version. */
-export async function locateToChange(tx: LateTx, scope: Scope, id: string): Promise<JobRecords> {
+export async function locateToChange(tx: Reader, scope: Scope, id: string): Promise<JobRecords> {
   const records = await locate(tx, scope, id);
   for (const record of Object.values(records)) {
     // Every decoder checks the version first.

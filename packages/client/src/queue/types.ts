@@ -55,8 +55,9 @@ export interface Job<T> {
    */
   readonly signal: AbortSignal;
   /**
-   * Completes the job and commits the writes of `body` in one transaction, at most once for the job. Throws `LeaseLostError` if the job
-   * no longer belongs to this attempt. Like the body of any transaction, `body` may run several times.
+   * Completes the job and commits the writes of `body` in one transaction, at most once for the job. The first attempt to call it succeeds,
+   * even after the loss of its claim. Throws `LeaseLostError` if the job was completed, removed or replaced, or if this attempt has
+   * timed out or was handed back. Like the body of any transaction, `body` may run several times.
    */
   complete<R = void>(body?: (tx: Tx) => Promise<R>): Promise<R>;
 }

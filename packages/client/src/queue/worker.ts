@@ -67,6 +67,7 @@ export class Worker<T> implements QueueWorker {
     const reporter = new Reporter(scope, onError);
     this.#context = {
       ...source,
+      ttl,
       timeout,
       reporter,
       turns: new Turns(scope.core),

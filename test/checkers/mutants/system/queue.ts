@@ -24,10 +24,31 @@ const rows: readonly Row[] = [
   ],
   [
     'job-completed-without-the-fence',
-    'a completion checks the timer of its claim',
-    ['a frozen worker that returns'],
+    'a completion checks that the timer which it deletes is current',
+    ['moves during its commit'],
     faults,
-    claim('tx.check({ key, value: this.#timer.value });', ''),
+    claim('tx.check({ ...check, key: inner.stored(check.key) });', ''),
+  ],
+  [
+    'job-discarded-after-its-claim',
+    'the first attempt that finishes completes the job',
+    ['after its claim has expired'],
+    faults,
+    claim('isLate ? await currentFence(this.#scope, this.#timer) :', 'isLate ? ownFence(this.#timer) :'),
+  ],
+  [
+    'job-completed-after-its-hand-back',
+    'an attempt that was handed back cannot complete the job',
+    ['was handed back'],
+    ending,
+    claim('this.#isGivenUp = true;', ''),
+  ],
+  [
+    'job-completion-overtaken-by-the-next-job',
+    'a handler keeps its slot for a while after the loss of its claim',
+    ['before the next job'],
+    faults,
+    attempt('LOST_SLOT * ttl', '0 * ttl'),
   ],
   [
     'job-attempt-counted-only-on-failure',
@@ -41,7 +62,7 @@ const rows: readonly Row[] = [
     'a completion checks the payload',
     ['two timers'],
     faults,
-    claim('tx.check({ key: payloadKey, version: payloadVersion });', ''),
+    claim('tx.check({ key: inner.stored(PAYLOADS + this.id), version: payloadVersion });', ''),
   ],
   [
     'job-claim-lost-with-its-reply',
@@ -139,7 +160,7 @@ const rows: readonly Row[] = [
     'a lost claim frees its slot',
     ['frees the slot'],
     ending,
-    attempt('this.#report(reason);\n    this.#end();', 'this.#report(reason);'),
+    attempt('this.isCompleting || this.#end()', 'this.isCompleting'),
   ],
   [
     'job-taken-by-the-holder-of-the-lock',

@@ -96,7 +96,7 @@ test('removing the job of a hung handler frees the slot', () =>
     mail.work(({ id }) => id === 'a' && never(), { ttl: 2_000, onError });
     await cluster.advance(200);
     await mail.remove('a');
-    await cluster.advance(800);
+    await cluster.advance(1_500);
     expect([codes, await keysOf(db)]).toEqual([['FLOTILLA_LEASE_LOST'], []]);
   }));
 

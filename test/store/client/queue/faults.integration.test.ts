@@ -1,9 +1,18 @@
 import { channel } from 'node:diagnostics_channel';
-import { ConflictError, type Db, type Job, OPERATION_CHANNEL, type OperationMessage } from '@flotilla/client';
+import {
+  ConflictError,
+  type Db,
+  type Job,
+  OPERATION_CHANNEL,
+  type OperationMessage,
+  type Queue,
+  type QueueWorker,
+} from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
 import { describe, expect, test, vi } from 'vitest';
 import { KeySpace } from '../../../../packages/client/src/key-space.ts';
 import { clusterNow } from '../../../../packages/client/src/queue/time.ts';
+import type { TransactionBuffer } from '../../../../packages/client/src/transactions/buffer.ts';
 import { tokenOf } from '../../../../packages/testkit/src/progress/api-cluster.ts';
 import { memoryStore } from '../../../support/store/memory-backup-store.ts';
 import { codeOf, errorLog, keysOf, PREFIX, sleepIn, withScene } from './fixture.ts';
@@ -39,29 +48,103 @@ test('a job that kills its workers ends as failed', () =>
     });
   }));
 
-test('a frozen worker that returns cannot complete a job that another worker runs', () =>
+describe.each(['completes', 'returns'])('an attempt that %s after its claim has expired', (end) => {
+  const never = () => new Promise(() => {});
+  const failed = (mail: Queue<unknown>) => mail.work(() => Promise.reject('no'), { onError() {} });
+  const newer = async (db: Db) => {
+    const [timer] = await db.keys({ prefix: `${PREFIX}t/` }).toArray();
+    await db.put(String(timer?.key), '{"v":2}');
+  };
+  const waiting = ['j/a', 't/TIME/a', 'w/a'];
+  type Step = (mail: Queue<unknown>, db: Db) => unknown;
+  const cases: [string, number, Step, Step, string | undefined, string[]][] = [
+    [
+      'completes a job that another worker runs',
+      2,
+      (mail) => mail.work(never, { ttl, onError() {} }),
+      () => {},
+      'late',
+      [],
+    ],
+    ['completes a job that waits for its next attempt', 3, failed, () => {}, 'late', []],
+    ['completes a failed job', 1, failed, () => {}, 'late', []],
+    ['completes a retried job', 1, failed, (mail) => mail.retry('a'), 'late', []],
+    [
+      'leaves a completed job',
+      2,
+      (mail) => mail.work((job) => job.complete(async (tx) => tx.append('effects', 'other'))),
+      () => {},
+      'other',
+      [],
+    ],
+    ['leaves a removed job', 2, () => {}, (mail) => mail.remove('a'), undefined, []],
+    [
+      'leaves a replaced job',
+      2,
+      () => {},
+      (mail) => mail.add(1, { id: 'a', ifExists: 'replace', attempts: 2, backoff: 60_000, delay: 60_000 }),
+      undefined,
+      waiting,
+    ],
+    ['leaves a job with a newer layout', 2, () => {}, (_, db) => newer(db), undefined, waiting],
+  ];
+  test.each(cases)('%s', (_, attempts, work, change, effects, keys) =>
+    withScene(async (scene) => {
+      const { db } = scene.client('app');
+      const mail = db.queue('mail');
+      await mail.add(1, { id: 'a', attempts, backoff: 60_000 });
+      const own = scene.client('frozen').db;
+      const handler = async (job: Job<unknown>): Promise<void> => {
+        await sleepIn(own, 400);
+        if (end === 'completes') await job.complete(async (tx) => tx.append('effects', 'late'));
+      };
+      const worker = own.queue('mail').work(handler, { ttl, onError() {} });
+      await scene.sleep(200);
+      const closed = worker.close();
+      scene.process('frozen').gate.pause();
+      const other = work(mail, db) as QueueWorker | undefined;
+      await scene.sleep(3_500);
+      void other?.close();
+      await change(mail, db);
+      scene.process('frozen').gate.resume();
+      await closed;
+      const expected = end === 'returns' && effects === 'late' ? undefined : effects;
+      expect([await textOf(db, 'effects'), await keysOf(db)]).toEqual([expected, keys]);
+    }),
+  );
+});
+
+test('a completion follows a job that moves during its commit, and starts before the next job', () =>
   withScene(async (scene) => {
     const { db } = scene.client('app');
-    await db.queue('mail').add(1);
-    const { codes, onError } = errorLog();
-    const start = (name: string, ms: number): void => {
-      const own = scene.client(name).db;
-      const handler = async (job: Job<unknown>): Promise<void> => {
-        await sleepIn(own, ms);
-        await job.complete(async (tx) => tx.append('effects', `${name} ${job.attempt};`));
-      };
-      own.queue('mail').work(handler, { ttl, onError });
+    const mail = db.queue('mail');
+    for (const id of ['a', 'b']) await mail.add(1, { id });
+    const move = async (at: number): Promise<void> => {
+      await db.deleteRange({ from: `${PREFIX}t/`, to: `${PREFIX}t0` });
+      await db.put(`${PREFIX}t/${at}/a`, '{"v":1,"token":"other","attempt":2}');
+      await db.put(`${PREFIX}w/a`, JSON.stringify({ v: 1, at }));
+      await mail.retry('b');
     };
-    start('frozen', 400);
-    await scene.sleep(200);
-    scene.process('frozen').gate.pause();
-    start('other', 4_000);
-    await scene.sleep(4_000);
-    scene.process('frozen').gate.resume();
-    await scene.sleep(4_000);
-    expect([await textOf(db, 'effects'), codes, await keysOf(db)]).toEqual([
-      'other 2;',
-      ['FLOTILLA_LEASE_LOST'],
+    const events: string[] = [];
+    const handler = async (job: Job<unknown>): Promise<void> => {
+      events.push(job.id);
+      if (job.id === 'b') return;
+      await move(1e14);
+      // The renewal fails meanwhile.
+      await scene.sleep(800);
+      let runs = 0;
+      await job.complete(async (tx) => {
+        // The commit waits for this step, and so follows the read of the job's state.
+        if (++runs === 2) (tx as TransactionBuffer).require(scene.sleep(50).then(() => move(2e14)));
+        tx.increment('sent');
+      });
+      events.push(`completed in run ${runs}`);
+    };
+    mail.work(handler, { ttl, onError() {} });
+    await scene.sleep(3_000);
+    expect([events, await textOf(db, 'sent'), await keysOf(db)]).toEqual([
+      ['a', 'completed in run 3', 'b'],
+      '1',
       [],
     ]);
   }));

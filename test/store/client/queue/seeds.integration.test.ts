@@ -3,7 +3,7 @@ import { type Db, type Job, JobError, type QueueWorker } from '@flotilla/client'
 import { expect, test } from 'vitest';
 import { planStorm, stormKinds } from '../../../../packages/testkit/src/user/storm.ts';
 import { seedsOf } from '../../../support/seeds.ts';
-import { codeOf, keysOf, PREFIX, Scene, sleepIn } from './fixture.ts';
+import { codeOf, PREFIX, Scene, sleepIn } from './fixture.ts';
 import { playSchedules } from './seeded-schedules.ts';
 
 const FAULTS_MS = 4_000;
@@ -103,7 +103,7 @@ class Run {
           : new JobError('planned', { final: job.data.error === 'final', delay: 200 });
       start.hasReturned = true;
       if (job.data.returns) return;
-      const completion = job.complete(async (tx) => tx.append(`effect/${job.id}`, String(starts.length)));
+      const completion = job.complete(async (tx) => tx.append(`effect/${job.id}`, `${starts.length};`));
       await (random.chance(0.5) ? completion : completion.catch(() => {}));
     };
     const concurrency = 1 + random.below(3);
@@ -220,15 +220,20 @@ class Run {
   }
 
   async #check(): Promise<void> {
-    const db = this.#db;
-    const orders = (await db.namespace('order/').keys().toArray()).map(({ key }) => key);
-    const effects = await db.namespace('effect/').scan().toArray();
-    const failed = (await db.queue('mail').list('failed').toArray()).map(({ id }) => id);
+    // One instant, because an attempt that was frozen can still complete a failed job.
+    const records = await this.#db.transaction((tx) => tx.scan({}).toArray());
+    const under = (prefix: string) =>
+      records.flatMap((it) =>
+        it.key.startsWith(prefix) ? [{ key: it.key.slice(prefix.length), text: it.text() }] : [],
+      );
+    const keysUnder = (prefix: string) => under(prefix).map(({ key }) => key);
+    const [orders, effects, failed] = [keysUnder('order/'), under('effect/'), keysUnder(`${PREFIX}failed/`)];
     expect(this.#problems).toEqual([]);
     expect(orders).toEqual(expect.arrayContaining(this.#acknowledged));
     const returned = [...this.#starts]
       .filter(
-        ([id, starts]) => this.#tasks.get(id)?.returns && starts.at(-1)?.hasReturned && !failed.includes(id),
+        ([id, starts]) =>
+          this.#tasks.get(id)?.returns && starts.some((it) => it.hasReturned) && !failed.includes(id),
       )
       .map(([id]) => id);
     expect(
@@ -248,11 +253,14 @@ class Run {
         ).toBeGreaterThan((before?.attempt ?? 0) - (mayRepeat ? 1 : 0));
         expect(attempt).toBeLessThanOrEqual(ATTEMPTS);
       }
-    for (const effect of effects)
-      expect(effect.text(), `only the last start of ${effect.key} commits`).toBe(
-        String(this.#starts.get(effect.key)?.length),
-      );
-    expect(await keysOf(db)).toEqual(['failed/', 'j/'].flatMap((kind) => failed.map((id) => kind + id)));
+    for (const { key, text } of effects)
+      expect(
+        this.#starts.get(key)?.flatMap(({ hasReturned }, at) => (hasReturned ? [`${at + 1};`] : [])),
+        `one finished start of ${key} commits`,
+      ).toContain(text);
+    expect(keysUnder(PREFIX).filter((key) => !key.startsWith('flotilla/'))).toEqual(
+      ['failed/', 'j/'].flatMap((kind) => failed.map((id) => kind + id)),
+    );
   }
 }
 
