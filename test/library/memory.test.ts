@@ -90,10 +90,9 @@ test('validate rejects a command without rebuilding the state', async () => {
   expect(await proposeAll('valid')).toEqual([[1, 'valid']]);
 });
 
-test('a machine without applyVersion gets no new arguments, and its validate is not called', async () => {
+test('a machine without applyVersion gets no new arguments', async () => {
   const { proposeAll, read } = single({
     initial: () => [],
-    validate: () => false,
     apply: (_state: unknown, _command: unknown, context: object) => Object.keys(context),
     snapshot: (...args: unknown[]) => args.length,
     restore: (...args: unknown[]) => args,

@@ -163,6 +163,7 @@ test('mistakes are refused and change nothing, and an interrupted recovery can o
     [{ dryrun: true }, 'dryRun'],
     [{ 'dry-run': 'yes' }, 'dryRun'],
     [{ plan: true }, 'dryRun'],
+    [{ port: 1 }, '"port" is not an option of recoverRaft'],
     [{ dryRun: '' }, 'dryRun must be'],
     [{ form: from }, 'from'],
     [{ from: '' }, 'from must be'],
@@ -177,10 +178,9 @@ test('mistakes are refused and change nothing, and an interrupted recovery can o
     await expect(recoverRaft({ ...options, ...mistake })).rejects.toThrow(reason);
   await expect(restoreRaft({ ...options, from: undefined as never })).rejects.toThrow('from is missing');
   await expect(restoreRaft({ ...options, from })).rejects.toThrow('is not empty');
-  const emitted = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  const { warnings } = await recoverRaft({ ...options, from: undefined, dryRun: true });
-  expect(warnings.at(-1)).toContain('from is undefined');
-  expect(emitted).toHaveBeenCalledWith(warnings.at(-1), expect.anything());
+  await expect(recoverRaft({ ...options, from: undefined as never })).rejects.toThrow(
+    'from must be the path',
+  );
   expect([filesOf(options.dataDir), existsSync(missing)]).toEqual([files, false]);
 
   vi.spyOn(SegmentedLogStore.prototype, 'commit').mockImplementationOnce((_writes, done) =>

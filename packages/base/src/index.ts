@@ -57,6 +57,14 @@ export {
 export { putU32, putU32Big, putU53, putU53Big, u32At, u32BigAt, u53At, u64BigAt } from './integers.ts';
 export { type Child, childrenOf, memberText } from './json-text.ts';
 export { expose, type Metric, type Reading } from './metric.ts';
+export {
+  adviceByName,
+  checkOptions,
+  type OptionRules,
+  type OptionTable,
+  type RulesFor,
+  typeName,
+} from './options.ts';
 export type { PlacementPolicies, PlacementPolicy, PlacementScope } from './placement-policy.ts';
 export {
   bestReplacements,

@@ -34,7 +34,7 @@ export interface TlsOptions {
 }
 
 const tlsRules: OptionRules<TlsOptions> = {
-  options: { ca: 'value', cert: 'value', key: 'value', postQuantum: 'essential' },
+  options: { ca: 'value', cert: 'value', key: 'value', postQuantum: 'value' },
   suggest: (given) =>
     given === false
       ? 'omit tls to connect without it'
@@ -71,14 +71,14 @@ export interface ConnectOptions extends Omit<ClientOptions, 'endpoints'> {
 const connectRules: OptionRules<ConnectOptions> = {
   options: {
     endpoints: 'value',
-    tls: 'essential',
+    tls: 'value',
     token: 'value',
-    clusterId: 'essential',
+    clusterId: 'value',
     region: 'value',
     timeout: 'value',
     timeoutMs: 'value',
     connectTimeoutMs: 'value',
-    waitForTransfers: 'value',
+    waitForTransfers: 'boolean',
     wait: 'boolean',
     batchBytesMax: 'value',
     batchCommandsMax: 'value',
@@ -87,7 +87,7 @@ const connectRules: OptionRules<ConnectOptions> = {
     operationsMax: 'value',
     operationBytesMax: 'value',
   },
-  harmful: adviceByName({
+  advice: adviceByName({
     'call db.namespace(prefix)': 'prefix keyPrefix namespace',
     'use "tls"': 'ssl',
     'set it inside the tls option': 'postQuantum tlsPostQuantum',
@@ -136,8 +136,11 @@ export function parseEndpoints(given: string | readonly string[]): string[] {
  * }
  * ```
  */
-export async function connect(target: string | ConnectOptions): Promise<Db> {
+export function connect(target: string | ConnectOptions): Promise<Db>;
+export async function connect(target: string | ConnectOptions, second?: unknown): Promise<Db> {
   checkRuntime();
+  if (second !== undefined)
+    throw new InvalidArgumentError('connect takes one argument: use connect({ endpoints, ...options })');
   const isOptions = typeof target === 'object' && target !== null && !Array.isArray(target);
   const options: ConnectOptions = isOptions ? target : { endpoints: target as string };
   checkOptions('connect', options, connectRules);

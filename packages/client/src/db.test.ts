@@ -115,7 +115,9 @@ test('a misspelled or undefined condition is rejected', async () => {
   const lost = { ifVersion: (await harness.run(db.get('nobody')))?.version } as { ifVersion: number };
   expect((await harness.failureOf(db.put('nobody', 'x', lost))).message).toMatch(/ifVersion is undefined/);
   const misspelled = { ifversion: 3 } as object;
-  expect((await harness.failureOf(db.put('nobody', 'x', misspelled))).message).toMatch(/not a write option/);
+  expect((await harness.failureOf(db.put('nobody', 'x', misspelled))).message).toMatch(
+    /not an option of this write/,
+  );
   expect(await harness.run(db.get('nobody'))).toBeUndefined();
 });
 

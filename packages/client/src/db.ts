@@ -13,7 +13,15 @@ import {
   putMany,
 } from './calls/many-keys.ts';
 import { admitted, type DrainDelay, delayDrain, refusal } from './calls/pending.ts';
-import { count, type Expiry, expiryOf, type ScanRange, scan, scanKeys } from './calls/ranges.ts';
+import {
+  type CountRange,
+  count,
+  type Expiry,
+  expiryOf,
+  type ScanRange,
+  scan,
+  scanKeys,
+} from './calls/ranges.ts';
 import { asScan, type Scan } from './calls/scan.ts';
 import type { Scope } from './calls/scope.ts';
 import { exists, get, peek, valueSize, write } from './calls/single-key.ts';
@@ -28,8 +36,9 @@ import { checkedTerms, type KeyLeaseOptions, leaseKey } from './leases/key-lease
 import type { Lease, LeaseOptions } from './leases/lease.ts';
 import { NamedLock } from './leases/lock.ts';
 import { Registration } from './leases/registration.ts';
+import { checkNoOptions, checkOptions } from './options/check.ts';
 import type { IncrementBounds, UpdateOptions } from './options/update.ts';
-import { checkWriteOptions, type WriteOptions } from './options/write.ts';
+import { type ExpireOptions, expireRules, type WriteOptions } from './options/write.ts';
 import type { CallOptions, IncrementResult, ReadOptions, WriteResult } from './promise-operations.ts';
 import { Queue } from './queue/queue.ts';
 import type { QueueOptions } from './queue/types.ts';
@@ -56,9 +65,6 @@ export interface DeletedRange {
   /** The number of keys that existed and were deleted. */
   readonly deleted: number;
 }
-
-/** The options of `expire` and `persist`: the conditions of a write, `timeout` and `signal`. */
-export type ExpireOptions = Omit<WriteOptions, 'ttl' | 'keepTtl' | 'previous'>;
 
 /**
  * A connected client, created by `connect`. It routes, batches and retries calls, and applies each write at most once.
@@ -97,7 +103,7 @@ export class Db implements AsyncDisposable {
 
   /**
    * Returns a view of the keys that start with `prefix`. It adds the prefix to the keys that it is given and
-   * removes it from those that it returns. The view shares this client's connections; closing it does nothing.
+   * removes it from those that it returns. The view shares this client's connections, so its `close` throws.
    *
    * @example
    * ```ts
@@ -105,7 +111,9 @@ export class Db implements AsyncDisposable {
    * await shop.put('status', 'open'); // Writes the key shop/status.
    * ```
    */
-  namespace(prefix: Bytes): Db {
+  namespace(prefix: Bytes): Db;
+  namespace(prefix: Bytes, options?: unknown): Db {
+    checkNoOptions('namespace', options);
     const { core, keys } = this.#scope;
     const view = new Db(core);
     view.#scope = { core, keys: keys.nested(prefix) };
@@ -371,7 +379,7 @@ export class Db implements AsyncDisposable {
   }
 
   /** Counts the keys in a range, without transferring them. Not a snapshot. */
-  count(options: ScanRange = {}): Promise<number> {
+  count(options: CountRange = {}): Promise<number> {
     return this.#call('count', () => count(this.#scope, options), options?.prefix);
   }
 
@@ -578,7 +586,9 @@ export class Db implements AsyncDisposable {
    * lease.signal.addEventListener('abort', () => console.log('no longer the leader'));
    * ```
    */
-  election(name: Bytes): Election {
+  election(name: Bytes): Election;
+  election(name: Bytes, options?: unknown): Election {
+    checkNoOptions('election', options);
     return new Election(this.#scope, name);
   }
 
@@ -592,7 +602,7 @@ export class Db implements AsyncDisposable {
 
   /**
    * Closes all connections. Without `drain`, pending calls fail with `ClosedError`, and leases remain until they expire. It tells
-   * the stores to free the client's sessions and its places in queues, but waits for no reply.
+   * the stores to free the client's sessions and its places in queues, but waits for no reply. A namespace cannot be closed.
    *
    * @example
    * ```ts
@@ -601,7 +611,7 @@ export class Db implements AsyncDisposable {
    * ```
    */
   close(options: CloseOptions = {}): Promise<void> {
-    return this.#scope.keys === KeySpace.root ? close(this.#scope.core, options) : Promise.resolve();
+    return close(this.#scope, options);
   }
 
   /**
@@ -641,7 +651,7 @@ export class Db implements AsyncDisposable {
   }
 
   async #setTtl(key: Bytes, options: ExpireOptions, withTtl: () => WriteOptions): Promise<boolean> {
-    checkWriteOptions(options);
+    checkOptions('this write', options, expireRules);
     return (await write(this.#scope, Op.expire, key, EMPTY_BYTES, withTtl())).version > 0;
   }
 }

@@ -98,13 +98,13 @@ export type { VerifyOptions, VerifyProgress, VerifyReport, VerifyReportProblem }
 export type { CloseOptions } from './calls/close.ts';
 export type { DeleteRangeOptions } from './calls/delete-range.ts';
 export type { Entries, PutManyOptions } from './calls/many-keys.ts';
-export type { Expiry, ScanRange } from './calls/ranges.ts';
+export type { CountRange, Expiry, ScanRange } from './calls/ranges.ts';
 export type { Scan } from './calls/scan.ts';
 export { type ConnectOptions, connect, connectOver, parseEndpoints, type TlsOptions } from './connect.ts';
 export type { ClientEvent } from './core/client-event.ts';
 export type { ClientPorts } from './core/index.ts';
 export { LOG_TIME_SKEW_MS } from './core/index.ts';
-export { Db, type DeletedRange, type ExpireOptions } from './db.ts';
+export { Db, type DeletedRange } from './db.ts';
 export {
   AbortedError,
   ClosedError,
@@ -157,7 +157,7 @@ export type { Lease, LeaseOptions } from './leases/lease.ts';
 export { isLockKey } from './leases/lock-key.ts';
 export type { Registration, RegistrationEvents } from './leases/registration.ts';
 export type { IncrementBounds, UpdateOptions } from './options/update.ts';
-export type { WriteOptions } from './options/write.ts';
+export type { ExpireOptions, WriteOptions } from './options/write.ts';
 export type {
   CallOptions,
   IncrementResult,

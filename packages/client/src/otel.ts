@@ -12,6 +12,7 @@ import {
   trace,
 } from '@opentelemetry/api';
 import type { ClientEvent } from './core/client-event.ts';
+import { checkOptions } from './options/check.ts';
 import { EVENT_CHANNEL, OPERATION_CHANNEL, type OperationMessage } from './telemetry.ts';
 
 /** The entry point `flotilla/otel`. It reads only the diagnostics channels, so it serves every copy of the client. */
@@ -110,6 +111,9 @@ function recordSpan(tracer: Tracer, call: OperationMessage, common: Attributes, 
 
 /** Reports the calls of all clients in this thread as OpenTelemetry spans and metrics. Call it once. */
 export function instrument(options: InstrumentOptions = {}): Instrumentation {
+  checkOptions('instrument', options, {
+    options: { tracerProvider: 'value', meterProvider: 'value', recordKeys: 'boolean' },
+  });
   const tracer = following(
     () => options.tracerProvider ?? trace.getTracerProvider(),
     (provider) => provider.getTracer(SCOPE),

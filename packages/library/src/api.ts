@@ -211,10 +211,6 @@ export interface RaftService<Command, Result, View> extends RaftNode<Command, Re
  * - `FLOTILLA_REMOVED`: the node is no longer a member, or its cluster was recovered without it.
  * - `FLOTILLA_NODE_FAILED`: the node stopped because of its disk, its data or an internal error.
  * - `FLOTILLA_CLOSED`: the node is closed. If it stopped by itself, `cause` says why.
- *
- * One more code belongs to a process warning, and not to an error:
- *
- * - `FLOTILLA_RECOVERY_WITHOUT_FILE`: `recoverRaft` got `from: undefined`, and recovered the directory. To restore a backup, use `restoreRaft`.
  */
 export type RaftErrorCode =
   | 'FLOTILLA_TIMEOUT'

@@ -7,6 +7,7 @@ import type { NodeOptions, RaftService } from './api.ts';
 import { Callbacks } from './callbacks.ts';
 import { STORAGE_FORMAT } from './core/limits.ts';
 import { type AnyMachine, NodeCore } from './core/node-core.ts';
+import { callRules, readRules } from './option-rules.ts';
 import { NO_ADDRESS } from './own-address.ts';
 import { promisedCall } from './promised-call.ts';
 
@@ -109,13 +110,15 @@ export function assembleNode(ports: NodePorts, settings: NodeSettings): Assemble
     return released;
   };
   const node: AssembledNode['node'] = {
-    propose: (command, options) => promisedCall(core, options, (call) => core.propose(command, call)),
+    propose: (command, options) =>
+      promisedCall(core, callRules, options, (call) => core.propose(command, call)),
     read: (query, options) =>
-      promisedCall(core, options, (call) => core.read(query, options?.stale === true, call)),
-    ready: (options) => promisedCall(core, options, (call) => core.ready(call)),
+      promisedCall(core, readRules, options, (call) => core.read(query, options?.stale === true, call)),
+    ready: (options) => promisedCall(core, callRules, options, (call) => core.ready(call)),
     addMember: (member, address, options) =>
       promisedCall(
         core,
+        callRules,
         options,
         (call) => {
           parseAddress(address);
@@ -124,9 +127,9 @@ export function assembleNode(ports: NodePorts, settings: NodeSettings): Assemble
         ADD_MEMBER_TIMEOUT_MS,
       ),
     removeMember: (member, options) =>
-      promisedCall(core, options, (call) => core.removeMember(parseStoreId(member), call)),
+      promisedCall(core, callRules, options, (call) => core.removeMember(parseStoreId(member), call)),
     transferLeadership: (member, options) =>
-      promisedCall(core, options, (call) => core.transferLeadership(parseStoreId(member), call)),
+      promisedCall(core, callRules, options, (call) => core.transferLeadership(parseStoreId(member), call)),
     status: () => core.status(),
     metrics: () => core.metrics(),
     close,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { checkOptions, checkRuntime } from './check-options.ts';
+import { checkNodeOptions, checkRuntime } from './check-options.ts';
 
 const valid = { dataDir: 'data', apply: () => {} };
 const eight = Object.fromEntries([...'abcdefgh'].map((id, at) => [id, `127.0.0.1:${at + 1}`]));
@@ -18,6 +18,8 @@ test.each([
   [{ applyVersion: 0 }, 'applyVersion must be a whole number'],
   [{ applyVersion: '2' }, 'applyVersion must be a whole number'],
   [{ applyVersion: 1, validate: async () => {} }, 'validate must be a synchronous function'],
+  [{ validate: () => true }, 'validate needs applyVersion'],
+  [{ tls: { ca: '', cert: '', key: '', postQuantum: 'require' } }, '"postQuantum" is not an option of tls'],
   [{ id: 1 }, 'id must be a string'],
   [{ log: { info: 0 } }, 'log must be a function'],
   [{ onApplied: true }, 'onApplied must be a function'],
@@ -33,13 +35,13 @@ test.each([
   [{ id: 'a', peers: { a: '127.0.0.1:1' }, listen: '0.0.0.0:1' }, 'set tls'],
   [{ listen: '0.0.0.0:1', insecure: true }, 'cannot dial'],
 ])('%j is refused: %s', (changes, text) => {
-  expect(() => checkOptions({ ...valid, ...changes } as never)).toThrow(text);
+  expect(() => checkNodeOptions({ ...valid, ...changes } as never)).toThrow(text);
 });
 
 test('a node listens on its address in peers, and beyond loopback only on request', () => {
-  expect(checkOptions(valid)).toEqual({ id: 'node', listen: undefined });
+  expect(checkNodeOptions(valid)).toEqual({ id: 'node', listen: undefined });
   const exposed = { ...valid, id: 'a', peers: { a: 'a.example:1' }, insecure: true };
-  expect(checkOptions(exposed)).toEqual({ id: 'a', listen: 'a.example:1' });
+  expect(checkNodeOptions(exposed)).toEqual({ id: 'a', listen: 'a.example:1' });
 });
 
 test('only Node.js 26 or later is accepted', () => {

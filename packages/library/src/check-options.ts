@@ -1,10 +1,11 @@
-import { isCount, parseStoreId, UsageError } from '@flotilla/base';
+import { checkOptions, isCount, parseStoreId, UsageError } from '@flotilla/base';
 import { checkPath, isLoopback, isWildcard } from '@flotilla/server/texts';
 import { parseAddress, realTimers } from '@flotilla/transport';
 import type { NodeOptions } from './api.ts';
 import { MEMBERS_MAX } from './core/limits.ts';
 import type { AnyMachine } from './core/node-core.ts';
 import type { Versioning } from './core/state/program.ts';
+import { tlsRules } from './option-rules.ts';
 
 const ELECTION_MS = { min: 600, max: 60_000 };
 const IMMEDIATE_WAIT_MS = 500;
@@ -31,7 +32,10 @@ export function checkTimers(): Promise<void> {
 }
 
 /** Throws `UsageError` for invalid options. Returns the ID, and the address to listen on. */
-export function checkOptions(options: NodeOptions & AnyMachine): { id: string; listen: string | undefined } {
+export function checkNodeOptions(options: NodeOptions & AnyMachine): {
+  id: string;
+  listen: string | undefined;
+} {
   if (typeof options?.dataDir !== 'string' || options.dataDir === '')
     throw new UsageError('dataDir is missing: name a directory for this node');
   checkPath(options.dataDir, (path) => path);
@@ -83,6 +87,7 @@ export function checkTls(tls: NodeOptions['tls']): void {
     if (typeof tls?.[name] !== 'string')
       throw new UsageError(`tls.${name} must be a PEM text: read its file with the encoding utf8`);
   }
+  checkOptions('tls', tls ?? {}, tlsRules);
 }
 
 function checkMachine(machine: AnyMachine): void {
@@ -95,6 +100,8 @@ function checkMachine(machine: AnyMachine): void {
   if (('initial' in machine || snapshot !== undefined) && typeof initial !== 'function')
     throw new UsageError('a state in memory needs initial: pass a function that returns the empty state');
   if (typeof snapshot !== typeof restore) throw new UsageError('pass both snapshot and restore, or neither');
+  if (applyVersion === undefined && validate !== undefined)
+    throw new UsageError('validate needs applyVersion: set applyVersion: 1, or remove validate');
   if (applyVersion === undefined) return;
   if (!Number.isSafeInteger(applyVersion) || (applyVersion as number) < 1)
     throw new UsageError('applyVersion must be a whole number, at least 1');

@@ -1,4 +1,4 @@
-import { FlotillaError, fileProblemOf, UsageError } from '@flotilla/base';
+import { checkOptions, FlotillaError, fileProblemOf, UsageError } from '@flotilla/base';
 import { type HostTuning, hostTuning } from '@flotilla/host';
 import type { Listener, LogSink } from '@flotilla/ports';
 import { DirectoryMonitor, openListener, openStorage, PeerFiles } from '@flotilla/server/runtime';
@@ -16,13 +16,13 @@ import type {
 import { type AssembledNode, assembleNode } from './assemble.ts';
 import { Backups } from './backup/backups.ts';
 import { NodeCertificate } from './certificate.ts';
-import { checkExposure, checkOptions, checkRuntime, checkTimers } from './check-options.ts';
+import { checkExposure, checkNodeOptions, checkRuntime, checkTimers } from './check-options.ts';
 import { messageOf, RaftError, withNodeAdvice } from './core/errors.ts';
 import { STORAGE_FORMAT } from './core/limits.ts';
 import type { AnyMachine } from './core/node-core.ts';
+import { openRules } from './option-rules.ts';
 import { formerAddress } from './own-address.ts';
 import { checkNotMarked, markFenced } from './recovery/marks.ts';
-import { checkUnknownOptions } from './unknown-options.ts';
 
 /** Opens a node without an `applyVersion`. This overload comes first so that options of type `any` give a `RaftNode`. */
 export function openRaft<Command, Result, Memory, Snapshot = Memory>(
@@ -49,8 +49,9 @@ export async function openRaft(
   options: AnyMachine & NodeOptions,
 ): Promise<RaftNode<unknown, unknown, unknown>> {
   checkRuntime(process.versions);
-  const { id, listen } = checkOptions(options);
-  const warnings = [...checkUnknownOptions(options)];
+  const { id, listen } = checkNodeOptions(options);
+  checkOptions('openRaft', options, openRules);
+  const warnings: string[] = [];
   if ('acceptReplayAt' in options && options.acceptReplayAt !== undefined)
     warnings.push(
       'the option acceptReplayAt can hide a further change of the state: remove it for the next start',

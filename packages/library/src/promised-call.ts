@@ -1,4 +1,4 @@
-import { UsageError } from '@flotilla/base';
+import { checkOptions, type OptionRules, UsageError } from '@flotilla/base';
 import type { CallOptions } from './api.ts';
 import type { Call } from './core/calls.ts';
 import { AbortedError } from './core/errors.ts';
@@ -11,11 +11,13 @@ const callsBySignal = new WeakMap<AbortSignal, Set<Call>>();
 /** Opens a call with the application's options, and returns its result as a promise. */
 export function promisedCall<T>(
   core: NodeCore,
+  rules: OptionRules<CallOptions>,
   options: CallOptions | undefined,
   begin: (call: Call) => void,
   defaultTimeoutMs: number = DEFAULT_TIMEOUT_MS,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
+    if (options !== undefined) checkOptions('this call', options, rules);
     const timeoutMs = options?.timeoutMs ?? defaultTimeoutMs;
     const signal = options?.signal ?? undefined;
     if (typeof timeoutMs !== 'number' || !(timeoutMs > 0))

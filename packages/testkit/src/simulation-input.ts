@@ -1,3 +1,4 @@
+import { checkOptions, type OptionRules } from '@flotilla/base';
 import { limits } from '@flotilla/wire';
 import { CHECKPOINT_MS_MAX, layouts, STORES_MAX } from './cluster-shape.ts';
 import { InputError, integerOf, listOf, numberOf, oneOf, show } from './input.ts';
@@ -16,8 +17,37 @@ export interface SimulationOptions extends ScheduleOptions {
   readonly trace?: (ms: number, words: string) => void;
 }
 
-/** Validates options, which may come from user programs. Throws an `InputError`. */
+const rules: OptionRules<SimulationOptions> = {
+  options: {
+    seed: 'value',
+    seconds: 'value',
+    workload: 'value',
+    layout: 'value',
+    stores: 'value',
+    replicas: 'value',
+    groups: 'value',
+    clients: 'value',
+    workersPerClient: 'value',
+    thinkMs: 'value',
+    burst: 'value',
+    movesMs: 'value',
+    repairPercent: 'value',
+    tieringPercent: 'value',
+    regionsPercent: 'value',
+    doublingsPercent: 'value',
+    evidencePercent: 'value',
+    learnersPercent: 'value',
+    checkpointMs: 'value',
+    faults: 'value',
+    sabotage: 'value',
+    schedule: 'value',
+    trace: 'value',
+  },
+};
+
+/** Validates options, which may come from user programs. Throws a `UsageError` or an `InputError`. */
 export function checkSimulationOptions(options: SimulationOptions): void {
+  checkOptions('simulate', options, rules);
   const { seed, seconds, stores, groups, clients, workersPerClient, thinkMs, burst, movesMs, faults } =
     options;
   integerOf(seed, 'seed', 0, 0xffff_ffff);

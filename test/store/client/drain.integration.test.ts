@@ -1,6 +1,6 @@
 import { ClosedError, type Db, type StandardSchema } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 
 const ttl = 30_000;
 
@@ -182,22 +182,13 @@ test.each(['timeout', 'signal', 'close'])('during an outage, a drain is ended by
   }),
 );
 
-test('invalid options and namespaces close nothing, and other arguments are ignored', () =>
+test('invalid options and namespaces close nothing', () =>
   withClients(async (db) => {
     await expect(db.close({ drain: 5_000 as never })).rejects.toThrow('drain must be a boolean');
     await expect(db.close({ drain: true, timeout: -1 })).rejects.toThrow('timeout');
-    await db.namespace('n/').close({ drain: true });
+    await expect(db.close({ drian: true } as never)).rejects.toThrow('did you mean "drain"?');
+    await expect(db.namespace('n/').close({ drain: true })).rejects.toThrow('a namespace cannot be closed');
     await db.put('k', '1');
-    await Promise.all([expect(db.put('k', '2')).rejects.toThrow(ClosedError), db.close('SIGTERM' as never)]);
+    await Promise.all([expect(db.put('k', '2')).rejects.toThrow(ClosedError), db.close()]);
     await db.close({ drain: true });
-  }));
-
-test('as a listener, close warns about no argument, but it warns about a misspelled drain', () =>
-  withClients(async (db, _, cluster) => {
-    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    for (const argument of [new Event('abort'), { signal: 'SIGTERM', manual: false }, process])
-      await cluster.client().close(argument as never);
-    expect(warn).not.toHaveBeenCalled();
-    await db.close({ drian: true } as never);
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('did you mean "drain"?'), expect.anything()]]);
   }));

@@ -154,7 +154,6 @@ test('a namespace reads and changes only its own keys', () =>
     expect([...((await app.get('a'))?.keyBytes ?? [])]).toEqual([97]);
     await expect(app.put('a', 'x', { ifAbsent: true })).rejects.toMatchObject({ key: 'a' });
     expect(await app.deleteRange({ prefix: '' })).toEqual({ deleted: 3 });
-    await app.close();
     expect(await keysOf(db.scan())).toEqual(outside);
   }));
 
@@ -208,12 +207,4 @@ test('null and 0 turn an option off, as they always have', () =>
     await db.putMany({ a: 'old', b: 'old' });
     await db.put('a', 'new', { ifAbsent: null } as never);
     expect(await keysOf(db.scan({ reverse: 0 } as never))).toEqual(['a', 'b']);
-  }));
-
-test('a harmless unknown option warns once', () =>
-  withClient(async (db) => {
-    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    await db.put('k', 'v');
-    for (const _ of [1, 2]) expect((await db.get('k', { traceId: 7 } as object))?.text()).toBe('v');
-    expect(warn.mock.calls.map(([message]) => message)).toEqual([expect.stringContaining('"traceId"')]);
   }));

@@ -1,6 +1,6 @@
 import { type AtomicRequest, type Db, FlotillaError } from '@flotilla/client';
 import { type TestCluster, testCluster } from '@flotilla/testkit';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { credentialOf, DENIED, secure } from '../../support/store/auth.ts';
 import { ClusterFixture, TWO_GROUPS } from '../../support/store/cluster.ts';
 
@@ -119,6 +119,8 @@ test('an invalid or misplaced ID is refused', () =>
       ...[{ requestID: 'a' }, { request_id: 'a' }, { idempotencyKey: 'a' }, { requestTtl: 3_600_000 }].map(
         (options) => ({ applyOnce: true, ...options }),
       ),
+      { requestId: 'a' },
+      { applyOnce: false, requestId: 'a' },
       { applyOnce: 'a' },
       { applyonce: true, requestId: 'a' },
       { applyOnce: true, requestId: 'a', requestTtl: 3_599_999 },
@@ -129,24 +131,6 @@ test('an invalid or misplaced ID is refused', () =>
       });
     expect(await db.count()).toBe(0);
     expect(await db.settle('x'.repeat(1007))).toBe('not-applied');
-  }));
-
-test('a request context that is passed as the options does not change a commit', () =>
-  withClients(async (db) => {
-    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    const contexts: object[] = [
-      ...[undefined, 7, 'trace', 'trace'].map((requestId) => ({ requestId })),
-      { requestID: 'a', request_id: 'a', idempotencyKey: 'a', requestTtl: 5, results: [] },
-    ];
-    for (const context of contexts) {
-      expect(await db.atomic(add('n'), context)).toBeUndefined();
-      expect(await db.transaction(async (tx) => tx.increment('n'), context)).toBeUndefined();
-      const tx = db.begin(context);
-      tx.increment('n');
-      expect(await tx.commit()).toBeUndefined();
-    }
-    expect([(await db.get('n'))?.text(), await db.count()]).toEqual(['15', 1]);
-    expect(warn.mock.calls[0]?.[0]).toContain('use { applyOnce: true, requestId }');
   }));
 
 test('a role covers the IDs that start with its prefix', () =>

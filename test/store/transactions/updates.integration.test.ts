@@ -119,7 +119,7 @@ test('a plain increment takes bounds, and other writes refuse them', () =>
   withGroups(async (db, a) => {
     expect((await db.increment(a, 2, { max: 2 })).value).toBe(2);
     await expect(db.increment(a, 1, { max: 2 })).rejects.toThrow(OutOfRangeError);
-    await expect(db.put(a, '', { min: 0 } as never)).rejects.toThrow('"min" is not a write option');
+    await expect(db.put(a, '', { min: 0 } as never)).rejects.toThrow('"min" is not an option of this write');
     expect(await texts(db, a)).toEqual(['2']);
   }));
 

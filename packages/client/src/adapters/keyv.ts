@@ -1,4 +1,5 @@
 import type { Db } from '../db.ts';
+import { adviceByName, checkNoOptions } from '../options/check.ts';
 import { Connection } from './connection.ts';
 import { Cursor } from './cursor.ts';
 import { Entries } from './entries.ts';
@@ -30,7 +31,9 @@ export class KeyvFlotilla {
   #instances = 0;
 
   /** `db` is a client, or the promise that `connect` returns. Calls wait for that promise. */
-  constructor(db: Db | PromiseLike<Db>) {
+  constructor(db: Db | PromiseLike<Db>);
+  constructor(db: Db | PromiseLike<Db>, options?: unknown) {
+    checkNoOptions('KeyvFlotilla', options, adviceByName({ 'pass it to new Keyv()': 'namespace ttl' }));
     this.#connection = new Connection('KeyvFlotilla', db);
   }
 

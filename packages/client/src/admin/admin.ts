@@ -31,7 +31,7 @@ import { adminCall } from '../calls/admin-call.ts';
 import { clusterStatus } from '../calls/status.ts';
 import type { ClientCore } from '../core/index.ts';
 import { InvalidArgumentError, ProtocolError } from '../errors.ts';
-import { checkOptions, listedOptions, typeName } from '../options/check.ts';
+import { checkNoOptions, checkOptions, listedOptions, typeName } from '../options/check.ts';
 import type { CallOptions } from '../promise-operations.ts';
 import { type Bytes, keyOf, textOf, wholeNumber } from '../values.ts';
 import { AuthAdmin } from './auth/auth-admin.ts';
@@ -53,12 +53,16 @@ import {
   doubleShardsRules,
   followRules,
   type MovesOptions,
+  moveNameRules,
+  movesRules,
   type PlanOptions,
+  placesRules,
   policyRules,
   type RestoreOptions,
   restoreRules,
   splitRules,
   spreadRules,
+  verifyRules,
 } from './options.ts';
 import { type DrainOptions, Drains } from './scale/drain.ts';
 import { runScale, type ScaleOptions } from './scale/run.ts';
@@ -241,17 +245,17 @@ export class Admin {
   }
 
   /** Pauses moves until `resume`; the source keeps serving. A move whose shard is frozen continues. */
-  pause(move: MoveName, options: CallOptions = {}): Promise<ChangeResult> {
+  async pause(move: MoveName, options: CallOptions = {}): Promise<ChangeResult> {
     return this.#call('pause', this.#moveParams(move), options);
   }
 
   /** Resumes paused moves. */
-  resume(move: MoveName, options: CallOptions = {}): Promise<ChangeResult> {
+  async resume(move: MoveName, options: CallOptions = {}): Promise<ChangeResult> {
     return this.#call('resume', this.#moveParams(move), options);
   }
 
   /** Cancels moves, leaving the shards at their source. A move whose shard is frozen still completes. */
-  cancel(move: MoveName, options: CallOptions = {}): Promise<ChangeResult> {
+  async cancel(move: MoveName, options: CallOptions = {}): Promise<ChangeResult> {
     return this.#call('cancel', this.#moveParams(move), options);
   }
 
@@ -266,11 +270,12 @@ export class Admin {
    * Adds a replica on the store `to` and, once it has caught up, removes the one on `from`. The group stays
    * available. Resolves when the replacement is scheduled. `gid` 0 is the controller group.
    */
-  replace(
+  async replace(
     gid: number,
     places: { readonly from: string; readonly to: string },
     options: PlanOptions = {},
   ): Promise<MembersResult> {
+    checkOptions('admin.replace', places, placesRules);
     const { from, to } = places;
     return this.#call('replace', { ...this.#plannedChange(options), gid, from, to }, options);
   }
@@ -402,10 +407,12 @@ export class Admin {
 
   /** Lists open moves, sorted by move ID and shard. */
   async moves(options: MovesOptions = {}): Promise<readonly MoveProgress[]> {
+    checkOptions('admin.moves', options, movesRules);
+    const { all, ...call } = options;
     // A move that finishes between two pages may appear on both.
     const found = new Map<string, MoveProgress>();
     for (let after = ''; ;) {
-      const page = await this.#call('moves', { all: options.all === true, after }, options);
+      const page = await this.#call('moves', { all: all === true, after }, call);
       for (const move of page.moves) found.set(`${move.moveId}/${move.shard}`, move);
       if (page.next === '') break;
       if (page.next === after || found.size > MOVES_MAX)
@@ -483,10 +490,9 @@ export class Admin {
    * the whole run. After an abort the stores finish the checks that were requested.
    */
   async verify(options: VerifyOptions = {}): Promise<VerifyReport> {
-    const { gid, onProgress } = options;
-    const groups = (await this.status(options)).groups.filter(
-      (group) => gid === undefined || group.gid === gid,
-    );
+    checkOptions('admin.verify', options, verifyRules);
+    const { gid, onProgress, ...call } = options;
+    const groups = (await this.status(call)).groups.filter((group) => gid === undefined || group.gid === gid);
     if (!groups.some(({ replicas }) => replicas.length > 0)) {
       return rejectInvalid(
         gid === undefined
@@ -495,7 +501,7 @@ export class Admin {
       );
     }
     const run = this.#core.requestId();
-    return verifyGroups(groups, (store) => this.#call('verify', { store, run, gid }, options), onProgress);
+    return verifyGroups(groups, (store) => this.#call('verify', { store, run, gid }, call), onProgress);
   }
 
   /**
@@ -543,7 +549,9 @@ export class Admin {
   }
 
   /** Ends any `follow`, and makes the cluster discard the changes that it keeps for restore points. No backup is affected. */
-  unfollow(): Promise<void> {
+  unfollow(): Promise<void>;
+  async unfollow(options?: unknown): Promise<void> {
+    checkNoOptions('admin.unfollow', options);
     return stopJournals(this.#core);
   }
 
@@ -610,6 +618,7 @@ export class Admin {
   }
 
   #moveParams(move: MoveName): AdminParams['pause'] {
+    if (typeof move !== 'number') checkOptions('a move', move, moveNameRules);
     const { moveId, shard } = typeof move === 'number' ? { moveId: move, shard: undefined } : move;
     return { requestId: this.#core.requestId(), moveId, shard };
   }

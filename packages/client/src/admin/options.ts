@@ -8,6 +8,7 @@ import type { BackupStore, RestoreSource } from './backup/ports.ts';
 import type { RestoreClusterOptions } from './backup/restore-cluster.ts';
 import type { CompactOptions } from './compact.ts';
 import type { SplitOptions, SpreadOptions } from './splits/run-splits.ts';
+import type { VerifyOptions } from './verify.ts';
 
 /** The options that the methods of `Admin` check. */
 
@@ -39,9 +40,26 @@ export const doubleShardsRules: OptionRules<DoubleShardsOptions> = {
   suggest: () => 'use { from: 64 } with the current shard count',
 };
 
+export const movesRules: OptionRules<MovesOptions> = { options: { all: 'boolean', ...callOptions } };
+
+export const verifyRules: OptionRules<VerifyOptions> = {
+  options: { gid: 'value', onProgress: 'value', ...callOptions },
+};
+
+export const placesRules: OptionRules<Record<'from' | 'to', string>> = {
+  options: { from: 'value', to: 'value' },
+  advice: adviceByName({ 'use replace(gid, { from, to }, options)': `${PREVIEWS} timeout signal` }),
+  suggest: () => 'use replace(gid, { from, to })',
+};
+
+export const moveNameRules: OptionRules<Record<'moveId' | 'shard', number>> = {
+  options: { moveId: 'value', shard: 'value' },
+  suggest: () => 'pass the ID of a move as a number, or { moveId, shard }',
+};
+
 export const splitRules: OptionRules<SplitOptions> = {
   options: { onProgress: 'value', ...callOptions },
-  harmful: adviceByName({ 'a split has no dry run, and would be executed': PREVIEWS }),
+  advice: adviceByName({ 'a split has no dry run, and would be executed': PREVIEWS }),
 };
 
 export const spreadRules: OptionRules<SpreadOptions> = {
@@ -52,19 +70,19 @@ export const spreadRules: OptionRules<SpreadOptions> = {
 
 export const compactRules: OptionRules<CompactOptions> = {
   options: { onProgress: 'value', ...callOptions },
-  harmful: adviceByName({ 'a compaction has no dry run, and would be executed': PREVIEWS }),
+  advice: adviceByName({ 'a compaction has no dry run, and would be executed': PREVIEWS }),
 };
 
 export const backupRules: OptionRules<BackupOptions> = {
   options: {
-    to: 'essential',
-    base: 'essential',
-    signKey: 'essential',
+    to: 'value',
+    base: 'value',
+    signKey: 'value',
     onProgress: 'value',
     onUnrecorded: 'value',
     signal: 'value',
   },
-  harmful: adviceByName({
+  advice: adviceByName({
     'a backup has no dry run, and would be executed': PREVIEWS,
     'use to: encryptedBackupStore(store, [key])': 'encryptionKey encrypt encryption password passphrase',
     'a backup contains the whole cluster': 'prefix keys',
@@ -76,15 +94,15 @@ export const backupRules: OptionRules<BackupOptions> = {
 
 export const restoreRules: OptionRules<RestoreOptions> = {
   options: {
-    from: 'essential',
-    id: 'essential',
-    revisionFloor: 'essential',
-    skipAuth: 'essential',
-    skipPlacement: 'value',
+    from: 'value',
+    id: 'value',
+    revisionFloor: 'value',
+    skipAuth: 'boolean',
+    skipPlacement: 'boolean',
     onProgress: 'value',
     ...callOptions,
   },
-  harmful: adviceByName({
+  advice: adviceByName({
     'use from: await openBackup(store, id, { verifyKey })': 'verifyKey',
     'a restore has no dry run, and would be executed': PREVIEWS,
     'a restore loads the whole backup into an empty cluster': 'prefix keys force overwrite',
@@ -94,37 +112,37 @@ export const restoreRules: OptionRules<RestoreOptions> = {
 
 export const policyRules: OptionRules<ClusterPolicy> = {
   options: {
-    auto: 'essential boolean',
-    moveBytesPerSecond: 'essential',
-    movesPerStore: 'essential',
-    autoCompact: 'essential boolean',
-    replaceAfterMs: 'essential',
-    maintenance: 'essential boolean',
-    evidence: 'essential boolean',
-    watchRetentionMs: 'essential',
-    watchRetentionBytes: 'essential',
-    watchFeeds: 'essential',
-    autoSplit: 'essential boolean',
-    splitBytes: 'essential',
-    fewestGroups: 'essential boolean',
+    auto: 'boolean',
+    moveBytesPerSecond: 'value',
+    movesPerStore: 'value',
+    autoCompact: 'boolean',
+    replaceAfterMs: 'value',
+    maintenance: 'boolean',
+    evidence: 'boolean',
+    watchRetentionMs: 'value',
+    watchRetentionBytes: 'value',
+    watchFeeds: 'value',
+    autoSplit: 'boolean',
+    splitBytes: 'value',
+    fewestGroups: 'boolean',
   },
-  harmful: adviceByName({ 'this change has no dry run, and would be executed': PREVIEWS }),
+  advice: adviceByName({ 'this change has no dry run, and would be executed': PREVIEWS }),
   suggest: () => 'use, for example, { auto: true }',
 };
 
 export const followRules: OptionRules<FollowOptions> = {
   options: {
-    to: 'essential',
-    every: 'essential',
-    fullEvery: 'essential',
+    to: 'value',
+    every: 'value',
+    fullEvery: 'value',
     heartbeat: 'value',
-    signKey: 'essential',
+    signKey: 'value',
     onEvent: 'value',
     onSuccession: 'value',
     onProgress: 'value',
     signal: 'value',
   },
-  harmful: adviceByName({
+  advice: adviceByName({
     'an archiver has no dry run, and would be started': PREVIEWS,
     'a restore point contains the whole cluster': 'prefix keys',
     'use signal: AbortSignal.timeout(ms)': 'timeout',

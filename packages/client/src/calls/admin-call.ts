@@ -9,7 +9,7 @@ import {
 import type { ClientCore } from '../core/index.ts';
 import { errorOf } from '../errors.ts';
 import { checkOptions } from '../options/check.ts';
-import { adminChangeRules, adminPlanRules, adminReadRules } from '../options/rules.ts';
+import { adminCallRules, adminPlanRules } from '../options/rules.ts';
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../promise-operations.ts';
 import { rejection } from '../rejection.ts';
 import { refusal } from './pending.ts';
@@ -34,12 +34,7 @@ export function adminAnswer<M extends AdminMethod>(
   return (
     refusal(core) ??
     new Promise((resolve) => {
-      const isChange = 'requestId' in params || method === 'finalizeUpgrade';
-      checkOptions(
-        `admin.${method}`,
-        options,
-        'plan' in params ? adminPlanRules : isChange ? adminChangeRules : adminReadRules,
-      );
+      checkOptions(`admin.${method}`, options, 'plan' in params ? adminPlanRules : adminCallRules);
       checkSignal(options.signal);
       let unwatch: (() => void) | undefined;
       let isDone = false;

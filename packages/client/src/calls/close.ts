@@ -1,9 +1,11 @@
-import { editDistance } from '@flotilla/base';
 import type { ClientCore } from '../core/index.ts';
-import { checkOptions, type OptionRules, typeName } from '../options/check.ts';
+import { InvalidArgumentError } from '../errors.ts';
+import { KeySpace } from '../key-space.ts';
+import { checkOptions, type OptionRules } from '../options/check.ts';
 import { callOptions } from '../options/rules.ts';
 import { timeoutOf, watchSignal } from '../promise-operations.ts';
 import { afterDrainDelays } from './pending.ts';
+import type { Scope } from './scope.ts';
 
 /** The options of `close`. */
 export interface CloseOptions {
@@ -15,20 +17,21 @@ export interface CloseOptions {
   readonly signal?: AbortSignal;
 }
 
-const closeRules: OptionRules<CloseOptions> = { options: { drain: 'boolean', ...callOptions } };
+const closeRules: OptionRules<CloseOptions> = {
+  options: { drain: 'boolean', ...callOptions },
+  suggest: () => 'use { drain: true }, or () => db.close() as a listener',
+};
 
-export async function close(core: ClientCore, options: CloseOptions): Promise<void> {
-  if (mentionsDrain(options)) {
-    checkOptions('close', options, closeRules);
-    if (options.drain === true) return drain(core, timeoutOf(options), options.signal);
-  }
+export async function close({ core, keys }: Scope, options: CloseOptions): Promise<void> {
+  if (keys !== KeySpace.root)
+    throw new InvalidArgumentError(
+      'a namespace cannot be closed, because it shares its client: close the Db that connect returned',
+    );
+  checkOptions('close', options, closeRules);
+  if (options.drain === true) return drain(core, timeoutOf(options), options.signal);
+  if (options.drain === undefined && (options.timeout ?? options.signal) !== undefined)
+    throw new InvalidArgumentError('timeout and signal limit a drain: add drain: true, or omit them');
   core.close();
-}
-
-/** As a listener, `close` receives other arguments, such as an event or the name of a signal. They are not options. */
-function mentionsDrain(given: CloseOptions): boolean {
-  if (typeName(given) !== 'an object') return false;
-  return 'drain' in given || Object.keys(given).some((name) => editDistance(name, 'drain') === 1);
 }
 
 /** Leases are released last, because a pending write may depend on one. After the timeout they are left to expire. */

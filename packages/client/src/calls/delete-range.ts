@@ -18,8 +18,8 @@ export interface DeleteRangeOptions extends RangeOptions, CallOptions {
 }
 
 const deleteRangeRules: OptionRules<DeleteRangeOptions> = {
-  options: { ...rangeOptions, keepLocks: 'essential boolean', ...callOptions },
-  harmful: adviceByName({
+  options: { ...rangeOptions, keepLocks: 'boolean', ...callOptions },
+  advice: adviceByName({
     ...rangeAdvice,
     'it deletes every key in the range; select keys with keys() and call deleteMany()': `limit count take after gt offset skip cursor except exclude ${CONDITIONS}`,
     'call count() to see how many keys it would delete': PREVIEWS,

@@ -4,7 +4,7 @@ import { type BulkWrite, GetMany, WriteMany } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { adviceByName, checkOptions, type OptionRules, typeName } from '../options/check.ts';
 import { callOptions, PREVIEWS, readRules } from '../options/rules.ts';
-import { CONDITIONS } from '../options/write.ts';
+import { CONDITIONS, TTL_ADVICE } from '../options/write.ts';
 import {
   type CallOptions,
   coldRecordOf,
@@ -35,17 +35,17 @@ const bulkAdvice = {
 };
 
 const putManyRules: OptionRules<PutManyOptions> = {
-  options: { ttl: 'essential', ...callOptions },
-  harmful: adviceByName({
+  options: { ttl: 'value', ...callOptions },
+  advice: adviceByName({
     ...bulkAdvice,
-    'use "ttl", in ms': 'ex px expire expires expiresIn expiresAt lease',
+    ...TTL_ADVICE,
   }),
   suggest: () => 'use putMany([[key, value], ...], { ttl })',
 };
 
 const deleteManyRules: OptionRules<CallOptions> = {
   options: callOptions,
-  harmful: adviceByName(bulkAdvice),
+  advice: adviceByName(bulkAdvice),
   suggest: () => 'pass the keys as one array',
 };
 

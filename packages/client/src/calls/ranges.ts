@@ -27,7 +27,7 @@ import type { ReadScope } from './scope.ts';
 
 /** Calls that read a range of keys. */
 
-/** The options of `scan`, `keys` and `count`. Without `prefix`, `from` and `to`, the range has all keys. */
+/** The options of `scan` and `keys`. Without `prefix`, `from` and `to`, the range has all keys. */
 export interface ScanRange extends RangeOptions, ReadOptions {
   /** Scans in descending key order. */
   readonly reverse?: boolean;
@@ -39,22 +39,29 @@ export interface ScanRange extends RangeOptions, ReadOptions {
   readonly withTtl?: boolean;
 }
 
-export const scanRules: OptionRules<ScanRange> = {
+/** The options of `count`. */
+export type CountRange = Omit<ScanRange, 'withTtl'>;
+
+const countRules: OptionRules<CountRange> = {
   options: {
     ...rangeOptions,
-    after: 'essential',
-    limit: 'essential',
-    reverse: 'essential boolean',
-    withTtl: 'boolean',
+    after: 'value',
+    limit: 'value',
+    reverse: 'boolean',
     ...readRules.options,
   },
-  harmful: adviceByName({
+  advice: adviceByName({
     ...rangeAdvice,
     'use "after" to resume behind a key': 'gt cursor offset skip startAfter',
     'use "limit"': 'count take',
     'use reverse: true': 'desc descending order sort direction',
   }),
   suggest: suggestRange,
+};
+
+export const scanRules: OptionRules<ScanRange> = {
+  ...countRules,
+  options: { ...countRules.options, withTtl: 'boolean' },
 };
 
 function scanOptions(options: ScanRange, keysOnly: boolean): ScanOptions {
@@ -142,7 +149,8 @@ export function scanKeys(
   );
 }
 
-export async function count(scope: ReadScope, options: ScanRange): Promise<number> {
+export async function count(scope: ReadScope, options: CountRange): Promise<number> {
+  checkOptions('count', options, countRules);
   const range = rangeOf(scope, options);
   const choice = scanOptions(options, true);
   const { total } = await runToEnd(options.signal, (done) => new RangeCount(scope.core, range, choice, done));

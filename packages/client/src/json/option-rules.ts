@@ -1,14 +1,14 @@
 import { adviceByName, type OptionRules } from '../options/check.ts';
 import { callOptions, PREVIEWS } from '../options/rules.ts';
-import { CONDITIONS } from '../options/write.ts';
+import { CONDITIONS, TTL_ADVICE } from '../options/write.ts';
 import { txIncrementRules } from '../transactions/option-rules.ts';
 import type { JsonIncrementOptions, JsonOptions, JsonUpdateOptions } from './types.ts';
 
 /** The options of typed views. */
 
 export const jsonRules: OptionRules<JsonOptions<unknown>> = {
-  options: { schema: 'essential' },
-  harmful: adviceByName({
+  options: { schema: 'value' },
+  advice: adviceByName({
     'use "schema" with a Standard Schema validator': 'validate validator parse parser type codec',
     'pass it to each write': 'ttl',
   }),
@@ -16,10 +16,10 @@ export const jsonRules: OptionRules<JsonOptions<unknown>> = {
 };
 
 export const updateRules: OptionRules<JsonUpdateOptions> = {
-  options: { ttl: 'essential', ...callOptions },
-  harmful: adviceByName({
+  options: { ttl: 'value', ...callOptions },
+  advice: adviceByName({
     'use transaction()': `${CONDITIONS} previous initialTtl applyOnce ${PREVIEWS}`,
-    'use "ttl", in ms': 'ex px expire expires expiresIn expiresAt lease',
+    ...TTL_ADVICE,
   }),
   suggest: () => 'use, for example, { ttl: 5000 }',
 };
@@ -27,8 +27,8 @@ export const updateRules: OptionRules<JsonUpdateOptions> = {
 export const viewIncrementRules: OptionRules<JsonIncrementOptions> = {
   ...txIncrementRules,
   options: { ...txIncrementRules.options, ...callOptions },
-  harmful: new Map([
-    ...(txIncrementRules.harmful ?? []),
+  advice: new Map([
+    ...(txIncrementRules.advice ?? []),
     ...adviceByName({ 'use transaction()': `${CONDITIONS} nx xx previous applyOnce ${PREVIEWS}` }),
   ]),
 };

@@ -3,6 +3,7 @@ import { asScan, type Scan } from '../calls/scan.ts';
 import type { Scope } from '../calls/scope.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import type { KeySpace } from '../key-space.ts';
+import { checkNoOptions } from '../options/check.ts';
 import type { WriteOptions } from '../options/write.ts';
 import { TransactionBuffer } from '../transactions/buffer.ts';
 import { leaseKeyOf } from '../transactions/lease-check.ts';
@@ -44,13 +45,17 @@ export class JsonTx<T, Input = T> {
   }
 
   /** Returns the record of a key, or undefined if it is absent. */
-  async get(key: Bytes): Promise<JsonRecord<T> | undefined> {
+  get(key: Bytes): Promise<JsonRecord<T> | undefined>;
+  async get(key: Bytes, options?: unknown): Promise<JsonRecord<T> | undefined> {
+    checkNoOptions('a read in a transaction', options);
     const record = await this.#tx.get(this.#inner.stored(key));
     return record && this.#decode(record);
   }
 
   /** Returns the records in the order of `keys`. */
-  async getMany(keys: readonly Bytes[]): Promise<(JsonRecord<T> | undefined)[]> {
+  getMany(keys: readonly Bytes[]): Promise<(JsonRecord<T> | undefined)[]>;
+  async getMany(keys: readonly Bytes[], options?: unknown): Promise<(JsonRecord<T> | undefined)[]> {
+    checkNoOptions('a read in a transaction', options);
     const records = await this.#tx.getMany(listOf('getMany', keys).map((key) => this.#inner.stored(key)));
     return Promise.all(records.map(async (record) => record && (await this.#decode(record))));
   }
@@ -68,8 +73,9 @@ export class JsonTx<T, Input = T> {
   }
 
   /** Deletes a key. */
-  delete(key: Bytes): void {
-    this.#tx.delete(this.#inner.stored(key));
+  delete(key: Bytes): void;
+  delete(key: Bytes, options?: unknown): void {
+    this.#tx.delete(this.#inner.stored(key), options);
   }
 
   /**

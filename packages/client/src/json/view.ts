@@ -1,7 +1,7 @@
 import { Op } from '@flotilla/wire';
 import { type PutManyOptions, pairsOf, putMany } from '../calls/many-keys.ts';
 import { admitted } from '../calls/pending.ts';
-import type { ScanRange } from '../calls/ranges.ts';
+import type { CountRange, ScanRange } from '../calls/ranges.ts';
 import { asScan, type Scan } from '../calls/scan.ts';
 import type { Scope } from '../calls/scope.ts';
 import { write } from '../calls/single-key.ts';
@@ -45,7 +45,7 @@ interface UntypedCalls {
   transaction<R>(body: (tx: Tx) => Promise<R>, options?: CallOptions): Promise<R>;
   watch(options: WatchOptions): Watch;
   keys(options?: ScanRange): Scan<KeyInfo>;
-  count(options?: ScanRange): Promise<number>;
+  count(options?: CountRange): Promise<number>;
 }
 
 /** Makes options without a filter cover the whole view. A `key` or `prefix` that is undefined stays an error, as do options that are not an object. */
@@ -170,7 +170,7 @@ export class JsonView<T, Input = T> {
   }
 
   /** Counts the keys in a range, including those with invalid values; by default, in the whole view. Not a snapshot. */
-  count(options?: ScanRange): Promise<number> {
+  count(options?: CountRange): Promise<number> {
     return this.#raw.count(options);
   }
 

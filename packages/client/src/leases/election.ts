@@ -2,6 +2,7 @@ import { FlotillaError } from '@flotilla/base';
 import { admitted } from '../calls/pending.ts';
 import type { Scope } from '../calls/scope.ts';
 import { errorOf } from '../errors.ts';
+import { checkNoOptions, checkOptions } from '../options/check.ts';
 import type { Bytes } from '../values.ts';
 import { KeyChanges } from './key-changes.ts';
 import type { Lease, LeaseOptions } from './lease.ts';
@@ -26,12 +27,15 @@ export class Election {
   }
 
   /** Returns the current leader. */
-  leader(): Promise<Leader> {
-    return admitted(this.#scope.core, () => this.#read(undefined));
+  leader(): Promise<Leader>;
+  async leader(options?: unknown): Promise<Leader> {
+    checkNoOptions('leader', options);
+    return await admitted(this.#scope.core, () => this.#read(undefined));
   }
 
   /** Yields the current leader, and again whenever it differs. A leader that lasts only briefly may be skipped. */
   async *observe(options: { readonly signal?: AbortSignal } = {}): AsyncIterable<Leader> {
+    checkOptions('observe', options, { options: { signal: 'value' } });
     const { signal } = options;
     let last = await this.#read(signal);
     const changes = new KeyChanges(this.#scope, this.#lock.key, signal);

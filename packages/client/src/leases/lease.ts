@@ -29,7 +29,7 @@ export type LeaseOptions = CallOptions & {
 };
 
 export const leaseRules: OptionRules<LeaseOptions> = {
-  options: { ttl: 'essential', ...callOptions },
+  options: { ttl: 'value', ...callOptions },
   suggest: () => 'use, for example, { ttl: 10_000 }',
 };
 

@@ -6,9 +6,9 @@ import { adviceByName, type OptionRules, type OptionTable } from './check.ts';
 
 export const callOptions: OptionTable<CallOptions> = { timeout: 'value', signal: 'value' };
 export const rangeOptions: OptionTable<RangeOptions> = {
-  prefix: 'essential',
-  from: 'essential',
-  to: 'essential',
+  prefix: 'value',
+  from: 'value',
+  to: 'value',
 };
 
 export const rangeAdvice: Readonly<Record<string, string>> = {
@@ -31,19 +31,14 @@ export const prefixAdvice: Readonly<Record<string, string>> = {
   'select keys with "prefix"': 'from to start end range keys match pattern filter',
 };
 
-/** Serves every method that only reads. `rules.test.ts` ties it and `adminPlanRules` to the types of `admin/`. */
-export const adminReadRules: OptionRules<CallOptions & Record<'all' | 'gid' | 'onProgress', unknown>> = {
-  options: { ...callOptions, all: 'boolean', gid: 'value', onProgress: 'value' },
-};
-
-export const adminChangeRules: OptionRules<CallOptions> = {
+export const adminCallRules: OptionRules<CallOptions> = {
   options: callOptions,
-  harmful: adviceByName({ 'this change has no dry run, and would be executed': PREVIEWS }),
-  suggest: () => 'pass several values as one array',
+  advice: adviceByName({ 'this call has no dry run': PREVIEWS }),
+  suggest: () => 'omit this argument, or pass several values as one array',
 };
 
 export const adminPlanRules: OptionRules<CallOptions & Record<'plan', unknown>> = {
-  options: { plan: 'essential boolean', ...callOptions },
-  harmful: adviceByName({ 'use plan: true': PREVIEWS }),
+  options: { plan: 'boolean', ...callOptions },
+  advice: adviceByName({ 'use plan: true': PREVIEWS }),
   suggest: () => 'use { plan: true } for a dry run, and pass several values as one array',
 };

@@ -2,7 +2,7 @@ import { Flag, Op } from '@flotilla/wire';
 import { InvalidArgumentError } from '../errors.ts';
 import { type CallOptions, checkSignal, type PromisedWrite, timeoutOf } from '../promise-operations.ts';
 import { type Bytes, valueBytes, wholeNumber } from '../values.ts';
-import { checkOptions, type OptionRules } from './check.ts';
+import { adviceByName, checkOptions, type OptionRules } from './check.ts';
 import { callOptions } from './rules.ts';
 import { hasBounds, type IncrementBounds, initialTtlOf, type UpdateOptions } from './update.ts';
 
@@ -69,22 +69,38 @@ export function suggestWrite(given: unknown): string {
     : 'use, for example, { ttl: 5000 } or { ifAbsent: true }';
 }
 
-const rules: OptionRules<WriteOptions> = {
-  options: { ...callOptions, ttl: 'value', keepTtl: 'boolean', previous: 'boolean', ...conditionOptions },
+/** The options of `expire` and `persist`: the conditions of a write, `timeout` and `signal`. */
+export type ExpireOptions = Omit<WriteOptions, 'ttl' | 'keepTtl' | 'previous'>;
+
+export const TTL_ADVICE: Readonly<Record<string, string>> = {
+  'use "ttl", in ms': 'ex px expire expires expireIn expiresIn expiresAt expirationTtl lease',
+};
+
+export const expireRules: OptionRules<ExpireOptions> = { options: { ...callOptions, ...conditionOptions } };
+
+const deleteRules: OptionRules<Omit<WriteOptions, 'ttl' | 'keepTtl'>> = {
+  options: { ...expireRules.options, previous: 'boolean' },
+  suggest: () => 'use deleteMany([key, ...]) for several keys, or { ifVersion } for a condition',
+};
+
+const putRules: OptionRules<WriteOptions> = {
+  options: { ttl: 'value', keepTtl: 'boolean', ...deleteRules.options },
+  advice: adviceByName(TTL_ADVICE),
   suggest: suggestWrite,
 };
 
 const appendRules: OptionRules<WriteOptions & UpdateOptions> = {
-  ...rules,
-  options: { ...rules.options, initialTtl: 'value' },
+  ...putRules,
+  options: { ...putRules.options, initialTtl: 'value' },
 };
 
 const incrementRules: OptionRules<AnyWriteOptions> = {
-  ...rules,
+  ...putRules,
   options: { ...appendRules.options, min: 'value', max: 'value' },
 };
 
-const rulesByOp: Partial<Record<Op, OptionRules<WriteOptions>>> = {
+const rulesByOp: Partial<Record<Op, OptionRules<ExpireOptions>>> = {
+  [Op.delete]: deleteRules,
   [Op.append]: appendRules,
   [Op.increment]: incrementRules,
 };
@@ -93,20 +109,14 @@ const rulesByOp: Partial<Record<Op, OptionRules<WriteOptions>>> = {
 export type AnyWriteOptions = WriteOptions & UpdateOptions & IncrementBounds;
 
 /** Rejects invalid options of a write. A misspelled or undefined condition must not turn into an unconditional write. */
-export function checkWriteOptions(options: WriteOptions, op: Op = Op.put): void {
-  const known = rulesByOp[op] ?? rules;
-  for (const name in typeof options === 'object' && !Array.isArray(options) ? options : {}) {
-    if (!Object.hasOwn(known.options, name)) {
-      throw new InvalidArgumentError(
-        `"${name}" is not a write option: use ${Object.keys(known.options).join(', ')}`,
-      );
-    }
+export function checkWriteOptions(options: WriteOptions, op: Op): void {
+  checkOptions<ExpireOptions>('this write', options, rulesByOp[op] ?? putRules);
+  for (const name in options) {
     if (options[name as keyof WriteOptions] === undefined && name in conditionOptions) {
       const advice = name === 'ifVersion' ? '; use 0 for a key that must be absent' : '';
       throw new InvalidArgumentError(`${name} is undefined: omit it for an unconditional write${advice}`);
     }
   }
-  checkOptions('a write', options, known);
   if (options.keepTtl === true && options.ttl !== undefined) {
     throw new InvalidArgumentError('give either ttl or keepTtl, not both');
   }

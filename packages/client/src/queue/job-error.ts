@@ -7,8 +7,8 @@ import { DELAY_MS_MAX } from './options.ts';
 const BRAND = Symbol.for('flotilla.JobError');
 
 const rules: OptionRules<JobErrorOptions> = {
-  options: { final: 'essential', delay: 'essential', cause: 'value' },
-  harmful: adviceByName({ 'use "delay", in ms': 'retryAfter', 'use "final"': 'retry' }),
+  options: { final: 'value', delay: 'value', cause: 'value' },
+  advice: adviceByName({ 'use "delay", in ms': 'retryAfter', 'use "final"': 'retry' }),
   suggest: () => 'use new JobError(message, { final: true }) or new JobError(message, { delay })',
 };
 

@@ -1,10 +1,10 @@
+import { formatChoices, quote } from '@flotilla/base';
 import { InvalidArgumentError } from '../errors.ts';
 import { TIMER_MS_MAX } from '../leases/lease.ts';
 import { adviceByName, checkOptions, type OptionRules, typeName } from '../options/check.ts';
 import { callOptions } from '../options/rules.ts';
 import type { CallOptions } from '../promise-operations.ts';
 import { bytesOf, wholeNumber } from '../values.ts';
-import { warnOnce } from '../warnings.ts';
 import type { JobOptions, ListJobsOptions, QueueOptions, RemoveJobOptions, WorkOptions } from './types.ts';
 
 /** Checks the arguments of a queue's calls, and applies their defaults. */
@@ -18,8 +18,8 @@ const CONCURRENCY_MAX = 1_000;
 export const DEFAULT_RETRIES = { attempts: 5, backoff: 1_000 } as const;
 
 export const queueRules: OptionRules<QueueOptions<unknown>> = {
-  options: { schema: 'essential' },
-  harmful: adviceByName({
+  options: { schema: 'value' },
+  advice: adviceByName({
     'pass it to add()': 'delay attempts backoff defaultJobOptions',
     'pass it to work()': 'concurrency ttl onError',
   }),
@@ -28,13 +28,13 @@ export const queueRules: OptionRules<QueueOptions<unknown>> = {
 
 export const txAddRules: OptionRules<JobOptions> = {
   options: {
-    id: 'essential',
-    ifExists: 'essential',
-    delay: 'essential',
-    attempts: 'essential',
-    backoff: 'essential',
+    id: 'value',
+    ifExists: 'value',
+    delay: 'value',
+    attempts: 'value',
+    backoff: 'value',
   },
-  harmful: adviceByName({
+  advice: adviceByName({
     'use "id"': 'jobId key',
     'use "delay", in ms': 'at runAt startAfter',
     'use "attempts"': 'retries maxAttempts retryLimit',
@@ -51,7 +51,7 @@ export const addRules: OptionRules<JobOptions & CallOptions> = {
 
 export const callRules: OptionRules<CallOptions> = {
   options: callOptions,
-  harmful: adviceByName({ 'this call has no dry run': 'plan dryRun' }),
+  advice: adviceByName({ 'this call has no dry run': 'plan dryRun' }),
 };
 
 export const removeRules: OptionRules<RemoveJobOptions> = {
@@ -60,13 +60,13 @@ export const removeRules: OptionRules<RemoveJobOptions> = {
 };
 
 export const listRules: OptionRules<ListJobsOptions> = {
-  options: { limit: 'essential', ...callOptions },
+  options: { limit: 'value', ...callOptions },
   suggest: () => 'use list(state, { limit })',
 };
 
 const workRules: OptionRules<WorkOptions> = {
-  options: { concurrency: 'essential', ttl: 'essential', timeout: 'essential', onError: 'value' },
-  harmful: adviceByName({
+  options: { concurrency: 'value', ttl: 'value', timeout: 'value', onError: 'value' },
+  advice: adviceByName({
     'pass it to add()': 'attempts backoff',
     'call close() on the worker': 'signal',
   }),
@@ -105,14 +105,16 @@ export interface JobSettings {
   readonly backoff: number;
 }
 
-/** BullMQ's `add(name, data)` is a valid call with unknown options. */
-function warnOfJobName(data: unknown, options: JobOptions, rules: OptionRules<JobOptions>): void {
+/** BullMQ's `add(name, data)` has a string as its data, and unknown options. */
+function checkNotJobName(data: unknown, options: JobOptions, rules: OptionRules<JobOptions>): void {
   if (typeof data !== 'string' || typeName(options) !== 'an object') return;
-  if (Object.keys(options).every((name) => Object.hasOwn(rules.options, name))) return;
-  warnOnce(
-    'FLOTILLA_JOB_NAME',
-    "add takes (data, options), and a job has no name: the string is the job's data, and the second argument is not stored. " +
-      "In place of add('welcome', { to }), use add({ name: 'welcome', to })",
+  const isKnown = (name: string): boolean =>
+    Object.hasOwn(rules.options, name) || rules.advice?.has(name.toLowerCase()) === true;
+  const name = Object.keys(options).find((each) => !isKnown(each));
+  if (name === undefined) return;
+  throw new InvalidArgumentError(
+    `${quote(name)} is not an option of add, which takes (data, options): use ${formatChoices(Object.keys(rules.options))}. ` +
+      "A job has no name: in place of add('welcome', { to }), use add({ name: 'welcome', to })",
   );
 }
 
@@ -131,7 +133,7 @@ export function jobSettingsOf(
   options: JobOptions,
   rules: OptionRules<JobOptions>,
 ): JobSettings {
-  warnOfJobName(data, options, rules);
+  checkNotJobName(data, options, rules);
   checkOptions('add', options, rules);
   const { id, ifExists, delay = 0 } = options;
   if (id !== undefined) checkId(id);

@@ -4,7 +4,7 @@ import { asScan, type Scan } from '../calls/scan.ts';
 import type { Scope } from '../calls/scope.ts';
 import { ClosedError, InvalidArgumentError } from '../errors.ts';
 import { JsonCodec } from '../json/codec.ts';
-import { checkOptions, typeName } from '../options/check.ts';
+import { checkNoOptions, checkOptions, typeName } from '../options/check.ts';
 import { type CallOptions, limitsOf } from '../promise-operations.ts';
 import { traced } from '../telemetry.ts';
 import { runTransaction } from '../transactions/run.ts';
@@ -97,7 +97,8 @@ export class Queue<T, Input = T> {
     const changes = new JobChanges(tx, this.#scope, this.#codec);
     return {
       add: (data, options = {}) => changes.add(data, jobSettingsOf(data, options, txAddRules)),
-      remove: (id) => {
+      remove: (id, options?: unknown) => {
+        checkNoOptions('remove in a transaction', options);
         checkId(id);
         changes.remove(id);
       },

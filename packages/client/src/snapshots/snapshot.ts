@@ -25,8 +25,8 @@ export interface SnapshotOptions extends CallOptions {
 }
 
 const snapshotRules: OptionRules<SnapshotOptions> = {
-  options: { prefix: 'essential', prefixes: 'essential', ...callOptions },
-  harmful: adviceByName({
+  options: { prefix: 'value', prefixes: 'value', ...callOptions },
+  advice: adviceByName({
     'use "prefix", and give the range to the snapshot\'s scan': 'from to key keys range',
     'a snapshot has the current state; a restore point has an earlier one':
       'at time timestamp revision version',
@@ -36,6 +36,13 @@ const snapshotRules: OptionRules<SnapshotOptions> = {
 
 /** The options of a snapshot's `scan`, `keys` and `count`. The range must lie within one of its prefixes. */
 export type SnapshotRange = Omit<ScanRange, 'read' | 'maxAge'>;
+
+function checkNoLevel(options: CallOptions): void {
+  if ('read' in Object(options) || 'maxAge' in Object(options))
+    throw new InvalidArgumentError(
+      '"read" and "maxAge" are not options of a snapshot, which has one state: omit them',
+    );
+}
 
 function prefixesOf(options: SnapshotOptions): readonly Bytes[] {
   checkOptions('snapshot', options, snapshotRules);
@@ -169,6 +176,7 @@ export class Snapshot implements AsyncDisposable {
 
   #read(given: Iterable<Bytes>, options: CallOptions): Promise<(KeyRecord | undefined)[]> {
     return admitted(this.#scope.core, async () => {
+      checkNoLevel(options);
       const keys = listOf('getMany', given);
       for (const key of keys) {
         const stored = this.#scope.keys.stored(key);
@@ -183,6 +191,7 @@ export class Snapshot implements AsyncDisposable {
   }
 
   #checked(options: SnapshotRange): ScanRange {
+    checkNoLevel(options);
     const isUnbounded =
       typeName(options) === 'an object' && !['prefix', 'from', 'to'].some((name) => name in options);
     const bounded =

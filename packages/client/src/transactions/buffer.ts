@@ -15,7 +15,7 @@ import { get } from '../calls/single-key.ts';
 import { type Contender, type KeyRange, type PlacedCheck, ScanCursor } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import type { KeySpace } from '../key-space.ts';
-import { checkOptions, typeName } from '../options/check.ts';
+import { checkNoOptions, checkOptions, typeName } from '../options/check.ts';
 import {
   boundedIncrementOf,
   type IncrementBounds,
@@ -36,7 +36,14 @@ import {
 } from '../values.ts';
 import { waitOf } from './contention.ts';
 import { leaseKeyOf } from './lease-check.ts';
-import { txAppendRules, txIncrementRules, txKeysRules, txPutRules, txScanRules } from './option-rules.ts';
+import {
+  txAppendRules,
+  txDeleteAdvice,
+  txIncrementRules,
+  txKeysRules,
+  txPutRules,
+  txScanRules,
+} from './option-rules.ts';
 import { contains, type Known, ReadSet, type ScanLog } from './read-set.ts';
 import type { Check, Tx, TxPutOptions, TxRange } from './types.ts';
 
@@ -130,7 +137,8 @@ export class TransactionBuffer implements Tx {
     this.require(done);
   }
 
-  async get(key: Bytes): Promise<KeyRecord | undefined> {
+  async get(key: Bytes, options?: unknown): Promise<KeyRecord | undefined> {
+    checkNoOptions('a read in a transaction', options);
     const stored = this.#stored(key);
     const known = this.#find(stored);
     if (known !== undefined) return known.record;
@@ -140,7 +148,8 @@ export class TransactionBuffer implements Tx {
     return this.#view(stored, record, writes);
   }
 
-  async getMany(keys: readonly Bytes[]): Promise<(KeyRecord | undefined)[]> {
+  async getMany(keys: readonly Bytes[], options?: unknown): Promise<(KeyRecord | undefined)[]> {
+    checkNoOptions('a read in a transaction', options);
     return await this.#getMany(listOf('getMany', keys).map((name) => ({ name, key: this.#stored(name) })));
   }
 
@@ -163,7 +172,8 @@ export class TransactionBuffer implements Tx {
     );
   }
 
-  async peekMany(keys: readonly Bytes[]): Promise<(KeyRecord | ColdRecord | undefined)[]> {
+  async peekMany(keys: readonly Bytes[], options?: unknown): Promise<(KeyRecord | ColdRecord | undefined)[]> {
+    checkNoOptions('a read in a transaction', options);
     const wanted = listOf('peekMany', keys).map((name) => {
       const key = this.#stored(name);
       const known = this.#find(key);
@@ -257,7 +267,8 @@ export class TransactionBuffer implements Tx {
     this.#write(alignTo === undefined || ttl === 'keep' ? write : { ...write, alignTo });
   }
 
-  delete(key: Bytes): void {
+  delete(key: Bytes, options?: unknown): void {
+    checkNoOptions('a delete in a transaction', options, txDeleteAdvice);
     this.#write({ key: this.#stored(key), value: undefined, ttl: 0 });
   }
 

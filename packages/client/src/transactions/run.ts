@@ -6,13 +6,13 @@ import { nextTurn } from '../calls/timer.ts';
 import { type Conflict, Contender, type Footprint, newPriority } from '../core/index.ts';
 import { advisedDelayMs } from '../core/retry/backoff.ts';
 import { InvalidArgumentError, OverloadedError } from '../errors.ts';
-import { checkOptions, typeName } from '../options/check.ts';
+import { checkNoOptions, checkOptions, typeName } from '../options/check.ts';
 import { type CallOptions, checkSignal, timeoutOf } from '../promise-operations.ts';
 import { traced } from '../telemetry.ts';
 import { TransactionBuffer } from './buffer.ts';
 import { commit, conflictError, validate } from './commit.ts';
 import { waitOf, withContendedKey } from './contention.ts';
-import { applyOnceRules, transactionRules } from './option-rules.ts';
+import { commitRules, txCommitAdvice } from './option-rules.ts';
 import { digestOf, Receipt } from './receipt.ts';
 import { SlowReads } from './slow-reads.ts';
 import type { AtomicRequest, CommitOptions, CommitResult, TransactionResult, Tx, Write } from './types.ts';
@@ -25,10 +25,12 @@ const REPEATED = Object.freeze({ repeated: true, increments: Object.freeze([]) }
 
 /** Checks the options, and returns the receipt that they ask for. */
 function receiptOf(scope: Scope, call: string, options: Options): Receipt | undefined {
-  const isOnce = options?.applyOnce === true;
-  if (isOnce) checkOptions(call, options, applyOnceRules);
-  else checkOptions<Omit<Options, 'requestId' | 'requestTtl'>>(call, options, transactionRules);
-  return isOnce ? new Receipt(scope, options.requestId, options) : undefined;
+  checkOptions(call, options, commitRules);
+  if (options.applyOnce === true) return new Receipt(scope, options.requestId, options);
+  if (options.requestId === undefined && options.requestTtl === undefined) return undefined;
+  throw new InvalidArgumentError(
+    'requestId and requestTtl need applyOnce: use { applyOnce: true, requestId } with an ID that no other commit has, or omit them',
+  );
 }
 
 function returnsResult({ applyOnce, results }: Options): boolean {
@@ -206,8 +208,9 @@ export class OpenTransaction extends TransactionBuffer {
     if (options.results === true) this.results = new Map();
   }
 
-  commit(): Promise<CommitResult | undefined> {
-    return traced(
+  async commit(options?: unknown): Promise<CommitResult | undefined> {
+    checkNoOptions('commit', options, txCommitAdvice);
+    return await traced(
       this.#scope,
       'commit',
       admitted(this.#scope.core, () => this.apply(false)),

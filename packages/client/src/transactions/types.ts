@@ -37,7 +37,7 @@ export interface SettleOptions extends CallOptions {
 export type CommitOptions = SettleOptions & {
   /** Of all commits with this option and the same `requestId`, at most one is applied. The timeout is then at most 10 minutes. */
   readonly applyOnce?: true;
-  /** Identifies the commit among those of all processes. Ignored without `applyOnce`. */
+  /** Identifies the commit among those of all processes. It needs `applyOnce`. */
   readonly requestId?: string;
   /** Returns the results of the increments, at most 100. Such increments do not share their locks between groups. */
   readonly results?: boolean;

@@ -38,8 +38,8 @@ export interface MirrorOptions {
 }
 
 const mirrorRules: OptionRules<MirrorOptions> = {
-  options: { prefix: 'essential', maxKeys: 'value', maxBytes: 'value', signal: 'value' },
-  harmful: adviceByName(prefixAdvice),
+  options: { prefix: 'value', maxKeys: 'value', maxBytes: 'value', signal: 'value' },
+  advice: adviceByName(prefixAdvice),
   suggest: () => 'use { prefix }',
 };
 

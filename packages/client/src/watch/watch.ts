@@ -23,13 +23,13 @@ export type WatchOptions = ({ readonly prefix: Bytes } | { readonly key: Bytes }
 
 const watchRules: OptionRules<WatchOptions> = {
   options: {
-    prefix: 'essential',
-    key: 'essential',
-    cursor: 'essential',
+    prefix: 'value',
+    key: 'value',
+    cursor: 'value',
     previous: 'boolean',
     signal: 'value',
   },
-  harmful: adviceByName({
+  advice: adviceByName({
     ...prefixAdvice,
     'use "cursor" to resume a watch': 'since after version revision startRevision resumeAfter',
   }),

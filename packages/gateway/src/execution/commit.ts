@@ -179,7 +179,7 @@ async function runOnKey(
     if (ttl?.alignTo !== undefined) throw new NeedsTransaction();
     const options: WriteOptions | undefined = reads ? { ...ttl, ifVersion: entry.version } : ttl;
     await (entry.value === undefined
-      ? db.delete(keyBytes, options)
+      ? db.delete(keyBytes, reads ? { ifVersion: entry.version } : undefined)
       : db.put(keyBytes, toBytes(entry.value), options));
   } else if (readsExpiry) {
     await validate(db, key, entry);

@@ -1,4 +1,4 @@
-import { UsageError } from '@flotilla/base';
+import { checkOptions, UsageError } from '@flotilla/base';
 import { machinePrefix, recordOf } from '@flotilla/host';
 import { type DataDirectory, unusedBackupPath, writeBackup } from '@flotilla/server/internal/library-files';
 import type { AssembledNode } from '../assemble.ts';
@@ -6,6 +6,7 @@ import { GROUP } from '../core/context.ts';
 import { RaftError } from '../core/errors.ts';
 import type { MachineRecord } from '../core/formats.ts';
 import { storedRecord } from '../core/state/machine.ts';
+import { backupRules } from '../option-rules.ts';
 import type { BackupOptions, BackupSummary } from '../recovery/api.ts';
 import { withFileRemedy } from './errors.ts';
 import { reporterOf } from './progress.ts';
@@ -27,6 +28,7 @@ export class Backups {
 
   async write(file: string, options: BackupOptions = {}): Promise<BackupSummary> {
     if (typeof file !== 'string' || file === '') throw new UsageError('backup needs the path of a new file');
+    checkOptions('backup', options, backupRules);
     if (this.#running !== undefined) throw busy('writes another backup');
     this.#running = this.#write(file, options);
     try {

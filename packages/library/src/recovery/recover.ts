@@ -1,4 +1,4 @@
-import { CorruptionError, FlotillaError, nearest, REBUILD_ADVICE, UsageError } from '@flotilla/base';
+import { CorruptionError, checkOptions, FlotillaError, REBUILD_ADVICE, UsageError } from '@flotilla/base';
 import type {
   MapMachine,
   MemoryMachine,
@@ -8,19 +8,15 @@ import type {
 } from '../api.ts';
 import { withFileRemedy } from '../backup/errors.ts';
 import { reporterOf } from '../backup/progress.ts';
-import { checkOptions, checkRuntime, checkTimers } from '../check-options.ts';
+import { checkNodeOptions, checkRuntime, checkTimers } from '../check-options.ts';
 import type { AnyMachine } from '../core/node-core.ts';
 import type { Versioning } from '../core/state/program.ts';
 import { supportedBy } from '../core/versions.ts';
 import { sinkOf } from '../open.ts';
-import { checkUnknownOptions } from '../unknown-options.ts';
+import { recoveryRules } from '../option-rules.ts';
 import type { RecoveryOptions, RecoverySummary, RestoreOptions } from './api.ts';
 import { restoreBackup } from './restore.ts';
 import { OTHER_SOURCE, recoverSurvivor } from './survivor.ts';
-
-const UNDEFINED_FROM: string =
-  'from is undefined, so recoverRaft restores no backup, but recovers the state in dataDir. Opening the recovered node ' +
-  'stops the other members of its cluster. If you meant a restore, move this directory away and use restoreRaft';
 
 /**
  * Makes the directory of a stopped node a new cluster of one, which fences the former members. It takes the options of
@@ -47,11 +43,7 @@ export function recoverRaft<Command, Result, Value = unknown>(
 export async function recoverRaft(
   options: AnyMachine & NodeOptions & RecoveryOptions,
 ): Promise<RecoverySummary> {
-  const summary = await recoverOrRestore('recoverRaft', options);
-  if (!('from' in options) || options.from !== undefined) return summary;
-  // A script may ignore the result.
-  process.emitWarning(UNDEFINED_FROM, { type: 'FlotillaWarning', code: 'FLOTILLA_RECOVERY_WITHOUT_FILE' });
-  return { ...summary, warnings: [...summary.warnings, UNDEFINED_FROM] };
+  return await recoverOrRestore('recoverRaft', options);
 }
 
 /**
@@ -87,7 +79,7 @@ async function recoverOrRestore(
   options: AnyMachine & NodeOptions & RecoveryOptions,
 ): Promise<RecoverySummary> {
   checkRuntime(process.versions);
-  const { id } = checkOptions(options);
+  const { id } = checkNodeOptions(options);
   checkRecoveryOptions(caller, options);
   const { dataDir, from, dryRun: isDryRun = false } = options;
   const recovery = {
@@ -124,21 +116,11 @@ function withVersionWarning(summary: RecoverySummary, machine: AnyMachine): Reco
   return { ...summary, warnings: [...warnings, warning] };
 }
 
-/** Stricter than `openRaft`, because an ignored option could turn a dry run into a real one. */
-function checkRecoveryOptions(caller: string, options: NodeOptions & RecoveryOptions): void {
-  const { from, dryRun, join: _join, insecure: _insecure, ...others } = options;
+function checkRecoveryOptions(caller: string, options: AnyMachine & NodeOptions & RecoveryOptions): void {
+  checkOptions(caller, options, recoveryRules);
+  const { from, dryRun } = options;
   if (dryRun !== undefined && typeof dryRun !== 'boolean') throw new UsageError('dryRun must be a boolean');
-  if (from !== undefined && (typeof from !== 'string' || from === ''))
-    throw new UsageError('from must be the path of a backup file');
-  for (const [name, value] of Object.entries(others)) {
-    if (
-      typeof value === 'boolean' ||
-      /^(dry|from|file$|backup$)/i.test(name) ||
-      nearest(name, ['dryRun', 'from']) !== undefined
-    )
-      throw new UsageError(
-        `${caller} has no option ${name}: use dryRun for a dry run, and from for a backup file`,
-      );
-  }
-  checkUnknownOptions(options);
+  // An unset variable must not turn a restore into a recovery, which stops the other members.
+  if ('from' in options && (typeof from !== 'string' || from === ''))
+    throw new UsageError('from must be the path of a backup file: omit it to recover the state in dataDir');
 }

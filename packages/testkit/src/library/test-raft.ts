@@ -1,4 +1,4 @@
-import { type Prng, UsageError } from '@flotilla/base';
+import { checkOptions, type Prng, UsageError } from '@flotilla/base';
 import {
   type MapMachine,
   type MemoryMachine,
@@ -9,7 +9,7 @@ import {
   type VersionedMemoryMachine,
 } from '@flotilla/library/assemble';
 import { CheckFailure } from '../checkers/failure.ts';
-import { partitionOf, wholeNumber } from '../user/arguments.ts';
+import { partitionOf, wholeNumber, withinMsOf } from '../user/arguments.ts';
 import { explain, STORY_EVENTS } from '../user/explain.ts';
 import { Programs } from '../user/programs.ts';
 import { StalledCalls } from '../user/stalled-calls.ts';
@@ -38,7 +38,6 @@ export type TestNode<Command, Result, View> = Pick<
 >;
 
 const NODES_MAX = 7;
-const WITHIN_MS = 60_000;
 /** How long a cluster without faults may take to form, or to agree. */
 const SETTLE_MS = 60_000;
 const ADD_MS = 30_000;
@@ -68,6 +67,7 @@ export function testRaft(
   machine: TestMachine,
   options: TestRaftOptions = {},
 ): TestRaft<unknown, unknown, unknown> {
+  checkOptions('testRaft', options, { options: { seed: 'value', nodes: 'value', trace: 'value' } });
   return new TestRaft(machine, options);
 }
 
@@ -208,9 +208,9 @@ export class TestRaft<Command, Result, View> implements Disposable {
   // ---------- time ----------
 
   /** Advances virtual time until the program ends. The program may await only this cluster and its nodes. */
-  run<T>(program: () => PromiseLike<T> | T, { withinMs = WITHIN_MS }: RunOptions = {}): Promise<T> {
+  run<T>(program: () => PromiseLike<T> | T, options: RunOptions = {}): Promise<T> {
     this.#stalled.clear();
-    return this.#programs.run(program, wholeNumber('withinMs', withinMs, 1, 1e9));
+    return this.#programs.run(program, withinMsOf(options));
   }
 
   /** Resolves after `ms` of virtual time. Within a program, it acts as a sleep. */

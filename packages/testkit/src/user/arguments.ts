@@ -1,4 +1,4 @@
-import { UsageError } from '@flotilla/base';
+import { checkOptions, UsageError } from '@flotilla/base';
 
 export function wholeNumber(what: string, given: number, least: number, most: number): number {
   if (Number.isSafeInteger(given) && given >= least && given <= most) return given;
@@ -21,4 +21,12 @@ export function partitionOf(
     ),
   );
   return { directions, words: all.map((side) => side.join(' ')).join(' | ') };
+}
+
+const WITHIN_MS = 60_000;
+
+/** Returns the time limit in the options of `run`. */
+export function withinMsOf(options: { readonly withinMs?: number }): number {
+  checkOptions('run', options, { options: { withinMs: 'value' } });
+  return wholeNumber('withinMs', options.withinMs ?? WITHIN_MS, 1, 1e9);
 }

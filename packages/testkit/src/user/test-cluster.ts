@@ -1,4 +1,4 @@
-import { must, type Prng, UsageError, utf8Encode } from '@flotilla/base';
+import { checkOptions, must, type OptionRules, type Prng, UsageError, utf8Encode } from '@flotilla/base';
 import { Db } from '@flotilla/client';
 import { limits } from '@flotilla/wire';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
@@ -8,7 +8,7 @@ import { SimCluster } from '../sim-cluster.ts';
 import { EventKind } from '../world/event-log.ts';
 import type { RegionLayout } from '../world/sim-regions.ts';
 import type { SimStore } from '../world/sim-store.ts';
-import { partitionOf, wholeNumber } from './arguments.ts';
+import { partitionOf, wholeNumber, withinMsOf } from './arguments.ts';
 import { CallHistory } from './call-history.ts';
 import { explain, STORY_EVENTS } from './explain.ts';
 import { Programs, WakingGate } from './programs.ts';
@@ -53,7 +53,23 @@ export interface RunOptions {
   readonly withinMs?: number;
 }
 
-const WITHIN_MS = 60_000;
+const clusterRules: OptionRules<TestClusterOptions> = {
+  options: {
+    seed: 'value',
+    stores: 'value',
+    groups: 'value',
+    shards: 'value',
+    layout: 'value',
+    regions: 'value',
+    zones: 'value',
+    nodes: 'value',
+    clockDrift: 'boolean',
+    record: 'boolean',
+    trace: 'value',
+  },
+};
+const clientRules: OptionRules<TestClientOptions> = { options: { name: 'value', timeout: 'value' } };
+
 const CLIENT_TIMEOUT_MS = 10_000;
 const GROUPS_MAX = 64;
 
@@ -83,6 +99,7 @@ export class TestCluster implements Disposable {
   #isClosed = false;
 
   constructor(options: TestClusterOptions) {
+    checkOptions('testCluster', options, clusterRules);
     const { seed = 1, stores = 3, groups = 2, layout = 'hash' } = options;
     this.seed = wholeNumber('seed', seed, 0, 0xffff_ffff);
     wholeNumber('groups', groups, 1, GROUPS_MAX);
@@ -114,6 +131,7 @@ export class TestCluster implements Disposable {
   /** Returns a ready client, of the same class as `connect` returns, in its own simulated process. */
   client(options: TestClientOptions = {}): Db {
     this.#checkOpen();
+    checkOptions('client', options, clientRules);
     const { name = this.#freeName(), timeout = CLIENT_TIMEOUT_MS } = options;
     if (!/^[\w-]{1,40}$/.test(name)) {
       throw new UsageError(`"${name}" cannot name a client: use up to 40 letters, digits, - and _`);
@@ -145,7 +163,7 @@ export class TestCluster implements Disposable {
   run<T>(program: () => PromiseLike<T> | T, options: RunOptions = {}): Promise<T> {
     if (this.#isClosed) return Promise.reject(closed());
     this.#stalled.clear();
-    return this.#programs.run(program, wholeNumber('withinMs', options.withinMs ?? WITHIN_MS, 1, 1e9));
+    return this.#programs.run(program, withinMsOf(options));
   }
 
   /** Resolves after `ms` of virtual time. Within a program, it acts as a sleep. */

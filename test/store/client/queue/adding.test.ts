@@ -1,6 +1,5 @@
-import process from 'node:process';
 import { type Db, InvalidArgumentError } from '@flotilla/client';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { withClient } from '../fixture.ts';
 import { codeOf, doubled, keysOf } from './fixture.ts';
 
@@ -147,15 +146,4 @@ test('a job at all limits runs', () =>
     await cluster.advance(500);
     expect(seen).toEqual([id, data.length]);
     expect(await queue.get(id)).toBeUndefined();
-  }));
-
-test("BullMQ's form of add stores the name, and warns that the data is dropped", () =>
-  withClient(async (db) => {
-    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    const mail = db.queue('mail');
-    await mail.add('text', { delay: 1, timeout: 1_000 });
-    expect(warn).not.toHaveBeenCalled();
-    const id = await mail.add('welcome', { to: 'ada' } as never);
-    expect((await mail.get(id))?.data).toBe('welcome');
-    expect(warn.mock.calls[0]?.[0]).toContain("use add({ name: 'welcome', to })");
   }));

@@ -23,7 +23,7 @@ export interface OpenBackupOptions extends BackupWorkOptions {
 }
 
 const openBackupRules: OptionRules<OpenBackupOptions> = {
-  options: { verifyKey: 'essential', deferChecks: 'value', onProgress: 'value', signal: 'value' },
+  options: { verifyKey: 'value', deferChecks: 'boolean', onProgress: 'value', signal: 'value' },
 };
 
 async function* readSystemItems(

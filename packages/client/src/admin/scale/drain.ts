@@ -5,7 +5,7 @@ import { adminCall } from '../../calls/admin-call.ts';
 import type { ClientCore } from '../../core/index.ts';
 import { InvalidArgumentError } from '../../errors.ts';
 import { checkOptions, type OptionRules } from '../../options/check.ts';
-import { adminChangeRules, adminPlanRules } from '../../options/rules.ts';
+import { adminCallRules, adminPlanRules } from '../../options/rules.ts';
 import type { CallOptions } from '../../promise-operations.ts';
 import { type DrainTarget, drainTargets, targetStores, unplannedNotes } from './drain-targets.ts';
 import { groupName, idsOf, type ScaleStatus } from './goal.ts';
@@ -75,7 +75,7 @@ export class Drains {
 
   async undo(name: string, call: CallOptions): Promise<MembersResult> {
     const core = this.#core;
-    checkOptions('admin.undrain', call, adminChangeRules);
+    checkOptions('admin.undrain', call, adminCallRules);
     checkNames([name]);
     const [config, status] = await this.#observe(call);
     const locations = knownStores(config, status.stores);

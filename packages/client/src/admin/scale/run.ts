@@ -44,17 +44,17 @@ export interface ScaleOptions extends ScaleTarget, CallOptions {
 
 const scaleRules: OptionRules<ScaleOptions> = {
   options: {
-    without: 'essential',
-    stores: 'essential',
-    groups: 'essential',
-    fewestGroups: 'essential boolean',
-    plan: 'essential boolean',
+    without: 'value',
+    stores: 'value',
+    groups: 'value',
+    fewestGroups: 'boolean',
+    plan: 'boolean',
     estimate: 'boolean',
     onStep: 'value',
     onProgress: 'value',
     ...callOptions,
   },
-  harmful: adviceByName({ 'use plan: true': PREVIEWS, 'use "without"': 'exclude except remove drain' }),
+  advice: adviceByName({ 'use plan: true': PREVIEWS, 'use "without"': 'exclude except remove drain' }),
 };
 
 type ClusterState = readonly [ClusterConfig, ScaleStatus & CopyStatus];

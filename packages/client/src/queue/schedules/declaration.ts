@@ -12,14 +12,14 @@ const NAME_BYTES_MAX = 128;
 
 const rules: OptionRules<ScheduleOptions> = {
   options: {
-    every: 'essential',
-    cron: 'essential',
-    timezone: 'essential',
-    attempts: 'essential',
-    backoff: 'essential',
-    onError: 'essential',
+    every: 'value',
+    cron: 'value',
+    timezone: 'value',
+    attempts: 'value',
+    backoff: 'value',
+    onError: 'value',
   },
-  harmful: adviceByName({
+  advice: adviceByName({
     'use "timezone"': 'tz zone timeZone utcOffset',
     'use "cron" or "every"': 'pattern interval repeat',
     'the name and the time of an occurrence identify its job': 'id jobId ifExists',

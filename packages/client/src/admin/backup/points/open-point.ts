@@ -30,7 +30,7 @@ export interface OpenPointOptions {
 }
 
 const openPointRules: OptionRules<OpenPointOptions> = {
-  options: { temporaryFile: 'value', verifyKey: 'essential', onProgress: 'value', signal: 'value' },
+  options: { temporaryFile: 'value', verifyKey: 'value', onProgress: 'value', signal: 'value' },
 };
 
 /**

@@ -1,0 +1,81 @@
+import { UsageError } from './errors.ts';
+import { formatChoices } from './format.ts';
+import { quote } from './quote.ts';
+import { nearest } from './spelling.ts';
+
+/** Checks the options of every public call, for callers without type checking. No option is ever ignored. */
+
+/** A `boolean` option is on only if it is `true`, so any other truthy value is an error. */
+type OptionKind = 'value' | 'boolean';
+
+/** Like `keyof`, but for a union it includes the names that only some members have. */
+type NameOf<T> = T extends unknown ? keyof T : never;
+
+/** Has a row for each option of `T`, so a new option does not compile without one. Messages list them in this order. */
+export type OptionTable<T> = Readonly<Record<NameOf<T>, OptionKind>>;
+
+export interface OptionRules<T> extends Advice {
+  readonly options: OptionTable<T>;
+}
+
+interface Advice {
+  /** What to do in place of an unknown option, by its lower-case name. */
+  readonly advice?: ReadonlyMap<string, string>;
+  /** Builds a correct call from a value that was passed instead of the options. */
+  readonly suggest?: (given: unknown) => string;
+}
+
+/** The rules of any call. */
+type AnyRules = Advice & { readonly options: Readonly<Record<string, OptionKind>> };
+
+/** Rules that have at least the options of `T`. */
+export type RulesFor<T> = AnyRules & { readonly options: NoInfer<OptionTable<T>> };
+
+/** Builds an `advice` table from texts and the space-separated names that each applies to. */
+export function adviceByName(groups: Readonly<Record<string, string>>): ReadonlyMap<string, string> {
+  return new Map(
+    Object.entries(groups).flatMap(([advice, names]) =>
+      names.split(' ').map((name) => [name.toLowerCase(), advice] as const),
+    ),
+  );
+}
+
+export function typeName(given: unknown): string {
+  if (given === null || given === undefined) return String(given);
+  if (Array.isArray(given)) return 'an array';
+  if (ArrayBuffer.isView(given)) return 'bytes';
+  if (given instanceof RegExp) return 'a regular expression';
+  if (given instanceof Date) return 'a date';
+  return typeof given === 'object' ? 'an object' : `a ${typeof given}`;
+}
+
+/** Throws for an unknown option even if it is undefined, because a misspelled bound or condition must not widen a call. */
+export function checkOptions<T>(
+  call: string,
+  given: T,
+  rules: RulesFor<T>,
+  Failure: new (message: string) => Error = UsageError,
+): void {
+  const type = typeName(given);
+  if (type !== 'an object') {
+    const advice = rules.suggest?.(given) ?? 'omit this argument';
+    throw new Failure(`the options of ${call} must be an object, not ${type}: ${advice}`);
+  }
+  const options = given as Readonly<Record<string, unknown>>;
+  for (const name in options) {
+    if (!Object.hasOwn(rules.options, name))
+      throw new Failure(`${quote(name)} is not an option of ${call}: ${adviceFor(name, rules)}`);
+    const value = options[name];
+    if (value && value !== true && rules.options[name] === 'boolean')
+      throw new Failure(`${name} must be a boolean, not ${typeName(value)}: use ${name}: true`);
+  }
+}
+
+function adviceFor(name: string, { options, advice }: AnyRules): string {
+  const given = advice?.get(name.toLowerCase());
+  if (given !== undefined) return given;
+  const names = Object.keys(options);
+  if (names.length === 0) return 'it has no options';
+  const meant = nearest(name, names);
+  return meant === undefined ? `use ${formatChoices(names)}` : `did you mean "${meant}"?`;
+}
