@@ -148,7 +148,7 @@ test.each([0.5, 1])(
   'no read is stale with random round trips and false suspicions at a rate of %f',
   (rate) => {
     const random = new Prng(7);
-    const cluster = new HostCluster();
+    const cluster = new HostCluster(3, { leaseEnabled: true });
     const { stores, wires } = cluster;
     const failpoints = { take: (point: string) => point === 'peer-suspected' && random.chance(rate) };
     for (const store of stores) store.hooks = { failpoints };

@@ -6,6 +6,8 @@ import { HostCluster, type HostStore } from './cluster.ts';
 import type { Sent } from './fake-links.ts';
 import type { JournalRead } from './journal.ts';
 
+const LEASE = { leaseEnabled: true };
+
 function kindsIn(frame: Sent): MessageKind[] {
   if (frame.kind !== FrameKind.raft) return [];
   const from = new Reader(frame.body);
@@ -46,7 +48,7 @@ function expectOlderThan(cluster: HostCluster, store: HostStore, writtenAt: numb
 
 describe('the lease', () => {
   test('serves reads without network traffic; a follower reads the same value through the leader', () => {
-    const cluster = new HostCluster().withLeader();
+    const cluster = new HostCluster(3, LEASE).withLeader();
     cluster.write('a');
     cluster.run(100);
     const leader = cluster.leader();
@@ -74,7 +76,7 @@ describe('the lease', () => {
   });
 
   test('requires both majorities in a joint configuration (thesis 4.3)', () => {
-    const cluster = new HostCluster().withLeader();
+    const cluster = new HostCluster(3, LEASE).withLeader();
     cluster.run(200);
     const { host } = cluster.leader();
     const replica = cluster.leader().replica();
@@ -91,7 +93,7 @@ describe('the lease', () => {
   });
 
   test('is unavailable on a slow link, where reads finish although a round exceeds the retry interval', () => {
-    const cluster = new HostCluster().withLeader();
+    const cluster = new HostCluster(3, LEASE).withLeader();
     cluster.write('a');
     cluster.run(100);
     cluster.wires.delayMs = 200;
@@ -104,7 +106,7 @@ describe('the lease', () => {
   });
 
   test('can be disabled, so that every read in a multi-voter group uses ReadIndex', () => {
-    const cluster = new HostCluster(3, { leaseEnabled: false }).withLeader();
+    const cluster = new HostCluster().withLeader();
     cluster.run(200);
     expect(readHow(cluster, cluster.leader())).toBe('round');
   });
@@ -126,7 +128,7 @@ describe('the lease', () => {
   );
 
   test('does not exist before the first entry of the term is committed and applied', () => {
-    const cluster = new HostCluster().withLeader();
+    const cluster = new HostCluster(3, LEASE).withLeader();
     cluster.write('a');
     const old = cluster.leader();
     // The next leader wins the election but receives no acknowledgement of its first entry.
@@ -143,7 +145,7 @@ describe('the lease', () => {
   });
 
   test('expires 135 ms after the last acknowledged round was sent, and not before', () => {
-    const cluster = new HostCluster().withLeader();
+    const cluster = new HostCluster(3, LEASE).withLeader();
     const leader = cluster.leader();
     cluster.write('a');
     let stamp = 0;
@@ -167,7 +169,7 @@ describe('the lease', () => {
   });
 
   test('starts when the round is sent, not when the response arrives', () => {
-    const cluster = new HostCluster().withLeader();
+    const cluster = new HostCluster(3, LEASE).withLeader();
     const leader = cluster.leader();
     cluster.run(200);
     for (const follower of cluster.followers()) cluster.wires.hold(follower.id, leader.id);
@@ -193,7 +195,7 @@ describe('the lease', () => {
   });
 
   test('is invalid after an event loop stall until a later round is acknowledged', () => {
-    const cluster = new HostCluster().withLeader();
+    const cluster = new HostCluster(3, LEASE).withLeader();
     cluster.write('a');
     cluster.run(200);
     const leader = cluster.leader();
@@ -210,7 +212,7 @@ describe('the lease', () => {
 
   test('is invalid after a stall just over the limit, at any offset between two ticks', () => {
     for (let at = 0; at < 50; at += 5) {
-      const cluster = new HostCluster().withLeader();
+      const cluster = new HostCluster(3, LEASE).withLeader();
       cluster.write('a');
       cluster.run(200 + at);
       const leader = cluster.leader();
@@ -226,7 +228,7 @@ describe('the lease', () => {
 
   test('is invalid after a wall clock step in either direction until a later round is acknowledged', () => {
     for (const step of [60, -60, 10_000]) {
-      const cluster = new HostCluster().withLeader();
+      const cluster = new HostCluster(3, LEASE).withLeader();
       cluster.run(200);
       const leader = cluster.leader();
       leader.wallOffsetMs += step;
@@ -239,7 +241,7 @@ describe('the lease', () => {
   });
 
   test('is not used if the machine is suspended between evaluation and response', () => {
-    const cluster = new HostCluster().withLeader();
+    const cluster = new HostCluster(3, LEASE).withLeader();
     cluster.write('a');
     cluster.run(200);
     const leader = cluster.leader();
@@ -255,7 +257,7 @@ describe('the lease', () => {
   });
 
   test('ends when TimeoutNow is sent and is not renewed in that term if the transfer fails', () => {
-    const cluster = new HostCluster().withLeader();
+    const cluster = new HostCluster(3, LEASE).withLeader();
     cluster.run(200);
     const leader = cluster.leader();
     const { term } = leader.replica().raft;
@@ -273,7 +275,7 @@ describe('the lease', () => {
   });
 
   test('does not delay a leadership transfer, and reads see earlier writes', () => {
-    const cluster = new HostCluster().withLeader();
+    const cluster = new HostCluster(3, LEASE).withLeader();
     cluster.write('a');
     cluster.run(200);
     const old = cluster.leader();
@@ -284,7 +286,7 @@ describe('the lease', () => {
   });
 
   test('TimeoutNow from an older term is ignored', () => {
-    const cluster = new HostCluster().withLeader();
+    const cluster = new HostCluster(3, LEASE).withLeader();
     const old = cluster.leader();
     const target = cluster.followers()[0] as HostStore;
     const held: Sent[] = [];
@@ -314,7 +316,7 @@ describe('the lease', () => {
 describe('no stale read', () => {
   test('by a leader that was partitioned while the others wrote', () => {
     for (const silent of [true, false]) {
-      const cluster = new HostCluster().withLeader();
+      const cluster = new HostCluster(3, LEASE).withLeader();
       cluster.write('old');
       cluster.run(200);
       const old = cluster.leader();
@@ -342,7 +344,7 @@ describe('no stale read', () => {
   test('by a leader whose follower lost its lease promise in a restart', () => {
     // Follower F supports the lease of leader L; C is partitioned from L. F restarts and loses its promise,
     // and C immediately requests its vote.
-    const cluster = new HostCluster().withLeader();
+    const cluster = new HostCluster(3, LEASE).withLeader();
     cluster.write('old');
     cluster.run(200);
     const leader = cluster.leader();
@@ -372,7 +374,7 @@ describe('no stale read', () => {
   });
 
   test('by a leader that transfers during a read: it responds before TimeoutNow or confirms again', () => {
-    const cluster = new HostCluster().withLeader();
+    const cluster = new HostCluster(3, LEASE).withLeader();
     cluster.write('a');
     cluster.run(200);
     const leader = cluster.leader();
@@ -388,7 +390,7 @@ describe('no stale read', () => {
   });
 
   test('reported staleness grows on a leader without a quorum and on its follower', () => {
-    const cluster = new HostCluster(5).withLeader();
+    const cluster = new HostCluster(5, LEASE).withLeader();
     cluster.run(500);
     const leader = cluster.leader();
     const near = cluster.followers()[0] as HostStore;
@@ -404,7 +406,7 @@ describe('no stale read', () => {
   });
 
   test('a follower that reaches both the old and the new leader never understates its staleness', () => {
-    const cluster = new HostCluster(5).withLeader();
+    const cluster = new HostCluster(5, LEASE).withLeader();
     cluster.run(500);
     const old = cluster.leader();
     const [near, ...others] = cluster.followers() as [HostStore, ...HostStore[]];
@@ -422,7 +424,7 @@ describe('no stale read', () => {
   });
 
   test('staleness is unbounded after a suspension until the replica contacts its peers again', () => {
-    const cluster = new HostCluster().withLeader();
+    const cluster = new HostCluster(3, LEASE).withLeader();
     cluster.run(500);
     for (const store of [cluster.leader(), cluster.followers()[0] as HostStore]) {
       // The monotonic clock stops during a suspension; only the wall clock reveals it.
@@ -434,7 +436,7 @@ describe('no stale read', () => {
   });
 
   test('a leader that was replaced while suspended does not reduce follower staleness', () => {
-    const cluster = new HostCluster(5).withLeader();
+    const cluster = new HostCluster(5, LEASE).withLeader();
     cluster.run(500);
     const leader = cluster.leader();
     const [near, ...far] = cluster.followers() as [HostStore, ...HostStore[]];
@@ -453,7 +455,7 @@ describe('no stale read', () => {
   test.each([0, 13, 26, 39])(
     'a leader partitioned after a transfer %i ms into a heartbeat does not reduce follower staleness',
     (ms) => {
-      const cluster = new HostCluster(5).withLeader();
+      const cluster = new HostCluster(5, LEASE).withLeader();
       cluster.run(500 + ms);
       const leader = cluster.leader();
       const [near, ...far] = cluster.followers() as [HostStore, HostStore, ...HostStore[]];
@@ -468,7 +470,7 @@ describe('no stale read', () => {
   );
 
   test('without a lease, follower staleness stays within five heartbeats', () => {
-    const cluster = new HostCluster(3, { leaseEnabled: false }).withLeader();
+    const cluster = new HostCluster().withLeader();
     cluster.run(500);
     const [follower] = cluster.followers() as [HostStore];
     for (let ms = 0; ms < 500; ms++) {
@@ -478,7 +480,7 @@ describe('no stale read', () => {
   });
 
   test('leader staleness is the age of its first committed but unapplied entry', () => {
-    const cluster = new HostCluster(3, { replayBytesMax: 1 }).withLeader();
+    const cluster = new HostCluster(3, { ...LEASE, replayBytesMax: 1 }).withLeader();
     const leader = cluster.leader();
     const age = (): number => leader.replica().stalenessMs(cluster.time.monoMs());
     cluster.run(500);
@@ -498,7 +500,7 @@ describe('no stale read', () => {
     ['in transit', (cluster: HostCluster, to: HostStore) => cluster.wires.hold(cluster.leader().id, to.id)],
     ['while its receiver was paused', (_cluster: HostCluster, to: HostStore) => to.pause()],
   ])('a heartbeat delayed %s does not reduce staleness', (_where, stop) => {
-    const cluster = new HostCluster().withLeader();
+    const cluster = new HostCluster(3, LEASE).withLeader();
     cluster.run(500);
     const leader = cluster.leader();
     const [follower] = cluster.followers() as [HostStore];

@@ -17,7 +17,7 @@ export interface HostTuning {
   readonly promiseMs: number;
   /** Maximum age of the newest acknowledged round for a lease read. */
   readonly leaseMs: number;
-  /** Set to false if the monotonic clock may stop. Every read then confirms leadership. */
+  /** Whether a leader serves reads without a quorum round. That is unsafe if both of its clocks can stop. */
   readonly leaseEnabled: boolean;
   /** A longer event loop pause suspends all leases until a later round is acknowledged. */
   readonly stallMs: number;
@@ -115,7 +115,7 @@ export const hostTuning: HostTuning = {
   noticeMs: 25,
   promiseMs: 150,
   leaseMs: 135,
-  leaseEnabled: true,
+  leaseEnabled: false,
   stallMs: 100,
   clockStepMs: 50,
   failoverRankMs: 10,

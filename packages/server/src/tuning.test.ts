@@ -21,19 +21,19 @@ describe('election and lease timings', () => {
 
   test.each([
     { heartbeat: '10ms', electionTimeout: '600ms' },
-    { heartbeat: '65ms', electionTimeout: '780ms' },
+    { heartbeat: '65ms', electionTimeout: '780ms', lease: 'on' },
     { heartbeat: '65ms', electionTimeout: '1s' },
-    { heartbeat: '250ms', electionTimeout: '5s', lease: 'off' },
-    { heartbeat: '10s', electionTimeout: '2m', lease: 'off' },
+    { heartbeat: '250ms', electionTimeout: '5s' },
+    { heartbeat: '10s', electionTimeout: '2m' },
   ])('are consistent for %o', (flags) => {
     expect(() => checkTuning(tuningOf(flags as unknown as Record<string, string>))).not.toThrow();
   });
 
   test('keep the lease shorter than the vote promise of any store', () => {
     const promises = ['10ms', '50ms', '65ms'].map((heartbeat) => tuningOf({ heartbeat }).promiseMs);
-    const slow = tuningOf({ heartbeat: '250ms', electionTimeout: '5s', lease: 'off' });
+    const slow = tuningOf({ heartbeat: '250ms', electionTimeout: '5s' });
     for (const heartbeat of ['10ms', '50ms', '65ms']) {
-      expect(tuningOf({ heartbeat }).leaseMs * 1.11).toBeLessThanOrEqual(
+      expect(tuningOf({ heartbeat, lease: 'on' }).leaseMs * 1.11).toBeLessThanOrEqual(
         Math.min(...promises, slow.promiseMs),
       );
     }

@@ -292,7 +292,7 @@ test('a stale read does not wait', () => {
 });
 
 test('a waiting read confirms the leadership before it answers', () => {
-  const scene = new Scene({ tuning: { leaseEnabled: false } });
+  const scene = new Scene();
   const { cluster } = scene;
   const leader = cluster.leader(1);
   const { client, request, release } = scene.hold('get');

@@ -8,7 +8,7 @@ import { ClusterFixture } from '../../support/store/cluster.ts';
 const STORES = ['s1', 's2', 's3'] as const;
 
 test('an isolated leader does not confirm that a watch is current', { timeout: 60_000 }, () => {
-  const cluster = ClusterFixture.start({ count: 3, shardCount: 1 });
+  const cluster = ClusterFixture.start({ count: 3, shardCount: 1, tuning: { leaseEnabled: true } });
   cluster.join([1, ...STORES]);
   cluster.settled();
   const filter = { kind: FilterKind.key, key: utf8Encode('k') };

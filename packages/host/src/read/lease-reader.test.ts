@@ -30,7 +30,7 @@ function leader() {
     reads: new ReadQueue(1, new Prng(1)),
   };
   const reader = new LeaseReader({
-    tuning: hostTuning,
+    tuning: { ...hostTuning, leaseEnabled: true },
     now: () => 1_050,
     observe: () => {
       if (seen.length > 0) afterLastValue();

@@ -12,7 +12,7 @@ function schedulerWith(replicaParts: object = {}, batchMs = 10) {
   let now = 1_000;
   const asked: Uint8Array[] = [];
   const reader = new LeaseReader({
-    tuning: hostTuning,
+    tuning: { ...hostTuning, leaseEnabled: true },
     now: () => now,
     observe: () => 0,
     guard: (_replica, work) => work(),

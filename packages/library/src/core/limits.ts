@@ -23,7 +23,6 @@ export const DEFAULT_TIMEOUT_MS = 10_000;
 /** The differences from a store, whose process runs no application code. */
 export const libraryTuning: Partial<HostTuning> = {
   electionMs: 2_000,
-  leaseEnabled: false,
   // The application's code may have changed since the first entries, which would then compute another state.
   learnersStartFromSnapshot: true,
   // A follower answers its callers from its own apply, so it must learn of each commit at once.

@@ -62,7 +62,7 @@ describe('store settings', () => {
 
   test('YAML numbers and booleans keep their source text', () => {
     const file = yaml(
-      'id: 007\ndata: 01\nzone: 1.10\nbootstrap: [007, 1e3, True]\nshards: 16\nlease: False\n',
+      'id: 007\ndata: 01\nzone: 1.10\nbootstrap: [007, 1e3, True]\nshards: 16\nlease: True\n',
     );
     expect(loadConfig({ flags: {}, environment: {}, file }).config).toMatchObject({
       id: '007',
@@ -70,14 +70,14 @@ describe('store settings', () => {
       zone: '1.10',
       bootstrap: ['007', '1e3', 'True'],
       shards: 16,
-      lease: false,
+      lease: true,
     });
   });
 
   test('a boolean is set by a bare flag or a keyword', () => {
     expect(load({ flags: { data: 'd', insecure: true } }).config.insecure).toBe(true);
-    expect(load({ flags: { data: 'd' }, environment: { FLOTILLA_LEASE: 'off' } }).config.lease).toBe(false);
-    expect(load({ file: yaml('data: d\nlease: false') }).config.lease).toBe(false);
+    expect(load({ flags: { data: 'd' }, environment: { FLOTILLA_LEASE: 'on' } }).config.lease).toBe(true);
+    expect(load({ file: yaml('data: d\nlease: true') }).config.lease).toBe(true);
   });
 
   test('a file error names the file, line and field', () => {
@@ -183,11 +183,10 @@ describe('store settings', () => {
     expect(errorOf({ flags })).toMatch(/^--election-timeout: use at least twelve heartbeats/);
   });
 
-  test('a slow heartbeat disables leases by default and conflicts with --lease on', () => {
+  test('leases are off by default, and a slow heartbeat conflicts with --lease on', () => {
+    expect(load({ flags: { data: 'd' } }).config.lease).toBe(false);
     const flags = { data: 'd', heartbeat: '250ms', electionTimeout: '5s' };
-    const { config, origins } = load({ flags });
-    expect(config).toMatchObject({ heartbeat: 250, electionTimeout: 5_000, lease: false });
-    expect(origins.lease).toBe('off, since heartbeats are slow');
+    expect(load({ flags }).config).toMatchObject({ heartbeat: 250, electionTimeout: 5_000 });
     expect(errorOf({ flags: { ...flags, lease: 'on' } })).toMatch(/^--heartbeat: a lease lasts 135ms/);
   });
 

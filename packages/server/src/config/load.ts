@@ -2,7 +2,6 @@ import { createRequire } from 'node:module';
 import { type ErrorDetails, UsageError } from '@flotilla/base';
 import type * as Yaml from 'yaml';
 import {
-  canHoldLease,
   crossValidate,
   environmentName,
   kebab,
@@ -131,10 +130,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     else mistakes.push(`${found.origin}: ${causeOf(found, result.error.issues)}`);
   }
   if (mistakes.length > 0) throw settingsError(mistakes);
-  const given = values as unknown as StoreConfig;
-  const withoutLease = origins.lease === 'default' && !canHoldLease(given);
-  if (withoutLease) origins.lease = 'off, since heartbeats are slow';
-  const config = withoutLease ? { ...given, lease: false } : given;
+  const config = values as unknown as StoreConfig;
   const errors: SettingError[] = [...crossValidate(config)];
   if (config.layout === 'range' && origins.shards !== 'default' && config.shards !== 1) {
     const text = 'the range layout starts with one shard, which splits as it grows: remove this setting';

@@ -364,11 +364,11 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
   },
   lease: {
     schema: switchOn,
-    fallback: 'on',
+    fallback: 'off',
     placeholder: 'ON|OFF',
     help:
-      'serve reads from a leader lease; off confirms reads with a quorum, which is required ' +
-      'if suspend stops the monotonic clock or --heartbeat exceeds 65ms',
+      'let a leader serve reads without asking a quorum; reads can then be stale if clock rates differ ' +
+      'by more than 11%, or if a machine is paused together with its clocks',
   },
   drainTimeout: {
     schema: duration,
@@ -448,11 +448,6 @@ export interface SettingError {
  */
 const HEARTBEAT_WITH_LEASE_MS_MAX = 65;
 
-/** Whether heartbeats are frequent enough to renew a lease. Otherwise reads need a quorum round. */
-export function canHoldLease({ heartbeat }: StoreConfig): boolean {
-  return heartbeat <= HEARTBEAT_WITH_LEASE_MS_MAX;
-}
-
 /** Validates constraints that involve several settings. */
 export function crossValidate(config: StoreConfig): readonly SettingError[] {
   const errors: SettingError[] = [];
@@ -490,7 +485,7 @@ export function crossValidate(config: StoreConfig): readonly SettingError[] {
   if (config.heartbeat < 10 || config.heartbeat > 10_000) {
     errors.push({ setting: 'heartbeat', text: 'use 10ms to 10s' });
   }
-  if (config.lease && !canHoldLease(config)) {
+  if (config.lease && config.heartbeat > HEARTBEAT_WITH_LEASE_MS_MAX) {
     const text = `a lease lasts 135ms and must outlive a lost heartbeat: use at most ${HEARTBEAT_WITH_LEASE_MS_MAX}ms, or --lease off`;
     errors.push({ setting: 'heartbeat', text });
   }

@@ -5,7 +5,7 @@ import { type FindingContext, formatGroups } from './context.ts';
 /** Clock skew from which advice is given. */
 
 const CLOCK_AHEAD_MS = 200;
-/** Above this, leases expire before they are renewed and every read needs a quorum round trip. */
+/** Far more than a round trip within one region. */
 const ROUND_TRIP_MS = 100;
 /** Several times the sync latency of a spinning disk. */
 const SYNC_MS = 50;
