@@ -42,6 +42,6 @@ export type { Candidate, Reference, ReferenceSlice } from './tiering/tier-reader
 export { AWAITED_MS, type WantedValue } from './tiering/wanted-values.ts';
 export type { TransactionCounts } from './transactions/applier.ts';
 export type { Decision, Intent } from './transactions/shard-transactions.ts';
-export { feedName } from './watch/filter-pool.ts';
+export { feedMemory, feedName } from './watch/filter-pool.ts';
 export type { PollOutcome } from './watch/poll-reader.ts';
 export type { FullFeeds } from './watch/shard-feeds.ts';

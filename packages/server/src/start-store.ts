@@ -23,7 +23,7 @@ import { PlaintextCallers } from './access/plaintext-callers.ts';
 import { readRecoveryTokens } from './access/recovery-tokens.ts';
 import { Secrets } from './access/secrets.ts';
 import { PinoSink } from './adapters/pino-sink.ts';
-import { defaultMemoryBytes, queueScaleOf } from './config/memory.ts';
+import { defaultMemoryBytes, queueScaleOf, storeBytesOf } from './config/memory.ts';
 import type { StoreConfig } from './config/settings.ts';
 import { electionsSince } from './console/elections.ts';
 import { ConsoleFeed } from './console/feed.ts';
@@ -288,6 +288,7 @@ async function compose(
       layout: config.layout,
       authMaxAgeMs: config.authMaxAge,
       tuning: { ...hostTuningOf(config), ...applyTuningOf(stateSizesOf(config.memory)) },
+      memoryBytes: storeBytesOf(config.memory),
       queueScale: queueScaleOf(),
       integrityTuning: config.scrubInterval === undefined ? {} : { scrubIntervalMs: config.scrubInterval },
       tierTuning: tierTuningOf(config),

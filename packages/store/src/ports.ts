@@ -65,6 +65,8 @@ export interface StoreOptions {
   readonly moveTuning?: Partial<MoveTuning>;
   readonly integrityTuning?: Partial<IntegrityTuning>;
   readonly tierTuning?: Partial<TierTuning>;
+  /** The memory of the store, which limits what clients can make it hold. By default, the largest limits apply. */
+  readonly memoryBytes?: number | undefined;
   /** Scales the limits on the queued requests, unread replies, open polls and relayed frames of all clients. Default: 1. */
   readonly queueScale?: number;
   /** Without it, no scan is cached. */

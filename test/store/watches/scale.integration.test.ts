@@ -6,7 +6,7 @@ import { FEED_GRACE_MS, FilterKind } from '@flotilla/wire';
 import { describe, expect, test, vi } from 'vitest';
 import { credentialOf, secure } from '../../support/store/auth.ts';
 import { ClusterFixture, TWO_GROUPS } from '../../support/store/cluster.ts';
-import { DISK_BYTES } from '../../support/store/store.ts';
+import { DISK_BYTES, type StoreFixture } from '../../support/store/store.ts';
 
 // Many watches, several users and the watch policy, against real stores on virtual time.
 
@@ -88,6 +88,66 @@ describe('at the limit of feeds', () => {
       );
       await bob.watch({ prefix: 'b/{t}2' }).ready;
       expect((await next(bob.watch({ prefix: 'b/{t}', cursor }))).key).toBe('b/{t}1');
+    }));
+});
+
+describe('in the memory of the smallest replica', () => {
+  /** The share of the feeds holds 31 prefixes, each with a feed in all four shards. */
+  const SHARE_BYTES = 32_768;
+
+  function withGroup(program: (db: Db, cluster: ClusterFixture) => Promise<void>): Promise<void> {
+    return ClusterFixture.start({ shardCount: 4, groups: [['s1', 's2', 's3']] }).drive(async (cluster) =>
+      program(await cluster.connect(), cluster),
+    );
+  }
+
+  function shrinkFollower(cluster: ClusterFixture): void {
+    const follower = cluster.stores.find((store) => store !== cluster.leader(1)) as StoreFixture;
+    follower.memoryBytes = 8 * SHARE_BYTES;
+    follower.crash();
+    follower.start();
+  }
+
+  const feedBytes = (cluster: ClusterFixture) =>
+    cluster.dataGroup(cluster.leader(1), 1)?.polls.feedBytes ?? 0;
+
+  async function watchBriefly(db: Db, cluster: ClusterFixture, count: number, name: string): Promise<void> {
+    for (let at = 0; at < count; at++) {
+      await end(await started(db.watch({ prefix: `${name}${at + 10}/` })));
+      await sleep(cluster, 200);
+    }
+  }
+
+  test('ended watches give way with an error for their cursors, and running ones refuse a new watch', () =>
+    withGroup(async (db, cluster) => {
+      shrinkFollower(cluster);
+      const seen = keysOf(await started(db.watch({ prefix: 'live' })));
+      const first = db.watch({ prefix: 'first' });
+      const cursor = await first.ready;
+      await end(first);
+      await watchBriefly(db, cluster, 40, 'a');
+      await db.putMany({ first: '', live: '' });
+      await expect(db.watch({ prefix: 'first', cursor }).ready).rejects.toThrow(CursorExpiredError);
+      const many = async (): Promise<void> => {
+        for (let at = 0; at < 40; at++) await db.watch({ prefix: `b${at}/` }).ready;
+      };
+      await expect(many()).rejects.toThrow(/too many prefixes .* the memory of the stores/);
+      await Promise.all(['{k}1', '{k}2', '{k}3'].map((key) => db.watch({ key }).ready));
+      expect(feedBytes(cluster)).toBeLessThan(SHARE_BYTES);
+      expect(seen).toEqual(['live']);
+    }));
+
+  test('a group that has too many feeds replaces them, but by larger ones only within a limit', () =>
+    withGroup(async (db, cluster) => {
+      await Promise.all(
+        Array.from({ length: 50 }, (_, at) => started(db.watch({ prefix: `a${at + 10}/` })).then(end)),
+      );
+      const before = feedBytes(cluster);
+      shrinkFollower(cluster);
+      await sleep(cluster, 12_000);
+      await watchBriefly(db, cluster, 5, 'b');
+      expect([feedBytes(cluster), before > 1.5 * SHARE_BYTES]).toEqual([before, true]);
+      await expect(watchBriefly(db, cluster, 5, 'c'.repeat(1_000))).rejects.toThrow(OverloadedError);
     }));
 });
 

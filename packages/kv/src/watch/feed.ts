@@ -22,6 +22,14 @@ const OWNED_HEAD_BYTES = 5;
 export const UNKNOWN = -1;
 
 /**
+ * Returns a revision in V8's form for small integers, if it fits. Once a field has held a number in another form, it
+ * takes 16 more bytes in every feed.
+ */
+export function unboxed(revision: number): number {
+  return revision < 2 ** 31 ? revision | 0 : revision;
+}
+
+/**
  * A filter whose matching changes a shard records in the history of one user. All that user's watches of the filter share it.
  * A store can hold millions of feeds, so each field counts.
  *
@@ -74,7 +82,7 @@ export class Feed implements WatchFilter {
 
   noteEvent(revision: number): void {
     this.#recent ??= [];
-    if (this.#recent.push(revision) > RECENT_MAX) this.#recentAfter = this.#recent.shift() as number;
+    if (this.#recent.push(revision) > RECENT_MAX) this.#recentAfter = unboxed(this.#recent.shift() as number);
   }
 
   /** A lower bound on the revision of the first matching event after `position`; undefined if there is none. */
@@ -95,13 +103,13 @@ export class Feed implements WatchFilter {
 
   decode(payload: Uint8Array): void {
     const from = new Reader(payload);
-    this.floor = from.u53();
-    this.renewedRevision = from.u53();
+    this.floor = unboxed(from.u53());
+    this.renewedRevision = unboxed(from.u53());
     this.renewedAt = from.u53();
-    this.#recentAfter = this.history.lastRevision;
+    this.#recentAfter = unboxed(this.history.lastRevision);
     if (from.remaining === 0) return;
-    this.eventsUntil = from.u53();
-    this.#recentAfter = Math.min(this.#recentAfter, this.eventsUntil);
+    this.eventsUntil = unboxed(from.u53());
+    this.#recentAfter = unboxed(Math.min(this.#recentAfter, this.eventsUntil));
   }
 }
 

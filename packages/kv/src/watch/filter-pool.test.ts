@@ -22,6 +22,8 @@ test('a pool passes every key that matches a filter, and few others, while filte
   );
   const others = Array.from({ length: 1_000 }, (_, at) => bytes(`job/${at}-other`));
   expect(others.filter((key) => pool.mayMatch(key)).length).toBeLessThan(150);
+  for (const filter of held) pool.release(filter);
+  expect(pool.bytes).toBe(0);
   pool.acquire({ kind: FilterKind.prefix, key: bytes('') });
   expect(others.every((key) => pool.mayMatch(key))).toBe(true);
 });

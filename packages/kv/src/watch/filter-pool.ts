@@ -2,6 +2,9 @@ import { binaryText, equalBytes } from '@flotilla/base';
 import { decodeFilter, encodeFilter, type WatchFilter } from '@flotilla/wire';
 import { PrefixBloom } from './prefix-bloom.ts';
 
+/** The memory of a feed, and that of a filter without its key, which it holds twice. */
+export const feedMemory = { feedBytes: 160, filterBytes: 384 } as const;
+
 /** Identifies a filter in all shards. */
 export function feedName(filter: WatchFilter): string {
   return binaryText(encodeFilter(filter));
@@ -14,6 +17,8 @@ export interface PooledFilter extends Required<WatchFilter> {
 
 /** The filters of a group's feeds. A prefix has a feed in every shard, and they all share its bytes and its name. */
 export class FilterPool {
+  /** An estimate of the memory of the filters and their feeds. */
+  bytes = 0;
   readonly #byName = new Map<string, PooledFilter>();
   /** Keeps released filters until it is full and is built again. */
   #bloom: PrefixBloom | undefined;
@@ -41,7 +46,9 @@ export class FilterPool {
       pooled = { kind: filter.kind, key: filter.key, previous: filter.previous === true, name, feeds: 0 };
       this.#byName.set(name, pooled);
       this.#addToBloom(pooled);
+      this.bytes += bytesOf(pooled);
     }
+    this.bytes += feedMemory.feedBytes;
     pooled.feeds++;
     return pooled;
   }
@@ -64,6 +71,13 @@ export class FilterPool {
   }
 
   release(filter: PooledFilter): void {
-    if (--filter.feeds === 0) this.#byName.delete(filter.name);
+    this.bytes -= feedMemory.feedBytes;
+    if (--filter.feeds > 0) return;
+    this.#byName.delete(filter.name);
+    this.bytes -= bytesOf(filter);
   }
+}
+
+function bytesOf({ key }: WatchFilter): number {
+  return feedMemory.filterBytes + 2 * key.length;
 }

@@ -172,7 +172,10 @@ describe('feeds', () => {
       Status.ok,
       Status.tooManyFeeds,
     ]);
-    const [a = 0, b = 0] = rig.group.polls.full(0, prefix('c'), ALICE)?.feeds.keys() ?? [];
+    const [a = 0, b = 0] = Array.from(
+      rig.group.polls.full(0, prefix('c'), ALICE)?.feeds ?? [],
+      (feed) => feed.renewedRevision,
+    );
     expect([opens('c', BOB), opens('d', BOB), opens('e', BOB, b)]).toEqual([
       Status.ok,
       Status.ok,
@@ -242,7 +245,7 @@ test.each([1, 2, 3])('restarts do not change the stored state (seed %i)', (seed)
     const name = ['a', 'ab', 'ac', 'b'][random.below(4)] as string;
     const filter = prefix(name.slice(0, random.below(3)), random.chance(0.3));
     const [owner, shard, ms] = [random.below(4), random.below(2), random.below(1_200_000)];
-    const victim = (rig: KvRig) => rig.group.polls.full(shard, filter, owner)?.feeds.keys().next().value;
+    const victim = (rig: KvRig) => rig.group.polls.full(shard, filter, owner)?.feeds.oldest?.renewedRevision;
     const actions: ((rig: KvRig) => unknown)[] = [
       (rig) => rig.put(name, 'x'.repeat(step), { shard }),
       (rig) => rig.put(name, KILOBYTE, { shard, flags: Flag.ttl, ttl: ms + 1 }),

@@ -13,7 +13,7 @@ import {
   writeNotReady,
   writeStatus,
 } from '@flotilla/wire';
-import type { Shard } from '../shards/shard.ts';
+import { type Shard, ShardState } from '../shards/shard.ts';
 import type { ShardLookup } from '../shards/shard-lookup.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
 import { type ColdHole, noteHole } from '../tiering/stub.ts';
@@ -64,6 +64,15 @@ export class PollReader {
     let feeds = 0;
     for (const shard of this.#shards.known) feeds += shard.feeds?.count ?? 0;
     return { feeds, historyBytes: this.#watches.context.historyBytes };
+  }
+
+  /** An estimate of the memory that the feeds take on each replica. */
+  get feedBytes(): number {
+    return this.#watches.context.filters.bytes;
+  }
+
+  get shardCount(): number {
+    return this.#shards.known.filter(({ state }) => state === ShardState.serving).length;
   }
 
   get hasFeeds(): boolean {

@@ -1,9 +1,10 @@
 import { EMPTY_BYTES, must } from '@flotilla/base';
 import { eventWeight, type FeedStamp, FilterKind, type WatchFilter, watchLimits } from '@flotilla/wire';
 import { SystemItemType } from '../system/system-format.ts';
-import { decodeFeedId, Feed, UNKNOWN } from './feed.ts';
+import { decodeFeedId, Feed, UNKNOWN, unboxed } from './feed.ts';
 import { FeedIndex } from './feed-index.ts';
 import { History, historyOwners, type PreviousValue, type StoredEvent } from './history.ts';
+import type { RenewalOrder } from './renewal-order.ts';
 import { UserFeeds } from './user-feeds.ts';
 import type { WatchContext } from './watch-context.ts';
 import type { WatchedShard } from './watched-shard.ts';
@@ -20,8 +21,7 @@ const CROWDED_SHARE = 1 / 16;
 
 /** The feeds of which one must give way to a new one. */
 export interface FullFeeds {
-  /** By the revision of their last renewal, in ascending order. */
-  readonly feeds: ReadonlyMap<number, Pick<Feed, 'filter' | 'owner' | 'renewedAt'>>;
+  readonly feeds: Omit<RenewalOrder<Feed>, 'add' | 'delete'>;
   /** The log time at which the shard's feeds were loaded. Its polls arrive only after that. */
   readonly loadedAt: number;
 }
@@ -56,7 +56,7 @@ export class ShardFeeds {
       return feed;
     });
     feeds.sort((left, right) => left.renewedRevision - right.renewedRevision);
-    for (const feed of feeds) this.#user(feed.owner).add(feed);
+    for (const feed of feeds) this.#orderOf(feed).add(feed);
     for (const [owner, user] of this.#users) if (user.isEmpty) this.#users.delete(owner);
   }
 
@@ -130,28 +130,28 @@ export class ShardFeeds {
       this.#remove(unused);
     }
     const feed = this.#create(owner, filter);
-    feed.floor = this.#shard.revision();
+    feed.floor = unboxed(this.#shard.revision());
     // A poll that uses another user's feed must pass this floor, because its renewals now go to the new feed.
     this.#context.markChanged(feed, this.#shard.number);
     return feed;
   }
 
-  #unused(feeds: ReadonlyMap<number, Feed>, victim: number, now: number): Feed | undefined {
+  #unused(feeds: RenewalOrder<Feed>, victim: number, now: number): Feed | undefined {
     // A renewal since the leader chose the victim has changed its revision.
     if (this.#context.policy !== undefined) return feeds.get(victim);
-    const [oldest] = feeds.values();
+    const { oldest } = feeds;
     return oldest !== undefined && now >= oldest.renewedAt + watchLimits.feedIdle ? oldest : undefined;
   }
 
   renew(feed: Feed, now: number): void {
-    const user = this.#user(feed.owner);
+    const order = this.#orderOf(feed);
     const isNew = feed.renewedRevision === 0;
-    user.delete(feed);
+    if (!isNew) order.delete(feed);
     feed.renewedAt = now;
-    feed.renewedRevision = this.#shard.revision() + 1;
+    feed.renewedRevision = unboxed(this.#shard.revision() + 1);
     if (feed.eventsUntil === UNKNOWN && this.#context.policy !== undefined)
-      feed.eventsUntil = this.#shard.revision();
-    user.add(feed);
+      feed.eventsUntil = unboxed(this.#shard.revision());
+    order.add(feed);
     this.save(feed, isNew);
   }
 
@@ -194,7 +194,7 @@ export class ShardFeeds {
       feed.noteEvent(revision);
       context.markChanged(feed, this.#shard.number);
       if (!hasPolicy || revision <= feed.eventsUntil) continue;
-      feed.eventsUntil = revision + EVENTS_AHEAD;
+      feed.eventsUntil = unboxed(revision + EVENTS_AHEAD);
       context.unsaved.set(feed, this);
     }
   }
@@ -209,7 +209,7 @@ export class ShardFeeds {
     const { feedLife, eventLife } = this.#context;
     let count = 0;
     for (const feeds of [...this.#users.values()].flatMap((user) => user.byKind())) {
-      for (const feed of feeds.values()) {
+      for (let feed = feeds.oldest; feed !== undefined; feed = feeds.oldest) {
         if (count >= itemsMax || now < feed.renewedAt + feedLife) break;
         this.#remove(feed);
         count++;
@@ -255,7 +255,7 @@ export class ShardFeeds {
       cost += context.removalCost(eventWeight(event));
       for (const feed of this.matching(event.key) ?? []) {
         if (feed.history !== history || feed.floor >= event.revision) continue;
-        feed.floor = event.revision;
+        feed.floor = unboxed(event.revision);
         raised.add(feed);
       }
       return true;
@@ -285,10 +285,14 @@ export class ShardFeeds {
     this.#shard.advanceRevision();
     this.#shard.delete(SystemItemType.feed, feed.id);
     this.#index.delete(feed);
-    this.#user(feed.owner).delete(feed);
+    this.#orderOf(feed).delete(feed);
     context.markChanged(feed, this.#shard.number);
     context.unsaved.delete(feed);
     context.filters.release(feed.filter);
+  }
+
+  #orderOf({ owner, kind }: Feed): RenewalOrder<Feed> {
+    return this.#user(owner).ofKind(kind);
   }
 
   /** Returns a user's feeds, and loads its history if it has none. */
@@ -304,7 +308,7 @@ export class ShardFeeds {
   }
 
   *#feeds(): Generator<Feed> {
-    for (const user of this.#users.values()) for (const feeds of user.byKind()) yield* feeds.values();
+    for (const user of this.#users.values()) for (const feeds of user.byKind()) yield* feeds;
   }
 }
 

@@ -1,14 +1,13 @@
 import { FilterKind } from '@flotilla/wire';
 import type { Feed } from './feed.ts';
 import type { History } from './history.ts';
+import { RenewalOrder } from './renewal-order.ts';
 
 /** The feeds and the history of one user in one shard. */
 export class UserFeeds {
   readonly history: History;
-  readonly #keys = new Map<number, Feed>();
-  readonly #prefixes = new Map<number, Feed>();
-  /** Cached, because the first entry of a map is slow to find after many deletions. */
-  #oldestRenewal: number | undefined;
+  readonly #keys = new RenewalOrder<Feed>();
+  readonly #prefixes = new RenewalOrder<Feed>();
 
   constructor(history: History) {
     this.history = history;
@@ -24,32 +23,18 @@ export class UserFeeds {
 
   /** The log time of the least recent renewal. */
   get oldestRenewal(): number {
-    this.#oldestRenewal ??= Math.min(
-      ...[this.#keys, this.#prefixes].map(
-        (feeds) => feeds.values().next().value?.renewedAt ?? Number.POSITIVE_INFINITY,
-      ),
+    return Math.min(
+      this.#keys.oldest?.renewedAt ?? Number.POSITIVE_INFINITY,
+      this.#prefixes.oldest?.renewedAt ?? Number.POSITIVE_INFINITY,
     );
-    return this.#oldestRenewal;
   }
 
-  /** The feeds of one kind by the revision of their last renewal, in ascending order. */
-  ofKind(kind: FilterKind): ReadonlyMap<number, Feed> {
+  ofKind(kind: FilterKind): RenewalOrder<Feed> {
     return kind === FilterKind.key ? this.#keys : this.#prefixes;
   }
 
-  /** Returns the key feeds and then the prefix feeds, each least recently renewed first. */
-  byKind(): readonly ReadonlyMap<number, Feed>[] {
+  /** Returns the key feeds and then the prefix feeds. */
+  byKind(): readonly RenewalOrder<Feed>[] {
     return [this.#keys, this.#prefixes];
-  }
-
-  /** Adds a feed, which must have the latest renewal. */
-  add(feed: Feed): void {
-    (feed.kind === FilterKind.key ? this.#keys : this.#prefixes).set(feed.renewedRevision, feed);
-    this.#oldestRenewal = undefined;
-  }
-
-  delete(feed: Feed): void {
-    (feed.kind === FilterKind.key ? this.#keys : this.#prefixes).delete(feed.renewedRevision);
-    this.#oldestRenewal = undefined;
   }
 }

@@ -1,19 +1,32 @@
 import { expect, test } from 'vitest';
 import { cgroupMemoryLimit } from './cgroup.ts';
 import { loadConfig } from './load.ts';
-import { defaultMemoryBytes, queueScaleOf } from './memory.ts';
+import { defaultMemoryBytes, queueScaleOf, storeBytesOf } from './memory.ts';
 
 const MIB = 2 ** 20;
 
 test.each([
-  ['a container', 2_048, 65_536, 1_536],
-  ['a large container', 16_384, 65_536, 12_288],
-  ['a container below the minimum', 256, 65_536, 512],
-  ['a large machine', 0, 65_536, 2_048],
-  ['a small machine', 0, 2_048, 1_536],
-  ['a control group without a limit', 2 ** 44, 65_536, 2_048],
-])('the default budget in %s', (_, limit, machine, budget) => {
-  expect(defaultMemoryBytes(limit * MIB, machine * MIB)).toBe(budget * MIB);
+  ['a container', 2_048, 65_536, 2_048, 1_536],
+  ['a large container', 16_384, 65_536, 16_384, 12_288],
+  ['a container below the minimum', 256, 65_536, 256, 512],
+  ['a large machine', Number.POSITIVE_INFINITY, 65_536, 65_536, 2_048],
+  ['a small machine', Number.POSITIVE_INFINITY, 2_048, 2_048, 1_536],
+  ['a control group without a limit', 2 ** 44, 65_536, 65_536, 2_048],
+  ['a process with a high ulimit', Number.POSITIVE_INFINITY, 65_536, 12_288, 2_048],
+  ['a process with a low ulimit', 16_384, 65_536, 2_048, 1_536],
+])('the default budget in %s', (_, container, machine, usable, budget) => {
+  const sizes = { containerBytes: container * MIB, machineBytes: machine * MIB, usableBytes: usable * MIB };
+  expect(defaultMemoryBytes(sizes)).toBe(budget * MIB);
+});
+
+test.each([
+  [512, 512, 512],
+  [1_536, 2_048, 2_048],
+  [1_536, 65_536, 2_048],
+  [4_096, 2_048, 2_048],
+  [512, 256, 512],
+])('a store with a budget of %i MiB in %i MiB counts on %i MiB', (budget, usable, memory) => {
+  expect(storeBytesOf(budget * MIB, usable * MIB)).toBe(memory * MIB);
 });
 
 test('queues shrink only with less than 1.25 GiB, and at most to an eighth', () => {

@@ -13,25 +13,29 @@ const UNLIMITED_DEFAULT_BYTES_MAX = 2_048 * MIB;
 const SMALL_BYTES = 1_280 * MIB;
 const QUEUE_SCALE_MIN = 1 / 8;
 
-function containerBytes(): number {
-  return Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, cgroupMemoryLimit());
-}
-
+/** Includes `ulimit -v` and `ulimit -d`, which `process.constrainedMemory` reports. */
 function availableBytes(): number {
-  return Math.min(containerBytes(), totalmem());
+  return Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, cgroupMemoryLimit(), totalmem());
 }
 
-/** The default of `--memory`, for all stores together. Without a container limit, `limitBytes` is 0 or more than the machine has. */
-export function defaultMemoryBytes(
-  limitBytes: number = containerBytes(),
-  machineBytes: number = totalmem(),
+/**
+ * The default of `--memory`, for all stores together. Only a container's limit can raise it, because only that shows that the
+ * memory is meant for the stores. Without one, `containerBytes` is more than the machine has.
+ */
+export function defaultMemoryBytes({
   stores = 1,
-): number {
-  const isLimited = limitBytes > 0 && limitBytes < machineBytes;
-  const bytes = isLimited
-    ? DEFAULT_SHARE * limitBytes
-    : Math.min(DEFAULT_SHARE * machineBytes, stores * UNLIMITED_DEFAULT_BYTES_MAX);
-  return Math.max(stores * MEMORY_BYTES_MIN, Math.floor(bytes));
+  containerBytes = cgroupMemoryLimit(),
+  machineBytes = totalmem(),
+  usableBytes = availableBytes(),
+}: Partial<Record<'stores' | 'containerBytes' | 'machineBytes' | 'usableBytes', number>> = {}): number {
+  const bytesMax =
+    containerBytes < machineBytes ? Number.POSITIVE_INFINITY : stores * UNLIMITED_DEFAULT_BYTES_MAX;
+  return Math.max(stores * MEMORY_BYTES_MIN, Math.floor(Math.min(DEFAULT_SHARE * usableBytes, bytesMax)));
+}
+
+/** The memory of a store: that of a container with this default budget, unless its own container or machine has less. */
+export function storeBytesOf(budgetBytes: number, usableBytes: number = availableBytes()): number {
+  return Math.max(MEMORY_BYTES_MIN, Math.min(Math.floor(budgetBytes / DEFAULT_SHARE), usableBytes));
 }
 
 export function isMemorySmall(): boolean {

@@ -62,6 +62,11 @@ test.each([
 test('the default budget of four stores fits the container or the machine', () => {
   const GIB = 2 ** 30;
   const total = (limit: number, machine: number): number =>
-    defaultMemoryBytes(limit * GIB, machine * GIB, 4) / GIB;
-  expect([total(4, 64), total(0, 8), total(0, 64)]).toEqual([3, 6, 8]);
+    defaultMemoryBytes({
+      stores: 4,
+      containerBytes: limit * GIB,
+      machineBytes: machine * GIB,
+      usableBytes: Math.min(limit, machine) * GIB,
+    }) / GIB;
+  expect([total(4, 64), total(Infinity, 8), total(Infinity, 64)]).toEqual([3, 6, 8]);
 });

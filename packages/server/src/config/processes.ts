@@ -27,7 +27,7 @@ export interface ProcessSettings {
 }
 
 function totalBytes({ memory }: StoreConfig, count: number): number {
-  return memory ?? defaultMemoryBytes(undefined, undefined, count);
+  return memory ?? defaultMemoryBytes({ stores: count });
 }
 
 export function processCount(config: StoreConfig, cores: number = availableParallelism()): number {

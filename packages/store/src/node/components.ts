@@ -89,6 +89,7 @@ import { Migration, migrationText } from '../upgrade/migration.ts';
 import { StoreFormat } from '../upgrade/store-format.ts';
 import { serveUpgrades } from '../upgrade/upgrade-admin.ts';
 import { UpgradeDriver } from '../upgrade/upgrade-driver.ts';
+import { FeedBudget } from '../watch/feed-budget.ts';
 import { WatchPolicyDriver } from '../watch/policy-driver.ts';
 import { PollService } from '../watch/poll-service.ts';
 import { QueueListing } from '../work-queues/queue-listing.ts';
@@ -97,6 +98,7 @@ import type { FeatureContext, StoreContext } from './context.ts';
 import type { Lifecycle } from './lifecycle.ts';
 import { LogTimeMonitor } from './log-time-monitor.ts';
 import { LogTimeObserver } from './log-time-observer.ts';
+import { memorySharesOf } from './memory-shares.ts';
 import { PeerSelector } from './peer-selector.ts';
 
 export interface ComponentOptions {
@@ -337,10 +339,11 @@ export class StoreComponents {
     if (this.rangeCaches !== undefined) register(new RangeCacheDriver(context, this.rangeCaches));
     const relay = register(new ClientRelay(context, acceptClient));
     this.transactions = register(new TransactionRecovery(context, logTime));
-    const polls = register(new PollService({ ...context, logTime, coldReads: tiering.reads }));
+    const feedBudget = register(new FeedBudget(context, memorySharesOf(options.memoryBytes).feeds));
+    const polls = register(new PollService({ ...context, logTime, coldReads: tiering.reads, feedBudget }));
     register(new LockWaitService(context));
     register(new KeyQueueService(context));
-    register(new WatchPolicyDriver(context));
+    register(new WatchPolicyDriver(context, feedBudget));
     const holds = register(new WriteHolds(context));
     new BackupService({ ...context, logTime, holds, coldReads: tiering.reads }).serve();
     register(new ImageLimiter(context));

@@ -44,8 +44,8 @@ export class FeedEviction {
     if (loadedAt > graceFrom || nowMs < search.pausedUntilMs) return 0;
     const { candidates } = search;
     while (candidates.length > 0 && !isUnused(candidates.at(-1) as number)) candidates.pop();
-    if (candidates.length === 0) search.candidates = collect(feeds.keys(), search.chosen, isUnused);
-    if (search.candidates.length === 0) search.candidates = collect(feeds.keys(), 0, isUnused);
+    if (candidates.length === 0) search.candidates = collect(feeds, search.chosen, isUnused);
+    if (search.candidates.length === 0) search.candidates = collect(feeds, 0, isUnused);
     search.chosen = search.candidates.pop() ?? 0;
     if (search.chosen === 0) search.pausedUntilMs = nowMs + feeds.size / FEEDS_PER_PAUSE_MS;
     return search.chosen;
@@ -53,12 +53,12 @@ export class FeedEviction {
 }
 
 function collect(
-  revisions: Iterable<number>,
+  feeds: FullFeeds['feeds'],
   after: number,
   isUnused: (revision: number) => boolean,
 ): number[] {
   const found: number[] = [];
-  for (const revision of revisions) {
+  for (const { renewedRevision: revision } of feeds) {
     if (revision > after && isUnused(revision) && found.push(revision) === CANDIDATES_MAX) break;
   }
   return found.reverse();

@@ -19,6 +19,7 @@ import { type DataReplica, isDataReplica } from '../node/data-replicas.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
 import type { ColdReads } from '../tiering/cold-reads.ts';
+import type { FeedBudget } from './feed-budget.ts';
 import { FeedEviction } from './feed-eviction.ts';
 import { GroupPolls } from './group-polls.ts';
 import { isHeartbeat, OpenPoll, pollBytes } from './open-poll.ts';
@@ -39,6 +40,7 @@ const UNREAD_BYTES_MAX = 131_072;
 export interface PollServiceOptions extends FeatureContext {
   readonly logTime: () => number;
   readonly coldReads: ColdReads;
+  readonly feedBudget: FeedBudget;
 }
 
 export interface WatchStats {
@@ -107,8 +109,9 @@ export class PollService implements PollOwner {
   stamp({ access }: ClientConnection, replica: DataReplica, entry: Uint8Array): Uint8Array {
     const { polls } = replica.machine;
     const owner = access.userId;
+    const mayReplace = polls.policy !== undefined && this.#options.feedBudget.mayReplace(replica);
     return stampFeedCommands(entry, ({ op, shard, value }) => {
-      const filter = op === Op.openFeed && polls.policy !== undefined ? decodeFilter(value) : undefined;
+      const filter = op === Op.openFeed && mayReplace ? decodeFilter(value) : undefined;
       const full = filter && polls.full(shard, filter, owner);
       return { owner, victim: full === undefined ? 0 : this.#eviction.choose(this.#groupOf(replica), full) };
     });

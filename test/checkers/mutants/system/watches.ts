@@ -5,6 +5,7 @@ const dataGroup = changeOf('kv/data-group.ts');
 const feeds = changeOf('kv/watch/shard-feeds.ts');
 const shared = changeOf('client/core/watch/shared-poller.ts');
 const eviction = changeOf('store/watch/feed-eviction.ts');
+const budget = changeOf('store/watch/feed-budget.ts');
 const retention = changeOf('kv/watch/retention.ts');
 const poller = changeOf('client/core/watch/poller.ts');
 const pollReader = changeOf('kv/watch/poll-reader.ts');
@@ -105,14 +106,14 @@ const rows: readonly Row[] = [
     'removing an event raises the floor of the feeds that match it',
     ['a full history expires'],
     stateMachine,
-    feeds('feed.floor = event.revision;', ''),
+    feeds('feed.floor = unboxed(event.revision);', ''),
   ],
   [
     'watch-reopened-feed-hides-a-gap',
     'a new feed covers only the changes after its creation',
     ['does not hide the changes'],
     stateMachine,
-    feeds('feed.floor = this.#shard.revision();', ''),
+    feeds('feed.floor = unboxed(this.#shard.revision());', ''),
   ],
   [
     'watch-cursor-of-another-cluster',
@@ -178,7 +179,7 @@ const rows: readonly Row[] = [
     'trimming a history to the policy expires the cursors that lose an event',
     ['watch', 'liveness'],
     moving,
-    feeds('feed.floor = event.revision;', ''),
+    feeds('feed.floor = unboxed(event.revision);', ''),
   ],
   [
     'watch-retention-expires-other-keys',
@@ -214,6 +215,20 @@ const rows: readonly Row[] = [
     ['watch'],
     moving,
     feeds('context.unsaved.set(feed, this);', ''),
+  ],
+  [
+    'watch-memory-of-followers-ignored',
+    'the feeds of a group fit the memory of its smallest replica',
+    ['ended watches give way with an error'],
+    scale,
+    budget('this.#reported.get(id) ?? this.#bytesMax', 'this.#bytesMax'),
+  ],
+  [
+    'watch-memory-grows-by-replacements',
+    'larger feeds replace smaller ones only within a limit',
+    ['by larger ones only within a limit'],
+    scale,
+    budget('EXCESS * shareBytes', 'shareBytes'),
   ],
   [
     'watch-trims-the-smallest-user',

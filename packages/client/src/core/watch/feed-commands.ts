@@ -115,6 +115,6 @@ export class FeedCommands extends Bulk<Item> {
 
 function tooManyFeeds(shard: number, { kind }: WatchFilter): ClientFailure {
   const name = kind === FilterKind.key ? 'keys' : 'prefixes';
-  const message = `this user watches too many ${name} in shard ${shard}: end a watch, watch a common prefix instead, or raise the limit with \`flotilla policy --watch-feeds\``;
+  const message = `this user watches too many ${name} in shard ${shard}: end a watch, watch a common prefix instead, or raise the lower of two limits: \`flotilla policy --watch-feeds\`, and the memory of the stores`;
   return failure('overloaded', message, 'not-applied', { shard });
 }
