@@ -1,11 +1,11 @@
 export { clusterTimeOf, correctedTime, LOG_TIME_SKEW_MS } from './backup/cluster-time.ts';
 export { Cut } from './backup/cut.ts';
-export type { Answer } from './backup/group-call.ts';
 export { type JournalPositions, journalReads, journalsContinue } from './backup/journal-positions.ts';
 export { type JournalSurvey, Journals } from './backup/journals.ts';
 export { ClientCore } from './client-core.ts';
 export type { ClientEvent } from './client-event.ts';
 export { type ClientFailure, type FailureCode, failure } from './failure.ts';
+export type { Answer } from './instant/group-call.ts';
 export { LockWaiter } from './locks/lock-waiter.ts';
 export { AdminCall } from './operations/admin-call.ts';
 export { RangeCount } from './operations/count.ts';

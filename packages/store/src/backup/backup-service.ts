@@ -13,11 +13,11 @@ import {
   writeBatchWait,
 } from '@flotilla/wire';
 import { propose } from '../calls/propose.ts';
+import { RETRY_MS, StepCall } from '../instant/step-call.ts';
+import type { WriteHolds } from '../instant/write-holds.ts';
 import type { FeatureContext } from '../node/context.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
 import type { ColdReads } from '../tiering/cold-reads.ts';
-import { RETRY_MS, StepCall } from './step-call.ts';
-import type { WriteHolds } from './write-holds.ts';
 
 export interface BackupServiceOptions extends FeatureContext {
   readonly logTime: () => number;

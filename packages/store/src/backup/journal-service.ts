@@ -14,10 +14,10 @@ import {
   journalRequest,
 } from '@flotilla/wire';
 import { propose } from '../calls/propose.ts';
+import { StepCall } from '../instant/step-call.ts';
+import { POINT_ATTEMPT, type WriteHolds } from '../instant/write-holds.ts';
 import type { FeatureContext } from '../node/context.ts';
 import { type DataReplica, isDataReplica } from '../node/data-replicas.ts';
-import { StepCall } from './step-call.ts';
-import { POINT_ATTEMPT, type WriteHolds } from './write-holds.ts';
 
 export interface JournalServiceOptions extends FeatureContext {
   readonly logTime: () => number;
@@ -34,8 +34,6 @@ export interface JournalStats {
 /** Serves the steps of an archiver. */
 export class JournalService {
   readonly #options: JournalServiceOptions;
-  /** The pauses whose leader has yet to apply its log. */
-  readonly #pausing = new Set<StepCall>();
   /** The time until which the archiver found its last point to be current. An entry for it would wake the group. */
   readonly #unchangedUntil = new WeakMap<Replica, number>();
 
@@ -47,14 +45,6 @@ export class JournalService {
       const call = StepCall.admit(options, connection, request, gid);
       if (call !== undefined) this.#serve(call, step);
     });
-  }
-
-  tick(): void {
-    this.#answerPauses();
-  }
-
-  endTurn(): void {
-    if (this.#pausing.size > 0) this.#answerPauses();
   }
 
   storeStats(): { readonly journals: JournalStats } {
@@ -85,21 +75,9 @@ export class JournalService {
       call.respond(this.#report(replica));
     } else if (request.step === JournalStep.pause) {
       this.#options.holds.begin(replica, POINT_ATTEMPT, Math.min(request.holdMs, backupLimits.hold));
-      this.#pausing.add(call);
-      this.#answerPauses();
+      this.#options.holds.whenSettled(call, () => call.respond(this.#report(replica)));
     } else {
       this.#confirm(call);
-    }
-  }
-
-  #answerPauses(): void {
-    for (const call of this.#pausing) {
-      const { replica } = call;
-      if (replica.broken !== undefined || !replica.isServing) call.refuse({ kind: 'not-leader' });
-      else if (this.#options.holds.hasSettled(replica)) call.respond(this.#report(replica));
-      else continue;
-      this.#pausing.delete(call);
-      call.connection.flush();
     }
   }
 

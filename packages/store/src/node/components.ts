@@ -30,7 +30,6 @@ import { BackupService } from '../backup/backup-service.ts';
 import { ImageLimiter } from '../backup/image-limiter.ts';
 import { JournalLimiter } from '../backup/journal-limiter.ts';
 import { JournalService } from '../backup/journal-service.ts';
-import { WriteHolds } from '../backup/write-holds.ts';
 import { Balancing } from '../balancing/balancing.ts';
 import { Bootstrapper } from '../bootstrap/bootstrapper.ts';
 import { FirstConfig } from '../bootstrap/first-config.ts';
@@ -53,6 +52,7 @@ import { LoadRecorder } from '../history/load-recorder.ts';
 import { RecentOperations } from '../history/recent-operations.ts';
 import { SpikeDetector } from '../history/spikes.ts';
 import { TrafficRecorder } from '../history/traffic-recorder.ts';
+import { WriteHolds } from '../instant/write-holds.ts';
 import { Integrity } from '../integrity/integrity.ts';
 import { integrityTuning } from '../integrity/tuning.ts';
 import { lineageConditions } from '../lineage/conflicts.ts';
@@ -349,7 +349,7 @@ export class StoreComponents {
     register(new ImageLimiter(context));
     const journals = register(new JournalService({ ...context, logTime, holds }));
     register(new JournalLimiter(context));
-    register(new PinService({ ...context, logTime, holds, pins }));
+    new PinService({ ...context, logTime, holds, pins }).serve();
 
     // Monitoring and administration
     this.loads = register(new LoadMeter(host, now));

@@ -11,8 +11,8 @@ import {
   pinRequest,
 } from '@flotilla/wire/internal/read-snapshots';
 import { checkRedirect } from '../auth/check-requests.ts';
-import { StepCall } from '../backup/step-call.ts';
-import { POINT_ATTEMPT, type WriteHolds } from '../backup/write-holds.ts';
+import { StepCall } from '../instant/step-call.ts';
+import { POINT_ATTEMPT, type WriteHolds } from '../instant/write-holds.ts';
 import type { FeatureContext } from '../node/context.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
 import { HoldBudget } from './hold-budget.ts';
@@ -48,20 +48,15 @@ function reportOf(positions: Positions): PinReply {
 export class PinService {
   readonly #options: PinServiceOptions;
   readonly #budgets = new WeakMap<Replica, HoldBudget>();
-  /** The pauses whose leader has yet to apply its log. */
-  readonly #pausing = new Set<Step>();
 
   constructor(options: PinServiceOptions) {
     this.#options = options;
-    options.clients.serve(FrameKind.readSnapshot, (connection, body) => this.#onRequest(connection, body));
   }
 
-  tick(): void {
-    this.#answerPauses();
-  }
-
-  endTurn(): void {
-    if (this.#pausing.size > 0) this.#answerPauses();
+  serve(): void {
+    this.#options.clients.serve(FrameKind.readSnapshot, (connection, body) =>
+      this.#onRequest(connection, body),
+    );
   }
 
   #onRequest(connection: ClientConnection, body: Uint8Array): void {
@@ -138,21 +133,7 @@ export class PinService {
     } else {
       if (!isRepeated)
         holds.begin(call.replica, POINT_ATTEMPT, holdMs, holder, budget.begin(name.userId, holdMs));
-      this.#pausing.add(step);
-      this.#answerPauses();
-    }
-  }
-
-  #answerPauses(): void {
-    for (const step of this.#pausing) {
-      const { call, name } = step;
-      const { replica } = call;
-      if (replica.broken !== undefined || !replica.isServing) call.refuse({ kind: 'not-leader' });
-      else if (this.#options.holds.hasSettled(replica, keyOfPin(name)))
-        this.#answer(step, () => this.#report(step));
-      else continue;
-      this.#pausing.delete(step);
-      call.connection.flush();
+      holds.whenSettled(call, () => this.#answer(step, () => this.#report(step)), holder);
     }
   }
 

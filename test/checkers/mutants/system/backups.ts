@@ -1,14 +1,13 @@
 import { changeOf } from '../named/mutant.ts';
 import { type Row, type Sabotage, type Script, sabotagesOf, type World } from './sabotage.ts';
+import { unconfirmed } from './snapshots.ts';
 
 const journal = changeOf('kv/backup/journal.ts');
-const journals = changeOf('client/core/backup/journals.ts');
 const journalTable = changeOf('kv/backup/journal-table.ts');
 const merge = changeOf('client/admin/backup/points/merge-point.ts');
 const mark = changeOf('kv/backup/mark.ts');
 const pages = changeOf('kv/backup/page-reader.ts');
 const restore = changeOf('kv/restore/applier.ts');
-const rounds = changeOf('client/core/backup/cut-rounds.ts');
 const service = changeOf('store/backup/backup-service.ts');
 const source = changeOf('kv/moves/source.ts');
 const table = changeOf('kv/backup/backup-table.ts');
@@ -25,7 +24,7 @@ const rows: readonly Row[] = [
     'a cut counts only if no revision has changed since its mark',
     ['is taken again'],
     cluster,
-    rounds('position.revision !== mark.revision', 'position.revision < mark.revision'),
+    unconfirmed,
   ],
   [
     'backup-misses-overwritten-records',
@@ -108,7 +107,7 @@ const rows: readonly Row[] = [
     'a restore point counts only if no journal has grown since its pause',
     ['backup', 'bank'],
     { ...backup, thinkMs: 5 },
-    journals('position === before.position', 'position >= before.position'),
+    unconfirmed,
   ],
   [
     'point-loses-expiry',

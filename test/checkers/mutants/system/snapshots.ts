@@ -1,12 +1,14 @@
 import { changeOf } from '../named/mutant.ts';
 import { type Row, type Sabotage, sabotagesOf, type World } from './sabotage.ts';
 
-const opening = changeOf('client/core/snapshots/opening.ts');
 const purge = changeOf('kv/moves/purge.ts');
-const shards = changeOf('client/core/snapshots/pinned-shards.ts');
+const round = changeOf('client/core/instant/round.ts');
 const service = changeOf('store/read-snapshots/pin-service.ts');
 const table = changeOf('kv/read-snapshots/pin-table.ts');
 const writer = changeOf('kv/items/item-writer.ts');
+
+/** The checks of backups, restore points and snapshots must each detect this. */
+export const unconfirmed: ReturnType<typeof round> = round('!before.has(placeOf(copy))', 'false');
 
 /** Three stores and two groups. Only the clients have faults. */
 const reading: World = { workload: 'snapshot', seconds: 3, thinkMs: 20, faults: [] };
@@ -20,7 +22,7 @@ const rows: readonly Row[] = [
     checkers,
     reading,
     service('if (!isRepeated)', 'if (false)'),
-    opening('if (!isUnchanged(paused.reports, confirmed.reports))', 'if (false)'),
+    unconfirmed,
   ],
   [
     'snapshot-omits-intents',
@@ -55,7 +57,14 @@ const rows: readonly Row[] = [
     'a snapshot opens during a rebalancing',
     ['some shard is always frozen'],
     { test: 'test/store/snapshots/progress.integration.test.ts' },
-    shards('frozenBy === 0 || importing.has(', 'frozenBy === 0 || false && importing.has('),
+    round('frozenBy === 0 || importing.has(', 'frozenBy === 0 || false && importing.has('),
+  ],
+  [
+    'instant-trusts-frozen-shards',
+    'a frozen copy counts only while its target imports it',
+    ['whose import has ended'],
+    { test: 'packages/client/src/core/instant/round.test.ts' },
+    round('frozenBy === 0 || importing.has(', 'true || importing.has('),
   ],
 ];
 

@@ -1,24 +1,29 @@
-import { formatList, type Reader, resultOf, resultsOf, runTask, type Start, type Task } from '@flotilla/base';
+import { must, type Reader, resultOf, resultsOf, runTask, type Start, type Task } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
 import {
   type BackupRequest,
   BackupStep,
   backupLimits,
   type ClusterConfig,
-  type MarkedShard,
   readMarkedShards,
   readShardPositions,
   type ShardMark,
   type ShardPosition,
 } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
-import { type ClientFailure, failure } from '../failure.ts';
+import { failure } from '../failure.ts';
+import { type Answer, GroupCalls } from '../instant/group-call.ts';
+import {
+  type Answers,
+  askGroups,
+  groupsWithShards,
+  holdAndConfirm,
+  notServedText,
+  STEP_MS,
+} from '../instant/round.ts';
 import { backupRunning } from './failures.ts';
-import { type Answer, GroupCalls } from './group-call.ts';
 import { hasDoubled, missingShards } from './reported-shards.ts';
 
-/** The time limit of one step in one group. The next round tries again. */
-const STEP_MS = 3_000;
 /** Each round that sets marks delays writes, so these are limited in number and spaced out. */
 const MARKINGS_MAX = 20;
 const PAUSE_MS_MIN = 20;
@@ -32,24 +37,15 @@ export interface CutShard extends ShardMark {
   readonly gid: number;
 }
 
-type InGroup<T> = T & { readonly gid: number };
-
-/** What the groups answered to one step. `problem` describes a group that did not answer. */
-interface Answers<T> {
-  readonly shards: readonly InGroup<T>[];
-  readonly problem: string | undefined;
+interface Reported<T> {
+  readonly shards: readonly T[];
 }
 
 /** The final answer, or the reason for another round. */
 type RoundResult = Answer<readonly CutShard[]> | string;
 
 /**
- * Finds one instant for all shards. Each round has three steps:
- *
- * 1. Survey: finds the leaders, and waits until every shard is served and no other backup is running.
- * 2. Mark: records the revision of each shard.
- * 3. Confirm: reads the revisions again, after the last mark was acknowledged. If none has changed, all shards were at
- *    their marks at the time of that acknowledgement.
+ * Marks all shards at one instant. A round first waits until every shard is served and no other backup is running.
  *
  * The marks of a failed round stay until the next one replaces them. Marked shards cannot move, so moves cannot make
  * every round fail. A client that waits for a doubling removes its marks.
@@ -77,7 +73,7 @@ export class CutRounds {
 
   /** Starts the first round. The client must have a config. */
   start(): void {
-    runTask(this.#rounds(), { done: (answer) => this.#end(answer) });
+    runTask(this.#rounds(), { done: this.#done });
   }
 
   /** Abandons the rounds, by cancelling what they wait for. */
@@ -95,7 +91,7 @@ export class CutRounds {
       if (result === DOUBLING) yield* resultsOf([...this.markedGroups].map((gid) => this.#unmark(gid)));
       const pauseMs = limitMs / 2 + random.below(limitMs / 2);
       if (this.#ownAttempts.size >= MARKINGS_MAX || clock.monoMs() + pauseMs >= this.#deadlineMs)
-        return { failure: noCut(result) };
+        return { failure: failure('unavailable', `the backup could not start: ${result}`) };
       yield* resultOf((done) => {
         this.#timer = timers.set(pauseMs, done);
       });
@@ -105,27 +101,45 @@ export class CutRounds {
   *#round(): Task<RoundResult> {
     const config = this.#config;
     // The survey also reopens lost connections, over which the end of a doubling is announced.
-    const { shards, problem } = yield* this.#survey(config);
-    if (config.extensions?.doubling !== undefined || hasDoubled(this.#config, shards)) return DOUBLING;
-    if (this.#missing(shards).length > 0) return problem ?? this.#notServed(shards);
-    const obstacle = this.#checkForeignMarks(shards);
+    const surveyed = yield* askGroups(
+      groupsWithShards(config),
+      this.#step({ step: BackupStep.confirm, attempt: 0 }, readShardPositions),
+      // The other group of a move need not be available.
+      (found) => missingShards(this.#config, found).length === 0,
+    );
+    this.#calls.cancel();
+    if (config.extensions?.doubling !== undefined && surveyed.reports.size > 0) return DOUBLING;
+    const obstacle = this.#checkShards(surveyed) ?? this.#checkForeignMarks(surveyed.copies);
     if (obstacle !== undefined) return obstacle;
 
-    const attempt = this.#newAttempt(shards);
-    const gids = new Set(shards.map(({ gid }) => gid));
+    const attempt = this.#newAttempt(surveyed.copies);
+    const gids = [...new Set(surveyed.copies.map(({ gid }) => gid))];
     for (const gid of gids) this.markedGroups.add(gid);
-    const marked = yield* this.#ask(gids, { step: BackupStep.mark, attempt }, readMarkedShards);
-    // Confirm even after a failed mark, because this step lets the writes of the other groups continue.
-    const confirmed = yield* this.#ask(gids, { step: BackupStep.confirm, attempt }, readShardPositions);
-    return this.#compare(marked.shards, confirmed.shards, marked.problem ?? confirmed.problem);
+    const hold = this.#step({ step: BackupStep.mark, attempt }, readMarkedShards);
+    const confirm = this.#step({ step: BackupStep.confirm, attempt }, readShardPositions);
+    const { held, confirmed, change } = yield* holdAndConfirm(gids, {
+      hold,
+      confirm,
+      positionOf: ({ gid, revision }) => `${gid} ${revision}`,
+    });
+    const problem = this.#checkShards(confirmed);
+    if (problem !== undefined) return problem;
+    if (change !== undefined)
+      return `${change} (a group delays its writes for at most ${backupLimits.hold} ms and two round trips)`;
+    const marks = new Map(held.copies.map((mark) => [`${mark.gid} ${mark.shard}`, mark]));
+    const shards: CutShard[] = [];
+    for (const { gid, shard, time } of confirmed.copies)
+      shards[shard] = { ...must(marks.get(`${gid} ${shard}`), 'a confirmed mark'), time };
+    return { value: shards };
   }
 
-  #survey({ shards }: ClusterConfig): Task<Answers<ShardPosition>> {
-    const gids = new Set(shards.flatMap(({ owner, intent }) => [owner, intent?.target ?? 0]));
-    gids.delete(0);
-    // The other group of a move need not be available.
-    const isEnough = (found: readonly ShardPosition[]): boolean => this.#missing(found).length === 0;
-    return this.#ask(gids, { step: BackupStep.confirm, attempt: 0 }, readShardPositions, isEnough);
+  /** Ends the round unless every shard is reported. A permanent failure ends all rounds. */
+  #checkShards({ copies, failures }: Answers<Reported<ShardPosition>>): RoundResult | undefined {
+    const permanent = failures.find(({ retry }) => retry === 'never');
+    if (permanent !== undefined) return { failure: permanent };
+    if (hasDoubled(this.#config, copies)) return DOUBLING;
+    const missing = missingShards(this.#config, copies);
+    return missing.length === 0 ? undefined : (failures[0]?.message ?? notServedText(missing));
   }
 
   /** Ends the round if another client renews its marks, or may still do so. */
@@ -148,28 +162,6 @@ export class CutRounds {
     return this.attempt;
   }
 
-  /** Returns the cut if every shard was still at its mark. */
-  #compare(
-    marks: readonly InGroup<MarkedShard>[],
-    positions: readonly InGroup<ShardPosition>[],
-    problem: string | undefined,
-  ): RoundResult {
-    const positionOf = new Map(positions.map((position) => [position.shard, position]));
-    const shards: CutShard[] = [];
-    for (const mark of marks) {
-      const position = positionOf.get(mark.shard);
-      if (position?.gid !== mark.gid) continue;
-      if (position.revision !== mark.revision) {
-        const limit = `a group delays its writes for at most ${backupLimits.hold} ms and two round trips`;
-        return problem ?? `shard ${mark.shard} was written before all groups had answered (${limit})`;
-      }
-      shards[mark.shard] = { ...mark, time: position.time };
-    }
-    const found = [...positionOf.values()].filter(({ shard }) => shard in shards);
-    if (hasDoubled(this.#config, marks)) return DOUBLING;
-    return this.#missing(found).length === 0 ? { value: shards } : (problem ?? this.#notServed(found));
-  }
-
   get #config(): ClusterConfig {
     return this.#core.routes.config as ClusterConfig;
   }
@@ -184,51 +176,11 @@ export class CutRounds {
       });
   }
 
-  /** Sends a step to all groups, and collects their shards. A permanent failure ends the rounds. */
-  #ask<T>(
-    gids: ReadonlySet<number>,
+  #step<T>(
     request: BackupRequest,
-    decode: (from: Reader) => readonly T[],
-    isEnough?: (shards: readonly T[]) => boolean,
-  ): Task<Answers<T>> {
-    return resultOf((done) => {
-      const shards: InGroup<T>[] = [];
-      let left = gids.size;
-      let problem: string | undefined;
-      if (left === 0) done({ shards, problem });
-      for (const gid of gids) {
-        this.#calls.start({ gid, request, timeoutMs: STEP_MS, decode }, (answer) => {
-          if (answer.failure?.retry === 'never') {
-            this.#end({ failure: answer.failure });
-            return;
-          }
-          if (answer.failure !== undefined) problem = answer.failure.message;
-          else shards.push(...answer.value.map((shard) => ({ ...shard, gid })));
-          const mayBeEnough = shards.length >= this.#config.shards.length;
-          if (--left > 0 && !(mayBeEnough && isEnough?.(shards) === true)) return;
-          this.#calls.cancel();
-          done({ shards, problem });
-        });
-      }
-    });
+    readShards: (from: Reader) => readonly T[],
+  ): (gid: number) => Start<Answer<Reported<T>>> {
+    const decode = (from: Reader): Reported<T> => ({ shards: readShards(from) });
+    return (gid) => (done) => this.#calls.start({ gid, request, timeoutMs: STEP_MS, decode }, done);
   }
-
-  #missing(found: readonly ShardPosition[]): readonly number[] {
-    return missingShards(this.#config, found);
-  }
-
-  #notServed(found: readonly ShardPosition[]): string {
-    const missing = this.#missing(found);
-    const shards = `${missing.length === 1 ? 'shard' : 'shards'} ${formatList(missing)}`;
-    return `no group serves ${shards}; see \`flotilla status\` and \`flotilla moves\``;
-  }
-
-  #end(answer: Answer<readonly CutShard[]>): void {
-    this.stop();
-    this.#done(answer);
-  }
-}
-
-function noCut(problem: string): ClientFailure {
-  return failure('unavailable', `the backup could not start: ${problem}`);
 }

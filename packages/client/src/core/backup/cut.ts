@@ -12,8 +12,8 @@ import {
 } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
+import { type Answer, GroupCalls } from '../instant/group-call.ts';
 import { CutRounds, type CutShard } from './cut-rounds.ts';
-import { type Answer, GroupCalls } from './group-call.ts';
 
 /** The default limit on finding the instant, and on reading one page. */
 const TIMEOUT_MS = 60_000;

@@ -1,9 +1,10 @@
-import { formatList, type Reader, resultOf, resultsOf, type Start, type Task } from '@flotilla/base';
+import { type Reader, resultOf, resultsOf, type Start, type Task } from '@flotilla/base';
 import {
   backupLimits,
   type ClusterConfig,
   type JournalEntry,
   type JournalRange,
+  type JournalReport,
   type JournalRequest,
   type JournalState,
   JournalStep,
@@ -12,13 +13,19 @@ import {
 } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, failure } from '../failure.ts';
+import { type Answer, GroupCalls } from '../instant/group-call.ts';
+import {
+  type Answers,
+  askGroups,
+  groupsWithShards,
+  holdAndConfirm,
+  notServedText,
+  STEP_MS,
+} from '../instant/round.ts';
 import { clusterTimeOf } from './cluster-time.ts';
 import { archiverReplaced, journalLost } from './failures.ts';
-import { type Answer, GroupCalls } from './group-call.ts';
 import { hasDoubled, missingShards } from './reported-shards.ts';
 
-/** The time limit of one step in one group. */
-const STEP_MS = 3_000;
 const READ_MS = 15_000;
 /** How often, and at which interval, a read looks for a shard that has moved. */
 const SEARCHES_MAX = 20;
@@ -85,11 +92,7 @@ export class Journals {
     const core = this.#core;
     const unrouted = yield* this.#awaitRoutes();
     if (unrouted !== undefined) return { failure: unrouted };
-    const config = core.routes.config as ClusterConfig;
-    const gids = config.shards
-      .flatMap(({ owner, intent }) => [owner, intent?.target ?? 0])
-      .filter((gid) => gid !== 0);
-    const surveyed = yield* this.#report(gids, {
+    const surveyed = yield* this.#report(groupsWithShards(core.routes.config as ClusterConfig), {
       step: JournalStep.survey,
       archiver: this.#archiver,
       archivedAt,
@@ -103,10 +106,10 @@ export class Journals {
   *probe(): Task<number | undefined> {
     if ((yield* this.#awaitRoutes()) !== undefined) return undefined;
     const { routes } = this.#core;
-    const gids = new Set(routes.config?.shards.map(({ owner }) => owner).filter((gid) => gid !== 0));
     const request = { step: JournalStep.survey, archiver: 0, archivedAt: 0 };
-    const answers = yield* resultsOf([...gids].map((gid) => this.#call(gid, request, journalReport.read)));
-    const shards = answers.flatMap((answer) => (answer.failure === undefined ? answer.value.shards : []));
+    const gids = new Set(routes.config?.shards.map(({ owner }) => owner).filter((gid) => gid !== 0));
+    const { reports } = yield* askGroups([...gids], this.#step(request));
+    const shards = [...reports.values()].flatMap((report) => report.shards);
     const role = routes.config?.extensions?.standby?.role ?? 'primary';
     return role === 'primary' && shards.length > 0 ? clusterTimeOf(shards) : undefined;
   }
@@ -152,26 +155,20 @@ export class Journals {
       : unavailable(`shard ${missed.shard} is being moved, split or restored`);
   }
 
-  /**
-   * Finds one instant of all shards, after a survey. The leaders pause and report their positions, and a linearizable read then
-   * returns them again. Positions never decrease. If none has changed, all shards were at them between the two steps.
-   */
+  /** Finds one instant of all shards, after a survey. */
   *point(): Task<Answer<JournalSurvey>> {
-    const gids = this.#reporters;
-    const paused = yield* this.#report(gids, { step: JournalStep.pause, holdMs: Math.round(this.#holdMs) });
-    // Confirm even after a failed pause, because this step lets the writes of the other groups continue.
-    const confirmed = yield* this.#report(gids, { step: JournalStep.confirm });
-    if (paused.failure !== undefined) return paused;
-    if (confirmed.failure !== undefined) return confirmed;
-    for (const { shard, position, isOpen, divisions } of confirmed.value.shards) {
-      const before = paused.value.shards[shard];
-      if (!isOpen) return { failure: journalLost(shard) };
-      if (before?.isOpen === true && position === before.position && divisions === before.divisions) continue;
-      this.#holdMs = Math.min(backupLimits.hold, 2 * this.#holdMs);
-      return unavailable(`shard ${shard} was written before all groups had answered`);
-    }
-    this.#holdMs = Math.max(HOLD_MS_MIN, HOLD_DECAY * this.#holdMs);
-    return confirmed;
+    const { confirmed, change } = yield* holdAndConfirm(this.#reporters, {
+      hold: this.#step({ step: JournalStep.pause, holdMs: Math.round(this.#holdMs) }),
+      confirm: this.#step({ step: JournalStep.confirm }),
+      positionOf: ({ isOpen, position, divisions }) => `${isOpen} ${position} ${divisions}`,
+    });
+    const point = this.#surveyOf(confirmed);
+    if (point.failure !== undefined) return point;
+    const closed = point.value.shards.find(({ isOpen }) => !isOpen);
+    if (closed !== undefined) return { failure: journalLost(closed.shard) };
+    const holdMs = (change === undefined ? HOLD_DECAY : 2) * this.#holdMs;
+    this.#holdMs = Math.min(backupLimits.hold, Math.max(HOLD_MS_MIN, holdMs));
+    return change === undefined ? point : unavailable(change);
   }
 
   /** Returns the bytes of each range of one of `journalReads`. It follows shards that have moved. */
@@ -194,7 +191,7 @@ export class Journals {
       }
       const missing = ranges.filter((range) => !found.has(range));
       if (missing.length === 0) return { value: ranges.map((range) => found.get(range) as Uint8Array) };
-      if (searches === SEARCHES_MAX) return notServed(missing.map(({ shard }) => shard));
+      if (searches === SEARCHES_MAX) return unavailable(notServedText(missing.map(({ shard }) => shard)));
       if (searches > 0) yield* resultOf((done) => this.#core.ports.timers.set(SEARCH_MS, done));
       yield* this.survey();
     }
@@ -225,38 +222,34 @@ export class Journals {
     return answers.find((answer) => answer.failure !== undefined)?.failure;
   }
 
+  *#report(gids: readonly number[], request: JournalRequest): Task<Answer<JournalSurvey>> {
+    return this.#surveyOf(yield* askGroups(gids, this.#step(request)));
+  }
+
+  #step(request: JournalRequest): (gid: number) => Start<Answer<JournalReport>> {
+    return (gid) => this.#call(gid, request, journalReport.read);
+  }
+
   /** Succeeds if every shard is reported. The other group of a move need not answer. */
-  *#report(groups: readonly number[], request: JournalRequest): Task<Answer<JournalSurvey>> {
-    const gids = [...new Set(groups)];
-    const answers = yield* resultsOf(gids.map((gid) => this.#call(gid, request, journalReport.read)));
+  #surveyOf({ reports, copies, failures: [failed] }: Answers<JournalReport>): Answer<JournalSurvey> {
+    const groups = [...reports.values()];
+    const isLater = ({ archiver }: JournalState): boolean => archiver > this.#archiver;
+    if (this.#archiver !== 0 && groups.some(({ shards }) => shards.some(isLater)))
+      return { failure: archiverReplaced() };
     const shards: JournalSurvey['shards'][number][] = [];
-    const imports = new Set(
-      answers
-        .flatMap((answer) => (answer.failure === undefined ? answer.value.imports : []))
-        .map(({ shard, moveId }) => `${shard} ${moveId}`),
-    );
-    const survey = { shards, configNumber: 0, archivedAt: 0 };
-    for (const [at, answer] of answers.entries()) {
-      if (answer.failure !== undefined) continue;
-      survey.configNumber = Math.max(survey.configNumber, answer.value.configNumber);
-      survey.archivedAt = Math.max(survey.archivedAt, answer.value.archivedAt);
-      for (const state of answer.value.shards) {
-        if (this.#archiver !== 0 && state.archiver > this.#archiver) return { failure: archiverReplaced() };
-        // A frozen copy is current only until its target serves.
-        if (state.frozenBy !== 0 && !imports.has(`${state.shard} ${state.frozenBy}`)) continue;
-        if (state.revision >= (shards[state.shard]?.revision ?? 0))
-          shards[state.shard] = { ...state, gid: gids[at] as number };
-      }
-    }
+    for (const copy of copies)
+      if (copy.revision >= (shards[copy.shard]?.revision ?? 0)) shards[copy.shard] = copy;
     const config = this.#core.routes.config as ClusterConfig;
     const reported = shards.filter(() => true);
     if (hasDoubled(config, reported)) return unavailable(DOUBLING);
     const missing = missingShards(config, reported);
     if (missing.length > 0)
-      return answers.find((answer) => answer.failure !== undefined) ?? notServed(missing);
+      return failed === undefined ? unavailable(notServedText(missing)) : { failure: failed };
     this.#gids = shards.map(({ gid }) => gid);
-    this.#reporters = gids.filter((_, at) => answers[at]?.failure === undefined);
-    return { value: { ...survey, time: clusterTimeOf(shards) } };
+    this.#reporters = [...reports.keys()];
+    const configNumber = Math.max(...groups.map((report) => report.configNumber));
+    const archivedAt = Math.max(...groups.map((report) => report.archivedAt));
+    return { value: { shards, configNumber, archivedAt, time: clusterTimeOf(shards) } };
   }
 
   #byGroup<T extends { readonly shard: number }>(items: readonly T[]): [gid: number, items: T[]][] {
@@ -287,10 +280,4 @@ export class Journals {
 
 function unavailable(message: string): Answer<never> {
   return { failure: failure('unavailable', message) };
-}
-
-function notServed(shards: readonly number[]): Answer<never> {
-  return unavailable(
-    `no group serves ${shards.length === 1 ? 'shard' : 'shards'} ${formatList(shards)}; see \`flotilla status\``,
-  );
 }

@@ -1,4 +1,4 @@
-import { resultOf, resultsOf, runTask, type Start, type Task } from '@flotilla/base';
+import { resultOf, runTask, type Start, type Task } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
 import { backupLimits, type ClusterConfig } from '@flotilla/wire';
 import {
@@ -8,40 +8,29 @@ import {
   PinStep,
   pinReply,
 } from '@flotilla/wire/internal/read-snapshots';
-import { type Answer, GroupCalls } from '../backup/group-call.ts';
 import type { ClientCore } from '../client-core.ts';
 import { closedRoleOf } from '../connection/closure.ts';
 import { type ClientFailure, type FailureCode, failure, retryReasons, roleReasons } from '../failure.ts';
+import { type Answer, GroupCalls } from '../instant/group-call.ts';
+import { type Answers, askGroups, groupsWithShards, holdAndConfirm, STEP_MS } from '../instant/round.ts';
 import { FAILURES_MAX, retryDelayMs } from '../retry/backoff.ts';
 import { PinnedReads } from './pinned-reads.ts';
-import { isUnchanged, mapReported, type Reports } from './pinned-shards.ts';
+import { mapReported } from './pinned-shards.ts';
 import { notifyPins } from './pins.ts';
 
-/** The time limit of one step in one group. */
-const STEP_MS = 3_000;
 /** The limit on the first hold, apart from the client's round trips. It doubles when it was too short. */
 const HOLD_MS = 100;
 
-/** Why a round has failed. Without `retryAfterMs`, no other round follows. */
-interface Obstacle {
-  readonly failure: ClientFailure;
-  readonly retryAfterMs?: number;
+function unavailable(why: string): ClientFailure {
+  return failure('unavailable', `no snapshot could be opened in time: ${why}`);
 }
 
-interface StepResult {
-  readonly reports: Reports;
-  /** That of a group without a report. */
-  readonly obstacle: Obstacle | undefined;
+/** Whether no other round follows. */
+function isFinal({ code, details }: ClientFailure): boolean {
+  return code !== 'unavailable' && details.retryAfterMs === undefined;
 }
 
-function unavailable(why: string): Obstacle {
-  return { failure: failure('unavailable', `no snapshot could be opened in time: ${why}`), retryAfterMs: 0 };
-}
-
-/**
- * Opens a snapshot (decision 232). Each round surveys the leaders, pauses them, and confirms by a linearizable read that no
- * shard has changed. All shards were then at the reported positions between the last two steps.
- */
+/** Opens a snapshot: finds an instant, at which the leader of each group creates a pin. */
 export class SnapshotOpening {
   failure: ClientFailure | undefined;
   snapshot: PinnedReads | undefined;
@@ -56,7 +45,7 @@ export class SnapshotOpening {
   #id = '';
   #held: readonly number[] = [];
   #holdFactor = 1;
-  #obstacle: Obstacle = unavailable('a group has not answered; see `flotilla status`');
+  #obstacle: ClientFailure = unavailable('a group has not answered; see `flotilla status`');
   #isDone = false;
 
   constructor(
@@ -74,7 +63,7 @@ export class SnapshotOpening {
 
   start(): void {
     this.#ignoreClose = this.#core.onClosed((reason) => this.#finish(reason));
-    this.#after(this.#timeoutMs, () => this.#finish(this.#obstacle.failure));
+    this.#after(this.#timeoutMs, () => this.#finish(this.#obstacle));
     runTask(this.#run(), {
       schedule: (step) => this.#isDone || step(),
       done: (reason) => this.#finish(reason),
@@ -94,54 +83,61 @@ export class SnapshotOpening {
     if (unrouted !== undefined) return unrouted;
     for (let failures = 1; ; failures++) {
       const obstacle = yield* this.#round();
-      if (obstacle?.retryAfterMs === undefined) return obstacle?.failure;
+      if (obstacle === undefined || isFinal(obstacle)) return obstacle;
       // Holds that were too short use up the budget, so they remain the cause.
-      if (this.#holdFactor === 1 || obstacle.failure.code !== 'overloaded') this.#obstacle = obstacle;
+      if (this.#holdFactor === 1 || obstacle.code !== 'overloaded') this.#obstacle = obstacle;
       this.#release();
       const delayMs =
-        obstacle.retryAfterMs + retryDelayMs(core.ports.random, Math.min(failures, FAILURES_MAX - 1));
+        Number(obstacle.details.retryAfterMs ?? 0) +
+        retryDelayMs(core.ports.random, Math.min(failures, FAILURES_MAX - 1));
       yield* resultOf((done) => this.#after(delayMs, done));
     }
   }
 
-  *#round(): Task<Obstacle | undefined> {
+  /** Returns why the round has failed. */
+  *#round(): Task<ClientFailure | undefined> {
     const core = this.#core;
     const prefixes = this.#prefixes;
     this.#id = core.requestId();
-    const { shards } = core.routes.config as ClusterConfig;
-    const candidates = new Set(shards.flatMap(({ owner, intent }) => [owner, intent?.target ?? 0]));
-    candidates.delete(0);
-    if (candidates.size === 0) return unavailable(retryReasons.noOwner.text);
+    const candidates = groupsWithShards(this.#config);
+    if (candidates.length === 0) return unavailable(retryReasons.noOwner.text);
 
     // No group is held until all have a leader that accepts the snapshot. The other group of a move need not answer.
-    const surveyed = yield* this.#step([...candidates], () => ({ step: PinStep.pause, prefixes, holdMs: 0 }));
-    if (this.#map(surveyed.reports) === undefined) return surveyed.obstacle ?? this.#incomplete();
+    const surveyed = yield* askGroups(candidates, (gid) =>
+      this.#step(gid, { step: PinStep.pause, prefixes, holdMs: 0 }),
+    );
+    if (mapReported(this.#config, surveyed.copies) === undefined) return this.#obstacleIn(surveyed);
     const gids = [...surveyed.reports].flatMap(([gid, { shards, imports }]) =>
       shards.length + imports.length > 0 ? [gid] : [],
     );
 
     this.#held = gids;
     const holdMs = this.#holdMs();
-    const paused = yield* this.#step(gids, () => ({ step: PinStep.pause, prefixes, holdMs }));
-    const map = this.#map(paused.reports);
-    if (paused.obstacle !== undefined || map === undefined) return paused.obstacle ?? this.#incomplete();
-
-    const decisions = new Set([...paused.reports.values()].flatMap((report) => report.decisions));
-    const confirmed = yield* this.#step(gids, (gid) => {
-      const { intents, time } = paused.reports.get(gid) as PinReport;
-      const committed = intents.filter((hash) => decisions.has(hash));
-      return { step: PinStep.confirm, prefixes, committed, time };
+    let decisions: Set<string> | undefined;
+    const { confirmed, change } = yield* holdAndConfirm(gids, {
+      hold: (gid) => this.#step(gid, { step: PinStep.pause, prefixes, holdMs }),
+      confirm: (gid, { reports }) => {
+        decisions ??= new Set(reports.values().flatMap((report) => report.decisions));
+        const { intents, time } = reports.get(gid) as PinReport;
+        const committed = [...decisions.intersection(new Set(intents))];
+        return this.#step(gid, { step: PinStep.confirm, prefixes, committed, time });
+      },
+      positionOf: ({ gid, depth, epoch, revision, frozenBy }) =>
+        `${gid} ${depth} ${epoch} ${revision} ${frozenBy}`,
     });
-    if (confirmed.obstacle !== undefined) return confirmed.obstacle;
-    if (!isUnchanged(paused.reports, confirmed.reports)) {
+    const map = mapReported(this.#config, confirmed.copies);
+    if (map === undefined || confirmed.failures.length > 0) return this.#obstacleIn(confirmed);
+    if (change !== undefined) {
       this.#holdFactor *= 2;
-      return unavailable(
-        'a group was written before all groups had answered; check the latency of the stores, and of this client',
-      );
+      return unavailable(`${change}; check the latency of the stores, and of this client`);
     }
     this.snapshot = new PinnedReads(core, { ...map, id: this.#id, stores: this.#calls.storesOf(gids) });
     this.#held = [];
     return undefined;
+  }
+
+  get #config(): ClusterConfig {
+    return this.#core.routes.config as ClusterConfig;
   }
 
   #holdMs(): number {
@@ -151,56 +147,40 @@ export class SnapshotOpening {
     return Math.ceil(Math.min(backupLimits.hold, this.#holdFactor * (HOLD_MS + roundTripMs)));
   }
 
-  #map(reports: Reports): ReturnType<typeof mapReported> {
-    return mapReported(this.#core.routes.config as ClusterConfig, reports);
-  }
-
-  #incomplete(): Obstacle {
+  #obstacleIn({ failures }: Answers<PinReport>): ClientFailure {
+    const failed = failures.find(isFinal) ?? failures[0];
+    if (failed !== undefined) return failed.code === 'unavailable' ? unavailable(failed.message) : failed;
     this.#core.refreshConfig();
     return unavailable('a shard is being moved or split; see `flotilla status`');
   }
 
-  *#step(gids: readonly number[], actionOf: (gid: number) => PinRequest['action']): Task<StepResult> {
-    const answers = yield* resultsOf(
-      gids.map(
-        (gid): Start<Answer<PinReply>> =>
-          (done) => {
-            const request = { pin: { id: this.#id, action: actionOf(gid) } };
-            this.#calls.start({ gid, request, timeoutMs: STEP_MS, decode: pinReply.read }, done);
-          },
-      ),
-    );
-    const reports = new Map<number, PinReport>();
-    const obstacles: Obstacle[] = [];
-    for (const [at, answer] of answers.entries()) {
-      if (answer.failure?.code === 'unavailable') obstacles.push(unavailable(answer.failure.message));
-      else if (answer.failure !== undefined) obstacles.push({ failure: answer.failure });
-      else if (answer.value.kind === 'report') reports.set(gids[at] as number, answer.value);
-      else obstacles.push(this.#obstacleOf(answer.value));
-    }
-    return {
-      reports,
-      obstacle: obstacles.find(({ retryAfterMs }) => retryAfterMs === undefined) ?? obstacles[0],
+  #step(gid: number, action: PinRequest['action']): Start<Answer<PinReport>> {
+    const call = {
+      gid,
+      request: { pin: { id: this.#id, action } },
+      timeoutMs: STEP_MS,
+      decode: pinReply.read,
     };
+    return (done) =>
+      this.#calls.start(call, (answer) => {
+        if (answer.failure !== undefined) done(answer);
+        else if (answer.value.kind === 'report') done({ value: answer.value });
+        else done({ failure: this.#failureOf(answer.value) });
+      });
   }
 
-  #obstacleOf(reply: Exclude<PinReply, PinReport>): Obstacle {
+  #failureOf(reply: Exclude<PinReply, PinReport>): ClientFailure {
     if (reply.kind === 'full')
-      return {
-        failure: failure('overloaded', `${reply.why}: close one, or try again later`, 'not-applied', {
-          reason: 'too-many-snapshots',
-        }),
-      };
+      return failure('overloaded', `${reply.why}: close one, or try again later`, 'not-applied', {
+        reason: 'too-many-snapshots',
+      });
     if (reply.kind === 'busy') {
       const { why, retryAfterMs } = reply;
-      return {
-        failure: failure('overloaded', `${why}: open snapshots less often`, 'not-applied', { retryAfterMs }),
-        retryAfterMs,
-      };
+      return failure('overloaded', `${why}: open snapshots less often`, 'not-applied', { retryAfterMs });
     }
-    const role = closedRoleOf(this.#core.routes.config);
-    if (role === undefined) return unavailable(retryReasons.restoring.text);
-    return { failure: failure('cluster-closed', roleReasons[role].text, 'not-applied', { reason: role }) };
+    const role = closedRoleOf(this.#config);
+    if (role === undefined) return failure('unavailable', retryReasons.restoring.text);
+    return failure('cluster-closed', roleReasons[role].text, 'not-applied', { reason: role });
   }
 
   /** Ends the holds and the pins of an unfinished round. */

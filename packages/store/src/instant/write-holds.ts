@@ -1,6 +1,7 @@
 import type { Replica } from '@flotilla/host';
 import { longestRoundTripMs } from '../calls/round-trip.ts';
 import type { StoreContext } from '../node/context.ts';
+import type { StepCall } from './step-call.ts';
 
 /** The attempt of a restore point or a snapshot. It is below that of every backup, so their holds give way to a backup's. */
 export const POINT_ATTEMPT = 0;
@@ -13,10 +14,18 @@ interface Hold {
   readonly onEnd: (() => void) | undefined;
 }
 
+/** A step that waits until the leader has applied its log. */
+interface Pause {
+  readonly call: StepCall;
+  readonly holder: string;
+  readonly answer: () => void;
+}
+
 /** Delays the proposals of groups while clients look for one instant of the cluster. Safety does not depend on a hold. */
 export class WriteHolds {
   readonly #context: StoreContext;
   readonly #holds = new Map<Replica, Map<string, Hold>>();
+  readonly #pauses = new Set<Pause>();
 
   constructor(context: StoreContext) {
     this.#context = context;
@@ -26,10 +35,23 @@ export class WriteHolds {
     return this.#holds.get(replica)?.has(holder) === true;
   }
 
-  /** Whether waiting no longer helps the holder, because the replica has applied its log or the hold has ended. */
-  hasSettled(replica: Replica, holder: string = BACKUPS): boolean {
-    const { proposals, applied, raft } = replica;
-    return (proposals.waiting.length === 0 && applied.index === raft.lastIndex) || !this.has(replica, holder);
+  /** Calls `answer` when the leader has applied its log, or the hold has ended. A former leader refuses the call instead. */
+  whenSettled(call: StepCall, answer: () => void, holder: string = BACKUPS): void {
+    this.#pauses.add({ call, holder, answer });
+    this.endTurn();
+  }
+
+  endTurn(): void {
+    if (this.#pauses.size === 0) return;
+    for (const pause of this.#pauses) {
+      const { call, holder, answer } = pause;
+      const { replica } = call;
+      if (replica.broken !== undefined || !replica.isServing) call.refuse({ kind: 'not-leader' });
+      else if (hasAppliedAll(replica) || !this.has(replica, holder)) answer();
+      else continue;
+      this.#pauses.delete(pause);
+      call.connection.flush();
+    }
   }
 
   /** Begins a hold, unless the holder has one. */
@@ -73,5 +95,10 @@ export class WriteHolds {
         if (this.#context.now() >= untilMs) this.release(replica, attempt, holder);
     }
     if (this.#holds.size > 0) this.#context.host.tickAfter();
+    this.endTurn();
   }
+}
+
+function hasAppliedAll({ proposals, applied, raft }: Replica): boolean {
+  return proposals.waiting.length === 0 && applied.index === raft.lastIndex;
 }

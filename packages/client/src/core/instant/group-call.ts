@@ -12,12 +12,12 @@ import {
   writeBackupRequest,
 } from '@flotilla/wire';
 import { type PinRequest, pinRequest } from '@flotilla/wire/internal/read-snapshots';
+import { coldValueLost, refusalOf } from '../backup/failures.ts';
 import type { ClientCore } from '../client-core.ts';
 import type { Link } from '../connection/link.ts';
 import { UnbatchedCall } from '../connection/unbatched-call.ts';
 import { type ClientFailure, failure, retryReasons } from '../failure.ts';
 import { FAILURES_MAX, retryDelayMs } from '../retry/backoff.ts';
-import { coldValueLost, refusalOf } from './failures.ts';
 
 /** A store that has not replied by then is skipped. */
 const REPLY_MS = 2_000;
