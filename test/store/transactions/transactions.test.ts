@@ -177,6 +177,12 @@ test('a transaction over a limit fails clearly and applies nothing', () =>
       outcome: 'not-applied',
     });
     expect(await db.count()).toBe(17);
+    let scanned = 0;
+    const scan = db.transaction(async (tx) => {
+      for await (const _ of tx.scan({ prefix: '{big}' })) scanned++;
+    });
+    await expect(scan).rejects.toThrow('scanned more than 16');
+    expect(scanned).toBe(16);
     await db.atomic({
       writes: puts(10_000, new Uint8Array(1)).map((write) => ({ ...write, key: `s${write.key}` })),
     });

@@ -36,6 +36,7 @@ import {
 } from '../values.ts';
 import { waitOf } from './contention.ts';
 import { leaseKeyOf } from './lease-check.ts';
+import { Usage } from './limits.ts';
 import {
   txAppendRules,
   txDeleteAdvice,
@@ -71,6 +72,7 @@ export interface LateTx {
 /** One run of a transaction: it performs the reads and collects the checks and writes. */
 export class TransactionBuffer implements Tx {
   readonly reads: ReadSet = new ReadSet();
+  readonly usage: Usage = new Usage();
   /** The caller's own checks. */
   readonly explicit: PlacedCheck[] = [];
   /** Asynchronous validations of written values, which must succeed before the commit. */
@@ -142,6 +144,7 @@ export class TransactionBuffer implements Tx {
     const stored = this.#stored(key);
     const known = this.#find(stored);
     if (known !== undefined) return known.record;
+    this.usage.addRead(stored);
     const writes = this.#writesOf(stored);
     if (this.#contender?.tickets.wantHot([stored])) await this.#awaitTickets(this.#contender);
     const record = this.reads.addGet(stored, await get(this.#scope, key, this.#callOptions()));
@@ -161,6 +164,7 @@ export class TransactionBuffer implements Tx {
       writes: this.#writesOf(key),
     }));
     const missing = wanted.filter(({ known }) => known === undefined);
+    for (const { key } of missing) this.usage.addRead(key);
     // A deferred step can outlast its transaction, which would then never release the tickets.
     if (this.isOpen && this.#contender?.tickets.wantHot(missing.map(({ key }) => key)))
       await this.#awaitTickets(this.#contender);
@@ -181,6 +185,7 @@ export class TransactionBuffer implements Tx {
       return { name, key, known, cold, writes: this.#writesOf(key) };
     });
     const missing = wanted.filter(({ known, cold }) => known === undefined && cold === undefined);
+    for (const { key } of missing) this.usage.addRead(key);
     if (this.#contender?.tickets.wantHot(missing.map(({ key }) => key)))
       await this.#awaitTickets(this.#contender);
     const names = missing.map(({ name }) => name);
@@ -297,20 +302,22 @@ export class TransactionBuffer implements Tx {
     }
     this.#checkOpen();
     const key = leaseKeyOf(check.key) ?? this.#stored(check.key);
-    if ('value' in check)
-      this.explicit.push({
-        kind: CheckKind.value,
-        key,
-        value: copyOf(valueBytes(check.value, 'an expected value'), check.value),
-      });
-    else if ('version' in check)
-      this.explicit.push({ kind: CheckKind.version, key, version: wholeNumber(check.version, 'version', 0) });
-    else
-      this.explicit.push({
-        kind: CheckKind.createVersion,
-        key,
-        version: wholeNumber(check.createVersion, 'createVersion', 0),
-      });
+    const placed: PlacedCheck =
+      'value' in check
+        ? {
+            kind: CheckKind.value,
+            key,
+            value: copyOf(valueBytes(check.value, 'an expected value'), check.value),
+          }
+        : 'version' in check
+          ? { kind: CheckKind.version, key, version: wholeNumber(check.version, 'version', 0) }
+          : {
+              kind: CheckKind.createVersion,
+              key,
+              version: wholeNumber(check.createVersion, 'createVersion', 0),
+            };
+    this.usage.addCheck(placed);
+    this.explicit.push(placed);
   }
 
   #awaitTickets(contender: Contender): Promise<void> {
@@ -353,6 +360,7 @@ export class TransactionBuffer implements Tx {
         if (order(next.key, key) < 0) yield next;
       }
       const record = recordOf(keys.visible(key).slice(), undefined, found);
+      this.usage.addScanned(core, key, record.value.length);
       if (log.keysOnly) yield this.reads.find(key) ?? { key, record };
       else yield { key, record: this.reads.addScanned(key, record) };
     }
@@ -392,7 +400,9 @@ export class TransactionBuffer implements Tx {
   #write(write: TransactionWrite): void {
     const name = binaryText(write.key);
     const earlier = this.#writes.get(name);
-    if (earlier !== undefined && (write.update !== undefined || hasUpdates(earlier))) earlier.push(write);
+    const isAdded = earlier !== undefined && (write.update !== undefined || hasUpdates(earlier));
+    this.usage.addWrite(write, isAdded ? undefined : earlier?.[0]);
+    if (isAdded) earlier.push(write);
     else this.#writes.set(name, [write]);
   }
 

@@ -1,14 +1,4 @@
-import { formatBytes } from '@flotilla/base';
-import {
-  CheckKind,
-  type IncrementResults,
-  partBytes,
-  ReadKind,
-  ReadLevel,
-  resultCount,
-  Status,
-  transactionLimits,
-} from '@flotilla/wire';
+import { CheckKind, type IncrementResults, ReadKind, ReadLevel, Status } from '@flotilla/wire';
 import type { Scope } from '../calls/scope.ts';
 import {
   type Conflict,
@@ -18,30 +8,11 @@ import {
   type TransactionRequest,
 } from '../core/index.ts';
 import { Deadline } from '../core/retry/deadline.ts';
-import { SNAPSHOT_ADVICE } from '../core/transactions/commit.ts';
-import { ConflictError, InvalidArgumentError } from '../errors.ts';
+import { ConflictError } from '../errors.ts';
 import { type CallOptions, runToEnd } from '../promise-operations.ts';
 import { updateError } from '../update-errors.ts';
 import { textOf } from '../values.ts';
-
-function checkLimits({ checks, writes }: TransactionRequest): void {
-  const bytes = partBytes({ shard: 0, checks, writes });
-  let problem: string;
-  if (writes.length > transactionLimits.writes)
-    problem = `${writes.length} writes (limit ${transactionLimits.writes})`;
-  else if (checks.length > transactionLimits.checks)
-    problem = `${checks.length} reads and checks (limit ${transactionLimits.checks})`;
-  else if (bytes > transactionLimits.bytes)
-    problem = `${formatBytes(bytes)} (limit ${formatBytes(transactionLimits.bytes)})`;
-  else if (resultCount(writes) > transactionLimits.results)
-    problem = `${resultCount(writes)} increments with results (limit ${transactionLimits.results})`;
-  else return;
-  const readsTooMuch = writes.length === 0 || checks.length > transactionLimits.checks;
-  const advice = `split it into smaller ones${readsTooMuch ? `; ${SNAPSHOT_ADVICE}` : ''}`;
-  throw new InvalidArgumentError(`the transaction has ${problem}: nothing was applied; ${advice}`, {
-    details: { reason: 'transaction-too-large' },
-  });
-}
+import { checkLimits } from './limits.ts';
 
 /** Commits a transaction, or returns the check that did not hold. A commit adds the results of its increments to `results`. */
 export async function commit(

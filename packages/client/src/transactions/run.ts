@@ -169,6 +169,7 @@ async function runUntilValid<T>(
       end = { thrown };
     }
     tx.isOpen = false;
+    if (tx.usage.error !== undefined) throw tx.usage.error;
     const run = footprintOf(tx);
     slowReads.addRun(tx.reads.size, run.writes.length);
     let conflict: Conflict | undefined;
@@ -222,6 +223,7 @@ export class OpenTransaction extends TransactionBuffer {
     if (!this.isOpen) throw new InvalidArgumentError('the transaction has already ended: begin a new one');
     this.isOpen = false;
     for (const validation of this.validations) await validation;
+    if (this.usage.error !== undefined) throw this.usage.error;
     const run = footprintOf(this);
     const receipt = this.#receipt;
     if (receipt === undefined) return await this.#commit(run);
