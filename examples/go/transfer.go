@@ -6,7 +6,7 @@ import (
 )
 
 // transfer moves an amount between two counters at most once. It returns "applied" or "not-applied", and either
-// answer is final. After a crash, call it again with the same ID within an hour.
+// answer is final. After a crash, call it again with the same ID.
 func transfer(g *gateway, id, source, target string, amount int64) (string, error) {
 	writes := []object{
 		{"type": "increment", "key": source, "by": fmt.Sprint(-amount), "min": 0},

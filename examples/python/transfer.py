@@ -1,6 +1,6 @@
 """Moves an amount between two counters at most once: transfer.py ID FROM TO AMOUNT
 
-After a crash, run it again with the same ID within an hour.
+After a crash, run it again with the same ID.
 """
 
 import sys

@@ -405,7 +405,8 @@ export class Db implements AsyncDisposable {
 
   /**
    * Deletes all keys in a range; an empty prefix matches every key. Not atomic: after an error, part of the
-   * range may be deleted, and a retry deletes the rest. `timeout` applies to each step of at most 1,000 keys.
+   * range may be deleted, and a retry deletes the rest. `timeout` applies to each step. Held locks, elections and the receipts
+   * of request IDs stay, unless the range names them, as the prefix `flotilla/lock/` does.
    *
    * @example
    * ```ts
@@ -417,6 +418,18 @@ export class Db implements AsyncDisposable {
       'deleteRange',
       () => deleteRange(this.#scope, options).then((deleted) => ({ deleted })),
       options?.prefix,
+    );
+  }
+
+  /**
+   * Like `deleteRange`, but faster, for a range in which no client takes locks. It deletes every key, whatever its name.
+   * @internal
+   */
+  deleteWholeRange(options: DeleteRangeOptions): Promise<DeletedRange> {
+    return this.#call(
+      'deleteRange',
+      () => deleteRange(this.#scope, options, true).then((deleted) => ({ deleted })),
+      options.prefix,
     );
   }
 
@@ -477,7 +490,7 @@ export class Db implements AsyncDisposable {
 
   /**
    * Returns whether a commit with `applyOnce` and this `requestId` was applied. If none was, it cancels the ID, so the answer is final.
-   * Call it within the commit's `requestTtl`: after that, an applied request is reported as `not-applied` too.
+   * An ID whose `requestTtl` has ended is unused again.
    */
   settle(requestId: string, options: SettleOptions = {}): Promise<'applied' | 'not-applied'> {
     return this.#call('settle', () => settle(this.#scope, requestId, options), requestId);

@@ -82,6 +82,8 @@ const DURATION_OPTION = /ttl$|^timeout$|^maxAge$/i;
 
 export function wholeNumber(given: number, what: string, least: number): number {
   if (Number.isSafeInteger(given) && given >= least) return given;
+  if (typeof given === 'number' && given > Number.MAX_SAFE_INTEGER)
+    throw new InvalidArgumentError(`${what} must be a whole number below 2^53, not ${given}`);
   const shown = typeof given === 'string' ? JSON.stringify(given) : given;
   const advice = DURATION_OPTION.test(what) ? ': give it in milliseconds' : '';
   throw new InvalidArgumentError(

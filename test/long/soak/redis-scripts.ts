@@ -73,7 +73,7 @@ async function deleteAroundLock({ db }: Context): Promise<void> {
   const cache = db.namespace('soak/flushed/');
   await using lock = await cache.lock('rebuild', { ttl: 30_000 });
   await cache.putMany({ a: '1', z: '2' });
-  assert.deepEqual(await cache.deleteRange({ prefix: '', keepLocks: true }), { deleted: 2 });
+  assert.deepEqual(await cache.deleteRange({ prefix: '' }), { deleted: 2 });
   await cache.atomic({ checks: [lock.check], writes: [] });
 }
 

@@ -8,7 +8,8 @@ const KEYS = ['a', 'b', 'c'];
 
 /** Abandons commits after a few ms, and then repeats or settles them. Each counter must equal the number of applied IDs. */
 export async function requestIds({ db, random }: Context, signal: AbortSignal): Promise<void> {
-  const space = db.namespace(`soak/requests/${random.below(1e9)}/`);
+  const prefix = `soak/requests/${random.below(1e9)}/`;
+  const space = db.namespace(prefix);
   const limits = { timeout: 60_000, signal };
   const add = (by: number) => ({ writes: KEYS.map((key): Write => ({ type: 'increment', key, by })) });
   const answers = await together(CALLERS, async (caller) => {
@@ -30,5 +31,12 @@ export async function requestIds({ db, random }: Context, signal: AbortSignal): 
     KEYS.map(() => applied),
   );
   await assert.rejects(space.increment('a', 1, { ...limits, max: 0 }), { current: applied });
+  await assert.rejects(space.atomic(add(1), { requestId: '0' } as never), /need applyOnce/);
+  await assert.rejects(space.deleteRange({ from: 'a', to: undefined } as never), /to is undefined/);
+  await assert.rejects(space.close({ drain: true }), /a namespace cannot be closed/);
   await space.deleteMany(KEYS, limits);
+  // The receipts never expire.
+  const receipts = { prefix: `flotilla/request/${prefix}`, ...limits };
+  assert.equal(await db.ttl(`${receipts.prefix}0`, limits), Number.POSITIVE_INFINITY);
+  await db.deleteRange(receipts);
 }

@@ -295,14 +295,14 @@ describe('keys', () => {
     );
   });
 
-  test('a prefix is counted and deleted, optionally without its locks', async () => {
+  test('a prefix is counted and deleted, without its locks unless it names them', async () => {
     await db.putMany(times(2500, (at) => [`gone/${at}`, 'v'] as const));
     await db.put('gone0', 'v');
     await api.call('lock', { lock: 'l', namespace: 'gone/', ttl: '1m0s' });
     expect(await api.call('count', { prefix: 'gone/' })).toEqual({ count: 2501 });
     expect(await api.call('count', { from: 'gone/10', to: 'gone/11' })).toEqual({ count: 111 });
-    expect(await api.call('delete-prefix', { prefix: 'gone/', keepLocks: true })).toEqual({ deleted: 2500 });
-    expect(await api.call('delete-prefix', { prefix: 'gone/' })).toEqual({ deleted: 1 });
+    expect(await api.call('delete-prefix', { prefix: 'gone/' })).toEqual({ deleted: 2500 });
+    expect(await api.call('delete-prefix', { prefix: 'gone/flotilla/lock/' })).toEqual({ deleted: 1 });
     expect(await api.call('count', { prefix: 'gone' })).toEqual({ count: 1 });
   });
 

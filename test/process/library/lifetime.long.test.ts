@@ -61,7 +61,8 @@ test.each([
       if (from === undefined) cpSync(pathOf('original'), pathOf('a'), { recursive: true });
       const idBefore = storedId();
       const preload = `--import=${import.meta.resolve('../../support/process/crash-at-step.ts')}?${step}`;
-      if (await cluster.recover('a', { from }, [preload]).catch(() => undefined)) break;
+      if (await cluster.recover('a', from === undefined ? {} : { from }, [preload]).catch(() => undefined))
+        break;
       expect(await cluster.process('a').exit).toMatchObject({ signal: 'SIGKILL' });
       if (storedId() !== idBefore) {
         refusals++;
@@ -70,7 +71,7 @@ test.each([
         cluster.code = { library: current };
         await expect(cluster.start('a', 'a')).rejects.toThrow("problem: 'recovering'");
       }
-      const { newClusterId } = await cluster.recover('a', { from });
+      const { newClusterId } = await cluster.recover('a', from === undefined ? {} : { from });
       expect(newClusterId).toMatch(from === undefined ? /^library-\w+-r1-\w+$/ : /^library-\w+$/);
       await cluster.start('a', 'a');
       cluster.expected = expected;

@@ -37,7 +37,7 @@ const calls: Readonly<Record<string, (db: Db, cluster: TestCluster) => Promise<u
   getMany: (db) => db.getMany(['a', 'b']),
   putMany: (db) => db.putMany(Array.from({ length: 5_000 }, (_, at) => [`k${at}`, ''] as const)),
   deleteMany: (db) => db.deleteMany(['a', 'b']),
-  deleteRange: (db) => db.deleteRange({ prefix: '', keepLocks: true }),
+  deleteRange: (db) => db.deleteRange({ prefix: '' }),
   count: (db) => db.count(),
   toArray: (db) => db.scan().toArray(),
   atomic: (db) => db.atomic({ writes: ['a', 'b', 'c', 'd'].map((key) => ({ type: 'increment', key })) }),

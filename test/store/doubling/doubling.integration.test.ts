@@ -69,7 +69,7 @@ scenario('every call works for a new client while only some shards have split', 
   expect(await (await fresh()).count({ prefix: 'k/' })).toBe(KEYS.length);
   expect(await (await fresh()).getMany(KEYS)).not.toContain(undefined);
   await (await fresh()).atomic({ writes: KEYS.map((key) => ({ type: 'put', key, value: 'w' })) });
-  expect(await (await fresh()).deleteRange({ prefix: 'k/' })).toEqual({ deleted: KEYS.length });
+  expect(await (await fresh()).deleteWholeRange({ prefix: 'k/' })).toEqual({ deleted: KEYS.length });
   const events: string[] = [];
   for await (const { type, key } of (await fresh()).watch({ prefix: 'k/', cursor }))
     if (events.push(`${type} ${key}`) === 2 * KEYS.length) break;
@@ -143,7 +143,7 @@ scenario('writes whose replies were lost before two doublings take effect once',
   const { policy } = cluster.hub;
   cluster.hub.policy = { route: (_from, to) => (to.startsWith('app2') ? Number.POSITIVE_INFINITY : 0.3) };
   const calls = Promise.all([
-    caller.deleteRange({ prefix: 'k/' }),
+    caller.deleteWholeRange({ prefix: 'k/' }),
     ...counters.map((key) => caller.increment(key)),
   ]);
   await sleep(cluster, 50);

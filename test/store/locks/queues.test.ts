@@ -192,7 +192,7 @@ scenario('a lock that is granted while its caller gives up is released', async (
 scenario('any removal of the record wakes the first waiter', async (cluster, db) => {
   const key = 'flotilla/lock/job';
   for (const remove of [
-    () => db.deleteRange({ prefix: 'flotilla/' }),
+    () => db.deleteRange({ prefix: 'flotilla/lock/' }),
     () => db.atomic({ writes: [{ type: 'delete', key }] }),
     () => db.expire(key, 100),
   ]) {

@@ -105,7 +105,7 @@ test('among 256 ranges, a call uses only the shards that it needs', { tags: 'rel
     const prefix = 'a/10';
     expect(await requestsOf(() => db.count({ prefix }))).toBe(6);
     expect(await requestsOf(() => db.watch({ prefix }).ready)).toBe(6);
-    expect(await requestsOf(() => db.deleteRange({ prefix }))).toBe(6);
+    expect(await requestsOf(() => db.deleteWholeRange({ prefix }))).toBe(6);
     expect(await db.count()).toBe(100);
     expect(watchPolicyOf(rig.cluster.config).prefixFeeds).toBe(16_384);
   }),

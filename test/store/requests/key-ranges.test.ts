@@ -7,15 +7,17 @@ vi.setConfig({ testTimeout: 60_000 });
 
 const start = () => ClusterFixture.start({ shardCount: 4, groups: TWO_GROUPS });
 
-test.each([false, true])(
-  'a range delete with keepLocks: %s is audited once per leader, with its prefix and count but without its keys',
-  (keepLocks) =>
+test.each(['deleteRange', 'deleteWholeRange'] as const)(
+  '%s is audited once per leader, with its prefix but without its keys',
+  (method) =>
     start().drive(async (cluster) => {
       await secure(cluster);
       const db = await cluster.connect(credentialOf('alice'));
-      await db.putMany({ 'a/secret1': '', 'a/secret2': '', 'a/secret/flotilla/lock/x': '', 'a/other': '' });
-      await expect(db.deleteRange({ prefix: '', keepLocks })).rejects.toMatchObject(DENIED);
-      expect(await db.deleteRange({ prefix: 'a/secret', keepLocks })).toEqual({ deleted: keepLocks ? 2 : 3 });
+      await db.putMany({ 'a/secret1': '', 'a/secret2': '', 'a/other': '' });
+      await db.namespace('a/secret/').lock('x', { ttl: 60_000 });
+      const keepsLocks = method === 'deleteRange';
+      await expect(db[method]({ prefix: '' })).rejects.toMatchObject(DENIED);
+      expect(await db[method]({ prefix: 'a/secret' })).toEqual({ deleted: keepsLocks ? 2 : 3 });
       const records = cluster.stores.map(({ events }) =>
         events.filter((line) => /deleteRange.*allowed/.test(line)),
       );
@@ -28,10 +30,32 @@ test.each([false, true])(
         .lines('audit')
         .filter(({ action, result }) => action === 'deleteRange' && result === 'ok')
         .map(({ details }) => (details as { deleted: number }).deleted);
-      if (keepLocks) expect(counts).toEqual([]);
+      if (keepsLocks) expect(counts).toEqual([]);
       else expect(counts.reduce((sum, count) => sum + count)).toBe(3);
     }),
 );
+
+test('a delete keeps locks, elections and receipts, unless its range names them', () =>
+  start().drive(async (cluster) => {
+    const db = await cluster.connect();
+    const shop = db.namespace('shop/');
+    const lock = await shop.namespace('a/').lock('x', { ttl: 60_000 });
+    await shop.election('e').campaign('', { ttl: 60_000 });
+    for (const requestId of ['1', '2']) await shop.atomic({ writes: [] }, { applyOnce: true, requestId });
+    for (const range of [{ prefix: '' }, { from: 'f' }, { from: 'flotilla/request/shop/3', to: 'z' }]) {
+      await shop.putMany({ a: '', 'flotilla/lock/without-expiry': '', z: '' });
+      expect(await db.deleteRange(range)).toEqual({ deleted: 3 });
+    }
+    await db.atomic({ checks: [lock.check], writes: [] });
+    expect(await shop.deleteRange({ prefix: 'flotilla/election/' })).toEqual({ deleted: 1 });
+    expect(await db.deleteRange({ from: 'flotilla/request/', to: 'flotilla/request/shop/2' })).toEqual({
+      deleted: 1,
+    });
+    expect(await Array.fromAsync(db.keys(), ({ key }) => key)).toEqual([
+      'flotilla/request/shop/2',
+      'shop/a/flotilla/lock/x',
+    ]);
+  }));
 
 test('keys() in a transaction sees its writes, leaves the values readable and conflicts with an insert', () =>
   start().drive(async (cluster) => {

@@ -72,6 +72,7 @@ describe('client calls', () => {
     putMany: [(db, key) => db.putMany([[key, 'x']]), undefined],
     delete: [(db, key) => db.delete(key, { ifPresent: true }), {}],
     deleteMany: [(db, key) => db.deleteMany([key, `${key}2`]), { deleted: 2 }],
+    deleteWholeRange: [(db, prefix) => db.deleteWholeRange({ prefix }), { deleted: 2 }],
     deleteRange: [(db, prefix) => db.deleteRange({ prefix }), { deleted: 2 }],
     atomic: [
       async (db, key) =>

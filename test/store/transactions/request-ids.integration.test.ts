@@ -39,10 +39,12 @@ test('a failure leaves the ID unused, and settle is final', () =>
     for (const client of [other, db]) {
       expect([await client.settle('a'), await client.settle('b')]).toEqual(['applied', 'not-applied']);
       await expect(db.atomic(add('n'), { applyOnce: true, requestId: 'b' })).rejects.toMatchObject(CANCELLED);
-      await db.deleteRange({ prefix: '', keepLocks: true });
+      await db.deleteRange({ prefix: '' });
     }
     expect(await db.ttl('flotilla/request/a')).toBeCloseTo(86_400_000, -4);
-    expect(await db.ttl('flotilla/request/b')).toBeCloseTo(3_600_000, -4);
+    expect(await db.ttl('flotilla/request/b')).toBe(Number.POSITIVE_INFINITY);
+    await db.atomic(add('n'), { applyOnce: true, requestId: 'c' });
+    expect(await db.ttl('flotilla/request/c')).toBe(Number.POSITIVE_INFINITY);
     // Clients of other versions must compute the same value.
     expect((await db.get('flotilla/request/a'))?.text()).toBe(
       'applied 8e2b02e4243cdb9c82fa5fc99ebc5bab8d00058f4d4e98286b77cfceec903b30',

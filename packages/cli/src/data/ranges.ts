@@ -1,5 +1,5 @@
 import { plural } from '@flotilla/base';
-import type { Db } from '@flotilla/client';
+import { type Db, isLockKey } from '@flotilla/client';
 import { type Context, defineCommand } from '../framework/command-spec.ts';
 import {
   bytesOf,
@@ -98,6 +98,15 @@ async function confirmDeletion(
     throw new CommandFailure('nothing was deleted: answer y, or add --yes');
 }
 
+/** Counts the keys that a delete of the prefix would remove. */
+async function countDeletable(database: Db, prefix: Uint8Array): Promise<number> {
+  if (isLockKey(prefix, true)) return database.count({ prefix });
+  let found = 0;
+  for await (const { keyBytes, ttl } of database.keys({ prefix, withTtl: true }))
+    if (!isLockKey(keyBytes, Number.isFinite(ttl))) found++;
+  return found;
+}
+
 /** Runs `del --prefix`. */
 export async function deletePrefix(context: Context, text: string, options: DeleteOptions): Promise<void> {
   const { output } = context;
@@ -112,7 +121,9 @@ export async function deletePrefix(context: Context, text: string, options: Dele
   }
   const database = await context.database();
   if (!plan && !options.yes) await confirmDeletion(context, database, prefix, options.hex);
-  const keys = plan ? await database.count({ prefix }) : (await database.deleteRange({ prefix })).deleted;
+  const keys = plan
+    ? await countDeletable(database, prefix)
+    : (await database.deleteRange({ prefix })).deleted;
   if (output.json) await output.value(plan ? { plan, count: keys } : { deleted: keys });
   else await output.line(`${plan ? 'would delete' : 'deleted'} ${plural(keys, 'key')}`);
   if (keys === 0 && text.includes('*')) noteNoKeys(context, text);

@@ -30,8 +30,8 @@ export const txnCommand = defineCommand({
     '  "requestId": "order/7", "requestTtl": "24h", "results": true',
     '}',
     'A check has version (0: absent), createVersion or value. keyHex and valueHex',
-    'hold bytes. Optional: requestId applies the request only once within requestTtl',
-    '(default 1h), and results prints the value after each increment.',
+    'hold bytes. Optional: requestId applies the request only once, requestTtl makes',
+    'the ID expire, and results prints the value after each increment.',
   ],
   async run(context, [file = STANDARD_INPUT]) {
     const { output, io } = context;

@@ -1,9 +1,10 @@
-import { type AbstractDatabaseOptions, AbstractLevel } from 'abstract-level';
+import { type AbstractClearOptions, type AbstractDatabaseOptions, AbstractLevel } from 'abstract-level';
 import type { Db } from '../db.ts';
 import { Connection } from './connection.ts';
 import { Entries } from './entries.ts';
 import { adapterError } from './errors.ts';
 import { LevelBatch, type Operation } from './level-batch.ts';
+import { CheckedSublevel, checkClear } from './level-clear.ts';
 import { type IteratorOptions, LevelIterator } from './level-iterator.ts';
 import { LevelKeys, type LevelRange } from './level-keys.ts';
 import { LevelSnapshots } from './level-snapshots.ts';
@@ -103,6 +104,17 @@ export class FlotillaLevel<K = string, V = string> extends AbstractLevel<Uint8Ar
   /** @internal */
   protected _chainedBatch(): object {
     return new LevelBatch(this, (operations) => this._batch(operations));
+  }
+
+  /** Deletes a range, or all entries. Refuses a bound that is present but undefined. */
+  override async clear<Key = K>(options?: AbstractClearOptions<Key>): Promise<void> {
+    checkClear(options);
+    await super.clear(options ?? {});
+  }
+
+  /** @internal */
+  protected _sublevel(name: string, options: object): object {
+    return new CheckedSublevel(this, name, options);
   }
 
   protected async _clear(options: LevelRange): Promise<void> {

@@ -103,7 +103,7 @@ export class Records<V> {
   /** Leaves the parts to the collector, because another process may be about to commit a reference to them. */
   async clear(range: StoredRange): Promise<void> {
     try {
-      for (const section of this.withoutParts(range)) await this.db.deleteRange(section);
+      for (const section of this.withoutParts(range)) await this.db.deleteWholeRange(section);
     } finally {
       this.collector.afterWrite();
     }

@@ -1,45 +1,64 @@
-import { FlotillaError } from '@flotilla/base';
-import { DeleteRange } from '../core/index.ts';
+import { EMPTY_BYTES, FlotillaError } from '@flotilla/base';
+import { DeleteRange, type KeyRange } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { isLockKey } from '../leases/lock-key.ts';
 import { adviceByName, checkOptions, type OptionRules } from '../options/check.ts';
 import { callOptions, PREVIEWS, rangeAdvice, rangeOptions, suggestRange } from '../options/rules.ts';
 import { CONDITIONS } from '../options/write.ts';
-import { type CallOptions, runToEnd, timeoutOf } from '../promise-operations.ts';
+import { type CallOptions, limitsOf, runToEnd, timeoutOf } from '../promise-operations.ts';
 import type { RangeOptions } from '../values.ts';
 import { deleteMany } from './many-keys.ts';
 import { scanKeys } from './ranges.ts';
 import type { Scope } from './scope.ts';
 
-/** The options of `deleteRange`. */
-export interface DeleteRangeOptions extends RangeOptions, CallOptions {
-  /** Keeps the locks, elections and request IDs of all namespaces. This is slower, because the keys are deleted by name. */
-  readonly keepLocks?: boolean;
-}
+/** The options of `deleteRange`. A `prefix`, `from` or `to` that is present must not be undefined. */
+export interface DeleteRangeOptions extends RangeOptions, CallOptions {}
 
 const deleteRangeRules: OptionRules<DeleteRangeOptions> = {
-  options: { ...rangeOptions, keepLocks: 'boolean', ...callOptions },
+  options: { ...rangeOptions, ...callOptions },
   advice: adviceByName({
     ...rangeAdvice,
     'it deletes every key in the range; select keys with keys() and call deleteMany()': `limit count take after gt offset skip cursor except exclude ${CONDITIONS}`,
     'call count() to see how many keys it would delete': PREVIEWS,
+    'omit it; locks stay unless the prefix names them': 'keepLocks',
   }),
   suggest: suggestRange,
 };
 
 const KEYS_PER_STEP = 4096;
 
-/** Returns the number of deleted records. */
-export async function deleteRange(scope: Scope, options: DeleteRangeOptions): Promise<number> {
-  checkOptions('deleteRange', options, deleteRangeRules);
-  if (options.prefix === undefined && options.from === undefined && options.to === undefined) {
+function checkBounds(options: DeleteRangeOptions): void {
+  const given = (['prefix', 'from', 'to'] as const).filter((name) => name in options);
+  if (given.length === 0)
     throw new InvalidArgumentError("deleteRange needs a prefix, from or to; prefix: '' deletes everything");
-  }
-  const { keepLocks = false, ...range } = options;
+  const unset = given.find((name) => options[name] === undefined);
+  if (unset !== undefined)
+    throw new InvalidArgumentError(
+      `${unset} is undefined: give it a value, or omit it to delete without this bound`,
+    );
+}
+
+/** Whether all keys of a range have a prefix that is reserved for locks, elections or receipts. */
+function namesLocks({ prefix, from, to = EMPTY_BYTES }: KeyRange): boolean {
+  const differsAt = from.findIndex((byte, at) => byte !== to[at]);
+  const shared = differsAt === -1 ? from : from.subarray(0, differsAt);
+  return isLockKey(prefix ?? EMPTY_BYTES, true) || isLockKey(shared, true);
+}
+
+/** Returns the number of deleted records. With `isWhole`, it does not look for locks. */
+export async function deleteRange(
+  scope: Scope,
+  options: DeleteRangeOptions,
+  isWhole = false,
+): Promise<number> {
+  checkOptions('deleteRange', options, deleteRangeRules);
+  checkBounds(options);
+  const range = scope.keys.range(options);
+  const isByName = !isWhole && !namesLocks(range);
   const create = (done: () => void): DeleteRange =>
-    new DeleteRange(scope.core, scope.keys.range(options), timeoutOf(options), done, keepLocks);
+    new DeleteRange(scope.core, range, timeoutOf(options), done, isByName);
   const { deleted } = await runToEnd(options.signal, create);
-  return keepLocks ? deleteExceptLocks(scope, range) : deleted;
+  return isByName ? deleteExceptLocks(scope, options) : deleted;
 }
 
 /**
@@ -47,12 +66,12 @@ export async function deleteRange(scope: Scope, options: DeleteRangeOptions): Pr
  * a lock that is acquired after the scan.
  */
 async function deleteExceptLocks(scope: Scope, options: RangeOptions & CallOptions): Promise<number> {
-  const { prefix: _prefix, from: _from, to: _to, ...limits } = options;
+  const limits = limitsOf(options);
   const names: Uint8Array[] = [];
   let deleted = 0;
   try {
-    for await (const { keyBytes } of scanKeys(scope, options)) {
-      if (isLockKey(scope.keys.stored(keyBytes))) continue;
+    for await (const { keyBytes, ttl } of scanKeys(scope, { ...options, withTtl: true })) {
+      if (isLockKey(scope.keys.stored(keyBytes), Number.isFinite(ttl))) continue;
       if (names.push(keyBytes) === KEYS_PER_STEP) deleted += await deleteMany(scope, names.splice(0), limits);
     }
     return deleted + (await deleteMany(scope, names, limits));

@@ -1,12 +1,14 @@
-import { binaryText } from '@flotilla/base';
+import { binaryText, startsWithBytes } from '@flotilla/base';
+import { RECEIPT_PREFIX } from '@flotilla/wire/internal/placed-ranges';
 
-/** Any text can be the namespace of a lock or an election, but receipts are stored at the root. Every version of the client has used these keys. */
-const LOCK_KEY = /flotilla\/(?:lock|election)\/|^flotilla\/request\//;
+/** Any text can be the namespace of a lock or an election. Every version of the client has used these keys. */
+const LOCK_KEY = /flotilla\/(?:lock|election)\//;
 
 /**
- * Whether a stored key has the form of a lock, an election or a request ID, in any namespace.
+ * Whether a stored key is that of a request's receipt, or of a lock or an election in any namespace. Locks always expire,
+ * so a record with such a key and no expiry is ordinary data.
  * @internal
  */
-export function isLockKey(key: Uint8Array): boolean {
-  return LOCK_KEY.test(binaryText(key));
+export function isLockKey(key: Uint8Array, expires: boolean): boolean {
+  return startsWithBytes(key, RECEIPT_PREFIX) || (expires && LOCK_KEY.test(binaryText(key)));
 }

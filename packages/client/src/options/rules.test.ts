@@ -1,4 +1,5 @@
 import { expect, expectTypeOf, test } from 'vitest';
+import { FlotillaLevel } from '../adapters/level.ts';
 import type { PlanOptions } from '../admin/options.ts';
 import type { CallOptions } from '../promise-operations.ts';
 import { FacadeHarness } from '../testing/facade-harness.ts';
@@ -49,6 +50,16 @@ test.each<[(db: any) => unknown, string]>([
   [(db) => db.delete('k', { ttl: 5 }), '"ttl" is not an option'],
   [(db) => db.persist('k', { ttl: 5 }), '"ttl" is not an option'],
   [(db) => db.expire('k', 5, { previous: true }), '"previous" is not an option'],
+  [(db) => db.deleteRange({ from: 'a', to: undefined }), 'to is undefined'],
+  [(db) => db.deleteRange({ from: undefined, to: 'b' }), 'from is undefined'],
+  [(db) => db.deleteRange({ from: 'a', to: null }), 'the end of a range must be a string'],
+  [(db) => db.deleteRange({ from: 'a', end: undefined }), 'use "to"'],
+  [(db) => db.namespace('a/').deleteRange({ prefix: undefined }), 'prefix is undefined'],
+  [(db) => new FlotillaLevel(db, 'a').clear({ gte: 'a', lt: undefined }), 'lt is undefined'],
+  [(db) => new FlotillaLevel(db, 'a').clear({ limit: Number.NaN }), 'limit must be a whole number'],
+  [(db) => new FlotillaLevel(db, 'a').sublevel('b').sublevel('c').clear({ lt: null }), 'lt is null'],
+  [(db) => new FlotillaLevel(db, 'a').clear({ prefix: 'a' } as never), '"prefix" is not an option'],
+  [(db) => db.put('k', '', { ttl: 1e18 }), 'below 2^53'],
   [(db) => db.count({ withTtl: true }), '"withTtl" is not an option of count'],
   [(db) => db.namespace('a/', { ttl: 5 }), 'it has no options'],
   [(db) => db.election('a', { ttl: 5 }), 'it has no options'],

@@ -25,7 +25,7 @@ import type { SettleOptions } from './types.ts';
 const APPLIED = 'applied';
 const CANCELLED = 'cancelled';
 
-/** A receipt outlasts an open transaction, the longest call, and then the session in which a delayed copy of its commit could execute. */
+/** A receipt with a TTL outlasts an open transaction, the longest call, and then the session in which a delayed copy of its commit could execute. */
 const TTL_MS_MIN = 3_600_000;
 const TIMEOUT_MS_MAX = 600_000;
 
@@ -64,6 +64,7 @@ export class Receipt {
   readonly #root: Scope;
   readonly #id: string;
   readonly #key: Uint8Array;
+  /** 0 if the receipt never expires. */
   readonly #ttl: number;
   readonly #openUntilMs: number;
 
@@ -82,7 +83,8 @@ export class Receipt {
     this.#root = { core, keys: KeySpace.root };
     this.#id = id;
     this.#key = concatBytes(RECEIPT_PREFIX, name);
-    this.#ttl = wholeNumber(options.requestTtl ?? TTL_MS_MIN, 'requestTtl', TTL_MS_MIN);
+    this.#ttl =
+      options.requestTtl === undefined ? 0 : wholeNumber(options.requestTtl, 'requestTtl', TTL_MS_MIN);
     this.#openUntilMs = core.deadlineMs(TIMEOUT_MS_MAX);
     this.options = {
       ...options,
@@ -139,7 +141,7 @@ export class Receipt {
         await write(this.#root, Op.put, this.#key, CANCELLED, {
           ...limit.next(),
           ifAbsent: true,
-          ttl: this.#ttl,
+          ...(this.#ttl > 0 && { ttl: this.#ttl }),
         });
         return 'not-applied';
       } catch (error) {

@@ -29,7 +29,7 @@ export interface AtomicRequest {
 
 /** The options of `settle`. */
 export interface SettleOptions extends CallOptions {
-  /** How long the cluster remembers the request ID, in ms. Default and minimum: one hour. */
+  /** How long the cluster remembers the request ID, in ms; at least one hour. By default the ID never expires. */
   readonly requestTtl?: number;
 }
 

@@ -12,11 +12,11 @@ async function flush({ db, login, address, shared }: Session, args: Args, databa
   const isAll = database === undefined;
   const record = { identity: `user ${login.user}`, from: address, action: isAll ? 'flushall' : 'flushdb' };
   // The other databases have no keys of native clients, and a plain range delete is faster.
-  const keepLocks = isAll || database === 0;
+  const method = isAll || database === 0 ? 'deleteRange' : 'deleteWholeRange';
   let deleted = 0;
   try {
     for (const range of isAll ? [{ prefix: '' }] : storedRanges(database, ''))
-      deleted += (await db.deleteRange({ ...bytesOf(range), keepLocks })).deleted;
+      deleted += (await db[method](bytesOf(range))).deleted;
   } catch (error) {
     shared.audit({ ...record, result: isDenial(error) ? 'denied' : 'failed', details: { database } });
     // The outcome that the error states is only that of the last range.

@@ -57,7 +57,7 @@ interface AtomicFields extends Partial<AtomicRequest> {
 
 export const requestTtl: Optional<number> = optional(
   duration(3_600_000),
-  'How long the cluster remembers the ID. Default and minimum: one hour.',
+  'How long the cluster remembers the ID; at least one hour. By default the ID never expires.',
 );
 
 const atomicFields: { checks: Optional<Check[]>; writes: Optional<Write[]> } = {

@@ -88,9 +88,8 @@ function put(
   });
 }
 
-/** Locks and receipts always expire, so a record with such a key and no expiry is ordinary data. */
 async function isLiveLock(database: Db, key: Uint8Array): Promise<boolean> {
-  return isLockKey(key) && (await database.ttl(key)) !== Number.POSITIVE_INFINITY;
+  return isLockKey(key, true) && isLockKey(key, (await database.ttl(key)) !== Number.POSITIVE_INFINITY);
 }
 
 /** Restores a reserved record of an adapter's large value. Such a record is never modified. */
@@ -115,7 +114,7 @@ async function restoreKey(
   options: ReconcileOptions,
 ): Promise<KeyOutcome> {
   const { overwrite, plan, guard } = options;
-  if (saved.expiresAt !== 0 && isLockKey(saved.key)) return 'locks';
+  if (isLockKey(saved.key, saved.expiresAt !== 0)) return 'locks';
   const queue = queuePrefixOf(saved.key);
   if (queue !== undefined && options.includes?.(queue) !== true) return 'queueRecords';
   if (queue !== undefined && saved.expiresAt !== 0 && isRunningRecord(queue, saved.key)) return 'locks';

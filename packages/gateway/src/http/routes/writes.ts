@@ -92,10 +92,7 @@ const deletePrefix = route({
   name: 'delete-prefix',
   summary: 'Delete all keys with a prefix; not atomic',
   request: object(
-    {
-      ...bytesFields('prefix', 'Must not be empty.'),
-      keepLocks: optional(flag, 'Keeps locks, elections and request IDs. This is slower.'),
-    },
+    bytesFields('prefix', 'Must not be empty. Locks, elections and request IDs stay unless it names them.'),
     'prefix',
   ),
   example: { prefix: 'app/cache/' },
