@@ -86,9 +86,9 @@ export function wholeNumber(given: number, what: string, least: number): number 
     throw new InvalidArgumentError(`${what} must be a whole number below 2^53, not ${given}`);
   const shown = typeof given === 'string' ? JSON.stringify(given) : given;
   const advice = DURATION_OPTION.test(what) ? ': give it in milliseconds' : '';
-  throw new InvalidArgumentError(
-    `${what} must be a whole number of at least ${least}, not ${shown}${advice}`,
-  );
+  const range =
+    typeof given === 'number' && given > Number.MAX_SAFE_INTEGER ? 'below 2^53' : `of at least ${least}`;
+  throw new InvalidArgumentError(`${what} must be a whole number ${range}, not ${shown}${advice}`);
 }
 
 const INT64_MAX = 9_223_372_036_854_775_807n;

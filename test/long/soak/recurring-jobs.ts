@@ -6,7 +6,7 @@ const NAMESPACE = 'soak/reports/';
 const CLIENTS = 3;
 const OCCURRENCES = 4;
 
-/** Several clients declare one schedule. Each occurrence has one effect, and replaces the same reminder. */
+/** Several clients declare one schedule, until another removes it. Each occurrence has one effect, and replaces the same reminder. */
 export async function recurringJobs({ db, deployment }: Context, signal: AbortSignal): Promise<void> {
   await db.deleteRange({ prefix: NAMESPACE });
   const errors: unknown[] = [];
@@ -31,6 +31,10 @@ export async function recurringJobs({ db, deployment }: Context, signal: AbortSi
   }
   const space = db.namespace(NAMESPACE);
   while ((await space.count({ prefix: 'done/' })) < OCCURRENCES) await sleep(100, undefined, { signal });
+  assert.equal(await space.queue('reports').unschedule('digest'), true);
+  const removed = await space.get('queue/{reports}/s/digest');
+  await sleep(2_000, undefined, { signal });
+  assert.equal((await space.get('queue/{reports}/s/digest'))?.version, removed?.version);
   await running.disposeAsync();
 
   for await (const record of space.scan({ prefix: 'done/' })) assert.equal(record.text(), '1', record.key);

@@ -62,13 +62,25 @@ export interface Failure {
   readonly error: string;
 }
 
-export interface ScheduleRecord {
-  /** The interval or the cron expression of the process that has last started or added a job. */
+export interface RuleStart {
+  /** An interval or a cron expression. */
   readonly rule: string;
-  /** The occurrences of that rule after this time are added. */
+  /** The occurrences of the rule after this time are added. */
   readonly since: number;
+}
+
+/** Version 0.8.0 ignores the optional fields, and drops them when it writes the record. */
+export interface ScheduleRecord extends RuleStart {
   /** The last occurrence that was added, or 0. */
   readonly at: number;
+  /** The offset of the rule's zone at that occurrence, in ms, by the zone data of the process that added it. */
+  readonly offset?: number | undefined;
+  /** Identifies the payload of the jobs. */
+  readonly digest?: string | undefined;
+  /** The rules that were replaced, the latest first. */
+  readonly former?: readonly RuleStart[] | undefined;
+  /** Set once a declaration has replaced another: the time of the current one, and when one of its processes will write again. */
+  readonly lease?: { readonly declared: number; readonly until: number } | undefined;
 }
 
 /** A timer with its exact key and value, which a transition checks. */
@@ -165,12 +177,22 @@ function isTime(value: unknown): boolean {
   return isCount(value) && (value as number) < 10 ** TIME_DIGITS;
 }
 
+function isRuleStart(value: unknown): boolean {
+  const { rule, since }: Fields = Object(value);
+  return typeof rule === 'string' && isTime(since);
+}
+
 export function decodeSchedule(scope: Scope, record: KeyRecord): ScheduleRecord | Unreadable {
-  return decode(
-    scope,
-    record,
-    ({ rule, since, at }) => typeof rule === 'string' && isTime(since) && isTime(at),
-  );
+  return decode(scope, record, (fields) => {
+    const { at, offset = 0, former = [], lease = { declared: 0, until: 0 } } = fields;
+    const { declared, until }: Fields = Object(lease);
+    return (
+      [at, declared, until].every(isTime) &&
+      Number.isSafeInteger(offset) &&
+      Array.isArray(former) &&
+      [fields, ...former].every(isRuleStart)
+    );
+  });
 }
 
 export function decodePointer(scope: Scope, record: KeyRecord): { readonly at: number } | Unreadable {

@@ -74,8 +74,9 @@ const workRules: OptionRules<WorkOptions> = {
 };
 
 export function within(given: number, what: string, least: number, most: number): number {
-  if (wholeNumber(given, what, least) <= most) return given;
-  throw new InvalidArgumentError(`${what} must be at most ${most}, not ${given}`);
+  if (typeof given === 'number' && given > most)
+    throw new InvalidArgumentError(`${what} must be at most ${most}, not ${given}`);
+  return wholeNumber(given, what, least);
 }
 
 export function checkText(given: string, what: string, bytesMax: number): void {

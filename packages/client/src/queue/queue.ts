@@ -27,8 +27,9 @@ import {
   workSettingsOf,
 } from './options.ts';
 import { removeFailedJob, removeJob, retryJob } from './records.ts';
-import { declarationOf } from './schedules/declaration.ts';
-import { Schedule } from './schedules/schedule.ts';
+import { checkScheduleName, declarationOf } from './schedules/declaration.ts';
+import { removeSchedule } from './schedules/record.ts';
+import { closeSchedule, Schedule } from './schedules/schedule.ts';
 import type { JobSchedule, ScheduleOptions } from './schedules/types.ts';
 import type {
   Job,
@@ -108,6 +109,7 @@ export class Queue<T, Input = T> {
   /**
    * Adds a job at each occurrence of an interval or a cron expression, until the schedule or its client is closed. Each occurrence
    * is added once, however many processes declare the same name. After downtime, only the latest one is added.
+   * The latest declaration of a name replaces the others, also those of other processes.
    *
    * @example
    * ```ts
@@ -121,6 +123,18 @@ export class Queue<T, Input = T> {
     if (core.isEnded || core.work.isDraining)
       throw new ClosedError('the client was closed, and starts no schedule');
     return new Schedule(this.#scope, declaration);
+  }
+
+  /** Ends a schedule in all processes, until its name is declared again. Returns whether it existed. Its jobs stay in the queue. */
+  unschedule(name: string, options: CallOptions = {}): Promise<boolean> {
+    const scope = this.#scope;
+    const start = async (): Promise<boolean> => {
+      checkScheduleName(name);
+      checkOptions('unschedule', options, callRules);
+      await closeSchedule(scope, name);
+      return await removeSchedule(scope, name, limitsOf(options));
+    };
+    return traced(scope, 'transaction', admitted(scope.core, start));
   }
 
   /**

@@ -8,10 +8,12 @@ const transition = changeOf('client/queue/transition.ts');
 const batch = changeOf('client/queue/batch.ts');
 const working: Script = { test: 'test/store/client/queue/working.integration.test.ts' };
 const turns = changeOf('client/queue/turns.ts');
+const advance = changeOf('client/queue/schedules/advance.ts');
 const attempt = changeOf('client/queue/attempt.ts');
 
 const faults: Script = { test: 'test/store/client/queue/faults.integration.test.ts' };
 const ending: Script = { test: 'test/store/client/queue/ending.integration.test.ts' };
+const schedules: Script = { test: 'test/store/client/queue/schedules.integration.test.ts' };
 const sharing: Script = { test: 'test/store/client/queue/sharing.integration.test.ts' };
 
 const rows: readonly Row[] = [
@@ -20,7 +22,55 @@ const rows: readonly Row[] = [
     'a process adds only the occurrences after the recorded one',
     ['every committed job'],
     { test: 'test/store/client/queue/seeds.integration.test.ts' },
-    changeOf('client/queue/schedules/advance.ts')('Math.max(record.at, since)', 'this.#from'),
+    advance('Math.max(at + shift, since)', 'this.#from'),
+  ],
+  [
+    'occurrence-added-by-each-zone-data',
+    'a process compares the local time of the last occurrence',
+    ['other zone data'],
+    schedules,
+    advance('at + shift,', 'at + 0 * shift,'),
+  ],
+  [
+    'occurrence-of-a-replaced-declaration',
+    'only the latest declaration adds jobs',
+    ['replaces the times'],
+    schedules,
+    advance('now < resumeAt', 'now < 0'),
+  ],
+  [
+    'occurrence-of-a-declaration-that-returned',
+    'a later declaration regains the schedule from an earlier one',
+    ['no process has the later one'],
+    schedules,
+    advance(' && lease.declared >= declared', ' && this.#declared !== undefined'),
+  ],
+  [
+    'occurrence-of-a-redeclared-name',
+    'a client closes its earlier schedule with the same name',
+    ['several declarations'],
+    schedules,
+    changeOf('client/queue/schedules/schedule.ts')(
+      'replaced = closeSchedule(scope, name)',
+      'replaced = undefined',
+    ),
+  ],
+  [
+    'occurrence-of-a-removed-schedule',
+    'a running schedule ends when its record is marked as removed',
+    ['unschedule ends'],
+    schedules,
+    advance('stored?.rule === REMOVED', "stored?.rule === ''"),
+  ],
+  [
+    'occurrence-lost-after-a-rollback',
+    'a former rule regains its start',
+    ['after a canary'],
+    schedules,
+    changeOf('client/queue/schedules/record.ts')(
+      'known.find((it) => it.rule === rule)?.since ?? from',
+      'from',
+    ),
   ],
   [
     'job-completed-without-the-fence',

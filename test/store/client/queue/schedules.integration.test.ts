@@ -1,3 +1,4 @@
+import process from 'node:process';
 import {
   ClosedError,
   type Db,
@@ -8,7 +9,7 @@ import {
 import type { TestCluster } from '@flotilla/testkit';
 import { expect, test, vi } from 'vitest';
 import { withClient } from '../fixture.ts';
-import { doubled, errorLog, keysOf, PREFIX } from './fixture.ts';
+import { doubled, errorLog, keysOf, PREFIX, withScene } from './fixture.ts';
 import { logOccurrences } from './schedule-log.ts';
 
 /** Starts the program 200 ms after `start`, which is a multiple of 2, 3 and 4 s. */
@@ -70,18 +71,101 @@ test('without a worker one job waits, and the latest occurrence follows it', () 
     expect(secondsAfter(start, times)).toEqual([1, 7, 8]);
   }));
 
-test('during a deploy both rules apply, and a common occurrence is added once', () =>
+test.each(['same', 'other'])('a declaration in the %s client replaces the times and the data', (client) =>
   withStart(async (db, cluster, start) => {
     const { times, data } = logOccurrences(db);
-    const old = db.queue('mail').schedule('digest', 'old', { every: 2_000 });
+    const mail = (client === 'same' ? db : cluster.client()).queue('mail');
+    db.queue('mail').schedule('digest', 'old', { every: 2_000 });
+    db.namespace('other/').queue('mail').schedule('digest', 'old', { every: 2_000 });
     await cluster.advance(3_300);
     // The new rule does not add its occurrence at 3 s.
-    cluster.client({ name: 'new' }).queue('mail').schedule('digest', 'new', { every: 3_000 });
-    await cluster.advance(5_000);
-    await old.close();
+    mail.schedule('digest', 'new', { every: 3_000 });
+    await cluster.advance(6_000);
+    db.queue('mail').schedule('digest', 'last', { every: 3_000 });
+    await cluster.advance(9_000);
+    expect(secondsAfter(start, times)).toEqual([2, 6, 9, 12, 15, 18]);
+    expect(data).toEqual(['old', 'new', 'new', 'last', 'last', 'last']);
+    expect((await db.namespace('other/').queue('mail').stats()).due).toBe(1);
+  }),
+);
+
+test('the last of several declarations applies, and closing it ends the schedule', () =>
+  withStart(async (db, cluster) => {
+    const { data } = logOccurrences(db);
+    const declare = (version: number) => db.queue('mail').schedule('digest', version, { every: 1_000 });
+    const [first, , last] = [declare(1), declare(2), declare(3)];
+    await first.close();
+    await cluster.advance(2_000);
+    await last.close();
+    await cluster.advance(35_000);
+    expect(data).toEqual([3, 3]);
+  }));
+
+test(
+  'a replaced declaration applies with a warning while no process has the later one',
+  { tags: ['release'] },
+  () =>
+    withScene(async (scene) => {
+      using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+      const { data } = logOccurrences(scene.client('worker').db);
+      for (const name of ['stable', 'canary']) {
+        scene
+          .client(name)
+          .db.queue('mail')
+          .schedule('digest', name, { every: 4_000, onError() {} });
+        await scene.sleep(500);
+      }
+      const nextJobs = async (ms: number) => {
+        data.length = 0;
+        await scene.sleep(ms);
+        return [...new Set(data)];
+      };
+      expect([await nextJobs(40_000), warn.mock.calls]).toEqual([['canary'], []]);
+      scene.process('canary').gate.pause();
+      await scene.sleep(500);
+      expect(await nextJobs(40_000)).toEqual(['stable']);
+      expect(warn.mock.calls).toMatchObject([[expect.any(String), { code: 'FLOTILLA_SCHEDULE_RESUMED' }]]);
+      scene.process('canary').gate.resume();
+      await scene.sleep(5_000);
+      expect(await nextJobs(9_000)).toEqual(['canary']);
+    }),
+);
+
+test('unschedule ends a schedule in all processes, and a later declaration starts anew', () =>
+  withStart(async (db, cluster, start) => {
+    const { times } = logOccurrences(db);
+    const mail = db.queue('mail');
+    expect(await mail.unschedule('digest')).toBe(false);
+    cluster.client().queue('mail').schedule('digest', 1, { every: 2_000 });
+    await cluster.advance(2_000);
+    mail.schedule('digest', 1, { every: 2_000 });
+    expect([await mail.unschedule('digest'), await mail.unschedule('digest')]).toEqual([true, false]);
     await cluster.advance(4_000);
-    expect(secondsAfter(start, times)).toEqual([2, 4, 6, 8, 9, 12]);
-    expect(data).toEqual(['old', 'old', expect.any(String), 'old', 'new', 'new']);
+    const again = mail.schedule('digest', 1, { every: 2_000 });
+    await cluster.advance(2_000);
+    await again.close();
+    await cluster.advance(4_000);
+    expect(secondsAfter(start, times)).toEqual([2, 8]);
+  }));
+
+test('a process with other zone data does not add an occurrence again', () =>
+  withClient(async (db, cluster) => {
+    const { times } = logOccurrences(db);
+    // It is 23:13 in Berlin.
+    const due = Date.parse('2023-11-14T22:00Z');
+    const options = { cron: '0 23 * * *', timezone: 'Europe/Berlin' };
+    const rule = 'cron 0 23 * * * Europe/Berlin';
+    // The first process was in summer time. The second has missed a day.
+    for (const [name, at, offset] of [
+      ['a', due - 3_600_000, 7_200_000],
+      ['b', due - 86_400_000, 3_600_000],
+    ] as const) {
+      await db.put(`${PREFIX}s/${name}`, JSON.stringify({ v: 1, rule, since: 0, at, offset }));
+      db.queue('mail').schedule(name, 1, options);
+    }
+    await cluster.advance(500);
+    expect(times).toEqual([due]);
+    expect((await db.get(`${PREFIX}s/b`))?.json()).toMatchObject({ at: due, offset: 3_600_000 });
   }));
 
 test('new data applies at once, and a new rule also in short-lived processes', () =>
@@ -103,13 +187,27 @@ test('after a canary with another rule has ended, downtime still loses no occurr
     const mail = db.queue('mail');
     const stable = mail.schedule('digest', 1, { every: 2_000 });
     await cluster.advance(300);
-    await mail.schedule('digest', 1, { every: 3_000 }).close();
-    await cluster.advance(2_000);
+    await cluster.client().queue('mail').schedule('digest', 1, { every: 3_000 }).close();
     await stable.close();
     await cluster.advance(2_000);
     mail.schedule('digest', 1, { every: 2_000 });
     await cluster.advance(500);
-    expect(secondsAfter(start, times)).toEqual([2, 4]);
+    expect(secondsAfter(start, times)).toEqual([2]);
+  }));
+
+test('a running schedule regains a record that version 0.8.0 has written', () =>
+  withStart(async (db, cluster, start) => {
+    const { times } = logOccurrences(db);
+    db.queue('mail').schedule('digest', 1, { every: 2_000 });
+    await cluster.advance(300);
+    await db.put(
+      `${PREFIX}s/digest`,
+      JSON.stringify({ v: 1, rule: 'every 3000', since: start + 500, at: 0 }),
+    );
+    await cluster.advance(2_000);
+    expect(secondsAfter(start, times)).toEqual([2]);
+    const record = { v: 1, rule: 'every 2000', since: expect.closeTo(start + 200, -2), at: start + 2_000 };
+    expect((await db.get(`${PREFIX}s/digest`))?.json()).toMatchObject(record);
   }));
 
 test('the deletion of the record repeats no occurrence', () =>
@@ -125,6 +223,7 @@ test('the deletion of the record repeats no occurrence', () =>
 test.each([
   ['{"v":2}', 'upgrade the client'],
   ['text', 'delete the key'],
+  ['{"v":1,"rule":"","since":0,"at":0,"former":[null]}', 'delete the key'],
   ['{"v":1,"rule":"every 1000","since":0,"at":4000000000000}', '2096-10-02T07:06:40.000Z, is in the future'],
 ])('the record %s is kept and printed once, until it is deleted', (value, message) =>
   withClient(async (db, cluster) => {
@@ -162,7 +261,7 @@ const misuses: [string, unknown][] = [
   ['either every or cron', { every: 1_000, cron: '* * * * *' }],
   ['every must be a whole number of at least 1000', { every: 999 }],
   ['every must be a whole number', { every: '1h' }],
-  ['every must be at most', { every: 2 ** 50 }],
+  ['every must be at most', { every: 1e18 }],
   ['timezone does not apply', { every: 1_000, timezone: 'UTC' }],
   ['five or six fields', { cron: '* * * *' }],
   ['five or six fields', { cron: '0 0 0 1 1 * 2020' }],

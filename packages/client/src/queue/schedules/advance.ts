@@ -5,17 +5,11 @@ import { traced } from '../../telemetry.ts';
 import { runTransaction } from '../../transactions/run.ts';
 import type { Tx } from '../../transactions/types.ts';
 import { putJob } from '../add.ts';
-import {
-  decodeSchedule,
-  decodeState,
-  encode,
-  isUnreadable,
-  SCHEDULES,
-  type ScheduleRecord,
-} from '../layout.ts';
+import { decodeState, encode, isUnreadable, SCHEDULES, type ScheduleRecord } from '../layout.ts';
 import { locate } from '../records.ts';
 import type { Declaration } from './declaration.ts';
 import { jobIdOf } from './occurrence.ts';
+import { REMOVED, readSchedule, withRule } from './record.ts';
 import { latestOccurrence } from './recurrence.ts';
 
 /** The estimates of the cluster's time differ between processes by much less. */
@@ -25,15 +19,31 @@ const AHEAD_MARGIN_MS = 60_000;
  * comes from a newer session.
  */
 const RESET_AFTER_MS = sessionLimits.use + 60_000;
+/** Between distant occurrences, a schedule still notices a changed clock, a denial, and the start of its previous job. */
+const PAUSE_MS_MAX = 60_000;
+/** A replaced declaration applies again if the lease is this much overdue. That covers the longest pause after an error. */
+const OVERDUE_MS = 30_000;
 
-/** Adds the due occurrence of a schedule, and advances the schedule's record in the same transaction. */
+/** What a process has found in the record. `wakeAt` is the cluster's time of its next call. */
+export type Step =
+  | { readonly state: 'current'; readonly wakeAt: number; readonly at: number; readonly declared: number }
+  | { readonly state: 'replaced'; readonly wakeAt: number; readonly until: number; readonly resumeAt: number }
+  | { readonly state: 'removed' };
+
+/**
+ * Adds the due occurrence of a schedule, and advances the schedule's record in the same transaction. Only the latest declaration of
+ * a running process does so.
+ */
 export class ScheduleAdvancer {
   readonly #scope: Scope;
   readonly #declaration: Declaration;
   readonly #key: string;
-  /** This process is responsible for the occurrences after this time, whichever rule the record has. */
+  /** This process is responsible for the occurrences after this time, even if the record is lost. */
   #from = Number.POSITIVE_INFINITY;
-  #hasDeclared = false;
+  /** Orders the declarations. It is 0 if there was no other, and undefined until the first success. */
+  #declared: number | undefined;
+  /** Undefined after an error, because an outage also keeps the other processes from renewing their lease. */
+  #last: Step | undefined;
   /** The monotonic time since which the record has been in the future. */
   #aheadSinceMs: number | undefined;
 
@@ -44,41 +54,65 @@ export class ScheduleAdvancer {
   }
 
   /** `now` is the cluster's time. The call is safe to repeat after an unknown outcome. */
-  async advance(now: number): Promise<void> {
+  async advance(now: number): Promise<Step> {
     this.#from = Math.min(this.#from, now);
-    const run = runTransaction(this.#scope, (tx) => this.#advanceIn(tx, now), {}) as Promise<number>;
-    this.#from = Math.max(this.#from, await traced(this.#scope, 'transaction', run));
-    this.#hasDeclared = true;
-    this.#aheadSinceMs = undefined;
-  }
-
-  /** Returns the time of the last occurrence that was added. */
-  async #advanceIn(tx: Tx, now: number): Promise<number> {
-    const { recurrence, payload } = this.#declaration;
-    const { rule } = recurrence;
-    const stored = await this.#read(tx);
-    let record = stored ?? { rule, since: this.#from, at: 0 };
-    if (this.#needsReset(record, now)) record = { rule, since: now, at: now };
-    // Without an occurrence, only a process that starts changes the rule, so the processes of two versions do not alternate.
-    else if (record.rule !== rule && !this.#hasDeclared) record = { rule, since: this.#from, at: record.at };
-    const since = record.rule === rule ? Math.min(record.since, this.#from) : this.#from;
-    const due = latestOccurrence(recurrence, Math.max(record.at, since), now);
-    if (due !== undefined && !(await this.#isWaiting(tx, record.at))) {
-      const id = this.#idOf(due);
-      const existing = Object.values(await locate(tx, this.#scope, id));
-      if (existing.every((it) => it === undefined)) putJob(tx, this.#scope, id, payload.bytes, now);
-      // Otherwise the rule of a process that has ended, such as a canary, would prevent the catching up after downtime.
-      record = { rule, since, at: due };
+    const last = this.#last;
+    this.#last = undefined;
+    const run = runTransaction(this.#scope, (tx) => this.#advanceIn(tx, now, last), {}) as Promise<Step>;
+    const step = await traced(this.#scope, 'transaction', run);
+    if (step.state === 'current') {
+      this.#from = Math.max(this.#from, step.at);
+      this.#declared = step.declared;
     }
-    if (record !== stored) tx.put(this.#key, encode(record));
-    return record.at;
+    this.#last = step;
+    this.#aheadSinceMs = undefined;
+    return step;
   }
 
-  async #read(tx: Tx): Promise<ScheduleRecord | undefined> {
-    const stored = await tx.get(this.#key);
-    const record = stored && decodeSchedule(this.#scope, stored);
-    if (isUnreadable(record)) throw record;
-    return record;
+  async #advanceIn(tx: Tx, now: number, last: Step | undefined): Promise<Step> {
+    const { name, recurrence, digest } = this.#declaration;
+    const { rule } = recurrence;
+    const stored = await readSchedule(tx, this.#scope, name);
+    if (stored?.rule === REMOVED && this.#declared !== undefined) return { state: 'removed' };
+    let found = stored ?? { rule, since: this.#from, at: 0 };
+    if (this.#needsReset(found, now)) found = { rule, since: now, at: now };
+    const wakeAt = Math.min(recurrence.next(now), now + PAUSE_MS_MAX);
+    const isOwn = found.rule === rule && (found.digest ?? digest) === digest;
+    const { lease } = found;
+    const isContested = !isOwn || lease !== undefined;
+    const declared = this.#declared ?? (isContested ? Math.max(now, (lease?.declared ?? 0) + 1) : 0);
+
+    if (!isOwn && lease !== undefined && lease.declared >= declared) {
+      const { until } = lease;
+      const resumeAt =
+        last?.state === 'replaced' && last.until === until
+          ? last.resumeAt
+          : Math.min(Math.max(until, now), now + PAUSE_MS_MAX) + OVERDUE_MS;
+      if (now < resumeAt) return { state: 'replaced', wakeAt: Math.min(wakeAt, resumeAt), until, resumeAt };
+    }
+
+    const record = {
+      ...(await this.#addDue(tx, withRule(found, rule, this.#from), now)),
+      digest,
+      lease: isContested
+        ? { declared: Math.max(declared, isOwn ? (lease?.declared ?? 0) : 0), until: wakeAt }
+        : undefined,
+    };
+    if (stored === undefined || encode(record) !== encode(stored)) tx.put(this.#key, encode(record));
+    return { state: 'current', wakeAt, at: record.at, declared };
+  }
+
+  async #addDue(tx: Tx, record: ScheduleRecord, now: number): Promise<ScheduleRecord> {
+    const { recurrence, payload } = this.#declaration;
+    const { since, at, offset } = record;
+    // By this process's zone data, the local time of the last occurrence may come later.
+    const shift = offset === undefined ? 0 : Math.max(0, offset - (recurrence.offsetAt?.(at) ?? offset));
+    const due = latestOccurrence(recurrence, Math.max(at + shift, since), now);
+    if (due === undefined || (await this.#isWaiting(tx, at))) return record;
+    const id = this.#idOf(due);
+    const existing = Object.values(await locate(tx, this.#scope, id));
+    if (existing.every((it) => it === undefined)) putJob(tx, this.#scope, id, payload.bytes, now);
+    return { ...record, at: due, offset: recurrence.offsetAt?.(due) };
   }
 
   /** Throws while a record from the future suppresses occurrences, until this process can trust its own time. */

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import type { Scope } from '../../calls/scope.ts';
 import { InvalidArgumentError } from '../../errors.ts';
 import type { JsonCodec } from '../../json/codec.ts';
@@ -5,8 +6,8 @@ import { adviceByName, checkOptions, type OptionRules, typeName } from '../../op
 import { type NewPayload, payloadOf } from '../add.ts';
 import { checkText, retriesOf } from '../options.ts';
 import { jobIdOf } from './occurrence.ts';
-import { type Recurrence, recurrenceOf } from './recurrence.ts';
-import type { ScheduleOptions } from './types.ts';
+import { recurrenceOf } from './recurrence.ts';
+import type { Recurrence, ScheduleOptions } from './types.ts';
 
 const NAME_BYTES_MAX = 128;
 
@@ -33,7 +34,13 @@ export interface Declaration {
   readonly name: string;
   readonly recurrence: Recurrence;
   readonly payload: NewPayload;
+  /** Identifies the payload. */
+  readonly digest: string;
   readonly onError: ScheduleOptions['onError'];
+}
+
+export function checkScheduleName(name: string): void {
+  checkText(name, 'the name of a schedule', NAME_BYTES_MAX);
 }
 
 export function declarationOf(
@@ -43,12 +50,13 @@ export function declarationOf(
   data: unknown,
   options: ScheduleOptions,
 ): Declaration {
-  checkText(name, 'the name of a schedule', NAME_BYTES_MAX);
+  checkScheduleName(name);
   checkOptions('schedule', options, rules);
   const { onError } = options;
   if (onError !== undefined && typeof onError !== 'function')
     throw new InvalidArgumentError(`onError must be a function, not ${typeName(onError)}`);
   const recurrence = recurrenceOf(options);
   const payload = payloadOf(scope, codec, jobIdOf({ schedule: name, at: 0 }), data, retriesOf(options));
-  return { name, recurrence, payload, onError };
+  const digest = createHash('sha256').update(payload.bytes).digest('hex').slice(0, 16);
+  return { name, recurrence, payload, digest, onError };
 }

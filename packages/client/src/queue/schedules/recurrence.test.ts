@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { jobIdOf, occurrenceOf } from './occurrence.ts';
-import { latestOccurrence, type Recurrence, recurrenceOf } from './recurrence.ts';
+import { latestOccurrence, recurrenceOf } from './recurrence.ts';
+import type { Recurrence } from './types.ts';
 
 function occurrences(recurrence: Recurrence, after: number, until: number): number[] {
   const times = [];
@@ -37,10 +38,11 @@ test.each([
   ['Europe/Berlin', AUTUMN],
   ['America/Santiago', '2027-09-05'],
   ['Australia/Lord_Howe', '2027-04-03'],
+  ['America/Nuuk', SPRING],
 ])('in %s around %s, processes agree on the occurrences whenever they look', (timezone, day) => {
   const start = Date.parse(day) - 86_400_000;
   const end = start + 2 * 86_400_000;
-  for (const cron of ['30 2 * * *', '0 0 * * *', '45 1,2 * * *', '20 * * * *']) {
+  for (const cron of ['30 2,23 * * *', '0 0 * * *', '45 1,2 * * *', '20 * * * *']) {
     const recurrence = recurrenceOf({ cron, timezone });
     const all = occurrences(recurrence, start, end + 2 * 86_400_000);
     for (let now = start; now < end; now += 1_799_999)
@@ -49,6 +51,38 @@ test.each([
         all.findLast((time) => time <= now),
       ]);
   }
+});
+
+test.each([
+  ['30 23 * * *', ['27T01:30', '28T01:00', '29T00:30']],
+  ['0 23 * * SAT', ['28T01:00']],
+  ['59 22 * * SAT', ['28T00:59']],
+  ['30 23 * * FRI', ['27T01:30']],
+])('%s in Nuuk, whose gap ends at midnight, occurs at %j in UTC', (cron, expected) => {
+  const recurrence = recurrenceOf({ cron, timezone: 'America/Nuuk' });
+  const times = occurrences(recurrence, Date.parse('2027-03-27'), Date.parse('2027-03-30'));
+  expect(times.map((time) => new Date(time).toISOString().slice(8, 16))).toEqual(expected);
+});
+
+test('an ambiguous zone is refused', () => {
+  for (const timezone of ['BST', 'ist', 'PST', 'EST', 'CEST'])
+    expect(() => recurrenceOf({ cron: '@daily', timezone })).toThrow('is not a time zone');
+  for (const timezone of ['utc', 'GMT', 'CET', 'Japan', 'EST5EDT'])
+    expect(recurrenceOf({ cron: '@daily', timezone }).rule).toBe(`cron @daily ${timezone}`);
+});
+
+test.each([
+  ['0 12 * * ? *', '0 12 * * ?', [1, 2, 3]],
+  ['0 12 ? * 2 *', '0 12 ? * MON', [4, 11, 18]],
+  ['0 0 12 ? * 2', '0 0 12 ? * MON', [4, 11, 18]],
+  ['0 0 12 ? * 6#3', '0 0 12 ? * FRI#3', [15, 19, 19]],
+  ['0 0 12 ? * 6L', '0 0 12 ? * FRIL', [29, 26, 26]],
+  ['0 12 */2 * MON', '0 12 */2 * +MON', [11, 25, 1]],
+  ['0 12 */2 * MON', '0 12 1-31/2 * MON', [1, 3, 4]],
+])('%s is ambiguous, unlike %s', (ambiguous, cron, days) => {
+  expect(() => recurrenceOf({ cron: ambiguous })).toThrow('is ambiguous');
+  const times = occurrences(recurrenceOf({ cron }), Date.parse('2027-01-01'), Date.parse('2027-04-01'));
+  expect(times.slice(0, 3).map((time) => new Date(time).getUTCDate())).toEqual(days);
 });
 
 test.each([{ every: 1_000 }, { cron: '* * * * * *' }])(

@@ -1,18 +1,31 @@
+import { binaryText } from '@flotilla/base';
 import { delayDrain } from '../../calls/pending.ts';
 import type { Scope } from '../../calls/scope.ts';
 import { sleep } from '../../calls/timer.ts';
+import type { ClientCore } from '../../core/index.ts';
 import { ClosedError, errorOf } from '../../errors.ts';
-import { printError } from '../../warnings.ts';
+import { printError, warnOnce } from '../../warnings.ts';
+import { SCHEDULES } from '../layout.ts';
 import { backoffMs, clusterNow } from '../time.ts';
 import { ScheduleAdvancer } from './advance.ts';
 import type { Declaration } from './declaration.ts';
 import type { JobSchedule } from './types.ts';
 
-/** Between distant occurrences, a schedule still notices a changed clock, a denial, and the start of its previous job. */
-const PAUSE_MS_MAX = 60_000;
 const ERROR_PAUSE = { firstMs: 500, maxMs: 15_000 };
 
-/** Runs the timer of a schedule in one process. Only a close ends it. */
+/** The schedules of each client, by the stored key of their record. */
+const running = new WeakMap<ClientCore, Map<string, Schedule>>();
+
+function keyOf({ keys }: Scope, name: string): string {
+  return binaryText(keys.stored(SCHEDULES + name));
+}
+
+/** Closes the client's schedule with this name, if it has one. */
+export function closeSchedule(scope: Scope, name: string): Promise<void> | undefined {
+  return running.get(scope.core)?.get(keyOf(scope, name))?.close();
+}
+
+/** Runs the timer of a schedule in one process, in place of the client's earlier one with its name. No error ends it. */
 export class Schedule implements JobSchedule {
   readonly #scope: Scope;
   readonly #declaration: Declaration;
@@ -30,7 +43,13 @@ export class Schedule implements JobSchedule {
     const ignoreClose = scope.core.onClosed((reason) => {
       void Promise.resolve().then(() => this.#report(errorOf(reason)));
     });
-    this.#done = this.#run().then(() => {
+    const { name } = declaration;
+    const key = keyOf(scope, name);
+    const replaced = closeSchedule(scope, name);
+    const schedules = running.get(scope.core) ?? new Map<string, Schedule>();
+    running.set(scope.core, schedules.set(key, this));
+    this.#done = this.#run(replaced).then(() => {
+      if (schedules.get(key) === this) schedules.delete(key);
       delayDrain(scope.core, drain, false);
       ignoreClose();
     });
@@ -45,20 +64,27 @@ export class Schedule implements JobSchedule {
     return this.close();
   }
 
-  async #run(): Promise<void> {
+  async #run(replaced: Promise<void> | undefined): Promise<void> {
     const scope = this.#scope;
     const { signal } = this.#stopped;
-    const { recurrence, payload } = this.#declaration;
+    const { payload } = this.#declaration;
     const advancer = new ScheduleAdvancer(scope, this.#declaration);
-    for (let failures = 0; !signal.aborted && !scope.core.isEnded;) {
+    // Its last transaction must not follow the first of this schedule.
+    await replaced;
+    let [failures, wasReplaced] = [0, false];
+    // Even a schedule that is closed at once stores its declaration.
+    do {
       let pauseMs: number;
       try {
         await payload.validation;
         const now = await clusterNow(scope);
         const startMs = scope.core.ports.clock.monoMs();
-        await advancer.advance(now);
+        const step = await advancer.advance(now);
+        if (step.state === 'removed') return;
+        if (wasReplaced && step.state === 'current') this.#warnOfReturn();
+        wasReplaced = step.state === 'replaced';
         const tookMs = Math.floor(scope.core.ports.clock.monoMs() - startMs);
-        pauseMs = Math.max(0, Math.min(recurrence.next(now) - now - tookMs, PAUSE_MS_MAX));
+        pauseMs = Math.max(0, step.wakeAt - now - tookMs);
         failures = 0;
         this.#printed.clear();
       } catch (error) {
@@ -66,7 +92,14 @@ export class Schedule implements JobSchedule {
         pauseMs = Math.min(backoffMs(scope, ERROR_PAUSE.firstMs, ++failures), ERROR_PAUSE.maxMs);
       }
       await sleep(scope.core, pauseMs, signal);
-    }
+    } while (!signal.aborted && !scope.core.isEnded);
+  }
+
+  #warnOfReturn(): void {
+    warnOnce(
+      'FLOTILLA_SCHEDULE_RESUMED',
+      `${this.#title} has the times and data of this process again, because no process with the later declaration runs: unless that was a rollback, declare the new ones here too`,
+    );
   }
 
   #report(error: unknown): void {
