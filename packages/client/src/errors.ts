@@ -117,8 +117,8 @@ export interface ValueIssue {
 }
 
 /**
- * A value that a typed view reads or writes is not JSON, or fails the view's schema. Correct the value, or replace or
- * delete the stored record.
+ * A value that a typed view reads or writes is not JSON, fails the view's schema, or would not return as it was written.
+ * Correct the value, or replace or delete the stored record.
  */
 export class InvalidValueError extends ClientError {
   override readonly code = 'FLOTILLA_INVALID_VALUE';
@@ -127,23 +127,20 @@ export class InvalidValueError extends ClientError {
   readonly key: string;
   /** The version of the invalid record, or 0 if it is not known. Undefined if the value was rejected by a write. */
   readonly version: number | undefined;
-  /** All reasons. The message has the first five. */
-  readonly issues: readonly ValueIssue[];
-  constructor(
-    message: string,
-    key: string,
-    version: number | undefined,
-    issues: readonly ValueIssue[],
-    cause?: unknown,
-  ) {
-    super(message, { details: { key }, cause });
+  /** All reasons. The message has the first five. It is not enumerable, because some validators quote the value. */
+  declare readonly issues: readonly ValueIssue[];
+  constructor(message: string, key: string, version: number | undefined, issues: readonly ValueIssue[]) {
+    super(message, { details: { key } });
     this.key = key;
     this.version = version;
-    this.issues = issues;
+    Object.defineProperty(this, 'issues', { value: issues });
   }
 }
 
-/** The result of `increment` would not fit in a signed 64-bit integer. Reset the counter, or add less. */
+/**
+ * The result of `increment` would not fit in a signed 64-bit integer. Reset the counter, or add less. Reading the `value`
+ * of a result also throws it beyond 2^53, although the increment was applied. Read `text` instead.
+ */
 export class OverflowError extends ClientError {
   override readonly code = 'FLOTILLA_OVERFLOW';
   override readonly retry = 'never';
@@ -158,15 +155,18 @@ export class OutOfRangeError extends ClientError {
   override readonly retry = 'never';
   /** The key of the increment. */
   readonly key: string;
-  /**
-   * The value to which the increment could not be added. Beyond 2^53 it is rounded; `details.current` has the exact
-   * decimal text.
-   */
-  readonly current: number;
   constructor(key: string, message: string, current: string) {
     super(message, { details: { key, current } });
     this.key = key;
-    this.current = Number(current);
+  }
+
+  /** The value to which the increment could not be added. Beyond 2^53, reading it throws: use the text in `details.current`. */
+  get current(): number {
+    const current = Number(this.details.current);
+    if (Number.isSafeInteger(current)) return current;
+    throw new OverflowError(
+      'the counter is beyond 2^53, where a number is not exact: use BigInt(error.details.current)',
+    );
   }
 }
 

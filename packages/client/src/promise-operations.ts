@@ -7,6 +7,7 @@ import {
   ReadOperation,
   WriteOperation,
 } from './core/index.ts';
+import { withCount } from './counts.ts';
 import { ConflictError, type Expectation, errorOf, InvalidArgumentError, ProtocolError } from './errors.ts';
 import type { KeySpace } from './key-space.ts';
 import { printable } from './printable.ts';
@@ -112,7 +113,7 @@ export function runToEnd<
 
 /** The result of `increment`. */
 export interface IncrementResult extends WriteResult {
-  /** The new value. Beyond 2^53 it is rounded; use `text`. */
+  /** The new value. Beyond 2^53, reading it throws `OverflowError`: use `text`. */
   readonly value: number;
   /** The exact new value in decimal. */
   readonly text: string;
@@ -172,8 +173,7 @@ export class PromisedWrite extends WriteOperation implements Cancellable {
   }
 
   #resolveNumber(version: number, value: Uint8Array): void {
-    const text = textOf(value);
-    const result: IncrementResult = { version, value: Number(text), text };
+    const result: IncrementResult = withCount({ version }, textOf(value));
     this.resolve(result as never);
   }
 

@@ -23,7 +23,7 @@ export function updateError(
       const text = textOf(must(current, 'the value that violates the bounds'));
       return new OutOfRangeError(
         key,
-        `adding ${by} to "${key}", which is ${text}, would give a value outside its bounds (${bounds}): nothing was changed`,
+        `adding ${by} to "${key}" would give a value outside its bounds (${bounds}): nothing was changed`,
         text,
       );
     }

@@ -1,7 +1,8 @@
-import { utf8Decode, utf8Encode } from '@flotilla/base';
+import { quote, utf8Decode, utf8Encode } from '@flotilla/base';
 import { limits } from '@flotilla/wire';
 import { boundedRange, type KeyRange, prefixRange } from './core/index.ts';
 import { InvalidArgumentError, NotJsonError } from './errors.ts';
+import { parseValue } from './json/numbers.ts';
 import { printable } from './printable.ts';
 
 /** Conversion and validation of keys and values. */
@@ -82,13 +83,10 @@ const DURATION_OPTION = /ttl$|^timeout$|^maxAge$/i;
 
 export function wholeNumber(given: number, what: string, least: number): number {
   if (Number.isSafeInteger(given) && given >= least) return given;
-  if (typeof given === 'number' && given > Number.MAX_SAFE_INTEGER)
-    throw new InvalidArgumentError(`${what} must be a whole number below 2^53, not ${given}`);
-  const shown = typeof given === 'string' ? JSON.stringify(given) : given;
   const advice = DURATION_OPTION.test(what) ? ': give it in milliseconds' : '';
   const range =
     typeof given === 'number' && given > Number.MAX_SAFE_INTEGER ? 'below 2^53' : `of at least ${least}`;
-  throw new InvalidArgumentError(`${what} must be a whole number ${range}, not ${shown}${advice}`);
+  throw new InvalidArgumentError(`${what} must be a whole number ${range}, not ${quote(given)}${advice}`);
 }
 
 const INT64_MAX = 9_223_372_036_854_775_807n;
@@ -106,7 +104,7 @@ export function incrementOf(by: number | bigint): Uint8Array {
     );
   }
   if (typeof by === 'bigint' && (by > INT64_MAX || by < -INT64_MAX - 1n)) {
-    throw new InvalidArgumentError(`an increment of ${by} does not fit 64 bits`);
+    throw new InvalidArgumentError('the increment does not fit 64 bits: use -(2n ** 63n) to 2n ** 63n - 1n');
   }
   return utf8Encode(String(by));
 }
@@ -198,7 +196,7 @@ export class KeyRecord {
     return utf8Decode(this.value);
   }
 
-  /** The value parsed as JSON. Throws `NotJsonError` if it is not JSON. */
+  /** The value parsed as JSON. An integer that a number would round is a `JSON.rawJSON`. Throws `NotJsonError` if it is not JSON. */
   json<T = unknown>(): T {
     return jsonOf(this.key, this.value) as T;
   }
@@ -206,8 +204,9 @@ export class KeyRecord {
 
 export function jsonOf(key: string, value: Uint8Array): unknown {
   try {
-    return JSON.parse(utf8Decode(value));
-  } catch (cause) {
-    throw new NotJsonError(`the value of "${key}" is not JSON: read it with text() or value`, { cause });
+    return parseValue(utf8Decode(value));
+  } catch {
+    // The error of the parser quotes the text.
+    throw new NotJsonError(`the value of "${key}" is not JSON: read it with text() or value`);
   }
 }

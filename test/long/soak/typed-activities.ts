@@ -18,6 +18,8 @@ async function typedViews({ db, random }: Context, signal: AbortSignal): Promise
   await watch.ready;
   await db.put(`soak/carts/${broken}`, '{"items":[1,1]}');
   await assert.rejects(carts.put(shared, { items: [0.5] }), { code: 'FLOTILLA_INVALID_VALUE', key: shared });
+  const stored = db.namespace('soak/carts/');
+  await stored.put(shared, '{"items":[],"id":1234567890123456789}');
   await together(CALLERS, async (caller) =>
     caller % 2 === 0
       ? carts.update(shared, (cart) => ({ items: [...(cart?.items ?? []), caller] }), {
@@ -29,11 +31,12 @@ async function typedViews({ db, random }: Context, signal: AbortSignal): Promise
           { timeout: 60_000, signal },
         ),
   );
+  assert.match((await stored.get(shared))?.text() ?? '', /"id":1234567890123456789}$/);
   assert.equal(await carts.count(), 2);
   assert.deepEqual(await Array.fromAsync(carts.keys(), ({ key }) => key), [broken, shared]);
   await using lock = await db.lock(`soak/${shared}`, { ttl: 120_000, signal });
   await carts.transaction(async (tx) => tx.check(lock.check), { timeout: 60_000, signal });
-  let [puts, invalid] = [0, 0];
+  let [puts, invalid] = [-1, 0];
   for await (const event of watch) {
     if (event.type === 'put' && event.key === shared) assert.equal(event.value.items.length, ++puts);
     if (event.type === 'invalid' && event.key === broken) invalid++;

@@ -182,42 +182,66 @@ test('the schema gives the types, and transforms values on each read', () =>
       .toEqualTypeOf<z.output<typeof schema>>();
     expectTypeOf(db.json('')).toEqualTypeOf<JsonView<unknown>>();
     await events.put('a', { at: '1970-01-01' });
-    expect((await events.get('a'))?.value).toEqual({ at: new Date(0), tag: 'new' });
+    expect(structuredClone((await events.get('a'))?.value)).toEqual({ at: new Date(0), tag: 'new' });
     // A date would be read as a string, which this schema rejects.
     await expect(db.json('', { schema: z.date() }).put('b', new Date(0))).rejects.toEqual(invalid('b'));
   }));
 
-test('values that JSON would lose are rejected, and falsy ones are kept', () =>
+test('a read that is written back keeps the fields that the schema does not know', () =>
   withClient(async (db) => {
-    const view = db.json('');
-    const cycle: unknown[] = [];
-    cycle.push(cycle);
-    for (const value of [
-      undefined,
-      [Number.NaN],
-      1n,
-      { a: new Map() },
-      new Uint8Array(1),
-      Buffer.from('a'),
-      { a: Buffer.from('a') },
-      { at: new Date(Number.NaN) },
-      [1, undefined],
-      [() => {}],
-      { cause: new Error('lost') },
-      /a/,
-      Promise.resolve(),
-      cycle,
-    ])
-      await expect(view.put('a', value)).rejects.toEqual(invalid('a'));
-    for (const value of [null, 0, false, '', '\ud800']) {
-      await view.put('a', value);
-      expect((await view.get('a'))?.value).toBe(value);
-    }
-    const error = Object.assign(new Error('kept'), { toJSON: () => ({ message: 'kept' }) });
-    await view.put('a', { absent: undefined, at: new Date(0), list: [null], error });
-    expect((await db.get('a'))?.text()).toBe(
-      '{"at":"1970-01-01T00:00:00.000Z","list":[null],"error":{"message":"kept"}}',
+    const view = db.json('v/', { schema: Item });
+    const stored = (count: number) => `{"id":1234567890123456789,"count":${count}}`;
+    const expectText = async (text: string) => expect((await db.get('v/a'))?.text()).toBe(text);
+    await db.put('v/a', stored(0));
+    await view.update('a', () => ({ count: 1 }));
+    await expectText(stored(1));
+    const record = await view.get('a');
+    await view.put('a', { ...record?.value, count: 2 }, { ifVersion: record?.version ?? 0 });
+    await expectText(stored(2));
+    await db.transaction(async (tx) => {
+      await view.in(tx).scan().toArray();
+      view.in(tx).put('a', { count: 3 });
+    });
+    await expectText(stored(3));
+    using mirror = await view.mirror();
+    await view.putMany({ a: { ...mirror.get('a')?.value, count: 4 } });
+    expect(JSON.stringify((await db.get('v/a'))?.json())).toBe(stored(4));
+    await view.transaction(async (tx) => {
+      await tx.get('a');
+      tx.delete('a');
+      tx.put('a', { count: 5 });
+    });
+    await expectText('{"count":5}');
+  }));
+
+test('a job keeps a 64-bit integer, also when its handler adds it again', () =>
+  withClient(async (db) => {
+    const data = { id: JSON.rawJSON('1234567890123456789'), count: 0 };
+    await db.queue('q').add(data);
+    const queue = db.queue('q', { schema: Item });
+    const added = Promise.withResolvers<string>();
+    await using _ = queue.work(async (job) =>
+      added.resolve(await queue.add({ ...job.data, count: 1 }, { delay: 60_000 })),
     );
+    expect((await queue.get(await added.promise))?.data).toEqual({ ...data, count: 1 });
+  }));
+
+test('a counter beyond 2^53 has only its exact text', () =>
+  withClient(async (db) => {
+    await db.put('n', String(2 ** 53 - 2));
+    expect((await db.increment('n')).value).toBe(2 ** 53 - 1);
+    const results = [
+      await db.increment('n'),
+      await db.increment('n', 1, { previous: true }),
+      await db.json('').increment('n'),
+      await db.json('', { schema: z.unknown() }).increment('n'),
+      ...(await db.atomic({ writes: [{ type: 'increment', key: 'n' }] }, { results: true })).increments,
+    ];
+    expect(results.map(({ text }) => BigInt(text) - 2n ** 53n)).toEqual([0n, 1n, 2n, 3n, 4n]);
+    for (const result of results) expect(() => result.value).toThrow('use BigInt(result.text)');
+    const error = await db.increment('n', 1, { max: 0 }).catch((thrown) => thrown);
+    expect(() => error.current).toThrow('error.details.current');
+    expect(error.message).not.toContain(error.details.current);
   }));
 
 test('mistaken arguments are rejected with advice', () =>

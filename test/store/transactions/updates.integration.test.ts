@@ -180,7 +180,11 @@ test('results follow one serial order, among shared increments and under faults'
 test('a violated bound reports the current value', () =>
   withGroups(async (db, a, b) => {
     await db.putMany({ [a]: '3', [b]: '3' });
-    const error = { current: 3, details: { current: '3' }, message: expect.stringContaining('which is 3') };
+    const error = {
+      current: 3,
+      details: { current: '3' },
+      message: expect.stringContaining('outside its bounds'),
+    };
     for (const short of [a, b]) {
       const writes = [a, b].map(
         (key): Write => ({ type: 'increment', key, by: key === short ? -4 : 1, min: 0 }),

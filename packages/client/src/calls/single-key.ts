@@ -165,7 +165,8 @@ async function exchange<R extends WriteResult>(
         ifVersion: version,
         ...limit.next(),
       });
-      return { ...result, previous };
+      // A spread would read the `value` of an increment, which can throw.
+      return Object.assign(result, { previous });
     } catch (error) {
       if (!(error instanceof ConflictError)) throw error;
       // At the version that was read, only a condition of the caller can have failed.

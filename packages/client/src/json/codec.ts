@@ -1,50 +1,45 @@
+import { isUtf8 } from 'node:buffer';
+import { quote } from '@flotilla/base';
 import { InvalidArgumentError, InvalidValueError, type ValueIssue } from '../errors.ts';
 import type { KeySpace } from '../key-space.ts';
-import { checkOptions, typeName } from '../options/check.ts';
+import { checkOptions } from '../options/check.ts';
 import { printable } from '../printable.ts';
 import { type Bytes, type KeyRecord, keyOf, textOf } from '../values.ts';
+import { describeIssues, issuesOf } from './issues.ts';
+import { mayRound, parseExactly, parseValue } from './numbers.ts';
 import { jsonRules } from './option-rules.ts';
+import { type Origin, type Reader, withOrigin } from './origin.ts';
 import type { SchemaResult, StandardSchema } from './schema.ts';
+import { copyOf, covers, missingParts } from './tree.ts';
 import type { JsonOptions, JsonRecord } from './types.ts';
+import { JsonWriter, Refusal, type Restoration } from './writer.ts';
 
 export function orThrow<T>(result: T | InvalidValueError): T {
   if (result instanceof InvalidValueError) throw result;
   return result;
 }
 
-type Parsed<T> = { readonly value: T } | InvalidValueError;
+/** A result that is a promise only if the schema is asynchronous. */
+type Eventual<T> = T | Promise<T>;
 
-const ISSUES_SHOWN_MAX = 5;
-
-function describe(issues: readonly ValueIssue[]): string {
-  const texts = issues
-    .slice(0, ISSUES_SHOWN_MAX)
-    .map(({ path, message }) => (path.length === 0 ? message : `${path.map(String).join('.')}: ${message}`));
-  if (issues.length > texts.length) texts.push(`and ${issues.length - texts.length} more`);
-  return texts.join('; ');
+function after<T, R>(result: Eventual<T>, next: (value: T) => Eventual<R>): Eventual<R> {
+  return result instanceof Promise ? result.then(next) : next(result);
 }
 
-/** Types whose contents `JSON.stringify` omits, or writes as a property for each byte. */
-const LOSSY_TYPES = [Map, Set, Promise, RegExp, Error, ArrayBuffer];
+/** It has an `origin` if writing the value would not give the stored JSON again. */
+type Parsed<T> = { readonly value: T; readonly origin?: Origin } | InvalidValueError;
 
-/** Names a value that `JSON.stringify` would silently change. `value` is the result of its `toJSON`, if it has one. */
-function lossOf(parent: Readonly<Record<string, unknown>>, name: string, value: unknown): string | undefined {
-  if (typeof value === 'string' || typeof value === 'boolean' || typeof value === 'bigint') return undefined;
-  if (typeof value === 'number') return Number.isFinite(value) ? undefined : String(value);
-  // An object omits such a property, but an array would have null.
-  if (typeof value !== 'object') return Array.isArray(parent) ? typeName(value) : undefined;
-  const given = parent[name];
-  if (given instanceof Date) return value === null ? 'an invalid date' : undefined;
-  const lost = ArrayBuffer.isView(given) ? given : value;
-  const isLossy = ArrayBuffer.isView(lost) || LOSSY_TYPES.some((type) => lost instanceof type);
-  return isLossy ? `the ${lost?.constructor.name}` : undefined;
+/** The schema's output, its input, and whether that has the exact numbers of the text. */
+type Validated<T> =
+  { readonly value: T; readonly json: unknown; readonly isExact: boolean } | InvalidValueError;
+
+/** One way to write a value, and what a read then returns. */
+interface Trial {
+  readonly writer: JsonWriter;
+  readonly returned: unknown;
 }
 
-function rejectLossy(this: Readonly<Record<string, unknown>>, name: string, value: unknown): unknown {
-  const loss = lossOf(this, name, value);
-  if (loss === undefined) return value;
-  throw new TypeError(`JSON cannot represent ${loss}${name === '' ? '' : ` in "${name}"`}`);
-}
+const NOT_JSON: readonly ValueIssue[] = [{ path: [], message: 'it is not JSON' }];
 
 function messageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
@@ -65,10 +60,12 @@ function schemaOf<T>(options: JsonOptions<T, unknown>): StandardSchema<unknown, 
 export class JsonCodec<T> {
   readonly #keys: KeySpace;
   readonly #schema: StandardSchema<unknown, T> | undefined;
+  readonly #view: Reader;
 
   constructor(keys: KeySpace, options: JsonOptions<T, unknown>) {
     this.#keys = keys;
     this.#schema = schemaOf(options);
+    this.#view = { prefix: keys.describe(''), schema: this.#schema };
   }
 
   get hasSchema(): boolean {
@@ -77,74 +74,151 @@ export class JsonCodec<T> {
 
   /**
    * Returns the JSON text, and throws or rejects through `validation` if it is invalid. The schema sees the parsed text,
-   * as it will on a read, so a view cannot write what it cannot read.
+   * as it will on a read, so a view cannot write what it cannot read. The parts of `value` that were read keep their stored
+   * form. So do those of a new object, if `replaced` is the origin of the value that it replaces.
    */
   encode(
     key: Bytes,
     value: unknown,
+    replaced?: Origin,
   ): { readonly text: string; readonly validation: Promise<unknown> | undefined } {
     const name = textOf(keyOf(key));
-    let text: string | undefined;
-    try {
-      text = JSON.stringify(value, rejectLossy);
-      if (text === undefined) throw new TypeError(`JSON cannot represent ${typeName(value)}`);
-    } catch (cause) {
-      throw this.#error(name, undefined, [{ path: [], message: messageOf(cause) }], cause);
-    }
-    const parsed = this.#schema && orThrow(this.parse(name, text, undefined));
-    return { text, validation: parsed instanceof Promise ? parsed.then(orThrow) : undefined };
+    const view = this.#view;
+    const writer = this.#write(name, value, { view, replaced, undoesTransforms: true });
+    if (this.#schema === undefined && !writer.needsCheck) return { text: writer.text, validation: undefined };
+    const given = writer.hasRestored ? copyOf(value) : undefined;
+    const text = after(this.#validate(name, writer.text, undefined), (validated) => {
+      let best: Eventual<Trial> = { writer, returned: orThrow(validated).value };
+      // A schema that upgrades old records would apply its upgrade to the changed fields too.
+      if (writer.hasRestored)
+        for (const restoration of [{ view, replaced, undoesTransforms: false }, undefined])
+          best = after(best, (trial) =>
+            this.#better(name, trial, given, () => new JsonWriter(value, restoration)),
+          );
+      return after(best, (trial) => {
+        const issue = trial.writer.check(trial.returned);
+        if (issue === undefined) return trial.writer.text;
+        throw this.#error(name, undefined, [issue]);
+      });
+    });
+    if (typeof text === 'string') return { text, validation: undefined };
+    const validation = text.then((chosen) => {
+      if (chosen === writer.text) return;
+      const message =
+        'an asynchronous schema cannot upgrade the stored value: put a new object outside a transaction';
+      throw this.#error(name, undefined, [{ path: [], message }]);
+    });
+    return { text: writer.text, validation };
   }
 
   /**
    * Parses and validates a value. It never throws, and is synchronous if the schema is. `version` is that of the
    * stored record, or undefined for a value that is about to be written.
    */
-  parse(key: string, text: string, version: number | undefined): Parsed<T> | Promise<Parsed<T>> {
-    let value: unknown;
-    try {
-      value = JSON.parse(text);
-    } catch (cause) {
-      return this.#error(key, version, [{ path: [], message: 'it is not JSON' }], cause);
-    }
-    if (this.#schema === undefined) return { value: value as T };
-    const onThrown = (cause: unknown): InvalidValueError =>
-      this.#error(key, version, [{ path: [], message: `the schema threw: ${messageOf(cause)}` }], cause);
-    const onResult = (result: SchemaResult<T>): Parsed<T> => {
-      if (!result.issues) return { value: result.value };
-      // The lists of some validators are subclasses of Array, which `map` would keep.
-      const issues = Array.from(result.issues, ({ message, path = [] }) => ({
-        path: Array.from(path, (step) => (typeof step === 'object' ? step.key : step)),
-        message,
-      }));
-      return this.#error(key, version, issues);
-    };
-    try {
-      const result = this.#schema['~standard'].validate(value);
-      return 'then' in result ? Promise.resolve(result).then(onResult).catch(onThrown) : onResult(result);
-    } catch (cause) {
-      return onThrown(cause);
-    }
+  parse(key: string, stored: Bytes, version: number | undefined): Eventual<Parsed<T>> {
+    const text = typeof stored === 'string' ? stored : textOf(stored);
+    // The decoder replaces invalid bytes, which a write would then lose.
+    if (typeof stored !== 'string' && text.includes('\ufffd') && !isUtf8(stored))
+      return this.#error(key, version, NOT_JSON);
+    return after(this.#validate(key, text, version), (validated): Parsed<T> => {
+      if (validated instanceof InvalidValueError) return validated;
+      const { value, json, isExact } = validated;
+      try {
+        const isWhole = isExact && covers(value, json);
+        return isWhole ? validated : withOrigin(value, parseExactly(text), this.#view);
+      } catch (thrown) {
+        return this.#schemaError(key, version, json, thrown);
+      }
+    });
   }
 
-  /** Decodes a stored record. It never throws. `keyBytes` is the record's key within the view. */
+  /**
+   * Decodes a stored record. It never throws. `keyBytes` is the record's key within the view. `onOrigin` receives what
+   * `encode` needs to replace the value.
+   */
   async decode(
     record: KeyRecord,
     keyBytes: Uint8Array = record.keyBytes,
+    onOrigin?: (origin: Origin | undefined) => void,
   ): Promise<JsonRecord<T> | InvalidValueError> {
     const { version, createVersion, ttl } = record;
     const key = keyBytes === record.keyBytes ? record.key : textOf(keyBytes);
-    const parsed = await this.parse(key, record.text(), version);
+    const parsed = await this.parse(key, record.value, version);
     if (parsed instanceof InvalidValueError) return parsed;
+    onOrigin?.(parsed.origin);
     const typed = { key, keyBytes, value: parsed.value, version, createVersion };
     return printable(ttl === undefined ? typed : { ...typed, ttl });
   }
 
-  #error(key: string, version: number | undefined, issues: ValueIssue[], cause?: unknown): InvalidValueError {
-    const stored = this.#keys.describe(key);
+  #write(key: string, value: unknown, restoration: Restoration): JsonWriter {
+    try {
+      return new JsonWriter(value, restoration);
+    } catch (thrown) {
+      const path = thrown instanceof Refusal ? thrown.path : [];
+      throw this.#error(key, undefined, [{ path, message: messageOf(thrown) }]);
+    }
+  }
+
+  /** Prefers another text only if it returns everything of `given` that the trial does, and more. */
+  #better(key: string, trial: Trial, given: unknown, write: () => JsonWriter): Eventual<Trial> {
+    const missing = new Set(missingParts(trial.returned, given));
+    if (missing.size === 0) return trial;
+    let writer: JsonWriter;
+    try {
+      writer = write();
+    } catch {
+      return trial;
+    }
+    return after(this.#validate(key, writer.text, undefined), (validated) => {
+      if (validated instanceof InvalidValueError) return trial;
+      const left = new Set(missingParts(validated.value, given));
+      return left.size < missing.size && left.isSubsetOf(missing)
+        ? { writer, returned: validated.value }
+        : trial;
+    });
+  }
+
+  #validate(key: string, text: string, version: number | undefined): Eventual<Validated<T>> {
+    const isExact = !mayRound(text);
+    let json: unknown;
+    try {
+      json = isExact ? JSON.parse(text) : parseValue(text);
+    } catch {
+      // The error of the parser quotes the text.
+      return this.#error(key, version, NOT_JSON);
+    }
+    if (this.#schema === undefined) return { value: json as T, json, isExact };
+    const onThrown = (thrown: unknown): InvalidValueError => this.#schemaError(key, version, json, thrown);
+    const onResult = (result: SchemaResult<T>): Validated<T> =>
+      result.issues
+        ? this.#error(key, version, issuesOf(result.issues, json), json)
+        : { value: result.value, json, isExact };
+    try {
+      const result = this.#schema['~standard'].validate(json);
+      return 'then' in result ? Promise.resolve(result).then(onResult).catch(onThrown) : onResult(result);
+    } catch (thrown) {
+      return onThrown(thrown);
+    }
+  }
+
+  #schemaError(key: string, version: number | undefined, json: unknown, thrown: unknown): InvalidValueError {
+    const issues = [{ path: [], message: `the schema threw: ${messageOf(thrown)}` }];
+    return this.#error(key, version, issues, json);
+  }
+
+  /** `json` is the value, if the issues may quote it. The error has no cause, which could also contain it. */
+  #error(
+    key: string,
+    version: number | undefined,
+    issues: readonly ValueIssue[],
+    json?: unknown,
+  ): InvalidValueError {
+    const stored = quote(this.#keys.describe(key));
+    const why = describeIssues(issues, json);
     const message =
       version === undefined
-        ? `the value for "${stored}" is invalid (${describe(issues)}): nothing was written; correct the value`
-        : `the stored value of "${stored}" is invalid (${describe(issues)}): replace or delete it, or change the schema`;
-    return new InvalidValueError(message, key, version, issues, cause);
+        ? `the value for ${stored} is invalid (${why}): nothing was written; correct the value`
+        : `the stored value of ${stored} is invalid (${why}): replace or delete it, or change the schema`;
+    return new InvalidValueError(message, key, version, issues);
   }
 }

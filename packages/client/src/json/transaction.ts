@@ -1,3 +1,4 @@
+import { binaryText } from '@flotilla/base';
 import { listOf } from '../calls/many-keys.ts';
 import { asScan, type Scan } from '../calls/scan.ts';
 import type { Scope } from '../calls/scope.ts';
@@ -10,7 +11,11 @@ import { leaseKeyOf } from '../transactions/lease-check.ts';
 import type { Check, Tx, TxRange } from '../transactions/types.ts';
 import type { Bytes, KeyRecord } from '../values.ts';
 import { type JsonCodec, orThrow } from './codec.ts';
+import type { Origin } from './origin.ts';
 import type { JsonRecord } from './types.ts';
+
+/** By transaction and key, the origins of the values that were read. Each call of `view.in` creates another `JsonTx`. */
+const origins = new WeakMap<TransactionBuffer, Map<string, Origin>>();
 
 /** The keys of a typed view in a running transaction. Reads throw `InvalidValueError` for an invalid record. */
 export class JsonTx<T, Input = T> {
@@ -65,17 +70,27 @@ export class JsonTx<T, Input = T> {
     return asScan(this.#scan(range));
   }
 
-  /** Sets the value of a key. An invalid value throws at once, or fails the commit if the schema is asynchronous. */
+  /**
+   * Sets the value of a key. If the transaction has read the key, the stored fields that the schema removes are kept. An
+   * invalid value throws at once, or fails the commit if the schema is asynchronous.
+   */
   put(key: Bytes, value: Input, options?: Pick<WriteOptions, 'ttl' | 'keepTtl'>): void {
-    const { text, validation } = this.#codec.encode(key, value);
+    const stored = this.#inner.stored(key);
+    const { text, validation } = this.#codec.encode(
+      key,
+      value,
+      origins.get(this.#tx)?.get(binaryText(stored)),
+    );
     if (validation !== undefined) this.#tx.require(validation);
-    this.#tx.put(this.#inner.stored(key), text, options);
+    this.#tx.put(stored, text, options);
   }
 
   /** Deletes a key. */
   delete(key: Bytes): void;
   delete(key: Bytes, options?: unknown): void {
-    this.#tx.delete(this.#inner.stored(key), options);
+    const stored = this.#inner.stored(key);
+    this.#tx.delete(stored, options);
+    this.#remember(stored, undefined);
   }
 
   /**
@@ -92,6 +107,13 @@ export class JsonTx<T, Input = T> {
   }
 
   async #decode(record: KeyRecord): Promise<JsonRecord<T>> {
-    return orThrow(await this.#codec.decode(record, this.#inner.visible(record.keyBytes)));
+    const { keyBytes } = record;
+    const remember = (origin: Origin | undefined): void => this.#remember(keyBytes, origin);
+    return orThrow(await this.#codec.decode(record, this.#inner.visible(keyBytes), remember));
+  }
+
+  #remember(key: Uint8Array, origin: Origin | undefined): void {
+    if (origin === undefined) origins.get(this.#tx)?.delete(binaryText(key));
+    else origins.getOrInsertComputed(this.#tx, () => new Map()).set(binaryText(key), origin);
   }
 }

@@ -5,6 +5,7 @@ import type { CountRange, ScanRange } from '../calls/ranges.ts';
 import { asScan, type Scan } from '../calls/scan.ts';
 import type { Scope } from '../calls/scope.ts';
 import { write } from '../calls/single-key.ts';
+import { withCount } from '../counts.ts';
 import { InvalidArgumentError, InvalidValueError } from '../errors.ts';
 import { checkOptions, listedOptions, typeName } from '../options/check.ts';
 import type { WriteOptions } from '../options/write.ts';
@@ -15,7 +16,7 @@ import { txIncrementRules } from '../transactions/option-rules.ts';
 import type { CommitOptions, TransactionResult, Tx } from '../transactions/types.ts';
 import type { Bytes, KeyInfo, KeyRecord } from '../values.ts';
 import type { Watch, WatchOptions } from '../watch/watch.ts';
-import { JsonCodec } from './codec.ts';
+import { JsonCodec, orThrow } from './codec.ts';
 import { JsonMirror, type JsonMirrorOptions } from './mirror.ts';
 import { updateRules, viewIncrementRules } from './option-rules.ts';
 import { splitHandler, typedRecord, typedScan } from './reads.ts';
@@ -95,7 +96,7 @@ export class JsonView<T, Input = T> {
     return await Promise.all(records.map((record) => typedRecord(this.#codec, record)));
   }
 
-  /** Validates a value and stores it as given, not as the schema's output. */
+  /** Validates a value and stores it as given. If it was read, or is a spread copy of one, its unchanged fields stay as stored. */
   async put(key: Bytes, value: Input, options?: JsonWriteOptions): Promise<JsonWriteResult<T>> {
     checkCondition(options);
     const { text, validation } = this.#codec.encode(key, value);
@@ -140,15 +141,14 @@ export class JsonView<T, Input = T> {
     const limits = limitsOf(options);
     const update = listedOptions(options, txIncrementRules) as JsonIncrementOptions;
     if (!this.#codec.hasSchema) {
-      const { value, text } = await this.#raw.increment(key, by, { ...limits, ...update });
-      return { value, text };
+      const { text } = await this.#raw.increment(key, by, { ...limits, ...update });
+      return withCount({}, text);
     }
     return await this.#raw.transaction(async (tx) => {
       tx.increment(key, by, update);
-      const text = ((await tx.get(key)) as KeyRecord).text();
-      const value = Number(text);
-      await this.#codec.encode(key, value).validation;
-      return { value, text };
+      const sum = (await tx.get(key)) as KeyRecord;
+      orThrow(await this.#codec.parse(sum.key, sum.value, undefined));
+      return withCount({}, sum.text());
     }, limits);
   }
 
@@ -176,7 +176,8 @@ export class JsonView<T, Input = T> {
 
   /**
    * Atomically replaces a value by the result of `change`, and returns the new value as `get` would. `change` receives
-   * undefined for an absent key. It runs again after a conflict, so it must have no side effects.
+   * undefined for an absent key. It runs again after a conflict, so it must have no side effects. The fields that it does
+   * not change, or that the schema removes, stay as stored.
    */
   async update(
     key: Bytes,

@@ -1,6 +1,6 @@
 import { InvalidValueError } from '../errors.ts';
 import { printable } from '../printable.ts';
-import { type Bytes, textOf } from '../values.ts';
+import type { Bytes } from '../values.ts';
 import type { Watch, WatchEvent, WatchOptions } from '../watch/watch.ts';
 import type { JsonCodec } from './codec.ts';
 
@@ -32,9 +32,9 @@ export interface JsonWatch<T> extends AsyncIterable<JsonEvent<T>> {
 
 async function typedEvent<T>(event: WatchEvent, codec: JsonCodec<T>): Promise<JsonEvent<T>> {
   const { key, keyBytes, version } = event;
-  const now = event.value && (await codec.parse(key, textOf(event.value), version));
+  const now = event.value && (await codec.parse(key, event.value, version));
   // An event does not have the version of the previous value.
-  const before = event.previous && (await codec.parse(key, textOf(event.previous), 0));
+  const before = event.previous && (await codec.parse(key, event.previous, 0));
   const change =
     now === undefined
       ? ({ type: 'delete', value: undefined } as const)

@@ -163,9 +163,7 @@ export class Attempt<T> {
   async #handle({ data: stored, attempts }: Payload, version: number): Promise<HandlerEnd> {
     const { outer, codec, handler } = this.#context;
     const claim = this.#claim;
-    const data = codec.hasSchema
-      ? orThrow(await codec.parse(PAYLOADS + claim.id, JSON.stringify(stored), version)).value
-      : (stored as T);
+    const data = orThrow(await codec.parse(PAYLOADS + claim.id, JSON.stringify(stored), version)).value;
     claim.throwIfLost();
     return await callHandler(
       handler,

@@ -1,5 +1,6 @@
 import type { Scope } from '../calls/scope.ts';
 import { InvalidValueError, UnsupportedError } from '../errors.ts';
+import { parseExactly } from '../json/numbers.ts';
 import type { Bytes, KeyRecord } from '../values.ts';
 
 /** The stored form of a queue (docs/internals/formats.md). Keys are relative to the queue's prefix. */
@@ -133,7 +134,7 @@ function invalid({ keys }: Scope, { key, version }: KeyRecord): InvalidValueErro
 function decode<T>(scope: Scope, record: KeyRecord, isValid: (fields: Fields) => boolean): T | Unreadable {
   let fields: Fields;
   try {
-    fields = Object(JSON.parse(record.text()));
+    fields = Object(parseExactly(record.text()));
   } catch {
     return invalid(scope, record);
   }

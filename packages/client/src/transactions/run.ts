@@ -5,6 +5,7 @@ import { TimeLimit } from '../calls/time-limit.ts';
 import { nextTurn } from '../calls/timer.ts';
 import { type Conflict, Contender, type Footprint, newPriority } from '../core/index.ts';
 import { advisedDelayMs } from '../core/retry/backoff.ts';
+import { withCount } from '../counts.ts';
 import { InvalidArgumentError, OverloadedError } from '../errors.ts';
 import { checkNoOptions, checkOptions, typeName } from '../options/check.ts';
 import { type CallOptions, checkSignal, timeoutOf } from '../promise-operations.ts';
@@ -41,11 +42,9 @@ function resultOf(
   { keys }: Scope,
   { results }: TransactionBuffer,
 ): CommitResult & { readonly repeated: false } {
-  const increments = Array.from(results ?? [], ([{ key }, sum]) => ({
-    key: keys.nameOf(key),
-    value: Number(sum),
-    text: String(sum),
-  }));
+  const increments = Array.from(results ?? [], ([{ key }, sum]) =>
+    withCount({ key: keys.nameOf(key) }, String(sum)),
+  );
   return { repeated: false, increments };
 }
 

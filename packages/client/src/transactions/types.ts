@@ -50,7 +50,7 @@ export type CommitOptions = SettleOptions & {
 export interface IncrementedValue {
   /** The key of the increment. */
   readonly key: string;
-  /** The value after this increment. Beyond 2^53 it is rounded; use `text`. */
+  /** The value after this increment. Beyond 2^53, reading it throws `OverflowError`: use `text`. */
   readonly value: number;
   /** The exact value in decimal. */
   readonly text: string;

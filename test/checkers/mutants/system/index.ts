@@ -25,6 +25,7 @@ import { stateEngine } from './state-engine.ts';
 import { tiering } from './tiering.ts';
 import { transactions } from './transactions.ts';
 import { upgrades } from './upgrades.ts';
+import { values } from './values.ts';
 import { watches } from './watches.ts';
 
 export type { Sabotage } from './sabotage.ts';
@@ -56,6 +57,7 @@ export const sabotages: readonly Sabotage[] = [
   ...tiering,
   ...locks,
   ...queue,
+  ...values,
   ...upgrades,
   ...progress,
 ];

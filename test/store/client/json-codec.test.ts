@@ -1,0 +1,193 @@
+import { inspect } from 'node:util';
+import { runInNewContext } from 'node:vm';
+import type { StandardSchema } from '@flotilla/client';
+import { describe, expect, test } from 'vitest';
+import { z } from 'zod';
+import { JsonCodec, orThrow } from '../../../packages/client/src/json/codec.ts';
+import { KeySpace } from '../../../packages/client/src/key-space.ts';
+import { jsonOf } from '../../../packages/client/src/values.ts';
+
+const ID = '1234567890123456789';
+const cents = z.number().transform((euros) => euros * 100);
+const Count = z.object({ n: z.int() });
+
+function codecOf<T>(schema?: StandardSchema<unknown, T>, prefix = 'v/'): JsonCodec<T> {
+  return new JsonCodec(KeySpace.root.nested(prefix), { schema });
+}
+
+async function read<T>(text: string | Uint8Array, schema?: StandardSchema<unknown, T>): Promise<T> {
+  return orThrow(await codecOf(schema).parse('k', text, 1)).value;
+}
+
+async function write(value: unknown, schema?: StandardSchema, prefix?: string): Promise<string> {
+  const { text, validation } = codecOf(schema, prefix).encode('k', value);
+  await validation;
+  return text;
+}
+
+/** A `get`, and then a `put` that knows nothing else about the read. */
+async function rewrite<T>(
+  text: string,
+  schema: StandardSchema<unknown, T>,
+  change: (value: T) => unknown,
+): Promise<string> {
+  return await write(change(await read(text, schema)), schema);
+}
+
+describe('types', () => {
+  test('a value that would not return is refused', async () => {
+    const cycle: unknown[] = [];
+    cycle.push(cycle);
+    const instances = [
+      ...[
+        new Map(),
+        new Set(),
+        new Uint8Array(1),
+        Buffer.from('a'),
+        new Error('lost'),
+        /a/,
+        Promise.resolve(),
+      ],
+      ...[new Date(0), new Date(Number.NaN), new URL('a:b'), new Headers(), [].values(), new (class {})()],
+    ];
+    const others = [Number.NaN, 1n, Symbol('a'), () => {}, [undefined], new Array(1), cycle, { rawJSON: ID }];
+    for (const part of [...instances, ...others])
+      for (const value of [part, { part }])
+        await expect(write(value), inspect(value)).rejects.toMatchObject({ code: 'FLOTILLA_INVALID_VALUE' });
+    await expect(write(undefined)).rejects.toThrow('cannot represent undefined');
+    await expect(write({ a: [new Map()] })).rejects.toThrow('(a.0: JSON cannot represent an instance of Map');
+  });
+
+  test('plain data returns', async () => {
+    const special = JSON.parse('{"__proto__":{"a":1},"constructor":2,"toJSON":3}');
+    const objects = [special, Object.groupBy([1], String), runInNewContext('({ a: [{}] })')];
+    for (const value of [null, 0, false, '', '\ud800', 2 ** 60, 1e300, 0.1 + 0.2, ...objects])
+      expect(JSON.stringify(await read(await write(value)))).toBe(JSON.stringify(value));
+    expect(await write({ absent: undefined })).toBe('{}');
+  });
+
+  test('a date is accepted only where it returns as one', async () => {
+    const schema = z.object({ at: z.coerce.date(), text: z.string().optional() });
+    const at = new Date(0);
+    expect(await read(await write({ at }, schema), schema)).toStrictEqual({ at });
+    await expect(write({ at, text: at }, schema)).rejects.toThrow('text: an instance of Date would not');
+  });
+
+  test('an integer is never rounded, and bytes are never replaced', async () => {
+    const text = `[${ID},-9007199254740993,1e400,${2 ** 60},0.33333333333333333333,"${ID}"]`;
+    const raw = [ID, '-9007199254740993', '1e400'].map((source) => JSON.rawJSON(source));
+    expect(await read(text)).toEqual([...raw, 2 ** 60, 1 / 3, ID]);
+    await expect(read(`{"id": ${ID}}`, z.object({ id: z.number() }))).rejects.toThrow('id: a number cannot');
+    const digits = z.unknown().transform((id) => JSON.stringify(id));
+    expect(await read(ID, digits)).toBe(ID);
+    await expect(read(Uint8Array.of(34, 0xe9, 34))).rejects.toThrow('not JSON');
+  });
+});
+
+describe('writing back', () => {
+  test.each([
+    ['long numbers', z.looseObject({}), `"id":${ID},"rate":0.33333333333333333333`],
+    ['removed fields', z.object({ a: z.object({}) }), `"a":{"b":[${ID}]},"__proto__":{"c":1}`],
+    ['a transformed number', z.object({ price: cents }), '"price":3'],
+    ['a newer choice', z.object({ state: z.enum(['open']).catch('open') }), '"state":"archived"'],
+    ['microseconds', z.object({ at: z.coerce.date() }), '"at":"2026-01-01T00:00:00.123456Z"'],
+    ['a bigint', z.object({ id: z.coerce.bigint() }), `"id":"${ID}"`],
+    ['null', z.object({ a: z.null().transform(() => undefined) }), '"a":null'],
+    ['a frozen object', z.object({ a: z.object({}).readonly() }), '"a":{"b":1}'],
+    ['a filtered array', z.object({ a: z.array(z.int()).transform((a) => a.slice(1)) }), '"a":[1,2]'],
+  ])('keeps %s', async (_, fields, text) => {
+    const schema = (fields as z.ZodObject).extend(Count.shape);
+    for (const each of [schema, schema.refine(async () => true)])
+      expect(await rewrite(`{${text},"n":0}`, each, (value) => ({ ...value, n: 1 }))).toBe(`{${text},"n":1}`);
+  });
+
+  test('stores changes, also those made in place', async () => {
+    const schema = z.object({
+      at: z.coerce.date(),
+      price: cents,
+      a: z.int().optional(),
+      b: z.int().default(7),
+    });
+    const text = await rewrite('{"at":"1970-01-01","price":3,"a":1,"old":1,"new":1}', schema, (value) => {
+      value.at.setTime(1);
+      delete value.a;
+      return Object.assign(value, { price: 4, old: undefined });
+    });
+    expect(text).toBe('{"at":"1970-01-01T00:00:00.001Z","price":4,"new":1,"b":7}');
+  });
+
+  test('follows the elements of an array', async () => {
+    const schema = z.object({ items: z.array(Count), prices: z.array(cents) });
+    const text = '{"items":[{"n":1,"x":1},{"n":2,"x":2},{"n":3,"x":3}],"prices":[1,2]}';
+    const moved = await rewrite(text, schema, ({ items: [first], ...rest }) => ({
+      ...rest,
+      items: [{ n: 3 }, { ...first, n: 9 }],
+      prices: [5, ...rest.prices.toReversed()],
+    }));
+    expect(moved).toBe('{"items":[{"n":3,"x":3},{"n":9,"x":1}],"prices":[5,2,1]}');
+    expect(await rewrite(text, schema, (value) => ({ ...value, items: [...value.items, { n: 4 }] }))).toBe(
+      text.replace('}]', '},{"n":4}]'),
+    );
+  });
+
+  test('refuses what it cannot keep', async () => {
+    const text = '{"items":[{"n":2,"x":2},{"n":1,"x":1}]}';
+    const items = z.array(Count);
+    await expect(
+      rewrite(text, z.object({ items }), (value) => ({ ...value, items: [{ n: 5 }] })),
+    ).rejects.toThrow('a new element replaces');
+    const sorted = z.object({ items: items.transform((all) => all.toSorted((a, b) => a.n - b.n)) });
+    await expect(
+      rewrite(text, sorted, (value) => ({ ...value, items: value.items.slice(1) })),
+    ).rejects.toThrow('omits a part of the stored array');
+    const renaming = Count.transform(({ n }) => ({ count: n }));
+    await expect(rewrite('{"n":1}', renaming, (value) => ({ ...value, count: 2 }))).rejects.toThrow(
+      'would ignore this change',
+    );
+    const set = z.object({ a: z.array(z.int()).transform((all) => new Set(all)) });
+    await expect(rewrite('{"a":[1]}', set, (value) => ({ ...value, a: value.a.add(2) }))).rejects.toThrow(
+      'Set',
+    );
+    await expect(write(await read('{"price":3}', z.object({ price: cents })), z.unknown())).resolves.toBe(
+      '{"price":300}',
+    );
+  });
+
+  test('a schema that upgrades old records does not upgrade a change', async () => {
+    const Old = z.object({ v: z.literal(1), price: cents }).transform(({ price }) => ({ v: 2, price }));
+    const schema = z.union([z.object({ v: z.literal(2), price: z.number() }), Old]);
+    const raise = (value: object) => ({ ...value, price: 400 });
+    const text = '{"v":1,"price":3,"x":1}';
+    expect(await rewrite(text, schema, raise)).toBe('{"v":2,"price":400,"x":1}');
+    const slow = schema.refine(async () => true);
+    await expect(rewrite(text, slow, raise)).rejects.toThrow('cannot upgrade');
+  });
+
+  test('removed fields do not leave their view', async () => {
+    const value = await read('{"n":1,"secret":"hash"}', Count);
+    expect(inspect(value, { showHidden: true, depth: 9 })).not.toContain('hash');
+    expect(await write({ value }, undefined, 'public/')).toBe('{"value":{"n":1}}');
+    await expect(write(value, Count, 'public/')).rejects.toThrow('another prefix');
+    expect(await write(structuredClone(value), Count, 'public/')).toBe('{"n":1}');
+  });
+});
+
+test('an error does not quote the stored value', async () => {
+  const quoting: StandardSchema = {
+    '~standard': {
+      version: 1,
+      validate: (value) => ({ issues: [{ message: `got ${JSON.stringify(value)}` }] }),
+    },
+  };
+  const errors = await Promise.all(
+    [
+      read('SECRET'),
+      read('{"a":"SECRET"}', quoting),
+      read('"SECRET"', z.string().transform(BigInt)),
+      Promise.try(jsonOf, 'k', Buffer.from('SECRET')),
+    ].map((reading) => reading.catch((error) => error)),
+  );
+  for (const error of errors) expect(error).toBeInstanceOf(Error);
+  expect(inspect(errors, { depth: 9 })).not.toContain('SECRET');
+  expect(errors[1]).toHaveProperty('issues', [{ path: [], message: 'got {"a":"SECRET"}' }]);
+});
