@@ -1,4 +1,5 @@
 import { UsageError } from './errors.ts';
+import { quote } from './quote.ts';
 
 const units: Readonly<Record<string, number>> = {
   ns: 1e-6,
@@ -30,7 +31,7 @@ export function parseDuration(text: string): number {
   const ms = durationMs(text);
   if (!Number.isSafeInteger(Math.ceil(ms))) {
     throw new UsageError(
-      `"${text}" is not a duration: write a number and ms, s, m, h or d, like 500ms or 5s`,
+      `${quote(text)} is not a duration: write a number and ms, s, m, h or d, like 500ms or 5s`,
       {
         text,
       },

@@ -1,4 +1,5 @@
 import { UsageError } from './errors.ts';
+import { quote } from './quote.ts';
 
 /** Permanent name of a store: 1 to 64 characters `a-z A-Z 0-9 . _ -`, first one alphanumeric. */
 export type StoreId = string;
@@ -40,7 +41,7 @@ export function isStoreId(text: string): boolean {
 export function parseStoreId(text: string): StoreId {
   if (isStoreId(text)) return text;
   throw new UsageError(
-    `"${text}" is not a store id: use 1 to 64 of the characters a-z A-Z 0-9 . _ - and begin with a letter or digit`,
+    `${quote(text)} is not a store id: use 1 to 64 of the characters a-z A-Z 0-9 . _ - and begin with a letter or digit`,
     { text },
   );
 }

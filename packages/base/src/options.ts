@@ -77,5 +77,5 @@ function adviceFor(name: string, { options, advice }: AnyRules): string {
   const names = Object.keys(options);
   if (names.length === 0) return 'it has no options';
   const meant = nearest(name, names);
-  return meant === undefined ? `use ${formatChoices(names)}` : `did you mean "${meant}"?`;
+  return meant === undefined ? `use ${formatChoices(names)}` : `did you mean ${quote(meant)}?`;
 }

@@ -10,5 +10,5 @@ test('a quotation has one line and no control character, and parses as the text'
 test('a long quotation is shortened', () => {
   expect(quote('9'.repeat(200))).toBe(`"${'9'.repeat(200)}"`);
   expect(quote('9'.repeat(201))).toBe(`"${'9'.repeat(200)}…"`);
-  expect(quote('abc', 2)).toBe('"ab…"');
+  expect(['abc', 123n, [1], 1].map((given) => quote(given, 2))).toEqual(['"ab…"', '12…', '[1…', '1']);
 });

@@ -9,9 +9,11 @@ export function escapeControls(text: string): string {
 }
 
 /**
- * Quotes a key, a name or an argument for a message: in double quotes, on one line, without control characters, and
- * shortened if it is long. The output may change between releases: never store it in replicated state.
+ * Quotes a key, a name or an argument for a message: on one line, without control characters, and shortened if it is long.
+ * Only a string gets double quotes. The output may change between releases: never store it in replicated state.
  */
-export function quote(text: string, lengthMax: number = QUOTED_LENGTH_MAX): string {
-  return escapeControls(JSON.stringify(text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text));
+export function quote(given: unknown, lengthMax: number = QUOTED_LENGTH_MAX): string {
+  const text = typeof given === 'object' ? JSON.stringify(given) : String(given);
+  const shown = text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text;
+  return escapeControls(typeof given === 'string' ? JSON.stringify(shown) : shown);
 }

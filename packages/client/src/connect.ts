@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { assert, decodeTextFile, InvariantError, UsageError } from '@flotilla/base';
+import { assert, decodeTextFile, InvariantError, quote, UsageError } from '@flotilla/base';
 import { firstToken } from '@flotilla/base/internal/secret-text';
 import {
   MsgpackControlCodec,
@@ -114,7 +114,7 @@ export function parseEndpoints(given: string | readonly string[]): string[] {
       if (!(cause instanceof UsageError)) throw cause;
       const scheme = /^\w+:\/\//.exec(endpoint)?.[0];
       const advice = `write the host:port of a store${scheme === undefined ? '' : ` without ${scheme}`}, for example 127.0.0.1:7401`;
-      throw new InvalidArgumentError(`"${endpoint}" is not an endpoint: ${advice}`, { cause });
+      throw new InvalidArgumentError(`${quote(endpoint)} is not an endpoint: ${advice}`, { cause });
     }
   }
   return endpoints;

@@ -1,4 +1,4 @@
-import { type ErrorDetails, FlotillaError, type Outcome, type Retry } from '@flotilla/base';
+import { type ErrorDetails, FlotillaError, type Outcome, quote, type Retry } from '@flotilla/base';
 import type { ClientFailure } from './core/index.ts';
 
 // The comment of each class is its entry in the error reference: what happened, then what to do. Each `code` has a
@@ -45,7 +45,7 @@ export class ConflictError extends ClientError {
             ? 'to be present'
             : 'with another value';
     const found = actual === 0 ? 'it is absent' : `it is at version ${actual}`;
-    super(message ?? `"${key}" was expected ${wanted}, but ${found}: read it again before you retry`, {
+    super(message ?? `${quote(key)} was expected ${wanted}, but ${found}: read it again before you retry`, {
       details: { key, expected, actual },
     });
     this.key = key;

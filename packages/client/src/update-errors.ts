@@ -1,4 +1,4 @@
-import { must } from '@flotilla/base';
+import { must, quote } from '@flotilla/base';
 import { TransactionFailure } from '@flotilla/wire';
 import { NotANumberError, OutOfRangeError, OverflowError, ValueTooLargeError } from './errors.ts';
 import { textOf } from './values.ts';
@@ -13,23 +13,23 @@ export function updateError(
   switch (reason) {
     case TransactionFailure.notANumber:
       return new NotANumberError(
-        `the value of "${key}" is not a decimal 64-bit integer: nothing was changed`,
+        `the value of ${quote(key)} is not a decimal 64-bit integer: nothing was changed`,
       );
     case TransactionFailure.overflow:
-      return new OverflowError(`incrementing "${key}" would overflow 64 bits: nothing was changed`);
+      return new OverflowError(`incrementing ${quote(key)} would overflow 64 bits: nothing was changed`);
     case TransactionFailure.outOfRange: {
       const [by, min, max] = textOf(operand).split(',');
       const bounds = [min && `min ${min}`, max && `max ${max}`].filter(Boolean).join(', ');
       const text = textOf(must(current, 'the value that violates the bounds'));
       return new OutOfRangeError(
         key,
-        `adding ${by} to "${key}" would give a value outside its bounds (${bounds}): nothing was changed`,
+        `adding ${by} to ${quote(key)} would give a value outside its bounds (${bounds}): nothing was changed`,
         text,
       );
     }
     default:
       return new ValueTooLargeError(
-        `the value of "${key}" would exceed the value size limit: nothing was changed`,
+        `the value of ${quote(key)} would exceed the value size limit: nothing was changed`,
       );
   }
 }

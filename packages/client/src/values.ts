@@ -207,6 +207,6 @@ export function jsonOf(key: string, value: Uint8Array): unknown {
     return parseValue(utf8Decode(value));
   } catch {
     // The error of the parser quotes the text.
-    throw new NotJsonError(`the value of "${key}" is not JSON: read it with text() or value`);
+    throw new NotJsonError(`the value of ${quote(key)} is not JSON: read it with text() or value`);
   }
 }

@@ -1,3 +1,5 @@
+import { quote } from '@flotilla/base';
+
 /**
  * A validation error in a user-written file. The message includes the path of the invalid value, such as
  * `faults[3].store`.
@@ -25,7 +27,7 @@ export function fieldsOf(value: unknown, place: string, known?: readonly string[
   const unknownField =
     known === undefined ? undefined : Object.keys(value).find((name) => !known.includes(name));
   if (unknownField !== undefined)
-    throw new InputError(place, `there is no field "${unknownField}": use ${known?.join(', ')}`);
+    throw new InputError(place, `there is no field ${quote(unknownField)}: use ${known?.join(', ')}`);
   return value as Fields;
 }
 

@@ -1,4 +1,4 @@
-import { UsageError } from '@flotilla/base';
+import { quote, UsageError } from '@flotilla/base';
 
 export interface HostPort {
   /** The host, without the brackets of an IPv6 address. */
@@ -12,7 +12,7 @@ export function parseAddress(address: string): HostPort {
   const host = parts?.[1] ?? parts?.[2];
   const port = Number(parts?.[3]);
   if (host === undefined || port > 65_535) {
-    throw new UsageError(`"${address}" is not an address: write host:port, for example 127.0.0.1:7401`, {
+    throw new UsageError(`${quote(address)} is not an address: write host:port, for example 127.0.0.1:7401`, {
       address,
     });
   }

@@ -98,9 +98,10 @@ const get = defineCommand({
     const record = await database.get(key, globals.read);
     const { hex } = options;
     if (output.json) await output.value(record === undefined ? null : jsonRecord(record, hex));
+    else if (record !== undefined && isRaw) await output.writeRaw(record.value);
     else if (record !== undefined) {
-      await output.write(hex && !isRaw ? record.value.toHex() : record.value);
-      if (!isRaw) await output.write('\n');
+      await output.write(hex ? record.value.toHex() : record.value);
+      await output.write('\n');
     }
     if (record !== undefined) return;
     if (context.inShell && !output.json) output.note('(no such key)');

@@ -1,4 +1,4 @@
-import { formatChoices, GID_MAX, NODE_PREFIX } from '@flotilla/base';
+import { formatChoices, GID_MAX, NODE_PREFIX, quote } from '@flotilla/base';
 import { limits } from '@flotilla/wire';
 import { CommandFailure } from './failure.ts';
 
@@ -8,13 +8,13 @@ export function gidOf(text: string, lowest = 1): number {
   const gid = Number(text);
   if (/^\d{1,10}$/.test(text) && gid >= lowest && gid <= GID_MAX) return gid;
   const why = text === '0' ? '0 is reserved for the controller group' : 'expected an integer in range';
-  throw new CommandFailure(`"${text}" is not the id of a data group: ${why}. Use 1 to ${GID_MAX}.`);
+  throw new CommandFailure(`${quote(text)} is not the id of a data group: ${why}. Use 1 to ${GID_MAX}.`);
 }
 
 export function numberOf(text: string, what: string): number {
   const number = Number(text);
   if (/^\d+$/.test(text) && Number.isSafeInteger(number)) return number;
-  throw new CommandFailure(`"${text}" is not ${what}: use a whole number`);
+  throw new CommandFailure(`${quote(text)} is not ${what}: use a whole number`);
 }
 
 /** `valueSize` as typed: `--value-size`. */
@@ -29,7 +29,7 @@ export function oneOf<Name extends string>(names: readonly Name[]): Parser<Name>
   return (text, flag) => {
     const name = names.find((each) => each === text);
     if (name !== undefined) return name;
-    throw new CommandFailure(`${flag}: "${text}" is unknown: use ${formatChoices(names)}`);
+    throw new CommandFailure(`${flag}: ${quote(text)} is unknown: use ${formatChoices(names)}`);
   };
 }
 
@@ -40,13 +40,13 @@ export function integerIn(least: number, most: number): Parser<number> {
 export function integerOf(text: string, flag: string, least: number, most: number): number {
   const number = Number(text);
   if (/^\d+$/.test(text) && number >= least && number <= most) return number;
-  throw new CommandFailure(`${flag}: "${text}" is not a whole number from ${least} to ${most}`);
+  throw new CommandFailure(`${flag}: ${quote(text)} is not a whole number from ${least} to ${most}`);
 }
 
 export function storeIdOf(text: string, place: string): string {
   if (/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(text)) return text;
   throw new CommandFailure(
-    `${place}: "${text}" is not a store id: use 1 to 64 of a-z A-Z 0-9 . _ - and separate ids with commas, like s1,s2,s3`,
+    `${place}: ${quote(text)} is not a store id: use 1 to 64 of a-z A-Z 0-9 . _ - and separate ids with commas, like s1,s2,s3`,
   );
 }
 
@@ -71,7 +71,7 @@ export function storeListOf(text: string, place: string): string[] {
 
 export function switchOf(text: string, place: string): boolean {
   if (text === 'on' || text === 'off') return text === 'on';
-  throw new CommandFailure(`${place}: "${text}" is neither on nor off`);
+  throw new CommandFailure(`${place}: ${quote(text)} is neither on nor off`);
 }
 
 /** Parses either one group ID with `--stores`, or any number of `3=s1,s2,s3` and `3`, which names no stores. */
@@ -101,7 +101,7 @@ export function moveOf(text: string): number | { readonly moveId: number; readon
   const match = /^(\d{1,15})(?:\/(\d{1,4}))?$/.exec(text);
   if (match === null) {
     throw new CommandFailure(
-      `"${text}" is not a move: use 17 for all moves of config 17, or 17/4 for its move of shard 4; see flotilla moves`,
+      `${quote(text)} is not a move: use 17 for all moves of config 17, or 17/4 for its move of shard 4; see flotilla moves`,
     );
   }
   const moveId = Number(match[1]);
@@ -115,6 +115,6 @@ export function positive(parse: (text: string) => number, example: string): Pars
       const value = parse(text);
       if (Number.isSafeInteger(value) && value > 0) return value;
     } catch {}
-    throw new CommandFailure(`${flag}: "${text}" is not valid: use a positive value, like ${example}`);
+    throw new CommandFailure(`${flag}: ${quote(text)} is not valid: use a positive value, like ${example}`);
   };
 }

@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import type { WriteOptions } from '@flotilla/client';
 import { CommandFailure } from './failure.ts';
 import type { Flags, OptionsOf } from './flags.ts';
@@ -21,7 +22,7 @@ export type HexOption = OptionsOf<typeof hexFlag>;
 export function wholeNumberOf(text: string, what: string): number {
   const number = Number(text);
   if (/^\d+$/.test(text) && Number.isSafeInteger(number)) return number;
-  throw new CommandFailure(`${what} "${text}" is not a whole number`);
+  throw new CommandFailure(`${what} ${quote(text)} is not a whole number`);
 }
 
 const INT64_MAX = 2n ** 63n - 1n;
@@ -29,7 +30,7 @@ const INT64_MAX = 2n ** 63n - 1n;
 export function int64(text: string): bigint {
   const number = /^[+-]?\d{1,20}$/.test(text) ? BigInt(text.replace(/^\+/, '')) : undefined;
   if (number !== undefined && number <= INT64_MAX && number >= -INT64_MAX - 1n) return number;
-  throw new CommandFailure(`"${text}" is not a 64-bit integer`);
+  throw new CommandFailure(`${quote(text)} is not a 64-bit integer`);
 }
 
 /** Flags that have the names of the client's options, and are passed to it with `givenOptions`. */

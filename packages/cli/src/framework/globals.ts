@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { type PostQuantum, parseAddresses, parseDuration, parsePostQuantum } from '@flotilla/server/texts';
 import { Command } from 'commander';
 import { CommandFailure } from './failure.ts';
@@ -147,12 +148,14 @@ function readAccess(options: GlobalOptions, environment: Environment): Access {
 
 function readTimeout(text: string | undefined): number {
   const ms = parseDuration(text ?? '5s');
-  if (ms < 1 || ms > 86_400_000) throw new CommandFailure(`"${text}" is out of range: use 1ms to 24h`);
+  if (ms < 1 || ms > 86_400_000) throw new CommandFailure(`${quote(text)} is out of range: use 1ms to 24h`);
   return ms;
 }
 
 function readLevel(text: string): ReadOptions {
   if (text === 'linearizable' || text === 'follower' || text === 'stale') return { read: text };
   if (text.startsWith('stale=')) return { read: 'stale', maxAge: parseDuration(text.slice(6)) };
-  throw new CommandFailure(`"${text}" is not a read level: use linearizable, follower, stale or stale=2s`);
+  throw new CommandFailure(
+    `${quote(text)} is not a read level: use linearizable, follower, stale or stale=2s`,
+  );
 }

@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { Writable } from 'node:stream';
+import { escapeControls, utf8Decode } from '@flotilla/base';
 
 /** Trades system call overhead against output latency. */
 const CHUNK_BYTES = 32 * 1024;
@@ -41,10 +42,16 @@ export function withCompleteWrites(stdout: Writable & { readonly fd: number }): 
   });
 }
 
+/** Escapes the control characters that a terminal would obey, except tabs and line ends. JSON keeps its meaning. */
+export function forTerminal(text: string): string {
+  return text.replace(/[^\t\r\n]+|\r(?!\n)/g, escapeControls);
+}
+
 /**
  * A command's stdout and stderr. Results are buffered into chunks, and awaiting each write applies
  * backpressure, so a scan of any length uses bounded memory. A closed pipe (`| head`) only sets {@link
- * closed}. Any other error, such as a full disk, also sets {@link failure}.
+ * closed}. Any other error, such as a full disk, also sets {@link failure}. A terminal receives control
+ * characters as escapes, and a pipe or a file receives the exact bytes.
  */
 export class Output {
   readonly json: boolean;
@@ -108,7 +115,13 @@ export class Output {
     };
   }
 
-  async write(part: string | Uint8Array): Promise<void> {
+  write(part: string | Uint8Array): Promise<void> {
+    if (this.#stdout.isTTY !== true) return this.writeRaw(part);
+    return this.writeRaw(forTerminal(typeof part === 'string' ? part : utf8Decode(part)));
+  }
+
+  /** Writes the exact bytes, even to a terminal. */
+  async writeRaw(part: string | Uint8Array): Promise<void> {
     if (this.#closed) return;
     this.#parts.push(part);
     this.#pendingBytes += part.length;
@@ -156,7 +169,7 @@ export class Output {
 
   /** Writes a progress note or summary to stderr. */
   note(text: string): void {
-    this.draw(`${text}\n`);
+    this.draw(`${this.#stderr.isTTY === true ? forTerminal(text) : text}\n`);
   }
 
   /** Writes a warning to stderr, as an event with --json. `file` is the input that it concerns. */

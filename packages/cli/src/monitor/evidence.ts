@@ -1,4 +1,4 @@
-import { decodeTextFile, formatChoices, formatList } from '@flotilla/base';
+import { decodeTextFile, formatChoices, formatList, quote } from '@flotilla/base';
 import { type EvidenceReport, type Proof, verifyProof } from '@flotilla/client';
 import { timestampText } from '../cluster/config/text.ts';
 import { type Context, defineCommand } from '../framework/command-spec.ts';
@@ -49,7 +49,8 @@ async function list({ output, database }: Context): Promise<void> {
 async function exportProof({ output, database }: Context, id: string): Promise<void> {
   const { proofs } = await (await database()).admin.evidence();
   const proof = proofs.find((each) => each.id === id);
-  if (proof === undefined) throw new CommandFailure(`there is no proof "${id}": see flotilla evidence list`);
+  if (proof === undefined)
+    throw new CommandFailure(`there is no proof ${quote(id)}: see flotilla evidence list`);
   await (output.json ? output.value(proof) : output.write(proof.file));
 }
 
@@ -85,7 +86,7 @@ export const evidenceCommand = defineCommand({
   },
   check([action, argument]) {
     if (!actions.includes(action))
-      throw new CommandFailure(`unknown action "${action}": use evidence ${formatChoices(actions)}`);
+      throw new CommandFailure(`unknown action ${quote(action)}: use evidence ${formatChoices(actions)}`);
     if ((action === 'list') !== (argument === undefined))
       throw new CommandFailure('use evidence list, evidence export ID or evidence verify FILE');
   },

@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import type { ClusterStatus } from '@flotilla/client';
 import { parseDuration } from '@flotilla/server/texts';
 import { scaleAdvice } from '../cluster/scale/advice.ts';
@@ -74,9 +75,10 @@ const INTERVAL_MS_MAX = 2 ** 31 - 1;
 
 function intervalOf(text: string): number {
   const ms = parseDuration(text);
-  if (ms > INTERVAL_MS_MAX) throw new CommandFailure(`--interval: "${text}" is too long: use 24d or less`);
+  if (ms > INTERVAL_MS_MAX)
+    throw new CommandFailure(`--interval: ${quote(text)} is too long: use 24d or less`);
   if (ms >= INTERVAL_MS_MIN) return ms;
-  throw new CommandFailure(`--interval: "${text}" is too short: use ${INTERVAL_MS_MIN}ms or more`);
+  throw new CommandFailure(`--interval: ${quote(text)} is too short: use ${INTERVAL_MS_MIN}ms or more`);
 }
 
 const top = defineCommand({

@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { isDeepStrictEqual } from 'node:util';
-import { usingFile } from '@flotilla/base';
+import { quote, usingFile } from '@flotilla/base';
 import type { StoreConfig } from '@flotilla/server/config';
 import { warnOfPath } from '@flotilla/server/internal/path-mistakes';
 import { processDirectories, resolvePath, VARIABLE } from '@flotilla/server/texts';
@@ -113,7 +113,7 @@ export const storeCommand = defineCommand({
     for (const name of ['zone', 'node'] as const) {
       if (!VARIABLE.test(config[name] ?? '')) continue;
       warn(
-        `the ${name} "${config[name]}" is used as written, because variables are not expanded: set FLOTILLA_${name.toUpperCase()} instead`,
+        `the ${name} ${quote(config[name])} is used as written, because variables are not expanded: set FLOTILLA_${name.toUpperCase()} instead`,
       );
     }
     const isSupervised = options.exitWithParent;

@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import type { Db } from '../db.ts';
 import type { Snapshot } from '../snapshots/snapshot.ts';
 import type { Bytes, KeyRecord } from '../values.ts';
@@ -149,7 +150,7 @@ export class Records<V> {
       if (snapshot === undefined && ((await this.db.ttl(first.keyBytes)) ?? 0) <= EXPIRY_MARGIN_MS)
         return undefined;
       const code = 'FLOTILLA_MISSING_PARTS';
-      const message = `${JSON.stringify(first.key)} refers to parts that are missing: finish a restore or load of the adapter's whole prefix, or write the key again`;
+      const message = `${quote(first.key)} refers to parts that are missing: finish a restore or load of the adapter's whole prefix, or write the key again`;
       warnOnce(code, message);
       if (!isOwner && this.#encoding.isBinary) return record.value;
       throw adapterError(code, 'never', message);

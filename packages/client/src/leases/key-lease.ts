@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { admitted } from '../calls/pending.ts';
 import type { Scope } from '../calls/scope.ts';
 import { ConflictError } from '../errors.ts';
@@ -49,7 +50,7 @@ export async function leaseKey(
       error.key,
       error.expected,
       error.actual,
-      `"${error.key}" already exists: ${advice}`,
+      `${quote(error.key)} already exists: ${advice}`,
     );
   }
 }

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/base';
+import { FlotillaError, quote } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
 import { NO_WAITER, Op, withWaiter } from '@flotilla/wire';
 import { tracked } from '../calls/pending.ts';
@@ -172,7 +172,7 @@ export class HeldLease implements Lease {
     this.#stopListening();
     this.#scope.core.work.holdings.delete(this);
     if (this.#ended.signal.aborted) return;
-    const message = `the lease on "${textOf(this.#terms.key)}" has ended because ${why}: stop using it`;
+    const message = `the lease on ${quote(textOf(this.#terms.key))} has ended because ${why}: stop using it`;
     this.#ended.abort(new LeaseLostError(message, { details: { token: this.token } }));
   }
 
@@ -313,6 +313,6 @@ function usable(lease: Lease, terms: Terms): Lease {
   if (!lease.signal.aborted) return lease;
   void lease[Symbol.asyncDispose]();
   throw new DeadlineError(
-    `the lease on "${textOf(terms.key)}" was granted too late to be used: try again, or use a longer ttl`,
+    `the lease on ${quote(textOf(terms.key))} was granted too late to be used: try again, or use a longer ttl`,
   );
 }

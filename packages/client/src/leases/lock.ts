@@ -1,4 +1,4 @@
-import { concatBytes, EMPTY_BYTES, utf8Encode } from '@flotilla/base';
+import { concatBytes, EMPTY_BYTES, quote, utf8Encode } from '@flotilla/base';
 import { Op } from '@flotilla/wire';
 import { admitted } from '../calls/pending.ts';
 import type { Scope } from '../calls/scope.ts';
@@ -63,7 +63,7 @@ export class NamedLock {
     const stored = this.#scope.keys.stored(this.key);
     const namespace = stored.subarray(0, stored.length - this.key.length);
     const prefix = namespace.length === 0 ? this.#name : textOf(namespace);
-    const need = `the ${this.#kind} "${this.#name}" needs ${access} permission on the prefix "${prefix}" or a shorter one`;
+    const need = `the ${this.#kind} ${quote(this.#name)} needs ${access} permission on the prefix ${quote(prefix)} or a shorter one`;
     return new PermissionDeniedError(`${need}: ${error.message}`, {
       outcome: error.outcome,
       details: { ...error.details, name: this.#name, prefix },

@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { admitted } from '../calls/pending.ts';
 import type { Scope } from '../calls/scope.ts';
 import { type FailureCode, failure, LockWaiter } from '../core/index.ts';
@@ -14,7 +15,7 @@ import { hold, type Lease, type LeaseOptions, type Terms, TIMER_MS_MAX, termsOf 
 const WITHDRAW_MS = 250;
 
 function stayedLocked(key: Uint8Array): string {
-  return `"${textOf(key)}" stayed locked until the deadline: increase the timeout, or omit it to keep waiting`;
+  return `${quote(textOf(key))} stayed locked until the deadline: increase the timeout, or omit it to keep waiting`;
 }
 
 /**
@@ -90,7 +91,7 @@ async function waitInQueue(
         'deadline',
         isQueued
           ? stayedLocked(terms.key)
-          : `"${textOf(terms.key)}" was not granted in time: see \`flotilla status\`, or increase the timeout`,
+          : `${quote(textOf(terms.key))} was not granted in time: see \`flotilla status\`, or increase the timeout`,
       );
     // A timeout beyond the range of a timer never passes.
     const timer = timeoutMs > TIMER_MS_MAX ? undefined : timers.set(timeoutMs, late);

@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import type { CallOptions, ReadOptions } from '../promise-operations.ts';
 import type { RangeOptions } from '../values.ts';
 import { adviceByName, type OptionRules, type OptionTable } from './check.ts';
@@ -20,7 +21,7 @@ export const rangeAdvice: Readonly<Record<string, string>> = {
 export const PREVIEWS = 'plan dryRun dry_run preview simulate';
 
 export function suggestRange(given: unknown): string {
-  return `use { prefix: ${typeof given === 'string' ? JSON.stringify(given) : '...'} }, or { from, to }`;
+  return `use { prefix: ${typeof given === 'string' ? quote(given) : '...'} }, or { from, to }`;
 }
 
 export const readRules: OptionRules<ReadOptions> = {

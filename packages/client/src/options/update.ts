@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { InvalidArgumentError } from '../errors.ts';
 import { incrementOf, textOf, wholeNumber } from '../values.ts';
 
@@ -33,7 +34,7 @@ export function hasBounds({ min, max }: IncrementBounds): boolean {
 function checkBound(bound: number | bigint | undefined, name: string): void {
   if (bound === undefined) return;
   if (typeof bound === 'bigint' ? BigInt.asIntN(64, bound) === bound : Number.isSafeInteger(bound)) return;
-  const given = typeof bound === 'string' ? JSON.stringify(bound) : String(bound);
+  const given = quote(bound);
   throw new InvalidArgumentError(`${name} must be a whole number or a bigint of 64 bits, not ${given}`);
 }
 

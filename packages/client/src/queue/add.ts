@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { limits } from '@flotilla/wire';
 import type { Scope } from '../calls/scope.ts';
 import { ConflictError, InvalidArgumentError } from '../errors.ts';
@@ -105,7 +106,7 @@ export class JobChanges {
     const records = await tx.getMany([PAYLOADS, POINTERS, FAILURES].map((kind) => kind + id));
     const found = records.find((record) => record !== undefined);
     if (found === undefined || ifExists === 'keep') return found === undefined;
-    const message = `the job ${JSON.stringify(id)} is already in "${this.#scope.keys.describe('')}": use another ID, or set ifExists to 'keep' or 'replace'`;
+    const message = `the job ${quote(id)} is already in ${quote(this.#scope.keys.describe(''))}: use another ID, or set ifExists to 'keep' or 'replace'`;
     throw new ConflictError(this.#inner.describe(found.key), 0, found.version, message);
   }
 }

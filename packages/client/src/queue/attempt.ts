@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import type { Scope } from '../calls/scope.ts';
 import { get } from '../calls/single-key.ts';
 import { setTimer } from '../calls/timer.ts';
@@ -246,6 +247,6 @@ export class Attempt<T> {
 
 function missingPayload({ keys }: Scope, id: string): InvalidValueError {
   const key = PAYLOADS + id;
-  const text = `"${keys.describe(key)}" is missing, so its job was postponed: finish the restore, or remove the job`;
+  const text = `${quote(keys.describe(key))} is missing, so its job was postponed: finish the restore, or remove the job`;
   return new InvalidValueError(text, key, 0, [{ path: [], message: 'it is missing' }]);
 }

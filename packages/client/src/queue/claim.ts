@@ -1,4 +1,4 @@
-import { equalBytes } from '@flotilla/base';
+import { equalBytes, quote } from '@flotilla/base';
 import type { Scope } from '../calls/scope.ts';
 import { get } from '../calls/single-key.ts';
 import { setTimer } from '../calls/timer.ts';
@@ -329,7 +329,7 @@ export class Claim {
   }
 
   #lostError(why: string, cause: unknown): LeaseLostError {
-    const job = `the job ${JSON.stringify(this.id)} in "${this.#scope.keys.describe('')}"`;
+    const job = `the job ${quote(this.id)} in ${quote(this.#scope.keys.describe(''))}`;
     return new LeaseLostError(
       `attempt ${this.state.attempt} of ${job} has lost its claim because ${why}: stop its work`,
       {

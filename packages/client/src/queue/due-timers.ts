@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { scan } from '../calls/ranges.ts';
 import type { Scope } from '../calls/scope.ts';
 import { InvalidValueError } from '../errors.ts';
@@ -119,7 +120,7 @@ export class DueTimers {
       untilMs: this.#scope.core.deadlineMs(backoffMs(this.#scope, SKIP_MS, count)),
     });
     const message = 'it is not the current timer of its job';
-    const text = `"${this.#scope.keys.describe(key)}" is skipped, because ${message}: finish any restore, and list the incomplete jobs`;
+    const text = `${quote(this.#scope.keys.describe(key))} is skipped, because ${message}: finish any restore, and list the incomplete jobs`;
     this.#onUnreadable(new InvalidValueError(text, key, 0, [{ path: [], message }]));
   }
 

@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import type { Scope } from '../calls/scope.ts';
 import { InvalidValueError, UnsupportedError } from '../errors.ts';
 import { parseExactly } from '../json/numbers.ts';
@@ -127,7 +128,7 @@ function isCount(value: unknown): boolean {
 
 function invalid({ keys }: Scope, { key, version }: KeyRecord): InvalidValueError {
   const message = 'it is not a record of a queue';
-  const text = `the stored value of "${keys.describe(key)}" is invalid (${message}): remove the job, or delete the key`;
+  const text = `the stored value of ${quote(keys.describe(key))} is invalid (${message}): remove the job, or delete the key`;
   return new InvalidValueError(text, key, version, [{ path: [], message }]);
 }
 
@@ -142,7 +143,7 @@ function decode<T>(scope: Scope, record: KeyRecord, isValid: (fields: Fields) =>
   if (!isCount(fields.v) || (fields.v as number) <= VERSION) return invalid(scope, record);
   const key = scope.keys.describe(record.key);
   return new UnsupportedError(
-    `"${key}" has version ${fields.v} of the queue layout, and this client supports version ${VERSION}: upgrade the client`,
+    `${quote(key)} has version ${fields.v} of the queue layout, and this client supports version ${VERSION}: upgrade the client`,
     { details: { key } },
   );
 }

@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import type { Scope } from '../calls/scope.ts';
 import { printError, warn } from '../warnings.ts';
 import { errorText } from './error-text.ts';
@@ -33,7 +34,7 @@ export class Reporter {
   reportStop(error: unknown): void {
     printError(
       'FLOTILLA_QUEUE_STOPPED',
-      `a worker of "${this.#queue}" has stopped, and runs no more jobs until you call work() again: ${errorText(error)}`,
+      `a worker of ${quote(this.#queue)} has stopped, and runs no more jobs until you call work() again: ${errorText(error)}`,
     );
     if (this.#onError !== undefined) this.report(error);
   }
@@ -54,6 +55,6 @@ export class Reporter {
     if (printed.has(text) || printed.size === WARNINGS_PER_PERIOD) return;
     const isLast = printed.add(text).size === WARNINGS_PER_PERIOD;
     const note = isLast ? ' (further errors are omitted for up to a minute: use onError to receive all)' : '';
-    warn('FLOTILLA_QUEUE_ERROR', `${source} failed in "${this.#queue}": ${text}${note}`);
+    warn('FLOTILLA_QUEUE_ERROR', `${source} failed in ${quote(this.#queue)}: ${text}${note}`);
   }
 }

@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { delayDrain } from '../calls/pending.ts';
 import { get } from '../calls/single-key.ts';
 import { setTimer, sleep } from '../calls/timer.ts';
@@ -195,7 +196,7 @@ export class Worker<T> implements QueueWorker {
     if (typeof attempt === 'string') return;
     this.#context.reporter.report(
       new Error(
-        `the job ${JSON.stringify(timer.id)} runs alone, and other jobs wait: its workers have died or their event loops were blocked; if this recurs, lower the concurrency`,
+        `the job ${quote(timer.id)} runs alone, and other jobs wait: its workers have died or their event loops were blocked; if this recurs, lower the concurrency`,
       ),
     );
     await this.#pauseUntil(Promise.race([others, attempt.ended]));

@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { siteRoleOf } from '@flotilla/wire/internal/cluster-role';
 import {
   ClientCore,
@@ -25,7 +26,7 @@ function clusterIdsOf(options: ClientOptions): string[] {
   const ids = typeof clusterId === 'string' ? clusterId.split(',').map((id) => id.trim()) : [''];
   if (!ids.includes('') && ids.length <= CLUSTERS_MAX) return [...new Set(ids)];
   throw new InvalidArgumentError(
-    `the cluster ID ${JSON.stringify(clusterId)} is invalid: give one string with 1 to ${CLUSTERS_MAX} IDs, separated by commas`,
+    `the cluster ID ${quote(clusterId)} is invalid: give one string with 1 to ${CLUSTERS_MAX} IDs, separated by commas`,
   );
 }
 

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, prefixEnd, startsWithBytes } from '@flotilla/base';
+import { EMPTY_BYTES, prefixEnd, quote, startsWithBytes } from '@flotilla/base';
 import { spanContains } from '@flotilla/wire/internal/extent';
 import { pinLimits } from '@flotilla/wire/internal/read-snapshots';
 import { getMany, listOf } from '../calls/many-keys.ts';
@@ -31,7 +31,7 @@ const snapshotRules: OptionRules<SnapshotOptions> = {
     'a snapshot has the current state; a restore point has an earlier one':
       'at time timestamp revision version',
   }),
-  suggest: (given) => `use { prefix: ${typeof given === 'string' ? JSON.stringify(given) : '...'} }`,
+  suggest: (given) => `use { prefix: ${typeof given === 'string' ? quote(given) : '...'} }`,
 };
 
 /** The options of a snapshot's `scan`, `keys` and `count`. The range must lie within one of its prefixes. */
@@ -110,7 +110,7 @@ export class Snapshot implements AsyncDisposable {
         'the snapshot belongs to another client: create the view and the snapshot from the same db',
       );
     const prefix = scope.keys.range({ prefix: '' }).prefix ?? EMPTY_BYTES;
-    if (!this.#covers(prefix)) throw this.#outside(`the view ${JSON.stringify(textOf(prefix))}`);
+    if (!this.#covers(prefix)) throw this.#outside(`the view ${quote(textOf(prefix))}`);
     return new Snapshot(scope, this.#pinned.core, this.#prefixes);
   }
 
@@ -180,7 +180,7 @@ export class Snapshot implements AsyncDisposable {
       const keys = listOf('getMany', given);
       for (const key of keys) {
         const stored = this.#scope.keys.stored(key);
-        if (!this.#covers(stored)) throw this.#outside(`the key ${JSON.stringify(textOf(stored))}`);
+        if (!this.#covers(stored)) throw this.#outside(`the key ${quote(textOf(stored))}`);
       }
       return await getMany(this.#pinned, keys, options);
     });
@@ -208,7 +208,7 @@ export class Snapshot implements AsyncDisposable {
   }
 
   #outside(what: string): InvalidArgumentError {
-    const prefixes = this.#prefixes.map((prefix) => JSON.stringify(textOf(prefix))).join(', ');
+    const prefixes = this.#prefixes.map((prefix) => quote(textOf(prefix))).join(', ');
     return new InvalidArgumentError(
       `${what} is not within one of the snapshot's prefixes (${prefixes}): read within one, or open a snapshot with a shorter prefix`,
     );

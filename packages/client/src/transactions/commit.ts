@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { CheckKind, type IncrementResults, ReadKind, ReadLevel, Status } from '@flotilla/wire';
 import type { Scope } from '../calls/scope.ts';
 import {
@@ -76,7 +77,7 @@ export function conflictError({ keys }: Scope, { check, version }: Conflict): Co
         key,
         check.version,
         version,
-        `"${key}" is no longer the record created at version ${check.version}: if it is a lease, it was lost${version === 0 ? ', or its check was cloned and used in another namespace or view' : ''}`,
+        `${quote(key)} is no longer the record created at version ${check.version}: if it is a lease, it was lost${version === 0 ? ', or its check was cloned and used in another namespace or view' : ''}`,
       );
     case CheckKind.range:
       return new ConflictError(

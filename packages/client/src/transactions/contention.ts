@@ -1,4 +1,4 @@
-import { equalBytes, plural } from '@flotilla/base';
+import { equalBytes, plural, quote } from '@flotilla/base';
 import { hasUpdates } from '@flotilla/wire';
 import type { Scope } from '../calls/scope.ts';
 import type { ClientFailure, Contender, Footprint } from '../core/index.ts';
@@ -41,7 +41,7 @@ export function withContendedKey(scope: Scope, contender: Contender, error: unkn
   if (contendedKey === undefined || !isOwnTimeout(scope, contender, error)) return error;
   const key = scope.keys.nameOf(contendedKey);
   return new DeadlineError(
-    `the transaction timed out under contention for "${key}", after ${plural(contender.conflicts, 'conflict')}: ` +
+    `the transaction timed out under contention for ${quote(key)}, after ${plural(contender.conflicts, 'conflict')}: ` +
       `${error.message}; ${adviceFor(contendedKey, contender.lastRun)}spread the load over more keys, or increase the timeout`,
     { outcome: error.outcome, details: { ...error.details, key } },
   );

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { concatBytes, FlotillaError, utf8Encode } from '@flotilla/base';
+import { concatBytes, FlotillaError, quote, utf8Encode } from '@flotilla/base';
 import { CheckKind, limits, Op } from '@flotilla/wire';
 import { RECEIPT_PREFIX } from '@flotilla/wire/internal/placed-ranges';
 import type { Scope } from '../calls/scope.ts';
@@ -110,7 +110,7 @@ export class Receipt {
   async once<T>(commit: () => Promise<T>): Promise<T | undefined> {
     if (this.#root.core.ports.clock.monoMs() >= this.#openUntilMs)
       throw new DeadlineError(
-        `the transaction with the request ID "${this.#id}" was open for more than 10 minutes: begin it again`,
+        `the transaction with the request ID ${quote(this.#id)} was open for more than 10 minutes: begin it again`,
       );
     const limit = this.#limit();
     try {
@@ -122,11 +122,11 @@ export class Receipt {
       const details = { requestId: this.#id };
       if (found === CANCELLED)
         throw new RequestCancelledError(
-          `the request ID "${this.#id}" was settled as not applied: send the request with a new ID`,
+          `the request ID ${quote(this.#id)} was settled as not applied: send the request with a new ID`,
           { details },
         );
       throw new RequestIdReusedError(
-        `a different request was applied with the ID "${this.#id}": nothing was changed; use a new ID, or repeat exactly the same checks and writes`,
+        `a different request was applied with the ID ${quote(this.#id)}: nothing was changed; use a new ID, or repeat exactly the same checks and writes`,
         { details },
       );
     }
@@ -158,7 +158,7 @@ export class Receipt {
     return new TimeLimit(
       this.#root.core,
       this.options,
-      () => `the deadline passed before the request ID "${this.#id}" was looked up: repeat the call`,
+      () => `the deadline passed before the request ID ${quote(this.#id)} was looked up: repeat the call`,
     );
   }
 
@@ -175,7 +175,7 @@ export class Receipt {
     if (!(error instanceof PermissionDeniedError)) return error;
     const name = textOf(this.#key.subarray(RECEIPT_PREFIX.length));
     return new PermissionDeniedError(
-      `the request ID "${name}" must start with a prefix that the user may read and write: ${error.message}`,
+      `the request ID ${quote(name)} must start with a prefix that the user may read and write: ${error.message}`,
       { outcome: error.outcome, details: { ...error.details, requestId: this.#id }, cause: error },
     );
   }

@@ -1,4 +1,4 @@
-import { FlotillaError, startsWithBytes } from '@flotilla/base';
+import { FlotillaError, quote, startsWithBytes } from '@flotilla/base';
 import type { WatchFilter } from '@flotilla/wire';
 import { scan } from '../calls/ranges.ts';
 import type { Scope } from '../calls/scope.ts';
@@ -141,7 +141,7 @@ export class Mirror extends Emitter<MirrorEvents> implements Iterable<KeyRecord>
     const bytes = keyOf(key);
     if (startsWithBytes(bytes, this.#prefix)) return this.#current.get(bytes);
     throw new InvalidArgumentError(
-      `"${textOf(bytes)}" is outside this mirror: pass a key that starts with "${textOf(this.#prefix)}"`,
+      `${quote(textOf(bytes))} is outside this mirror: pass a key that starts with ${quote(textOf(this.#prefix))}`,
     );
   }
 

@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { InvalidArgumentError } from '@flotilla/client';
 import { Access } from '../execution/working-set.ts';
 import type { Request } from '../resp/parser.ts';
@@ -65,7 +66,7 @@ export function commandsNamed(given: readonly string[]): Set<string> {
     const found = [...commands.keys()].filter((each) => each === name || each.startsWith(`${name}|`));
     if (found.length > 0) return found;
     throw new InvalidArgumentError(
-      `cannot disable "${text}": the gateway has no such command; use names such as flushall or script|flush`,
+      `cannot disable ${quote(text)}: the gateway has no such command; use names such as flushall or script|flush`,
     );
   };
   return new Set(given.flatMap(resolve));

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http';
+import { quote } from '@flotilla/base';
 import { InvalidArgumentError, PermissionDeniedError } from '@flotilla/client';
 import { HttpError, unauthenticated } from './errors.ts';
 import type { Exchange } from './exchange.ts';
@@ -15,7 +16,7 @@ export function parseOrigin(text: string): string {
   const url = URL.parse(text);
   if (url !== null && url.href === `${url.origin}/` && !text.includes('*')) return url.origin;
   throw new InvalidArgumentError(
-    `"${text}" is not an origin: give a scheme and a host without a path or wildcard, like https://app.example.com`,
+    `${quote(text)} is not an origin: give a scheme and a host without a path or wildcard, like https://app.example.com`,
   );
 }
 

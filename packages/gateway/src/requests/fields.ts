@@ -1,4 +1,4 @@
-import { durationMs } from '@flotilla/base';
+import { durationMs, quote } from '@flotilla/base';
 import * as z from 'zod';
 
 /** The fields of JSON requests. Each schema validates, converts and describes its field. The client checks the sizes. */
@@ -163,7 +163,7 @@ export function object<
     .strictObject(shape, {
       error: (issue) =>
         issue.code === 'unrecognized_keys'
-          ? `unknown field ${JSON.stringify(issue.keys[0]?.slice(0, 100))}: use ${known.join(', ')}`
+          ? `unknown field ${quote(issue.keys[0] ?? '', 100)}: use ${known.join(', ')}`
           : `expected an object, whose fields can be ${known.join(', ')}`,
     })
     .meta(choices.length === 0 ? {} : { allOf: choices.map(choiceSchema) })

@@ -1,4 +1,4 @@
-import { childrenOf, memberText, parseStrictJson } from '@flotilla/base';
+import { childrenOf, memberText, parseStrictJson, quote } from '@flotilla/base';
 import { InvalidArgumentError } from '@flotilla/client';
 import * as z from 'zod';
 import { limits } from '../limits.ts';
@@ -36,7 +36,7 @@ function describe(issues: readonly z.core.$ZodIssue[], request: unknown): string
   const place = parent.length === 0 ? '' : `${z.core.toDotPath(parent)}: `;
   if (typeof field !== 'string') return `${place}${message}`;
   const isMissing = parent.length === 0 && (request as Fields)[field] === undefined;
-  return `${place}"${field}" ${isMissing ? 'is missing: add it' : message}`;
+  return `${place}${quote(field)} ${isMissing ? 'is missing: add it' : message}`;
 }
 
 /** Throws an `InvalidArgumentError` that names the position or the field of the first fault. */

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { formatRoundedDuration } from '@flotilla/base';
+import { formatRoundedDuration, quote } from '@flotilla/base';
 import { certificateBlocks } from '@flotilla/base/internal/secret-text';
 import type { StatusProblem } from '@flotilla/wire';
 
@@ -55,8 +55,8 @@ export function expiryProblems(
     const when = leftMs > 0 ? `expires in ${duration}` : `expired ${duration} ago`;
     return {
       severity: leftMs < OVERDUE_SHARE * (expiresAtMs - startsAtMs) ? 'warning' : 'advice',
-      what: `${isCa ? `the CA certificate "${subject}"` : 'the certificate'} of ${owner} ${when}`,
-      evidence: `"${subject}" in ${path} is valid until ${new Date(expiresAtMs).toISOString()}; connections that need it fail after that`,
+      what: `${isCa ? `the CA certificate ${quote(subject)}` : 'the certificate'} of ${owner} ${when}`,
+      evidence: `${quote(subject)} in ${path} is valid until ${new Date(expiresAtMs).toISOString()}; connections that need it fail after that`,
       next: isCa
         ? 'rotate the CA, or remove it from the file if nothing uses it'
         : 'renew it and replace the file; no restart is needed',

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
-import { UsageError } from '@flotilla/base';
+import { quote, UsageError } from '@flotilla/base';
 import { checkPath } from './path-mistakes.ts';
 
 /** Paths from flags, environment variables and config files. */
@@ -41,6 +41,6 @@ export function resolveDataPath(text: string, marker = 'identity.json'): string 
   )
     return path;
   throw new UsageError(
-    `the variable ${variable[0]} is not expanded: write its value, or ~ for the home directory. To use "${text}" as written, create that directory first`,
+    `the variable ${variable[0]} is not expanded: write its value, or ~ for the home directory. To use ${quote(text)} as written, create that directory first`,
   );
 }

@@ -1,4 +1,4 @@
-import { CONTROLLER_GID, parseStoreId, UsageError } from '@flotilla/base';
+import { CONTROLLER_GID, parseStoreId, quote, UsageError } from '@flotilla/base';
 import { isRegionName, limits, REGION_NAME_RULE } from '@flotilla/wire';
 import { z } from 'zod';
 import { MEMORY_BYTES_MIN } from './memory.ts';
@@ -123,7 +123,7 @@ const addresses = parsed((text) => (text.trim() === '' ? [] : parseAddresses(tex
 const switchOn = parsed((text) => {
   if (['true', '1', 'yes', 'on'].includes(text.toLowerCase())) return true;
   if (['false', '0', 'no', 'off'].includes(text.toLowerCase())) return false;
-  throw new UsageError(`"${text}" is neither on nor off`);
+  throw new UsageError(`${quote(text)} is neither on nor off`);
 });
 
 const storeIds = parsed((text) => {
@@ -141,27 +141,27 @@ const storeIds = parsed((text) => {
 const shardCount = parsed((text) => {
   const count = Number(text);
   if (/^\d+$/.test(text) && count >= 1 && count <= limits.shardCountMax) return count;
-  throw new UsageError(`"${text}" is not a number of shards: use 1 to ${limits.shardCountMax}`);
+  throw new UsageError(`${quote(text)} is not a number of shards: use 1 to ${limits.shardCountMax}`);
 });
 
 const connectionCount = parsed((text) => {
   const count = Number(text);
   if (/^\d+$/.test(text) && count >= 1 && count <= limits.connections) return count;
-  throw new UsageError(`"${text}" is not a number of connections: use 1 to ${limits.connections}`);
+  throw new UsageError(`${quote(text)} is not a number of connections: use 1 to ${limits.connections}`);
 });
 
 const processes = parsed((text): number | 'auto' => {
   if (text === 'auto') return text;
   const count = Number(text);
   if (/^\d+$/.test(text) && count >= 1 && count <= PROCESSES_MAX) return count;
-  throw new UsageError(`"${text}" is not a number of processes: use 1 to ${PROCESSES_MAX}, or auto`);
+  throw new UsageError(`${quote(text)} is not a number of processes: use 1 to ${PROCESSES_MAX}, or auto`);
 });
 
 const memoryBytes = parsed((text) => {
   const bytes = parseBytes(text);
   if (bytes >= MEMORY_BYTES_MIN) return bytes;
   throw new UsageError(
-    `"${text}" is too little memory for a store: use at least ${sizeText(MEMORY_BYTES_MIN)}`,
+    `${quote(text)} is too little memory for a store: use at least ${sizeText(MEMORY_BYTES_MIN)}`,
   );
 });
 
@@ -169,7 +169,7 @@ const origins = parsed((text) => {
   const list = text.split(',').flatMap((item) => (item.trim() === '' ? [] : [item.trim()]));
   const wrong = list.find((item) => !URL.canParse(item) || new URL(item).origin !== item);
   if (wrong === undefined) return list;
-  throw new UsageError(`"${wrong}" is not a web origin: use the form https://shop.example`);
+  throw new UsageError(`${quote(wrong)} is not a web origin: use the form https://shop.example`);
 }, listText);
 
 const zone = parsed((text) => {
@@ -190,7 +190,7 @@ const node = parsed((text) => {
 
 const httpsUrl = parsed((text) => {
   if (URL.parse(text)?.protocol === 'https:') return text;
-  throw new UsageError(`"${text}" is not an HTTPS URL: use the form https://kubernetes.default.svc`);
+  throw new UsageError(`${quote(text)} is not an HTTPS URL: use the form https://kubernetes.default.svc`);
 });
 
 const logLevel = z.enum(['debug', 'info', 'warn', 'error'], { error: 'use debug, info, warn or error' });

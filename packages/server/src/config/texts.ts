@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
-import { UsageError } from '@flotilla/base';
+import { quote, UsageError } from '@flotilla/base';
 import { tokenLines } from '@flotilla/base/internal/secret-text';
 import { expandPath, resolvePath } from './paths.ts';
 
@@ -36,7 +36,7 @@ export function parseBytes(text: string): number {
     match === null ? Number.NaN : Math.round(Number(match[1]) * (sizes[unit as string] as number));
   if (!Number.isSafeInteger(bytes)) {
     throw new UsageError(
-      `"${text}" is not a size: write a number and B, KB, KiB, MB, MiB, GB, GiB, TB or TiB`,
+      `${quote(text)} is not a size: write a number and B, KB, KiB, MB, MiB, GB, GiB, TB or TiB`,
       {
         text,
       },
@@ -67,7 +67,7 @@ function isHost(text: string): boolean {
 }
 
 function badAddress(text: string, why: string): UsageError {
-  return new UsageError(`"${text}" is not an address: ${why}. Write host:port, like 127.0.0.1:7401`, {
+  return new UsageError(`${quote(text)} is not an address: ${why}. Write host:port, like 127.0.0.1:7401`, {
     text,
   });
 }
@@ -75,7 +75,7 @@ function badAddress(text: string, why: string): UsageError {
 function port(text: string, whole: string): number {
   const number = Number(text);
   if (/^\d{1,5}$/.test(text) && number <= 65_535) return number;
-  throw badAddress(whole, `"${text}" is not a port (0 to 65535)`);
+  throw badAddress(whole, `${quote(text)} is not a port (0 to 65535)`);
 }
 
 /** Accepts `7401`, `:7401`, `host`, `host:7401`, `[::1]:7401` and `::1`. */
@@ -97,7 +97,8 @@ export function parseAddress(text: string): HostPort {
   }
   const [host = '', digits] = trimmed.split(':');
   if (host === '' && digits !== undefined) return { host: DEFAULT_HOST, port: port(digits, text) };
-  if (!isHost(host)) throw badAddress(text, host === '' ? 'it is empty' : `"${host}" is not a host name`);
+  if (!isHost(host))
+    throw badAddress(text, host === '' ? 'it is empty' : `${quote(host)} is not a host name`);
   return { host, port: digits === undefined ? DEFAULT_PORT : port(digits, text) };
 }
 
@@ -149,7 +150,7 @@ export type PostQuantum = 'prefer' | 'require';
 
 export function parsePostQuantum(text: string): PostQuantum {
   if (text === 'prefer' || text === 'require') return text;
-  throw new UsageError(`"${text}" is neither prefer nor require`);
+  throw new UsageError(`${quote(text)} is neither prefer nor require`);
 }
 
 /** Rejects a secret passed in place of its path, because file errors would print it. */

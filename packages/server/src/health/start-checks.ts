@@ -1,6 +1,6 @@
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { UsageError, usingFile } from '@flotilla/base';
+import { quote, UsageError, usingFile } from '@flotilla/base';
 import { AccessCheck, DataDirectoryError, requireIdentity } from '@flotilla/storage';
 import type { ClusterConfig } from '@flotilla/wire';
 import { tlsFiles, tokenFiles } from '../access/secrets.ts';
@@ -57,7 +57,9 @@ async function checkSameStore(running: StoreConfig, { id, data }: StoreConfig): 
   // An empty directory is how a store is rebuilt.
   const owner = isSameDirectory ? running.id : await ownerOf(data);
   if (owner !== undefined && owner !== id)
-    throw new UsageError(`the settings name store "${id}", but ${data} belongs to store "${owner}"`);
+    throw new UsageError(
+      `the settings name store ${quote(id)}, but ${data} belongs to store ${quote(owner)}`,
+    );
   checkWritable(data);
 }
 

@@ -1,4 +1,4 @@
-import { UsageError } from '@flotilla/base';
+import { quote, UsageError } from '@flotilla/base';
 
 export interface S3Location {
   readonly bucket: string;
@@ -22,6 +22,6 @@ export function parseS3Location(location: string, noun: string): S3Location | un
   const [, bucket, path = ''] = /^s3:\/\/([\w.-]+)(?:\/(.*))?$/.exec(location) ?? [];
   const parts = path.split('/').filter((part) => part !== '');
   if (bucket === undefined || parts.some((part) => part === '.' || part === '..'))
-    throw new UsageError(`"${location}" is not a ${noun}: ${USAGE}`);
+    throw new UsageError(`${quote(location)} is not a ${noun}: ${USAGE}`);
   return { bucket, prefix: parts.map((part) => `${part}/`).join('') };
 }

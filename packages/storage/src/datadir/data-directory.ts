@@ -4,6 +4,7 @@ import {
   assert,
   KEEP_PROCESSES_ADVICE,
   LIBRARY_CLUSTER_PREFIX,
+  quote,
   type StoreId,
   withPath,
   Xxh64,
@@ -297,15 +298,15 @@ function checkIdentity(path: string, found: StoreIdentity, expected: DirectoryEx
   if (found.storeId !== expected.storeId) {
     throw new DataDirectoryError(
       'other-store',
-      `${path} belongs to store "${found.storeId}", not to "${expected.storeId}". Start it as ` +
-        `"${found.storeId}", or give "${expected.storeId}" a directory of its own`,
+      `${path} belongs to store ${quote(found.storeId)}, not to ${quote(expected.storeId)}. Start it as ` +
+        `${quote(found.storeId)}, or give ${quote(expected.storeId)} a directory of its own`,
       { directory: path, found: found.storeId, expected: expected.storeId },
     );
   }
   if (expected.clusterId !== undefined && found.clusterId !== expected.clusterId) {
     throw new DataDirectoryError(
       'other-cluster',
-      `${path} belongs to cluster "${found.clusterId}", not to "${expected.clusterId}". Check the join ` +
+      `${path} belongs to cluster ${quote(found.clusterId)}, not to ${quote(expected.clusterId)}. Check the join ` +
         'addresses and the directory. To use this store in the other cluster, first drain it from its own and confirm ' +
         `that the other stores have a quorum; then give it an empty directory. ${KEEP_PROCESSES_ADVICE}`,
       { directory: path, found: found.clusterId, expected: expected.clusterId },

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { accessProblemOf, assert, CorruptionError, REBUILD_ADVICE, withPath } from '@flotilla/base';
+import { accessProblemOf, assert, CorruptionError, quote, REBUILD_ADVICE, withPath } from '@flotilla/base';
 import { checkDataFile } from '../btree/check-file.ts';
 import { Commit } from '../btree/commit.ts';
 import { TreeCursor } from '../btree/cursor.ts';
@@ -194,7 +194,7 @@ export function checkIncarnation(path: string, name: string, found: string, iden
 export function noSentinel(where: string, identity: StoreIdentity): DataDirectoryError {
   return new DataDirectoryError(
     'sentinel-missing',
-    `the directory belongs to store "${identity.storeId}", but ${where} is empty: its file was lost, zeroed or ` +
+    `the directory belongs to store ${quote(identity.storeId)}, but ${where} is empty: its file was lost, zeroed or ` +
       'replaced. Starting could lose votes and acknowledged writes. Check the mounts, and put the original file back ' +
       `if it exists. ${REBUILD_ADVICE}`,
     { environment: where, storeId: identity.storeId, incarnation: identity.incarnation },

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, resultOf, type StoreId, type Task } from '@flotilla/base';
+import { EMPTY_BYTES, quote, resultOf, type StoreId, type Task } from '@flotilla/base';
 import type { AdminFailure, TierStatus } from '@flotilla/wire';
 import { failure } from '../admin/replies.ts';
 import type { StoreReport } from '../admin/status/report.ts';
@@ -52,7 +52,7 @@ export class RecallCheck {
     const measurement = this.#measurementOf(prefix);
     for (let waitedMs = 0; measurement.ended === undefined; waitedMs += POLL_MS) {
       if (waitedMs >= WAIT_MS)
-        throw new TaskFailure(`the cold values under "${prefix}" are still being measured: try again`);
+        throw new TaskFailure(`the cold values under ${quote(prefix)} are still being measured: try again`);
       yield* sleep(this.#context, POLL_MS);
     }
     const { result } = measurement.ended;

@@ -1,4 +1,4 @@
-import { checkOptions, type Prng, UsageError } from '@flotilla/base';
+import { checkOptions, type Prng, quote, UsageError } from '@flotilla/base';
 import {
   type MapMachine,
   type MemoryMachine,
@@ -161,7 +161,7 @@ export class TestRaft<Command, Result, View> implements Disposable {
   /** Starts an empty node, unless it exists, and calls `addMember` on another. Repeat it if it rejects. */
   async addNode(id: string): Promise<void> {
     if (!/^[\w-]{1,40}$/.test(id))
-      throw new UsageError(`"${id}" cannot name a node: use up to 40 letters, digits, - and _`);
+      throw new UsageError(`${quote(id)} cannot name a node: use up to 40 letters, digits, - and _`);
     const member = this.#find(this.#anyNode(id));
     if (!this.#nodes.has(id)) this.#act(`${id} starts empty`, () => this.#create(id).start());
     if (member.lacksPeers) this.restart(member.id);

@@ -1,4 +1,12 @@
-import { checkOptions, must, type OptionRules, type Prng, UsageError, utf8Encode } from '@flotilla/base';
+import {
+  checkOptions,
+  must,
+  type OptionRules,
+  type Prng,
+  quote,
+  UsageError,
+  utf8Encode,
+} from '@flotilla/base';
 import { Db } from '@flotilla/client';
 import { limits } from '@flotilla/wire';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
@@ -134,7 +142,7 @@ export class TestCluster implements Disposable {
     checkOptions('client', options, clientRules);
     const { name = this.#freeName(), timeout = CLIENT_TIMEOUT_MS } = options;
     if (!/^[\w-]{1,40}$/.test(name)) {
-      throw new UsageError(`"${name}" cannot name a client: use up to 40 letters, digits, - and _`);
+      throw new UsageError(`${quote(name)} cannot name a client: use up to 40 letters, digits, - and _`);
     }
     if ([...this.#cluster.clients, ...this.#cluster.stores].some(({ id }) => id === name)) {
       throw new UsageError(`${name} is taken: give the client another name`);

@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { MoveStep } from '@flotilla/wire';
 import {
   fieldsOf,
@@ -32,7 +33,7 @@ const texts: Read = (value, place) => {
 const part: Read = probabilityOf;
 const store: Read = (value, place, stores) => {
   if (stores.includes(textOf(value, place))) return value;
-  throw new InputError(place, `there is no store "${value}" among ${stores.join(', ')}`);
+  throw new InputError(place, `there is no store ${quote(value)} among ${stores.join(', ')}`);
 };
 /**
  * The range is far wider than leases tolerate, but excludes a stopped clock, with which a run would never

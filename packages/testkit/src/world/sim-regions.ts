@@ -1,4 +1,4 @@
-import { type Prng, UsageError } from '@flotilla/base';
+import { type Prng, quote, UsageError } from '@flotilla/base';
 import { isRegionName, REGION_NAME_RULE } from '@flotilla/wire';
 
 export interface RegionLayout {
@@ -20,7 +20,7 @@ export class SimRegions {
     this.#jitter = jitter;
     for (const [region, names] of Object.entries(machines)) {
       if (!isRegionName(region))
-        throw new UsageError(`"${region}" cannot name a region: use ${REGION_NAME_RULE}`);
+        throw new UsageError(`${quote(region)} cannot name a region: use ${REGION_NAME_RULE}`);
       for (const name of names) this.#regions.set(name, region);
     }
     for (const [left, right, ms] of roundTripsMs) {

@@ -1,4 +1,4 @@
-import { formatList, plural, shell, usualVoterCount } from '@flotilla/base';
+import { formatList, plural, quote, shell, usualVoterCount } from '@flotilla/base';
 import { receivers } from '@flotilla/base/internal/store-choice';
 import {
   type Db,
@@ -38,7 +38,7 @@ export async function showPrefix({ output }: Context, { admin }: Db, prefix: str
   const found = (await admin.placedPrefixes()).prefixes.find((each) => each.prefix === prefix);
   if (found === undefined)
     throw new CommandFailure(
-      `there is no placement rule for "${prefix}": set one with --regions, or list all with flotilla placement`,
+      `there is no placement rule for ${quote(prefix)}: set one with --regions, or list all with flotilla placement`,
     );
   if (output.json) await output.value(found);
   else for (const line of prefixLines([found])) await output.line(line);
@@ -81,7 +81,7 @@ export async function placePrefix(
       const state = value.prefixes.find(({ prefix }) => prefix === rule.prefix);
       if (state === undefined || state.regions.some((region) => !rule.regions.includes(region)))
         throw new CommandFailure(
-          `another command changed the rule for "${rule.prefix}": see flotilla placement`,
+          `another command changed the rule for ${quote(rule.prefix)}: see flotilla placement`,
         );
       if (state.obstacle === undefined) return state;
       if (state.obstacle !== shown) output.note(`waiting: ${state.obstacle}`);
@@ -94,7 +94,7 @@ export async function placePrefix(
   if (output.json) await output.value(placed);
   else
     await output.line(
-      `prefix "${placed.prefix}" is placed: all its replicas are in ${formatList(placed.regions)}`,
+      `prefix ${quote(placed.prefix)} is placed: all its replicas are in ${formatList(placed.regions)}`,
     );
 }
 

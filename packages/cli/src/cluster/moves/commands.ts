@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import type { ClusterPolicy } from '@flotilla/client';
 import { durationText, parseBytes, parseDuration, sizeText } from '@flotilla/server/texts';
 import { limits } from '@flotilla/wire';
@@ -82,7 +83,7 @@ function replaceAfterOf(text: string): number {
   } catch {}
   const least = durationText(REPLACE_AFTER_MS_MIN);
   throw new CommandFailure(
-    `--replace-after: "${text}" is not a delay: use at least ${least}, like 10m, or off`,
+    `--replace-after: ${quote(text)} is not a delay: use at least ${least}, like 10m, or off`,
   );
 }
 
@@ -93,7 +94,7 @@ function rateOf(text: string): number {
     if (bytes > 0) return bytes;
   } catch {}
   throw new CommandFailure(
-    `--move-rate: "${text}" is not a rate: use bytes per second, like 16MB, or unlimited`,
+    `--move-rate: ${quote(text)} is not a rate: use bytes per second, like 16MB, or unlimited`,
   );
 }
 

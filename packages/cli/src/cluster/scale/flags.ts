@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import type { ScaleTarget } from '@flotilla/client';
 import { integerOf } from '../../framework/arguments.ts';
 import { CommandFailure } from '../../framework/failure.ts';
@@ -8,7 +9,7 @@ const GROUPS_MAX = 65_536;
 function groupsOf(text: string, flag: string): Pick<ScaleTarget, 'groups' | 'fewestGroups'> {
   if (text === 'fewest' || text === 'per-store') return { fewestGroups: text === 'fewest' };
   if (!/^[a-z]/i.test(text)) return { groups: integerOf(text, flag, 1, GROUPS_MAX) };
-  throw new CommandFailure(`${flag}: "${text}" is unknown: use fewest, per-store or a number`);
+  throw new CommandFailure(`${flag}: ${quote(text)} is unknown: use fewest, per-store or a number`);
 }
 
 export const scalerFlags = {

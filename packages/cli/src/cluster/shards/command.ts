@@ -1,4 +1,4 @@
-import { formatChoices } from '@flotilla/base';
+import { formatChoices, quote } from '@flotilla/base';
 import { limits } from '@flotilla/wire';
 import { rejectOtherOptions } from '../../framework/action-options.ts';
 import { integerIn } from '../../framework/arguments.ts';
@@ -69,7 +69,7 @@ export const shardsCommand = defineCommand({
   check([action = 'list', prefix], options) {
     if (!Object.hasOwn(actions, action))
       throw new CommandFailure(
-        `unknown action "${action}": use shards ${formatChoices(Object.keys(actions))}`,
+        `unknown action ${quote(action)}: use shards ${formatChoices(Object.keys(actions))}`,
       );
     rejectOtherOptions('shards', actions, action, options, ['wait']);
     if (!options.wait && action !== 'double')

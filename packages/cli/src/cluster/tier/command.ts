@@ -1,4 +1,4 @@
-import { formatChoices } from '@flotilla/base';
+import { formatChoices, quote } from '@flotilla/base';
 import { flagOf } from '../../framework/arguments.ts';
 import { type ActionSpec, defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure } from '../../framework/failure.ts';
@@ -27,7 +27,9 @@ type Action = keyof typeof actions;
  */
 function checkAction([text, given]: readonly [string, string?], options: TierOptions): void {
   if (!Object.hasOwn(actions, text))
-    throw new CommandFailure(`unknown action "${text}": use tier ${formatChoices(Object.keys(actions))}`);
+    throw new CommandFailure(
+      `unknown action ${quote(text)}: use tier ${formatChoices(Object.keys(actions))}`,
+    );
   const { argument, options: known }: ActionSpec = actions[text as Action];
   if ((argument === undefined) !== (given === undefined))
     throw new CommandFailure(`tier ${text} takes ${argumentTexts[argument ?? ''] ?? 'no argument'}`);

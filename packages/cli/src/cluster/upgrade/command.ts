@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { type Context, defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure } from '../../framework/failure.ts';
 import { finalizeUpgrade } from './finalize.ts';
@@ -27,7 +28,7 @@ export const upgradeCommand = defineCommand({
   },
   check([action]) {
     if (action !== 'status' && action !== 'finalize')
-      throw new CommandFailure(`unknown action "${action}": use upgrade status or upgrade finalize`);
+      throw new CommandFailure(`unknown action ${quote(action)}: use upgrade status or upgrade finalize`);
   },
   run: (context, [action]) => (action === 'status' ? showStatus : finalize)(context),
 });

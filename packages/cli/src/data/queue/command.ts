@@ -1,4 +1,4 @@
-import { formatChoices } from '@flotilla/base';
+import { formatChoices, quote } from '@flotilla/base';
 import { rejectOtherOptions } from '../../framework/action-options.ts';
 import { type ActionSpec, defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure } from '../../framework/failure.ts';
@@ -31,7 +31,9 @@ type Action = keyof typeof actions;
 
 function checkAction([action, name, id]: readonly [string, string?, string?], options: QueueOptions): void {
   if (!Object.hasOwn(actions, action))
-    throw new CommandFailure(`unknown action "${action}": use queue ${formatChoices(Object.keys(actions))}`);
+    throw new CommandFailure(
+      `unknown action ${quote(action)}: use queue ${formatChoices(Object.keys(actions))}`,
+    );
   rejectOtherOptions('queue', actions, action, options);
   if (action !== 'stats' && name === undefined)
     throw new CommandFailure(`queue ${action} takes the name of a queue: flotilla queue stats lists them`);

@@ -1,4 +1,4 @@
-import { formatChoices } from '@flotilla/base';
+import { formatChoices, quote } from '@flotilla/base';
 import { resolvePath } from '@flotilla/server/texts';
 import { type ActionSpec, defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure } from '../../framework/failure.ts';
@@ -32,7 +32,7 @@ export const kubernetesCommand = defineCommand({
   check([action], options) {
     if (!Object.hasOwn(actions, action))
       throw new CommandFailure(
-        `unknown action "${action}": use kubernetes ${formatChoices(Object.keys(actions))}`,
+        `unknown action ${quote(action)}: use kubernetes ${formatChoices(Object.keys(actions))}`,
       );
     const problem = `is not an option of kubernetes ${action}`;
     if (action !== 'init') rejectFlags(options, initFlags, problem);

@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { STORES_MIN } from '../../cluster/scale/kubernetes/pods.ts';
 import { integerIn, type Parser } from '../../framework/arguments.ts';
 import { CommandFailure } from '../../framework/failure.ts';
@@ -22,7 +23,7 @@ const SIZE = /^(\d+(?:\.\d+)?)([MGT])(i?)$/;
 function matchOf(text: string, flag: string, pattern: RegExp, form: string): RegExpExecArray {
   const match = pattern.exec(text);
   if (match !== null) return match;
-  throw new CommandFailure(`${flag}: "${text}" is not valid: use ${form}`);
+  throw new CommandFailure(`${flag}: ${quote(text)} is not valid: use ${form}`);
 }
 
 function matching(pattern: RegExp, form: string): Parser<string> {

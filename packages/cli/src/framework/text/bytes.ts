@@ -1,4 +1,4 @@
-import { hexDecode, plainBytes } from '@flotilla/base';
+import { escapeControls, hexDecode, plainBytes, quote } from '@flotilla/base';
 import type { KeyRecord } from '@flotilla/client';
 import { CommandFailure } from '../failure.ts';
 
@@ -22,7 +22,9 @@ function textOf(bytes: Uint8Array): string | undefined {
 export function bytesOfHex(text: string, what: string): Uint8Array {
   const bytes = hexDecode(text.replace(/^0x/i, '').replace(/\s+/g, ''));
   if (bytes !== undefined) return bytes;
-  throw new CommandFailure(`${what} "${text}" is not hexadecimal: use two hex digits per byte, like 00ff`);
+  throw new CommandFailure(
+    `${what} ${quote(text)} is not hexadecimal: use two hex digits per byte, like 00ff`,
+  );
 }
 
 /** Returns undefined for anything but padded base64. */
@@ -89,15 +91,12 @@ export function printable(bytes: Uint8Array, forceHex = false): string {
   return printableText(text);
 }
 
-const CONTROLS = /[\p{Cc}\u2028\u2029]/gu;
-
 /** Quotes text that contains control characters. */
 export function printableText(text: string): string {
-  return text.search(CONTROLS) === -1 ? text : printableJson(text);
+  return escapeControls(text) === text ? text : printableJson(text);
 }
 
-/** Returns JSON without control characters. `JSON.stringify` keeps those above U+001F, which terminals also obey. */
+/** Returns JSON without control characters. */
 export function printableJson(value: unknown): string {
-  const escaped = (control: string): string => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return JSON.stringify(value).replace(CONTROLS, escaped);
+  return escapeControls(JSON.stringify(value));
 }

@@ -1,4 +1,4 @@
-import type { Terminal } from '../output.ts';
+import { forTerminal, type Terminal } from '../output.ts';
 import { width } from './table.ts';
 
 const HIDE_CURSOR = '\x1b[?25l';
@@ -17,8 +17,8 @@ export class Frame {
 
   draw(lines: readonly string[]): void {
     const begin = this.#lines.length === 0 ? HIDE_CURSOR : this.#up();
-    this.#lines = lines;
-    const drawn = lines.map((line) => `${line}${CLEAR_REST_OF_LINE}\n`).join('');
+    this.#lines = lines.map(forTerminal);
+    const drawn = this.#lines.map((line) => `${line}${CLEAR_REST_OF_LINE}\n`).join('');
     this.#terminal.write(`${begin}${drawn}${CLEAR_BELOW}`);
   }
 

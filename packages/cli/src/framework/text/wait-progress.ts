@@ -1,4 +1,4 @@
-import { formatBytes, formatCount, formatDuration, plural } from '@flotilla/base';
+import { escapeControls, formatBytes, formatCount, formatDuration, plural } from '@flotilla/base';
 import type { Output } from '../output.ts';
 import { ERASE_LINE, withBar } from './progress.ts';
 
@@ -66,7 +66,7 @@ export class WaitProgress {
     this.#samples = [...this.#samples.filter(isNeeded), last];
     const text = this.#text(this.#samples[0] as Sample, last);
     if (output.showsProgress) {
-      output.draw(`${ERASE_LINE}${withBar(state.share, text, output.progressColumns)}`);
+      output.draw(`${ERASE_LINE}${withBar(state.share, escapeControls(text), output.progressColumns)}`);
       this.#isDrawn = true;
     } else if (atMs - this.#loggedAtMs >= LOG_INTERVAL_MS) {
       output.note(text);

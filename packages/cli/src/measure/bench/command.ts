@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { formatChoices, formatCount, plural, usingFile } from '@flotilla/base';
+import { formatChoices, formatCount, plural, quote, usingFile } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
 import { durationText, resolvePath } from '@flotilla/server/texts';
 import { integerIn, integerOf, oneOf, type Parser } from '../../framework/arguments.ts';
@@ -33,7 +33,7 @@ function secondsFrom(leastMs: number): Parser<number> {
     const ms = durationOf(text, flag);
     if (ms >= leastMs && ms <= TIME_MS_MAX) return ms / 1000;
     const range = `${durationText(leastMs)} to ${durationText(TIME_MS_MAX)}`;
-    throw new CommandFailure(`${flag}: "${text}" is out of range: use ${range}`);
+    throw new CommandFailure(`${flag}: ${quote(text)} is out of range: use ${range}`);
   };
 }
 

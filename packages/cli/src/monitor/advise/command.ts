@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import type { Db, LoadHistory } from '@flotilla/client';
 import { parseBytes } from '@flotilla/server/texts';
 import { storesWithLoad } from '../../cluster/members/placement.ts';
@@ -31,7 +32,7 @@ function surviveOf(text: string): Requirements['survive'] {
   if (text === 'zone' || text === 'region') return text;
   if (/^[0-3]$/.test(text)) return Number(text);
   throw new CommandFailure(
-    `--survive: "${text}" is unknown: use a number of stores from 0 to 3, zone or region`,
+    `--survive: ${quote(text)} is unknown: use a number of stores from 0 to 3, zone or region`,
   );
 }
 

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
-import { formatBytes, usingFile } from '@flotilla/base';
+import { formatBytes, quote, usingFile } from '@flotilla/base';
 import { resolvePath } from '@flotilla/server/texts';
 import { configHistory } from '../../cluster/config/history.ts';
 import { defineCommand } from '../../framework/command-spec.ts';
@@ -29,7 +29,7 @@ export const debugCommand = defineCommand({
     ],
   },
   async run({ output, globals, database }, [what], options) {
-    if (what !== 'bundle') throw new CommandFailure(`unknown action "${what}": use debug bundle`);
+    if (what !== 'bundle') throw new CommandFailure(`unknown action ${quote(what)}: use debug bundle`);
     // Loaded lazily, because `node:http` is slow to import.
     const { metricsPage } = await import('./metrics-page.ts');
     const atMs = Date.now();

@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { rejectOtherOptions } from '../../framework/action-options.ts';
 import { type ActionSpec, defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure } from '../../framework/failure.ts';
@@ -34,7 +35,7 @@ type Action = keyof typeof actions;
 function actionOf(text: string, options: BackupOptions): Action {
   if (!Object.hasOwn(actions, text))
     throw new CommandFailure(
-      `unknown action "${text}": use backup create, list, verify or prune, or backup follow, unfollow or history`,
+      `unknown action ${quote(text)}: use backup create, list, verify or prune, or backup follow, unfollow or history`,
     );
   rejectOtherOptions('backup', actions, text, options, destinationOptions);
   return text as Action;

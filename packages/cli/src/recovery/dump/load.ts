@@ -1,4 +1,4 @@
-import { formatBytes, formatCount, formatDuration, plural } from '@flotilla/base';
+import { formatBytes, formatCount, formatDuration, plural, quote } from '@flotilla/base';
 import type { InputOptions } from '../../data/transfer/formats.ts';
 import { IncompleteValues, withImportLeases } from '../../data/transfer/large-values.ts';
 import { type LoadSummary, loadEntries, loadFailure } from '../../data/transfer/load.ts';
@@ -78,7 +78,9 @@ function encodingOf(label: string): string {
   try {
     return new TextDecoder(label).encoding;
   } catch {
-    throw new CommandFailure(`--encoding: "${label}" is unknown: use a name like windows-1252 or shift_jis`);
+    throw new CommandFailure(
+      `--encoding: ${quote(label)} is unknown: use a name like windows-1252 or shift_jis`,
+    );
   }
 }
 

@@ -1,4 +1,4 @@
-import { shellWord } from '@flotilla/base';
+import { quote, shellWord } from '@flotilla/base';
 import type { EntryReport, StoppedLogs, StoppedState, StoppedStore } from '@flotilla/server/inspect';
 import { resolveDataPath } from '@flotilla/server/texts';
 import { ownInvocation, runInForeground } from '../../child-command.ts';
@@ -181,7 +181,7 @@ export const inspectCommand = defineCommand({
     if (what === 'discarded')
       return printDiscarded(context, resolveDataPath(directory), selectionOf(gid, options));
     if (what !== 'log' && what !== 'state') {
-      throw new CommandFailure(`cannot inspect "${what}": use inspect log, state or discarded`);
+      throw new CommandFailure(`cannot inspect ${quote(what)}: use inspect log, state or discarded`);
     }
     const choice = selectionOf(gid, options);
     if (options.inPlace) {

@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { CommandFailure } from '../../framework/failure.ts';
 import { type Flags, needing, type OptionsOf } from '../../framework/flags.ts';
 import { sourceFlags } from '../source/source-flags.ts';
@@ -40,7 +41,7 @@ export const prefixFlags = {
 
 function floorOf(text: string): number {
   if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
-  throw new CommandFailure(`--revision-floor: "${text}" is not a whole number below 2^53`);
+  throw new CommandFailure(`--revision-floor: ${quote(text)} is not a whole number below 2^53`);
 }
 
 export const restoreFlags = {

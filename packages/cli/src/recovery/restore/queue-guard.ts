@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { binaryText, compareBytes, concatBytes, shellWord, utf8Encode } from '@flotilla/base';
+import { binaryText, compareBytes, concatBytes, quote, shellWord, utf8Encode } from '@flotilla/base';
 import { AbortedError, ConflictError, type Db } from '@flotilla/client';
 import {
   MARKER_ID,
@@ -38,7 +38,7 @@ function markerTaken(queue: Uint8Array, outcome: 'not-applied' | 'unknown'): Wor
   const namespace = start === 0 ? '' : ` --namespace ${shellWord(text.slice(0, start))}`;
   const remove = `flotilla queue remove ${shellWord(text.slice(start + 'queue/{'.length, -2))} ${MARKER_ID}${namespace}`;
   return new WorkersFound(
-    `the restore of the queue "${text}" is unfinished and cannot continue, because a worker has run since it began. ` +
+    `the restore of the queue ${quote(text)} is unfinished and cannot continue, because a worker has run since it began. ` +
       `The jobs that the worker has completed would run again. To accept that, stop the workers, run ${remove}, and repeat the restore`,
     outcome,
   );

@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { rejectOtherOptions } from '../../framework/action-options.ts';
 import { type ActionSpec, defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure } from '../../framework/failure.ts';
@@ -73,7 +74,7 @@ export const standbyCommand = defineCommand({
   check([action, location], options) {
     if (!Object.hasOwn(actions, action))
       throw new CommandFailure(
-        `unknown action "${action}": use standby follow, resync, promote, demote or take-over`,
+        `unknown action ${quote(action)}: use standby follow, resync, promote, demote or take-over`,
       );
     rejectOtherOptions('standby', actions, action, options);
     if (action === 'follow' && !options.resync && (options.former ?? options.primary) !== undefined)

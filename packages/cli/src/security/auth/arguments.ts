@@ -1,4 +1,4 @@
-import { formatChoices } from '@flotilla/base';
+import { formatChoices, quote } from '@flotilla/base';
 import { CommandFailure } from '../../framework/failure.ts';
 import { isGiven, type Options } from '../../framework/flags.ts';
 
@@ -30,7 +30,7 @@ export function checkAction(
 ): void {
   const action = actions.find((each) => each === given);
   if (action === undefined)
-    throw new CommandFailure(`unknown action "${given}": use ${formatChoices(choices)}`);
+    throw new CommandFailure(`unknown action ${quote(given)}: use ${formatChoices(choices)}`);
   const command = `${noun} ${action}`;
   if ((action === 'list') !== (name === undefined))
     throw new CommandFailure(

@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { printChange } from '../../cluster/config/change.ts';
 import { type CommandSpec, type Context, defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure } from '../../framework/failure.ts';
@@ -23,7 +24,9 @@ const authCommand = defineCommand({
   async run(context, [action]) {
     if (action === 'status') return showStatus(context);
     if (action !== 'enable' && action !== 'disable')
-      throw new CommandFailure(`unknown action "${action}": use auth status, auth enable or auth disable`);
+      throw new CommandFailure(
+        `unknown action ${quote(action)}: use auth status, auth enable or auth disable`,
+      );
     const { auth } = (await context.database()).admin;
     await printChange(context, await auth[action](), false);
   },

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@flotilla/base';
+import { EMPTY_BYTES, quote } from '@flotilla/base';
 import type { AuthAdmin, RoleGrants } from '@flotilla/client';
 import { printChange } from '../../cluster/config/change.ts';
 import { type Context, defineCommand } from '../../framework/command-spec.ts';
@@ -13,7 +13,7 @@ const accessOptions = ['prefix', 'allKeys', 'access', 'hex'];
 
 function accessOf(text: string): 'read' | 'write' | 'read-write' {
   if (text === 'read' || text === 'write' || text === 'read-write') return text;
-  throw new CommandFailure(`--access: "${text}" is not read, write or read-write`);
+  throw new CommandFailure(`--access: ${quote(text)} is not read, write or read-write`);
 }
 
 function grantsOf(options: RoleOptions): RoleGrants {
@@ -24,7 +24,7 @@ function grantsOf(options: RoleOptions): RoleGrants {
     throw new CommandFailure('the prefix is empty: to cover every key, use --all-keys');
   const pattern = prefix.find((text) => text.endsWith('*'));
   if (pattern !== undefined)
-    throw new CommandFailure(`a prefix is not a pattern: remove the * from "${pattern}", or use --hex`);
+    throw new CommandFailure(`a prefix is not a pattern: remove the * from ${quote(pattern)}, or use --hex`);
   if (options.allKeys) prefixes.push(EMPTY_BYTES);
   if (options.access !== undefined && prefixes.length === 0)
     throw new CommandFailure('--access needs --prefix or --all-keys');

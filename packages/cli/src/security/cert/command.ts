@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { formatChoices, formatList, isStoreId } from '@flotilla/base';
+import { formatChoices, formatList, isStoreId, quote } from '@flotilla/base';
 import { PROCESSES_MAX, processId, resolvePath } from '@flotilla/server/texts';
 import { integerIn, oneOf } from '../../framework/arguments.ts';
 import { type ActionSpec, defineCommand } from '../../framework/command-spec.ts';
@@ -36,7 +36,9 @@ type Action = keyof typeof actions;
 
 function actionOf(text: string, options: CertOptions): Action {
   if (!Object.hasOwn(actions, text))
-    throw new CommandFailure(`unknown action "${text}": use cert ${formatChoices(Object.keys(actions))}`);
+    throw new CommandFailure(
+      `unknown action ${quote(text)}: use cert ${formatChoices(Object.keys(actions))}`,
+    );
   const allowed = actions[text as Action].options;
   const stray = Object.values(actions)
     .flatMap((action) => action.options)
@@ -48,7 +50,7 @@ function actionOf(text: string, options: CertOptions): Action {
 function nameOf(text: string): string {
   if (isStoreId(text)) return text;
   throw new CommandFailure(
-    `"${text}" is not a name: use 1 to 64 of a-z A-Z 0-9 . _ -, starting with a letter or digit`,
+    `${quote(text)} is not a name: use 1 to 64 of a-z A-Z 0-9 . _ -, starting with a letter or digit`,
   );
 }
 
@@ -70,7 +72,7 @@ function hostsOf(text: string): string[] {
   const hosts = text.split(',').map((host) => host.trim());
   const wrong = hosts.find((host) => isIP(host) === 0 && !/^(\*\.)?[\w-]+(\.[\w-]+)*$/.test(host));
   if (wrong === undefined) return hosts;
-  throw new CommandFailure(`--hosts: "${wrong}" is not a host name or an IP address without a port`);
+  throw new CommandFailure(`--hosts: ${quote(wrong)} is not a host name or an IP address without a port`);
 }
 
 async function perform(action: Action, names: readonly string[], options: CertOptions): Promise<Issued[]> {

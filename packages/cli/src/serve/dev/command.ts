@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync } from 'node:fs';
 import { isIPv4 } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { plural } from '@flotilla/base';
+import { plural, quote } from '@flotilla/base';
 import { DEFAULT_HOST, isLoopback, resolveDataPath } from '@flotilla/server/texts';
 import { limits } from '@flotilla/wire';
 import { integerIn } from '../../framework/arguments.ts';
@@ -36,7 +36,7 @@ function directoryOf({ dir }: CommandOptions): string {
 function hostOf(options: CommandOptions): string {
   const host = options.host ?? DEFAULT_HOST;
   if (!isIPv4(host))
-    throw new CommandFailure(`--host: "${host}" is not an IPv4 address: use 0.0.0.0 for all addresses`);
+    throw new CommandFailure(`--host: ${quote(host)} is not an IPv4 address: use 0.0.0.0 for all addresses`);
   if (isLoopback(host) || options.secure || options.insecure) return host;
   throw new CommandFailure(
     `--host ${host} can be reached from other machines without TLS: add --secure, or --insecure if the network is trusted`,

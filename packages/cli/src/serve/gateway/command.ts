@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { quote } from '@flotilla/base';
 import type { GatewayOptions } from '@flotilla/gateway';
 import { addressText, type HostPort, isLoopback, parseAddress } from '@flotilla/server/texts';
 import { flagOf, integerIn } from '../../framework/arguments.ts';
@@ -14,7 +15,7 @@ const REDIS_ADDRESS = '127.0.0.1:6379';
 
 function addressOf(text: string, flag: string): HostPort {
   // Without a port, the parser would choose that of a store.
-  if (!/(^|:)\d+$/.test(text)) throw new CommandFailure(`${flag}: "${text}" has no port: use HOST:PORT`);
+  if (!/(^|:)\d+$/.test(text)) throw new CommandFailure(`${flag}: ${quote(text)} has no port: use HOST:PORT`);
   return parseOption(flag, () => parseAddress(text));
 }
 
@@ -91,7 +92,7 @@ function scriptTimeout(options: CommandOptions, timeoutMs: number): number | und
   const text = options.scriptTimeout;
   const ms = durationOf(text, '--script-timeout');
   if (ms < 100 || ms > 3_600_000)
-    throw new CommandFailure(`--script-timeout: "${text}" is out of range: use 100ms to 1h`);
+    throw new CommandFailure(`--script-timeout: ${quote(text)} is out of range: use 100ms to 1h`);
   if (2 * ms > timeoutMs)
     throw new CommandFailure(
       `--script-timeout ${text} leaves a script too little time to commit: set --timeout to at least ${2 * ms}ms`,

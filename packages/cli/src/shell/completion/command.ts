@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure } from '../../framework/failure.ts';
 import { scripts } from './scripts.ts';
@@ -13,7 +14,8 @@ export const completionCommand = defineCommand({
   flags: { line: ['--line <text>', 'list what can follow this text', { hidden: true }] },
   async run({ output, commands }, [shell], { line }) {
     const script = scripts.get(shell);
-    if (script === undefined) throw new CommandFailure(`unknown shell "${shell}": use bash, zsh or fish`);
+    if (script === undefined)
+      throw new CommandFailure(`unknown shell ${quote(shell)}: use bash, zsh or fish`);
     if (line === undefined) return output.write(script);
     const { answerScript } = await import('./answer.ts');
     for (const text of await answerScript(commands, line)) await output.line(text);

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { quote } from '@flotilla/base';
 import { InvalidArgumentError } from '../../errors.ts';
 
 /** The names of backups and their files. Each backup is one directory, named by its ID. */
@@ -39,7 +40,7 @@ export function isLongBefore(
 export function checkBackupId(given: unknown): void {
   if (isBackupId(given)) return;
   throw new InvalidArgumentError(
-    `${JSON.stringify(given)} is not a backup ID, such as 20260115T020000.123Z-9f86d081: see flotilla backup list`,
+    `${quote(given)} is not a backup ID, such as 20260115T020000.123Z-9f86d081: see flotilla backup list`,
   );
 }
 

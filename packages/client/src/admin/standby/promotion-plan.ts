@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { siteRoleOf } from '@flotilla/wire/internal/cluster-role';
 import type { StandbyProblem } from '@flotilla/wire/internal/standby';
 import { InvalidArgumentError } from '../../errors.ts';
@@ -160,7 +161,7 @@ async function wantedPositions(
   if (id === undefined) return undefined;
   if (parsePointId(id) === undefined)
     throw new InvalidArgumentError(
-      `${JSON.stringify(id)} is not the ID of a restore point: use the one that the demotion or the plan printed`,
+      `${quote(id)} is not the ID of a restore point: use the one that the demotion or the plan printed`,
     );
   return (id === current.id ? current : await readPointFile(from, id)).header.shards;
 }

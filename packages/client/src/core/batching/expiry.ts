@@ -1,4 +1,4 @@
-import { utf8Decode } from '@flotilla/base';
+import { quote, utf8Decode } from '@flotilla/base';
 import { retryReasons } from '../failure.ts';
 import { type Operation, outcomeOf } from '../operations/operation.ts';
 import type { Lane } from '../routing/group.ts';
@@ -25,7 +25,7 @@ export function failExpired(dispatcher: DispatchContext, operation: Operation, l
     return;
   }
   const key =
-    retryReason === retryReasons.locked && operation.isKeyed ? ` "${utf8Decode(operation.key)}"` : '';
+    retryReason === retryReasons.locked && operation.isKeyed ? ` ${quote(utf8Decode(operation.key))}` : '';
   const why = `${retryReason?.text ?? 'the store did not respond in time'}${key}`;
   const outcomeText =
     outcome === 'unknown'

@@ -1,4 +1,4 @@
-import { DecodeError, type Outcome, type StoreId } from '@flotilla/base';
+import { DecodeError, escapeControls, type Outcome, type StoreId } from '@flotilla/base';
 import {
   type AdminMethod,
   type AdminParams,
@@ -107,7 +107,8 @@ export class AdminCall<M extends AdminMethod = AdminMethod> extends UnbatchedCal
         this.#lastError = reply.message;
       } else if (reply.retry === 'never') {
         const code = reply.code === PERMISSION_DENIED ? 'denied' : 'refused';
-        this.failure = failure(code, reply.message, this.#outcome(), { reason: reply.code });
+        // The controller's texts are replicated state, so they contain prefixes as given.
+        this.failure = failure(code, escapeControls(reply.message), this.#outcome(), { reason: reply.code });
         this.#finish();
       } else {
         this.#mayBeApplied ||= unknownOutcomeCodes.includes(reply.code);

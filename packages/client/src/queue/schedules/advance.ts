@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { sessionLimits } from '@flotilla/wire';
 import type { Scope } from '../../calls/scope.ts';
 import { InvalidValueError } from '../../errors.ts';
@@ -125,7 +126,7 @@ export class ScheduleAdvancer {
     if (monoMs - this.#aheadSinceMs >= RESET_AFTER_MS) return true;
     const message = `its time, ${new Date(recorded).toISOString()}, is in the future`;
     const advice = `check the stores' clocks; the schedule resumes within ${RESET_AFTER_MS / 60_000} minutes, or when you delete the key`;
-    const text = `"${keys.describe(this.#key)}" pauses its schedule, because ${message}: ${advice}`;
+    const text = `${quote(keys.describe(this.#key))} pauses its schedule, because ${message}: ${advice}`;
     throw new InvalidValueError(text, this.#key, 0, [{ path: [], message }]);
   }
 

@@ -1,4 +1,4 @@
-import { binaryText } from '@flotilla/base';
+import { binaryText, quote } from '@flotilla/base';
 import { delayDrain } from '../../calls/pending.ts';
 import type { Scope } from '../../calls/scope.ts';
 import { sleep } from '../../calls/timer.ts';
@@ -113,7 +113,7 @@ export class Schedule implements JobSchedule {
   }
 
   get #title(): string {
-    return `the schedule ${JSON.stringify(this.#declaration.name)} in "${this.#scope.keys.describe('')}"`;
+    return `the schedule ${quote(this.#declaration.name)} in ${quote(this.#scope.keys.describe(''))}`;
   }
 
   #print(error: unknown): void {

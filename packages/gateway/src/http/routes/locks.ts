@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import { type Db, InvalidArgumentError, LeaseLostError } from '@flotilla/client';
 import * as z from 'zod';
 import { httpLimits } from '../../limits.ts';
@@ -84,7 +85,7 @@ const acquire = route({
       signal: wait === 0 ? exchange.disconnected : exchange.interrupted,
     });
     if (grant !== undefined) return grantReply(lock, grant, exchange);
-    const message = `"${request.lock ?? request.election}" was not granted, because it is held or has waiters, or the wait was too short: try again, or increase "wait"`;
+    const message = `${quote(request.lock ?? request.election)} was not granted, because it is held or has waiters, or the wait was too short: try again, or increase "wait"`;
     throw new HttpError(409, message, 'FLOTILLA_LOCKED', 'backoff');
   },
 });
@@ -100,7 +101,7 @@ const renew = route({
     const grant = await lock.renew(request.token, request.ttl);
     if (grant !== undefined) return grantReply(lock, grant, exchange);
     throw new LeaseLostError(
-      `token ${request.token} does not hold "${request.lock ?? request.election}": stop the work that it protects`,
+      `token ${request.token} does not hold ${quote(request.lock ?? request.election)}: stop the work that it protects`,
     );
   },
 });

@@ -1,6 +1,6 @@
 import { Agent } from 'node:https';
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
-import { UsageError } from '@flotilla/base';
+import { quote, UsageError } from '@flotilla/base';
 import { caBundleContext } from './ca-bundle.ts';
 import { reloadRejectedCredentials } from './credentials.ts';
 
@@ -12,7 +12,7 @@ function isPathStyle(flag: string | undefined): boolean | undefined {
   if (style === undefined) return undefined;
   if (style === 'path' || style === 'virtual') return style === 'path';
   const place = flag === undefined ? ADDRESSING : '--s3-addressing';
-  throw new UsageError(`${place}: "${style}" is not an addressing style: use path or virtual`);
+  throw new UsageError(`${place}: ${quote(style)} is not an addressing style: use path or virtual`);
 }
 
 /** A handler or an agent of the caller keeps its own CAs. */

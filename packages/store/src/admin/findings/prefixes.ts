@@ -1,4 +1,4 @@
-import { formatList, shell } from '@flotilla/base';
+import { formatList, quote, shell } from '@flotilla/base';
 import { prefixViolations, violationText } from '@flotilla/controller/internal/prefix-check';
 import type { ClusterConfig, PrefixPlacement, StatusProblem } from '@flotilla/wire';
 import { hasUnplacedLocks, lockObstacle, lockRemedies } from '@flotilla/wire/internal/placed-locks';
@@ -15,7 +15,7 @@ function unplacedLocks(config: ClusterConfig, rule: PrefixPlacement): StatusProb
   const obstacle = lockObstacle(config, rule.prefix);
   return {
     severity: 'advice',
-    what: `the locks and elections of prefix "${rule.prefix}" are not confined to ${formatList(rule.regions)}`,
+    what: `the locks and elections of prefix ${quote(rule.prefix)} are not confined to ${formatList(rule.regions)}`,
     evidence:
       'its rule covers only keys and request IDs, so the names of locks and the values of elections can be stored in any region',
     next:
@@ -37,7 +37,7 @@ export function findInPlacedPrefixes({ config, addProblem }: FindingContext): vo
     if (violations.some(({ isHome }) => isHome)) {
       addProblem({
         severity: 'warning',
-        what: `prefix "${prefix}" is not confined to ${formatList(regions)}`,
+        what: `prefix ${quote(prefix)} is not confined to ${formatList(regions)}`,
         evidence,
         next: 'stop writing to it, start stores in its regions, and place it again',
         command: placeCommand(rule),
@@ -45,7 +45,7 @@ export function findInPlacedPrefixes({ config, addProblem }: FindingContext): vo
     } else {
       addProblem({
         severity: 'advice',
-        what: `prefix "${prefix}" is still moving to ${formatList(regions)}`,
+        what: `prefix ${quote(prefix)} is still moving to ${formatList(regions)}`,
         evidence,
         next: 'wait for the move before you write data that must stay there; a drain or replica change of its former group may also wait for it',
         command: 'flotilla moves',

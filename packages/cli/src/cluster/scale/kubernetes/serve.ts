@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { quote } from '@flotilla/base';
 import type { Db } from '@flotilla/client';
 import { parseSecretPath, resolvePath } from '@flotilla/server/texts';
 import type { Context } from '../../../framework/command-spec.ts';
@@ -23,10 +24,12 @@ async function objectsOf(name: string, options: ScaleOptions & GlobalOptions): P
   if (other !== undefined) throw new CommandFailure(`--statefulset cannot be used with --${other}: omit one`);
   if (!/^[a-z\d][a-z\d-]{0,62}$/.test(name))
     throw new CommandFailure(
-      `"${name}" is not the name of a StatefulSet: use the form --statefulset flotilla`,
+      `${quote(name)} is not the name of a StatefulSet: use the form --statefulset flotilla`,
     );
   if (URL.parse(api)?.protocol !== 'https:')
-    throw new CommandFailure(`"${api}" is not an HTTPS URL: use the form https://kubernetes.default.svc`);
+    throw new CommandFailure(
+      `${quote(api)} is not an HTTPS URL: use the form https://kubernetes.default.svc`,
+    );
   const namespace = await readFile(join(credentials, 'namespace'), 'utf8').catch((error: Error) => {
     throw new CommandFailure(`${messageOf(error)}. Outside a pod, the scaler needs --kubernetes-credentials`);
   });

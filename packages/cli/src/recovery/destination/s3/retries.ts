@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { quote } from '@flotilla/base';
 import { CommandFailure } from '../../../framework/failure.ts';
 
 const RETRY_MS = 60_000;
@@ -42,7 +43,7 @@ function attemptsMax(): number | undefined {
   const text = process.env.AWS_MAX_ATTEMPTS;
   if (!text) return undefined;
   if (/^[1-9]\d*$/.test(text)) return Number(text);
-  throw new CommandFailure(`AWS_MAX_ATTEMPTS: "${text}" is not a whole number of 1 or more`);
+  throw new CommandFailure(`AWS_MAX_ATTEMPTS: ${quote(text)} is not a whole number of 1 or more`);
 }
 
 /**

@@ -1,4 +1,4 @@
-import { DecodeError } from '@flotilla/base';
+import { DecodeError, quote } from '@flotilla/base';
 import { mapGrownFrom, type ShardOrigin } from '@flotilla/wire/internal/shard-map';
 import { InvalidArgumentError } from '../../../errors.ts';
 import { checkOptions, type OptionRules } from '../../../options/check.ts';
@@ -48,9 +48,7 @@ export async function openRestorePoint(
   const { verifyKey, signal, onProgress } = options;
   const backupId = parsePointId(id)?.backupId;
   if (backupId === undefined)
-    throw new InvalidArgumentError(
-      `${JSON.stringify(id)} is not the ID of a restore point: select one by its time`,
-    );
+    throw new InvalidArgumentError(`${quote(id)} is not the ID of a restore point: select one by its time`);
   const base = await openBackup(store, backupId, { verifyKey, deferChecks: true });
   const chain = await chainOf(store, backupId, id);
   const target = await readPointFile(store, id, () => checkSignal(signal));

@@ -1,3 +1,4 @@
+import { quote } from '@flotilla/base';
 import type { BackupErrorReason } from '../backup-error.ts';
 import { BackupError } from '../backup-error.ts';
 import { backupStartTime } from '../names.ts';
@@ -196,7 +197,7 @@ export function planRemoval(model: Model, name: string): PrunePlan {
   if (timeline === undefined)
     throw nothingPruned(
       'not-found',
-      `no timeline is named ${JSON.stringify(name)}. A name changes with each backup: see flotilla backup list`,
+      `no timeline is named ${quote(name)}. A name changes with each backup: see flotilla backup list`,
     );
   const others = model.timelines.filter((each) => each !== timeline);
   if (others.length === 0)

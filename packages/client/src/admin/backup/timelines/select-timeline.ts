@@ -1,4 +1,4 @@
-import { plural } from '@flotilla/base';
+import { plural, quote } from '@flotilla/base';
 import { BackupError } from '../backup-error.ts';
 import { sourceIn } from './build.ts';
 import {
@@ -64,7 +64,7 @@ export function timelinesNamed(
   const found = timelines.filter((each) => hasName(each, name));
   if (found.length > 0)
     return timelines.filter((each) => found.some((named) => each === named || leadsTo(each, named)));
-  throw notFound(`there is no timeline ${JSON.stringify(name)}: see flotilla backup list`);
+  throw notFound(`there is no timeline ${quote(name)}: see flotilla backup list`);
 }
 
 /** Fails if a backup or a point is known to lie outside the named timeline. */
