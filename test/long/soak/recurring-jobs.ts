@@ -16,7 +16,7 @@ export async function recurringJobs({ db, deployment }: Context, signal: AbortSi
     const space = running.use(await deployment.connect()).namespace(NAMESPACE);
     const reports = space.queue('reports');
     running.use(
-      reports.schedule('digest', count, { cron: '* * * * * *', timezone: 'Europe/Berlin', onError }),
+      reports.schedule('digest', null, { cron: '* * * * * *', timezone: 'Europe/Berlin', onError }),
     );
     running.use(
       reports.work(

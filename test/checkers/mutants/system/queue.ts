@@ -96,7 +96,7 @@ const rows: readonly Row[] = [
   [
     'job-completion-overtaken-by-the-next-job',
     'a handler keeps its slot for a while after the loss of its claim',
-    ['before the next job'],
+    ['before the next job', 'after its claim has expired'],
     faults,
     attempt('LOST_SLOT * ttl', '0 * ttl'),
   ],
@@ -110,7 +110,7 @@ const rows: readonly Row[] = [
   [
     'job-completed-through-each-timer',
     'a completion checks the payload',
-    ['two timers'],
+    ['two timers', 'leaves a completed job'],
     faults,
     claim('tx.check({ key: inner.stored(PAYLOADS + this.id), version: payloadVersion });', ''),
   ],

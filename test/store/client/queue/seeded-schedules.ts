@@ -30,7 +30,7 @@ export async function playSchedules(scene: Scene, faultsMs: number): Promise<voi
     const name = `scheduler${++started}`;
     const client = scene.clientWith(name, random.chance(0.5) ? 400 : 5_000);
     scene.process(name).clock.stepWall((random.below(3) - 1) * 3_600_000);
-    client.queue('reports').schedule('digest', name, { ...RULES[random.below(RULES.length)], onError });
+    client.queue('reports').schedule('digest', null, { ...RULES[random.below(RULES.length)], onError });
     return { name, client };
   };
   const disturb = async (): Promise<Db> => {
