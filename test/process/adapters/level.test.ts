@@ -35,20 +35,19 @@ class SplittingLevel extends FlotillaLevel {
 
 // The suite keeps its database in module variables, so the layouts cannot run concurrently.
 test.each([
-  ['in the hash layout', FlotillaLevel, () => db, 4, false],
-  ['in the range layout', SplittingLevel, rangeClient, 100, false],
-  ['with snapshots', FlotillaLevel, () => db, 4, true],
-])('passes the test suite of abstract-level %s', async (_, Level, parent, shardsMin, snapshots) => {
+  ['in the hash layout', FlotillaLevel, () => db, 4],
+  ['in the range layout', SplittingLevel, rangeClient, 100],
+])('passes the test suite of abstract-level %s', async (_, Level, parent, shardsMin) => {
   const harness = require('tape').createHarness();
   const rows: { type: string; name?: string; ok?: boolean }[] = [];
   const stream = harness.createStream({ objectMode: true }).on('data', rows.push.bind(rows));
-  const factory = (options: object): object => new Level(parent(), randomUUID(), { ...options, snapshots });
+  const factory = (options: object): object => new Level(parent(), randomUUID(), options);
   require('abstract-level/test')({ test: harness, factory });
   await once(stream, 'end');
   const assertions = rows.filter(({ type }) => type === 'assert');
   expect(assertions.filter(({ ok }) => !ok)).toEqual([]);
   expect(assertions.length).toBeGreaterThan(4_000);
-  expect(rows.some(({ name }) => name === 'delete key after snapshotting')).toBe(snapshots);
+  expect(rows.some(({ name }) => name === 'delete key after snapshotting')).toBe(true);
   expect((await parent().admin.config()).shards.length).toBeGreaterThanOrEqual(shardsMin);
 });
 

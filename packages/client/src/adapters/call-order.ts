@@ -1,16 +1,11 @@
 import { adapterError, type CallError, explained, limitError } from './errors.ts';
+import { contains, type Span } from './shared.ts';
 
 /** The client has the same limits for its pending calls. */
 const WAITING_CALLS_MAX = 65_536;
 const WAITING_BYTES_MAX = 268_435_456;
 /** Once V8 has promoted a map, its deleted entries survive minor garbage collections. A copy avoids that. */
 const MAP_CALLS_MAX = 1_024;
-
-/** The names from `from` up to, but not including, `to`. */
-export interface Span {
-  readonly from: string;
-  readonly to: string;
-}
 
 /** A write of one key, or consecutive reads of it. The turns of a key form a queue. */
 interface Turn<Note> {
@@ -54,8 +49,6 @@ interface RangeWrite<Note> extends Span {
  * starts synchronously (decision 208).
  */
 export class CallOrder<Note> {
-  /** The number of writes that it has accepted, apart from those that have joined another. */
-  writeCount = 0;
   #lastTurns = new Map<string, Turn<Note>>();
   readonly #rangeWrites: RangeWrite<Note>[] = [];
   readonly #onBusy: (isBusy: boolean) => void;
@@ -106,7 +99,6 @@ export class CallOrder<Note> {
 
   #enqueue(target: string | string[] | Span, isWrite: boolean): Call<Note> {
     if (this.#calls++ === 0) this.#onBusy(true);
-    if (isWrite) this.writeCount++;
     const number = ++this.#lastNumber;
     if (number % MAP_CALLS_MAX === 0 && this.#lastTurns.size < MAP_CALLS_MAX)
       this.#lastTurns = new Map(this.#lastTurns);
@@ -208,10 +200,6 @@ export class CallOrder<Note> {
     this.#rangeWrites.splice(this.#rangeWrites.indexOf(range), 1);
     unblock(range.waiting, timeout);
   }
-}
-
-function contains({ from, to }: Span, name: string): boolean {
-  return from <= name && name < to;
 }
 
 function block<Note>(call: Call<Note>, waiting: Call<Note>[] | undefined): void {

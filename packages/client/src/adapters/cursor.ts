@@ -1,5 +1,5 @@
 import type { ScanRange } from '../calls/ranges.ts';
-import type { Snapshot } from '../snapshots/snapshot.ts';
+import type { Db } from '../db.ts';
 import type { KeyInfo, KeyRecord } from '../values.ts';
 import { explained } from './errors.ts';
 import { referenceIn } from './part-layout.ts';
@@ -12,9 +12,9 @@ export interface CursorOptions {
   readonly values: boolean;
 }
 
-/** The records of an adapter: the current ones, or those of a snapshot. */
+/** The records of an adapter. */
 export interface CursorSource {
-  readonly db: Pick<Snapshot, 'scan' | 'keys'>;
+  readonly db: Db;
   readonly parts: { readonly range: StoredRange };
   hasParts: boolean;
   withoutParts(range: StoredRange): StoredRange[];

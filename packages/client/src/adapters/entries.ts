@@ -1,9 +1,10 @@
 import type { Bytes } from '../values.ts';
-import { CallOrder, type Span } from './call-order.ts';
+import { CallOrder } from './call-order.ts';
 import type { Connection } from './connection.ts';
 import { Cursor } from './cursor.ts';
+import { OpenIterators } from './open-iterators.ts';
 import { type Encoding, isSmall, Records } from './records.ts';
-import { type Change, type Key, mapInSteps, nameOf, rangeUnder, type StoredRange } from './shared.ts';
+import { type Change, type Key, mapInSteps, nameOf, rangeUnder, type StoredRange, spanOf } from './shared.ts';
 
 const KEYS_PER_DELETE = 1_000;
 
@@ -17,6 +18,8 @@ interface CombinedWrite<V> {
 export class Entries<V extends Bytes> {
   readonly prefix: string;
   readonly range: StoredRange;
+  /** Only Level adds any. */
+  readonly iterators: OpenIterators = new OpenIterators();
   readonly #connection: Connection;
   readonly #encoding: Encoding<V>;
   #orderOnceUsed: CallOrder<CombinedWrite<V>> | undefined;
@@ -63,13 +66,13 @@ export class Entries<V extends Bytes> {
       return earlier.result.then(() => result);
     }
     // Only the cluster knows the result of this delete, so no later write may replace it.
-    if (value === undefined) return this.#order.run(name, true, () => this.#records.write(change), bytes);
+    if (value === undefined) return this.#writeKeys([change], () => this.#records.write(change));
     const write: CombinedWrite<V> = { change, result: undefined };
     const send = (): Promise<boolean> =>
       write.change === change
         ? this.#records.write(change)
         : this.#records.write(write.change).then(() => true);
-    write.result = this.#order.run(name, true, send, bytes, write);
+    write.result = this.#order.run(name, true, this.#hidden([change], send), bytes, write);
     return write.result;
   }
 
@@ -82,25 +85,36 @@ export class Entries<V extends Bytes> {
   }
 
   async clear(range: StoredRange): Promise<void> {
-    await this.#order.run(spanOf(range), true, () => this.#records.clear(range));
+    const iterators = this.iterators.current();
+    await this.#order.run(spanOf(range), true, async () => {
+      if (iterators !== undefined) await this.iterators.keepSpan(iterators, this.#records, spanOf(range));
+      await this.#records.clear(range);
+    });
     if (range.from.equals(this.range.from) && range.to.equals(this.range.to))
       await this.#records.collector.collect();
   }
 
   /** Deletes the first or last entries of a range. */
   clearSome(range: StoredRange, reverse: boolean, limit: number): Promise<void> {
+    const iterators = this.iterators.current();
     return this.#order.run(spanOf(range), true, async () => {
       const records = this.#records;
       const options = { reverse, limit, values: false };
       const cursor = new Cursor(Promise.resolve(records), range, options, ({ keyBytes }) =>
         Buffer.from(keyBytes),
       );
-      const changes: Change<V>[] = [];
+      const keys: Key[] = [];
+      const deleteKeys = async (): Promise<void> => {
+        if (iterators !== undefined) await this.iterators.keepKeys(iterators, records, keys);
+        await records.batch(
+          keys.splice(0).map((key) => ({ key, value: undefined })),
+          false,
+        );
+      };
       try {
         for (let key = await cursor.next(); key !== undefined; key = await cursor.next())
-          if (changes.push({ key, value: undefined }) === KEYS_PER_DELETE)
-            await records.batch(changes.splice(0), false);
-        await records.batch(changes, false);
+          if (keys.push(key) === KEYS_PER_DELETE) await deleteKeys();
+        await deleteKeys();
       } finally {
         await cursor.close();
       }
@@ -112,16 +126,6 @@ export class Entries<V extends Bytes> {
     return this.#order.run(spanOf(range), false, () => Promise.resolve(this.#records));
   }
 
-  /** Runs an action after all earlier calls, and before all later ones. It counts as a write. */
-  exclusively<T>(action: (records: Records<V>) => Promise<T>): Promise<T> {
-    return this.#order.run(spanOf(this.range), true, () => action(this.#records));
-  }
-
-  /** Increases with the first write after `exclusively`. */
-  get writeCount(): number {
-    return this.#order.writeCount;
-  }
-
   /** Waits for the earlier calls, and collects unused parts. Further calls remain possible. */
   async close(): Promise<void> {
     await this.#orderOnceUsed?.ended(spanOf(this.range));
@@ -131,7 +135,15 @@ export class Entries<V extends Bytes> {
   #writeKeys<T>(changes: readonly Change<V>[], action: () => Promise<T>): Promise<T> {
     const names = changes.map(({ key }) => nameOf(key));
     const bytes = changes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
-    return this.#order.run(names, true, action, bytes);
+    return this.#order.run(names, true, this.#hidden(changes, action), bytes);
+  }
+
+  /** Returns a write that the iterators that are open now do not see. */
+  #hidden<T>(changes: readonly Change<V>[], write: () => Promise<T>): () => Promise<T> {
+    const iterators = this.iterators.current();
+    if (iterators === undefined) return write;
+    const keys = changes.map(({ key }) => key);
+    return () => this.iterators.keepKeys(iterators, this.#records, keys).then(write);
   }
 
   /** A pending connection counts as a first write of all keys. */
@@ -149,8 +161,4 @@ export class Entries<V extends Bytes> {
     this.#recordsOnceConnected ??= new Records(this.#connection.client(), this.prefix, this.#encoding);
     return this.#recordsOnceConnected;
   }
-}
-
-function spanOf({ from, to }: StoredRange): Span {
-  return { from: nameOf(from), to: nameOf(to) };
 }

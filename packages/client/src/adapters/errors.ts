@@ -33,8 +33,6 @@ function limitOf({ code, details, message }: CallError): string | undefined {
       'a batch exceeds the limits of a transaction, such as 10,000 writes, 2 MiB of new values or 16 MiB of old ones: ' +
       'use smaller batches, or create FlotillaLevel with { atomicBatches: false }'
     );
-  if (details?.reason === 'too-many-snapshots')
-    return 'too many snapshots are open (4 for each user, and 16 in all): close each iterator, or create FlotillaLevel without { snapshots: true }';
   if (code !== 'FLOTILLA_INVALID_ARGUMENT') return undefined;
   if (message.startsWith('a value of '))
     return 'a value is over the limit of 32 MiB, so its key keeps the previous value: compress or divide the value';

@@ -1,11 +1,11 @@
 import { AbstractIterator } from 'abstract-level';
 import { Cursor } from './cursor.ts';
 import type { Entries } from './entries.ts';
-import { adapterError } from './errors.ts';
+import { IteratorState, type NamedEntry } from './iterator-state.ts';
 import type { LevelKeys, LevelRange } from './level-keys.ts';
-import type { IteratorSnapshot, LevelSnapshots } from './level-snapshots.ts';
 import { PART_BYTES } from './part-layout.ts';
-import type { StoredRange } from './shared.ts';
+import type { Records } from './records.ts';
+import { contains, nameOf, rangeOf, spanOf } from './shared.ts';
 
 export interface IteratorOptions extends LevelRange {
   readonly keys: boolean;
@@ -14,36 +14,52 @@ export interface IteratorOptions extends LevelRange {
 
 type Entry = [key: Uint8Array | undefined, value: Uint8Array | undefined];
 
-/** Reads a cursor, and starts another after each seek. With `snapshots`, all its cursors read the same snapshot. */
+/** Reads the stored entries, and replaces those that its instance has written since its creation by their former values. */
 export class LevelIterator extends AbstractIterator<object, Uint8Array, Uint8Array> {
   readonly #entries: Entries<Uint8Array>;
   readonly #keys: LevelKeys;
   readonly #options: IteratorOptions;
-  readonly #snapshot: IteratorSnapshot | undefined;
-  #cursor: Cursor<Entry> | undefined;
-  #entriesRead = 0;
-  #cancelRelease: (() => void) | undefined;
-  #isReleased = false;
+  /** Undefined if it can return no further entry, even after a seek. */
+  #open: { readonly state: IteratorState; readonly ready: Promise<Records<Uint8Array>> } | undefined;
+  #remaining: number;
+  #cursor: Cursor<NamedEntry> | undefined;
+  /** The cursor's latest entry. */
+  #stored: NamedEntry | undefined;
+  /** The entries that the cursor may still return. */
+  #cursorRemaining = 0;
 
-  constructor(
-    level: object,
-    entries: Entries<Uint8Array>,
-    keys: LevelKeys,
-    options: IteratorOptions,
-    snapshots: LevelSnapshots | undefined,
-  ) {
+  constructor(level: object, entries: Entries<Uint8Array>, keys: LevelKeys, options: IteratorOptions) {
     super(level, options);
     this.#entries = entries;
     this.#keys = keys;
     this.#options = options;
+    this.#remaining = options.limit < 0 ? Number.POSITIVE_INFINITY : options.limit;
     const range = keys.range(options);
-    this.#snapshot = range && snapshots?.take();
-    this.#start(range);
+    if (range === undefined || options.limit === 0) return;
+    this.#open = { state: new IteratorState(spanOf(range), options), ready: entries.afterWrites(range) };
+    // `_next` reports the error, but may never be called.
+    this.#open.ready.catch(() => {});
+    entries.iterators.add(this.#open.state);
   }
 
-  _next(): Promise<Entry | undefined> {
-    const next = this.#cursor?.next() ?? Promise.resolve(undefined);
-    return this.#snapshot === undefined ? next : next.then((entry) => this.#releaseAtEnd(entry));
+  async _next(): Promise<Entry | undefined> {
+    if (this.#open === undefined) return undefined;
+    const { state, ready } = this.#open;
+    while (!state.hasEnded) {
+      if (this.#cursor === undefined) this.#start(state, ready, this.#remaining);
+      if (this.#stored === undefined || !contains(state.ahead, this.#stored.name)) {
+        // Entries that did not exist have counted against the limit.
+        if (this.#cursorRemaining === 0) this.#start(state, ready, Number.POSITIVE_INFINITY);
+        this.#stored = await this.#cursor?.next();
+        if (this.#stored !== undefined) this.#cursorRemaining--;
+      }
+      const entry = state.advance(this.#stored);
+      if (entry === undefined) continue;
+      if (--this.#remaining === 0) await this._close();
+      if (!this.#options.keys) return [undefined, entry.value];
+      return [new Uint8Array(this.#keys.visible(Buffer.from(entry.name, 'latin1'))), entry.value];
+    }
+    return undefined;
   }
 
   /** Stops after a large value, because streams ask for 1,000 entries at once. */
@@ -59,43 +75,26 @@ export class LevelIterator extends AbstractIterator<object, Uint8Array, Uint8Arr
   }
 
   _seek(target: Uint8Array): void {
-    if (this.#isReleased) {
-      const message =
-        'the iterator has freed its snapshot at its end: seek at once, or create another iterator';
-      throw adapterError('FLOTILLA_CLOSED', 'never', message);
-    }
-    this.#cancelRelease?.();
-    this.#cancelRelease = undefined;
+    const range = this.#keys.rangeFrom(target, this.#options);
+    this.#open?.state.seek(range && spanOf(range));
     void this.#cursor?.close();
-    this.#start(this.#keys.rangeFrom(target, this.#options));
+    this.#cursor = undefined;
+    this.#stored = undefined;
   }
 
   async _close(): Promise<void> {
+    if (this.#open !== undefined) this.#entries.iterators.remove(this.#open.state);
+    this.#open = undefined;
     await this.#cursor?.close();
-    await this.#release();
   }
 
-  /** Some libraries never close an iterator that has ended. The delay leaves time for a seek. */
-  #releaseAtEnd(entry: Entry | undefined): Entry | undefined {
-    if (entry === undefined || ++this.#entriesRead >= this.limit)
-      this.#cancelRelease ??= this.#snapshot?.soon(() => void this.#release());
-    return entry;
-  }
-
-  async #release(): Promise<void> {
-    if (this.#isReleased || this.#snapshot === undefined) return;
-    this.#isReleased = true;
-    await this.#snapshot.release();
-  }
-
-  #start(range: StoredRange | undefined): void {
-    this.#cursor =
-      range &&
-      new Cursor<Entry>(
-        this.#snapshot?.ready ?? this.#entries.afterWrites(range),
-        range,
-        this.#options,
-        ({ keyBytes }, value) => [this.#options.keys ? this.#keys.visible(keyBytes) : undefined, value],
-      );
+  #start({ ahead }: IteratorState, ready: Promise<Records<Uint8Array>>, limit: number): void {
+    void this.#cursor?.close();
+    this.#cursorRemaining = limit;
+    const options = { ...this.#options, limit: Number.isFinite(limit) ? limit : -1 };
+    this.#cursor = new Cursor(ready, rangeOf(ahead), options, ({ keyBytes }, value) => ({
+      name: nameOf(Buffer.from(keyBytes)),
+      value,
+    }));
   }
 }

@@ -10,3 +10,8 @@ test('an abstract-level older than version 3 is refused', () => {
   Reflect.deleteProperty(prototype, 'has');
   expect(() => new FlotillaLevel({} as Db, 'name')).toThrow('npm install abstract-level@3');
 });
+
+test('the option snapshots is refused, because it promised more than the default', () => {
+  const db = new Promise<Db>(() => {});
+  expect(() => new FlotillaLevel(db, 'name', { snapshots: true } as object)).toThrow('no option "snapshots"');
+});

@@ -7,7 +7,6 @@ import { LevelBatch, type Operation } from './level-batch.ts';
 import { CheckedSublevel, checkClear } from './level-clear.ts';
 import { type IteratorOptions, LevelIterator } from './level-iterator.ts';
 import { LevelKeys, type LevelRange } from './level-keys.ts';
-import { LevelSnapshots } from './level-snapshots.ts';
 import type { Encoding } from './records.ts';
 import { prefixOf } from './shared.ts';
 
@@ -20,17 +19,13 @@ export interface FlotillaLevelOptions<K, V> extends AbstractDatabaseOptions<K, V
    * false, a batch can have any size, but other instances can see a part of it, and a part may remain after an error.
    */
   readonly atomicBatches?: boolean;
-  /**
-   * If true, an iterator reads a snapshot, and sees no write that this instance makes after its creation. Opening a snapshot
-   * holds the writes of the whole cluster for a moment, and a user can have four. Default: false.
-   */
-  readonly snapshots?: boolean;
 }
 
 const MANIFEST = {
   encodings: { view: true },
   permanence: true,
   has: true,
+  implicitSnapshots: true,
   // abstract-level 3 no longer sets this. Without it, y-leveldb deletes a range with one batch.
   clear: true,
 };
@@ -49,7 +44,6 @@ export class FlotillaLevel<K = string, V = string> extends AbstractLevel<Uint8Ar
   readonly #entries: Entries<Uint8Array>;
   readonly #keys: LevelKeys;
   readonly #hasAtomicBatches: boolean;
-  readonly #snapshots: LevelSnapshots | undefined;
 
   /** `db` is a client, or the promise that `connect` returns. Calls wait for that promise. */
   constructor(db: Db | PromiseLike<Db>, location: string, options?: FlotillaLevelOptions<K, V>) {
@@ -59,14 +53,15 @@ export class FlotillaLevel<K = string, V = string> extends AbstractLevel<Uint8Ar
     const connection = new Connection('FlotillaLevel', db);
     if (typeof location !== 'string' || location === '')
       throw new TypeError("FlotillaLevel needs the name of a database: use new FlotillaLevel(db, 'name')");
-    const { snapshots, ...forwarded } = options ?? {};
-    const implicitSnapshots = snapshots === true;
-    super({ ...MANIFEST, implicitSnapshots }, forwarded);
+    if (Object.hasOwn(options ?? {}, 'snapshots'))
+      throw new TypeError(
+        'FlotillaLevel has no option "snapshots": remove it. An iterator sees no later write of its instance',
+      );
+    super(MANIFEST, options);
     this.location = location;
     this.#entries = new Entries(connection, prefixOf('level', location), UNCHANGED);
     this.#keys = new LevelKeys(this.#entries.range);
     this.#hasAtomicBatches = options?.atomicBatches !== false;
-    this.#snapshots = implicitSnapshots ? new LevelSnapshots(this.#entries) : undefined;
   }
 
   protected _get(key: Uint8Array): Promise<Uint8Array | undefined> {
@@ -125,7 +120,7 @@ export class FlotillaLevel<K = string, V = string> extends AbstractLevel<Uint8Ar
   }
 
   protected _iterator(options: IteratorOptions): object {
-    return new LevelIterator(this, this.#entries, this.#keys, options, this.#snapshots);
+    return new LevelIterator(this, this.#entries, this.#keys, options);
   }
 
   /** @internal */

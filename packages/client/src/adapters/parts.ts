@@ -1,6 +1,5 @@
 import { webcrypto } from 'node:crypto';
 import type { Db } from '../db.ts';
-import type { Snapshot } from '../snapshots/snapshot.ts';
 import type { Write } from '../transactions/types.ts';
 import type { Bytes, KeyRecord } from '../values.ts';
 import { adapterError, type CallError } from './errors.ts';
@@ -58,10 +57,10 @@ export class Parts {
   }
 
   /** Returns undefined if a part is missing. */
-  async read({ id, length }: Reference, source: Pick<Snapshot, 'get'>): Promise<Uint8Array | undefined> {
+  async read({ id, length }: Reference): Promise<Uint8Array | undefined> {
     const value = new Uint8Array(length);
     for (let at = 0; at < length; at += PART_BYTES) {
-      const part = await source.get(partKey(this.#prefix, id, at / PART_BYTES));
+      const part = await this.#db.get(partKey(this.#prefix, id, at / PART_BYTES));
       if (part?.value.length !== Math.min(PART_BYTES, length - at)) return undefined;
       value.set(part.value, at);
     }

@@ -1,10 +1,8 @@
 import { quote } from '@flotilla/base';
 import type { Db } from '../db.ts';
-import type { Snapshot } from '../snapshots/snapshot.ts';
 import type { Bytes, KeyRecord } from '../values.ts';
 import { warnOnce } from '../warnings.ts';
 import { Collector } from './collector.ts';
-import type { CursorSource } from './cursor.ts';
 import { adapterError, limitError } from './errors.ts';
 import {
   adapterPrefixOf,
@@ -120,35 +118,21 @@ export class Records<V> {
     ].filter((section) => section.from.compare(section.to) < 0);
   }
 
-  /** Returns the records of a snapshot, including the parts of their values. */
-  at(snapshot: Snapshot): CursorSource {
-    return {
-      db: snapshot,
-      parts: this.parts,
-      hasParts: this.hasParts,
-      withoutParts: (range) => this.withoutParts(range),
-      resolve: (record) => this.resolve(record, snapshot),
-    };
-  }
-
-  /** Returns the whole value of a record that may hold a reference. Without a snapshot, it can be a later value of its key. */
-  async resolve(first: KeyRecord, snapshot?: Snapshot): Promise<Uint8Array | undefined> {
-    const source = snapshot ?? this.db;
+  /** Returns the whole value of a record that may hold a reference. It can be a later value of its key. */
+  async resolve(first: KeyRecord): Promise<Uint8Array | undefined> {
     let record: KeyRecord | undefined = first;
     for (let attempt = 0; attempt < READ_ATTEMPTS_MAX; attempt++) {
       const reference = referenceIn(record?.value);
       if (record === undefined || reference === undefined) return record?.value;
       const isOwner = adapterPrefixOf(first.keyBytes, reference) !== undefined;
-      const value = isOwner ? await this.parts.read(reference, source) : undefined;
+      const value = isOwner ? await this.parts.read(reference) : undefined;
       if (value !== undefined) return value;
       const version: number = record.version;
-      record = await source.get(first.keyBytes);
+      record = await this.db.get(first.keyBytes);
       if (record?.version !== version) continue;
 
       // The key has not changed, so no collection has deleted the parts.
-      // Only Level reads snapshots, and its entries do not expire.
-      if (snapshot === undefined && ((await this.db.ttl(first.keyBytes)) ?? 0) <= EXPIRY_MARGIN_MS)
-        return undefined;
+      if (((await this.db.ttl(first.keyBytes)) ?? 0) <= EXPIRY_MARGIN_MS) return undefined;
       const code = 'FLOTILLA_MISSING_PARTS';
       const message = `${quote(first.key)} refers to parts that are missing: finish a restore or load of the adapter's whole prefix, or write the key again`;
       warnOnce(code, message);

@@ -9,6 +9,12 @@ export interface StoredRange {
   readonly to: Buffer;
 }
 
+/** The names from `from` up to, but not including, `to`. */
+export interface Span {
+  readonly from: string;
+  readonly to: string;
+}
+
 /** Sets a key, or deletes it if the value is undefined. */
 export interface Change<V> {
   readonly key: Key;
@@ -38,6 +44,18 @@ export function startsWith(bytes: Uint8Array, prefix: Buffer): boolean {
 /** Identifies a key in a map. The names of binary keys have the order of their bytes. */
 export function nameOf(key: Key): string {
   return typeof key === 'string' ? key : key.toString('latin1');
+}
+
+export function spanOf({ from, to }: StoredRange): Span {
+  return { from: nameOf(from), to: nameOf(to) };
+}
+
+export function rangeOf({ from, to }: Span): StoredRange {
+  return { from: Buffer.from(from, 'latin1'), to: Buffer.from(to, 'latin1') };
+}
+
+export function contains({ from, to }: Span, name: string): boolean {
+  return from <= name && name < to;
 }
 
 export function lastOfEachKey<V>(changes: readonly Change<V>[]): Change<V>[] {
