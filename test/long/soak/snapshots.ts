@@ -11,7 +11,7 @@ const ENTRIES = 2_500;
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
-/** Sums all balances during transfers, through a typed view and through `dump --snapshot`. */
+/** Sums all balances during transfers, through a typed view and through `dump`. */
 async function reportDuringTransfers({ db, deployment, random }: Context, prefix: string): Promise<void> {
   const balances = db.json<number>(prefix);
   await balances.putMany(Array.from({ length: ACCOUNTS }, (_, at) => [String(at), BALANCE] as const));
@@ -31,18 +31,18 @@ async function reportDuringTransfers({ db, deployment, random }: Context, prefix
       assert.equal(sum(records.map(({ value }) => value)), ACCOUNTS * BALANCE);
       assert.equal(await snapshot.count(), ACCOUNTS);
     }
-    const lines = (await deployment.flotilla('dump', prefix, '--snapshot')).trimEnd().split('\n');
+    const lines = (await deployment.flotilla('dump', prefix)).trimEnd().split('\n');
     assert.equal(sum(lines.map((line) => Number(JSON.parse(line).value))), ACCOUNTS * BALANCE);
   };
   await Promise.all([together(WRITERS, transfer), report().finally(() => (isOver = true))]);
 }
 
-/** Renames each entry to a key that an iterator without a snapshot would reach again. */
+/** Renames each entry to a key that the iterator has yet to reach. */
 async function migrateLevel({ db, deployment }: Context, prefix: string): Promise<void> {
   const module = deployment.pathOf('level.mjs');
   writeFileSync(module, "export * from 'flotilla/level';");
   const { FlotillaLevel }: typeof import('@flotilla/client/level') = await import(pathToFileURL(module).href);
-  await using level = new FlotillaLevel(db.namespace(prefix), 'items', { snapshots: true });
+  await using level = new FlotillaLevel(db.namespace(prefix), 'items');
   const keys = Array.from({ length: ENTRIES }, (_, at) => `item:${String(at).padStart(4, '0')}`);
   await level.batch(keys.map((key) => ({ type: 'put', key, value: key })));
   await using iterator = level.iterator();

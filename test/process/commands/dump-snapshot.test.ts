@@ -52,13 +52,13 @@ async function dump(meanwhile: () => Promise<unknown>) {
       else meanwhile().then(() => done(), done);
     },
   });
-  const { code, err } = await runInProcess(['dump', 'k/', '--snapshot', ...endpoints], { stdout });
+  const { code, err } = await runInProcess(['dump', 'k/', ...endpoints], { stdout });
   return { code, err, lines: Buffer.concat(chunks).toString().trimEnd().split('\n') };
 }
 
 test('a slow reader gets the records and expiry times of the start', async () => {
   await db.put('k/ttl', 'old', { ttl: 3_600_000 });
-  const before = await runInProcess(['dump', 'k/', ...endpoints]);
+  const before = await runInProcess(['dump', 'k/', '--read', 'follower', ...endpoints]);
   const { code, lines } = await dump(async () => {
     await db.put('k/ttl', 'new', { ttl: 60_000 });
     await db.put('k/z', 'new');
@@ -90,20 +90,11 @@ test('a lost snapshot fails the dump, and a load of its output', async () => {
   const { code, err, lines } = await dump(() => db.deleteRange({ prefix: 'k/large/' }));
   expect(code).toBe(3);
   await expectMetric('s_lost_total{reason="memory"}', /^1$/);
-  expect(err).toMatch(/incomplete after [\d,]+ records: the snapshot is lost, because .* too much memory/);
+  expect(err).toMatch(
+    /incomplete after [\d,]+ records: the snapshot is lost, because .* too much memory.* --from-backup DIR/,
+  );
   for (const tail of [lines.slice(-3), lines.slice(-1)]) {
     const loaded = await runInProcess(['load', '-', ...endpoints], { stdin: inputOf(tail) });
     expect(loaded.code).toBe(1);
   }
-});
-
-test.each([
-  [['k/', '--from-disk', 'data'], 'use one of them'],
-  [['k/', '--from-backup', 'backups'], 'use one of them'],
-  [['k/', '--include-stale'], 'needs --from-disk'],
-  [['k/', '--read', 'stale'], 'omit --read stale'],
-  [[], 'use "" for all keys'],
-])('--snapshot refuses %j', async (flags, advice) => {
-  const { code, out, err } = await runInProcess(['dump', '--snapshot', ...flags, ...endpoints]);
-  expect({ code, out, err }).toEqual({ code: 1, out: '', err: expect.stringContaining(advice) });
 });

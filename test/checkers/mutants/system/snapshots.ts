@@ -1,6 +1,8 @@
 import { changeOf } from '../named/mutant.ts';
 import { type Row, type Sabotage, sabotagesOf, type World } from './sabotage.ts';
 
+const dump = changeOf('cli/recovery/dump/dump-from-cluster.ts');
+const iterator = changeOf('client/adapters/iterator-state.ts');
 const purge = changeOf('kv/moves/purge.ts');
 const round = changeOf('client/core/instant/round.ts');
 const service = changeOf('store/read-snapshots/pin-service.ts');
@@ -13,6 +15,7 @@ export const unconfirmed: ReturnType<typeof round> = round('!before.has(placeOf(
 /** Three stores and two groups. Only the clients have faults. */
 const reading: World = { workload: 'snapshot', seconds: 3, thinkMs: 20, faults: [] };
 const moving: World = { ...reading, stores: 3, groups: 2, movesMs: 100 };
+const level = { test: 'test/store/client/adapters/iterators.integration.test.ts' };
 const checkers = ['bank', 'snapshot'];
 
 const rows: readonly Row[] = [
@@ -65,6 +68,27 @@ const rows: readonly Row[] = [
     ['whose import has ended'],
     { test: 'packages/client/src/core/instant/round.test.ts' },
     round('frozenBy === 0 || importing.has(', 'true || importing.has('),
+  ],
+  [
+    'dump-reads-no-snapshot',
+    'a dump is of one instant',
+    ['move records between prefixes'],
+    { test: 'test/store/snapshots/dump.integration.test.ts' },
+    dump("if (read.read === 'linearizable')", 'if (false)'),
+  ],
+  [
+    'level-iterator-sees-new-keys',
+    'an iterator skips the entries that its instance has created since',
+    ['the entries of its creation'],
+    level,
+    iterator('stored && !this.#former.has(stored.name)', 'stored'),
+  ],
+  [
+    'level-iterator-seeks-to-written-keys',
+    'an iterator refuses a seek to an entry whose former value it lacks',
+    ['refuses a seek'],
+    level,
+    iterator('this.#complete = this.#beyond(this.#complete, name);', ''),
   ],
 ];
 

@@ -101,7 +101,7 @@ export class IncompleteValues {
     if (missing === undefined) return;
     throw new CommandFailure(
       `the dump lacks ${missing}. All other records are complete. Dump the adapter's whole prefix, such as level/NAME/. ` +
-        'If large values change during the dump, use --snapshot',
+        'If large values change during the dump, omit --read',
       ExitCode.refused,
       MISSING_PARTS,
     );

@@ -1,9 +1,9 @@
 import { IncompleteValues } from '../../data/transfer/large-values.ts';
-import { dumpFields } from '../../data/transfer/record.ts';
 import type { Output } from '../../framework/output.ts';
 import { readSource } from '../source/read-source.ts';
 import { RecordSorter } from '../source/record-sorter.ts';
 import type { SourceSelection } from '../source/source-flags.ts';
+import { printDump } from './print-dump.ts';
 
 /** Prints the records of a backup as `dump` would have at its instant. A corrupt backup prints nothing. */
 export async function dumpFromBackup(
@@ -15,12 +15,13 @@ export async function dumpFromBackup(
   using sorter = new RecordSorter();
   await readSource(output, dest, options, { prefix, take: (records) => sorter.add(records) });
   const incomplete = new IncompleteValues();
-  for await (const batch of sorter.sorted()) {
-    for (const record of batch) {
-      if (output.closed) return;
-      incomplete.add(record.key, record.value, record.expiresAt);
-      await output.value(dumpFields(record));
-    }
-  }
-  incomplete.checkDump();
+  await printDump(output, async (print) => {
+    for await (const batch of sorter.sorted())
+      for (const record of batch) {
+        if (output.closed) return;
+        incomplete.add(record.key, record.value, record.expiresAt);
+        await print(record);
+      }
+  });
+  if (!output.closed) incomplete.checkDump();
 }

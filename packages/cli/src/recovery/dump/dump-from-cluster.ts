@@ -1,6 +1,14 @@
 import type { Db, KeyRecord, ReadOptions, SavedRecord } from '@flotilla/client';
+import { IncompleteValues } from '../../data/transfer/large-values.ts';
 import type { Context } from '../../framework/command-spec.ts';
-import { endOf, RecordPrinter } from './record-printer.ts';
+import { CommandFailure, ExitCode } from '../../framework/failure.ts';
+import { untilSignal } from '../../framework/signals/until-signal.ts';
+import { printDump } from './print-dump.ts';
+import { endOf, savedRecords } from './scanned-records.ts';
+import { snapshotRecords } from './snapshot-records.ts';
+
+/** Long enough to survive an election or a store restart. */
+const DUMP_TIMEOUT_MS = 30_000;
 
 /** Reads a value and its TTL atomically. This asks every shard, and the expiry is early by up to the duration of the call. */
 async function scanOne(database: Db, key: Uint8Array, read: ReadOptions): Promise<SavedRecord | undefined> {
@@ -15,17 +23,13 @@ async function scanOne(database: Db, key: Uint8Array, read: ReadOptions): Promis
   return undefined;
 }
 
-/**
- * Reads the time at which a scanned record expires. Its TTL counts from the read of its page, which can be long ago if the
- * output is slow. Returns undefined if the record is gone.
- */
+/** The TTL of a scanned record counts from the read of its page, which can be long ago if the output is slow. */
 async function withExpiry(
   database: Db,
   scanned: KeyRecord,
   read: ReadOptions,
 ): Promise<SavedRecord | undefined> {
   const key = scanned.keyBytes;
-  if (!Number.isFinite(scanned.ttl)) return { key, value: scanned.value, expiresAt: 0 };
   const expiry = await database.expiry(key, read);
   if (expiry === undefined) return undefined;
   // A value must not get the expiry of another version.
@@ -35,10 +39,36 @@ async function withExpiry(
   return { key, value: record.value, expiresAt: expiry.at ?? endOf(expiry.ttl, Date.now()) };
 }
 
-/** Prints the records of a prefix in key order. */
-export async function dumpFromCluster(database: Db, prefix: Uint8Array, context: Context): Promise<void> {
+function recordsOf(
+  database: Db,
+  prefix: Uint8Array,
+  read: ReadOptions,
+  signal: AbortSignal,
+): AsyncIterable<SavedRecord[]> {
+  if (read.read === 'linearizable') return snapshotRecords(database, prefix, signal);
+  const scan = database.scan({ prefix, withTtl: true, ...read, signal });
+  return savedRecords(scan, (record) => withExpiry(database, record, { ...read, signal }));
+}
+
+/** Prints the records of a prefix in key order. They are of one instant, unless `--read` is weaker than linearizable. */
+export async function dumpFromCluster(prefix: Uint8Array, context: Context): Promise<void> {
   const { output, globals } = context;
-  const printer = new RecordPrinter(output, (record) => withExpiry(database, record, globals.read));
-  await printer.print(database.scan({ prefix, withTtl: true, ...globals.read }));
-  printer.checkLargeValues();
+  const incomplete = new IncompleteValues();
+  await printDump(output, async (print) => {
+    const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : DUMP_TIMEOUT_MS);
+    await untilSignal(async (signal) => {
+      try {
+        for await (const batch of recordsOf(database, prefix, globals.read, signal))
+          for (const record of batch) {
+            if (output.closed) return;
+            incomplete.add(record.key, record.value, record.expiresAt);
+            await print(record);
+          }
+      } catch (error) {
+        if (!signal.aborted) throw error;
+        throw new CommandFailure('stopped by a signal', ExitCode.refused, 'FLOTILLA_ABORTED');
+      }
+    });
+  });
+  if (!output.closed) incomplete.checkDump();
 }

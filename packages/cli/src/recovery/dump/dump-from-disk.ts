@@ -1,10 +1,10 @@
 import { startsWithBytes } from '@flotilla/base';
 import { exportRecords, withColdValues, withOfflineDirectory } from '@flotilla/server/recovery';
 import { resolveDataPath } from '@flotilla/server/texts';
-import { dumpFields } from '../../data/transfer/record.ts';
 import { ExitCode, QuietExit } from '../../framework/failure.ts';
 import { warnOfOtherDirectories } from '../../framework/other-directories.ts';
 import type { Output } from '../../framework/output.ts';
+import { printDump } from './print-dump.ts';
 
 /** Prints the records of a stopped store as `dump` does. Exits with 2 if corruption or the object store withheld any. */
 export async function dumpFromDisk(
@@ -28,10 +28,12 @@ export async function dumpFromDisk(
         if (isLive && startsWithBytes(record.key, prefix)) yield record;
       }
     }
-    for await (const record of withColdValues(selected(), store, damage)) {
-      if (output.closed) break;
-      await output.value(dumpFields(record));
-    }
+    await printDump(output, async (print) => {
+      for await (const record of withColdValues(selected(), store, damage)) {
+        if (output.closed) break;
+        await print(record);
+      }
+    });
   });
   if (isCorrupt) throw new QuietExit(ExitCode.degraded);
 }

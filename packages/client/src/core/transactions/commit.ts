@@ -42,8 +42,7 @@ import { type MergedRange, planValidation, ValidationRead } from './range-valida
 import { Step } from './step.ts';
 import type { Tickets } from './tickets.ts';
 
-export const SNAPSHOT_ADVICE =
-  'to read more as of one instant, use db.snapshot() or `flotilla dump --snapshot`';
+export const SNAPSHOT_ADVICE = 'to read more as of one instant, use db.snapshot() or `flotilla dump`';
 
 const TOO_LARGE =
   `the transaction examines more than ${transactionLimits.examinedRecords} records or 16 MiB in one group, ` +

@@ -1,0 +1,49 @@
+import { FlotillaError } from '@flotilla/base';
+import type { Db, SavedRecord } from '@flotilla/client';
+import { CommandFailure, failureOf } from '../../framework/failure.ts';
+import { endOf, savedRecords } from './scanned-records.ts';
+
+const WITHOUT_SNAPSHOT =
+  '--read follower needs no snapshot, but can miss or repeat records that change meanwhile';
+const FROM_BACKUP = 'run "flotilla backup create DIR", and add --from-backup DIR';
+
+/** Adds what the user of `dump` can do to an error that only a snapshot has. */
+function withAdvice(error: unknown, isOpen: boolean): unknown {
+  if (!(error instanceof FlotillaError)) return error;
+  const { code, details } = error;
+  let advice: string;
+  if (code === 'FLOTILLA_SNAPSHOT_LOST')
+    advice =
+      details.reason === 'memory' || details.reason === 'age'
+        ? `To export any amount as of one instant, ${FROM_BACKUP}`
+        : 'Run the dump again';
+  else if (details.reason === 'too-many-snapshots') advice = 'Each dump opens one, so run fewer at once';
+  else if (!isOpen && error.retry === 'backoff') advice = 'A snapshot needs every group, whatever the prefix';
+  else return error;
+  const { report, exitCode } = failureOf(error);
+  return new CommandFailure(`${report.message}. ${advice}. ${WITHOUT_SNAPSHOT}`, exitCode, code, report);
+}
+
+/** Reads the records of a prefix as they were at one instant. */
+export async function* snapshotRecords(
+  database: Db,
+  prefix: Uint8Array,
+  signal: AbortSignal,
+): AsyncGenerator<SavedRecord[]> {
+  const openedAt = Date.now();
+  let isOpen = false;
+  try {
+    await using snapshot = await database.snapshot({ prefix, signal });
+    isOpen = true;
+    // The command may be waiting for its output, and must not keep the stores' memory meanwhile.
+    signal.addEventListener('abort', () => void snapshot.close());
+    // A TTL in a snapshot counts from its instant, however late it is read.
+    yield* savedRecords(snapshot.scan({ withTtl: true, signal }), async ({ keyBytes: key, value, ttl }) => ({
+      key,
+      value,
+      expiresAt: (await snapshot.expiry(key))?.at ?? endOf(ttl, openedAt),
+    }));
+  } catch (error) {
+    throw withAdvice(error, isOpen);
+  }
+}
