@@ -45,7 +45,7 @@ test('between any writes and seeks, an iterator returns the entries of its creat
       'next',
       'next',
     );
-    const options = fc.record({ reverse: fc.boolean(), limit: fc.constantFrom(-1, 1, 3) });
+    const options = fc.record({ reverse: fc.boolean(), limit: fc.constantFrom<number>(-1, 1, 3) });
     let runs = 0;
     const scene = fc.asyncProperty(
       fc.uniqueArray(key, { minLength: 2 }),
@@ -112,8 +112,9 @@ test('an iterator keeps 1 MiB of what it has passed, and refuses a seek to the r
     await level.put('a', 'x'.repeat(MIB));
     for (const key of ['b', 'c', 'd']) await level.put(key, 'old');
     const iterator = level.values();
-    for (const key of ['a', 'b', 'c']) await iterator.next().then(() => key === 'c' || level.put(key, 'new'));
-    await level.put('d', 'new');
+    await iterator.next();
+    await iterator.nextv(2);
+    for (const key of ['a', 'b', 'd']) await level.put(key, 'new');
     expect(() => iterator.seek('b')).toThrow(expect.objectContaining(LOST));
     iterator.seek('c');
     expect(await iterator.all()).toEqual(['old', 'old']);
