@@ -127,9 +127,6 @@ importers:
       commander:
         specifier: 15.1.0
         version: 15.1.0
-      csv-parse:
-        specifier: 7.0.3
-        version: 7.0.3
       hdr-histogram-js:
         specifier: 3.0.1
         version: 3.0.1
@@ -2401,9 +2398,6 @@ packages:
   croner@11.2.3:
     resolution: {integrity: sha512-SAh1VwOMKSOnNIVbdGYQHZkl97dyeIv826I9Mj7CkKmInJq7TGFmr6kHMBB9RcY+0jShDVO5iKEglpZPlDpXyA==}
     engines: {node: '>=18.0'}
-
-  csv-parse@7.0.3:
-    resolution: {integrity: sha512-YFd3QM/yo17vH91L1IOZuvl09zM0zEEtdfTcOCKWcMdM++MNaQSyp09slXyFCLaPXvHstQFx/xC8myiFHSMUvw==}
 
   data-view-buffer@1.0.2:
     resolution: {integrity: sha512-EmKO5V3OLXh1rtK2wgXRansaK1/mtVdTUEiEI0W8RkvgT05kfxaH29PliLnpLP73yYO6142Q72QNa8Wx/A5CqQ==}
@@ -5111,8 +5105,6 @@ snapshots:
   cookie@0.7.2: {}
 
   croner@11.2.3: {}
-
-  csv-parse@7.0.3: {}
 
   data-view-buffer@1.0.2:
     dependencies:

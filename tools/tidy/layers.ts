@@ -46,7 +46,6 @@ export const layers: Readonly<Record<string, LayerRow>> = {
       '@peculiar/x509',
       '@streamparser/json',
       'commander',
-      'csv-parse',
       'hdr-histogram-js',
       'p-queue',
       'reflect-metadata',

@@ -43,8 +43,8 @@ describe('U+FFFD, which Node substitutes for invalid UTF-8,', () => {
 });
 
 test('an unknown value of an option lists the choices', async () => {
-  const { code, err } = await runInProcess(['load', '-', '--quotes', 'none']);
-  expect([code, err]).toEqual([1, expect.stringMatching(/csv, literal\. See flotilla load --help\.\n$/)]);
+  const { code, err } = await runInProcess(['load', '-', '--ttl-unit', 'none']);
+  expect([code, err]).toEqual([1, expect.stringMatching(/ms, s\. See flotilla load --help\.\n$/)]);
 });
 
 test('cas passes the TTL', async () => {
@@ -148,7 +148,7 @@ describe('a load that ends early', () => {
       setImmediate(() => process.emit('SIGINT'));
       return soon();
     });
-    const { out } = await runInProcess(['load', '-', '--json'], {
+    const { out } = await runInProcess(['load', '-', '--json', '--allow-repeats'], {
       stdin: idleAfter(record('a'), record('a')),
     });
     expect(JSON.parse(out)).toMatchObject({ stored: 1, complete: false, resumeLine: 2 });

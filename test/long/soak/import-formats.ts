@@ -15,12 +15,12 @@ const files: readonly { name: string; flags: readonly string[]; textOf: (rows: r
   [
     {
       name: 'map.json',
-      flags: [],
+      flags: ['--format', 'map'],
       textOf: (rows) => JSON.stringify(Object.fromEntries(rows.map((row) => [row.id, row]))),
     },
     {
       name: 'consul.json',
-      flags: [],
+      flags: ['--format', 'consul'],
       textOf: (rows) =>
         JSON.stringify(
           rows.map((row) => ({ key: row.id, flags: 0, value: btoa(JSON.stringify(row)) })),
@@ -54,14 +54,33 @@ const files: readonly { name: string; flags: readonly string[]; textOf: (rows: r
     },
     {
       name: 'copy.tsv',
-      flags: ['--escapes', 'backslash', '--time-zone', 'Asia/Tokyo'],
+      flags: ['--format', 'postgres-text', '--time-zone', 'Asia/Tokyo'],
       textOf: (rows) => {
         const cellOf = (row: Row): string => JSON.stringify(row, undefined, 1).replaceAll('\n', '\\n');
         const lines = rows.map(
           (row, at) => `${row.id}\t${cellOf(row)}\t${at % 2 ? '\\N' : '2200-01-01 09:00'}`,
         );
-        return ['key\tvalue\texpires_at', ...lines].join('\n');
+        return ['key\tvalue\texpires_at', ...lines, ''].join('\n');
       },
+    },
+    {
+      name: 'outfile.csv',
+      flags: ['--format', 'mysql-csv', '--columns', 'key,value'],
+      textOf: (rows) => rows.map((row) => `"${row.id}",${JSON.stringify(JSON.stringify(row))}\n`).join(''),
+    },
+    {
+      name: 'redis.json',
+      flags: ['--format', 'redis'],
+      textOf: (rows) =>
+        JSON.stringify(
+          Object.fromEntries(rows.map((row) => [row.id, { type: 'string', value: JSON.stringify(row) }])),
+        ),
+    },
+    {
+      name: 'dynamodb.json',
+      flags: ['--format', 'dynamodb', '--key-field', 'id', '--permanent'],
+      textOf: (rows) =>
+        rows.map(({ id, name }) => JSON.stringify({ Item: { id: { S: id }, name: { S: name } } })).join('\n'),
     },
     {
       name: 'parts.jsonl',

@@ -214,8 +214,13 @@ test('writes no more to a queue once a worker has started', async () => {
   expect(await db.exists(`${PAY}j/b`)).toBe(false);
 });
 
-test.each(['load -', 'load - --plan'])('%s warns once of jobs in its input', async (line) => {
+test.each(['load -', 'load - --plan'])('%s needs a choice for jobs in its input', async (line) => {
   await payments().add(1);
-  const { code, err } = await run(line, (await run('dump shop/')).out);
-  expect([code, err.split(`jobs of work queues, such as "${PAY}"`).length]).toEqual([0, 2]);
+  const { out } = await run('dump shop/');
+  await db.deleteRange({ prefix: '' });
+  expect(await run(line, out)).toMatchObject({
+    code: 1,
+    err: expect.stringContaining(`work queue "${PAY}"`),
+  });
+  expect([(await run(`${line} --if-absent`, out)).code, await keysOf()]).toEqual([0, []]);
 });

@@ -208,7 +208,7 @@ describe('many keys', () => {
     const stopped = await cluster.run(['load', file]);
     expect(stopped.code).toBe(1);
     expect(stopped.err).toContain(`error: ${file}:2: "value" is missing`);
-    expect((await cluster.run(['get', 'load/4'])).code).toBe(1);
+    expect((await cluster.run(['get', 'load/1'])).code).toBe(1);
     const whole = await cluster.run(['load', file, '--continue-on-error']);
     expect(whole.code).toBe(1);
     expect(whole.err).toContain(`error: ${file}:3: not JSON`);

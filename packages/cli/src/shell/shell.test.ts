@@ -60,7 +60,7 @@ describe('completion', () => {
     ['user add re', []],
     ['maintenance ', ['on', 'off']],
     ['placement --survive ', ['zone', 'region']],
-    ['load a --quotes ', ['csv', 'literal']],
+    ['load a --ttl-unit ', ['ms', 's']],
     ['get --tls-ca=', [':files']],
     ['lock a -- ls --', [':files']],
     ['nonsense ', []],

@@ -9,6 +9,7 @@ import { expiry } from './expiry.ts';
 import { keyRanges } from './key-ranges.ts';
 import { leases } from './leases.ts';
 import { lineage } from './lineage.ts';
+import { loads } from './loads.ts';
 import { locks } from './locks.ts';
 import { members } from './members.ts';
 import { moves } from './moves.ts';
@@ -52,6 +53,7 @@ export const sabotages: readonly Sabotage[] = [
   ...rangeCache,
   ...watches,
   ...backups,
+  ...loads,
   ...snapshots,
   ...standby,
   ...tiering,

@@ -44,7 +44,8 @@ describe.each(adapters)('%s', (_, open) => {
       const incomplete = new IncompleteValues();
       for (const at of order) {
         const { key, value } = records[Number(at)] as SavedRecord;
-        await withImportLeases(db, incomplete).put(key, value);
+        incomplete.add(key, value, 0);
+        await withImportLeases(db).put(key, value);
         await subject.set('other', '');
         await fireTimers();
       }
@@ -57,7 +58,7 @@ describe.each(adapters)('%s', (_, open) => {
     withScene(async ({ db, fireTimers }) => {
       const subject = await open(db);
       const [reference, ...others] = (await saved(db, subject)) as [SavedRecord, ...SavedRecord[]];
-      const target = withImportLeases(db, new IncompleteValues());
+      const target = withImportLeases(db);
       await subject.delete('key');
       intercept(db, 'atomic', step, async (send) => {
         for (const { key, value } of others) await target.put(key, value);
@@ -103,7 +104,8 @@ test.each([
     await new KeyvFlotilla(db).set('key', OLD, ttl);
     const { keyBytes, value } = must(await db.get('keyv//key'), 'a reference');
     const [copy, incomplete] = [db.namespace('copy/'), new IncompleteValues()];
-    await withImportLeases(copy, incomplete).put(keyBytes, value, { ttl });
+    incomplete.add(keyBytes, value, Date.now() + ttl);
+    await withImportLeases(copy).put(keyBytes, value, { ttl });
     expect(incomplete.describe()).toEqual(report);
     expect(await new KeyvFlotilla(copy).get('key').catch(({ message }) => message)).toEqual(report);
   }),

@@ -1,7 +1,7 @@
 import { CommandFailure } from '../../framework/failure.ts';
-import { bytesOfBase64 } from '../../framework/text/bytes.ts';
-import type { FieldOptions } from './record.ts';
-import { checkSizes, type Fields, type LoadRecord, warnOfUnknownFields } from './record.ts';
+import { bytesOfBase64, bytesOfText } from '../../framework/text/bytes.ts';
+import { type FieldOptions, type Fields, ignoring, refuseOtherFields } from './fields.ts';
+import { checkSizes, defaultValueOf, type LoadRecord } from './record.ts';
 
 /** The key-value pairs that `etcdctl get -w json` prints. Their keys and values are in base64. */
 
@@ -14,15 +14,21 @@ export function looksLikeEtcd(fields: Fields): boolean {
 
 export function etcdRecordOf(fields: Fields, options: FieldOptions): LoadRecord {
   const key = bytesOfBase64(fields.key);
-  const value = bytesOfBase64(fields.value ?? '');
+  const value =
+    fields.value === undefined
+      ? bytesOfText(
+          defaultValueOf(options, 'the value is empty, or the export was made with --keys-only'),
+          'the value',
+        )
+      : bytesOfBase64(fields.value);
   if (key === undefined || value === undefined) {
     throw new CommandFailure(`"${key === undefined ? 'key' : 'value'}" is not base64, as etcdctl writes it`);
   }
   checkSizes(key, value);
-  warnOfUnknownFields(fields, ETCD_FIELDS, options);
-  if (fields.value === undefined) {
-    options.warn('keys without a value get an empty one; an export made with --keys-only has no values');
-  }
-  if (fields.lease) options.warn('the export does not say when leases end, so their keys will not expire');
+  refuseOtherFields(fields, ETCD_FIELDS, options, true);
+  if (Number(fields.lease ?? 0) !== 0 && !options.ignoredFields.includes('lease'))
+    throw new CommandFailure(
+      `the key has a lease, and the export does not say when it ends: ${ignoring(['lease'], options)} stores the key without an expiry`,
+    );
   return { key, value };
 }

@@ -1,25 +1,37 @@
 import { CommandFailure } from '../../framework/failure.ts';
-import { headerAmong, readCsv, type TableOptions } from './csv.ts';
 import { decodeInput } from './decode.ts';
-import { examineJson } from './json-dialect.ts';
+import { type FieldOptions, shown } from './fields.ts';
 import { readJsonDocument } from './json-document.ts';
-import { type Dialect, parseJsonRecord } from './json-record.ts';
-import { withPrefix } from './key-prefix.ts';
+import { type Dialect, LONG_ADVICE, parseJsonRecord } from './json-record.ts';
 import { type Line, NOT_UTF8, readLinesByChunk } from './line-reader.ts';
-import type { FieldOptions } from './record.ts';
-import { warnOfRepeatedKeys } from './repeated-keys.ts';
-import { type Chunks, countLineBreaks, ENCODING_ADVICE, type Entries, type Entry, peek } from './source.ts';
-import { BORDER } from './table-layout.ts';
+import {
+  type Chunks,
+  countLineBreaks,
+  ENCODING_ADVICE,
+  type Entries,
+  type Entry,
+  malformedInput,
+  mapRecords,
+  peek,
+} from './source.ts';
+import { dialects, isTableFormat, type TableFormat } from './table/dialects.ts';
+import { headerAmong, type TableOptions } from './table/header.ts';
+import { BORDER } from './table/layout.ts';
+import { copiedJson, isCopyLayout } from './table/postgres-json.ts';
+import { readTable } from './table/read-table.ts';
 
 /** Detects the format of the input and reads its records. */
+
+type JsonFormat = 'json' | 'jsonl' | 'map' | 'postgres-json' | 'redis' | 'dynamodb' | 'etcd' | 'consul';
+export type Format = JsonFormat | TableFormat;
 
 export interface InputOptions extends TableOptions {
   /** The extension marks a table whose first line is not its header. */
   readonly fileName: string;
-  readonly format: 'json' | 'jsonl' | 'csv' | 'map' | 'etcd' | 'consul' | undefined;
-  readonly encoding: string | undefined;
-  /** Precedes every key. */
-  readonly prefix?: Uint8Array | undefined;
+  readonly format?: Format | undefined;
+  readonly encoding?: string | undefined;
+  /** Called with the detected format before any record is read. It throws to refuse the input. */
+  readonly checkFormat?: (format: Format) => void;
 }
 
 const NAME_THE_ENCODING =
@@ -35,13 +47,8 @@ const ETCD_RESPONSE = /^\{\s*("count":\s*\d+,\s*)?"header":\s*\{\s*"cluster_id"/
 /** An array or an indented object, as opposed to one object per line. */
 const JSON_DOCUMENT = /^(\[(?!\w)|\{\s*[\r\n])/;
 
-const GUESSED_MAP =
-  'this object is read as a map, so each member becomes a key: --format map confirms this. ' +
-  'To store it as one record, use --whole-record and name its key with --key-field';
-
-const LIST_IN_MAP =
-  'this object is read as a map, so a list of objects is stored as one value: --format map confirms this. ' +
-  'To load each object as a record, extract the list first, for example with jq';
+/** A first member that is not an object, which every member of a map of Redis keys is. */
+const REDIS_RECORDS = /^(\[|\{ *"[^"]*" *: *[^ {])/;
 
 /**
  * Whether enough input has arrived to detect its format. The first line must suffice, because a pipe may stay idle
@@ -51,76 +58,78 @@ function hasFirstLine(head: Buffer): boolean {
   const text = head.toString('latin1', 0, HEAD_BYTES_MAX);
   const rest = text.replace(NPM_BANNER, '');
   const mayBeBanner = /^\s*> \S+@\S+ \S+\r?(\n(>.*\r?)?)?$/.test(rest);
-  return head.length >= HEAD_BYTES_MAX || (!mayBeBanner && /[\r\n]/.test(rest.trimStart()));
+  // An indented response of etcd shows its header within four lines.
+  const mayBeEtcd = /^\s*\{\s*\n/.test(rest) && countLineBreaks(rest.trimStart()) < 4;
+  return head.length >= HEAD_BYTES_MAX || (!mayBeBanner && !mayBeEtcd && /[\r\n]/.test(rest.trimStart()));
 }
 
 async function* readJsonLines(
   chunks: Chunks,
   firstLine: number,
   dialect: Dialect,
-  options: FieldOptions,
+  options: InputOptions,
 ): Entries {
+  const isCopy = options.format === 'postgres-json';
   const entryOf = ({ number, text, fault }: Line): Entry => {
     const line = firstLine + number - 1;
     const parse: Entry['parse'] = () => {
-      if (text !== undefined) return parseJsonRecord(text, dialect, options);
+      if (text !== undefined) return parseJsonRecord(isCopy ? copiedJson(text) : text, dialect, options);
       if (fault === NOT_UTF8) throw new CommandFailure(ENCODING_ADVICE);
-      throw new CommandFailure(number === 1 ? `${fault}. For a JSON map, use --format map` : fault);
+      throw new CommandFailure(number === 1 ? `${fault}. ${LONG_ADVICE}` : fault);
     };
     return { line, nextLine: line + 1, parse };
   };
-  for await (const lines of readLinesByChunk(chunks))
-    yield lines.filter(({ text }) => text?.trim() !== '').map(entryOf);
+  const isRecord = ({ text, number }: Line): boolean =>
+    text === undefined || (text.trim() !== '' && !(isCopy && isCopyLayout(text, number)));
+  for await (const lines of readLinesByChunk(chunks)) yield lines.filter(isRecord).map(entryOf);
 }
 
-function isTable(start: string, options: InputOptions): boolean {
-  if (options.format !== undefined) return options.format === 'csv';
-  if (/^[{[]/.test(start)) return false;
-  if (/\.(csv|tsv)(\.gz)?$/i.test(options.fileName) || /^"?sep=/i.test(start)) return true;
+/** `start` is the first text of the input. */
+function formatOf(start: string, options: InputOptions): Format {
+  if (options.format !== undefined) return options.format;
+  if (options.columns !== undefined) return 'csv';
+  if (/^[{[]/.test(start)) return ETCD_RESPONSE.test(start) ? 'etcd' : 'json';
+  if (/\.(csv|tsv)(\.gz)?$/i.test(options.fileName) || /^"?sep=/i.test(start)) return 'csv';
   const [first = ''] = start.split(/[\r\n]/, 1);
-  return BORDER.test(first) || headerAmong([first], options) !== undefined;
+  return BORDER.test(first) || headerAmong([first], dialects.csv, options) !== undefined ? 'csv' : 'json';
 }
 
-/** Returns the dialect of JSON input, and the input. `start` is its first text. */
-async function dialectOf(input: Chunks, start: string, options: InputOptions): Promise<[Dialect, Chunks]> {
-  const { format, fileName, warn } = options;
-  if (format === 'etcd' || format === 'consul' || format === 'map') return [format, input];
-  const fallback = format === undefined ? 'unknown' : 'plain';
-  const selectsFields = options.keyField !== 'key' || options.valueField !== 'value' || options.isWholeRecord;
-  if (format === 'jsonl' || selectsFields || ETCD_RESPONSE.test(start)) return [fallback, input];
-  const { finding, input: again } = await examineJson(input);
-  if ((finding === 'map' || finding === 'maybe-map') && !/\.(jsonl|ndjson)(\.gz)?$/i.test(fileName)) {
-    warn(finding === 'map' ? GUESSED_MAP : LIST_IN_MAP);
-    return ['map', again];
-  }
-  if (format === undefined && finding === 'consul') {
-    warn(
-      'this is a Consul export, so its values are decoded from base64; --format json stores them as written',
+function dialectOf(format: JsonFormat, start: string, options: InputOptions): Dialect {
+  if (options.format === undefined && format === 'json') return 'unknown';
+  if (format === 'json' || format === 'jsonl' || format === 'postgres-json') return 'plain';
+  return format === 'redis' && !REDIS_RECORDS.test(start) ? 'redis-map' : format;
+}
+
+/** JSON has no header in which a misspelt name would show, and its records would never expire. */
+async function* withNamedLifetime(entries: Entries, { ttlField, expiresField }: FieldOptions): Entries {
+  let hasRecords = false;
+  let hasLifetime = false;
+  yield* mapRecords(entries, (record) => {
+    hasRecords = true;
+    hasLifetime ||= (record.ttl ?? record.expiresAt) !== undefined;
+    return record;
+  });
+  if (hasRecords && !hasLifetime)
+    throw malformedInput(
+      `no record has a lifetime in ${shown(expiresField ?? ttlField)}: correct the name, or use --permanent instead`,
     );
-    return ['consul', again];
-  }
-  if (format === undefined && finding === 'maybe-consul')
-    warn(
-      'values are stored as written; if these records are from Consul, --format consul decodes their base64, and otherwise --format json confirms this',
-    );
-  return [fallback, again];
 }
 
-export function readEntries(chunks: Chunks, options: InputOptions): Entries {
-  const entries = warnOfRepeatedKeys(readAnyFormat(chunks, options), options.warn);
-  return options.prefix === undefined ? entries : withPrefix(entries, options.prefix);
-}
-
-async function* readAnyFormat(chunks: Chunks, options: InputOptions): Entries {
+export async function* readEntries(chunks: Chunks, options: InputOptions): Entries {
   const text = decodeInput(chunks, { encoding: options.encoding, advice: NAME_THE_ENCODING });
   const { head, from } = await peek(text, hasFirstLine);
-  const banner = NPM_BANNER.exec(head.toString('latin1', 0, HEAD_BYTES_MAX))?.[0] ?? '';
-  if (banner !== '') options.warn('the npm banner at the start is ignored; npm run --silent omits it');
-  const start = head.toString('utf8', banner.length, HEAD_BYTES_MAX).trimStart();
-  const [rest, firstLine] = [from(banner.length), 1 + countLineBreaks(banner)];
-  if (isTable(start, options)) return yield* readCsv(rest, firstLine, options);
-  const [dialect, input] = await dialectOf(rest, start, options);
-  if (dialect === 'etcd' || dialect === 'map' || JSON_DOCUMENT.test(start) || ETCD_RESPONSE.test(start))
-    yield* readJsonDocument(input, firstLine, dialect, options);
-  else yield* readJsonLines(input, firstLine, dialect, options);
+  const bytes = head.toString('latin1', 0, HEAD_BYTES_MAX);
+  const banner = NPM_BANNER.exec(bytes)?.[0] ?? '';
+  const start = bytes.slice(banner.length).trimStart();
+  const [input, firstLine] = [from(banner.length), 1 + countLineBreaks(banner)];
+  const format = formatOf(start, options);
+  if (options.format === undefined && start !== '') options.checkFormat?.(format);
+  if (isTableFormat(format)) return yield* readTable(input, firstLine, dialects[format], options);
+  const dialect = dialectOf(format, start, options);
+  const isDocument =
+    ['etcd', 'map', 'redis-map'].includes(dialect) ||
+    (format !== 'postgres-json' && JSON_DOCUMENT.test(start));
+  const entries = (isDocument ? readJsonDocument : readJsonLines)(input, firstLine, dialect, options);
+  const isNamed = options.isLifetimeChosen && (options.ttlField ?? options.expiresField) !== undefined;
+  yield* isNamed ? withNamedLifetime(entries, options) : entries;
 }

@@ -1,8 +1,9 @@
+import { escapeControls } from '@flotilla/base';
 import { Tokenizer, TokenType } from '@streamparser/json';
 import { CommandFailure } from '../../framework/failure.ts';
-import { type Dialect, parseJsonRecord } from './json-record.ts';
+import type { FieldOptions } from './fields.ts';
+import { type Dialect, LONG_ADVICE, parseJsonRecord } from './json-record.ts';
 import { LINE_BYTES_MAX } from './line-reader.ts';
-import type { FieldOptions } from './record.ts';
 import {
   type Chunks,
   countLineBreaks,
@@ -54,14 +55,15 @@ class Splitter {
       this.#pending = Buffer.concat([this.#pending, chunk]);
       this.#tokenizer.write(chunk);
     } catch (error) {
+      if (error instanceof CommandFailure) return error;
       const { code, message } = error as NodeJS.ErrnoException;
       if (code === 'ERR_ENCODING_INVALID_ENCODED_DATA') return this.#failure(ENCODING_ADVICE);
       // The tokenizer's position is relative to the chunk.
-      return this.#failure(`not JSON: ${message.replace(/ at (chunk )?position .*/s, '')}`);
+      return this.#failure(`not JSON: ${escapeControls(message.replace(/ at (chunk )?position .*/s, ''))}`);
     }
     if (this.#pending.length <= LINE_BYTES_MAX) return undefined;
     return malformedInput(
-      `a JSON value is longer than ${LINE_BYTES_MAX} bytes, more than any record needs`,
+      `a JSON value is longer than ${LINE_BYTES_MAX} bytes, more than any record needs. ${LONG_ADVICE}`,
       this.#line,
     );
   }
@@ -75,7 +77,7 @@ class Splitter {
     this.#lastTokenOffset = offset;
     const opens = token === TokenType.LEFT_BRACE || token === TokenType.LEFT_BRACKET;
     const closes = token === TokenType.RIGHT_BRACE || token === TokenType.RIGHT_BRACKET;
-    const isMap = this.#dialect === 'map';
+    const isMap = this.#dialect === 'map' || this.#dialect === 'redis-map';
     if (this.#depth === 0) {
       if (!opens) throw new Error(`Unexpected ${JSON.stringify(value)} outside an array or object`);
       this.#isResponse = false;
@@ -99,7 +101,8 @@ class Splitter {
 
   /** Handles a token of a top-level object, which is an etcd response or a record. */
   #onObjectToken(token: TokenType, value: unknown, offset: number): void {
-    if (this.#depth === 2 && this.#member === 'header' && value === 'cluster_id') this.#isResponse = true;
+    if (this.#depth === 2 && this.#member === 'header' && value === 'cluster_id')
+      this.#isResponse = this.#dialect === 'etcd';
     if (this.#depth !== 1) return;
     if (token === TokenType.STRING) {
       this.#member = value;
@@ -109,8 +112,15 @@ class Splitter {
     } else if (this.#member === 'kvs' && token === TokenType.LEFT_BRACKET) {
       this.#isResponse ||= this.#dialect === 'etcd';
       if (this.#isResponse) this.#openList(offset);
-    } else if (this.#isResponse && this.#member === 'more' && token === TokenType.TRUE) {
-      this.#options.warn('etcd has more keys than this export: it was made with --limit');
+    } else if (
+      this.#isResponse &&
+      this.#member === 'more' &&
+      token === TokenType.TRUE &&
+      !this.#options.allowsPartial
+    ) {
+      throw malformedInput(
+        'etcd has more keys than this export: make it without --limit, or use --allow-partial',
+      );
     }
   }
 
@@ -135,13 +145,12 @@ class Splitter {
     const text = source.trim();
     if (text === '') return;
     const number = ++this.#count;
-    const dialect = this.#isResponse ? 'etcd' : this.#dialect;
     this.entries.push({
       line: lineBefore + countLineBreaks(source.slice(0, source.indexOf(text[0] as string))),
       nextLine: this.#line,
       parse: () => {
         try {
-          return parseJsonRecord(text, dialect, this.#options);
+          return parseJsonRecord(text, this.#dialect, this.#options);
         } catch (error) {
           // The whole document may be on one line.
           throw new CommandFailure(`record ${number}: ${(error as Error).message}`);

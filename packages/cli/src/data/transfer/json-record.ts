@@ -1,30 +1,36 @@
 import { childrenOf, memberText, parseJson, repeatedField, type UsageError } from '@flotilla/base';
 import { CommandFailure } from '../../framework/failure.ts';
-import { parseOption } from '../../framework/globals.ts';
 import { consulRecordOf } from './consul.ts';
+import { itemJson } from './dynamodb.ts';
 import { etcdRecordOf, looksLikeEtcd } from './etcd.ts';
-import {
-  type FieldOptions,
-  type Fields,
-  IGNORED_FIELD,
-  type LoadRecord,
-  quoted,
-  recordOf,
-  wholeRecordOf,
-} from './record.ts';
+import { type FieldOptions, type Fields, isObject, shown } from './fields.ts';
+import { type LoadRecord, recordOf, wholeRecordOf } from './record.ts';
+import { redisRecordOf } from './redis.ts';
+import { COPY_ADVICE, COPY_OF_JSON, mayBeCopied } from './table/postgres-json.ts';
 
 /**
  * A record in JSON: {"key": text, "value": anything}. A non-string value is stored as its original JSON tokens
  * without whitespace.
  */
 
-/** How a JSON record is interpreted. `unknown` is `plain`, except that it rejects a record that may also be from etcd. */
-export type Dialect = 'plain' | 'etcd' | 'consul' | 'map' | 'unknown';
+/** How a JSON record is interpreted. `unknown` is `plain`, except that it refuses a record that may be encoded. */
+export type Dialect = 'plain' | 'unknown' | 'map' | 'etcd' | 'consul' | 'redis' | 'redis-map' | 'dynamodb';
+
+export const LONG_ADVICE = 'For a JSON map, use --format map, or --format redis if redis-dump wrote it';
 
 const OTHER_FORMATS: readonly (readonly [RegExp, string])[] = [
   [
     /^error: "the dump is incomplete/,
     'the dump has failed here, so the file lacks records. Do not remove this line: make a new dump',
+  ],
+  [COPY_OF_JSON, COPY_ADVICE],
+  [
+    /^(\*\d+$|(SELECT \d|SET|DEL|HM?SET|RPUSH|[SZ]ADD)\s)/,
+    'these are Redis commands: export with redis-dump --json, and load that file with --format redis',
+  ],
+  [
+    /^(--( |$)|\/\*M?!|INSERT INTO )/,
+    'this is SQL, which load does not run: export the table with COPY, or with mysqldump --tab',
   ],
   [
     /^#/,
@@ -46,12 +52,9 @@ const OTHER_FORMATS: readonly (readonly [RegExp, string])[] = [
   [/^[^{[].*[,;\t|]/, 'for a table, use --format csv'],
 ];
 
-/** Throws {@link CommandFailure} for an invalid record. The caller adds the line number. */
-export function parseJsonRecord(text: string, dialect: Dialect, options: FieldOptions): LoadRecord {
-  if (dialect === 'map') return parseMember(text, options);
-  let fields: Fields;
+function parse(text: string): unknown {
   try {
-    fields = parseJson(text) as Fields;
+    return parseJson(text);
   } catch (error) {
     const start = text.trim().slice(0, 1024);
     const advice = OTHER_FORMATS.find(([pattern]) => pattern.test(start))?.[1];
@@ -59,36 +62,58 @@ export function parseJsonRecord(text: string, dialect: Dialect, options: FieldOp
       advice === undefined ? String((error as UsageError).details.why) : `not JSON: ${advice}`,
     );
   }
-  if (typeof fields !== 'object' || fields === null || Array.isArray(fields)) {
-    throw new CommandFailure('not a JSON object: expected {"key": "…", "value": …}');
-  }
+}
+
+function fieldsOf(text: string): Fields {
+  const fields = parse(text);
+  if (!isObject(fields)) throw new CommandFailure('not a JSON object: expected {"key": "…", "value": …}');
   // Values are stored as written, so only a repeat among the record's own fields loses anything.
   const repeated = repeatedField(text, 1);
   if (repeated !== undefined)
-    options.warn(`${IGNORED_FIELD} ${quoted(repeated.name)} appears twice in a record: the last one is used`);
-  if (dialect === 'etcd') return etcdRecordOf(fields, options);
-  if (dialect === 'consul') return consulRecordOf(fields, options);
-  const sourceOf = (name: string): string => jsonTextOf(name, fields, text);
-  if (options.isWholeRecord) return wholeRecordOf(fields, childrenOf(text), options, sourceOf);
-  if (dialect === 'unknown' && looksLikeEtcd(fields)) {
+    throw new CommandFailure(`the field ${shown(repeated.name)} appears twice: remove one`);
+  return fields;
+}
+
+function refuseEncoded(fields: Fields, text: string): void {
+  if (looksLikeEtcd(fields)) {
     throw new CommandFailure(
       'this looks like a record from etcdctl, with its key and value in base64: ' +
         'use --format etcd to decode them, or --format json to store them as written',
     );
   }
+  if (mayBeCopied(text))
+    throw new CommandFailure(
+      "every backslash is doubled, as PostgreSQL's COPY writes JSON: use --format postgres-json to decode them, or --format json to store the record as written",
+    );
+}
+
+/** Throws {@link CommandFailure} for an invalid record. The caller adds the line number. */
+export function parseJsonRecord(text: string, dialect: Dialect, options: FieldOptions): LoadRecord {
+  if (dialect === 'map' || dialect === 'redis-map') return parseMember(text, dialect, options);
+  const fields = fieldsOf(text);
+  if (dialect === 'etcd') return etcdRecordOf(fields, options);
+  if (dialect === 'consul') return consulRecordOf(fields, options);
+  if (dialect === 'dynamodb') return parseJsonRecord(itemJson(fields), 'plain', options);
+  const sourceOf = (name: string): string => jsonTextOf(name, fields, text);
+  if (dialect === 'redis') return redisRecordOf(fields, options, sourceOf);
+  if (dialect === 'unknown') refuseEncoded(fields, text);
+  if (options.isWholeRecord) return wholeRecordOf(fields, childrenOf(text), options, sourceOf);
   return recordOf(fields, options, sourceOf);
 }
 
 /** Parses `"key": value`. An object for each would be much slower, because every one has a new shape. */
-function parseMember(text: string, options: FieldOptions): LoadRecord {
+function parseMember(text: string, dialect: Dialect, options: FieldOptions): LoadRecord {
   const [start, name] = /^("[^"\\]*(?:\\.[^"\\]*)*")\s*:/.exec(text) ?? [];
   if (start === undefined) throw new CommandFailure('not JSON: expected "key": value');
+  const key = parse(name as string);
   const source = text.slice(start.length);
-  const fields = parseOption('not JSON', () => ({
-    key: JSON.parse(name as string),
-    value: JSON.parse(source),
-  }));
-  return recordOf(fields, options, () => childrenOf(`[${source}]`)[0]?.text as string);
+  if (dialect === 'map')
+    return recordOf(
+      { key, value: parse(source) },
+      options,
+      () => childrenOf(`[${source}]`)[0]?.text as string,
+    );
+  return redisRecordOf({ ...fieldsOf(source), key }, options, (field) => memberText(source, field) as string);
 }
 
 function jsonTextOf(name: string, fields: Fields, line: string): string {

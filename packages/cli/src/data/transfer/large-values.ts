@@ -10,6 +10,7 @@ import {
 import { CommandFailure, ExitCode } from '../../framework/failure.ts';
 import { printable } from '../../framework/text/bytes.ts';
 import type { LoadTarget } from './load.ts';
+import { type Entries, malformedInput, mapRecords } from './source.ts';
 
 /** Keeps the large values of the Keyv and Level adapters whole when a command copies their records (decision 209). */
 
@@ -23,16 +24,30 @@ export async function leaseForImport(target: LoadTarget, { prefix, id }: Reserve
 }
 
 /** Takes the lease before each reserved record. It replaces a lease in the input, which would expire earlier. */
-export function withImportLeases(target: LoadTarget, values: IncompleteValues): LoadTarget {
+export function withImportLeases(target: LoadTarget): LoadTarget {
   return {
     put(key, value, conditions) {
-      values.add(key, value, conditions?.ttl === undefined ? 0 : Date.now() + conditions.ttl);
       const reserved = reservedKeyOf(key);
       if (reserved === undefined) return target.put(key, value, conditions);
       const leased = leaseForImport(target, reserved);
       return reserved.kind === 'lease' ? leased : leased.then(() => target.put(key, value, conditions));
     },
   };
+}
+
+/** Passes the entries on, and fails at their end if a large value lacks parts. */
+export async function* withWholeValues(entries: Entries): Entries {
+  const values = new IncompleteValues();
+  yield* mapRecords(entries, (record) => {
+    const { key, value, ttl, expiresAt } = record;
+    values.add(key, value, expiresAt ?? (ttl === undefined ? 0 : Date.now() + ttl));
+    return record;
+  });
+  const missing = values.describe();
+  if (missing === undefined) return;
+  throw malformedInput(
+    `the input lacks ${missing}, which cannot be read without them. Load the adapter's whole prefix, or use --allow-partial if another file has the parts`,
+  );
 }
 
 /** Refuses to restore a large value whose parts are outside of the restored prefix. */

@@ -38,6 +38,10 @@ export interface LoadSummary {
   readonly existing: number;
   /** Records skipped because their `expiresAt` has passed. */
   readonly expired: number;
+  /** Records of locks, elections and running jobs, which are never copied. */
+  readonly locks: number;
+  /** Records of the queues that are skipped. */
+  readonly queueRecords: number;
   /** Total size of the stored keys and values. */
   readonly bytes: number;
   /** Set if the load stopped early. Every earlier line was stored, or reported and skipped. */
@@ -72,7 +76,7 @@ export async function loadEntries(
   const bytesMax = options.bytesMax ?? 16 * 1024 * 1024;
   const keysInFlight = new Set<string>();
   let bytesInFlight = 0;
-  const counts = { stored: 0, existing: 0, expired: 0 };
+  const counts = { stored: 0, existing: 0, expired: 0, locks: 0, queueRecords: 0 };
   let failed = 0;
   let bytes = 0;
   let resumeLine: number | undefined;
@@ -122,7 +126,8 @@ export async function loadEntries(
     keysInFlight.add(name);
     bytesInFlight += size;
     try {
-      if (ttl < 1) counts.expired += 1;
+      if (record.skipped !== undefined) counts[record.skipped] += 1;
+      else if (ttl < 1) counts.expired += 1;
       else {
         await target.put(key, value, writeOptions(ttl, ifAbsent));
         counts.stored += 1;
@@ -168,6 +173,7 @@ export async function loadEntries(
     }
   };
 
+  if (options.signal?.aborted) onSignal();
   options.signal?.addEventListener('abort', onSignal);
   while (!mustStop()) {
     const part = await nextPart();
@@ -198,7 +204,10 @@ export function loadFailure(name: string, summary: LoadSummary): CommandFailure 
   if (writeFailure === undefined && interruption !== undefined) {
     const { exitCode, report } = interruption;
     if (report.code === MALFORMED_INPUT) {
-      const advice = summary.stored === 0 ? '' : `. Correct the file and load it again: ${RETRY_IS_SAFE}`;
+      const advice =
+        summary.stored === 0
+          ? '. Nothing was stored'
+          : `. ${howFar}Resolve the cause and load the file again: ${RETRY_IS_SAFE}`;
       return new CommandFailure(`${name}: ${report.message}${advice}`, exitCode, report.code);
     }
     if (resumeLine === 1 && summary.stored === 0)
@@ -210,8 +219,9 @@ export function loadFailure(name: string, summary: LoadSummary): CommandFailure 
     const advice =
       resumeLine === undefined
         ? `Correct these lines and load them again: ${RETRY_IS_SAFE}`
-        : 'Correct the line and load the file again, or use --continue-on-error to skip bad lines';
-    return new CommandFailure(`${lines} could not be stored. ${howFar}${advice}`);
+        : 'Resolve the cause and load the file again, or use --continue-on-error to skip such lines';
+    const done = summary.stored === 0 ? 'Nothing was stored. ' : howFar;
+    return new CommandFailure(`${lines} could not be stored. ${done}${advice}`);
   }
   const { exitCode, report } = writeFailure;
   const what = report.outcome === 'unknown' ? 'may not have been stored' : 'could not be stored';

@@ -1,13 +1,13 @@
-import { quoted } from './record.ts';
+import { quote } from '@flotilla/base';
+import { CommandFailure } from '../../framework/failure.ts';
 import { type Entries, mapRecords } from './source.ts';
 
-/** Keys that are remembered. Later keys are only compared with these, so the table takes 16 MiB for any file. */
-const KEYS_MAX = 2 ** 20;
-const SLOTS = 2 * KEYS_MAX;
+/** Keys that are remembered. Later keys are only compared with these, so the table takes at most 128 MiB. */
+const KEYS_MAX = 2 ** 23;
 
-/** A set of 63-bit hashes with linear probing. */
+/** A set of 63-bit hashes with linear probing. At most half of its slots are used. */
 class SeenKeys {
-  readonly #table = new Int32Array(2 * SLOTS);
+  #table = new Int32Array(4096);
   #count = 0;
 
   /** Returns whether the key was added before. */
@@ -20,28 +20,46 @@ class SeenKeys {
     }
     // Zero marks a free slot.
     high |= 1;
-    const table = this.#table;
-    let at = 2 * ((low >>> 11) % SLOTS);
-    for (; table[at] !== 0; at = (at + 2) % table.length)
-      if (table[at] === high && table[at + 1] === low) return true;
-    if (this.#count++ < KEYS_MAX) {
-      table[at] = high;
-      table[at + 1] = low;
-    }
+    const at = this.#slotOf(high, low);
+    if (this.#table[at] !== 0) return true;
+    if (this.#count === KEYS_MAX) return false;
+    this.#fill(at, high, low);
+    if (4 * ++this.#count > this.#table.length) this.#grow();
     return false;
+  }
+
+  /** Returns the slot that has this hash, or else the free one for it. */
+  #slotOf(high: number, low: number): number {
+    const table = this.#table;
+    let at = (low >>> (Math.clz32(table.length) + 1)) & ~1;
+    while (table[at] !== 0 && (table[at] !== high || table[at + 1] !== low)) at = (at + 2) % table.length;
+    return at;
+  }
+
+  #fill(at: number, high: number, low: number): void {
+    this.#table[at] = high;
+    this.#table[at + 1] = low;
+  }
+
+  #grow(): void {
+    const old = this.#table;
+    this.#table = new Int32Array(2 * old.length);
+    for (let at = 0; at < old.length; at += 2) {
+      const high = old[at] as number;
+      const low = old[at + 1] as number;
+      if (high !== 0) this.#fill(this.#slotOf(high, low), high, low);
+    }
   }
 }
 
-/** Passes the entries on, and warns of the first record that replaces an earlier one. */
-export function warnOfRepeatedKeys(entries: Entries, warn: (message: string) => void): Entries {
-  let seen: SeenKeys | undefined = new SeenKeys();
-  return mapRecords(entries, (record, line) => {
-    if (seen?.add(record.key) && !record.ifAbsent) {
-      seen = undefined;
-      warn(
-        `the key ${quoted(Buffer.from(record.key).toString())} is repeated in line ${line}, and others may be: the last record of a key wins`,
-      );
-    }
-    return record;
+/** Refuses each record that would replace an earlier one. */
+export function withoutRepeatedKeys(entries: Entries): Entries {
+  const seen = new SeenKeys();
+  return mapRecords(entries, (record) => {
+    if (!seen.add(record.key) || record.ifAbsent) return record;
+    throw new CommandFailure(
+      `the key ${quote(Buffer.from(record.key).toString())} is repeated, so a record would be lost: ` +
+        'select a unique key, like --key-field tenant,id --key-separator /, or use --allow-repeats to keep one record of each key',
+    );
   });
 }

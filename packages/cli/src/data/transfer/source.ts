@@ -22,13 +22,9 @@ export interface Entry {
 export type Entries = AsyncIterable<Iterable<Entry>>;
 
 /** Passes each record through `change` when it is parsed. */
-export async function* mapRecords(
-  entries: Entries,
-  change: (record: LoadRecord, line: number) => LoadRecord,
-): Entries {
+export async function* mapRecords(entries: Entries, change: (record: LoadRecord) => LoadRecord): Entries {
   function* changed(part: Iterable<Entry>): Generator<Entry> {
-    for (const { line, nextLine, parse } of part)
-      yield { line, nextLine, parse: () => change(parse(), line) };
+    for (const { line, nextLine, parse } of part) yield { line, nextLine, parse: () => change(parse()) };
   }
   for await (const part of entries) yield changed(part);
 }

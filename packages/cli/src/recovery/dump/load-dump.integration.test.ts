@@ -1,3 +1,6 @@
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { ConflictError, type Db, KeyRecord, type WriteOptions } from '@flotilla/client';
@@ -62,7 +65,6 @@ const consul = records.map(({ key }, at) => ({ key, flags: 0, value: kvs[at]?.va
 const consulLines = consul.map((entry) => JSON.stringify(entry)).join('\n');
 const border = '+------+-------+\n';
 const box = `${border}| key  | value |\n${border}| a    | "x"   |\n${border}`;
-const copy = 'key\tvalue\ttime\na\t"1\\t2\\r\\n"\t\\N\nb\\\\\t\\\\N\t\\N\n';
 const etcdLines = kvs.map((pair) => JSON.stringify(pair)).join('\n');
 
 test.each<[string, string | Buffer, ...string[]]>([
@@ -73,7 +75,12 @@ test.each<[string, string | Buffer, ...string[]]>([
   ['CSV', csv],
   ['CSV with semicolons', 'sep=;\nValue;Key;\n"Zoë, ""Z""\r\n€";007;\n;;\n1.50;b'],
   ['CSV with spaces', 'key, value\n007, "Zoë, ""Z""\r\n€"\nb, 1.50\n'],
-  ['TSV in UTF-16', Buffer.from('\ufeffkey\tvalue\r007\t"Zoë, ""Z""\r\n€"\rb\t1.50', 'utf16le')],
+  [
+    'TSV in UTF-16',
+    Buffer.from('\ufeffkey\tvalue\r007\t"Zoë, ""Z""\r\n€"\rb\t1.50', 'utf16le'),
+    '--format',
+    'spreadsheet',
+  ],
   ['big-endian UTF-16 without a mark', Buffer.from(jsonLines, 'utf16le').swap16(), '--encoding', 'utf-16be'],
   [
     'a mark that contradicts the option',
@@ -119,11 +126,13 @@ test('a record is stored identically from an array and from JSON Lines', async (
       fc.integer({ min: 1, max: 40 }),
       async (texts, chunkBytes) => {
         const lines = texts.map((text, at) => `{"key":"k${at}","value":${text}}`);
-        const { stored } = await load(lines.join('\n'));
+        const { stored } = await load(lines.join('\n'), ['--format', 'json']);
         expect(Object.keys(stored)).toHaveLength(lines.length);
         expect((await load(`[${lines.join(' ,\n')}]`, [], chunkBytes)).stored).toEqual(stored);
         const members = texts.map((text, at) => `"k${at}" : ${text}`);
-        expect((await load(`{${members.join(',')}}`, [], chunkBytes)).stored).toEqual(stored);
+        expect((await load(`{${members.join(',')}}`, ['--format', 'map'], chunkBytes)).stored).toEqual(
+          stored,
+        );
       },
     ),
     { seed: 1, numRuns: 25 },
@@ -135,8 +144,8 @@ test.each<[string | Buffer, RegExp]>([
   [JSON.stringify({ kvs, count: 2 }), /For etcdctl output, use --format etcd/],
   ['a,1\nb,2\n', /:1: not JSON.*use --format csv/],
   ['{"id":1,"name":"Ada"}\n{"id":2,"name":"Alan"}', /:1: "key" is missing.*--key-field/],
-  ['{"Key":"a","Value":"b"}', /:1: "key" is missing.*--format map/],
-  ['{"key":"a","name":"b"}', /:1: "value" is missing.*--whole-record.*--format map/],
+  ['{"a":"1","b":"2"}', /:1: "key" is missing.*--format map/],
+  ['{"key":"a","name":"b"}', /:1: "value" is missing.*--whole-record/],
   [JSON.stringify({ records }), /:1: "key" is missing.*found "records".*jq \.records /],
   [JSON.stringify({ 'my list': records }, undefined, 2), /jq '\."my list"' /],
   ['{"key":"a","value":1,}', /:1: not JSON: remove the comma/],
@@ -144,17 +153,13 @@ test.each<[string | Buffer, RegExp]>([
   ['export HOSTS=a,b\n', /looks like a \.env/],
   ['hosts: a, b\n', /looks like YAML/],
   ['error: "the dump is incomplete after 0 records"\n', /lacks records.*make a new dump/],
-  ['{"a":"1" "b":"2"}', /:1: record 1: not JSON/],
-  ['{"a":"1", 2:"b"}', /:1: record 2: not JSON/],
   ['{"a":"1","b":', /:1: not JSON/],
-  ['{\n"a":1,\n"":2}', /:3: record 2: the key is empty/],
   ['key,value,ttl\na,1,1.2345E+03', /:2: "ttl" is "1.2345E\+03": use a whole number/],
   ['key,value,ttl\na,1,5.000', /:2: "ttl" is "5.000"/],
   ['key,value,ttl\na,1,1E+20', /:2: "ttl" is "1E\+20"/],
-  ['key\tvalue\na\t"1\n', /line 2: a quote .* --quotes literal/],
-  ['key,value,Key\n', /line 1: two columns are named "key"/],
-  ['key,value\r\na,"1\r\n2"\r\nb,1,5\r\n', /:4: the header has 2 columns and this row has 3/],
-  ['key,value\na\n', /:2: the header has 2 columns and this row has 1/],
+  ['key,value,Key\n', /two columns are named "key"/],
+  ['key,value\r\na,"1\r\n2"\r\nb,1,5\r\n', /:4: the table has 2 columns and this row has 3/],
+  ['key,value\na\n', /:2: the table has 2 columns and this row has 1/],
   ['key,value\na,"1\nb,"2"\n', /line 2: a quote that opens a cell is not closed/],
   ['key,value\na,1\nb,"2\n', /line 3: a quote that opens a cell is not closed/],
   [Buffer.from(jsonLines, 'utf16le'), /a NUL character.*--encoding utf-16le/],
@@ -173,6 +178,16 @@ test.each<[string | Buffer, RegExp]>([
   [`${box}| b    | x\ny |\n`, /:6: this row does not match the header/],
   ['| key | value |\n|---|---|\n| a | x|y |\n', /:3: this row has more cells than the header/],
   ['┌─────┬───────┐\n│ key │ value │\n', /export it as CSV/],
+  ['REDIS0011\xfa', /RDB file.*--format redis/],
+  ['SET     a b\n', /Redis commands.*--format redis/],
+  ['-- MySQL dump 10.19\n', /this is SQL.*mysqldump --tab/],
+  ['{"key":"a","value":1,"key":"b"}', /"key" appears twice/],
+  ['{"key":"a","keyHex":"62","value":1}', /both "key" and "keyHex"/],
+  ['key,value\na,1\nkey,value\nb,2', /:3: this row repeats the header/],
+  ['key,value\na,"{\\"b\\":1}"\n', /line 2: a quote .*--format mysql-csv/],
+  ['{"key":"a","value":1,"expiresAt":"2020-01-01 00:00:00 CST"}', /use Unix time.*--ignore-fields/],
+  ['key,value,expiresAt\na,1,3600', /use Unix time/],
+  ['key,value,expiresAt\na,1,1.9E+09', /use Unix time/],
   ['PK\x03\x04', /save the sheet as CSV/],
   ['{"key":"a","value":1,"ttl":"soon"}', /:1: "ttl": "soon" is not a duration/],
   ['{"key":"a","value":1,"ifAbsent":"maybe"}', /:1: "ifAbsent" is "maybe"/],
@@ -182,9 +197,28 @@ test.each<[string | Buffer, RegExp]>([
 });
 
 test.each([
-  ['key\tvalue\na\tC:\\x', '--escapes backslash', /:2: "\\\\x" is not an escape.*--escapes literal/],
-  ['key\tvalue\na\t1\\\n2', '--escapes backslash', /:2: a cell ends with a backslash/],
-  ['key\tvalue\n\\N\t1', '--escapes backslash', /:2: "key" is null/],
+  ['key\tvalue\na\tC:\\x\n', '--format postgres-text', /:2: "\\\\x" is not an escape/],
+  ['key\tvalue\n\\N\t1\n', '--format postgres-text', /:2: "key" is null/],
+  ['key\tvalue\na\t1', '--format postgres-text', /:2: .*the export is truncated/],
+  ['key,value\na,1\n', '--format postgres-text', /no header row.*separated by "\\t"/],
+  ['a,1\nkey,value\nb,2\n', '--format csv', /line 1: this line is above the header/],
+  ['key,value\na,1\n', '--columns key,value', /:1: this row is a header: omit --columns/],
+  ['{"a":"1" "b":"2"}', '--format map', /:1: record 1: not JSON/],
+  ['{"a":"1", 2:"b"}', '--format map', /:1: record 2: not JSON/],
+  ['{\n"a":1,\n"":2}', '--format map', /:3: record 2: the key is empty/],
+  ['{"a":1,"a":2}', '--format map', /"a" is repeated/],
+  ['key,value,ttl\na,1,1893456005', '--ttl-unit s', /more than 31 years.*--expires-field ttl/],
+  ['id,ttl\na,5', '--key-field id --expires-field tll', /no column is named "tll"/],
+  ['{"key":"a","ttl":5}', '--whole-record --expires-field tll', /no record has a lifetime in "tll"/],
+  ['{"Item":{"id":{"S":"a"}}}', '--format dynamodb --key-field id', /--expires-field NAME, or --permanent/],
+  ['{"Item":{"id":"a"}}', '--format dynamodb --permanent', /"id" is not in DynamoDB JSON/],
+  [jsonLines, '--null x', /--null does not apply to the format json.*Nothing was stored/],
+  [jsonLines, '--format postgres-json --columns a,b', /--columns does not apply/],
+  [JSON.stringify(etcd), '--key-field id', /--key-field does not apply to the format etcd/],
+  ['{}', '--format redis --ttl-unit ms', /--ttl-unit does not apply/],
+  [csv, '--key-separator /', /--key-separator needs several columns/],
+  [csv, '--key-field key,value', /add an option like --key-separator/],
+  [csv, '--permanent --time-zone UTC', /--time-zone has no field/],
   ['{"key":["a",{}],"value":1}', '--key-separator /', /:1: a part of "key" is \{\}/],
   ['{"key":"","value":1}', '--prefix a', /:1: the key is empty/],
   [
@@ -192,7 +226,7 @@ test.each([
     '--prefix a',
     /^error: [^\n]*:3: with --prefix, the key has 1025/,
   ],
-  ['key\tvalue\tttl\na\t1\n2\t\\N', '--escapes backslash', /:2: the header has 3 columns.*line break as \\n/],
+  ['key\tvalue\tttl\na\t1\n2\t\\N', '--format mysql-batch', /:2: the table has 3 columns/],
   ['key,value\na', '--encoding utf-16le', /not valid utf-16le.*--encoding/],
   [jsonLines, '--hex', /--hex needs --prefix/],
   [jsonLines, '--time-zone Europe/Atlantis', /--time-zone: .* is unknown/],
@@ -204,7 +238,7 @@ test.each([
 
 test('a table without the columns names the flags that select them', async () => {
   const { err } = await load('id,name\n1,Ada\n', ['--format', 'csv']);
-  expect(err).toMatch(/starts with "id,name".*--key-field and --value-field/);
+  expect(err).toMatch(/starts with "id,name".*--columns.*--key-field and --value-field/);
 });
 
 test.each(['[{"key":"a","value":"', '{\n"a":"', 'key,value\na,"'])(
@@ -226,165 +260,283 @@ test.each(['[{"key":"a","value":"', '{\n"a":"', 'key,value\na,"'])(
 
 const bareQuotes = 'key\tvalue\na\t"x" y\nb\t{"x":"y"}\nc\t"z"\n';
 const people = 'ID;Full name;2024;\n007;"Ada ""A""";;\n';
+const words = (flags: string): string[] =>
+  flags
+    .split(' ')
+    .filter(Boolean)
+    .map((word) => (word === "''" ? '' : word));
+const etcdWith = (fields: object): string => JSON.stringify({ ...etcd, kvs: [{ ...kvs[1], ...fields }] });
 
-test.each<[string, string, string, Record<string, string>, RegExp]>([
-  ['a Consul export', JSON.stringify(consul), '', expected, /Consul export.*--format json/],
+async function expectStored(input: string, flags: string, stored: Record<string, string>): Promise<void> {
+  for (const chunkBytes of [1, 65_536]) {
+    const result = await load(input, words(flags), chunkBytes);
+    expect({ code: result.code, err: result.err, stored: result.stored }).toEqual({
+      code: 0,
+      err: '',
+      stored,
+    });
+  }
+}
+
+test.each<[string, string, string, Record<string, string>]>([
   [
     "Consul's API",
     '[{"LockIndex":0,"Key":"a/","Flags":0,"Value":null},{"Key":"a/b","Flags":0,"Value":"YWJj"}]',
-    '',
+    '--format consul',
     { 'a/': '', 'a/b': 'abc' },
-    /Consul export/,
   ],
-  ['flags as text', '[{"key":"a","flags":"0","value":"YQ=="}]', '', { a: 'a' }, /Consul export/],
-  ['Consul flags', '[{"key":"a","flags":7,"value":"YQ=="}]', '--format consul', { a: 'a' }, /flags are not/],
-  ['base64 as written', '[{"key":"a","flags":0,"value":"YQ=="}]', '--format json', { a: 'YQ==' }, /"flags"/],
-  ['flags beside a word', '[{"key":"a","flags":0,"value":"test"}]', '', { a: 'test' }, /--format consul/],
-  ['base64 without flags', '[{"key":"a","value":"YQ=="}]', '', { a: 'YQ==' }, /--format consul decodes/],
-  ['Consul without flags', '[{"key":"a","value":"YQ=="}]', '--format consul', { a: 'a' }, /^$/],
-  ['confirmed base64', '[{"key":"a","value":"YQ=="}]', '--format json', { a: 'YQ==' }, /^$/],
-  [
-    'words without flags',
-    '[{"key":"a","value":"test"},{"key":"b","value":""}]',
-    '',
-    { a: 'test', b: '' },
-    /^$/,
-  ],
-  ['base64 in a dump', '{"key":"a","value":"YQ=="}', '', { a: 'YQ==' }, /^$/],
-  ['a numeric key', '{"key":12345678901234567890,"value":1}', '', { '12345678901234567890': '1' }, /^$/],
+  ['Consul without flags', '[{"key":"a","value":"YQ=="}]', '--format consul', { a: 'a' }],
+  ['base64', '[{"key":"a","value":"YQ=="}]', '', { a: 'YQ==' }],
+  ['a numeric key', '{"key":12345678901234567890,"value":1}', '', { '12345678901234567890': '1' }],
   [
     'a key in parts',
     '{"key":["a\\u00e9", 12345678901234567890, true],"value":1}',
     '--key-separator :',
     { 'aé:12345678901234567890:true': '1' },
-    /^$/,
   ],
   [
-    'a prefix',
-    'id,name\n1,Ada',
-    '--key-field id --prefix user/',
-    { 'user/1': '{"id":"1","name":"Ada"}' },
-    /^$/,
-  ],
-  ['a prefix in hexadecimal', '{"keyHex":"62","value":1}', '--prefix 61 --hex', { ab: '1' }, /^$/],
-  ['mysql', `${box}1 row in set (0.00 sec)\n`, '', { a: '"x"' }, /^$/],
-  ['NULL from mysql', box.replace('"x" ', 'NULL'), '', { a: 'NULL' }, /NULL cannot be told from text/],
-  [
-    'COPY',
-    `${copy}\\.\n`,
-    '--escapes backslash --ignore-fields time',
-    { a: '"1\t2\r\n"', 'b\\': '\\N' },
-    /^$/,
+    'a nested key in two fields',
+    '{"t":"a","user":{"id": 12345678901234567890}}',
+    '--key-field t,user.id --key-separator / --whole-record',
+    { 'a/12345678901234567890': '{"t":"a","user":{"id":12345678901234567890}}' },
   ],
   [
-    'NULL from COPY',
-    'key\tvalue\tttl\na\t\\N\t\\N',
-    '--escapes backslash',
-    { a: 'null' },
-    /null value is stored/,
+    'a key in two columns',
+    't,id,value\na,1,x\nb,1,y',
+    '--key-field t,id --key-separator /',
+    { 'a/1': 'x', 'b/1': 'y' },
   ],
+  ['no header', 'a;1\nb;2,5', '--columns key,value', { a: '1', b: '2,5' }],
+  ['a prefix', 'id,name\n1,Ada', '--key-field id --prefix user/', { 'user/1': '{"id":"1","name":"Ada"}' }],
+  ['a prefix in hexadecimal', '{"keyHex":"62","value":1}', '--prefix 61 --hex', { ab: '1' }],
+  ['mysql', `${box}1 row in set (0.00 sec)\n`, '', { a: '"x"' }],
+  ['a Windows path', 'key\tvalue\na\tC:\\temp\\x', '', { a: 'C:\\temp\\x' }],
+  ['a backslash in a dump', '{"key":"a","value":"C:\\\\temp"}', '', { a: 'C:\\temp' }],
+  ['the replacement character', 'key,value\na,\ufffd', '', { a: '\ufffd' }],
+  ['a repeat inside a value', '{"key":"a","value":{"b":1,"b":2}}', '', { a: '{"b":1,"b":2}' }],
+  ['Markdown', '| key | value |\n|:--|--:|\n| a | 1 \\| 2 |\n| - | - |', '', { a: '1 | 2', '-': '-' }],
+  ['psql', ' key | value \n-----+-------\n a   | voilà\n(1 row)\n', '', { a: 'voilà' }],
+  ['a code fence', '```csv\nkey,value\na,1\n```', '--format csv', { a: '1' }],
+  ['a title', `Report\n\n${csv}`, '--format csv', expected],
+  ['the banner of npm', `\n> app@1.0.0 dump\n> flotilla dump ""\n\n${jsonLines}`, '', expected],
+  ['sqlcmd', 'key,value\n---,-----\na,1\n\n(1 rows affected)', '', { a: '1' }],
+  ['quoted dashes and comments', 'key,value\n"---",---\n"#a",1', '', { '---': '---', '#a': '1' }],
+  ['a comment', 'key,value\r\n# note\r\na,1', '', { a: '1' }],
+  ['null in JSON', '{"key":"a","value":null}', '', { a: 'null' }],
   [
-    'NULL in a whole row',
-    'id\tname\n1\t\\N',
-    '--escapes backslash --key-field id',
-    { 1: '{"id":"1","name":null}' },
-    /^$/,
-  ],
-  ['escapes in quoted cells', '"key"\t"value"\n"a"\t"1\\n2"', '--escapes backslash', { a: '1\n2' }, /^$/],
-  ['possible escapes', 'key\tvalue\na\t1\\n2', '', { a: '1\\n2' }, /--escapes backslash decodes/],
-  ['a possible NULL in CSV', 'key,value\na,\\N', '', { a: '\\N' }, /--escapes backslash decodes/],
-  ['confirmed backslashes', 'key\tvalue\na\t\\N', '--escapes literal', { a: '\\N' }, /^$/],
-  ['a Windows path', 'key\tvalue\na\tC:\\temp\\x', '', { a: 'C:\\temp\\x' }, /^$/],
-  ['flags in JSON Lines', '{"key":"a","flags":0,"value":"YQ=="}', '', { a: 'YQ==' }, /--format consul/],
-  [
-    'flags beside other text',
-    '[{"key":"a","flags":0,"value":"YQ=="},{"key":"b","flags":0,"value":"b c"}]',
-    '',
-    { a: 'YQ==', b: 'b c' },
-    /^[^\n]*"flags" is ignored\n$/,
-  ],
-  [
-    'a repeated key',
-    'key,value\na,1\nb,2\na,3\nb,4',
-    '',
-    { a: '3', b: '4' },
-    /^.*"a" is repeated in line 4.*\n$/,
-  ],
-  ['a repeated field', '{"key":"a","value":1,"key":"b"}', '', { b: '1' }, /"key" appears twice/],
-  ['a repeated member', '{"a":1,"a":2}', '--format map', { a: '2' }, /"a" is repeated/],
-  ['a repeat inside a value', '{"key":"a","value":{"b":1,"b":2}}', '', { a: '{"b":1,"b":2}' }, /^$/],
-  ['Markdown', '| key | value |\n|:--|--:|\n| a | 1 \\| 2 |\n| - | - |', '', { a: '1 | 2', '-': '-' }, /^$/],
-  ['psql', ' key | value \n-----+-------\n a   | 1\n(1 row)\n', '', { a: '1' }, /^$/],
-  ['a code fence', '```csv\nkey,value\na,1\n```', '--format csv', { a: '1' }, /above the header/],
-  ['a row like a rule', 'key|value\n-|-\na|1', '', { a: '1' }, /dashes is ignored/],
-  ['sqlcmd', 'key,value\n---,-----\na,1\n\n(1 rows affected)', '', { a: '1' }, /dashes is ignored/],
-  ['quoted dashes and comments', 'key,value\n"---",---\n"#a",1', '', { '---': '---', '#a': '1' }, /^$/],
-  ['a comment', 'key,value\r\n# note\r\na,1', '', { a: '1' }, /comment lines are ignored/],
-  ['a possible comment', 'key,value\n#fff,white', '', { '#fff': 'white' }, /loaded as records/],
-  ['TTL in JSON', '{"key":"a","value":1,"TTL":5}', '', { a: '1' }, /rename it to "ttl"/],
-  ['expires_at in JSON', '{"key":"a","value":1,"expires_at":5}', '', { a: '1' }, /rename it to "expiresAt"/],
-  [
-    'an ambiguous zone',
-    'key,value,expiresAt\na,1,2020-01-01 00:00:00 CST',
-    '',
-    { a: '1' },
-    /will not expire/,
-  ],
-  ['no zone', 'key,value,expiresAt\na,1,2020-01-01 00:00:00', '', { a: '1' }, /will not expire.*--time-zone/],
-  ['a small number as a time', 'key,value,expiresAt\na,1,3600', '', { a: '1' }, /neither Unix time/],
-  ['a rounded time', 'key,value,expiresAt\na,1,1.9E+09', '', { a: '1' }, /neither Unix time/],
-  ['a null value', '{"key":"a","value":null}', '', { a: 'null' }, /null value is stored as the text/],
-  ['a wrapped list', '{"users":[{"id":1}]}', '', { users: '[{"id":1}]' }, /as one value.*--format map/],
-  ['a confirmed list', '{"users":[{"id":1}]}', '--format map', { users: '[{"id":1}]' }, /^$/],
-  ['other nesting', '{"a":[1],"b":{"c":{"d":1}}}', '', { a: '[1]', b: '{"c":{"d":1}}' }, /each member/],
-  ['a map', JSON.stringify(expected), '', expected, /^[^\n]*each member becomes a key.*--key-field\n$/],
-  ['an indented map', JSON.stringify(expected, undefined, 2), '--format json', expected, /each member/],
-  ['a null in a map', '{"a":null,"ttl":5}', '', { a: 'null', ttl: '5' }, /null value is stored as the text/],
-  [
-    'a map with the names of fields',
-    '{"key":"a","value":"b"}',
+    'a map',
+    '{"key":[{"id":1}],"value":null,"ttl":5}',
     '--format map',
-    { key: 'a', value: 'b' },
-    /^$/,
+    { key: '[{"id":1}]', value: 'null', ttl: '5' },
   ],
-  ['TSV with bare quotes', bareQuotes, '', { a: '"x" y', b: '{"x":"y"}', c: '"z"' }, /kept.*--quotes csv/],
+  ['TSV with a quoted header', '"key"\t"value"\n"a"\t"z"', '', { a: 'z' }],
+  ['whole rows', people, '--key-field id', { '007': '{"ID":"007","Full name":"Ada \\"A\\"","2024":""}' }],
+  ['part of each row', people, '--key-field id --ignore-fields id,full_name', { '007': '{"2024":""}' }],
+  ['whole rows with a value', 'key,value\na,1', '--whole-record', { a: '{"key":"a","value":"1"}' }],
+  ['whole objects', '{"id": 7, "n": 1.0}', '--key-field id --whole-record', { 7: '{"id":7,"n":1.0}' }],
+])('%s: the values', (_name, input, flags, stored) => expectStored(input, flags, stored));
+
+test.each<[string, string, string, string, Record<string, string>]>([
+  ['another column', 'id,value,x,y\na,1,,2', '--key-field id', '--ignore-fields x,y', { a: '1' }],
   [
-    'TSV with a bare quote, and cells that need quoting beyond the sample',
-    `key\tvalue\r\n${'a\t5"\r\n'.repeat(20)}b\t"1\n2"\r\nc\t"x\t""y"\r\n`,
+    'another field',
+    '{"key":"a","value":1,"x":2}',
     '',
-    { a: '5"', b: '1\n2', c: 'x\t"y' },
-    /removed.*--quotes literal/,
+    '--whole-record',
+    { a: '{"key":"a","value":1,"x":2}' },
   ],
-  ['TSV with doubled bare quotes', 'key\tvalue\r\na\t"x""y" z\r\n', '', { a: '"x""y" z' }, /^$/],
-  ['TSV with --quotes csv', bareQuotes, '--quotes csv', { a: '"x" y', b: '{"x":"y"}', c: 'z' }, /^$/],
-  ['TSV with needless quotes', 'key\tvalue\na\t"z"', '', { a: 'z' }, /removed.*--quotes literal/],
-  ['TSV with --quotes literal', 'key\tvalue\na\t"z"\nb\t"', '--quotes literal', { a: '"z"', b: '"' }, /^$/],
-  ['TSV with a quoted header', '"key"\t"value"\n"a"\t"z"', '', { a: 'z' }, /^$/],
-  ['TSV with both kinds of quotes', 'key\tvalue\na\t5"\nb\t"1\n2"', '', { a: '5"', b: '1\n2' }, /^$/],
+  ['TTL in JSON', '{"key":"a","value":1,"TTL":"5s"}', '', '--ttl-field TTL', { a: '1' }],
   [
-    'whole rows',
-    people,
-    '--key-field id',
-    { '007': '{"ID":"007","Full name":"Ada \\"A\\"","2024":""}' },
-    /^$/,
+    'expires_at in JSON',
+    '{"key":"a","value":1,"expires_at":1500000000}',
+    '',
+    '--expires-field expires_at',
+    {},
   ],
-  ['part of each row', people, '--key-field id --ignore-fields id,full_name', { '007': '{"2024":""}' }, /^$/],
-  ['rows with a ttl', 'id,ttl\na,5', '--key-field id', { a: '{"id":"a","ttl":"5"}' }, /"ttl" has no effect/],
-  ['rows with a value', 'id,value,x\na,1,2', '--key-field id', { a: '1' }, /"x" is ignored/],
-  ['whole rows with a value', 'key,value\na,1', '--whole-record', { a: '{"key":"a","value":"1"}' }, /^$/],
-  ['whole objects', '{"id": 7, "n": 1.0}', '--key-field id --whole-record', { 7: '{"id":7,"n":1.0}' }, /^$/],
-  ['exponents in keys and values', 'key,value\n1.2E+11,1E+03', '', { '1.2E+11': '1E+03' }, /have rounded/],
-])('%s: the values and warnings', async (_name, input, flags, values, warning) => {
-  for (const chunkBytes of [1, 65_536]) {
-    const { code, err, stored } = await load(input, flags.split(' ').filter(Boolean), chunkBytes);
-    expect({ code, err, stored }).toEqual({ code: 0, err: expect.stringMatching(warning), stored: values });
-  }
+  ['a ttl without a unit', '{"key":"a","value":1,"ttl":5}', '', '--ttl-unit s', { a: '1' }],
+  ['a time without a zone', 'key,value,expiresAt\na,1,2020-01-01 00:00:00', '', '--time-zone UTC', {}],
+  ['whole rows with a ttl', 'id,ttl\na,5', '--key-field id', '--permanent', { a: '{"id":"a","ttl":"5"}' }],
+  ['a repeated key', 'key,value\na,1\nb,2\na,3', '', '--allow-repeats', { a: '3', b: '2' }],
+  [
+    'a quote that starts a TSV cell',
+    bareQuotes,
+    '',
+    '--format literal',
+    { a: '"x" y', b: '{"x":"y"}', c: '"z"' },
+  ],
+  ['a quoted TSV cell', 'key\tvalue\na\t"1\nb\t2"', '', '--format spreadsheet', { a: '1\nb\t2' }],
+  ['an escape', 'key\tvalue\na\t1\\n2\n', '', '--format postgres-text', { a: '1\n2' }],
+  ['a backslash', 'key\tvalue\na\t1\\n2', '', '--format literal', { a: '1\\n2' }],
+  ['an escape in CSV', 'key,value\na,"1\\\\2"\n', '', '--format mysql-csv', { a: '1\\2' }],
+  ['NULL in a box', box.replace('"x" ', 'NULL'), '', '--format literal', { a: 'NULL' }],
+  ['NULL in CSV', 'id,x\na,NULL', '--key-field id', '--null NULL', { a: '{"id":"a","x":null}' }],
+  [
+    'two kinds of empty cells',
+    'id,x,y\na,,""\n',
+    '--key-field id',
+    '--format postgres-csv',
+    { a: '{"id":"a","x":null,"y":""}' },
+  ],
+  ['a NULL value', 'key\tvalue\na\t\\N\n\\.\n', '--format postgres-text', "--default-value ''", { a: '' }],
+  ['JSON from COPY', '{"key" : "a", "value" : "1\\\\n2"}', '', '--format postgres-json', { a: '1\n2' }],
+  ['a possible comment', 'key,value\n#fff,white', '', '--format spreadsheet', { '#fff': 'white' }],
+  ['a possible rule', 'key|value\n-|-', '', '--format literal', { '-': '-' }],
+  ['a rounded key', 'key,value\n1.2E+11,1E+03', '', '--format spreadsheet', { '1.2E+11': '1E+03' }],
+  ['a map', JSON.stringify(expected, undefined, 2), '', '--format map', expected],
+  ['a Consul export', JSON.stringify(consul), '', '--format consul', expected],
+  [
+    "Consul's flags",
+    '[{"key":"a","flags":7,"value":"YQ=="}]',
+    '--format consul',
+    '--ignore-fields flags',
+    { a: 'a' },
+  ],
+  ['an etcd key without a value', etcdWith({ value: undefined }), '', "--default-value ''", { b: '' }],
+  ['an etcd lease', etcdWith({ lease: 7 }), '', '--ignore-fields lease', { b: '1.50' }],
+  ['a part of etcd', JSON.stringify({ ...etcd, more: true }), '', '--allow-partial', expected],
+  ['a Redis map', '{"a":{"type":"string","value":"1"}}', '', '--format redis', { a: '1' }],
+  [
+    'a Redis line',
+    '{"db":0,"key":"a","ttl":-1,"type":"string","value":"1","size":1}',
+    '',
+    '--format redis',
+    { a: '1' },
+  ],
+  [
+    'a Redis hash',
+    '{"a":{"type":"hash","value":{"b": "1"}}}',
+    '--format redis',
+    '--ignore-fields type',
+    { a: '{"b":"1"}' },
+  ],
+  ['a job', '{"key":"shop/queue/{pay}/j/1","value":1}', '', '--queues', { 'shop/queue/{pay}/j/1': '1' }],
+])('%s is refused, and the advice works', async (_name, input, flags, advice, stored) => {
+  const { code, err } = await load(input, words(flags));
+  expect([code, err]).toEqual([1, expect.stringContaining(advice)]);
+  await expectStored(input, `${flags} ${advice}`, stored);
 });
 
-test("a line with Consul's fields is stored while the pipe is idle", async () => {
+describe('an export', () => {
+  const notes = [null, '', 'a\tb\nc\rd\\e', '{"b":"c","d":1}', '\\N', '"Zoë\r'];
+  const rows = Object.fromEntries(notes.map((note, at) => [at, JSON.stringify({ id: `${at}`, note })]));
+  const copied = Object.values(rows).map((row) => row.replaceAll('\\', '\\\\'));
+
+  // The cells are those that PostgreSQL 15 and MariaDB 10.11 write.
+  test.each<[string, string, string, string[]]>([
+    ['postgres-text', '\t', '\n', ['\\N', '', 'a\\tb\\nc\\rd\\\\e', '{"b":"c","d":1}', '\\\\N', '"Zoë\\r']],
+    ['postgres-csv', ',', '\n', ['', '""', '"a\tb\nc\rd\\e"', '"{""b"":""c"",""d"":1}"', '\\N', '"""Zoë\r"']],
+    ['mysql-outfile', '\t', '\n', ['\\N', '', 'a\\\tb\\\nc\rd\\\\e', '{"b":"c","d":1}', '\\\\N', '"Zoë\r']],
+    ['mysql-batch', '\t', '\n', ['NULL', '', 'a\\tb\\nc\rd\\\\e', '{"b":"c","d":1}', '\\\\N', '"Zoë\r']],
+    [
+      'mysql-csv',
+      ',',
+      '\n',
+      ['\\N', '""', '"a\tb\\\nc\rd\\\\e"', '"{\\"b\\":\\"c\\",\\"d\\":1}"', '"\\\\N"', '"\\"Zoë\r"'],
+    ],
+    [
+      'mysql-csv',
+      ';',
+      '\r\n',
+      ['\\N', '""', '"a\tb\nc\\\rd\\\\e"', '"{\\"b\\":\\"c\\",\\"d\\":1}"', '"\\\\N"', '"\\"Zoë\\\r"'],
+    ],
+  ])('as %s with %j keeps its escapes and NULLs', async (format, delimiter, end, cells) => {
+    const body = cells.map((cell, at) => at + delimiter + cell + end).join('');
+    await expectStored(body, `--format ${format} --key-field id --columns id,note`, rows);
+    await expectStored(`id${delimiter}note${end}${body}`, `--format ${format} --key-field id`, rows);
+  });
+
+  test.each([
+    ['text', copied],
+    ['text with a header', ['row_to_json', ...copied]],
+    ['CSV', ['to_jsonb', ...Object.values(rows).map((row) => `"${row.replaceAll('"', '""')}"`)]],
+  ])('of JSON by COPY as %s keeps its escapes', (_name, lines) =>
+    expectStored(lines.join('\n'), '--format postgres-json --key-field id --whole-record', rows),
+  );
+
+  test('of Redis keeps its lifetimes', async () => {
+    const fields = {
+      a: { ttl: 86_400 },
+      b: { ttl: -1 },
+      c: {},
+      d: { ttl: 0 },
+      e: { ttl: 9, expireat: NOW / 1000 + 1.5 },
+    };
+    const entries = Object.entries(fields).map(
+      ([key, each]) => [key, { type: 'string', value: key, ...each }] as const,
+    );
+    const lines = entries.map(([key, entry]) => JSON.stringify({ db: 0, key, ...entry })).join('\n');
+    for (const input of [JSON.stringify(Object.fromEntries(entries), undefined, 4), lines]) {
+      await expectStored(input, '--format redis', { a: 'a', b: 'b', c: 'c', e: 'e' });
+      expect([...ttls.values()]).toStrictEqual([86_400_000, undefined, undefined, 1_500]);
+    }
+    expect((await load(lines.replace('"db":0', '"db":1'), words('--format redis'))).err).toContain(
+      'is in database 1',
+    );
+  });
+
+  test('of DynamoDB keeps its types and lifetimes', async () => {
+    const ttl = NOW / 1000 + 60;
+    const more = {
+      L: [{ NULL: true }, { BOOL: false }, { M: { b: { B: 'AA==' } } }, { NS: ['12345678901234567890.5'] }],
+    };
+    const items = [
+      { id: { S: 'a' }, ttl: { N: `${ttl}` } },
+      { id: { N: '2' }, more },
+      { id: { S: 'c' }, ttl: { N: '1500000000' } },
+    ];
+    const input = items.map((Item) => JSON.stringify({ Item })).join('\n');
+    expect((await load(input, words('--key-field id'))).err).toContain('use --format dynamodb');
+    await expectStored(input, '--format dynamodb --key-field id --expires-field ttl', {
+      a: `{"id":"a","ttl":${ttl}}`,
+      2: '{"id":2,"more":[null,false,{"b":"AA=="},[12345678901234567890.5]]}',
+    });
+    expect([...ttls.values()]).toStrictEqual([60_000, undefined]);
+    await load(
+      `"id","ttl"\n"a","${ttl}"\n"b",""\n"c","1500000000"\n`,
+      words('--key-field id --expires-field ttl'),
+    );
+    expect(Object.fromEntries(ttls)).toStrictEqual({ a: 60_000, b: undefined });
+  });
+});
+
+test('a file is checked before anything is stored', async () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'flotilla-load-'));
+  const file = join(directory.path, 'records.csv');
+  const rows = Array.from({ length: 5_000 }, (_, at) => `k${at},v\n`).join('');
+  writeFileSync(file, `key,value\n${rows}k7,again\n`);
+  values.clear();
+  const { code, out, err } = await runInProcess(['load', file, '--json']);
+  expect([code, JSON.parse(out), values.size]).toMatchObject([1, { stored: 0, resumeLine: 1 }, 0]);
+  expect(err).toMatch(/"line":5002.*k7.* is repeated.*Nothing was stored/s);
+  writeFileSync(file, `key,value\n${rows}`);
+  expect([(await runInProcess(['load', file])).code, values.size]).toEqual([0, 5_000]);
+});
+
+test('queues and locks are skipped, and receipts are copied', async () => {
+  const keys = [
+    'a',
+    'shop/queue/{pay}/j/1',
+    'shop/queue/{pay}/r/1',
+    'shop/flotilla/lock/x',
+    'flotilla/request/1',
+  ];
+  const input = keys.map((key) => JSON.stringify({ key, value: 'v', ttl: '1h' })).join('\n');
+  for (const flag of ['--if-absent', '--skip-queues']) {
+    const { code, out, stored } = await load(input, [flag]);
+    expect([code, Object.keys(stored)]).toEqual([0, ['a', 'flotilla/request/1']]);
+    expect(out).toContain('skipped 1 lock; skipped 2 records of queues');
+  }
+  expect(Object.keys((await load(input, ['--queues'])).stored)).toEqual([keys[0], keys[1], keys[4]]);
+  const again = '{"key":"flotilla/request/1","value":"cancelled"}';
+  expect(
+    (await load(`${input}\n${again}`, ['--queues', '--allow-repeats'])).stored['flotilla/request/1'],
+  ).toBe('v');
+});
+
+test('a line is stored while the pipe is idle', async () => {
   values.clear();
   const stdin = new PassThrough();
-  stdin.write('{"key":"a","flags":0,"value":"YQ=="}\n');
+  stdin.write('{"key":"a","value":"YQ=="}\n');
   const loading = runInProcess(['load', '-'], { stdin });
   await expect.poll(() => values.get('a'), { timeout: 4_000 }).toBe('YQ==');
   stdin.end();
@@ -396,9 +548,9 @@ test('an unclosed first line does not turn JSON Lines into a map', async () => {
 });
 
 test.each<[string, string, number, (key: string, value: string) => string]>([
-  ['map', '{"key":"a"', 16_384, (key, value) => `,"${key}":"${value}"`],
-  ['Consul export', '[', 64, (key, value) => `{"key":"${key}","flags":0,"value":"${value}"},`],
-])('an endless %s is stored while it is read', async (_name, start, repeats, recordOf) => {
+  ['map', '{"key":"a"', 64, (key, value) => `,"${key}":"${value}"`],
+  ['consul', '[', 64, (key, value) => `{"key":"${key}","flags":0,"value":"${value}"},`],
+])('endless input in the format %s is stored while it is read', async (format, start, repeats, recordOf) => {
   const value = 'YWJj'.repeat(repeats);
   values.clear();
   let bytes = 0;
@@ -407,7 +559,7 @@ test.each<[string, string, number, (key: string, value: string) => string]>([
     for (; values.size === 0 && bytes < 2 * LINE_BYTES_MAX; bytes += value.length)
       yield Buffer.from(recordOf(`k${bytes}`, value));
   }
-  const { err } = await runInProcess(['load', '-'], {
+  const { err } = await runInProcess(['load', '-', '--format', format], {
     stdin: Readable.from(untilStored(), { objectMode: false }),
   });
   expect([err, values.size]).toEqual([
@@ -419,19 +571,6 @@ test.each<[string, string, number, (key: string, value: string) => string]>([
 
 test('quotes inside an unquoted cell are data', async () => {
   expect((await load('key\tvalue\na\t{"b":"c"}\n')).stored).toEqual({ a: '{"b":"c"}' });
-});
-
-test.each<[string, string, ...string[]]>([
-  ['{"key":"a","value":1,"note":1}\n{"key":"b","value":1,"note":2}', 'the field "note" is ignored'],
-  [`\n> app@1.0.0 dump\n> flotilla dump ""\n\n${jsonLines}`, 'the npm banner'],
-  [`Report\n\n${csv}`, 'the text above the header in line 3', '--format', 'csv'],
-  ['key,value\na,1\nkey,value\nb,2', 'rows that repeat the header'],
-  [JSON.stringify({ ...etcd, more: true }), 'etcd has more keys'],
-  [JSON.stringify({ ...etcd, kvs: kvs.map((pair) => ({ ...pair, lease: 7 })) }), 'will not expire'],
-])('skipped input %# causes one warning', async (input, warning, ...flags) => {
-  const { code, err, stored } = await load(input, flags, 3);
-  expect([code, Object.keys(stored).length]).toEqual([0, 2]);
-  expect(err.trimEnd().split('\n')).toEqual([expect.stringContaining(warning)]);
 });
 
 describe('conditions and expiry', () => {
@@ -449,7 +588,7 @@ describe('conditions and expiry', () => {
       'd,,1h,2030-01-01T01:00:05+01:00',
       'e,,,2029-12-31T00:00:00Z',
     ];
-    const { out } = await load(['key,value,ttl,expiresAt', ...rows].join('\n'));
+    const { out } = await load(['key,value,ttl,expiresAt', ...rows].join('\n'), ['--ttl-unit', 'ms']);
     expect(Object.fromEntries(ttls)).toStrictEqual({ a: 1_500, b: 604_800_000, c: undefined, d: 5_000 });
     expect(out).toContain('skipped 1 expired record');
   });
@@ -510,7 +649,10 @@ describe('conditions and expiry', () => {
   });
 
   test('a ttl may be a whole number as a spreadsheet writes it', async () => {
-    await load('key;value;ttl\na;;3.600000E+06\nb;;8,64E+07\nc;;5000.00\nd;;1e3\ne;;0.00E+00\nf;;-1.0');
+    await load('key;value;ttl\na;;3.600000E+06\nb;;8,64E+07\nc;;5000.00\nd;;1e3\ne;;0.00E+00\nf;;-1.0', [
+      '--ttl-unit',
+      'ms',
+    ]);
     expect([...ttls.values()]).toStrictEqual([3_600_000, 86_400_000, 5_000, 1_000, undefined, undefined]);
   });
 

@@ -1,21 +1,18 @@
-import { formatBytes, formatCount, formatDuration, plural, quote } from '@flotilla/base';
-import type { InputOptions } from '../../data/transfer/formats.ts';
-import { IncompleteValues, withImportLeases } from '../../data/transfer/large-values.ts';
-import { type LoadSummary, loadEntries, loadFailure } from '../../data/transfer/load.ts';
+import { formatBytes, formatCount, formatDuration, plural } from '@flotilla/base';
+import { withClientRecords } from '../../data/transfer/client-records.ts';
+import { withPrefix } from '../../data/transfer/key-prefix.ts';
+import { withImportLeases, withWholeValues } from '../../data/transfer/large-values.ts';
+import { type LoadSummary, type LoadTarget, loadEntries, loadFailure } from '../../data/transfer/load.ts';
 import { LoadPlan, planFailure } from '../../data/transfer/load-plan.ts';
-import { withQueueWarning } from '../../data/transfer/queue-warning.ts';
-import { IGNORED_FIELD } from '../../data/transfer/record.ts';
-import { timeZoneOf } from '../../data/transfer/time-zone.ts';
+import { withoutRepeatedKeys } from '../../data/transfer/repeated-keys.ts';
+import type { Entries } from '../../data/transfer/source.ts';
 import { defineCommand } from '../../framework/command-spec.ts';
-import { CommandFailure } from '../../framework/failure.ts';
-import type { Flags, OptionsOf } from '../../framework/flags.ts';
 import type { Output } from '../../framework/output.ts';
 import { untilSignal } from '../../framework/signals/until-signal.ts';
 import { inputBytes, inputName, openInput } from '../../framework/stdin.ts';
 import { bytesOfArgument } from '../../framework/text/bytes.ts';
 import { Progress } from '../../framework/text/progress.ts';
-
-const FORMATS = ['json', 'jsonl', 'map', 'csv', 'tsv', 'etcd', 'consul'] as const;
+import { inputOptions, type LoadOptions, loadFlags } from './load-flags.ts';
 
 /** Long enough to survive an election or a store restart. */
 const LOAD_TIMEOUT_MS = 30_000;
@@ -57,183 +54,113 @@ class Failures {
   }
 }
 
-/** Bounds the warnings about a file whose records all have different fields. */
-const WARNINGS_MAX = 20;
+/** Opening such a file again may continue at its end. */
+const DESCRIPTOR = /^\/dev\/(stdin$|fd\/)/;
 
-/** Returns a function that prints each distinct warning once. */
-function warnOnce(output: Output, file: string, beforeReport: () => void): (message: string) => void {
-  const seen = new Set<string>();
-  return (warning) => {
-    if (seen.has(warning)) return;
-    const isExcess = seen.size >= WARNINGS_MAX && warning.startsWith(IGNORED_FIELD);
-    const message = isExcess ? 'further ignored fields are not shown' : warning;
-    if (seen.has(message)) return;
-    seen.add(message);
-    beforeReport();
-    output.warn(message, file);
-  };
+const NOWHERE: LoadTarget = { put: async () => {} };
+const NOTHING_DONE = {
+  stored: 0,
+  existing: 0,
+  expired: 0,
+  locks: 0,
+  queueRecords: 0,
+  bytes: 0,
+  resumeLine: 1,
+};
+
+/** Adds the refusals that depend on more than one record. */
+function withChecks(entries: Entries, { allowRepeats, allowPartial }: LoadOptions): Entries {
+  const unique = allowRepeats ? entries : withoutRepeatedKeys(entries);
+  return allowPartial ? unique : withWholeValues(unique);
 }
 
-function encodingOf(label: string): string {
-  try {
-    return new TextDecoder(label).encoding;
-  } catch {
-    throw new CommandFailure(
-      `--encoding: ${quote(label)} is unknown: use a name like windows-1252 or shift_jis`,
-    );
-  }
-}
-
-function inputOptions(fileName: string, options: LoadOptions, warn: InputOptions['warn']): InputOptions {
-  const { encoding, keyField, valueField, ignoreFields, keySeparator, prefix, timeZone } = options;
-  if (options.hex && prefix === undefined)
-    throw new CommandFailure('--hex needs --prefix: in a file, use the fields keyHex and valueHex');
-  const { format } = options;
-  const isWholeRecord = options.wholeRecord;
-  if (isWholeRecord && valueField !== undefined)
-    throw new CommandFailure('--whole-record and --value-field both select the value: use one of them');
-  if ((format === 'map' || format === 'consul') && (keyField ?? valueField) !== undefined)
-    throw new CommandFailure(
-      `--format ${format} has no fields to select: omit --key-field and --value-field`,
-    );
-  if (isWholeRecord && (format === 'map' || format === 'consul' || format === 'etcd'))
-    throw new CommandFailure(`--whole-record does not apply to --format ${format}: omit one of them`);
-  return {
-    fileName,
-    format: format === 'tsv' ? 'csv' : format,
-    quotes: options.quotes,
-    escapes: options.escapes,
-    keySeparator,
-    prefix: prefix === undefined ? undefined : bytesOfArgument(prefix, 'the prefix', options.hex),
-    timeZone,
-    isWholeRecord,
-    mayLackValue: keyField !== undefined && valueField === undefined,
-    encoding,
-    keyField: keyField ?? 'key',
-    valueField: valueField ?? 'value',
-    ignoredFields: ignoreFields?.split(',').map((name) => name.trim()) ?? [],
-    warn,
-  };
+/** As in `restore --prefix`, only a load that resets no key skips the queues without being told to. */
+function queueRule({ queues, skipQueues, ifAbsent }: LoadOptions): 'copy' | 'skip' | 'refuse' {
+  if (queues) return 'copy';
+  return skipQueues || ifAbsent ? 'skip' : 'refuse';
 }
 
 function summaryText(summary: LoadSummary, elapsedMs: number, plan: LoadPlan | undefined): string {
-  const { stored, bytes, existing, expired, failed } = summary;
+  const { stored, bytes, existing, expired, locks, queueRecords, failed } = summary;
   const rate = `${formatCount(stored / Math.max(elapsedMs / 1000, 0.001))}/s`;
   return [
     plan?.text(summary) ??
       `stored ${plural(stored, 'record')} (${formatBytes(bytes)}) in ${formatDuration(elapsedMs)}, ${rate}`,
     ...(existing > 0 ? [`skipped ${plural(existing, 'existing key')}`] : []),
     ...(expired > 0 ? [`skipped ${plural(expired, 'expired record')}`] : []),
+    ...(locks > 0 ? [`skipped ${plural(locks, 'lock')}`] : []),
+    ...(queueRecords > 0 ? [`skipped ${plural(queueRecords, 'record')} of queues`] : []),
     ...(failed > 0 ? [`${plural(failed, 'line')} failed`] : []),
   ].join('; ');
 }
 
-const loadFlags = {
-  prefix: ['--prefix <prefix>', 'put this before every key'],
-  hex: ['--hex', 'the prefix is hexadecimal'],
-  ifAbsent: ['--if-absent', 'skip the records whose keys exist'],
-  plan: ['--plan', 'dry run; check the file, and count the keys that it would overwrite'],
-  continueOnError: [
-    '--continue-on-error',
-    'skip bad lines; the load still stops if the cluster is unavailable or full',
-  ],
-  format: ['--format <name>', 'override the detected format', { choices: FORMATS }],
-  quotes: [
-    '--quotes <style>',
-    'whether quotes enclose the cells of a table, or are data',
-    { choices: ['csv', 'literal'] },
-  ],
-  escapes: [
-    '--escapes <style>',
-    'whether cells have the escapes of COPY and mysql --batch',
-    { choices: ['backslash', 'literal'] },
-  ],
-  timeZone: [
-    '--time-zone <zone>',
-    'zone of an expiresAt without one, like UTC or Europe/Paris',
-    { parse: timeZoneOf },
-  ],
-  encoding: [
-    '--encoding <name>',
-    'encoding of text without a byte order mark, such as windows-1252',
-    { parse: encodingOf },
-  ],
-  keyField: ['--key-field <name>', 'field or column that holds the key (default: key)'],
-  keySeparator: ['--key-separator <text>', 'join the parts of a key that is a JSON array with this'],
-  valueField: ['--value-field <name>', 'field or column that holds the value (default: value)'],
-  wholeRecord: [
-    '--whole-record',
-    'store all fields as a JSON value (default with --key-field and no value column)',
-  ],
-  ignoreFields: [
-    '--ignore-fields <names>',
-    'comma-separated fields to ignore without a warning, such as ttl',
-  ],
-} as const satisfies Flags;
-type LoadOptions = OptionsOf<typeof loadFlags>;
-
 export const loadCommand = defineCommand({
   usage: 'load <file>',
-  summary: 'import JSON, CSV, TSV, etcd or Consul records; - is standard input',
+  summary: 'import JSON, CSV, TSV or a database export; - is standard input',
   examples: ['load records.jsonl', 'load users.csv.gz --key-field id --prefix user:'],
   input: [
     'JSON Lines or a JSON array   {"key": "a", "value": "1", "ttl": "7d"}',
-    'A JSON map                   {"a": "1", "b": "2"}',
     'CSV or TSV with a header     key,value,expiresAt',
-    'The output of etcdctl get -w json, or of consul kv export',
-    'Optional fields: ttl (ms, or with a unit), expiresAt (2030-01-31T12:00:00Z)',
-    'and ifAbsent. keyHex and valueHex hold bytes. The file may be gzip-compressed.',
+    'With --format: exports of PostgreSQL, MySQL, Redis, DynamoDB, etcd and Consul',
+    'Optional fields: ttl (30s, 7d), expiresAt (2030-01-31T12:00:00Z) and ifAbsent.',
+    'keyHex and valueHex hold bytes. The file may be gzip-compressed.',
   ],
   flags: loadFlags,
   async run(context, args, options) {
     const { output, globals, io } = context;
     const file = args[0];
     const name = inputName(file);
-    const input = inputOptions(
-      file,
-      options,
-      warnOnce(output, name, () => progress.clear()),
-    );
+    const input = inputOptions(file, options);
+    const prefix =
+      options.prefix === undefined ? undefined : bytesOfArgument(options.prefix, 'the prefix', options.hex);
     const total = await inputBytes(file);
     // Loaded lazily, to keep the parsers out of other commands.
     const { readEntries } = await import('../../data/transfer/formats.ts');
     const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : LOAD_TIMEOUT_MS);
-    const progress = new Progress(output, 'records');
     const { continueOnError } = options;
     const plan = options.plan ? new LoadPlan(database) : undefined;
-    const failures = new Failures(output, name, () => progress.clear());
-    const incomplete = new IncompleteValues();
-    const target = withQueueWarning(plan ?? withImportLeases(database, incomplete), (text) =>
-      input.warn(text),
-    );
-    let bytesRead = 0;
-    async function* chunks(): AsyncGenerator<Uint8Array> {
-      for await (const chunk of openInput(file, io)) {
-        bytesRead += chunk.length;
-        yield chunk;
+    const startedAt = performance.now();
+
+    const pass = async (
+      target: LoadTarget,
+      isChecked: boolean,
+      signal: AbortSignal,
+    ): Promise<LoadSummary> => {
+      const progress = new Progress(output, target === NOWHERE ? 'records checked' : 'records');
+      const failures = new Failures(output, name, () => progress.clear());
+      let bytesRead = 0;
+      async function* chunks(): AsyncGenerator<Uint8Array> {
+        for await (const chunk of openInput(file, io)) {
+          bytesRead += chunk.length;
+          yield chunk;
+        }
       }
-    }
-    const summary = await untilSignal((signal) =>
-      loadEntries(readEntries(chunks(), input), target, {
+      const read = readEntries(chunks(), input);
+      const entries = withClientRecords(
+        prefix === undefined ? read : withPrefix(read, prefix),
+        queueRule(options),
+      );
+      const summary = await loadEntries(isChecked ? entries : withChecks(entries, options), target, {
         continueOnError,
         ifAbsent: options.ifAbsent,
         signal,
         onFailure: (line, message, endsLoad) => failures.add(line, message, endsLoad),
         onProgress: (stored) => progress.update(bytesRead, total, stored),
-      }),
-    );
-    failures.flush();
-    progress.clear();
-    if (
-      summary.resumeLine === undefined &&
-      summary.stored + summary.failed + summary.existing + summary.expired === 0
-    )
-      input.warn('there are no records');
-    const missing = summary.resumeLine === undefined ? incomplete.describe() : undefined;
-    if (missing !== undefined)
-      input.warn(`the input lacks ${missing}. Reads fail until the rest of the adapter's prefix is loaded`);
-    const seconds = progress.elapsedMs / 1000;
-    const { stored, failed, existing, expired, bytes, resumeLine } = summary;
+      });
+      progress.clear();
+      failures.flush();
+      return summary;
+    };
+    const summary = await untilSignal(async (signal): Promise<LoadSummary> => {
+      const checksFirst = total > 0 && !DESCRIPTOR.test(file) && plan === undefined && !continueOnError;
+      const check = checksFirst ? await pass(NOWHERE, false, signal) : undefined;
+      if (check?.resumeLine !== undefined) return { ...check, ...NOTHING_DONE };
+      return pass(plan ?? withImportLeases(database), checksFirst, signal);
+    });
+    const elapsedMs = performance.now() - startedAt;
+    const { stored, failed, existing, expired, locks, queueRecords, bytes, resumeLine } = summary;
+    if (resumeLine === undefined && stored + failed + existing + expired + locks + queueRecords === 0)
+      output.warn('there are no records', name);
     if (output.json) {
       const complete = resumeLine === undefined;
       await output.value({
@@ -242,14 +169,20 @@ export const loadCommand = defineCommand({
         failed,
         existing,
         expired,
+        locks,
+        queueRecords,
         bytes,
-        seconds,
+        seconds: elapsedMs / 1000,
         complete,
         resumeLine,
         ...(plan && { plan: true, overwritten: plan.overwritten }),
       });
     } else {
-      await output.line(summaryText(summary, progress.elapsedMs, plan));
+      await output.line(summaryText(summary, elapsedMs, plan));
+      if (queueRecords > 0 && !options.skipQueues)
+        output.note(
+          'note: queues are skipped, because their completed jobs would run again. To load them, add --queues',
+        );
     }
     if (failed > 0 || resumeLine !== undefined)
       throw plan === undefined ? loadFailure(name, summary) : planFailure(name, summary);

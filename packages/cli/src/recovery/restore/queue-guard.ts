@@ -44,20 +44,6 @@ function markerTaken(queue: Uint8Array, outcome: 'not-applied' | 'unknown'): Wor
   );
 }
 
-/** A restore neither copies nor deletes a marker as it does other records. */
-export function isMarkerRecord(key: Uint8Array): boolean {
-  const queue = queuePrefixOf(key);
-  return (
-    queue !== undefined &&
-    binaryText(key.subarray(queue.length)).replace(/^(?:r|w|t\/\d+)\//, '') === MARKER_ID
-  );
-}
-
-/** A restored running record would look like a worker. */
-export function isRunningRecord(queue: Uint8Array, key: Uint8Array): boolean {
-  return binaryText(key.subarray(queue.length)).startsWith(workerSigns.runningPrefix);
-}
-
 /** Whether the key is a timer of a job whose pointer in the cluster names another time. No worker would claim it. */
 export async function isFormerTimer(database: Db, queue: Uint8Array, key: Uint8Array): Promise<boolean> {
   const match = /^t\/(\d{15})\//.exec(binaryText(key.subarray(queue.length)));

@@ -9,9 +9,10 @@ import {
 } from '@flotilla/client';
 import { type ReservedKey, reservedKeyOf } from '@flotilla/client/internal/part-layout';
 import { queuePrefixOf } from '@flotilla/client/internal/queue-keys';
+import { isMarkerRecord, skipReason } from '../../data/transfer/copy-rules.ts';
 import { leaseForImport } from '../../data/transfer/large-values.ts';
 import type { Batches } from '../source/record-sorter.ts';
-import { isFormerTimer, isMarkerRecord, isRunningRecord, type QueueGuard } from './queue-guard.ts';
+import { isFormerTimer, type QueueGuard } from './queue-guard.ts';
 import { WriteWindow } from './write-window.ts';
 
 /** Compares sorted records with a scan of the cluster, and writes the differences, each on the condition of the version seen. */
@@ -114,15 +115,14 @@ async function restoreKey(
   options: ReconcileOptions,
 ): Promise<KeyOutcome> {
   const { overwrite, plan, guard } = options;
-  if (isLockKey(saved.key, saved.expiresAt !== 0)) return 'locks';
-  const queue = queuePrefixOf(saved.key);
-  if (queue !== undefined && options.includes?.(queue) !== true) return 'queueRecords';
-  if (queue !== undefined && saved.expiresAt !== 0 && isRunningRecord(queue, saved.key)) return 'locks';
+  const skipped = skipReason(saved.key, saved.expiresAt !== 0, (queue) => options.includes?.(queue) === true);
+  if (skipped !== undefined) return skipped;
   // A key that was renewed after the backup is therefore neither overwritten nor deleted.
   if (saved.expiresAt !== 0 && saved.expiresAt <= Date.now()) return 'expired';
   const reserved = reservedKeyOf(saved.key);
   if (reserved !== undefined) return restoreReserved(database, saved, reserved, options);
   if (live !== undefined && !overwrite) return 'existing';
+  const queue = queuePrefixOf(saved.key);
   // The job exists with another timer, and keeps its pointer.
   if (
     queue !== undefined &&

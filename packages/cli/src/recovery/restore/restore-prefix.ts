@@ -4,6 +4,7 @@ import { checkPrefixPlacement } from '@flotilla/client/internal/backups';
 import { isHashedKeyvKey } from '@flotilla/client/internal/part-layout';
 import { namesQueue, queuePrefixOf } from '@flotilla/client/internal/queue-keys';
 import { limits } from '@flotilla/wire';
+import { QUEUE_CHOICE } from '../../data/transfer/copy-rules.ts';
 import { checkPartsWithin } from '../../data/transfer/large-values.ts';
 import type { Context } from '../../framework/command-spec.ts';
 import { CommandFailure, ExitCode, failureOf } from '../../framework/failure.ts';
@@ -60,7 +61,6 @@ function renamed(record: SavedRecord, { from, to, hex }: Request): SavedRecord {
 
 const QUEUES_NAMED = 20;
 
-/** Either choice can be wrong for the application, so the operator makes it (decision 241). */
 function choiceNeeded(queues: Uint8Array[], hex: boolean): CommandFailure {
   const names = queues
     .sort(compareBytes)
@@ -68,9 +68,7 @@ function choiceNeeded(queues: Uint8Array[], hex: boolean): CommandFailure {
     .map((queue) => `"${printable(queue, hex)}"`);
   const rest = queues.length > QUEUES_NAMED ? ', and more, which --skip-queues --plan lists' : '';
   return new CommandFailure(
-    `nothing was written, because keys would be reset beside ${plural(queues.length, 'work queue')}: ${names.join(', ')}${rest}. Add --queues or --skip-queues. ` +
-      'With --queues, the jobs that were completed since the backup run again, and repeat their effects outside the keys that are reset. ' +
-      'With --skip-queues, those jobs do not run again, and their effects on the keys that are reset are lost',
+    `nothing was written, because keys would be reset beside ${plural(queues.length, 'work queue')}: ${names.join(', ')}${rest}. ${QUEUE_CHOICE}`,
   );
 }
 

@@ -1,0 +1,42 @@
+import { CommandFailure } from '../../framework/failure.ts';
+import { type FieldOptions, type Fields, ignoring, refuseOtherFields, shown } from './fields.ts';
+import type { Lifetime } from './lifetime.ts';
+import { type LoadRecord, recordOf } from './record.ts';
+
+/** The JSON of `redis-dump` for Node.js and for Ruby, and of `redis-dump-load` for Python. Their times are in seconds. */
+
+const REDIS_FIELDS = ['key', 'value', 'type', 'ttl', 'expireat', 'db', 'size'];
+
+function secondsOf(name: string, fields: Fields, { ignoredFields }: FieldOptions): number | undefined {
+  const given = ignoredFields.includes(name) ? undefined : (fields[name] ?? undefined);
+  if (given === undefined || typeof given === 'number') return given;
+  throw new CommandFailure(`"${name}" is ${shown(given)}: use a number of seconds`);
+}
+
+/** Redis reports -1 for a key without an expiry, 0 in its last half second, and -2 once it has expired. */
+function lifetimeOf(fields: Fields, options: FieldOptions): Lifetime {
+  const expireAt = secondsOf('expireat', fields, options);
+  if (expireAt !== undefined) return { expiresAt: Math.round(1000 * expireAt) };
+  const ttl = secondsOf('ttl', fields, options) ?? -1;
+  return ttl === -1 ? {} : { ttl: Math.round(1000 * ttl) };
+}
+
+export function redisRecordOf(
+  fields: Fields,
+  options: FieldOptions,
+  sourceOf: (name: string) => string,
+): LoadRecord {
+  const { key, value, type = 'string', db = 0 } = fields;
+  if (key === undefined || value === undefined)
+    throw new CommandFailure('expected a key and its "value", as redis-dump --json writes them');
+  refuseOtherFields(fields, REDIS_FIELDS, options, true);
+  if (type !== 'string' && !options.ignoredFields.includes('type'))
+    throw new CommandFailure(
+      `the key ${shown(key)} has the type ${shown(type)}, and Flotilla has only strings: ${ignoring(['type'], options)} stores such values as JSON`,
+    );
+  if (db !== 0 && !options.ignoredFields.includes('db'))
+    throw new CommandFailure(
+      `the key ${shown(key)} is in database ${shown(db)}: export each database to its own file, and load it with ${ignoring(['db'], options)} and its own --prefix`,
+    );
+  return { ...recordOf({ key, value }, options, sourceOf), ...lifetimeOf(fields, options) };
+}

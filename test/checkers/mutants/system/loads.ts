@@ -1,0 +1,41 @@
+import { changeOf } from '../named/mutant.ts';
+import { type Row, type Sabotage, type Script, sabotagesOf } from './sabotage.ts';
+
+const ambiguity = changeOf('cli/data/transfer/table/ambiguity.ts');
+const command = changeOf('cli/recovery/dump/load.ts');
+const fields = changeOf('cli/data/transfer/fields.ts');
+
+const load: Script = { test: 'packages/cli/src/recovery/dump/load-dump.integration.test.ts' };
+
+const rows: readonly Row[] = [
+  [
+    'load-drops-a-field',
+    'a field that would be lost is refused',
+    ['another column is refused'],
+    load,
+    fields('if (lost === undefined) return;', 'if (lost !== null) return;'),
+  ],
+  [
+    'load-guesses-a-cell',
+    'a cell with two meanings is refused',
+    ['an escape is refused'],
+    load,
+    ambiguity('if (doubt !== undefined) throw', 'if (doubt === null) throw'),
+  ],
+  [
+    'load-writes-before-its-check',
+    'a file is checked before the first write',
+    ['checked before anything is stored'],
+    load,
+    command('total > 0 &&', 'total < 0 &&'),
+  ],
+  [
+    'load-repeats-jobs',
+    'queues are copied only on request',
+    ['queues and locks are skipped'],
+    load,
+    command("ifAbsent ? 'skip' :", "ifAbsent ? 'copy' :"),
+  ],
+];
+
+export const loads: readonly Sabotage[] = sabotagesOf(rows);
