@@ -175,6 +175,8 @@ describe('WebSocket limits and invalid input', () => {
     ['with another subprotocol', upgrade(['Sec-WebSocket-Protocol: chat, flotilla.v2']), '400'],
     ['with an Origin header, as browsers send it', upgrade([PROTOCOL, 'Origin: http://evil.example']), '403'],
     ['with the old Origin header', upgrade([PROTOCOL, 'Sec-WebSocket-Origin: http://evil.example']), '403'],
+    ['with a body', upgrade([PROTOCOL, 'Content-Length: 1']), '426'],
+    ['with a chunked body', upgrade([PROTOCOL, 'Transfer-Encoding: chunked']), '426'],
     ['on another path', upgrade([PROTOCOL], '/elsewhere'), '404'],
     ['on a subpath of /peer', upgrade([PROTOCOL], '/peer/x'), '404'],
     ['that is not HTTP', 'hello there\r\n\r\n', '400'],

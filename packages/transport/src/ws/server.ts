@@ -1,7 +1,6 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo, Socket as NetSocket } from 'node:net';
-import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import type { Listener, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { type ServerOptions, WebSocketServer } from 'ws';
@@ -114,7 +113,7 @@ class WsListener implements Listener {
     for (const event of ['checkContinue', 'checkExpectation'] as const) {
       this.server.on(event, (incoming, response) => this.#serve(incoming, response));
     }
-    this.server.on('upgrade', (incoming, stream, head) => this.#upgrade(incoming, stream, head));
+    this.server.on('upgrade', (incoming, _stream, head) => this.#upgrade(incoming, head));
   }
 
   close(done: () => void): void {
@@ -146,7 +145,7 @@ class WsListener implements Listener {
     const path = pathOf(incoming);
     if (Object.hasOwn(this.#upgraders, path)) {
       response.writeHead(426, { connection: 'close', 'content-type': 'text/plain' });
-      response.end(`${path} requires a WebSocket upgrade\n`);
+      response.end(`${path} requires a WebSocket upgrade without a body\n`);
     } else if (this.#request.onHttpRequest !== undefined) {
       this.#request.onHttpRequest(incoming, response);
     } else {
@@ -202,8 +201,8 @@ class WsListener implements Listener {
     return { status: 403, text: '/peer requires a store certificate of this cluster' };
   }
 
-  #upgrade(incoming: IncomingMessage, duplex: Duplex, head: Buffer): void {
-    const stream = duplex as NetSocket;
+  #upgrade(incoming: IncomingMessage, head: Buffer): void {
+    const stream = incoming.socket;
     stream.on('error', () => {}); // Reported by its close.
     if (this.#needsHandshake(stream)) stream.destroy();
     // Node delivers the remaining buffered requests even after `#serve` has destroyed the socket.
@@ -268,9 +267,10 @@ function makeServer(
     // forever.
     keepAlive: true,
     keepAliveInitialDelay: tuning.keepAliveMs,
-    // Some health probes offer an HTTP/2 upgrade. Serve them as plain HTTP.
+    // Some health probes offer an HTTP/2 upgrade. Serve them as plain HTTP. Do the same with a request that has a body:
+    // Node would read the body without any limit, and pass a wrapper without the certificate instead of the socket.
     shouldUpgradeCallback: (request: IncomingMessage) =>
-      request.headers.upgrade?.toLowerCase() === 'websocket',
+      request.headers.upgrade?.toLowerCase() === 'websocket' && !hasBody(request),
   };
   if (identity === undefined) return http.createServer(options, serve);
   let current = identity();
