@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { SocketPath } from '@flotilla/ports';
-import type { Authenticator } from './access/authenticator.ts';
+import type { Refusal } from '@flotilla/transport';
 import type { Route } from './access/route-rules.ts';
 import type { ConsoleRoutes } from './console/routes.ts';
 import { HttpError } from './http-error.ts';
@@ -84,7 +84,7 @@ function probe(good: string, bad: string, reasons: readonly string[]): Reply {
 /** Serves one HTTP request. It always responds and never throws. */
 export function serveHttp(
   handlers: HttpHandlers,
-  authenticator: Pick<Authenticator, 'refusal'>,
+  refusalOf: (request: IncomingMessage) => Refusal | undefined,
   request: IncomingMessage,
   response: ServerResponse,
   failed: (error: Error) => void,
@@ -95,7 +95,7 @@ export function serveHttp(
     }
     // Probes ignore query strings such as `?verbose`; their responses are always verbose.
     const [path = ''] = (request.url ?? '').split('?');
-    const refusal = authenticator.refusal(request);
+    const refusal = refusalOf(request);
     if (refusal !== undefined) {
       // Makes a browser prompt for the token as a password.
       if (refusal.status === 401) response.setHeader('www-authenticate', 'Basic realm="flotilla"');

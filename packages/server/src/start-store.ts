@@ -1,3 +1,4 @@
+import type { IncomingMessage } from 'node:http';
 import { createRequire } from 'node:module';
 import { availableParallelism } from 'node:os';
 import { withPath } from '@flotilla/base';
@@ -12,6 +13,7 @@ import {
   nodeJitter,
   nodeSigning,
   PeerMesh,
+  type Refusal,
   WsNetwork,
   ZstdCompressor,
 } from '@flotilla/transport';
@@ -19,6 +21,7 @@ import { type ClusterConfig, entryFormats, SERVED_FORMAT } from '@flotilla/wire'
 import type { ClusterRole } from '@flotilla/wire/internal/cluster-role';
 import { accessFlagsOf } from './access/access-flags.ts';
 import { Authenticator, type AuthenticatorOptions, withRole } from './access/authenticator.ts';
+import { hostRefusal } from './access/host-check.ts';
 import { PlaintextCallers } from './access/plaintext-callers.ts';
 import { readRecoveryTokens } from './access/recovery-tokens.ts';
 import { Secrets } from './access/secrets.ts';
@@ -162,13 +165,14 @@ async function compose(
   const plaintext =
     config.allowPlaintext &&
     new PlaintextCallers({ storeId, userOf: (request) => authenticator.userOf(request), clock, log });
+  const refusal = (request: IncomingMessage): Refusal | undefined =>
+    hostRefusal(request, config.advertise ?? config.listen, config.origins) ?? authenticator.refusal(request);
   const network = new WsNetwork({
     identity: secrets.identity,
     allowsPlaintext: plaintext !== undefined,
     origins: config.origins,
     refuseClient: (request, openClients) =>
-      withRole(authenticator.refusal(request), handlers.role()) ??
-      descriptors.refusal(openClients, handlers.storeCount()),
+      withRole(refusal(request), handlers.role()) ?? descriptors.refusal(openClients, handlers.storeCount()),
     credentialOf: (request) => {
       plaintext?.record(request);
       return authenticator.credentialOf(request);
@@ -185,10 +189,7 @@ async function compose(
       plaintext?.record(request);
       const { http } = handlers;
       if (http === undefined) response.writeHead(503).end('starting\n');
-      else
-        serveHttp(http, authenticator, request, response, (error) =>
-          log.log('warn', 'http-failed', { error }),
-        );
+      else serveHttp(http, refusal, request, response, (error) => log.log('warn', 'http-failed', { error }));
     },
   });
   handlers.onReload = () => network.recheck();
@@ -377,7 +378,6 @@ async function compose(
     console: consoleRoutes({
       node,
       browser,
-      hosts: { address, origins: config.origins },
       clock,
       credentialOf: (request) => authenticator.credentialOf(request),
     }),

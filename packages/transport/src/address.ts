@@ -37,8 +37,3 @@ export function senderOf(remoteAddress: string): string | undefined {
   while (groups.length + rest.length < 8) groups.push('0');
   return [...groups, ...rest].slice(0, 4).join(':');
 }
-
-/** Whether DNS decides where a `Host` header's name leads. It does not for localhost and IP literals. */
-export function isRebindable(host: string): boolean {
-  return !/^(([\w-]+\.)*localhost|[\d.]+|\[[\da-f:.]+\])(:\d+)?$/i.test(host);
-}

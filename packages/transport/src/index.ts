@@ -1,4 +1,4 @@
-export { formatAddress, isRebindable, parseAddress, senderOf } from './address.ts';
+export { formatAddress, parseAddress, senderOf } from './address.ts';
 export { RunLengthCompressor, ZstdCompressor } from './codec/compressors.ts';
 export { MsgpackControlCodec } from './codec/msgpack-codec.ts';
 export { PlainControlCodec } from './codec/plain-codec.ts';

@@ -189,7 +189,9 @@ export class HttpGateway {
 
   async #servePage(exchange: Exchange): Promise<void> {
     if (exchange.request.method !== 'HEAD') checkMethod(exchange, 'GET');
-    const { status, headers, text } = await this.#monitor.page(exchange.request.url);
+    const { status, headers, text } = await this.#monitor.page(exchange.request, this.#options.host, [
+      ...this.#origins,
+    ]);
     exchange.send(status, headers, text);
   }
 }

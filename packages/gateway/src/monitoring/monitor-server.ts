@@ -1,5 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { parseOrigin } from '../http/guards.ts';
+import type { HttpGatewayOptions } from '../http/http-gateway.ts';
 import type { Monitor } from './monitor.ts';
 
 const MAX_SOCKETS = 256;
@@ -8,10 +10,13 @@ const MAX_SOCKETS = 256;
 export async function serveMonitor(
   monitor: Monitor,
   { host, port }: { readonly host: string; readonly port: number },
-  warn: (message: string) => void,
+  { allowedOrigins = [], warn }: Pick<HttpGatewayOptions, 'allowedOrigins' | 'warn'>,
 ): Promise<Disposable> {
-  const server = createServer(({ url }, response) => {
-    void monitor.page(url).then(({ status, headers, text }) => response.writeHead(status, headers).end(text));
+  const origins = allowedOrigins.map(parseOrigin);
+  const server = createServer((request, response) => {
+    void monitor
+      .page(request, host, origins)
+      .then(({ status, headers, text }) => response.writeHead(status, headers).end(text));
   });
   server.maxConnections = MAX_SOCKETS;
   await once(server.listen(port, host), 'listening');

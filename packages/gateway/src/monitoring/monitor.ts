@@ -1,6 +1,7 @@
-import type { OutgoingHttpHeaders } from 'node:http';
+import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { expose } from '@flotilla/base';
 import { OverloadedError } from '@flotilla/client';
+import { hasForeignHost } from '@flotilla/transport/internal/foreign-host';
 import { closureOf } from '../execution/failures.ts';
 import { HttpTotals } from './http-totals.ts';
 import { gatewayMetrics, type Monitored } from './metrics.ts';
@@ -8,6 +9,8 @@ import { gatewayMetrics, type Monitored } from './metrics.ts';
 /** Shorter than the timeouts of the probes in the manifests. */
 const PROBE_MS = 2000;
 const PATHS = /^\/(?:livez|readyz|metrics)(?=$|\?)/;
+const FOREIGN_HOST =
+  'without TLS, this gateway does not serve metrics under this host name: use its IP address, or list http://NAME in --allow-origin\n';
 
 interface Page {
   readonly status: number;
@@ -44,8 +47,10 @@ export class Monitor {
     this.#servers.push(server);
   }
 
-  async page(url = ''): Promise<Page> {
-    const [path] = PATHS.exec(url) ?? [];
+  /** `host` is the one that the server listens on, and `origins` are those of `--allow-origin`. */
+  async page(request: IncomingMessage, host: string, origins: readonly string[]): Promise<Page> {
+    const [path] = PATHS.exec(request.url ?? '') ?? [];
+    if (path === '/metrics' && hasForeignHost(request, host, origins)) return page(403, FOREIGN_HOST);
     if (path === undefined) return page(404, 'there is no such path: use /livez, /readyz or /metrics\n');
     // A restart would not help a gateway whose cluster is down.
     if (path === '/livez') return page(200, 'ok\n');

@@ -1,5 +1,4 @@
 import type { IncomingMessage } from 'node:http';
-import { TLSSocket } from 'node:tls';
 import type { Clock, Credential } from '@flotilla/ports';
 import type { StoreNode } from '@flotilla/store';
 import { formatAddress } from '@flotilla/transport';
@@ -7,7 +6,7 @@ import type { BrowsedPage, BrowsedRecord, LoadColumn, TrafficHistory } from '@fl
 import type { QueueList, QueueTable } from '@flotilla/wire/internal/work-queues';
 import { HttpError } from '../http-error.ts';
 import type { KeyBrowser, KeyCaller } from './key-browser.ts';
-import { checkKeyHost, type KeyHosts, keyQueryOf } from './key-request.ts';
+import { keyQueryOf } from './key-request.ts';
 import { queueTable } from './queue-table.ts';
 import { recordedColumns } from './recorded-columns.ts';
 
@@ -17,7 +16,7 @@ export interface ConsoleRoutes {
   keys(request: IncomingMessage): Promise<BrowsedPage>;
   value(request: IncomingMessage): Promise<BrowsedRecord>;
   queues(request: IncomingMessage): Promise<QueueTable>;
-  /** Returns the rights of a request for the names of keys. Throws if it used a host name that another site may control. */
+  /** Returns the rights of a request for the names of keys. */
   accessOf(request: IncomingMessage): ReturnType<StoreNode['accessOf']>;
   /** The last hour of one store. */
   traffic(request: IncomingMessage): Promise<readonly LoadColumn[]>;
@@ -26,38 +25,34 @@ export interface ConsoleRoutes {
 export interface ConsoleRouteOptions {
   readonly node: Pick<StoreNode, 'traffic' | 'queues' | 'accessOf'>;
   readonly browser: KeyBrowser;
-  readonly hosts: Omit<KeyHosts, 'hasTls'>;
   readonly clock: Clock;
   readonly credentialOf: (request: IncomingMessage) => Credential;
 }
 
 export function consoleRoutes(options: ConsoleRouteOptions): ConsoleRoutes {
-  const { node, browser, hosts, clock, credentialOf } = options;
+  const { node, browser, clock, credentialOf } = options;
   const callerOf = (request: IncomingMessage): KeyCaller => ({
     credential: credentialOf(request),
     remoteAddress: formatAddress(request.socket.remoteAddress ?? '?', request.socket.remotePort ?? 0),
   });
-  const queryOf = ({ headers, socket }: IncomingMessage): ReadonlyMap<string, Uint8Array> =>
-    keyQueryOf(headers, { ...hosts, hasTls: socket instanceof TLSSocket });
   return {
     prefixes(request) {
       // It has no parameters, but the same protection from other sites.
-      queryOf(request);
+      keyQueryOf(request.headers);
       return browser.prefixes(callerOf(request));
     },
     keys(request) {
-      return browser.page(callerOf(request), Object.fromEntries(queryOf(request)));
+      return browser.page(callerOf(request), Object.fromEntries(keyQueryOf(request.headers)));
     },
     value(request) {
-      return browser.record(callerOf(request), queryOf(request).get('key'));
+      return browser.record(callerOf(request), keyQueryOf(request.headers).get('key'));
     },
     async queues(request) {
-      queryOf(request);
+      keyQueryOf(request.headers);
       const access = node.accessOf(callerOf(request));
       return queueTable(await new Promise<QueueList>((resolve) => node.queues(access, resolve)));
     },
     accessOf(request) {
-      checkKeyHost(request.headers.host ?? '', { ...hosts, hasTls: request.socket instanceof TLSSocket });
       return node.accessOf(callerOf(request));
     },
     async traffic({ url = '' }) {

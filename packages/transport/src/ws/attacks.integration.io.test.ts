@@ -206,15 +206,6 @@ describe('WebSocket limits and invalid input', () => {
     }
   });
 
-  test('rejects DNS rebinding to loopback unless the origin is listed', async () => {
-    const watch = (origin: string) =>
-      client('/console/live', { origin, headers: { host: new URL(origin).host } });
-    expect((await watch(`http://localhost.evil.example:${port}`)).error).toMatch(/403/);
-    for (const origin of [`http://localhost:${port}`, `http://[::1]:${port}`, 'https://listed.example']) {
-      expect((await watch(origin)).open).toBe(true);
-    }
-  });
-
   test('selects the subprotocol from a list', async () => {
     const raw = new Raw(port, upgrade(['Sec-WebSocket-Protocol: chat, flotilla.v1']));
     await until(() => raw.text.includes('\r\n\r\n'));

@@ -4,7 +4,7 @@ import type { AddressInfo, Socket as NetSocket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Listener, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { type ServerOptions, WebSocketServer } from 'ws';
-import { formatAddress, isRebindable, parseAddress, senderOf } from '../address.ts';
+import { formatAddress, parseAddress } from '../address.ts';
 import { ConnectionLimits } from '../admission/connection-limits.ts';
 import { Credit } from '../admission/credit.ts';
 import { LoopTurns } from '../admission/loop-turns.ts';
@@ -165,11 +165,10 @@ class WsListener implements Listener {
     if (!Object.hasOwn(this.#upgraders, path)) return { status: 404, text: 'use /peer or /client' };
     if (this.#closed) return { status: 503, text: 'the store is stopping' };
     const origin = headers.origin ?? headers['sec-websocket-origin'];
-    const isListed = this.#request.origins?.includes(String(origin)) === true;
     const isAllowedOrigin =
       path === '/console/live'
-        ? isSameOrigin(String(origin), headers.host) && (isListed || !this.#mayBeRebound(incoming))
-        : path === '/client' && isListed;
+        ? isSameOrigin(String(origin), headers.host)
+        : path === '/client' && this.#request.origins?.includes(String(origin)) === true;
     if (origin !== undefined && !isAllowedOrigin) {
       return { status: 403, text: 'this origin is not allowed by the store' };
     }
@@ -177,15 +176,6 @@ class WsListener implements Listener {
     return path === '/peer'
       ? this.#refusePeer(incoming)
       : this.#request.refuseClient?.(incoming, this.#openClients);
-  }
-
-  /**
-   * Whether a request may come from DNS rebinding. Any site can point a name of its own at its visitor's loopback
-   * address (DNS rebinding). With TLS the browser notices.
-   */
-  #mayBeRebound({ socket, headers }: IncomingMessage): boolean {
-    const isLoopback = senderOf(socket.localAddress ?? '') === undefined;
-    return isLoopback && !(socket instanceof TLSSocket) && isRebindable(headers.host ?? '');
   }
 
   /** Requires mutual TLS between stores. The peer handshake then checks the store ID. */

@@ -38,8 +38,8 @@ function addressesOf(options: CommandOptions): Record<'redis' | 'http' | 'monito
     throw new CommandFailure(
       `${flagOf(redisOption)} applies only to Redis clients: omit it, or add --listen`,
     );
-  if (http === undefined && options.allowOrigin !== undefined)
-    throw new CommandFailure('--allow-origin needs --http');
+  if (http === undefined && options.monitor === undefined && options.allowOrigin !== undefined)
+    throw new CommandFailure('--allow-origin needs --http or --monitor');
   return {
     redis: listen === undefined ? undefined : listenAddress('--listen', listen, options),
     http: http === undefined ? undefined : listenAddress('--http', http, options),
@@ -151,7 +151,7 @@ const gatewayFlags = {
   ],
   allowOrigin: [
     '--allow-origin <origins>',
-    'let web pages of these comma-separated origins call the HTTP API',
+    'let web pages of these comma-separated origins call the HTTP API, and serve metrics under their names',
     { collect: commaSeparated },
   ],
   listenCert: ['--listen-cert <file>', 'serve TLS with this certificate'],
@@ -245,7 +245,7 @@ export const gatewayCommand = defineCommand({
       const [opened] =
         monitoring === undefined
           ? []
-          : await bind('--monitor', monitoring, (at) => serveMonitor(monitor, at, settings.warn));
+          : await bind('--monitor', monitoring, (at) => serveMonitor(monitor, at, settings));
       using _monitorPort = opened;
       await untilSignal(async (signal) => {
         const stopped = once(signal, 'abort');
