@@ -3,9 +3,11 @@ import nodeModule from 'node:module';
 
 /** The entry point. It imports all other code dynamically, after the version check, the compile cache and the signal handlers. */
 
-if (Number.parseInt(process.versions.node, 10) < 26) {
+// Earlier releases of Node.js 26 have security faults in TLS servers.
+const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
+if (major < 26 || (major === 26 && minor < 15)) {
   process.stderr.write(
-    `error: flotilla needs Node.js 26 or later, but this is Node.js ${process.versions.node}. ` +
+    `error: flotilla needs Node.js 26.15 or later, but this is Node.js ${process.versions.node}. ` +
       'Install a newer version, and run the command again.\n',
   );
   process.exit(1);

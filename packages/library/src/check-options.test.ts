@@ -44,8 +44,9 @@ test('a node listens on its address in peers, and beyond loopback only on reques
   expect(checkNodeOptions(exposed)).toEqual({ id: 'a', listen: 'a.example:1' });
 });
 
-test('only Node.js 26 or later is accepted', () => {
-  expect(() => checkRuntime({ node: '26.0.0' })).not.toThrow();
+test('only Node.js 26.15 or later is accepted', () => {
+  for (const node of ['26.15.0', '27.0.0']) expect(() => checkRuntime({ node })).not.toThrow();
+  expect(() => checkRuntime({ node: '26.9.0' })).toThrow('this is Node.js 26.9.0');
   expect(() => checkRuntime({ node: '24.21.0' })).toThrow('this is Node.js 24.21.0');
-  expect(() => checkRuntime({ node: '26.3.0', bun: '1.3.0' })).toThrow('this is bun');
+  expect(() => checkRuntime({ node: '26.15.0', bun: '1.3.0' })).toThrow('this is bun');
 });

@@ -12,9 +12,11 @@ const IMMEDIATE_WAIT_MS = 500;
 
 export function checkRuntime(versions: Readonly<Record<string, string | undefined>>): void {
   const other = ['bun', 'deno'].find((name) => name in versions);
-  if (other === undefined && Number.parseInt(versions.node ?? '', 10) >= 26) return;
+  // Earlier releases of Node.js 26 have security faults in TLS servers.
+  const [major = 0, minor = 0] = (versions.node ?? '').split('.').map(Number);
+  if (other === undefined && (major > 26 || (major === 26 && minor >= 15))) return;
   const found = other ?? `Node.js ${versions.node}`;
-  throw new UsageError(`flotilla/raft needs Node.js 26 or later, but this is ${found}`);
+  throw new UsageError(`flotilla/raft needs Node.js 26.15 or later, but this is ${found}`);
 }
 
 /** Rejects if the global `setImmediate` does not call back, because the storage would wait for it for ever. */

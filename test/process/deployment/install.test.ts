@@ -193,7 +193,7 @@ test.each([
   const running = full.start('node', ['--import', older, ...args()]);
   expect([(await running.exit).code, ...running.out, ...running.err]).toEqual([
     1,
-    'error: flotilla needs Node.js 26 or later, but this is Node.js 24.21.0. Install a newer version, and run the command again.',
+    'error: flotilla needs Node.js 26.15 or later, but this is Node.js 24.21.0. Install a newer version, and run the command again.',
   ]);
 });
 
