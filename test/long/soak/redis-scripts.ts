@@ -53,6 +53,7 @@ async function listAndFlush({ deployment }: Context): Promise<void> {
   const at = `${Date.now() + 600_000}`;
   const fill = `for n = 1, 50 do redis.call('set', 'page:' .. n, ('%d'):format(ARGV[1]), 'pxat', ARGV[1]) end`;
   const invalidate = "return redis.call('del', unpack(redis.call('keys', 'page:1*')))";
+  assert.match(String(await client.call('FLUSHDB')), /^-ERR database 0 also has the keys of native clients/);
   assert.deepEqual(await client.send('SELECT 2', ['EVAL', fill, '0', at]), ['+OK', 'null$']);
   const replies = await client.send(['EVAL', invalidate, '0'], 'GET page:2', 'FLUSHDB', 'DBSIZE');
   assert.deepEqual(replies, [':11', `$${at}`, '+OK', ':0']);

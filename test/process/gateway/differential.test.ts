@@ -57,7 +57,7 @@ async function compare(gateway: RespClient, redis: RespClient, pipeline: readonl
 test.skipIf(!hasRedis)(`100,000 commands get the replies of Redis (FLOTILLA_SEED=${seed})`, async () => {
   const cluster = await Cluster.start({ stores: 1, args: ['--groups', '2', '--shards', '4'] });
   const [ours, theirs] = await Promise.all([
-    startGateway(cluster.endpoints, '--timeout=60s', '--script-timeout=30s'),
+    startGateway(cluster.endpoints, '--timeout=60s', '--script-timeout=30s', '--prefix=redis/'),
     startRedis(),
   ]);
   const used = new Set<string | undefined>();

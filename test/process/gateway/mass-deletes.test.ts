@@ -10,15 +10,15 @@ import { RespClient } from './resp-client.ts';
 
 const terms = { ttl: 600_000 };
 let db: Db;
-let plain: RespServer;
 let confined: RespServer;
+let shared: RespServer;
 
 beforeAll(async () => {
   const { endpoints } = await Cluster.start({ stores: 1, args: ['--groups', '2', '--shards', '4'] });
   db = await connect({ endpoints, timeoutMs: 60_000 });
   const disabled = ['--disable-commands=FLUSHDB,script', '--disable-commands=getdel'];
-  [plain, confined] = await Promise.all([
-    startGateway(endpoints, '--timeout=60s'),
+  [shared, confined] = await Promise.all([
+    startGateway(endpoints, '--timeout=60s', '--prefix=app/'),
     startGateway(endpoints, '--timeout=60s', '--script-timeout=30s', '--prefix=redis/', ...disabled),
   ]);
 });
@@ -31,11 +31,11 @@ afterAll(async () => {
 test.each(['flushdb', 'flushall'])(
   '%s spares locks and elections, also those that it meets later',
   async (action) => {
-    using client = new RespClient(plain.port);
+    using client = new RespClient(shared.port);
     await db.putMany(Array.from({ length: 5000 }, (_, at) => [`app/${at}`, 'x'] as const));
-    await db.putMany({ 'flotilla/lock': 'x', 'flotilla/lock0': 'x' }, terms);
+    await db.namespace('app/').putMany({ 'flotilla/lock': 'x', 'flotilla/lock0': 'x' }, terms);
     const held: [Db, Lease][] = [];
-    for (const space of [db, db.namespace('app/')])
+    for (const space of [db.namespace('app/'), db.namespace('app/1/')])
       held.push(
         [space, await space.lock('a', terms)],
         [space, await space.election('a').campaign('me', terms)],
@@ -51,7 +51,7 @@ test.each(['flushdb', 'flushall'])(
       await space.atomic({ checks: [lease.check], writes: [] });
       await lease.release();
     }
-    const record = () => JSON.parse(plain.process.err.find((line) => line.includes(action)) ?? '{}');
+    const record = () => JSON.parse(shared.process.err.find((line) => line.includes(action)) ?? '{}');
     await expect
       .poll(record, { timeout: 30_000 })
       .toMatchObject({ event: 'audit', action, result: 'ok', details: { deleted: 5002 } });

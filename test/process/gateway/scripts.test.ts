@@ -172,7 +172,8 @@ test('a script inherits no state, and each token has its own bounded cache', asy
 
 test('no key of database 0 names a key of another database', async () => {
   const client = open();
-  await client.send('FLUSHALL', 'SELECT 1', 'SET k one', 'SELECT 10', 'SET k ten', 'SELECT 0');
+  await db.deleteRange({ prefix: '' });
+  await client.send('SELECT 1', 'SET k one', 'SELECT 10', 'SET k ten', 'SELECT 0');
   const [stored = ''] = await Array.fromAsync(db.keys({}), ({ key }) => key);
   const keys = ['a', '~', stored.replace('1/k', ''), stored.replace('1/k', '0/k'), stored, '~z', '\xff'];
   expect(
@@ -183,8 +184,8 @@ test('no key of database 0 names a key of another database', async () => {
     expect(await client.call(`KEYS ${start}*`)).toEqual(['*', ...expected]);
     expect(await client.scan('MATCH', `${start}*`, 'COUNT', '2')).toEqual(expected);
   }
-  expect(await client.send('FLUSHDB', 'DBSIZE', 'SELECT 1', 'GET k', 'FLUSHDB')).toEqual([
-    '+OK',
+  expect(await client.send(['DEL', ...keys], 'DBSIZE', 'SELECT 1', 'GET k', 'FLUSHDB')).toEqual([
+    `:${keys.length}`,
     ':0',
     '+OK',
     '$one',

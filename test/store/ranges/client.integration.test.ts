@@ -298,10 +298,5 @@ test('Redis commands and SCAN cursors span splits, also between keys with one ta
     } while (cursor !== '0');
     expect(found).toEqual(keys);
     await rig.moveAway(keyAt(0));
-    expect(await gateway.send(`DEL ${keys[0]} ${keys[8]}; DBSIZE; FLUSHDB; DBSIZE`)).toEqual([
-      2,
-      7,
-      '+OK',
-      0,
-    ]);
+    expect(await gateway.send(`DEL ${keys[0]} ${keys[8]}; DBSIZE`)).toEqual([2, 7]);
   }));

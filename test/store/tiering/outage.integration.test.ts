@@ -298,7 +298,8 @@ describe('Redis commands', () => {
           ...(await gateway.send(line.replaceAll('#', `${at}/`))),
         ]);
         expect(await outlast(cluster, Promise.all(rows))).toEqual(table);
-        expect(await gateway.send('FLUSHDB; FLUSHALL; DBSIZE')).toEqual(['+OK', '+OK', 0]);
+        const confined = new GatewayFixture(db, undefined, '0/');
+        expect(await confined.send('DBSIZE; FLUSHDB; FLUSHALL; DBSIZE')).toEqual([3, '+OK', '+OK', 0]);
         expect([gateway.budget.usedBytes, gateway.budget.coldBytes]).toEqual([0, 0]);
       },
     ));

@@ -1,6 +1,6 @@
 import { storedRanges } from '../databases.ts';
 import { isDenial } from '../execution/failures.ts';
-import { OK, type Reply } from '../resp/reply.ts';
+import { OK, type Reply, ReplyError } from '../resp/reply.ts';
 import type { Session } from '../server/session.ts';
 import { syntaxError } from './arguments.ts';
 import type { Args, Commands } from './command.ts';
@@ -10,6 +10,10 @@ import { bytesOf } from './listing.ts';
 async function flush({ db, login, address, shared }: Session, args: Args, database?: number): Promise<Reply> {
   if (args.length > 1 || !args.every((mode) => /^a?sync$/i.test(mode))) throw syntaxError();
   const isAll = database === undefined;
+  if (!shared.hasPrefix && (isAll || database === 0))
+    throw new ReplyError(
+      'ERR database 0 also has the keys of native clients, so nothing was deleted: start the gateway with --prefix, or use FLUSHDB in another database',
+    );
   const record = { identity: `user ${login.user}`, from: address, action: isAll ? 'flushall' : 'flushdb' };
   // The other databases have no keys of native clients, and a plain range delete is faster.
   const method = isAll || database === 0 ? 'deleteRange' : 'deleteWholeRange';

@@ -69,6 +69,7 @@ export class Gateway {
       budget: new BufferBudget(options.maxBufferBytes ?? limits.bufferBytes),
       totals: { connections: 0, requests: 0, failures: 0 },
       certificateExpiresAtMs: options.certificateExpiresAtMs ?? (() => Number.POSITIVE_INFINITY),
+      hasPrefix: options.prefix !== undefined,
       disabled: commandsNamed(options.disabledCommands ?? []),
       audit: options.audit ?? (() => {}),
       warn: options.warn,

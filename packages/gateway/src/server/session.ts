@@ -26,6 +26,8 @@ export interface Shared {
   readonly workers: WorkerPool;
   readonly totals: { connections: number; requests: number; failures: number };
   readonly certificateExpiresAtMs: () => number;
+  /** Without a prefix, database 0 has all keys of the cluster. */
+  readonly hasPrefix: boolean;
   readonly disabled: ReadonlySet<string>;
   readonly audit: (record: AuditRecord) => void;
   readonly warn: (message: string) => void;

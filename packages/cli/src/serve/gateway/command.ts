@@ -183,7 +183,7 @@ export const gatewayCommand = defineCommand({
   usage: 'gateway',
   summary: 'serve the cluster to Redis or HTTP clients until SIGTERM',
   examples: [
-    'gateway --listen 127.0.0.1:6379 --prefix redis/ --disable-commands flushall,flushdb',
+    'gateway --listen 127.0.0.1:6379 --prefix redis/ --disable-commands keys',
     'gateway --http 0.0.0.0:7400 --listen-cert gateway.crt --listen-key gateway.key --tls-ca ca.crt',
   ],
   flags: gatewayFlags,
