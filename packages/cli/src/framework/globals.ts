@@ -48,7 +48,7 @@ const globalFlags = {
   json: ['--json', 'print one JSON value per line'],
   timeout: [
     '--timeout <time>',
-    'timeout per operation, including retries (default 5s; 30s for load and dump)',
+    'timeout per operation, including retries (default 5s; 4s for gateway; 30s for load and dump)',
   ],
   read: [
     '--read <level>',

@@ -12,6 +12,8 @@ import { untilSignal } from '../../framework/signals/until-signal.ts';
 import type { GatewaySecrets } from './secrets.ts';
 
 const REDIS_ADDRESS = '127.0.0.1:6379';
+/** Shorter than the read timeout of redis-py, which then resends a write. It does not resend after an error reply. */
+const DEFAULT_TIMEOUT_MS = 4000;
 
 function addressOf(text: string, flag: string): HostPort {
   // Without a port, the parser would choose that of a store.
@@ -121,10 +123,11 @@ function listenerTls(
  */
 function connector(
   { globals, output }: Context,
+  timeoutMs: number,
   shares: boolean,
   secrets: GatewaySecrets,
 ): GatewayOptions['connect'] {
-  const { endpoints, clusterId = '', timeoutMs, access } = globals;
+  const { endpoints, clusterId = '', access } = globals;
   const hasOwn = access.tokenFile !== undefined || access.tlsCert !== undefined;
   if (shares && !hasOwn) throw new CommandFailure('--share-credentials needs --token-file or --tls-cert');
   if (hasOwn && !shares) output.note('--token-file and --tls-cert are ignored without --share-credentials');
@@ -190,7 +193,8 @@ export const gatewayCommand = defineCommand({
   async run(context, _args, options) {
     const { globals, output } = context;
     const { redis, http, monitoring } = addressesOf(options);
-    const scriptTimeoutMs = scriptTimeout(options, globals.timeoutMs);
+    const timeoutMs = globals.timeoutGiven ? globals.timeoutMs : DEFAULT_TIMEOUT_MS;
+    const scriptTimeoutMs = scriptTimeout(options, timeoutMs);
     const { GatewaySecrets } = await import('./secrets.ts');
     using secrets = new GatewaySecrets((line) => output.note(line));
     const tls = listenerTls(options, globals.access, secrets);
@@ -200,8 +204,8 @@ export const gatewayCommand = defineCommand({
     const settings = {
       monitor,
       tls,
-      connect: connector(context, shares, secrets),
-      timeoutMs: globals.timeoutMs,
+      connect: connector(context, timeoutMs, shares, secrets),
+      timeoutMs,
       scriptTimeoutMs,
       prefix: options.prefix,
       disabledCommands: options.disableCommands,
