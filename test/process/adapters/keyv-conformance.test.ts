@@ -8,5 +8,11 @@ import { useClient } from './fixture.ts';
 
 const client = useClient();
 
-for (const suite of [keyvTestSuite, keyvIteratorTests])
-  suite(vitest, Keyv5, () => new KeyvFlotilla(client()));
+const OTHER_NAMESPACES = "iterator() doesn't yield values from other namespaces";
+
+/** That test gives one adapter to two instances, which is refused. `keyv.test.ts` has it with an adapter for each. */
+const it = (title: string, run: vitest.TestFunction): void =>
+  vitest.it(title, { fails: title === OTHER_NAMESPACES }, run);
+
+keyvTestSuite(vitest, Keyv5, () => new KeyvFlotilla(client()));
+keyvIteratorTests({ ...vitest, it: it as typeof vitest.it }, Keyv5, () => new KeyvFlotilla(client()));

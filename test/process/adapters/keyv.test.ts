@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import type { Db } from '@flotilla/client';
 import { KeyvFlotilla } from '@flotilla/client/keyv';
 import Keyv6 from 'keyv';
-import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { Keyv5 } from '../../../tools/keyv-suite/index.ts';
 import { manyKeys, useClient } from './fixture.ts';
 
@@ -56,22 +56,19 @@ describe.each(Object.entries(versions))('Keyv %s', (version, create) => {
     [{ namespace: 'books' }, { namespace: 'authors' }],
     [{}, { namespace: 'authors' }],
     [{ namespace: 'books' }, {}],
-  ])('an adapter that %j and %j share warns, and refuses to clear', async (...options) => {
-    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-    const code = 'FLOTILLA_SHARED_ADAPTER';
+  ])('an adapter that %j and %j would share fails', async (first, second) => {
+    const error = expect.objectContaining({ code: 'FLOTILLA_SHARED_ADAPTER' });
     const store = new KeyvFlotilla(db);
-    const caches = options.map((each) => create(store, each));
-    expect(warn).toHaveBeenCalledExactlyOnceWith(
-      expect.stringContaining('create a new KeyvFlotilla(db) for each'),
-      expect.objectContaining({ code }),
-    );
-    for (const [at, keyv] of caches.entries()) await keyv.set(`key${at}`, at);
-    for (const keyv of caches) await expect(keyv.clear()).rejects.toMatchObject({ code });
-    expect(await db.count()).toBe(2);
+    const keyv = create(store, first);
+    await keyv.set('key', 1);
+    expect(() => create(store, second)).toThrow(error);
+    await expect(keyv.get('key')).rejects.toThrow(error);
+    await expect(keyv.set('other', 1)).rejects.toThrow(error);
+    await expect(keyv.clear()).rejects.toThrow(error);
+    expect(await db.count()).toBe(1);
   });
 
   test('one instance can change its namespace', async () => {
-    using warn = vi.spyOn(process, 'emitWarning');
     const keyv = open();
     for (const namespace of ['books', 'authors']) {
       keyv.namespace = namespace;
@@ -80,7 +77,6 @@ describe.each(Object.entries(versions))('Keyv %s', (version, create) => {
     await keyv.clear();
     expect(await db.count()).toBe(1);
     expect(await open({ namespace: 'books' }).get('key')).toBe('books');
-    expect(warn).not.toHaveBeenCalled();
   });
 
   test.each([

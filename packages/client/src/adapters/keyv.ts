@@ -14,8 +14,8 @@ import { type Change, lastOfEachKey, prefixOf } from './shared.ts';
 
 const SHARED_CODE = 'FLOTILLA_SHARED_ADAPTER';
 const SHARED_MESSAGE =
-  "several Keyv instances use one KeyvFlotilla, so they can read and overwrite each other's entries, and clear() is " +
-  'refused: create a new KeyvFlotilla(db) for each, and add error listeners to Keyv instead of the adapter';
+  "several Keyv instances use one KeyvFlotilla, so they would read and overwrite each other's entries: create a new " +
+  'KeyvFlotilla(db) for each, and add error listeners to Keyv instead of the adapter';
 
 /**
  * A storage adapter for Keyv 5 and 6, which keeps its entries under `keyv/NAMESPACE/`. Each Keyv instance needs its own
@@ -37,25 +37,27 @@ export class KeyvFlotilla {
     this.#connection = new Connection('KeyvFlotilla', db);
   }
 
-  /** For Keyv only. The adapter emits no events, but each instance subscribes once, which reveals a shared adapter. */
+  /**
+   * For Keyv only. The adapter emits no events, but each instance subscribes once, which reveals a shared adapter. It then
+   * throws, and so do all later calls.
+   */
   on(_event: string, _listener: unknown): this {
-    // This cannot be an error, because the test suite of Keyv writes through a shared adapter.
-    if (++this.#instances === 2)
-      process.emitWarning(SHARED_MESSAGE, { type: 'FlotillaWarning', code: SHARED_CODE });
+    this.#instances++;
+    this.#checkNotShared();
     return this;
   }
 
-  get(key: string): Promise<string | undefined> {
+  async get(key: string): Promise<string | undefined> {
     const entries = this.#entries;
-    return entries.get(entries.prefix + key);
+    return await entries.get(entries.prefix + key);
   }
 
   async getMany(keys: readonly string[]): Promise<(string | undefined)[]> {
     return await this.#entries.getMany(keys.map((key) => this.#prefixed(key)));
   }
 
-  has(key: string): Promise<boolean> {
-    return this.#entries.has(this.#prefixed(key));
+  async has(key: string): Promise<boolean> {
+    return await this.#entries.has(this.#prefixed(key));
   }
 
   async hasMany(keys: readonly string[]): Promise<boolean[]> {
@@ -75,8 +77,8 @@ export class KeyvFlotilla {
   }
 
   /** Returns whether the key existed. */
-  delete(key: string): Promise<boolean> {
-    return this.#entries.write({ key: this.#prefixed(key), value: undefined });
+  async delete(key: string): Promise<boolean> {
+    return await this.#entries.write({ key: this.#prefixed(key), value: undefined });
   }
 
   /** Returns whether the keys existed: one result if it holds for all, as Keyv 5 expects, and otherwise one for each. */
@@ -86,9 +88,8 @@ export class KeyvFlotilla {
     return new Set(results).size > 1 ? results : results.includes(true);
   }
 
-  /** Deletes the entries of this namespace. A shared adapter refuses, because it cannot tell which instance calls. */
+  /** Deletes the entries of this namespace. */
   async clear(): Promise<void> {
-    if (this.#instances > 1) throw adapterError(SHARED_CODE, 'never', SHARED_MESSAGE);
     await this.#entries.clear(this.#entries.range);
   }
 
@@ -111,7 +112,13 @@ export class KeyvFlotilla {
     for (const entries of this.#namespaces.values()) await entries.close();
   }
 
+  /** The refused instance may have changed `namespace`, so the first one cannot continue either. */
+  #checkNotShared(): void {
+    if (this.#instances > 1) throw adapterError(SHARED_CODE, 'never', SHARED_MESSAGE);
+  }
+
   get #entries(): Entries<string> {
+    this.#checkNotShared();
     const namespace = this.namespace ?? '';
     let entries = this.#namespaces.get(namespace);
     if (entries === undefined) {
