@@ -216,11 +216,11 @@ test('LMDB writes the catalog only to space that is already allocated', async ()
   const directory = await open();
   const { environment } = directory.stateStore;
   const data = join(environment.path, 'data.mdb');
-  const transaction = environment.transaction.bind(environment);
+  const batch = environment.batch.bind(environment);
   const grownBytes: number[] = [];
-  vi.spyOn(environment, 'transaction').mockImplementation(async (steps) => {
+  vi.spyOn(environment, 'batch').mockImplementation(async (write) => {
     const { size, blocks } = statSync(data);
-    const result = await transaction(steps);
+    const result = await batch(write);
     grownBytes.push(statSync(data).size - Math.min(size, blocks * 512));
     return result;
   });

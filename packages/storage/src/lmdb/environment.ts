@@ -1,6 +1,5 @@
 import { accessSync, constants, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { setImmediate } from 'node:timers/promises';
 import { assert } from '@flotilla/base';
 import * as lmdb from 'lmdb';
 // Tables load it on first use. Without its binary, a store must fail before it opens its data.
@@ -11,7 +10,7 @@ import { FileGuard } from './file-guard.ts';
 import { describeFlags } from './flags.ts';
 import { bytesAfterTransaction, initialMapBytes, mapFault } from './map-size.ts';
 
-/** Writes run inside `batch` or `transaction`, whose promise reports the outcome of all of them. */
+/** Writes run inside `batch`, whose promise reports the outcome of all of them. */
 export interface LmdbTable extends Omit<lmdb.Database<Uint8Array, Uint8Array>, 'put' | 'remove'> {
   put(key: Uint8Array, value: Uint8Array): void;
   remove(key: Uint8Array): void;
@@ -86,32 +85,19 @@ export class LmdbEnvironment {
     return describeFlags(nativeAddon.getEnvFlags(inside.env.address));
   }
 
-  /** Runs the puts of `write` as one transaction. Resolves to true once it is durable. */
+  /**
+   * Runs the puts of `write` as one transaction. Resolves to true once it is durable. `write` must not throw, because LMDB
+   * would commit its earlier puts.
+   *
+   * LMDB's other transactions make its writer thread wait for the event loop. `process.exit` waits for that thread, so it
+   * would never return.
+   */
   batch(write: () => void): Promise<boolean> {
     return this.#root.batch(write);
   }
 
-  /**
-   * Runs the puts of `write` as one transaction that stays open across turns of the event loop. Each `yield`
-   * pauses it for one turn. No other write may run concurrently.
-   */
-  async transaction(write: () => Generator<void>): Promise<void> {
-    const { env } = this.#root as unknown as { readonly env: { abortTxn(): void; resumeWriting(): void } };
-    // An exiting process waits for LMDB's writer thread, which waits for this transaction. Without the abort,
-    // a fatal error would leave the process hanging with its lock and connections.
-    const abort = (): void => {
-      env.abortTxn();
-      env.resumeWriting();
-    };
-    // Only a child transaction can be aborted. LMDB commits any other one even if its callback throws.
-    await this.#root.childTransaction(async () => {
-      process.once('exit', abort);
-      try {
-        for (const _ of write()) await setImmediate();
-      } finally {
-        process.off('exit', abort);
-      }
-    });
+  get keyBytesMax(): number {
+    return (this.#root as unknown as { readonly maxKeySize: number }).maxKeySize;
   }
 
   /** Reads the data file without LMDB. Closed with the environment. */

@@ -197,16 +197,19 @@ test('a commit is not visible to a snapshot before it is durable', async () => {
   await store.close();
 });
 
-test('the process can exit during a catalog transaction, which is rolled back', async () => {
+test.each([0, 2])('the process can exit %i turns after a catalog transaction has begun', async (turns) => {
   const script = `
     ${stateWriter}
-    for (let at = 0; at < 10_000; at++)
+    for (let at = 0; at < 1_000; at++)
       store.put(new Uint8Array([9, at >> 8, at & 255, ...new Array(14).fill(0)]), new Uint8Array(8));
-    store.commit(() => process.exit(1));
-    let turns = 0;
-    // Every key has its own owner and catalog entry, so the transaction stays open for many turns.
-    const look = () => (process.listenerCount('exit') > 0 && ++turns > 3 ? process.exit(70) : setImmediate(look));
-    look();
+    const { LmdbWriter } = await import(${JSON.stringify(new URL('writer.ts', import.meta.url))});
+    const original = LmdbWriter.prototype.commit;
+    const exitAfter = (turns) => setImmediate(() => (turns === 0 ? process.exit(70) : exitAfter(turns - 1)));
+    LmdbWriter.prototype.commit = function (write) {
+      exitAfter(${turns});
+      return original.call(this, write);
+    };
+    store.commit(() => {});
   `;
   const { status, stderr } = spawnSync(process.execPath, [...nodeArguments, '-e', script, directory.path], {
     encoding: 'utf8',
@@ -215,20 +218,7 @@ test('the process can exit during a catalog transaction, which is rolled back', 
   });
   expect(status, stderr).toBe(70);
   const store = await openState(directory.path);
-  expect(store.stats().tables).toBe(0);
+  const keys = [0, 999].map((at) => new Uint8Array([9, at >> 8, at & 255, ...new Array(14).fill(0)]));
+  expect(new Set(keys.map((key) => store.get(key) === undefined)).size).toBe(1);
   await store.close();
-});
-
-test('a transaction that throws after a pause is rolled back', async () => {
-  const environment = new LmdbEnvironment(directory.path);
-  const table = environment.table('records');
-  const broken = environment.transaction(function* () {
-    table.put(new Uint8Array([1]), new Uint8Array([1]));
-    yield;
-    throw new Error('a defect');
-  });
-  await expect(broken).rejects.toThrow('a defect');
-  environment.refresh();
-  expect(table.get(new Uint8Array([1]))).toBeUndefined();
-  await environment.close();
 });

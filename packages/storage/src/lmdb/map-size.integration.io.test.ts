@@ -40,16 +40,13 @@ test('a limit that is too low is named at open, without advice to discard the da
   });
 });
 
-test('a map grows under an open cursor and a pending transaction', async () => {
+test('a map grows under an open cursor', async () => {
   vi.mocked(initialMapBytes).mockReturnValueOnce(MIB);
   const environment = new LmdbEnvironment(directory.path);
   const table = environment.table('records');
-  const fill = (bytes: number, byte: number): Promise<void> =>
-    environment.transaction(function* () {
-      for (let at = 1; at <= 100; at++) {
-        table.put(Uint8Array.of(at), Buffer.alloc(bytes, byte));
-        yield;
-      }
+  const fill = (bytes: number, byte: number): Promise<boolean> =>
+    environment.batch(() => {
+      for (let at = 1; at <= 100; at++) table.put(Uint8Array.of(at), Buffer.alloc(bytes, byte));
     });
   await fill(1_000, 1);
   const before: unknown[] = [];

@@ -19,8 +19,8 @@ export class LmdbWriter {
     this.#counter = commitCounter(commitTable) ?? 0;
   }
 
-  /** Runs `write` like `LmdbEnvironment.transaction`. Resolves to the failure, after which no commit may follow. */
-  async commit(write: () => Generator<void>): Promise<Error | undefined> {
+  /** Runs `write` like `LmdbEnvironment.batch`. Resolves to the failure, after which no commit may follow. */
+  async commit(write: () => void): Promise<Error | undefined> {
     assert(this.#isReady, 'the previous commit is still running or has failed');
     this.#isReady = false;
     const { file } = this.#environment;
@@ -33,15 +33,15 @@ export class LmdbWriter {
     return undefined;
   }
 
-  async #run(counter: number, write: () => Generator<void>): Promise<Error | undefined> {
+  async #run(counter: number, write: () => void): Promise<Error | undefined> {
     const environment = this.#environment;
     const commitTable = this.#commitTable;
     // LMDB would crash on a truncated file or a map that cannot grow, and would continue from an overwritten file.
     const fault = environment.file.check() ?? environment.growthFault();
     if (fault !== undefined) return fault;
     try {
-      await environment.transaction(function* () {
-        yield* write();
+      await environment.batch(() => {
+        write();
         putCommit(commitTable, counter);
       });
       return undefined;

@@ -1,4 +1,4 @@
-import { CorruptionError, isReadError, REBUILD_ADVICE } from '@flotilla/base';
+import { assert, CorruptionError, isReadError, REBUILD_ADVICE } from '@flotilla/base';
 import { checkPages } from '../../btree/check-file.ts';
 import { Commit } from '../../btree/commit.ts';
 import { TreeCursor } from '../../btree/cursor.ts';
@@ -11,7 +11,6 @@ import type { CatalogEntry } from '../ports.ts';
 import { emptyCatalog } from '../tree/catalog.ts';
 
 const TABLE = 'catalog';
-const CHANGES_PER_TURN = 512;
 
 /** Reads the entries without LMDB, which would crash on a corrupt page. Throws `CorruptionError`. */
 export function readCatalog(file: PageFile): CatalogEntry[] {
@@ -25,7 +24,7 @@ export function readCatalog(file: PageFile): CatalogEntry[] {
 /** Gives a new environment an empty catalog. Opening never does, so a lost catalog cannot pass for an empty state. */
 export async function initializeCatalog(environment: LmdbEnvironment): Promise<void> {
   const table = environment.table(TABLE);
-  if (table.getKeysCount() === 0) await environment.transaction(() => write(table, emptyCatalog()));
+  if (table.getKeysCount() === 0) await environment.batch(() => write(table, emptyCatalog()));
 }
 
 /** The catalog in an LMDB environment, which it closes. */
@@ -47,6 +46,11 @@ export class LmdbCatalog {
   /** Commits changes of the catalog. On a full disk, it waits for space before LMDB begins to write. */
   commit(changes: readonly CatalogEntry[], done: (failure: Error | undefined) => void): void {
     const environment = this.#environment;
+    const { keyBytesMax } = environment;
+    assert(
+      changes.every(({ key }) => key.length > 0 && key.length <= keyBytesMax),
+      'LMDB accepts every key, so that no part of the changes is committed alone',
+    );
     // A changed file must not be extended.
     const fault = environment.file.check() ?? this.#checkPages();
     if (fault !== undefined) {
@@ -92,9 +96,8 @@ export class LmdbCatalog {
   }
 }
 
-function* write(table: LmdbTable, changes: readonly CatalogEntry[]): Generator<void> {
-  for (const [at, { key, value }] of changes.entries()) {
-    if (at > 0 && at % CHANGES_PER_TURN === 0) yield;
+function write(table: LmdbTable, changes: readonly CatalogEntry[]): void {
+  for (const { key, value } of changes) {
     if (value === undefined) table.remove(key);
     else table.put(key, value);
   }
