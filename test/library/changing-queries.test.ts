@@ -1,82 +1,94 @@
 import type { AnyMachine } from '@flotilla/library/assemble';
 import { expect, test } from 'vitest';
-import { LibraryCluster, type TestNode } from './cluster.ts';
+import { LibraryCluster } from './cluster.ts';
 
-type Scores = { padding: string; scores: number[]; best?: number };
+const OPEN = Object.freeze({ name: 'open' });
 
-const MIB = 1_048_576;
-const WARNING = expect.stringContaining('a query has changed the state');
-
-/** The padding keeps the commands in the journal. `best` is a cache, which is not stored. */
-async function start(bytes: number) {
-  const work = { snapshots: 0 };
-  const machine = {
-    initial: (): Scores => ({ padding: 'x'.repeat(bytes), scores: [] }),
-    apply: (state: Scores, score: number) => state.scores.push(score),
-    snapshot({ padding, scores }: Scores) {
-      work.snapshots++;
-      return { padding, scores };
-    },
-    restore: (stored: Scores) => stored,
-  };
-  const cluster = await LibraryCluster.start({ machine: machine as AnyMachine });
-  const [leader, follower] = cluster.byRole();
-  const propose = (score: number): Promise<unknown> => cluster.finish(leader.node.propose(score));
-  const read = ({ node }: TestNode, query: (state: Scores) => unknown): Promise<unknown> =>
-    cluster.finish(node.read(query as (state: unknown) => unknown));
-  for (const score of [3, 2, 1]) await propose(score);
-  return { cluster, leader, follower, propose, read, work };
+class Line {
+  names = ['zoe', 'ada'];
+  get copy(): string[] {
+    return [...this.names];
+  }
+  next(): string | undefined {
+    return this.names.shift();
+  }
 }
 
-test.each(['close', 'crash'])('one sort gives a warning, and all nodes open after a %s', async (how) => {
-  const { cluster, propose, read } = await start(50_000);
-  for (const each of cluster.nodes) await read(each, (state) => state.scores.sort()[0]);
-  await propose(9);
-  await cluster.run(3_000);
-  for (const { node } of cluster.nodes) expect(node.status().warnings).toEqual([WARNING]);
-  const stopped = cluster.nodes.map((each) => (how === 'crash' ? each.crash() : each.node.close()));
-  await cluster.run(2_000);
-  await Promise.all(stopped);
-  for (const each of cluster.nodes) each.start();
-  for (const each of cluster.nodes) {
-    expect(await read(each, (state) => state.scores)).toEqual([3, 2, 1, 9]);
-    expect(each.node.status().warnings).toEqual([]);
+class Ledger {
+  readonly #rows = [{ sum: 1 }];
+  get first(): { sum: number } {
+    return this.#rows[0] as { sum: number };
   }
-});
+  *[Symbol.iterator](): Generator<{ sum: number }> {
+    yield* this.#rows;
+  }
+}
 
-test('only the node of the query warns, also if no command follows', async () => {
-  const { cluster, leader, follower, read } = await start(50_000);
-  await read(follower, (state) => state.scores.pop());
-  await cluster.run(100);
-  expect([leader, follower].map(({ node }) => node.status().warnings)).toEqual([[], [WARNING]]);
-});
+function initial() {
+  const ada = { age: 36 };
+  const born = new Date(5);
+  const frozen = Object.freeze({ ada });
+  return {
+    scores: [3, 1, 2],
+    ada,
+    born,
+    frozen,
+    status: OPEN,
+    users: new Map([['ada', ada]]),
+    members: new Set<object>([ada, born, frozen]),
+    bytes: Buffer.from('ba'),
+    line: new Line(),
+    ledger: new Ledger(),
+  };
+}
+type State = ReturnType<typeof initial>;
 
-test('a sort just before the close does not keep the node from opening', async () => {
-  const { cluster, follower, read } = await start(50_000);
-  await read(follower, (state) => state.scores.sort());
-  await cluster.finish(follower.node.close());
-  expect(await read(follower.start(), (state) => state.scores)).toEqual([3, 2, 1]);
-});
+async function start(): Promise<(query: (state: State) => unknown) => Promise<unknown>> {
+  const machine = { initial, apply: () => {}, snapshot: () => 0, restore: initial };
+  const cluster = await LibraryCluster.start({ machine: machine as AnyMachine });
+  const [{ node }] = cluster.byRole();
+  return (query) => cluster.finish(node.read(query as (state: unknown) => unknown));
+}
 
-test('reads of a large state cost few snapshots, and one sort among them is found', async () => {
-  const { cluster, leader, propose, read, work } = await start(2 * MIB);
-  const queries: ((state: Scores) => unknown)[] = [
-    (state) => state.scores.length,
-    (state) => state.scores.at(-1),
-    (state) => state.scores.toSorted(),
-    (state) => [...state.scores].sort(),
-    (state) => Object.assign(state, { best: Math.max(...state.scores) }).best,
+test('a query cannot change the state', async () => {
+  const read = await start();
+  const writes: ((state: State) => unknown)[] = [
+    (state) => state.scores.sort(),
+    (state) => state.ada.age++,
+    (state) => Reflect.deleteProperty(state, 'ada'),
+    (state) => Object.freeze(state.ada),
+    (state) => state.frozen.ada.age++,
+    (state) => state.users.clear(),
+    (state) => state.users.getOrInsert('zoe', { age: 1 }),
+    (state) => Object.assign(state.users.get('ada') ?? {}, { age: 1 }),
+    (state) => [...state.users].map(([, user]) => user.age++),
+    (state) => [...state.users.values()].map((user) => user.age++),
+    (state) => state.users.forEach((user) => void user.age++),
+    (state) => state.members.delete(state.ada),
+    (state) => state.line.next(),
+    (state) => state.ledger.first.sum++,
+    (state) => [...state.ledger].map((row) => row.sum++),
   ];
-  work.snapshots = 0;
-  for (let round = 0; round < 40; round++) {
-    for (const query of queries) await read(leader, query);
-    await propose(round);
-  }
-  await cluster.run(100);
-  // Each node also stores one hash.
-  expect(work.snapshots).toBeLessThanOrEqual(3 + 2 * 3);
-  expect(leader.node.status().warnings).toEqual([]);
-  await read(leader, (state) => state.scores.sort());
-  await propose(0);
-  expect(leader.node.status().warnings).toEqual([WARNING]);
+  for (const write of writes)
+    await expect(read(write), String(write)).rejects.toThrow('a query cannot change the state');
+  expect(await read(({ bytes, born }) => [String(bytes.sort()), born.setTime(9)])).toEqual(['ab', 9]);
+  expect(await read((state) => state)).toEqual(initial());
+});
+
+test('a query reads the state like the object itself, and its answer is a copy', async () => {
+  const read = await start();
+  const queries: ((state: State) => unknown)[] = [
+    (state) => [state.scores.toSorted(), [...state.scores].sort(), Array.isArray(state.scores)],
+    (state) => JSON.stringify(state),
+    (state) => [state.users.get('ada') === state.ada, state.frozen.ada === state.ada, state.status === OPEN],
+    (state) => [state.ada, state.born, state.frozen].map((member) => state.members.has(member)),
+    (state) => [state.users.size, new Map(state.users), state.members.isSubsetOf(state.members)],
+    (state) => [...state.users].map((entry) => entry.reverse()),
+    (state) => [state.line instanceof Line, state.line.copy.sort(), state.ledger.first, [...state.ledger]],
+    (state) => [new TextDecoder().decode(state.bytes), state.born.getTime(), { ...state.ada }],
+  ];
+  for (const query of queries) expect(await read(query), String(query)).toEqual(query(initial()));
+  const answer = (await read(({ scores }) => ({ scores }))) as Pick<State, 'scores'>;
+  expect(structuredClone(answer.scores.sort())).toEqual([1, 2, 3]);
+  expect(await read(({ scores }) => scores)).toEqual([3, 1, 2]);
 });

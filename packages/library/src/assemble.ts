@@ -147,3 +147,5 @@ export function assembleNode(ports: NodePorts, settings: NodeSettings): Assemble
     fail: (reason) => core.fail(reason),
   };
 }
+
+export { sourceOf } from './core/state/copy.ts';

@@ -44,12 +44,11 @@ export async function libraryReplay({ deployment }: Context): Promise<void> {
   await using restored = await openRaft(copy);
   assert.equal(await restored.propose(1, CALL), 24);
 
-  await former.read((state) => state.sum++, CALL);
-  await former.propose(0, CALL);
-  assert.match(former.status().warnings.join(), /a query has changed the state/);
-  await former.close();
-  await using corrected = await openRaft(optionsOf('b', 2));
-  assert.equal(await corrected.propose(0, CALL), 22);
-  await Promise.all([a.close(), corrected.close(), restored.close()]);
+  await assert.rejects(
+    former.read((state) => state.sum++, CALL),
+    /a query cannot change the state/,
+  );
+  assert.equal(await former.propose(0, CALL), 22);
+  await Promise.all([a.close(), former.close(), restored.close()]);
   rmSync(directory, { recursive: true });
 }

@@ -66,7 +66,7 @@ export class Health {
     const warnings = [...this.#sources.warnings()];
     const replica = this.#context.replica();
     const program = replica && machineOf(replica).program;
-    warnings.push(...[program?.warning, program?.queryCheck?.warning].filter((each) => each !== undefined));
+    if (program?.warning !== undefined) warnings.push(program.warning);
     const members = newestPlaces(replica).map(({ storeId }) => storeId);
     const listed = members.filter((member) => member === id || peerIds.includes(member));
     if (mayFound && (peerIds[0] ?? id) === id && listed.length > 0 && 2 * listed.length <= members.length) {

@@ -46,8 +46,6 @@ export class Reads {
   }
 
   tick(): void {
-    const replica = this.#context.replica();
-    if (replica !== undefined) machineOf(replica).program.queryCheck?.tick(this.#context.now());
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const { call, repeat } of waiting) if (!call.isDone) repeat();

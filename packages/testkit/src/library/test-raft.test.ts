@@ -84,9 +84,24 @@ test('a restore that loses part of the state fails', async () => {
   await expect(cluster.run(program)).rejects.toThrow(/^(determinism|convergence): /);
 });
 
-test('a read that changes the state fails the check', async () => {
-  using cluster = testRaft({ initial: () => ({ reads: 0 }), apply: () => {} });
-  await cluster.run(() => cluster.node('n2').read((state) => state.reads++));
+test('a read that changes a private field fails the check', async () => {
+  class Reads {
+    #count: number;
+    constructor(count = 0) {
+      this.#count = count;
+    }
+    next = (): number => this.#count++;
+    get count(): number {
+      return this.#count;
+    }
+  }
+  using cluster = testRaft({
+    initial: () => new Reads(),
+    apply: () => {},
+    snapshot: (state: Reads) => state.count,
+    restore: (count: number) => new Reads(count),
+  });
+  await cluster.run(() => cluster.node('n2').read((state) => state.next()));
   await expect(cluster.check()).rejects.toThrow(/^convergence: .*n2.* have different states/);
 });
 

@@ -5,6 +5,7 @@ import {
   RaftError,
   type RaftNode,
   type ReadonlyState,
+  sourceOf,
   type VersionedMapMachine,
   type VersionedMemoryMachine,
 } from '@flotilla/library/assemble';
@@ -462,7 +463,7 @@ export class TestRaft<Command, Result, View> implements Disposable {
         id,
         index: node.status().appliedIndex,
         version: this.#versionOf(id),
-        text: stateText(this.#machineOf(id), view, this.#versionOf(id)),
+        text: stateText(this.#machineOf(id), sourceOf(view), this.#versionOf(id)),
       }));
     };
     const states = await this.run(() => Promise.all(this.#members().map(read))).catch((error) => {

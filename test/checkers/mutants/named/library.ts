@@ -18,6 +18,12 @@ export const library: readonly Mutant[] = mutantsOf('library', [
     machine('body.sequence !== session.sequence + 1', 'body.sequence > session.sequence + 1'),
   ],
   [
+    'library-query-writes',
+    'a query cannot change an object in memory',
+    OWN,
+    machine('program.protect(program.view(transaction))', 'program.view(transaction)'),
+  ],
+  [
     'library-sent-call-not-applied',
     'a proposal that was sent has an unknown outcome',
     OWN,

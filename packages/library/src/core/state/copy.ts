@@ -1,5 +1,18 @@
 import { isPlainObject } from '../value-codec.ts';
 
+/** The property under which a read-only view has its object. */
+export const SOURCE: unique symbol = Symbol('source');
+
+/** Returns the object of a read-only view, and any other value itself. */
+export function sourceOf(value: unknown): unknown {
+  return (isObject(value) && (value as { [SOURCE]?: object })[SOURCE]) || value;
+}
+
+/** A constant keeps its identity in views and copies. */
+export function isConstant(value: object): boolean {
+  return Object.isFrozen(value) && isPlainObject(value) && !Object.values(value).some(isObject);
+}
+
 /**
  * Copies the data in a result, so that it shares nothing with a state in memory. Functions and instances of the
  * application's classes cannot be copied, and are passed on. It never throws, because only some nodes run it.
@@ -7,7 +20,8 @@ import { isPlainObject } from '../value-codec.ts';
 export function copyData<T>(root: T): T {
   if (!isObject(root)) return root;
   const copies = new Map<object, object>();
-  const copyOf = (value: unknown): unknown => {
+  const copyOf = (given: unknown): unknown => {
+    const value = sourceOf(given);
     if (!isObject(value)) return value;
     const copy = copies.get(value) ?? shallowCopy(value);
     if (copy !== value) copies.set(value, copy);
@@ -28,8 +42,7 @@ export function copyData<T>(root: T): T {
 function shallowCopy(value: object): object {
   const prototype = Object.getPrototypeOf(value);
   if (isPlainObject(value)) {
-    // A constant keeps its identity.
-    if (Object.isFrozen(value) && !Object.values(value).some(isObject)) return value;
+    if (isConstant(value)) return value;
     return prototype === Object.prototype ? { ...value } : Object.setPrototypeOf({ ...value }, prototype);
   }
   if (Array.isArray(value) && Array.isArray(prototype)) return Object.assign(new Array(value.length), value);
@@ -52,6 +65,6 @@ function fill(source: object, copy: object, copyOf: (value: unknown) => unknown)
   }
 }
 
-function isObject(value: unknown): value is object {
+export function isObject(value: unknown): value is object {
   return typeof value === 'object' && value !== null;
 }

@@ -81,7 +81,7 @@ export class LibraryMachine implements GroupMachine {
     return this.#record ?? this.#emptyRecord();
   }
 
-  get program(): Pick<Program, 'kind' | 'warning' | 'snapshotBytes' | 'queryCheck'> {
+  get program(): Pick<Program, 'kind' | 'warning' | 'snapshotBytes'> {
     return this.#options.program;
   }
 
@@ -137,16 +137,15 @@ export class LibraryMachine implements GroupMachine {
   /** Runs a query on the applied state. Throws only for a fault of the storage. */
   query(query: (state: unknown) => unknown): Settled {
     const { program } = this.#options;
-    return this.#attempt(this.#begin(this.versions), (transaction) => {
-      program.beforeQuery?.(query, this.versions);
-      return program.detach(synchronous('a query', query(program.view(transaction))));
-    });
+    return this.#attempt(this.#begin(), (transaction) =>
+      program.detach(synchronous('a query', query(program.protect(program.view(transaction))))),
+    );
   }
 
   /** Changes when later snapshots are due, so only a sole member may do it. */
   checkpoint(): void {
     if (!hasFeature(this.versions.format, 'checkpoints')) return;
-    const transaction = this.#beginChange();
+    const transaction = this.#begin();
     this.#options.program.checkpoint?.(transaction);
     transaction.commit(new Writer());
   }
@@ -154,7 +153,7 @@ export class LibraryMachine implements GroupMachine {
   /** Lets the next `load` check its replay up to here. It affects no command and no digest, so any node may do it. */
   storeHash(occasion: HashOccasion = 'running'): void {
     if (!hasFeature(this.versions.format, 'replayChecks')) return;
-    const transaction = this.#beginChange();
+    const transaction = this.#begin();
     this.#options.program.storeHash?.(transaction, this.history.lastIndex, occasion);
     transaction.commit(new Writer());
   }
@@ -169,7 +168,7 @@ export class LibraryMachine implements GroupMachine {
 
   #loadProgram(isChecked: boolean): void {
     const { program } = this.#options;
-    const loaded = this.#attempt(this.#beginChange(), (transaction) => program.load(transaction, isChecked));
+    const loaded = this.#attempt(this.#begin(), (transaction) => program.load(transaction, isChecked));
     if (!loaded.isOk) throw restoreFailure(loaded.cause);
   }
 
@@ -196,7 +195,7 @@ export class LibraryMachine implements GroupMachine {
     const former = this.versions;
     if (!isAbove(versions, former)) return;
     this.#checkSupport(versions);
-    const transaction = this.#beginChange(versions);
+    const transaction = this.#begin(versions);
     const raised = this.#attempt(transaction, () => this.#options.program.raise?.(transaction, former));
     if (!raised.isOk) throw restoreFailure(raised.cause);
     // Digests belong to commands. The next snapshot covers these writes.
@@ -231,7 +230,7 @@ export class LibraryMachine implements GroupMachine {
     const { program, hasher, onApplied } = this.#options;
     const { format, applyVersion } = this.versions;
     const context = contextOf(program.machine, ++record.index, record.timeMs, applyVersion);
-    const transaction = this.#beginChange();
+    const transaction = this.#begin();
     let command: unknown;
     let isValid = false;
     const attempt = this.#attempt(transaction, () => {
@@ -268,12 +267,7 @@ export class LibraryMachine implements GroupMachine {
     if (synchronous('validate', verdict) === false) throw new UsageError('validate returned false');
   }
 
-  #beginChange(versions: Versions = this.versions): Transaction {
-    this.#options.program.queryCheck?.end();
-    return this.#begin(versions);
-  }
-
-  #begin(versions: Versions): Transaction {
+  #begin(versions: Versions = this.versions): Transaction {
     return new Transaction(this.#options.store, this.#dataPrefix, versions);
   }
 

@@ -10,7 +10,7 @@ import { ADVISED_SNAPSHOT_BYTES, VALUE_BYTES_MAX } from '../limits.ts';
 import { decodeValue, encodeSnapshot, encodeValue } from '../value-codec.ts';
 import { copyData } from './copy.ts';
 import { contextOf, type HashOccasion, type Program, synchronous, type Versioning } from './program.ts';
-import { QueryCheck } from './query-check.ts';
+import { readOnlyView } from './read-only-view.ts';
 import { checkImplemented } from './refusals.ts';
 import {
   checkReplay,
@@ -61,7 +61,7 @@ export class MemoryProgram implements Program {
   readonly kind = 'memory';
   readonly machine: Machine;
   readonly detach: Program['detach'] = copyData;
-  readonly queryCheck: QueryCheck;
+  readonly protect: Program['protect'] = readOnlyView;
   readonly #log: LogSink;
   #state: unknown;
   #snapshotBytes = 0;
@@ -76,7 +76,6 @@ export class MemoryProgram implements Program {
 
   constructor(machine: Machine, log: LogSink) {
     this.machine = machine;
-    this.queryCheck = new QueryCheck(log);
     this.#log = log;
   }
 
@@ -119,11 +118,6 @@ export class MemoryProgram implements Program {
 
   storeHash(transaction: Transaction, index: number, occasion: HashOccasion): void {
     if (this.#snapshotBytes === 0) return;
-    if (this.queryCheck.hasChanged) {
-      // No replay could match the hash, and a refusal would have no other remedy than to accept the replay.
-      deleteHash(transaction);
-      return;
-    }
     try {
       storeHash(transaction, this.#hashedState(), index, occasion);
     } catch (error) {
@@ -198,10 +192,6 @@ export class MemoryProgram implements Program {
       this.#snapshotFailed(error);
       return undefined;
     }
-  }
-
-  beforeQuery(query: (state: unknown) => unknown, versions: Versions): void {
-    this.queryCheck.beforeQuery(query, () => this.#encode(this.#state, versions), this.#snapshotBytes);
   }
 
   view(): unknown {

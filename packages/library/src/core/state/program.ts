@@ -1,7 +1,6 @@
 import { UsageError } from '@flotilla/base';
 import type { ApplyContext, VersionedContext } from '../../api.ts';
 import type { Versions } from '../formats.ts';
-import type { QueryCheck } from './query-check.ts';
 import type { Transaction } from './transaction.ts';
 
 /** The members of a versioned machine. Without `applyVersion`, a `validate` is the application's own helper. */
@@ -22,8 +21,6 @@ export interface Program {
   readonly warning?: string | undefined;
   /** The size of the stored snapshot of an object in memory. */
   readonly snapshotBytes?: number;
-  /** Absent if a query cannot change the state. */
-  readonly queryCheck?: QueryCheck;
   /**
    * Rebuilds what is held in memory from the stored state: after opening, and after `apply` has thrown. If `isChecked`,
    * it throws unless the result agrees with the stored hash.
@@ -39,9 +36,10 @@ export interface Program {
   checkpoint?(transaction: Transaction): void;
   /** Returns all keys and values that a checkpoint would leave, in order. Undefined if a checkpoint is not possible. */
   export?(versions: Versions): [key: string, value: Uint8Array][] | undefined;
-  beforeQuery?(query: (state: unknown) => unknown, versions: Versions): void;
-  /** The argument of a query. */
+  /** The argument of `validate`. */
   view(transaction: Transaction): unknown;
+  /** Turns a view into the argument of a query, which cannot change the state. */
+  protect(view: unknown): unknown;
   /** Returns a value of the application in a form that shares nothing with the state. */
   detach<T>(value: T): T;
 }
