@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { readdirSync, renameSync } from 'node:fs';
+import { globSync, renameSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { verifyDataset } from '../../compat/upgrade/dataset.ts';
 import { nextPoint, timesOf } from '../../support/process/archiver.ts';
@@ -59,7 +59,7 @@ async function backup(context: Context): Promise<void> {
 /** The older backups must stay while the newest lacks a file. */
 async function pruneWithMissingFile({ deployment }: Context): Promise<void> {
   const location = 'pruned-backups';
-  const ids = (): string[] => readdirSync(deployment.pathOf(location)).sort();
+  const ids = (): string[] => globSync('*', { cwd: deployment.pathOf(location) }).sort();
   const prune = (): Promise<unknown> => deployment.flotilla('backup', 'prune', location, '--keep', '1');
   for (let count = 0; count < 2; count++) await deployment.flotilla('backup', 'create', location);
   const before = ids();

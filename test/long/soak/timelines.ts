@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readdirSync, rmSync } from 'node:fs';
+import { globSync, rmSync } from 'node:fs';
 import type { Context } from './context.ts';
 
 const DEST = 'shared-backups';
@@ -23,7 +23,7 @@ export async function timelines({ deployment }: Context): Promise<void> {
   assert.match(await deployment.flotilla('backup', 'list', DEST), /has taken over from/);
   assert.match(await deployment.flotilla('backup', 'prune', DEST, '--keep', '1'), /removed 0 of 3/);
   await assert.rejects(dump, /2 timelines/);
-  const ids = readdirSync(deployment.pathOf(DEST)).filter((each) => each !== 'succession');
+  const ids = globSync('*', { cwd: deployment.pathOf(DEST) }).filter((each) => each !== 'succession');
   const name = ids.sort().at(-1)?.slice(-8) ?? '';
   assert.match(await dump('--timeline', name), /staging/);
   await deployment.flotilla('backup', 'prune', DEST, '--remove-timeline', name);

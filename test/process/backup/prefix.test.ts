@@ -1,4 +1,4 @@
-import { appendFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, globSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, Db, UnavailableError } from '@flotilla/client';
 import { KeyvFlotilla } from '@flotilla/client/keyv';
@@ -191,7 +191,7 @@ describe('restore --prefix', () => {
       '--prefix q/ --delete-extra': 'has no key with the prefix "q/"',
     }))
       expect(await run(`restore ${dest} ${flags}`)).toMatchObject(refusal(text));
-    appendFileSync(join(dest, ...readdirSync(dest), 'shard-0003.records'), 'x');
+    appendFileSync(join(dest, ...globSync('*', { cwd: dest }), 'shard-0003.records'), 'x');
     expect(await run(`restore ${dest} --prefix p/`)).toMatchObject(refusal('is corrupt'));
     expect(await run(`dump --from-backup ${dest}`)).toMatchObject(refusal('is corrupt'));
     expect(await contents()).toEqual({ 'q/new': '1' });
@@ -292,12 +292,15 @@ describe('--encryption-key', () => {
 
   test('covers every file, so that none can be replaced by its plain form', async () => {
     const [plain, dest] = [await backUp({ a: '1' }), await backUp({}, keyFlag(first))];
-    const directory = join(dest, ...readdirSync(dest));
+    const directory = join(dest, ...globSync('*', { cwd: dest }));
     const starts = readdirSync(directory).map((name) =>
       readFileSync(join(directory, name), 'latin1').slice(0, 7),
     );
     expect(starts).toEqual(Array(7).fill('FLOTENC'));
-    cpSync(join(plain, ...readdirSync(plain), 'shard-0000.records'), join(directory, 'shard-0000.records'));
+    cpSync(
+      join(plain, ...globSync('*', { cwd: plain }), 'shard-0000.records'),
+      join(directory, 'shard-0000.records'),
+    );
     expect(await run(`backup verify ${dest} ${keyFlag(first)}`)).toMatchObject(refusal('is corrupt'));
   });
 

@@ -2,7 +2,7 @@
 import {
   cpSync,
   existsSync,
-  readdirSync,
+  globSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -80,7 +80,7 @@ test('the backup and restore guides work, and unusable backups and targets are r
     await runStep(step, shell);
   }
   const backups = join(shell.cwd, 'backups');
-  const [full = '', incremental = ''] = readdirSync(backups).sort();
+  const [full = '', incremental = ''] = globSync('*', { cwd: backups }).sort();
   const contents = await contentsOf(source.endpoints);
   expect(contents.split('\n')).toHaveLength(500);
 
@@ -166,7 +166,7 @@ test('a corrupt backup starts no cluster, and is not used as a base', async () =
     out: expect.stringMatching(/^created full backup/),
     err: expect.stringContaining(`backup ${id} is corrupt`),
   });
-  expect(readdirSync(backups)).toHaveLength(2);
+  expect(globSync('*', { cwd: backups })).toHaveLength(2);
 });
 
 test('an interrupted backup leaves no files and no marks', async () => {
@@ -182,7 +182,7 @@ test('an interrupted backup leaves no files and no marks', async () => {
   const output = new Output({ json: false, stdout: process.stdout, stderr: process.stderr });
   const backup = createBackup({ database, store, output, signal: stop.signal }, false);
   await expect(backup.finally(() => database.close())).rejects.toMatchObject({ code: 'FLOTILLA_ABORTED' });
-  expect(readdirSync(store.location)).toEqual([]);
+  expect(globSync('*', { cwd: store.location })).toEqual([]);
   expect(await metricOf('flotilla_backup_marks')).toBe(0);
 });
 
@@ -222,10 +222,10 @@ test('pruning removes nothing while the backup that would remain is unusable, or
   symlinkSync(file, file);
   expect(await prune(location)).toMatchObject({ err: expect.stringContaining('ELOOP') });
   expect(await prune(join(location, 'unmounted'))).toMatchObject({ out: 'removed 0 of 0 backups' });
-  expect(readdirSync(location)).toEqual(ids);
+  expect(globSync('*', { cwd: location })).toEqual(ids);
   renameSync(`${file}.away`, file);
   expect(await prune(location)).toMatchObject({ code: 0 });
-  expect(readdirSync(location)).toEqual(ids.slice(1));
+  expect(globSync('*', { cwd: location })).toEqual(ids.slice(1));
 });
 
 test('pruning keeps a backup from a clock that was behind, because it has the latest writes', async () => {

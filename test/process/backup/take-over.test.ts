@@ -1,5 +1,5 @@
 // @module-tag release
-import { readdirSync, writeFileSync } from 'node:fs';
+import { globSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { Cluster } from '../../support/process/cluster.ts';
@@ -32,7 +32,7 @@ test('restore --take-over fences the former primary, whose later writes stay in 
   const follow = ['backup', 'follow', dest, '--every', '500ms', '--heartbeat', '10m', ...sign];
   const archiver = new Running([...follow, '--endpoints', former.endpoints.join()]);
   await archiver.line(/created full backup/);
-  const [id = ''] = readdirSync(dest).sort();
+  const [id = ''] = globSync('*', { cwd: dest }).sort();
   await former.json(['put', 'lost', '1']);
   await until('a point', async () => (await dump()).includes('lost'));
 

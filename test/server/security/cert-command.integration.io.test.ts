@@ -152,6 +152,7 @@ test('a rejected command changes no file', async () => {
   await cert('backup-key');
   const contents = () => readdirSync(directory).map(read);
   const before = contents();
+  expect(read('.gitignore')).toBe('*\n');
   for (const [line, message] of Object.entries({
     ca: 'ca.key already exists',
     'backup-key': 'backup-signing.key already exists',

@@ -8,7 +8,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { quote, usingFile } from '@flotilla/base';
 import type { StoreConfig } from '@flotilla/server/config';
 import { warnOfPath } from '@flotilla/server/internal/path-mistakes';
-import { processDirectories, resolvePath, VARIABLE } from '@flotilla/server/texts';
+import { ignoreInGit, processDirectories, resolvePath, VARIABLE } from '@flotilla/server/texts';
 import { Option } from 'commander';
 import { decodeInput } from '../data/transfer/decode.ts';
 import { defineCommand } from '../framework/command-spec.ts';
@@ -121,7 +121,12 @@ export const storeCommand = defineCommand({
     const count = isSupervised ? 1 : await checkedCount(config, warn);
     if (count > 1) {
       const { launchesOf } = await import('./supervisor/launches.ts');
-      return new Machine(launchesOf(config, count, options, path), config.drainTimeout, output).run();
+      const launches = launchesOf(config, count, options, path);
+      // The first store would not find its directory empty, because it holds those of the others.
+      const { createDirectory } = await import('@flotilla/server/objects');
+      await createDirectory(resolve(config.data));
+      ignoreInGit(config.data);
+      return new Machine(launches, config.drainTimeout, output).run();
     }
     const { runStoreProcess } = await import('@flotilla/server');
     const { consolePages } = await import('@flotilla/console');

@@ -5,6 +5,7 @@ import { tokenLines } from '@flotilla/base/internal/secret-text';
 import { expandPath, resolvePath } from './paths.ts';
 
 export { durationText, parseDuration } from '@flotilla/base';
+export { ignoreInGit } from '@flotilla/storage/internal/ignored-directory';
 export { mkdirCause } from './mkdir-cause.ts';
 export { checkPath } from './path-mistakes.ts';
 export { resolveDataPath, resolvePath, VARIABLE } from './paths.ts';

@@ -3,7 +3,7 @@ import { readIdentity } from '@flotilla/storage/internal/identity';
 import { unlessAbsent } from '../objects/files.ts';
 
 /** What a new volume holds, or a directory whose first opening was interrupted. */
-const IGNORED_FILES = /^(lost\+found|lock\.json|lock-\w+\.sock(\.new)?|identity\.json\.tmp)$/;
+const IGNORED_FILES = /^(lost\+found|\.gitignore|lock\.json|lock-\w+\.sock(\.new)?|identity\.json\.tmp)$/;
 
 /** The cluster ID is empty for a directory that is missing or holds no data. Returns undefined if it has unrelated files. */
 export async function storedIdentity(

@@ -333,3 +333,13 @@ test('disk space is known immediately after opening', async () => {
   expect(directory.disk.freeBytes()).toBeGreaterThan(0);
   await directory.close();
 });
+
+test.each([
+  [[], ['.gitignore']],
+  [['main.ts'], []],
+])('a directory that had the files %j gets %j', async (files, added) => {
+  mkdirSync(path);
+  for (const name of files) writeFileSync(join(path, name), '');
+  await (await open()).close();
+  expect(readdirSync(path).filter((name) => name.startsWith('.'))).toEqual(added);
+});

@@ -34,6 +34,7 @@ import {
   type StoreIdentity,
   writeIdentity,
 } from './identity.ts';
+import { ignoreInGit } from './ignored-directory.ts';
 import {
   ensureEmptyLog,
   logSpaceOptions,
@@ -275,6 +276,7 @@ async function prepareDirectory(path: string): Promise<void> {
     const first = resolve(made);
     for (let at = resolve(path); at.startsWith(first); at = dirname(at)) await syncDirectory(dirname(at));
   }
+  ignoreInGit(path);
   if ((statSync(path).mode & 0o077) === 0) return;
   try {
     chmodSync(path, 0o700);

@@ -1,7 +1,8 @@
 import { createReadStream } from 'node:fs';
 import { readdir, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { syncDirectory, unlessAbsent, writeFileAtomically } from '@flotilla/server/objects';
+import { createDirectory, syncDirectory, unlessAbsent, writeFileAtomically } from '@flotilla/server/objects';
+import { ignoreInGit } from '@flotilla/server/texts';
 import { type Destination, isInRange, type NameRange, type StoredFile } from './destination.ts';
 
 const READ_BYTES = 256 * 1024;
@@ -9,13 +10,19 @@ const READ_BYTES = 256 * 1024;
 /** Keeps backups in a directory of the file system. */
 export class DirectoryStore implements Destination {
   readonly location: string;
+  #hasWritten = false;
 
   constructor(path: string) {
     this.location = resolve(path);
   }
 
-  write(name: string, data: AsyncIterable<Uint8Array>): Promise<void> {
-    return writeFileAtomically(join(this.location, name), data);
+  async write(name: string, data: AsyncIterable<Uint8Array>): Promise<void> {
+    if (!this.#hasWritten) {
+      await createDirectory(this.location);
+      ignoreInGit(this.location);
+      this.#hasWritten = true;
+    }
+    await writeFileAtomically(join(this.location, name), data);
   }
 
   async *read(name: string): AsyncGenerator<Uint8Array> {

@@ -12,7 +12,7 @@ import {
 import { join } from 'node:path';
 import { usingFile } from '@flotilla/base';
 import { certificateBlocks, normalizePem } from '@flotilla/base/internal/secret-text';
-import { readTextFile } from '@flotilla/server/texts';
+import { ignoreInGit, readTextFile } from '@flotilla/server/texts';
 import { CommandFailure } from '../../framework/failure.ts';
 
 type Suffix = 'key' | 'crt' | 'pub' | 'token';
@@ -104,6 +104,7 @@ export class KeyDirectory {
 
   #write(name: string, suffix: Suffix, text: string, publish: (from: string, to: string) => void): void {
     mkdirSync(this.#path, { recursive: true, mode: 0o700 });
+    ignoreInGit(this.#path);
     const path = this.pathOf(name, suffix);
     const temporary = join(this.#path, `.${randomUUID()}.tmp`);
     try {

@@ -3,7 +3,7 @@ import { isIPv4 } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { plural, quote } from '@flotilla/base';
-import { DEFAULT_HOST, isLoopback, resolveDataPath } from '@flotilla/server/texts';
+import { DEFAULT_HOST, ignoreInGit, isLoopback, resolveDataPath } from '@flotilla/server/texts';
 import { limits } from '@flotilla/wire';
 import { integerIn } from '../../framework/arguments.ts';
 import { defineCommand } from '../../framework/command-spec.ts';
@@ -144,6 +144,7 @@ export const devCommand = defineCommand({
     const plain = planDev({ ...settings, directory: place });
     const continues = checkData(plain);
     mkdirSync(place, { recursive: true, mode: 0o700 });
+    ignoreInGit(place);
     const tokenFile = join(place, 'recovery.token');
     const plan = withRecoveryToken(
       secure ? await securePlan(plain, place, globals.access) : plain,
