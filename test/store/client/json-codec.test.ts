@@ -117,6 +117,7 @@ describe('writing back', () => {
   });
 
   test('follows the elements of an array', async () => {
+    expect(await rewrite('[1,2]', z.array(cents), (prices) => prices.reverse())).toBe('[2,1]');
     const schema = z.object({ items: z.array(Count), prices: z.array(cents) });
     const text = '{"items":[{"n":1,"x":1},{"n":2,"x":2},{"n":3,"x":3}],"prices":[1,2]}';
     const moved = await rewrite(text, schema, ({ items: [first], ...rest }) => ({

@@ -85,8 +85,10 @@ function marked(value: unknown, origin: Origin): unknown {
   if (typeof value !== 'object' || value === null || covers(seen, stored)) return value;
   let copy: object;
   if (Array.isArray(value)) {
-    if (!Array.isArray(stored) || !isAligned(seen as unknown[], stored)) return value;
-    copy = value.map((item, at) => marked(item, partOf(origin, at)));
+    const hasParts = Array.isArray(stored) && isAligned(seen as unknown[], stored);
+    copy = value.map((item, at) => (hasParts ? marked(item, partOf(origin, at)) : item));
+    // No copy of an array preserves a property, so it need not be enumerable.
+    Object.defineProperty(copy, ORIGIN, { value: new Mark(origin) });
   } else if (!isPlain(seen) || !isPlain(stored)) {
     return value;
   } else if (isPlain(value)) {

@@ -10,7 +10,7 @@ export const values: readonly Sabotage[] = sabotagesOf([
   [
     'json-origin-ignored',
     'a value that is written back keeps its unknown and unchanged fields',
-    ['keeps removed fields'],
+    ['keeps long numbers'],
     codec,
     writer('this.#ownOrigin(value) ?? inherited', 'inherited'),
   ],
@@ -24,7 +24,7 @@ export const values: readonly Sabotage[] = sabotagesOf([
   [
     'json-date-returned-as-text',
     'an instance is stored only if it returns as one',
-    ['only where it returns as one'],
+    ['would not return is refused'],
     codec,
     changeOf('client/json/codec.ts')('issue === undefined', 'issue === undefined || !writer.hasRestored'),
   ],
