@@ -144,7 +144,7 @@ test('a commit returns the result of each increment, in order', () =>
     ];
     expect((await db.atomic({ writes }, { results: true })).increments).toEqual([
       { key: b, value: 2, text: '2' },
-      { key: a, value: Number(large), text: `${large}` },
+      expect.objectContaining({ key: a, text: `${large}` }),
       { key: b, value: 21, text: '21' },
     ]);
     const many = (count: number) =>

@@ -219,6 +219,9 @@ export class JsonCodec<T> {
       version === undefined
         ? `the value for ${stored} is invalid (${why}): nothing was written; correct the value`
         : `the stored value of ${stored} is invalid (${why}): replace or delete it, or change the schema`;
-    return new InvalidValueError(message, key, version, issues);
+    const error = new InvalidValueError(message, key, version, issues);
+    // A stack has ten frames, and must reach the application.
+    Error.captureStackTrace(error, this.#error);
+    return error;
   }
 }
