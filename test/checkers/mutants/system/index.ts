@@ -1,4 +1,5 @@
 import { admission } from './admission.ts';
+import { callArguments } from './arguments.ts';
 import { backups } from './backups.ts';
 import { budgets } from './budgets.ts';
 import { configs } from './configs.ts';
@@ -48,6 +49,7 @@ export const sabotages: readonly Sabotage[] = [
   ...budgets,
   ...admission,
   ...transactions,
+  ...callArguments,
   ...contention,
   ...expiry,
   ...rangeCache,
