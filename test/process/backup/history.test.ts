@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { withKeyFile } from '../../../packages/cli/src/recovery/destination/keyed-destination.ts';
 import { openBackupStore } from '../../../packages/cli/src/recovery/destination/open-store.ts';
 import { S3Mock } from '../../../packages/cli/src/testing/s3-mock.ts';
-import { Cluster } from '../../support/process/cluster.ts';
+import { Cluster, withEndpoints } from '../../support/process/cluster.ts';
 import { call } from '../../support/process/in-process.ts';
 import { removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
 import { endAll } from '../../support/process/running.ts';
@@ -48,7 +48,7 @@ afterAll(async () => {
 });
 
 function run(...args: readonly string[]): ReturnType<typeof call> {
-  return call([...args, '--encryption-key', keyFile, '--endpoints', address]);
+  return call(withEndpoints([...args, '--encryption-key', keyFile], address));
 }
 
 async function historyOf(dest: string, ...flags: readonly string[]) {

@@ -5,7 +5,7 @@ import { KeyvFlotilla } from '@flotilla/client/keyv';
 import { FlotillaLevel } from '@flotilla/client/level';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { S3Mock } from '../../../packages/cli/src/testing/s3-mock.ts';
-import { Cluster } from '../../support/process/cluster.ts';
+import { Cluster, withEndpoints } from '../../support/process/cluster.ts';
 import { call } from '../../support/process/in-process.ts';
 import { removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
 import { endAll } from '../../support/process/running.ts';
@@ -37,7 +37,13 @@ afterAll(async () => {
 
 /** Words are separated by spaces, and `""` is an empty one. */
 function run(line: string, input = ''): ReturnType<typeof call> {
-  return call([...line.split(' ').map((word) => word.replace('""', '')), '--endpoints', address], { input });
+  return call(
+    withEndpoints(
+      line.split(' ').map((word) => word.replace('""', '')),
+      address,
+    ),
+    { input },
+  );
 }
 
 async function events(line: string, input = ''): Promise<Record<string, unknown>[]> {

@@ -96,10 +96,11 @@ test('the backup and restore guides work, and unusable backups and targets are r
       const copy = temporaryDirectory();
       cpSync(backups, copy, { recursive: true });
       corrupt(copy);
-      for (const command of [['backup', 'verify'], ['restore']])
-        expect(await call([...command, copy, '--id', incremental, '--endpoints', target])).toMatchObject(
-          refusal(text),
-        );
+      for (const command of [
+        ['backup', 'verify'],
+        ['restore', '--endpoints', target],
+      ])
+        expect(await call([...command, copy, '--id', incremental])).toMatchObject(refusal(text));
     }
     expect(await contentsOf([target])).toBe('');
   };

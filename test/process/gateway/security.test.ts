@@ -56,15 +56,15 @@ beforeAll(async () => {
   await auth.enable();
   for (const key of ['secret', 'catalog/1', 'orders/1']) await root.put(key, '7');
   httpAddress = `${HOST}:${await freePorts(1)}`;
-  ({ port } = await startGateway(
-    [address],
-    ...trust,
-    ...listener,
-    ...own,
-    '--timeout=30s',
-    '--http',
-    httpAddress,
-  ));
+  port = await freePorts(1);
+  const listen = ['--listen', `${HOST}:${port}`, '--http', httpAddress];
+  const env = {
+    FLOTILLA_TLS_CERT: file('s1.crt'),
+    FLOTILLA_TLS_KEY: file('s1.key'),
+    FLOTILLA_TOKEN_FILE: file('root'),
+  };
+  const flags = ['--endpoints', address, '--timeout=30s', ...trust, ...listener, ...listen];
+  await new Running(['gateway', ...flags], { env }).line(/^gateway is ready/);
 });
 afterAll(async () => {
   await root.close();

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { commandTree } from '../../../packages/cli/src/framework/command-tree.ts';
 import { commands } from '../../../packages/cli/src/program.ts';
 import { unpackFiles } from '../../compat/recorded-files.ts';
-import { Cluster } from '../../support/process/cluster.ts';
+import { Cluster, withEndpoints } from '../../support/process/cluster.ts';
 import { type CommandResult, canMount, runConfined } from '../../support/process/confined.ts';
 import { tableFiles } from '../../support/process/on-disk.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from '../../support/process/resources.ts';
@@ -122,7 +122,7 @@ function argsOf(line: string, path: string): string[] {
   const words = line
     .split(' ')
     .map((word) => word.replace(/PATH|WORK|PORT/g, (name) => values[name] as string));
-  return [...words, '--endpoints', cluster.endpoints.join()];
+  return withEndpoints(words, cluster.endpoints.join());
 }
 
 function expectExplained(name: string, result: CommandResult | undefined, path: string, text: RegExp): void {

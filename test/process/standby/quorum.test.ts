@@ -36,7 +36,7 @@ function argumentsOf(line: string): string[] {
 }
 
 async function run(cluster: Cluster, line: string, client = 'admin'): Promise<string> {
-  const args = ['--timeout', '60s', ...argumentsOf(line)];
+  const args = [...(line.startsWith('recover') ? [] : ['--timeout', '60s']), ...argumentsOf(line)];
   const { code, out, err } = await runInProcess(args, {}, environmentOf(cluster, client));
   if (code !== 0) throw new Error(`${line} ended with ${code}: ${out}${err}`);
   return out + err;

@@ -60,8 +60,8 @@ test('a dump that cannot open its snapshot marks its output, and its advice work
   }));
 
 test.each([
-  [['k/', '--from-disk', 'data', '--read', 'stale'], '--read applies to a running cluster'],
-  [['--from-backup', 'backups', '--timeout', '1s'], '--timeout applies to a running cluster'],
+  [['k/', '--from-disk', 'data', '--read', 'stale'], '--read does not apply to dump'],
+  [['--from-backup', 'backups', '--timeout', '1s'], '--timeout does not apply to dump'],
   [['--from-disk', 'data', '--from-backup', 'backups'], 'use one of them'],
   [['--from-disk', 'data', '--hex'], '--hex needs a prefix'],
   [['k/', '--include-stale'], 'needs --from-disk'],

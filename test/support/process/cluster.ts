@@ -20,6 +20,14 @@ const HOST = '127.0.0.1';
 const STORES = 3;
 const BOOTSTRAP_STORES = 3;
 
+/** The commands that refuse `--endpoints`. */
+const OFFLINE =
+  /^(backup (list|history|verify|prune)|evidence verify|cert|check|inspect|recover|kubernetes|completion|sim|store|dev)\b|--(from-disk|from-backup|compare)\b|^advise .*--data\b/;
+
+export function withEndpoints(args: readonly string[], endpoints: string): string[] {
+  return OFFLINE.test(args.join(' ')) ? [...args] : [...args, '--endpoints', endpoints];
+}
+
 export interface ClusterOptions {
   /** What the stores run: the working tree by default, or a release or an installed package. */
   readonly binary?: Binary;
@@ -183,12 +191,12 @@ export class Cluster {
 
   /** Runs a command of the working tree against this cluster in a child process. */
   spawn(args: readonly string[], options: StartOptions = {}): Promise<Result> {
-    return flotilla([...args, '--endpoints', this.endpoints.join(',')], options);
+    return flotilla(withEndpoints(args, this.endpoints.join()), options);
   }
 
   /** Runs a command against this cluster in the test process. */
   run(args: readonly string[], options: CallOptions = {}): Promise<Result> {
-    return call([...args, '--endpoints', this.endpoints.join(',')], options);
+    return call(withEndpoints(args, this.endpoints.join()), options);
   }
 
   /** Like `run` with --json. Returns one value per output line. */

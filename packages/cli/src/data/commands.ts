@@ -89,6 +89,7 @@ const get = defineCommand({
   summary: 'print the value of a key; exits 1 if the key does not exist',
   examples: ['get greeting', 'get greeting --json --read follower'],
   flags: { ...hexFlag, raw: ['--raw', 'print exactly the bytes of the value, without a newline'] },
+  takesReadLevel: true,
   async run(context, args, options) {
     const { output, globals } = context;
     const isRaw = options.raw;
@@ -114,6 +115,7 @@ const del = defineCommand({
   summary: 'delete a key if it exists, or all keys with a prefix',
   examples: ['del greeting', 'del --prefix session: --plan'],
   flags: delFlags,
+  inapplicable: (_, { prefix }) => [!prefix && [['yes'], 'without --prefix']],
   async run(context, args, options) {
     if (options.prefix) return deletePrefix(context, args[0], options);
     if (options.plan || options.all) {

@@ -12,6 +12,7 @@ export const ttl = defineCommand({
   summary: 'print the remaining time to live; exits 1 for an absent key',
   examples: ['ttl session:1', 'ttl session:1 --json'],
   flags: hexFlag,
+  takesReadLevel: true,
   async run(context, args, options) {
     const { output, globals } = context;
     const key = keyOf(args[0], options);

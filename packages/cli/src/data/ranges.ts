@@ -1,5 +1,5 @@
 import { plural } from '@flotilla/base';
-import { type Db, isLockKey } from '@flotilla/client';
+import type { Db } from '@flotilla/client';
 import { type Context, defineCommand } from '../framework/command-spec.ts';
 import {
   bytesOf,
@@ -36,6 +36,7 @@ export const scan = defineCommand({
     reverse: ['--reverse', 'use descending key order'],
     keys: ['--keys', 'print keys only'],
   },
+  takesReadLevel: true,
   async run(context, args, options) {
     const { output, globals } = context;
     const prefix = bytesOf(args[0], 'the prefix', options);
@@ -72,6 +73,7 @@ export const count = defineCommand({
   summary: 'count the keys with a prefix',
   examples: ['count user:', 'count "" --json'],
   flags: hexFlag,
+  takesReadLevel: true,
   async run(context, args, options) {
     const { output, globals } = context;
     const prefix = bytesOf(args[0], 'the prefix', options);
@@ -100,6 +102,7 @@ async function confirmDeletion(
 
 /** Counts the keys that a delete of the prefix would remove. */
 async function countDeletable(database: Db, prefix: Uint8Array): Promise<number> {
+  const { isLockKey } = await import('@flotilla/client');
   if (isLockKey(prefix, true)) return database.count({ prefix });
   let found = 0;
   for await (const { keyBytes, ttl } of database.keys({ prefix, withTtl: true }))

@@ -35,6 +35,9 @@ export interface ActionSpec {
   readonly options: readonly string[];
 }
 
+/** The names of flags, and the end of the sentence "FLAG does not apply". */
+export type Inapplicable = readonly [names: readonly string[], where: string];
+
 export interface CommandSpec<Args = readonly string[], Values = Options> {
   /** Name and arguments, e.g. `put <key> [value]`. */
   readonly usage: string;
@@ -48,8 +51,10 @@ export interface CommandSpec<Args = readonly string[], Values = Options> {
   /** The format of the input, as lines of the help. */
   readonly input?: readonly string[];
   readonly flags?: Flags;
-  /** Whether this form of the command accepts any value for a flag, such as an unset shell variable. */
-  readonly ignores?: (name: string, args: Args, texts: Options) => boolean;
+  /** Whether it obeys the global flag `--read`. */
+  readonly takesReadLevel?: true;
+  /** The flags, global or its own, that this form of the command must refuse. Those of other `actions` need no rule. */
+  readonly inapplicable?: (args: Args, options: Values) => readonly (Inapplicable | false)[];
   /** Unknown flags and `--help` become arguments, for another program. */
   readonly passesFlagsOn?: boolean;
   /** Adds options that are slow to load. Called only for the selected command. */

@@ -16,6 +16,7 @@ import {
 } from './failure.ts';
 import { parseFlags } from './flags.ts';
 import { type Globals, readGlobals } from './globals.ts';
+import { rejectInapplicable } from './inapplicable-flags.ts';
 import { invokedAs } from './invoked-as.ts';
 import { misspeltVariables } from './misspelt-variables.ts';
 import { Output } from './output.ts';
@@ -119,9 +120,10 @@ async function runSpec(spec: CommandSpec, command: Command, surroundings: Surrou
     // A variadic argument (`<gids...>`) arrives as an array.
     const given = command.processedArgs.flat().filter((argument) => argument !== undefined);
     const args = given.map(String);
-    const options = parseFlags(texts, spec.flags, (name) => spec.ignores?.(name, args, texts) ?? false);
+    const options = parseFlags(texts, spec.flags);
     if (base.inShell !== true) setProcessKind(processKindOf(command.name(), args, options));
     spec.check?.(args, options);
+    rejectInapplicable(spec, command, args, options, base.io.environment);
     await spec.run(context, args, options);
   } catch (error) {
     throw await withTlsAdvice(error, globals);

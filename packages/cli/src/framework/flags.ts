@@ -74,18 +74,10 @@ export function addFlags(command: Command, flags: Flags = {}): void {
   }
 }
 
-/**
- * Converts the texts that Commander has collected to the values that {@link OptionsOf} describes.
- * An ignored flag takes its default.
- */
-export function parseFlags(
-  given: Options,
-  flags: Flags = {},
-  isIgnored?: (name: string) => boolean,
-): Options {
+/** Converts the texts that Commander has collected to the values that {@link OptionsOf} describes. */
+export function parseFlags(given: Options, flags: Flags = {}): Options {
   const options = { ...given };
   for (const [name, [syntax, , settings]] of Object.entries(flags)) {
-    if (isIgnored?.(name)) options[name] = settings?.default;
     const text = options[name];
     if (!syntax.endsWith('>')) options[name] = text ?? false;
     else if (typeof text === 'string' && settings?.parse) options[name] = settings.parse(text, flagOf(name));

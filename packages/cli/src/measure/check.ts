@@ -4,6 +4,7 @@ import { readLines } from '../data/transfer/line-reader.ts';
 import { MALFORMED_INPUT } from '../data/transfer/source.ts';
 import { type Context, defineCommand } from '../framework/command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../framework/failure.ts';
+import { offline } from '../framework/inapplicable-flags.ts';
 import { inputName, openInput, STANDARD_INPUT } from '../framework/stdin.ts';
 
 /** Runs the simulator's checkers on a history recorded against a real cluster. */
@@ -55,6 +56,7 @@ export const checkCommand = defineCommand({
     '{"client":"a","call":"put","key":"k","value":"1","invoked":1,"responded":2,"outcome":"ok"}',
     '{"client":"b","call":"get","key":"k","invoked":3,"responded":4,"outcome":"ok","result":"1"}',
   ],
+  inapplicable: () => [offline('check')],
   async run(context, [file = STANDARD_INPUT]) {
     const { output } = context;
     const testkit = await loadTestkit();

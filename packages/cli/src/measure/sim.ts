@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { nodeInvocation, runInForeground } from '../child-command.ts';
 import { defineCommand } from '../framework/command-spec.ts';
 import { CommandFailure, QuietExit } from '../framework/failure.ts';
+import { offline } from '../framework/inapplicable-flags.ts';
 import { version } from '../version.ts';
 
 /**
@@ -23,6 +24,7 @@ export const simCommand = defineCommand({
   summary: 'simulate a cluster with fault injection; a failure prints the command to replay it',
   examples: ['sim --seed 7', 'sim --seeds 100 --seconds 30'],
   passesFlagsOn: true,
+  inapplicable: () => [offline('sim')],
   async run({ output }, args) {
     // Commander consumed --json as a global flag, so add it back.
     const flags = output.json ? ['--json'] : [];

@@ -3,6 +3,7 @@ import { type EvidenceReport, type Proof, verifyProof } from '@flotilla/client';
 import { timestampText } from '../cluster/config/text.ts';
 import { type Context, defineCommand } from '../framework/command-spec.ts';
 import { CommandFailure, ExitCode } from '../framework/failure.ts';
+import { offline } from '../framework/inapplicable-flags.ts';
 import { inputName, readAll } from '../framework/stdin.ts';
 import { tableLines } from '../framework/text/table.ts';
 
@@ -84,6 +85,7 @@ export const evidenceCommand = defineCommand({
     export: { argument: '<id>', summary: 'print a proof', options: [] },
     verify: { argument: '<file>', summary: 'check an exported proof offline', options: [] },
   },
+  inapplicable: ([action]) => [action === 'verify' && offline('evidence verify')],
   check([action, argument]) {
     if (!actions.includes(action))
       throw new CommandFailure(`unknown action ${quote(action)}: use evidence ${formatChoices(actions)}`);

@@ -105,6 +105,9 @@ export const storeCommand = defineCommand({
       command.addOption(new Option(flag, `${help} (${environmentName(name)}${defaultText})`));
     }
   },
+  inapplicable: () => [
+    [['endpoints', 'clusterId', 'timeout'], 'to store, which finds its cluster through --join'],
+  ],
   async run({ io, output }, _args, options) {
     const path = options.config ?? variable(io.environment, 'FLOTILLA_CONFIG');
     const config = await readConfig(options, io.environment, path);

@@ -7,6 +7,7 @@ export const shellCommand = defineCommand({
   examples: ['shell', 'shell --json < commands.txt'],
   input: ['One command per line. Quotes, backslashes and # work as in a POSIX shell.'],
   flags: shellFlags,
+  takesReadLevel: true,
   async run(context, _args, options) {
     const { runShell } = await import('./run-shell.ts');
     await runShell(context, options);

@@ -9,6 +9,7 @@ import { commandTree } from '../framework/command-tree.ts';
 import { dispatch, outputFor, reported, SERVERS } from '../framework/dispatch.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../framework/failure.ts';
 import { type GlobalOptions, globalArguments } from '../framework/globals.ts';
+import { SHELL_FLAGS } from '../framework/inapplicable-flags.ts';
 import type { Output } from '../framework/output.ts';
 import { isAwaitingSignal } from '../framework/signals/until-signal.ts';
 import { parseWords } from '../framework/words.ts';
@@ -48,7 +49,7 @@ export class Session {
 
   constructor({ io, globals, commands }: Context, options: GlobalOptions) {
     this.connection = new SharedConnection(globals);
-    this.#io = io;
+    this.#io = { ...io, environment: { ...io.environment, [SHELL_FLAGS]: Object.keys(options).join() } };
     this.#commands = commands;
     this.#inherited = globalArguments(options);
   }

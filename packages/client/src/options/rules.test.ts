@@ -84,8 +84,9 @@ test.each<[(db: any) => unknown, string]>([
   [(db) => db.namespace('a/').close({ drain: true }), 'a namespace cannot be closed'],
   [(db) => db.namespace('')[Symbol.asyncDispose](), 'a namespace cannot be closed'],
 ])('%s is refused', async (call, advice) => {
-  await using db = await new FacadeHarness().connect();
-  await expect(Promise.try(call, db)).rejects.toMatchObject({
+  const harness = new FacadeHarness();
+  await using db = await harness.connect();
+  await expect(harness.run(Promise.try(call, db))).rejects.toMatchObject({
     code: 'FLOTILLA_INVALID_ARGUMENT',
     message: expect.stringContaining(advice),
   });

@@ -13,11 +13,12 @@ test.each<[string, number, (tx: Tx, key: string) => void]>([
   ['(limit 2', 2, (tx, key) => tx.check({ key, value: LARGE })],
   ['101 increments with results', 100, (tx, key) => tx.increment(key)],
 ])('the call that passes a limit throws "%s", and so does the commit', async (problem, allowed, call) => {
-  await using db = await new FacadeHarness().connect();
+  const harness = new FacadeHarness();
+  await using db = await harness.connect();
   const tx = db.begin({ results: true });
   for (const key of keysOf(allowed)) call(tx, key);
   expect(() => call(tx, 'last')).toThrow(problem);
-  await expect(tx.commit()).rejects.toThrow(problem);
+  await expect(harness.run(tx.commit())).rejects.toThrow(problem);
 });
 
 test('a replaced write does not count', async () => {
@@ -29,7 +30,8 @@ test('a replaced write does not count', async () => {
 });
 
 test('too many reads are not sent, and fail a transaction whose body catches the error', async () => {
-  await using db = await new FacadeHarness().connect();
+  const harness = new FacadeHarness();
+  await using db = await harness.connect();
   const body = (tx: Tx) => tx.getMany(keysOf(10_001)).catch(() => {});
-  await expect(db.transaction(body)).rejects.toThrow('10001 reads and checks');
+  await expect(harness.run(db.transaction(body))).rejects.toThrow('10001 reads and checks');
 });

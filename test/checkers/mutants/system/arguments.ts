@@ -42,7 +42,7 @@ const rows: readonly Row[] = [
   [
     'argument-range-delete-frees-locks',
     'a delete keeps the locks and receipts that its range does not name',
-    ['a delete keeps locks'],
+    ['a delete keeps locks', 'deleteRange is audited'],
     { test: 'test/store/requests/key-ranges.test.ts' },
     deleteRange('!isWhole && !namesLocks(range)', 'false'),
   ],

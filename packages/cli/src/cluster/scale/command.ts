@@ -85,8 +85,9 @@ export const scaleCommand = defineCommand({
   summary: 'spread data and leaders evenly over all stores, or empty some of them',
   examples: ['scale --groups fewest --plan', 'scale --without s4'],
   flags: scaleFlags,
-  ignores: (name, _args, { statefulset, groups }) =>
-    statefulset !== undefined && name === 'groups' && groups === '',
+  inapplicable: (_, { statefulset }) => [
+    statefulset === undefined && [['kubernetesApi', 'kubernetesCredentials'], 'without --statefulset'],
+  ],
   async run(context, _args, options) {
     if (options.statefulset !== undefined) {
       const { serveScaler } = await import('./kubernetes/serve.ts');

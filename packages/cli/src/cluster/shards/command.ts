@@ -66,6 +66,7 @@ export const shardsCommand = defineCommand({
   choices: Object.keys(actions),
   actions,
   flags: shardsFlags,
+  inapplicable: (_, { plan }) => [plan && [['wait'], 'with --plan']],
   check([action = 'list', prefix], options) {
     if (!Object.hasOwn(actions, action))
       throw new CommandFailure(

@@ -44,6 +44,7 @@ export const tierCommand = defineCommand({
   choices: Object.keys(actions),
   actions,
   flags: tierFlags,
+  inapplicable: (_, { plan }) => [plan && [['wait'], 'with --plan']],
   check: checkAction,
   async run(context, [action, argument], options) {
     const { tierActions } = await import('./actions.ts');

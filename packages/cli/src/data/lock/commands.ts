@@ -55,6 +55,7 @@ const lock = defineCommand({
     'lock report --ttl 30s --wait 1m -- printenv FLOTILLA_LOCK_TOKEN',
   ],
   flags: { ...leaseFlags, try: ['--try', 'exit with 1 at once if the lock is held or has waiters'] },
+  inapplicable: (_, options) => [options.try && [['wait'], 'with --try']],
   async run(context, [text, ...command], options) {
     const { output } = context;
     const name = bytesOfArgument(text, 'the name', false);
@@ -103,7 +104,7 @@ const elect = defineCommand({
     ...leaseFlags,
     watch: ['--watch', 'without a value: print each change of the leader until Ctrl-C'],
   },
-  ignores: (name, [, value]) => value === undefined && name in leaseFlags,
+  inapplicable: ([, value]) => [value === undefined && [Object.keys(leaseFlags), 'without a value']],
   async run(context, [name, text], options) {
     const { output } = context;
     if (text !== undefined && options.watch)

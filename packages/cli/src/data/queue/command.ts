@@ -56,6 +56,7 @@ export const queueCommand = defineCommand({
   choices: Object.keys(actions),
   actions,
   flags: queueFlags,
+  inapplicable: (_, { failed }) => [!failed && [['yes'], 'without --failed']],
   check: checkAction,
   async run(context, [action, name, id], options) {
     if (name === undefined) {

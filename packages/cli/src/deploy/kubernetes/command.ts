@@ -3,6 +3,7 @@ import { resolvePath } from '@flotilla/server/texts';
 import { type ActionSpec, defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure } from '../../framework/failure.ts';
 import { rejectFlags } from '../../framework/flags.ts';
+import { offline } from '../../framework/inapplicable-flags.ts';
 import { certificateFlags, initFlags } from './flags.ts';
 
 const actions: Readonly<Record<string, ActionSpec>> = {
@@ -29,6 +30,7 @@ export const kubernetesCommand = defineCommand({
   choices: Object.keys(actions),
   actions,
   flags: { ...initFlags, ...certificateFlags },
+  inapplicable: () => [offline('kubernetes')],
   check([action], options) {
     if (!Object.hasOwn(actions, action))
       throw new CommandFailure(

@@ -7,6 +7,7 @@ import { type Context, defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../../framework/failure.ts';
 import type { Flags, OptionsOf } from '../../framework/flags.ts';
 import { durationOf } from '../../framework/globals.ts';
+import { CONNECTION_FLAGS } from '../../framework/inapplicable-flags.ts';
 import type { Output } from '../../framework/output.ts';
 import { untilSignal } from '../../framework/signals/until-signal.ts';
 import { tableLines } from '../../framework/text/table.ts';
@@ -174,7 +175,13 @@ export const benchCommand = defineCommand({
   summary: 'measure throughput and latency, at full speed or at a fixed rate',
   examples: ['bench --callers 128 --duration 10s', 'bench --workload ycsb-b --rate 5000 --json'],
   flags: benchFlags,
-  ignores: (name, _args, { compare }) => compare !== undefined && name !== 'compare',
+  takesReadLevel: true,
+  inapplicable: (_, { compare }) => [
+    compare !== undefined && [
+      [...Object.keys(benchFlags).filter((name) => name !== 'compare'), ...CONNECTION_FLAGS],
+      'with --compare',
+    ],
+  ],
   async run(context, _args, options) {
     const { output } = context;
     if (options.compare !== undefined) {

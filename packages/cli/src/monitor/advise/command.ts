@@ -8,6 +8,7 @@ import { defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../../framework/failure.ts';
 import type { Flags, OptionsOf } from '../../framework/flags.ts';
 import { parseOption } from '../../framework/globals.ts';
+import { offline } from '../../framework/inapplicable-flags.ts';
 import { readBenchFile } from '../../measure/bench/read-file.ts';
 import { planExpansion } from './expansion.ts';
 import { groupAdvice } from './groups.ts';
@@ -117,6 +118,9 @@ export const adviseCommand = defineCommand({
   summary: 'forecast when stores will be full, or size a new cluster from requirements',
   examples: ['advise --days 30', 'advise --data 200GB --survive zone'],
   flags: adviseFlags,
+  inapplicable: (_, options) => [
+    SIZING_OPTIONS.some((name) => options[name] !== undefined) && offline('the sizing of a new cluster'),
+  ],
   async run(context, _args, options) {
     const { output } = context;
     if (SIZING_OPTIONS.some((name) => options[name] !== undefined)) {

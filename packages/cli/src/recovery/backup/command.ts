@@ -2,6 +2,7 @@ import { quote } from '@flotilla/base';
 import { rejectOtherOptions } from '../../framework/action-options.ts';
 import { type ActionSpec, defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure } from '../../framework/failure.ts';
+import { offline } from '../../framework/inapplicable-flags.ts';
 import { destinationFlags } from '../destination/destination-flags.ts';
 import { type BackupOptions, backupFlags } from './flags.ts';
 
@@ -51,6 +52,9 @@ export const backupCommand = defineCommand({
   choices: Object.keys(actions),
   actions,
   flags: backupFlags,
+  inapplicable: ([action]) => [
+    ['list', 'history', 'verify', 'prune'].includes(action) && offline(`backup ${action}`),
+  ],
   check([text, location], options) {
     const action = actionOf(text, options);
     if (action === 'unfollow' && location !== undefined)

@@ -1,6 +1,7 @@
 import { defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure } from '../../framework/failure.ts';
 import { needing, rejectFlags } from '../../framework/flags.ts';
+import { offline } from '../../framework/inapplicable-flags.ts';
 import { bytesOfArgument } from '../../framework/text/bytes.ts';
 import { sourceFlags } from '../source/source-flags.ts';
 import { dumpFromCluster } from './dump-from-cluster.ts';
@@ -22,6 +23,11 @@ export const dumpCommand = defineCommand({
     fromBackup: ['--from-backup <dest>', 'read a backup instead of the cluster; the prefix is then optional'],
     ...needing('--from-backup', sourceFlags),
   },
+  takesReadLevel: true,
+  inapplicable: (_, { fromDisk, fromBackup }) => [
+    fromDisk !== undefined && offline('dump --from-disk'),
+    fromBackup !== undefined && offline('dump --from-backup'),
+  ],
   check(args, options) {
     const { fromDisk, fromBackup } = options;
     if (fromBackup === undefined) rejectFlags(options, sourceFlags, 'needs --from-backup DEST');
@@ -29,14 +35,9 @@ export const dumpCommand = defineCommand({
       throw new CommandFailure('--from-backup and --from-disk both select the source: use one of them');
     if (options.includeStale && fromDisk === undefined)
       throw new CommandFailure('--include-stale needs --from-disk');
-    const readsFiles = (fromDisk ?? fromBackup) !== undefined;
-    const forCluster = (['read', 'timeout'] as const).find((name) => options[name] !== undefined);
-    if (readsFiles && forCluster !== undefined)
-      throw new CommandFailure(
-        `--${forCluster} applies to a running cluster, but --from-disk and --from-backup read files: omit it`,
-      );
     if (args.length > 0) return;
-    if (!readsFiles) throw new CommandFailure('missing required argument \'prefix\': use "" for all keys');
+    if ((fromDisk ?? fromBackup) === undefined)
+      throw new CommandFailure('missing required argument \'prefix\': use "" for all keys');
     if (options.hex) throw new CommandFailure('--hex needs a prefix: give one, or omit --hex');
   },
   async run(context, args, options) {

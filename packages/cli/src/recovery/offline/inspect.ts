@@ -6,6 +6,7 @@ import { gidOf, numberOf } from '../../framework/arguments.ts';
 import { type Context, defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../../framework/failure.ts';
 import type { Flags, OptionsOf } from '../../framework/flags.ts';
+import { offline } from '../../framework/inapplicable-flags.ts';
 import { warnOfOtherDirectories } from '../../framework/other-directories.ts';
 import { discardedLines, entryJson, entryLines, logLines, replicaLines, storeLines } from './inspect-text.ts';
 
@@ -176,6 +177,10 @@ export const inspectCommand = defineCommand({
     },
   },
   flags: inspectFlags,
+  inapplicable: ([what, , gid]) => [
+    offline('inspect'),
+    what === 'log' && gid === undefined && [['from', 'limit', 'keys'], 'without a group ID'],
+  ],
   async run(context, args, options) {
     const [what, directory, gid] = args;
     if (what === 'discarded')
@@ -196,7 +201,9 @@ export const inspectCommand = defineCommand({
       return;
     }
     warnOfOtherDirectories(resolveDataPath(directory), context.output);
-    const flags = ['--from', String(choice.from), '--limit', String(choice.limit), IN_PLACE];
+    const flags = [IN_PLACE];
+    if (what === 'log' && gid !== undefined)
+      flags.push('--from', String(choice.from), '--limit', String(choice.limit));
     if (choice.withKeys) flags.push('--keys');
     if (context.output.json) flags.push('--json');
     const { code, signal } = await runInForeground(

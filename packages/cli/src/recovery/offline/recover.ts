@@ -78,6 +78,12 @@ export const recoverCommand = defineCommand({
     report: ['--report', 'print what the directories hold, for use with --reports on other machines'],
     reports: ['--reports <file>', 'the reports of all survivors, if some are elsewhere; - is standard input'],
   },
+  inapplicable: () => [
+    [
+      ['endpoints', 'clusterId', 'timeout', 'region'],
+      'to recover, which finds the cluster in the data directories',
+    ],
+  ],
   async run(context, args, options) {
     const { output } = context;
     if ([options.plan, options.acceptDataLoss, options.report].filter(Boolean).length !== 1) {

@@ -5,6 +5,7 @@ import { integerIn, oneOf } from '../../framework/arguments.ts';
 import { type ActionSpec, defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure } from '../../framework/failure.ts';
 import { type Flags, isGiven, type OptionsOf } from '../../framework/flags.ts';
+import { offline } from '../../framework/inapplicable-flags.ts';
 import type { Issued } from './issue.ts';
 import { KeyDirectory } from './key-directory.ts';
 import type { Algorithm } from './x509.ts';
@@ -157,6 +158,7 @@ export const certCommand = defineCommand({
   choices: Object.keys(actions),
   actions,
   flags: certFlags,
+  inapplicable: () => [offline('cert')],
   check([text, ...words], options) {
     const action = actionOf(text, options);
     if (options.dir === '-' && action !== 'encryption-key')

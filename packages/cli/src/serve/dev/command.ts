@@ -122,6 +122,12 @@ export const devCommand = defineCommand({
   summary: 'run a local cluster until Ctrl-C; data persists between runs',
   examples: ['dev', 'dev --stores 5 --groups 3 --port 7501 --ephemeral'],
   flags: devFlags,
+  inapplicable: () => [
+    [
+      ['endpoints', 'clusterId', 'region', 'tlsCa', 'tlsCert', 'tlsKey', 'tokenFile'],
+      'to dev, which starts its own cluster',
+    ],
+  ],
   async run({ output, globals }, _args, options) {
     const directory = directoryOf(options);
     const dest = options.restore;

@@ -127,17 +127,18 @@ function connector(
   shares: boolean,
   secrets: GatewaySecrets,
 ): GatewayOptions['connect'] {
-  const { endpoints, clusterId = '', access } = globals;
+  const { endpoints, clusterId = '', region, access } = globals;
   const hasOwn = access.tokenFile !== undefined || access.tlsCert !== undefined;
   if (shares && !hasOwn) throw new CommandFailure('--share-credentials needs --token-file or --tls-cert');
-  if (hasOwn && !shares) output.note('--token-file and --tls-cert are ignored without --share-credentials');
+  if (hasOwn && !shares)
+    output.note('FLOTILLA_TOKEN_FILE and FLOTILLA_TLS_CERT are ignored without --share-credentials');
   const { trust, own } = secrets.credentials(
     shares ? access : { ...access, tlsCert: undefined, tlsKey: undefined, tokenFile: undefined },
   );
   return async (token) => {
     const { connect } = await import('@flotilla/client');
     const credentials = token === undefined ? own : { ...trust, token };
-    return connect({ endpoints, clusterId, timeoutMs, connectTimeoutMs: timeoutMs, ...credentials });
+    return connect({ endpoints, clusterId, region, timeoutMs, connectTimeoutMs: timeoutMs, ...credentials });
   };
 }
 
@@ -190,6 +191,9 @@ export const gatewayCommand = defineCommand({
     'gateway --http 0.0.0.0:7400 --listen-cert gateway.crt --listen-key gateway.key --tls-ca ca.crt',
   ],
   flags: gatewayFlags,
+  inapplicable: (_, { shareCredentials }) => [
+    !shareCredentials && [['tokenFile', 'tlsCert', 'tlsKey'], 'without --share-credentials'],
+  ],
   async run(context, _args, options) {
     const { globals, output } = context;
     const { redis, http, monitoring } = addressesOf(options);

@@ -1,6 +1,7 @@
 import { quote } from '@flotilla/base';
 import { defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure } from '../../framework/failure.ts';
+import { offline } from '../../framework/inapplicable-flags.ts';
 import { scripts } from './scripts.ts';
 
 export const completionCommand = defineCommand({
@@ -12,6 +13,7 @@ export const completionCommand = defineCommand({
   ],
   choices: [...scripts.keys()],
   flags: { line: ['--line <text>', 'list what can follow this text', { hidden: true }] },
+  inapplicable: () => [offline('completion')],
   async run({ output, commands }, [shell], { line }) {
     const script = scripts.get(shell);
     if (script === undefined)
