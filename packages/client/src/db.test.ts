@@ -308,7 +308,8 @@ test('concurrent scans are sent to every group in early batches', async () => {
   expect(harness.network.flushes).toBe(4);
   expect(await harness.run(Promise.all(calls))).toEqual(calls.map(() => 1));
   const batches = harness.cluster.reads.slice(before).map(({ head }) => head.count);
-  expect(batches.toSorted()).toEqual([1, 1, 2, 2, 2, 2]);
+  // Each group then gets the five validations together.
+  expect(batches.toSorted()).toEqual([1, 1, 2, 2, 2, 2, 5, 5]);
 });
 
 test('gets sent early to a former leader are served by the new leader', async () => {

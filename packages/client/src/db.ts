@@ -23,7 +23,7 @@ import {
   scanKeys,
 } from './calls/ranges.ts';
 import { asScan, type Scan } from './calls/scan.ts';
-import type { Scope } from './calls/scope.ts';
+import { type Scope, validated } from './calls/scope.ts';
 import { exists, get, peek, valueSize, write } from './calls/single-key.ts';
 import { setTimer } from './calls/timer.ts';
 import type { ClientCore } from './core/index.ts';
@@ -326,7 +326,7 @@ export class Db implements AsyncDisposable {
   }
 
   /**
-   * Returns the records in the order of `keys`. Not a snapshot: each key is read independently.
+   * Returns the records in the order of `keys`. With the default `read`, they are those of one instant.
    *
    * @example
    * ```ts
@@ -335,7 +335,7 @@ export class Db implements AsyncDisposable {
    * ```
    */
   getMany(keys: Iterable<Bytes>, options: ReadOptions = {}): Promise<(KeyRecord | undefined)[]> {
-    return this.#call('getMany', () => getMany(this.#scope, keys, options), keys);
+    return this.#call('getMany', () => getMany(validated(this.#scope), keys, options), keys);
   }
 
   /** Like `get`, but never waits for the object store of tiered storage. The record of a cold value has no `value`. */
@@ -348,12 +348,13 @@ export class Db implements AsyncDisposable {
     keys: Iterable<Bytes>,
     options: ReadOptions = {},
   ): Promise<(KeyRecord | ColdRecord | undefined)[]> {
-    return this.#call('peekMany', () => peekMany(this.#scope, keys, options), keys);
+    return this.#call('peekMany', () => peekMany(validated(this.#scope), keys, options), keys);
   }
 
   /**
    * Iterates over a range in key order, across all shards. Pages are fetched on demand, each within
-   * `timeout`. Leaving the loop ends the scan. For the state of one instant, use `snapshot`.
+   * `timeout`. Leaving the loop ends the scan. With the default `read`, a scan that fits in one page returns the state of one
+   * instant: it has fewer than 1,000 records or a `limit` of at most 1,000, and at most 1 MiB. For more, use `snapshot`.
    *
    * @example
    * ```ts
@@ -365,7 +366,7 @@ export class Db implements AsyncDisposable {
    */
   scan(options: ScanRange = {}): Scan<KeyRecord> {
     return asScan(
-      tracedScan(this.#scope, 'scan', scan(this.#scope, options), options?.prefix),
+      tracedScan(this.#scope, 'scan', scan(validated(this.#scope), options), options?.prefix),
       this.#scope.core,
     );
   }
@@ -373,7 +374,7 @@ export class Db implements AsyncDisposable {
   /** Like `scan`, without transferring the values. */
   keys(options: ScanRange = {}): Scan<KeyInfo> {
     return asScan(
-      tracedScan(this.#scope, 'keys', scanKeys(this.#scope, options), options?.prefix),
+      tracedScan(this.#scope, 'keys', scanKeys(validated(this.#scope), options), options?.prefix),
       this.#scope.core,
     );
   }

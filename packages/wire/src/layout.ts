@@ -188,8 +188,11 @@ export function appended<T>(layout: Layout<T>, tag?: number): Layout<T | undefin
       if (tag !== undefined) out.u8(tag);
       layout.write(out, value);
     },
-    read: (from) =>
-      from.remaining > 0 && (tag === undefined || from.u8() === tag) ? layout.read(from) : undefined,
+    read(from) {
+      if (from.remaining === 0 || (tag !== undefined && from.bytes[from.at] !== tag)) return undefined;
+      if (tag !== undefined) from.u8();
+      return layout.read(from);
+    },
   };
 }
 

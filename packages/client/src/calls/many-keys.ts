@@ -1,6 +1,6 @@
 import { binaryText, EMPTY_BYTES } from '@flotilla/base';
-import { Op, ReadKind, Status } from '@flotilla/wire';
-import { type BulkWrite, GetMany, WriteMany } from '../core/index.ts';
+import { Op, ReadKind, ReadLevel, Status } from '@flotilla/wire';
+import { AtomicGetMany, type BulkWrite, GetMany, WriteMany } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { adviceByName, checkOptions, type OptionRules, typeName } from '../options/check.ts';
 import { callOptions, PREVIEWS, readRules } from '../options/rules.ts';
@@ -89,7 +89,7 @@ export function getMany(
 }
 
 export function peekMany(
-  scope: Scope,
+  scope: ReadScope,
   given: Iterable<Bytes>,
   options: ReadOptions,
 ): Promise<(KeyRecord | ColdRecord | undefined)[]> {
@@ -98,7 +98,7 @@ export function peekMany(
 
 async function readKeys(
   call: string,
-  { core, keys }: ReadScope,
+  { core, keys, validator }: ReadScope,
   given: Iterable<Bytes>,
   options: ReadOptions,
   kind: ReadKind,
@@ -106,10 +106,13 @@ async function readKeys(
   const names = listOf(call, given);
   checkOptions('a read', options, readRules);
   const stored = names.map((name) => keys.stored(name));
-  const deadlineMs = core.deadlineMs(timeoutOf(options));
-  const { results } = await runToEnd(options.signal, (done: (all: GetMany) => void) => {
-    const all = new GetMany(core, stored, levelOf(options), deadlineMs, done, kind);
-    all.waitsForTransfers = timeoutOf(options) === undefined;
+  const timeoutMs = timeoutOf(options);
+  const choice = levelOf(options);
+  const { results } = await runToEnd(options.signal, (done) => {
+    if (validator !== undefined && choice.level === ReadLevel.linearizable)
+      return new AtomicGetMany(validator, stored, timeoutMs, done, kind);
+    const all = new GetMany(core, stored, choice, core.deadlineMs(timeoutMs), done, kind);
+    all.waitsForTransfers = timeoutMs === undefined;
     return all;
   });
   return results.map((result, at) => {

@@ -1,6 +1,14 @@
 import { keyAfter, Reader } from '@flotilla/base';
-import type { PageRecord } from '@flotilla/wire';
-import { boundedRange, type KeyRange, RangeCount, ScanCursor, type ScanOptions } from '../core/index.ts';
+import { type PageRecord, ReadLevel } from '@flotilla/wire';
+import {
+  AtomicScan,
+  boundedRange,
+  type Cursor,
+  type KeyRange,
+  RangeCount,
+  ScanCursor,
+  type ScanOptions,
+} from '../core/index.ts';
 import { errorOf } from '../errors.ts';
 import { adviceByName, checkOptions, type OptionRules } from '../options/check.ts';
 import { rangeAdvice, rangeOptions, readRules, suggestRange } from '../options/rules.ts';
@@ -81,8 +89,12 @@ export function rangeOf({ keys }: ReadScope, options: ScanRange): KeyRange {
   return options.after === undefined ? whole : keys.after(whole, options.after, options.reverse === true);
 }
 
-function openCursor(scope: ReadScope, options: ScanRange, keysOnly: boolean): ScanCursor {
-  return new ScanCursor(scope.core, rangeOf(scope, options), scanOptions(options, keysOnly));
+function openCursor(scope: ReadScope, options: ScanRange, keysOnly: boolean): Cursor {
+  const range = rangeOf(scope, options);
+  const choice = scanOptions(options, keysOnly);
+  return scope.validator !== undefined && choice.level === ReadLevel.linearizable
+    ? new AtomicScan(scope.validator, range, choice)
+    : new ScanCursor(scope.core, range, choice);
 }
 
 /**
@@ -90,7 +102,7 @@ function openCursor(scope: ReadScope, options: ScanRange, keysOnly: boolean): Sc
  * like any other failure.
  */
 export async function* iterate<T>(
-  open: () => ScanCursor,
+  open: () => Cursor,
   options: CallOptions,
   convert: (record: PageRecord) => T,
 ): AsyncGenerator<T, void, undefined> {

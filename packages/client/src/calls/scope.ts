@@ -14,6 +14,13 @@ export interface Scope {
 export interface ReadScope {
   readonly core: ReadCore;
   readonly keys: KeySpace;
+  /** If set, it validates linearizable reads of several keys, and scans of one page. */
+  readonly validator?: ClientCore;
+}
+
+/** The scope of an application's own reads. Transactions, snapshots, mirrors and queues establish consistency themselves. */
+export function validated({ core, keys }: Scope): ReadScope {
+  return { core, keys, validator: core };
 }
 
 /** Returns the scope itself, unless its requests would wait behind a transfer. */

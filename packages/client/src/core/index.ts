@@ -1,3 +1,5 @@
+export { AtomicGetMany } from './atomic-reads/atomic-get-many.ts';
+export { AtomicScan } from './atomic-reads/atomic-scan.ts';
 export { clusterTimeOf, correctedTime, LOG_TIME_SKEW_MS } from './backup/cluster-time.ts';
 export { Cut } from './backup/cut.ts';
 export { type JournalPositions, journalReads, journalsContinue } from './backup/journal-positions.ts';
@@ -13,7 +15,8 @@ export { DeleteRange } from './operations/delete-range.ts';
 export { GetMany } from './operations/get-many.ts';
 export { ReadOperation, WriteOperation } from './operations/operation.ts';
 export { boundedRange, isEmptyRange, type KeyRange, prefixRange } from './operations/range.ts';
-export { ScanCursor, type ScannedPage, type ScanOptions } from './operations/scan.ts';
+export { type Cursor, ScanCursor, type ScanOptions } from './operations/scan.ts';
+export type { ScannedPage } from './operations/scanned-pages.ts';
 export { type BulkWrite, WriteMany } from './operations/write-many.ts';
 export { type ClientOptions, type ClientPorts, settingsOf } from './options.ts';
 export { SnapshotOpening } from './snapshots/opening.ts';

@@ -13,8 +13,10 @@ import {
   Status,
   shardOf,
   writeConfig,
+  writeOk,
 } from '@flotilla/wire';
 import { groupDigest, namesWholeGroup } from '@flotilla/wire/internal/group-digest';
+import { stampPage } from '@flotilla/wire/internal/scan-stamps';
 import type { FakeNetwork } from './fake-network.ts';
 import { FakeShard } from './fake-shard.ts';
 import { FakeStore, type Seen, type SeenRead, type SeenWrite } from './fake-store.ts';
@@ -84,7 +86,7 @@ export class FakeCluster {
     return this.shards[number % limits.shardCountMax] as FakeShard;
   }
 
-  /** Answers a merged scan from a temporary shard that holds the records of all those named. */
+  /** Answers a merged scan from a temporary shard that holds the records of all those named. It confirms every stamp. */
   serveMerged(out: Writer, gid: number, read: Read): void {
     const all = Object.assign(new FakeShard(), { owner: gid, epoch: read.epoch });
     const listed = namesWholeGroup(read) ? this.#withList(gid, read) : read;
@@ -95,8 +97,10 @@ export class FakeCluster {
         for (const [name, record] of shard.records) all.records.set(name, record);
         return shard.gaps === 0 && shard.admit(new Writer(), gid, { shard: field, epoch });
       });
-    if (isServed) all.serveRead(out, gid, read);
-    else out.u8(Status.notMerged);
+    if (!isServed) out.u8(Status.notMerged);
+    else if (read.validation !== undefined) writeOk(out, 0);
+    else all.serveRead(out, gid, read);
+    if (isServed && read.wantsStamp === true) stampPage(out, { index: 1, expiresAt: 0 });
   }
 
   /** Replaces the digest of a read by the shards of the group, if it is theirs. */

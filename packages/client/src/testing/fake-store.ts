@@ -11,6 +11,7 @@ import {
   FrameKind,
   limits,
   makeSession,
+  markOneState,
   openFrame,
   protocol,
   type Read,
@@ -261,6 +262,7 @@ export class FakeStore implements FakePeer {
           else serve(out, at);
         }
         endResults(out, length);
+        if (seen.kind === 'read') markOneState(out, length);
       }
     });
   }

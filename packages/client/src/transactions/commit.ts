@@ -1,5 +1,5 @@
 import { quote } from '@flotilla/base';
-import { CheckKind, type IncrementResults, ReadKind, ReadLevel, Status } from '@flotilla/wire';
+import { CheckKind, type IncrementResults, ReadKind, ReadLevel } from '@flotilla/wire';
 import type { Scope } from '../calls/scope.ts';
 import {
   type Conflict,
@@ -8,6 +8,7 @@ import {
   TransactionCommit,
   type TransactionRequest,
 } from '../core/index.ts';
+import { versionIn } from '../core/operations/get-many.ts';
 import { Deadline } from '../core/retry/deadline.ts';
 import { ConflictError } from '../errors.ts';
 import { type CallOptions, runToEnd } from '../promise-operations.ts';
@@ -56,9 +57,7 @@ export async function validate(
     options.signal,
     (done) => new GetMany(core, keys, choice, core.deadlineMs(options.timeout), done, ReadKind.peek),
   );
-  const versions = results.map((result) =>
-    result?.status === Status.record || result?.status === Status.coldRecord ? result.version : 0,
-  );
+  const versions = results.map(versionIn);
   const at = present.findIndex(({ version }, index) => version !== versions[index]);
   const check = present[at];
   return check && { check, version: versions[at] as number };

@@ -25,7 +25,7 @@ import {
   writeClientWelcome,
   writeRefusal,
 } from '@flotilla/wire';
-import { ALL_CAPABILITIES } from '@flotilla/wire/internal/capabilities';
+import { ALL_CAPABILITIES, ClientCapability } from '@flotilla/wire/internal/capabilities';
 import { PongTag } from '@flotilla/wire/internal/pongs';
 import type { Access } from '../auth/access.ts';
 import { assignSession } from '../auth/session-owner.ts';
@@ -101,6 +101,8 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
   idleSamples = 0;
   /** Requests that await a reply. */
   inFlight = 0;
+  /** Whether the client wants to know that the results of a batch stem from one state. */
+  acceptsOneState = false;
 
   constructor(owner: ConnectionOwner, socket: Socket) {
     this.#owner = owner;
@@ -293,6 +295,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
   #onHello(kind: number, body: Uint8Array): void {
     if (kind !== FrameKind.hello) throw new DecodeError(`frame kind ${kind} before a hello`, { kind });
     const hello = readHello(body);
+    this.acceptsOneState = ((hello.capabilities ?? 0) & ClientCapability.oneStateResults) !== 0;
     const cluster = this.#owner.clusterId();
     const migration = this.#owner.migration();
     if (hello.role !== Role.client) {

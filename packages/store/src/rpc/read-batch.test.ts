@@ -50,6 +50,7 @@ interface Answer {
   readonly vouched: number;
   /** The number of reads before each return to the event loop. */
   readonly steps: readonly number[];
+  readonly isOneState?: boolean;
 }
 
 function answerTo(
@@ -57,6 +58,7 @@ function answerTo(
   junk = new Uint8Array(0),
   expiredBytesEach = 0,
   firstSteps = 1,
+  entriesPerStep = 0,
 ): Answer {
   const nothing = {} as never;
   const parts = { store: nothing, hasher: nothing, prefix: new Uint8Array(1) };
@@ -72,6 +74,7 @@ function answerTo(
     access: openAccess(),
     replies,
     isOpen: true,
+    acceptsOneState: true,
     remoteAddress: '',
     isCrowded: () => false,
     replied: () => {},
@@ -80,7 +83,11 @@ function answerTo(
   const timers = new VirtualTime();
   const now = (): number => machine.nowMs;
   const steps: number[] = [];
-  const afterSteps = (): number => steps.push(machine.nowMs / 3);
+  const applied = { index: 1 };
+  const afterSteps = (): void => {
+    steps.push(machine.nowMs / 3);
+    applied.index += entriesPerStep;
+  };
   const no = (): boolean => false;
   const admission = new Admission({
     storeId: 's1',
@@ -99,7 +106,7 @@ function answerTo(
   const owner = { now, admission, attempt, logTime: () => 0, readAnswered: () => {} };
   const work = new ClientReadBatch(
     owner as unknown as BatchOwner,
-    { machine } as unknown as DataReplica,
+    { machine, applied } as unknown as DataReplica,
     connection as unknown as ClientConnection,
     {
       head: {
@@ -124,7 +131,8 @@ function answerTo(
   const reply = readBatchReply(new Reader(replies.finish()), (part) => new Reader(part));
   if (reply.status === BatchStatus.malformed) return { statuses: 'malformed', vouched, steps };
   if (reply.status !== BatchStatus.results) throw new Error(`no results but ${reply.status}`);
-  return { statuses: kinds.map(() => readResult(reply.results).status), vouched, steps };
+  const statuses = kinds.map(() => readResult(reply.results).status);
+  return { statuses, vouched, steps, isOneState: reply.isOneState === true };
 }
 
 test('slow scans continue in later turns, and all are answered', () => {
@@ -132,6 +140,12 @@ test('slow scans continue in later turns, and all are answered', () => {
   const statuses = new Array(5).fill(Status.absent);
   expect(answerTo([scan, scan, scan, scan, get])).toMatchObject({ statuses, steps: [1, 2, 3, 4, 5] });
   expect(answerTo([get, get, get, scan, get])).toMatchObject({ statuses, steps: [4, 5] });
+});
+
+test('a batch marks its results as those of one state unless an entry was applied between its steps', () => {
+  const isOneState = (count: number, entriesPerStep: number) =>
+    answerTo(new Array(count).fill(ReadKind.get), undefined, 0, 1, entriesPerStep).isOneState;
+  expect([isOneState(64, 1), isOneState(65, 0), isOneState(65, 1)]).toEqual([true, true, false]);
 });
 
 test('slow gets yield after 64 records, or after 256 KiB of expired ones', () => {

@@ -7,6 +7,7 @@ import {
   emptyRead,
   endResults,
   isKeyRead,
+  markOneState,
   type Read,
   type ReadHead,
   ReadLevel,
@@ -56,6 +57,8 @@ interface Evaluation {
   /** The limits of the current step. */
   stopAtMs: number;
   bytesMax: number;
+  /** The applied index at the first step. */
+  firstIndex: number | undefined;
   remaining: number;
   executed: number;
   /** The reads that the client must send again. */
@@ -187,6 +190,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
       stopAtMs: 0,
       bytesMax: 0,
       cold: [],
+      firstIndex: undefined,
       remaining: this.#head.count,
       executed: 0,
       deferred: 0,
@@ -221,7 +225,8 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
 
   #execute(evaluation: Evaluation): void {
     const { from, out, read, context, stopAtMs } = evaluation;
-    const { machine } = this.#replica;
+    const { machine, applied } = this.#replica;
+    evaluation.firstIndex ??= applied.index;
     const timedFrom = out.length + machine.expiredBytesRead + UNTIMED_BYTES;
     const { holes } = context;
     while (evaluation.remaining > 0) {
@@ -242,6 +247,8 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
     from.expectEnd();
     if (this.#head.count > 0) this.#connection.vouch();
     endResults(out, evaluation.lengthAt);
+    if (this.#connection.acceptsOneState && evaluation.firstIndex === applied.index)
+      markOneState(out, evaluation.lengthAt);
   }
 
   /** Decodes the next read. Returns false if it has been answered: it is denied, or must be sent again because the reply is full. */

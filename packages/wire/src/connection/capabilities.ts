@@ -17,3 +17,9 @@ const Capability = {
 
 /** What the stores of this version announce. */
 export const ALL_CAPABILITIES: number = Object.values(Capability).reduce((all, bit) => all | bit, 0);
+
+/** The bits with which a client's hello announces replies that not every client of its protocol understands. */
+export const ClientCapability = {
+  /** The client accepts the status that marks results as those of one state. */
+  oneStateResults: 1,
+} as const;

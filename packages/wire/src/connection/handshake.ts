@@ -23,7 +23,7 @@ import { lineage } from './lineage.ts';
 
 /** Distinguishes a lineage from other trailing bytes of a hello. */
 const LINEAGE_TAG = 0x4c;
-/** Distinguishes the capabilities from other trailing bytes of a welcome. */
+/** Distinguishes the capabilities from other trailing bytes of a hello or a welcome. */
 const CAPABILITIES_TAG = 0x43;
 const text = text16(1024);
 const address = text16(limits.addressBytes);
@@ -67,6 +67,8 @@ const hello = extensibleMessage(
     addressBook,
     /** Absent for clients, and for stores of releases that keep none. */
     lineage: omittable(appended(lineage, LINEAGE_TAG)),
+    /** The bits of `ClientCapability`. Absent for stores, and for clients of 0.8.0. */
+    capabilities: omittable(appended(u32, CAPABILITIES_TAG)),
   }),
 );
 export type Hello = ValueOf<typeof hello>;

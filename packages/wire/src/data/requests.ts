@@ -50,8 +50,16 @@ export const BatchStatus = {
 } as const;
 export type BatchStatus = (typeof BatchStatus)[keyof typeof BatchStatus];
 
+/** Replaces the status `results` if no entry was applied between the reads of a batch. Clients ask for it in their hello. */
+const ONE_STATE_RESULTS = 9;
+
 export type BatchReply =
-  | { readonly request: number; readonly status: typeof BatchStatus.results; readonly results: Reader }
+  | {
+      readonly request: number;
+      readonly status: typeof BatchStatus.results;
+      readonly results: Reader;
+      readonly isOneState?: true;
+    }
   | {
       readonly request: number;
       readonly status: typeof BatchStatus.notLeader;
@@ -83,6 +91,11 @@ export function beginResults(out: Writer, request: number): number {
 
 export function endResults(out: Writer, lengthAt: number): void {
   out.patchU32(lengthAt, out.length - lengthAt - 4);
+}
+
+/** Marks the results that {@link beginResults} has begun as those of one state. */
+export function markOneState(out: Writer, lengthAt: number): void {
+  out.patchU8(lengthAt - 1, ONE_STATE_RESULTS);
 }
 
 /** The request number and the status, which precede the length of the results. */
@@ -137,8 +150,12 @@ export function writeBatchStatus(
 /** Reads the next reply of a frame and moves past it; `results` is a reader over its own range. */
 export function readBatchReply(from: Reader, makeReader: (bytes: Uint8Array) => Reader): BatchReply {
   const request = from.u32();
-  const status = from.u8() as BatchStatus;
+  const status = from.u8() as BatchStatus | typeof ONE_STATE_RESULTS;
   switch (status) {
+    case ONE_STATE_RESULTS: {
+      const results = makeReader(from.bytes32(limits.peerFrameBytes));
+      return { request, status: BatchStatus.results, results, isOneState: true };
+    }
     case BatchStatus.results:
       return { request, status, results: makeReader(from.bytes32(limits.peerFrameBytes)) };
     case BatchStatus.notLeader:

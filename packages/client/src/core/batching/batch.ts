@@ -110,6 +110,7 @@ export class Batch implements Pending {
       while (this.#handled < this.list.length && from.remaining > 0) {
         const result = readResult(from);
         const operation = this.list[this.#handled++] as Operation;
+        if (!this.lane.isWrite) (operation as ReadOperation).state = reply.isOneState ? this : undefined;
         this.#owner.onResult(this, operation, result);
       }
       from.expectEnd();

@@ -1,4 +1,4 @@
-import { hasSession, type Read, Status } from '@flotilla/wire';
+import { hasSession, Status } from '@flotilla/wire';
 import type { Link } from '../connection/link.ts';
 import { failure, retryReasons } from '../failure.ts';
 import type { Operation, ReadOperation, WriteOperation } from '../operations/operation.ts';
@@ -101,7 +101,7 @@ export function failExpired(dispatcher: DispatchContext, operation: WriteOperati
 /** After this many waits for a lock, a scan reads each shard separately. Only then do the stores protect it from starvation. */
 const MERGED_LOCK_WAITS_MAX = 4;
 
-function canMerge({ wantsStamp, validation, lockWaits }: Read & Operation): boolean {
+function canMerge({ wantsStamp, validation, lockWaits }: ReadOperation): boolean {
   return (wantsStamp !== true && validation === undefined) || lockWaits < MERGED_LOCK_WAITS_MAX;
 }
 

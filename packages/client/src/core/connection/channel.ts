@@ -16,6 +16,7 @@ import {
   sealFrame,
   writeHello,
 } from '@flotilla/wire';
+import { ClientCapability } from '@flotilla/wire/internal/capabilities';
 import { PongTag } from '@flotilla/wire/internal/pongs';
 import { type ClientPorts, tuning } from '../options.ts';
 import { TransferMonitor } from './transfer-monitor.ts';
@@ -153,6 +154,7 @@ export class Channel implements SocketHandler {
       lane: 0,
       meantFor: this.relayTo,
       addressBook: [],
+      capabilities: ClientCapability.oneStateResults,
     });
     this.#socket.send(sealFrame(out, FrameKind.hello, this.#ports.hasher, true));
   }

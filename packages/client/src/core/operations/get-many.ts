@@ -28,11 +28,14 @@ export interface ReadChoice {
 }
 
 export class GetMany extends Bulk<Item> {
+  /** Whether the results are known to stem from one state of one group. */
+  isOneState = true;
   readonly #keys: readonly Uint8Array[];
   readonly #choice: ReadChoice;
   readonly #kind: ReadKind;
   readonly #results: (Result | undefined)[];
   readonly #done: (all: GetMany) => void;
+  #state: object | undefined;
 
   /** `deadlineMs` applies to the first window of keys; later ones get the same time. */
   constructor(
@@ -65,7 +68,9 @@ export class GetMany extends Bulk<Item> {
     return item;
   }
 
-  protected take({ index, result }: Item): ClientFailure | undefined {
+  protected take({ index, result, state }: Item): ClientFailure | undefined {
+    this.#state ??= state;
+    if (this.#keys.length > 1 && (state === undefined || state !== this.#state)) this.isOneState = false;
     this.#results[index] = result;
     if (result === undefined || result.status === Status.record || result.status === Status.absent)
       return undefined;
@@ -76,6 +81,11 @@ export class GetMany extends Bulk<Item> {
   protected finished(): void {
     this.#done(this);
   }
+}
+
+/** The version in the result of a read of one key, or 0 if the key is absent. */
+export function versionIn(result: Result | undefined): number {
+  return result?.status === Status.record || result?.status === Status.coldRecord ? result.version : 0;
 }
 
 /** The failure for a result status that is invalid for the request. */

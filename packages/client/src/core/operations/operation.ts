@@ -1,5 +1,6 @@
 import { EMPTY_BYTES, type Outcome } from '@flotilla/base';
 import { type Command, commandBytes, Op, type Read, ReadKind, ReadLevel, type Result } from '@flotilla/wire';
+import type { RangeValidation } from '@flotilla/wire/internal/scan-stamps';
 import type { ClientFailure, RetryReason } from '../failure.ts';
 import type { Session } from '../retry/session.ts';
 
@@ -104,6 +105,10 @@ export abstract class ReadOperation extends Operation implements Read {
   otherShards: Uint8Array | undefined;
   /** Set only for a merged scan. */
   declare reportsLocks?: boolean;
+  declare wantsStamp?: boolean;
+  declare validation?: RangeValidation;
+  /** Reads whose results stem from the same state of a group have the same object here. Undefined if that is unknown. */
+  state: object | undefined;
   level: ReadLevel = ReadLevel.linearizable;
   maxAgeMs = 0;
 

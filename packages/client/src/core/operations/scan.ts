@@ -1,15 +1,15 @@
-import { keyAfter, must } from '@flotilla/base';
-import { limits, type PageRecord, ReadKind, Status } from '@flotilla/wire';
+import { EMPTY_BYTES, keyAfter, must } from '@flotilla/base';
+import { limits, type PageRecord, ReadKind, Status, transactionLimits } from '@flotilla/wire';
 import { ALL_KEYS, isEmptySpan, type KeySpan } from '@flotilla/wire/internal/extent';
 import type { ScanStamp } from '@flotilla/wire/internal/scan-stamps';
 import { type ClientFailure, type FailureCode, failure, SHARDS_MERGED } from '../failure.ts';
-import type { ShardId } from '../routing/routes.ts';
 import { type ShardSet, setOfOne, singlesOf } from '../routing/shard-sets.ts';
 import { type ReadChoice, unexpectedStatus } from './get-many.ts';
 import { MergeHeap } from './merge-heap.ts';
 import { ReadOperation } from './operation.ts';
 import { intersection, isEmptyRange, type KeyRange, taggedPrefix } from './range.ts';
 import type { ReadCore } from './read-core.ts';
+import { hasSplit, type PageLog, pagesByShard, type ScannedPage } from './scanned-pages.ts';
 
 /**
  * Scans a range in key order. The boundaries of the shards divide it into sections; the hash layout has only one. The cursor
@@ -19,7 +19,7 @@ import type { ReadCore } from './read-core.ts';
  * A stream begins with the window's shards in a group, which merges them. If the group declines, the stream divides into lists
  * of shards, and then into single shards. It also does so if the scan turns out to be long (decisions 81 and 172).
  *
- * A scan is not a snapshot: each page reflects its shard at the time of the read. If a shard moves, the scan
+ * Each page reflects its shard at the time of the read. If a shard moves, the scan
  * resumes at the new group after the last key received.
  */
 
@@ -30,6 +30,10 @@ const PAGE_RECORDS_MIN = 16;
 const PAGE_BYTES_MIN = 16_384;
 /** The sections of a window share the buffer, so more would make the pages small. */
 const WINDOW_SECTIONS_MAX = 64;
+/** Every separate page has a record, whatever its size. A scan that needs fewer than this from each shard stays merged. */
+const SEPARATE_RECORDS_MIN = 4;
+/** The checks that a transaction may spend on the merged pages of one scan. */
+const MERGED_CHECKS_MAX = transactionLimits.checks / 4;
 
 export interface ScanOptions extends ReadChoice {
   readonly reverse: boolean;
@@ -52,26 +56,14 @@ export interface ScanOptions extends ReadChoice {
   readonly onPage?: (page: ScannedPage) => void;
 }
 
-/** All the records that one shard had in a range at one instant. */
-export interface ScannedPage extends ShardId {
-  readonly from: Uint8Array;
-  readonly to: Uint8Array | undefined;
-  readonly records: readonly PageRecord[];
-  /** The shard has no keys outside this span. */
-  readonly bounds?: KeySpan;
-  /** Set if the records are part of a merged page. */
-  readonly merged?: MergedOrigin | undefined;
-}
-
-/** The shards and the stamp of a merged page. */
-export interface MergedOrigin {
-  readonly set: ShardSet;
-  readonly stamp: ScanStamp;
-}
+/** The records of a scan, in scan order. */
+export type Cursor = Pick<ScanCursor, 'isDone' | 'take' | 'fill' | 'sendEarly' | 'close' | 'giveUp'> & {
+  readonly failure: ClientFailure | undefined;
+};
 
 class Page extends ReadOperation {
   readonly stream: Stream;
-  wantsStamp = false;
+  override wantsStamp = false;
   readonly #owner: ScanCursor;
   constructor(owner: ScanCursor, stream: Stream) {
     super();
@@ -105,6 +97,7 @@ interface Stream {
 
 export class ScanCursor {
   failure: ClientFailure | undefined;
+  log: PageLog | undefined;
   readonly #core: ReadCore;
   readonly #range: KeyRange;
   readonly #options: ScanOptions;
@@ -222,6 +215,8 @@ export class ScanCursor {
       return;
     }
     if (result?.status === Status.notMerged && page.otherShards !== undefined) {
+      // Only a plain read of one shard returns its redirect, wait or gap.
+      if (this.log !== undefined && stream.set.parts === undefined) this.log.wantsStamps = false;
       this.#divide(stream, stream.set.parts ?? singlesOf(stream.set), page.deadlineMs);
       return;
     }
@@ -236,7 +231,8 @@ export class ScanCursor {
       this.#fail(unexpectedStatus('scan', result?.status));
       return;
     }
-    if (page.wantsStamp && !this.#keepsMerged(page, result.records.length, result.more)) {
+    const count = result.records.length;
+    if (this.#isChecked(stream.set) && !this.#keepsMerged(page, count, result.more)) {
       this.#divide(stream, singlesOf(stream.set), this.#deadlineMs());
       return;
     }
@@ -246,8 +242,9 @@ export class ScanCursor {
     for (const record of result.records) stream.heldBytes += bytesOf(record);
     stream.more = result.more;
     if (result.more) this.#sparseSections = 0;
-    stream.shouldDivide =
-      page.wantsStamp || result.records.length < page.limit || page.limit === limits.scanPageRecords;
+    stream.shouldDivide = this.#isChecked(stream.set)
+      ? !this.#hasFewLargeValues(page, count)
+      : this.#isFull(page, count);
     const last = result.records.at(-1);
     if (last !== undefined) this.#resumeAfter(stream, last.key);
     this.#report(page, result.records, result.more, result.stamp);
@@ -273,12 +270,29 @@ export class ScanCursor {
   }
 
   /** Whether a merged page is of use to `onPage`: the scan is short, and the routes still map its keys to its shards. */
-  #keepsMerged({ stream: { set }, limit }: Page, count: number, more: boolean): boolean {
-    const isLong = more && (count < limit || limit === this.#pageRecordsMax(set));
-    return !isLong && ![set, ...set.others].some((id) => this.#core.routes.hasSplit(id));
+  #keepsMerged(page: Page, count: number, more: boolean): boolean {
+    const { set } = page.stream;
+    const isLong = more && (count < page.limit || page.limit === this.#pageRecordsMax(set));
+    return (!isLong || this.#hasFewLargeValues(page, count)) && !hasSplit(this.#core, set);
   }
 
-  #wantsStamp({ others }: ShardSet): boolean {
+  /** Whether a page has ended at a limit of the store, and separate pages could carry more. */
+  #isFull(page: Page, count: number): boolean {
+    return (count < page.limit || count === limits.scanPageRecords) && !this.#hasLargeValues(page, count);
+  }
+
+  /** Whether a page that has more has ended at its bytes, with values of which two would not fit in that of one shard. */
+  #hasLargeValues({ limit, bytesMax }: Page, count: number): boolean {
+    return count < limit && count * this.#shardBytesMax < 2 * bytesMax;
+  }
+
+  #hasFewLargeValues(page: Page, count: number): boolean {
+    const pages = Math.ceil((this.#options.expected ?? this.#options.limit) / count);
+    return this.#hasLargeValues(page, count) && pages * this.#shardCount <= MERGED_CHECKS_MAX;
+  }
+
+  /** Whether a transaction checks the merged pages of a set. */
+  #isChecked({ others }: ShardSet): boolean {
     return this.#options.onPage !== undefined && others.length > 0;
   }
 
@@ -287,26 +301,19 @@ export class ScanCursor {
    * range.
    */
   #report(
-    { stream, key, to, hasEnd }: Page,
+    { stream, key, to, hasEnd, epoch, state }: Page,
     records: readonly PageRecord[],
     more: boolean,
     stamp?: ScanStamp,
   ): void {
     const { reverse, onPage } = this.#options;
-    if (onPage === undefined) return;
+    if (onPage === undefined && this.log === undefined) return;
     const end = hasEnd ? to : undefined;
     const from = more && reverse ? (stream.to as Uint8Array) : key;
     const until = more && !reverse ? stream.from : end;
-    const { set } = stream;
-    const { routes, ports } = this.#core;
-    const merged = stamp && { set, stamp };
-    const byShard = Map.groupBy(records, (record) =>
-      set.others.length === 0 ? set.shard : routes.shards(ports.hasher, record.key)[0]?.shard,
-    );
-    for (const { shard, depth } of [set, ...set.others]) {
-      const bounds = routes.map.extent(shard, depth);
-      onPage({ shard, depth, from, to: until, records: byShard.get(shard) ?? [], bounds, merged });
-    }
+    const page = { set: stream.set, epoch, from, to: until, records, stamp, state };
+    this.log?.pages.push(page);
+    if (onPage !== undefined) for (const part of pagesByShard(this.#core, page)) onPage(part);
   }
 
   #canContinue(): boolean {
@@ -326,6 +333,8 @@ export class ScanCursor {
         ? shardSets.all(ports.hasher, window)
         : routes.shards(ports.hasher, key).map(setOfOne);
     this.#unopened = partBeyond(rest, window, reverse);
+    const needsNextWindow = this.#unopened !== undefined && this.#remaining > limits.scanPageRecords;
+    if (this.log !== undefined && (sets.length > 1 || needsNextWindow)) this.log.wantsStamps = true;
     this.#streams = [];
     this.#mergeEpoch = routes.mergeEpoch;
     this.#shardCount = 0;
@@ -378,7 +387,7 @@ export class ScanCursor {
     const share = records * fraction;
     const limit = Math.ceil(share + 2 * Math.sqrt(share * (1 - fraction))) + 1;
     // A page with a stamp must suffice even if the set has all the records. A second read would add a check for each shard.
-    return Math.min(this.#pageRecordsMax(set), this.#wantsStamp(set) ? records + 1 : limit);
+    return Math.min(this.#pageRecordsMax(set), this.#isChecked(set) ? records + 1 : limit);
   }
 
   #pageRecordsMax(set: ShardSet): number {
@@ -405,7 +414,8 @@ export class ScanCursor {
     if (held * 2 > stream.limit || stream.heldBytes * 2 > bytesMax || limit <= 0) return;
     // The stream already holds its share of the remaining limit.
     if (held * this.#shardCount >= this.#remaining * sizeOf(set)) return;
-    if (stream.shouldDivide && set.others.length > 0) {
+    const isLong = this.log === undefined && this.#remaining >= SEPARATE_RECORDS_MIN * this.#shardCount;
+    if (stream.shouldDivide && set.others.length > 0 && (isLong || this.#isChecked(set))) {
       // Separate pages carry more records per seek and per round trip.
       this.#divide(stream, singlesOf(set), deadlineMs);
       return;
@@ -417,8 +427,9 @@ export class ScanCursor {
     page.isContinuation = this.#hasResults;
     page.shard = set.shard;
     page.depth = set.depth;
-    page.otherShards = set.otherShards;
-    page.wantsStamp = this.#wantsStamp(set);
+    page.wantsStamp = this.#isChecked(set) || this.log?.wantsStamps === true;
+    // Only a merged scan has a stamp.
+    page.otherShards = set.otherShards ?? (page.wantsStamp ? EMPTY_BYTES : undefined);
     page.key = stream.from;
     page.hasEnd = stream.to !== undefined;
     if (stream.to !== undefined) page.to = stream.to;

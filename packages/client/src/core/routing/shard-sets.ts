@@ -17,6 +17,14 @@ export function setOfOne({ shard, depth }: ShardId): ShardSet {
   return { shard, depth, others: [], otherShards: undefined };
 }
 
+/**
+ * A set of one shard that a group declines once the shard has moved. A request names its first shard at the latest known epoch,
+ * so this set lists the shard again.
+ */
+export function setAtEpoch({ shard, depth }: ShardId, epoch: number): ShardSet {
+  return { shard, depth, others: [], otherShards: encodeOtherShards([{ shard, depth, epoch }]) };
+}
+
 /** Returns a set for each shard of a set. */
 export function singlesOf(set: ShardSet): ShardSet[] {
   return [set, ...set.others].map(setOfOne);

@@ -12,7 +12,7 @@ import {
 import { ALL_KEYS, spansOverlap } from '@flotilla/wire/internal/extent';
 import type { ClientCore } from '../client-core.ts';
 import { intersection } from '../operations/range.ts';
-import type { MergedOrigin, ScannedPage } from '../operations/scan.ts';
+import type { MergedOrigin, ScannedPage } from '../operations/scanned-pages.ts';
 import type { ShardId } from '../routing/routes.ts';
 import type { Tickets } from './tickets.ts';
 

@@ -1,8 +1,7 @@
 import { type Attempt, CheckKind, type Part, ReadKind, Status } from '@flotilla/wire';
-import type { RangeValidation } from '@flotilla/wire/internal/scan-stamps';
 import type { ClientCore } from '../client-core.ts';
 import { ReadOperation } from '../operations/operation.ts';
-import type { MergedOrigin } from '../operations/scan.ts';
+import type { MergedOrigin } from '../operations/scanned-pages.ts';
 import type { ShardId } from '../routing/routes.ts';
 import { homeOf, partsByShard, type TransactionRequest } from './parts.ts';
 
@@ -61,26 +60,24 @@ export function planValidation(core: ClientCore, request: TransactionRequest): V
   return { ranges, parts: [...parts, home], home };
 }
 
-/** Asks a group's leader whether a range is unchanged since its page was read. */
+/** The fields of a read that asks a group's leader whether a range is unchanged since its page was read. */
+export function validationOf(
+  { merged: { set, stamp }, from, to }: MergedRange,
+  attempt?: Attempt,
+): Partial<ReadOperation> {
+  const { shard, depth, otherShards } = set;
+  const range = { key: from, hasEnd: to.length > 0, to };
+  return { kind: ReadKind.scan, shard, depth, otherShards, ...range, validation: { stamp, attempt } };
+}
+
+/** Validates one range of a commit. */
 export class ValidationRead extends ReadOperation {
-  readonly validation: RangeValidation;
   readonly #done: () => void;
 
-  constructor(
-    { merged: { set, stamp }, from, to }: MergedRange,
-    attempt: Attempt | undefined,
-    done: () => void,
-  ) {
+  constructor(range: MergedRange, attempt: Attempt | undefined, done: () => void) {
     super();
-    this.kind = ReadKind.scan;
+    Object.assign(this, validationOf(range, attempt));
     this.isContinuation = true;
-    this.shard = set.shard;
-    this.depth = set.depth;
-    this.otherShards = set.otherShards;
-    this.key = from;
-    this.hasEnd = to.length > 0;
-    this.to = to;
-    this.validation = { stamp, attempt };
     this.#done = done;
   }
 

@@ -1,0 +1,81 @@
+import { EMPTY_BYTES, keyAfter, type Task } from '@flotilla/base';
+import { CheckKind, ReadKind, ReadLevel, type Result, Status } from '@flotilla/wire';
+import type { ClientCore } from '../client-core.ts';
+import { GetMany, versionIn } from '../operations/get-many.ts';
+import type { ReadOperation } from '../operations/operation.ts';
+import { tuning } from '../options.ts';
+import { setAtEpoch } from '../routing/shard-sets.ts';
+import type { PlacedCheck } from '../transactions/parts.ts';
+import { validationOf } from '../transactions/range-validation.ts';
+import { AtomicRead, type Verdict } from './atomic-read.ts';
+
+const LINEARIZABLE = { level: ReadLevel.linearizable, maxAgeMs: 0 };
+
+/**
+ * Reads keys as of one instant. Versions never repeat, so a present key is validated by reading its version again. An absent
+ * key may have been written and deleted in between, so it is scanned with a stamp, and validated as a range.
+ */
+export class AtomicGetMany extends AtomicRead {
+  /** One result per key, in the order of the keys. */
+  results: readonly (Result | undefined)[] = [];
+  readonly #keys: readonly Uint8Array[];
+  readonly #kind: ReadKind;
+
+  constructor(
+    core: ClientCore,
+    keys: readonly Uint8Array[],
+    timeoutMs: number | undefined,
+    done: () => void,
+    kind: ReadKind = ReadKind.get,
+  ) {
+    super(core, timeoutMs, Math.ceil(keys.length / tuning.readsPerFrame), done);
+    this.#keys = keys;
+    this.#kind = kind;
+  }
+
+  protected *attempt(): Task<Verdict> {
+    const { results, isOneState } = yield* this.perform((done) => {
+      const all = new GetMany(this.core, this.#keys, LINEARIZABLE, this.deadlineMs, done, this.#kind);
+      all.waitsForTransfers = this.waitsForTransfers;
+      return all;
+    });
+    this.results = results;
+    if (isOneState) return 'valid';
+
+    const checks = this.checks();
+    const absent = checks.filter(({ version }) => version === 0);
+    const validations: Partial<ReadOperation>[] = [];
+    for (const read of yield* this.readAll(absent.map(({ key }) => stampedScanOf(key)))) {
+      const { result, key: from, to } = read;
+      if (result?.status !== Status.page || result.stamp === undefined) return 'unproven';
+      if (result.records.length > 0) return 'changed';
+      const merged = { set: setAtEpoch(read, read.epoch), stamp: result.stamp };
+      validations.push(validationOf({ merged, from, to }));
+    }
+
+    // The instant is now: each key is between its two reads.
+    const present = checks.filter(({ version }) => version > 0);
+    const reads = yield* this.readAll([
+      ...present.map(({ key }) => ({ kind: ReadKind.exists, key })),
+      ...validations,
+    ]);
+    if (present.some(({ version }, at) => version !== versionIn(reads[at]?.result))) return 'changed';
+    return reads.slice(present.length).every(({ result }) => result?.status === Status.ok)
+      ? 'valid'
+      : 'unproven';
+  }
+
+  protected checks(): (PlacedCheck & { readonly version: number })[] {
+    return this.#keys.map((key, at) => ({
+      kind: CheckKind.version,
+      key,
+      version: versionIn(this.results[at]),
+    }));
+  }
+}
+
+/** Only a merged scan has a stamp, so this one merges its shard with no others. */
+function stampedScanOf(key: Uint8Array): Partial<ReadOperation> {
+  const range = { key, hasEnd: true, to: keyAfter(key) };
+  return { kind: ReadKind.scanKeys, ...range, limit: 1, otherShards: EMPTY_BYTES, wantsStamp: true };
+}

@@ -1,0 +1,156 @@
+import { resultOf, runTask, type Task } from '@flotilla/base';
+import type { TimerId } from '@flotilla/ports';
+import { partBytes, transactionLimits } from '@flotilla/wire';
+import type { ClientCore } from '../client-core.ts';
+import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
+import type { ReadOperation } from '../operations/operation.ts';
+import { conflictDelayMs } from '../retry/backoff.ts';
+import { Deadline } from '../retry/deadline.ts';
+import { TransactionCommit } from '../transactions/commit.ts';
+import { newPriority, type PlacedCheck } from '../transactions/parts.ts';
+import { Reservation } from '../transactions/reserve.ts';
+import { ReadMany } from './read-many.ts';
+
+/** After this many attempts a read counts as starved, and reserves its keys. */
+const OPTIMISTIC_ATTEMPTS = 3;
+
+const STARVED =
+  'the keys kept changing while they were read: ' +
+  "read fewer, use a snapshot, or pass read: 'follower' to read each key on its own";
+
+/** Whether the results of an attempt were all current at one instant. Stamps cannot tell a change from a lack of proof. */
+export type Verdict = 'valid' | 'changed' | 'unproven';
+
+interface Step {
+  readonly failure: ClientFailure | undefined;
+  start(): void;
+  giveUp(code: FailureCode, message: string): void;
+}
+
+/**
+ * Reads keys or a range as of one instant, as a read-only transaction does. It repeats an attempt until one is valid. A starved
+ * read delays the writers of its keys. If reads still cannot prove an attempt, it commits the attempt's checks.
+ */
+export abstract class AtomicRead {
+  failure: ClientFailure | undefined;
+  protected readonly core: ClientCore;
+  protected readonly waitsForTransfers: boolean;
+  readonly #timeoutMs: number;
+  readonly #deadline: Deadline;
+  readonly #done: () => void;
+  #step: Step | undefined;
+  #timer: TimerId | undefined;
+  #reservation: Reservation | undefined;
+  #priority: number | undefined;
+  #isDone = false;
+
+  /** Each step has `timeoutMs`, and all attempts together `size` times as long. */
+  constructor(core: ClientCore, timeoutMs: number | undefined, size: number, done: () => void) {
+    this.core = core;
+    this.waitsForTransfers = timeoutMs === undefined;
+    this.#timeoutMs = timeoutMs ?? core.settings.timeoutMs;
+    this.#deadline = new Deadline(core, core.deadlineMs(size * this.#timeoutMs), this.waitsForTransfers);
+    this.#done = done;
+  }
+
+  /** Reads the records, and validates them by reads if necessary. */
+  protected abstract attempt(isFirst: boolean): Task<Verdict>;
+
+  /** The checks that hold if the results of the last attempt are current. Undefined if they are unknown. */
+  protected abstract checks(): PlacedCheck[] | undefined;
+
+  start(): void {
+    runTask(this.#run(), {
+      schedule: (step) => this.#isDone || step(),
+      done: (reason) => this.#finish(reason),
+    });
+  }
+
+  giveUp(code: FailureCode, message: string, cause?: unknown): void {
+    this.#finish(failure(code, message, 'not-applied', {}, cause));
+  }
+
+  /** The deadline of a step that starts now. */
+  protected get deadlineMs(): number {
+    return Math.min(this.core.deadlineMs(this.#timeoutMs), this.#deadline.atMs);
+  }
+
+  /** Runs a step. Its failure ends the read. */
+  protected *perform<S extends Step>(create: (done: () => void) => S): Task<S> {
+    const step = yield* this.#try(create);
+    if (step.failure !== undefined) yield* resultOf(() => this.#finish(step.failure));
+    return step;
+  }
+
+  /** Sends a linearizable read with each set of fields, and returns them when all have their results. */
+  protected *readAll(fields: readonly Partial<ReadOperation>[]): Task<readonly ReadOperation[]> {
+    const { reads } = yield* this.perform((done) => {
+      const all = new ReadMany(this.core, fields, this.deadlineMs, done);
+      all.waitsForTransfers = this.waitsForTransfers;
+      return all;
+    });
+    return reads;
+  }
+
+  #try<S extends Step>(create: (done: () => void) => S): Task<S> {
+    return resultOf<S>((done) => {
+      const step = create(() => {
+        this.#step = undefined;
+        done(step);
+      });
+      this.#step = step;
+      step.start();
+    });
+  }
+
+  *#run(): Task<ClientFailure | undefined> {
+    const { core } = this;
+    const { clock, random, timers } = core.ports;
+    for (let attempts = 1; ; attempts++) {
+      const verdict = yield* this.attempt(attempts === 1);
+      if (verdict === 'valid') return undefined;
+      this.#deadline.attemptFailed();
+      if (clock.monoMs() >= this.#deadline.atMs)
+        return failure('deadline', `the deadline of the read passed in attempt ${attempts}`);
+      if (attempts < OPTIMISTIC_ATTEMPTS) continue;
+      this.#priority ??= newPriority(core);
+      const priority = this.#priority;
+      const checks = this.checks();
+      if (checks !== undefined && fitsTransaction(checks)) {
+        if (verdict === 'unproven' && attempts > OPTIMISTIC_ATTEMPTS) {
+          const request = { checks, writes: [], priority };
+          const { failure: reason, conflict } = yield* this.#try(
+            (done) => new TransactionCommit(core, request, this.#deadline, done),
+          );
+          // A range can examine too many expired records, until the leader has deleted them.
+          if (reason === undefined ? conflict === undefined : reason.code !== 'refused') return reason;
+        }
+        const reservation = this.#reservation ?? new Reservation(core, priority);
+        this.#reservation = reservation;
+        yield* resultOf((done) => reservation.reserve(checks, done));
+      }
+      const delayMs = conflictDelayMs(random, attempts - OPTIMISTIC_ATTEMPTS);
+      yield* resultOf((done) => {
+        this.#timer = timers.set(delayMs, done);
+      });
+    }
+  }
+
+  #finish(reason: ClientFailure | undefined): void {
+    if (this.#isDone) return;
+    this.#isDone = true;
+    const isStarved = reason?.code === 'deadline' && this.#priority !== undefined;
+    this.failure = isStarved ? { ...reason, message: `${STARVED} (${reason.message})` } : reason;
+    this.#step?.giveUp('aborted', 'the read has ended');
+    if (this.#timer !== undefined) this.core.ports.timers.clear(this.#timer);
+    this.#reservation?.release();
+    this.#done();
+  }
+}
+
+function fitsTransaction(checks: readonly PlacedCheck[]): boolean {
+  return (
+    checks.length <= transactionLimits.checks &&
+    partBytes({ shard: 0, checks, writes: [] }) <= transactionLimits.bytes
+  );
+}

@@ -1,0 +1,126 @@
+import { EMPTY_BYTES, keyAfter, type Task } from '@flotilla/base';
+import { limits, type PageRecord, Status } from '@flotilla/wire';
+import { type KeySpan, spansOverlap } from '@flotilla/wire/internal/extent';
+import type { ClientCore } from '../client-core.ts';
+import type { ReadOperation } from '../operations/operation.ts';
+import { intersection, type KeyRange } from '../operations/range.ts';
+import { ScanCursor, type ScanOptions } from '../operations/scan.ts';
+import { type AnsweredPage, hasSplit, type PageLog, pagesByShard } from '../operations/scanned-pages.ts';
+import { setAtEpoch } from '../routing/shard-sets.ts';
+import { type PlacedCheck, pageCheck } from '../transactions/parts.ts';
+import { validationOf } from '../transactions/range-validation.ts';
+import { AtomicRead, type Verdict } from './atomic-read.ts';
+
+/** Reads the start of a scan. If the whole scan fits in one page, the records are those of one instant. */
+export class FirstPage extends AtomicRead {
+  records: PageRecord[] = [];
+  /** Continues a scan that is longer. */
+  rest: ScanCursor | undefined;
+  readonly #range: KeyRange;
+  readonly #options: ScanOptions;
+  /** The part of the range that the records describe, and the pages that overlap it. */
+  #span: KeySpan;
+  #pages: readonly AnsweredPage[] = [];
+
+  constructor(core: ClientCore, range: KeyRange, options: ScanOptions, done: () => void) {
+    super(core, options.timeoutMs, 1, done);
+    this.#range = range;
+    this.#span = range;
+    this.#options = options;
+  }
+
+  protected *attempt(isFirst: boolean): Task<Verdict> {
+    const log: PageLog = { pages: [], wantsStamps: !isFirst };
+    // Each further page of a group would add a check for each of its shards.
+    const options = isFirst ? this.#options : { ...this.#options, expected: Number.POSITIVE_INFINITY };
+    const cursor = new ScanCursor(this.core, this.#range, options);
+    cursor.log = log;
+    if (!(yield* this.#collect(cursor))) {
+      cursor.log = undefined;
+      this.rest = cursor;
+      return 'valid';
+    }
+    cursor.close();
+    const span = this.#describedSpan();
+    this.#span = span;
+    this.#pages = log.pages.filter((page) => spansOverlap(page, span));
+    if (isOneState(this.#pages)) return 'valid';
+
+    const validations: Partial<ReadOperation>[] = [];
+    for (const page of this.#pages) {
+      const { set, epoch, stamp } = page;
+      if (stamp === undefined) return 'unproven';
+      const { from, to = EMPTY_BYTES } = intersection(page, span);
+      const merged = { set: set.others.length > 0 ? set : setAtEpoch(set, epoch), stamp };
+      validations.push(validationOf({ merged, from, to }));
+    }
+    // The instant is now: each page is between its scan and its validation.
+    const reads = yield* this.readAll(validations);
+    return reads.every(({ result }) => result?.status === Status.ok) ? 'valid' : 'unproven';
+  }
+
+  protected checks(): PlacedCheck[] | undefined {
+    if (this.#pages.some(({ set }) => hasSplit(this.core, set))) return undefined;
+    // Without their stamps, the commit locks the ranges instead of validating them by reads again.
+    return this.#pages
+      .flatMap((page) => pagesByShard(this.core, { ...page, stamp: undefined }))
+      .flatMap((page) => pageCheck(page, this.#span) ?? []);
+  }
+
+  /** Takes records until they fill a page. Returns whether the scan has ended within it. */
+  *#collect(cursor: ScanCursor): Task<boolean> {
+    const records: PageRecord[] = [];
+    this.records = records;
+    for (let bytes = 0; bytes <= limits.scanPageBytes;) {
+      if (cursor.isDone) return true;
+      if (records.length === limits.scanPageRecords) break;
+      const record = cursor.take();
+      if (record === undefined) {
+        yield* this.perform((done) => new Fill(cursor, done));
+        continue;
+      }
+      records.push(record);
+      bytes += record.key.length + record.value.length;
+    }
+    return false;
+  }
+
+  /** A scan that has reached its limit says nothing about the keys after its last. */
+  #describedSpan(): KeySpan {
+    const { from, to } = this.#range;
+    const last = this.records[this.#options.limit - 1]?.key;
+    if (last === undefined) return { from, to };
+    return this.#options.reverse ? { from: last, to } : { from, to: keyAfter(last) };
+  }
+}
+
+/** A store may merge a page in several steps, unless it has a stamp. It reads the page of one shard at once. */
+function isOneState(pages: readonly AnsweredPage[]): boolean {
+  const [first] = pages;
+  if (first === undefined) return true;
+  if (pages.length === 1 && (first.stamp !== undefined || first.set.others.length === 0)) return true;
+  return first.state !== undefined && pages.every(({ state }) => state === first.state);
+}
+
+/** Waits until a cursor can continue. */
+class Fill {
+  readonly #cursor: ScanCursor;
+  readonly #done: () => void;
+
+  constructor(cursor: ScanCursor, done: () => void) {
+    this.#cursor = cursor;
+    this.#done = done;
+  }
+
+  get failure(): ScanCursor['failure'] {
+    return this.#cursor.failure;
+  }
+
+  start(): void {
+    this.#cursor.fill(this.#done);
+  }
+
+  giveUp(): void {
+    this.#cursor.close();
+  }
+}

@@ -1,0 +1,180 @@
+import type { Db, KeyRecord } from '@flotilla/client';
+import { Op } from '@flotilla/wire';
+import { afterEach, describe, expect, test, vi } from 'vitest';
+import { Dispatcher } from '../../../packages/client/src/core/batching/dispatcher.ts';
+import { Link } from '../../../packages/client/src/core/connection/link.ts';
+import type { ReadOperation } from '../../../packages/client/src/core/operations/operation.ts';
+import { TransactionApplier } from '../../../packages/kv/src/transactions/applier.ts';
+import { RecentWrites } from '../../../packages/kv/src/transactions/recent-writes.ts';
+import { ClientConnection } from '../../../packages/store/src/rpc/client-connection.ts';
+import { credentialOf, secure } from '../../support/store/auth.ts';
+import { ClusterFixture } from '../../support/store/cluster.ts';
+
+// `getMany` and scans of one page return the state of one instant.
+vi.setConfig({ testTimeout: 60_000 });
+afterEach(() => void vi.restoreAllMocks());
+
+interface Scene {
+  readonly db: Db;
+  readonly cluster: ClusterFixture;
+  /** Keys of the first and of the last group. */
+  readonly keys: readonly [string, string];
+}
+
+function withCluster(
+  groups: number,
+  shardCount: number,
+  program: (scene: Scene) => Promise<unknown>,
+): Promise<void> {
+  const options = { count: 1, shardCount, groups: Array.from({ length: groups }, () => ['s1']) };
+  return ClusterFixture.start(options).drive(async (cluster) => {
+    const db = await cluster.connect();
+    const keyIn = (gid: number): string =>
+      cluster.keys(
+        cluster.config.shards.findIndex(({ owner }) => owner === gid),
+        2,
+        'a/',
+      )[gid - 1] as string;
+    await program({ db, cluster, keys: [keyIn(1), keyIn(groups)] });
+  });
+}
+
+const textsOf = (records: readonly (KeyRecord | undefined)[]) =>
+  records.flatMap((record) => record?.text() ?? []);
+
+const reads = {
+  getMany: async (db: Db, keys: readonly string[]) => textsOf(await db.getMany(keys)),
+  scan: async (db: Db) => textsOf(await db.scan({ prefix: 'a/' }).toArray()),
+};
+
+/** Holds the first read that matches, until `between` has ended. */
+function holdRead(matches: (read: ReadOperation) => boolean, between: () => Promise<unknown>): void {
+  const { submit } = Dispatcher.prototype;
+  let isFirst = true;
+  vi.spyOn(Dispatcher.prototype, 'submit').mockImplementation(function (this: Dispatcher, operation) {
+    if (!isFirst || !('kind' in operation) || !matches(operation)) return submit.call(this, operation);
+    isFirst = false;
+    void between().then(() => submit.call(this, operation));
+  });
+}
+
+const isValidation = ({ validation }: ReadOperation): boolean => validation !== undefined;
+
+test('with one group, getMany and a scan take one request each, and ask for no stamp', () =>
+  withCluster(1, 16, async ({ db }) => {
+    const keys = Array.from({ length: 200 }, (_, at) => `a/${at}`);
+    await db.putMany(keys.slice(100).map((key) => [key, 'v']));
+    await db.get('a/0');
+    const requests = vi.spyOn(Link.prototype, 'request');
+    const stamps = vi.spyOn(RecentWrites.prototype, 'stamp');
+    for (const read of Object.values(reads)) expect(await read(db, keys)).toHaveLength(100);
+    expect([requests.mock.calls.length, stamps.mock.calls.length]).toEqual([2, 0]);
+  }));
+
+describe.each(Object.entries(reads))('%s', (_, read) => {
+  test('across groups writes no log entry, and needs only the right to read the keys', () =>
+    withCluster(2, 8, async ({ db, cluster, keys }) => {
+      await db.put(keys[0], 'v');
+      await secure(cluster);
+      const alice = await cluster.connect(credentialOf('alice'));
+      const commands = vi.spyOn(TransactionApplier.prototype, 'apply');
+      expect(await read(alice, keys)).toEqual(['v']);
+      expect(commands).not.toHaveBeenCalled();
+    }));
+
+  test('is validated if the store does not mark its results, as one of 0.8.0', () =>
+    withCluster(1, 8, async ({ db }) => {
+      await db.putMany({ 'a/1': '1', 'a/2': '2' });
+      const replied = ClientConnection.prototype.replied;
+      vi.spyOn(ClientConnection.prototype, 'replied').mockImplementation(function (this: ClientConnection) {
+        this.acceptsOneState = false;
+        replied.call(this);
+      });
+      await db.get('a/1');
+      const requests = vi.spyOn(Link.prototype, 'request');
+      expect(await read(db, ['a/1', 'a/2'])).toEqual(['1', '2']);
+      expect(requests).toHaveBeenCalledTimes(2);
+    }));
+
+  test('notices an absent key that exists only between its reads', () =>
+    withCluster(2, 8, async ({ db, cluster, keys }) => {
+      await db.put(keys[0], 'v');
+      const results = vi.spyOn(RecentWrites.prototype, 'isUnchanged');
+      const isOfAbsentKey = ({ shard }: ReadOperation) => cluster.config.shards[shard]?.owner === 2;
+      holdRead(
+        (each) => isValidation(each) && isOfAbsentKey(each),
+        async () => {
+          await db.put(keys[1], 'brief');
+          await db.delete(keys[1]);
+        },
+      );
+      expect(await read(db, keys)).toEqual(['v']);
+      expect(results).toHaveReturnedWith(false);
+    }));
+
+  test.each([false, true])('finishes under continuous writes (without stamps: %s)', (lacksStamps) =>
+    withCluster(2, 8, async ({ db, cluster, keys }) => {
+      if (lacksStamps) vi.spyOn(RecentWrites.prototype, 'isUnchanged').mockReturnValue(false);
+      const writer = await cluster.connect();
+      await writer.putMany(keys.map((key) => [key, '0']));
+      let isWriting = true;
+      const transfer = keys.map((key, at) => ({ type: 'increment', key, by: at === 0 ? -1 : 1 }) as const);
+      const writers = Array.from({ length: 8 }, async (_, at) => {
+        while (isWriting)
+          await (at === 0 ? writer.atomic({ writes: transfer }) : writer.increment(keys[0], 0));
+      });
+      const commands = vi.spyOn(TransactionApplier.prototype, 'apply');
+      const sums: number[] = [];
+      try {
+        for (let round = 0; round < 3; round++)
+          sums.push((await read(db, [...keys, 'a/absent'])).reduce((sum, text) => sum + Number(text), 0));
+      } finally {
+        isWriting = false;
+        await Promise.all(writers);
+      }
+      expect(sums).toEqual([0, 0, 0]);
+      expect(commands.mock.calls.map(([, { op }]) => op)).toContain(Op.reserve);
+    }),
+  );
+});
+
+test('a stamp is void once its shard has moved', () =>
+  withCluster(2, 2, async ({ db, cluster, keys }) => {
+    await db.put(keys[0], 'old');
+    // The other group would take the stamp for one of its own.
+    vi.spyOn(RecentWrites.prototype, 'isUnchanged').mockReturnValue(true);
+    const shard = cluster.config.shards.findIndex(({ owner }) => owner === 1);
+    holdRead(
+      (read) => isValidation(read) && read.shard === shard,
+      async () => {
+        await db.admin.move(shard, 2);
+        cluster.settled();
+        await db.put(keys[0], 'new');
+      },
+    );
+    expect(await reads.scan(db)).toEqual(['new']);
+  }));
+
+test('a scan of large values transfers about what it returns', () =>
+  withCluster(1, 64, async ({ db }) => {
+    await db.putMany(Array.from({ length: 9 }, (_, at) => [`a/${at}`, new Uint8Array(300_000)]));
+    const submitted = vi.spyOn(Dispatcher.prototype, 'submit');
+    const range = { prefix: 'a/', limit: 6 };
+    expect(await db.scan(range).toArray()).toHaveLength(6);
+    expect(await db.transaction((tx) => tx.scan(range).toArray())).toHaveLength(6);
+    // Two pages for each scan, and the validations of the transaction.
+    expect(submitted).toHaveBeenCalledTimes(6);
+  }));
+
+test('a longer scan is not validated, and returns every record', () =>
+  withCluster(2, 8, async ({ db }) => {
+    const keys = Array.from({ length: 1_200 }, (_, at) => `a/${10_000 + at}`);
+    await db.putMany(keys.map((key) => [key, '']));
+    const submitted = vi.spyOn(Dispatcher.prototype, 'submit');
+    const validations = () => submitted.mock.calls.filter(([read]) => isValidation(read as ReadOperation));
+    expect((await db.keys({ prefix: 'a/' }).toArray()).map(({ key }) => key)).toEqual(keys);
+    expect(await db.keys({ prefix: 'a/', limit: 10, read: 'follower' }).toArray()).toHaveLength(10);
+    expect(validations()).toEqual([]);
+    expect(await db.keys({ prefix: 'a/', limit: 1_000 }).toArray()).toHaveLength(1_000);
+    expect(validations().length).toBeGreaterThan(1);
+  }));
