@@ -35,6 +35,8 @@ export interface Shape {
   readonly doubleAtMs?: number | undefined;
   /** If set, an operator turns evidence on. It turns it off and on again with this probability per decision. */
   readonly evidenceOffChance?: number | undefined;
+  /** Whether the stores run as with `--lease on`. */
+  readonly hasLeases?: boolean | undefined;
   /** Mean time that a caller waits between a response and its next call. */
   readonly thinkMs: number;
   /** Calls that each caller starts per turn. The values are assigned to clients round-robin. */
@@ -149,6 +151,7 @@ export function shapeOf(options: ScheduleOptions): Shape {
     regionRoundTripMs,
     learnersMax: drawLearnersMax(options),
     evidenceOffChance: drawEvidenceOffChance(options),
+    hasLeases: new Prng(seed).fork('leases').below(100) < (options.leasesPercent ?? 0) || undefined,
     moveTuning: pick(MOVE_TUNINGS),
     checkpointMs: checkpointMs === 'off' ? undefined : checkpointMs,
     replaceAfterMs: drawReplaceAfterMs(options),

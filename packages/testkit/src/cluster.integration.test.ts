@@ -62,7 +62,12 @@ function missingFailpoints(): string[] {
 describe(`${seeds.length} clusters, half of them with shard moves, tolerate faults`, () => {
   test.each(seeds)('seed %i', async (seed) => {
     results.push(
-      run({ seed, layout: layoutOfSeed(seed), ...(seed % 2 === 0 ? MOVING : { seconds: SECONDS }) }),
+      run({
+        seed,
+        layout: layoutOfSeed(seed),
+        leasesPercent: 20,
+        ...(seed % 2 === 0 ? MOVING : { seconds: SECONDS }),
+      }),
     );
     // The buffers of the native compressor are freed only between turns of the event loop.
     await setImmediate();

@@ -6,8 +6,10 @@ import type { MachineAction } from './world/machine-faults.ts';
 import type { SimStore } from './world/sim-store.ts';
 
 type Armed = Extract<FaultAction, { kind: 'move-step' }>;
-type LeaderHarm = Harm | 'drop' | 'suspend';
+type LeaderHarm = Harm | 'drop' | 'suspend' | 'standstill';
 
+/** Delay between a machine resuming and the correction of its stopped wall clock. */
+const TIME_SERVICE_MS = 500;
 /** Delay between a suspended machine resuming and its network recovering. */
 const NETWORK_LATER_MS = 40;
 
@@ -139,6 +141,8 @@ export class FaultInjector {
         return this.#onLeader(action.gid, action.name, 'drop');
       case 'leader-suspend':
         return this.#onLeader(action.gid, action.name, 'suspend');
+      case 'leader-standstill':
+        return this.#onLeader(action.gid, action.name, 'standstill');
       case 'voter-restart':
         return this.#restartVoter(action);
       case 'leader-back':
@@ -276,7 +280,8 @@ export class FaultInjector {
         return () => store.resume();
       case 'cut':
       case 'drop':
-      case 'suspend': {
+      case 'suspend':
+      case 'standstill': {
         const others = stores.map((each) => each.id).filter((other) => other !== store.id);
         world.links.cut(
           name,
@@ -287,11 +292,14 @@ export class FaultInjector {
           world.links.heal(name);
           world.hub.release();
         };
-        if (harm !== 'suspend') return heal;
-        store.suspend();
+        if (harm === 'cut' || harm === 'drop') return heal;
+        store.suspend(harm === 'standstill');
+        const endStandstill = harm === 'standstill' ? world.standstills.begin() : undefined;
         return () => {
+          endStandstill?.();
           store.resume();
           world.time.set(NETWORK_LATER_MS, heal);
+          if (harm === 'standstill') world.time.set(TIME_SERVICE_MS, () => store.correctClock());
         };
       }
     }

@@ -82,6 +82,7 @@ export function replayCommand(options: SimulationOptions): string {
   add('regions', options.regionsPercent ?? 0);
   add('doublings', options.doublingsPercent ?? 0);
   add('evidence', options.evidencePercent ?? 0);
+  add('leases', options.leasesPercent ?? 0);
   add('stores', stores);
   add('replicas', replicas);
   add('groups', groups);

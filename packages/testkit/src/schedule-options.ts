@@ -44,6 +44,8 @@ export interface ScheduleOptions {
   readonly doublingsPercent?: number;
   /** Percentage of seeds that turn signed evidence on. Default: 0. */
   readonly evidencePercent?: number;
+  /** Percentage of seeds whose stores run as with `--lease on`. They never get the fault `leader-standstill`. Default: 0. */
+  readonly leasesPercent?: number;
   /** Percentage of seeds with read replicas and incremental snapshots. Default: 0. */
   readonly learnersPercent?: number;
   /**

@@ -72,7 +72,9 @@ export function drawSchedule(options: ScheduleOptions): Schedule {
   const early = (options.faults ?? BOOTSTRAP_FAULTS).filter((kind) => BOOTSTRAP_FAULTS.includes(kind));
   const fitting = faultKinds.filter((kind) => movesMs !== undefined || !moveFaultKinds.includes(kind));
   const isTolerated = (kind: FaultKind): boolean =>
-    (shape.replicas ?? REPLICAS) >= REPLICAS || !lossKinds.includes(kind);
+    kind === 'leader-standstill'
+      ? shape.hasLeases !== true
+      : (shape.replicas ?? REPLICAS) >= REPLICAS || !lossKinds.includes(kind);
   const callers = Array.from({ length: clients }, (_, at) => `c${at + 1}`);
   const regions = regionsOf(shape, clients);
   const isSparse =

@@ -74,6 +74,10 @@ const shapeRow: ShapeRow = {
     value === undefined ? undefined : integerOf(value, place, 0, Number.MAX_SAFE_INTEGER),
   learnersMax: (value, place) =>
     value === undefined ? undefined : integerOf(value, place, 0, learnerLimits.perGroup),
+  hasLeases: (value, place) => {
+    if (value === undefined || typeof value === 'boolean') return value;
+    throw new InputError(place, 'true or false is required');
+  },
   thinkMs: pause,
   bursts: (value, place) => {
     const bursts = listOf(value, place);

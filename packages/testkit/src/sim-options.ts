@@ -27,6 +27,7 @@ const usage = `usage: ${simCommand} [options]
   --regions P   percentage of seeds with three regions, placement policies and regional faults (default 25, or 0 without moves)
   --doublings P percentage of hashed seeds that double the shard count up to twice (default 33, or 0 without moves)
   --evidence P  percentage of seeds with signed evidence, half of which also turn it off and on (default 50)
+  --leases P    percentage of seeds whose stores run as with --lease on (default 20)
   --stores N    number of stores (default: --replicas, plus 3 if moves are enabled)
   --replicas N  voters in the controller and initial groups, and the maximum for later groups (default ${REPLICAS})
   --groups N    initial data groups (default 3 or 4, or 2 without moves)
@@ -56,6 +57,7 @@ const DEFAULT_TIERING_PERCENT = 33;
 const DEFAULT_REGIONS_PERCENT = 25;
 const DEFAULT_DOUBLINGS_PERCENT = 33;
 const DEFAULT_EVIDENCE_PERCENT = 50;
+const DEFAULT_LEASES_PERCENT = 20;
 const DEFAULT_REPAIR_PERCENT = 50;
 const DEFAULT_LEARNERS_PERCENT = 50;
 
@@ -104,6 +106,7 @@ function parse(args: readonly string[]): ReturnType<typeof parseArgs>['values'] 
         regions: text,
         doublings: text,
         evidence: text,
+        leases: text,
         stores: text,
         replicas: text,
         groups: text,
@@ -203,6 +206,7 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
       tieringPercent: count('tiering', 0, 100) ?? (movesMs === 0 ? 0 : DEFAULT_TIERING_PERCENT),
       doublingsPercent: count('doublings', 0, 100) ?? (movesMs === 0 ? 0 : DEFAULT_DOUBLINGS_PERCENT),
       evidencePercent: count('evidence', 0, 100) ?? DEFAULT_EVIDENCE_PERCENT,
+      leasesPercent: count('leases', 0, 100) ?? DEFAULT_LEASES_PERCENT,
       regionsPercent: count('regions', 0, 100) ?? (movesMs === 0 ? 0 : DEFAULT_REGIONS_PERCENT),
       ...(stores === undefined ? {} : { stores }),
       ...(replicas === undefined ? {} : { replicas }),

@@ -36,6 +36,7 @@ const rules: OptionRules<SimulationOptions> = {
     regionsPercent: 'value',
     doublingsPercent: 'value',
     evidencePercent: 'value',
+    leasesPercent: 'value',
     learnersPercent: 'value',
     checkpointMs: 'value',
     faults: 'value',
@@ -67,6 +68,7 @@ export function checkSimulationOptions(options: SimulationOptions): void {
   if (options.tieringPercent !== undefined) integerOf(options.tieringPercent, 'tieringPercent', 0, 100);
   if (options.learnersPercent !== undefined) integerOf(options.learnersPercent, 'learnersPercent', 0, 100);
   if (options.doublingsPercent !== undefined) integerOf(options.doublingsPercent, 'doublingsPercent', 0, 100);
+  if (options.leasesPercent !== undefined) integerOf(options.leasesPercent, 'leasesPercent', 0, 100);
   if (options.evidencePercent !== undefined) integerOf(options.evidencePercent, 'evidencePercent', 0, 100);
   if (options.regionsPercent !== undefined) integerOf(options.regionsPercent, 'regionsPercent', 0, 100);
   if (burst !== undefined) integerOf(burst, 'burst', 1, 1_000);

@@ -116,6 +116,7 @@ test('the replay command includes every option that affects the run', () => {
     regionsPercent: 40,
     doublingsPercent: 50,
     evidencePercent: 70,
+    leasesPercent: 10,
     stores: 5,
     replicas: 4,
     groups: 3,
@@ -126,7 +127,7 @@ test('the replay command includes every option that affects the run', () => {
   } as const;
   const command = replayCommand(options);
   expect(command).toBe(
-    'npm run sim -- --seed 7 --seconds 10 --moves 900 --layout range --repair 30 --learners 20 --tiering 60 --regions 40 --doublings 50 --evidence 70 --stores 5 --replicas 4 --groups 3 --clients 10 --callers 2 --think 40 --faults crash,reset',
+    'npm run sim -- --seed 7 --seconds 10 --moves 900 --layout range --repair 30 --learners 20 --tiering 60 --regions 40 --doublings 50 --evidence 70 --leases 10 --stores 5 --replicas 4 --groups 3 --clients 10 --callers 2 --think 40 --faults crash,reset',
   );
   const parsed = simOptions(command.split(' ').slice(4));
   expect(parsed === undefined ? undefined : seedOptions(0, parsed)).toEqual(options);

@@ -43,6 +43,7 @@ import { DOUBLINGS_MAX, Doubler } from './workload/doubler.ts';
 import { allKeys, type KeySpace, keySpace } from './workload/keys.ts';
 import { type Decision, Operator } from './workload/operator.ts';
 import { Recorder } from './workload/recorder.ts';
+import { SequenceWorker } from './workload/sequence.ts';
 import { ShortLivedClients } from './workload/short-lived-clients.ts';
 import { StepReplay } from './workload/step-replay.ts';
 import { Worker } from './workload/worker.ts';
@@ -50,6 +51,7 @@ import { EventKind, formatSimTime } from './world/event-log.ts';
 import { describeFault } from './world/fault-text.ts';
 import type { ScheduledFault } from './world/faults.ts';
 import { clockKinds, lossKinds } from './world/machine-faults.ts';
+import type { SimClient } from './world/sim-client.ts';
 import type { SimStore } from './world/sim-store.ts';
 
 export interface SimulationResult {
@@ -178,7 +180,7 @@ class Simulation {
   readonly #random: Prng;
   readonly #keys: KeySpace;
   readonly #coordination: CoordinationLoad | undefined;
-  readonly #workers: (Worker | Application | ArchiveWorker | ShortLivedClients)[] = [];
+  readonly #workers: (Worker | Application | ArchiveWorker | SequenceWorker | ShortLivedClients)[] = [];
   readonly #operators: Operator[] = [];
   #doubler: Doubler | undefined;
   #echo: CommandReplay | undefined;
@@ -206,6 +208,7 @@ class Simulation {
         logKeepBytes: shape.logKeepBytes,
         applyBacklogBytesMax: shape.logKeepBytes,
         incrementalSnapshots: shape.learnersMax !== undefined,
+        ...(shape.hasLeases === true && { leaseEnabled: true }),
       },
       sabotage: isDiskSabotage(options.sabotage) ? options.sabotage : undefined,
     });
@@ -363,6 +366,8 @@ class Simulation {
     const { clients = CLIENTS, workersPerClient = CALLERS, sabotage } = this.#options;
     const { thinkMs, bursts } = this.#schedule.shape;
     const few = sequentialKeySpace(this.#schedule.shape);
+    const { world } = this.#cluster;
+    const plainClients: SimClient[] = [];
     this.#workers.push(...(this.#coordination?.startCopiers() ?? []));
     for (let number = 1; number <= clients; number++) {
       if (this.#coordination !== undefined) {
@@ -370,6 +375,7 @@ class Simulation {
         continue;
       }
       const client = this.#cluster.addClient(`c${number}`);
+      plainClients.push(client);
       const burst = bursts[(number - 1) % bursts.length] as number;
       for (let at = 1; at <= workersPerClient; at++) {
         const name = `c${number}.${at}`;
@@ -380,6 +386,7 @@ class Simulation {
           nowMs: () => client.clock.monoMs(),
           random: this.#random.fork(name),
           recorder: this.#recorder,
+          standstills: world.standstills,
           keys: burst === 1 ? few : this.#keys,
           thinkMs,
           burst,
@@ -392,6 +399,9 @@ class Simulation {
         worker.start();
       }
     }
+    const [writer, reader = writer] = plainClients;
+    if (writer !== undefined && reader !== undefined)
+      this.#workers.push(new SequenceWorker(writer, reader, this.#random.fork('sequence'), world.events));
     if (this.#schedule.rare['sessions-evicted-early'] !== undefined && this.#keys.lists.length > 0) {
       const random = this.#random.fork('short-lived clients');
       this.#workers.push(new ShortLivedClients(this.#cluster, random, this.#recorder, this.#keys.lists));

@@ -325,6 +325,7 @@ export class Lab {
         nowMs: () => client.clock.monoMs(),
         random: world.random.fork(client.id),
         recorder: this.recorder,
+        standstills: world.standstills,
         keys,
         thinkMs,
         burst: 1,

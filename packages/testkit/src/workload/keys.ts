@@ -6,6 +6,8 @@ export const EXPIRING_PREFIX = 'tmp/';
 export const SHARED_EXPIRING_PREFIX = 'tmp/any/';
 /** Expiring records private to one worker, which must exist until they expire. */
 export const OWN_EXPIRING_PREFIX = 'tmp/own/';
+/** The keys of the check of atomic reads. They also sort after all history keys. */
+export const SEQUENCE_PREFIX = 'writes/';
 
 export interface KeySpace {
   /** Receive mixed operations and are checked for linearizability. */

@@ -9,8 +9,15 @@ import type { WorkerSabotage } from '../sabotage.ts';
 import { CLOCK_RATE_SPREAD } from '../sim-cluster.ts';
 import { padded } from '../tiering/padding.ts';
 import { DRIFT_MAX } from '../world/machine-faults.ts';
+import type { Standstills } from '../world/standstills.ts';
 import { ExpiringWrite, failureOutcome, SimRead, SimWrite } from './calls.ts';
-import { EXPIRING_PREFIX, type KeySpace, OWN_EXPIRING_PREFIX, SHARED_EXPIRING_PREFIX } from './keys.ts';
+import {
+  EXPIRING_PREFIX,
+  type KeySpace,
+  OWN_EXPIRING_PREFIX,
+  SEQUENCE_PREFIX,
+  SHARED_EXPIRING_PREFIX,
+} from './keys.ts';
 import type { Recorder } from './recorder.ts';
 
 export interface WorkerOptions {
@@ -20,6 +27,7 @@ export interface WorkerOptions {
   readonly nowMs: () => number;
   readonly random: Prng;
   readonly recorder: Recorder;
+  readonly standstills: Standstills;
   readonly keys: KeySpace;
   /** Mean pause between a response and the next call. */
   readonly thinkMs: number;
@@ -216,12 +224,13 @@ export class Worker {
   }
 
   #readStale(key: string): void {
-    const { core, random, recorder, nowMs } = this.#options;
+    const { core, random, recorder, standstills, nowMs } = this.#options;
     const maxAgeMs = pick(random, MAX_AGES_MS);
     const sinceMs = recorder.nowMs - maxAgeMs / CLOCK_RATE_MIN;
     const read = new SimRead(key, nowMs() + pick(random, TIMEOUTS_MS), (outcome) => {
       const client = `${this.name} (stale by ${maxAgeMs} ms)`;
-      if (outcome.kind !== 'not-applied') recorder.readStale(client, key, sinceMs, outcome);
+      if (outcome.kind !== 'not-applied')
+        recorder.readStale(client, key, standstills.earliest(sinceMs), outcome);
       this.#done();
     });
     read.level = ReadLevel.stale;
@@ -279,7 +288,7 @@ export class Worker {
       for (let record = cursor.take(); record !== undefined; record = cursor.take()) {
         count++;
         const key = utf8Decode(record.key);
-        if (key.startsWith(EXPIRING_PREFIX)) continue;
+        if (key.startsWith(EXPIRING_PREFIX) || key.startsWith(SEQUENCE_PREFIX)) continue;
         records.push({
           key,
           value: utf8Decode(record.value),

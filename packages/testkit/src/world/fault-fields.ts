@@ -78,6 +78,7 @@ const table: Table = {
   'leader-cut': onLeader,
   'leader-drop': onLeader,
   'leader-suspend': onLeader,
+  'leader-standstill': onLeader,
   'voter-restart': { name: text, gid: whole, afterMs: duration },
   'leader-back': named,
   deaf: { name: text, store },

@@ -45,6 +45,8 @@ export function describeFault(action: FaultAction): string {
       return `${action.name}: the leader of group ${action.gid} is cut off from the other stores`;
     case 'leader-drop':
       return `${action.name}: the leader of group ${action.gid} loses its connections to the other stores`;
+    case 'leader-standstill':
+      return `${action.name}: the machine of the leader of group ${action.gid} is paused with both its clocks stopped`;
     case 'leader-suspend':
       return `${action.name}: the machine of the leader of group ${action.gid} is suspended with its clock stopped`;
     case 'voter-restart':

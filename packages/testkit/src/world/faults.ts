@@ -49,6 +49,8 @@ export type FaultAction = { readonly atMs: number } & (
   | { readonly kind: 'leader-drop'; readonly name: string; readonly gid: number }
   /** Suspends the leader's machine and clock. It resumes shortly before its peer links recover. */
   | { readonly kind: 'leader-suspend'; readonly name: string; readonly gid: number }
+  /** The same, but the wall clock stops too, so the store cannot detect the pause. A time service corrects the clock later. */
+  | { readonly kind: 'leader-standstill'; readonly name: string; readonly gid: number }
   /**
    * One follower is disconnected from the leader and will soon campaign. Just before it does, another
    * follower restarts, also cut off from the leader. This tests that a voter honours the lease across a
@@ -142,6 +144,7 @@ export const faultKinds = [
   'old-disk',
   'cloned-disks',
   'io-errors',
+  'leader-standstill',
 ] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
@@ -171,6 +174,7 @@ const pauseBetweenMs: { readonly [kind in FaultKind]: readonly [number, number] 
   'leader-cut': [4_000, 15_000],
   'leader-drop': [1_500, 8_000],
   'leader-suspend': [4_000, 15_000],
+  'leader-standstill': [4_000, 15_000],
   'voter-restart': [2_000, 8_000],
   deaf: [2_000, 8_000],
   'move-frames': [3_000, 12_000],
@@ -340,6 +344,7 @@ function strike(
     case 'leader-pause':
     case 'leader-cut':
     case 'leader-suspend':
+    case 'leader-standstill':
       return [
         { atMs, kind, name, gid: random.below(groups + 1) },
         { atMs: later(200, 5_000), kind: 'leader-back', name },

@@ -59,7 +59,7 @@ export const machinePausesMs: { readonly [kind in MachineFaultKind]: readonly [n
 export const lossKinds: readonly string[] = ['blank-disk', 'old-state', 'old-disk', 'bit-flip'];
 
 /** Kinds that can increase clock skew beyond its normal bound. */
-export const clockKinds: readonly string[] = ['clock-step', 'drift', 'leader-suspend'];
+export const clockKinds: readonly string[] = ['clock-step', 'drift', 'leader-suspend', 'leader-standstill'];
 
 /** Leases allow for rates that differ by 11 %; machines differ by 1 % already. */
 export const DRIFT_MAX = 0.045;

@@ -19,6 +19,9 @@ export class NodeClock implements Clock {
   workedMs = 0;
   /** The clock's reading while suspended. */
   #suspendedAtMs: number | undefined;
+  #stopsWall = false;
+  /** How far the wall clock is behind, because it was stopped too. */
+  #wallLagMs = 0;
   /** The clock's reading when it last resumed. Earlier timestamps are older than they appear. */
   wokeMs: number = Number.NEGATIVE_INFINITY;
 
@@ -58,20 +61,28 @@ export class NodeClock implements Clock {
   }
 
   /** Stops the clock, as when the machine is suspended. */
-  standStill(): void {
+  standStill(stopsWall = false): void {
+    this.#stopsWall = stopsWall;
     this.changes++;
     this.#suspendedAtMs = this.monoMs();
   }
 
-  /** Resumes the monotonic clock where it stopped. The wall clock catches up. */
+  /** Resumes the monotonic clock where it stopped. The wall clock catches up, unless it was stopped too. */
   goOn(): void {
     const suspendedAtMs = this.#suspendedAtMs;
     if (suspendedAtMs === undefined) return;
     this.#suspendedAtMs = undefined;
     const missedMs = this.monoMs() - suspendedAtMs;
     this.#origin -= missedMs;
-    this.#wallOffset += missedMs;
+    if (this.#stopsWall) this.#wallLagMs += missedMs;
+    else this.#wallOffset += missedMs;
     this.wokeMs = suspendedAtMs;
+  }
+
+  /** Corrects a wall clock that was stopped, as a time service does. */
+  catchUp(): void {
+    this.stepWall(this.#wallLagMs);
+    this.#wallLagMs = 0;
   }
 
   /** Scales the clock's base rate without making it jump. */

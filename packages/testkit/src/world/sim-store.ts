@@ -389,10 +389,14 @@ export class SimStore {
   }
 
   /** Pauses the process and its clock, as when a virtual machine is migrated or saved. */
-  suspend(): boolean {
+  suspend(stopsWall = false): boolean {
     if (!this.pause()) return false;
-    this.#clock.standStill();
+    this.#clock.standStill(stopsWall);
     return true;
+  }
+
+  correctClock(): void {
+    this.#clock.catchUp();
   }
 
   stepClock(ms: number): void {

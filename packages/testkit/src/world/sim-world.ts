@@ -16,6 +16,7 @@ import type { FrameFaults } from './observed-links.ts';
 import type { RecordChange } from './record-changes.ts';
 import { type LinkQuality, quietLinks, SimLinks } from './sim-links.ts';
 import type { WorkCosts } from './sim-processor.ts';
+import { Standstills } from './standstills.ts';
 import { WatchedTime } from './watched-time.ts';
 
 /** The environment shared by all stores and clients of a simulation. The seed determines every event. */
@@ -31,6 +32,7 @@ export class SimWorld {
   readonly moves: MoveChecker = new MoveChecker();
   readonly configs: ConfigChecker = new ConfigChecker(this.moves, new Xxh64());
   readonly tally: MoveTally = new MoveTally();
+  readonly standstills: Standstills = new Standstills(() => this.time.monoMs());
   readonly splits: SplitCounts = noSplits();
   readonly objects: SimObjectStore;
   readonly references: ReferenceChecker;

@@ -225,18 +225,18 @@ describe('the schedule of faults', () => {
       expect(count('cut', 'slow', 'bandwidth')).toBe(count('heal'));
       expect(count('stall')).toBe(count('unstall'));
       const leaders = ['leader-crash', 'leader-pause', 'leader-cut', 'leader-drop', 'move-leader'];
-      leaders.push('leader-suspend', 'voter-restart');
+      leaders.push('leader-suspend', 'leader-standstill', 'voter-restart');
       expect(count(...leaders)).toBe(count('leader-back'));
       expect(count('deaf')).toBe(count('hearing'));
     }
     // Black-outs are power cuts, partitions are cuts, half-open connections are resets.
-    expect(kinds.size).toBe(41);
+    expect(kinds.size).toBe(42);
   });
 
   test('keeps the timing of other kinds when one kind is removed', () => {
     const all = makeSchedule(new Prng(3), { ...options, kinds: ['crash', 'reset'] });
     const some = makeSchedule(new Prng(3), { ...options, kinds: ['reset'] });
     expect(all.filter((action) => action.kind === 'reset')).toEqual(some);
-    expect(faultKinds.length).toBe(37);
+    expect(faultKinds.length).toBe(38);
   });
 });

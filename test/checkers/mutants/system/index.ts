@@ -1,5 +1,6 @@
 import { admission } from './admission.ts';
 import { callArguments } from './arguments.ts';
+import { atomicReads } from './atomic-reads.ts';
 import { backups } from './backups.ts';
 import { budgets } from './budgets.ts';
 import { configs } from './configs.ts';
@@ -51,6 +52,7 @@ export const sabotages: readonly Sabotage[] = [
   ...transactions,
   ...callArguments,
   ...contention,
+  ...atomicReads,
   ...expiry,
   ...rangeCache,
   ...watches,

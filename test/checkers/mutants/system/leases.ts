@@ -11,6 +11,8 @@ const staleness = changeOf('host/read/staleness.ts');
 const service = changeOf('store/rpc/service.ts');
 const lifecycle = changeOf('host/replica/lifecycle.ts');
 
+const leased = { ...still, leasesPercent: 100 };
+
 const rows: readonly Row[] = [
   [
     'lease-longer-than-its-promises',
@@ -23,8 +25,8 @@ const rows: readonly Row[] = [
   [
     'lease-without-end',
     'an expired lease serves no reads',
-    ['linearizability', 'scans'],
-    { ...still, thinkMs: 20, faults: ['leader-drop'] },
+    ['linearizability', 'scans', 'atomic reads'],
+    { ...leased, thinkMs: 20, faults: ['leader-drop'] },
     reads('return stamp > barrier && now - stamp < this.#tuning.leaseMs;', 'return stamp > barrier;'),
   ],
   [
@@ -37,9 +39,16 @@ const rows: readonly Row[] = [
   [
     'lease-kept-over-a-pause',
     'a pause invalidates the lease, even if the clock was paused too',
-    ['linearizability', 'scans'],
-    { ...still, thinkMs: 20, faults: ['leader-suspend'] },
+    ['linearizability', 'scans', 'atomic reads'],
+    { ...leased, thinkMs: 20, faults: ['leader-suspend'] },
     stalls('    if (stalled || stepped) this.barrier = now;\n', ''),
+  ],
+  [
+    'lease-by-default',
+    'by default, a read is current even if the leader was paused together with both its clocks',
+    ['linearizability', 'scans', 'atomic reads'],
+    { ...still, thinkMs: 20, faults: ['leader-standstill'] },
+    tuning('  leaseEnabled: false,', '  leaseEnabled: true,'),
   ],
   [
     'promise-forgotten-at-a-restart',
@@ -51,7 +60,7 @@ const rows: readonly Row[] = [
   [
     'read-without-a-round',
     'without a lease a read waits until leadership is confirmed',
-    ['linearizability', 'scans'],
+    ['linearizability', 'scans', 'atomic reads'],
     { ...still, thinkMs: 20, faults: ['leader-drop'] },
     reads(
       'if (replica.isServing && this.#holds(replica, this.#now(), this.#observe())) {',
@@ -65,7 +74,7 @@ const rows: readonly Row[] = [
   [
     'read-at-whatever-is-applied',
     'a follower read waits until its read index is applied',
-    ['linearizability', 'scans'],
+    ['linearizability', 'scans', 'atomic reads'],
     still,
     queue('    round.index = index;', '    round.index = 0;'),
   ],

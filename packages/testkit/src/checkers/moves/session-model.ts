@@ -115,6 +115,7 @@ export class SessionModel {
       const shard = shardOfField(command.shard);
       const count = executed.get(shard) ?? 0;
       executed.set(shard, count);
+      if (command.op === Op.reserve) continue;
       if (command.op === Op.restore) this.restored.add(shard);
       if ((!hasSession(command.op) && command.op !== Op.closeSession) || command.op === Op.acquire) {
         for (const each of [shard, ...partShards(command)]) {

@@ -1,6 +1,7 @@
 import { resultOf, runTask, type Task } from '@flotilla/base';
 import type { CutRecord } from '../../checkers/backup-cut.ts';
 import { CheckFailure } from '../../checkers/failure.ts';
+import { getManyAtomically, scanAtomically } from '../atomic-reads.ts';
 import type { Activity } from './activity.ts';
 import { type Caller, type Found, formatFound } from './caller.ts';
 import { atomic, type SimTransaction, transact } from './transaction.ts';
@@ -36,7 +37,8 @@ export class Bank implements Activity {
     if (dice < 5) yield* transferTogether(caller, branch);
     else if (dice < 15) yield* atomic(caller, (tx) => transferUnread(caller, tx, branch));
     else if (dice < 70) yield* transact(caller, (tx) => transfer(caller, tx, branch));
-    else if (dice < 88) yield* audit(caller, branch);
+    else if (dice < 82) yield* audit(caller, branch);
+    else if (dice < 94) yield* readAtomically(caller, branch);
     else yield* readTwice(caller, branch);
   }
 
@@ -107,6 +109,18 @@ function* audit(caller: Caller, branch: Branch): Task<boolean> {
   );
   if (records !== undefined) checkTotal(`an audit by ${caller.name}`, branch, records);
   return records !== undefined;
+}
+
+function* readAtomically(caller: Caller, branch: Branch): Task {
+  const { core, random } = caller;
+  const timeoutMs = caller.timeoutMs();
+  const { failure, records } = yield* random.chance(0.5)
+    ? getManyAtomically(core, branch.accounts, timeoutMs)
+    : scanAtomically(core, branch.prefix, { reverse: random.chance(0.5), limit: ACCOUNTS, timeoutMs });
+  if (failure !== undefined) caller.failRead(failure);
+  caller.completed(() => `read ${records.map((each) => formatFound(each.key, each)).join(', ')} atomically`);
+  const accounts = branch.accounts.map((name) => records.find(({ key }) => key === name));
+  checkTotal(`an atomic read by ${caller.name}`, branch, accounts);
 }
 
 /**

@@ -11,6 +11,7 @@ import type { Call, Outcome } from '../../checkers/history.ts';
 import { padded } from '../../tiering/padding.ts';
 import { EventKind, type EventLog } from '../../world/event-log.ts';
 import type { SimClient } from '../../world/sim-client.ts';
+import type { Found } from '../atomic-reads.ts';
 import { failureOutcome, SimWrite } from '../calls.ts';
 import type { Recorder } from '../recorder.ts';
 import type { CoordinationCounts } from './counts.ts';
@@ -20,12 +21,7 @@ const TIMEOUTS_MS = [150, 600, 2_500, 2_500, 6_000] as const;
 /** One failed call restarts a final check, so its timeouts must exceed a round trip between regions. */
 export const FINAL_TIMEOUTS_MS = [2_500] as const;
 
-export interface Found {
-  readonly key: string;
-  readonly value: string;
-  readonly version: number;
-  readonly createVersion: number;
-}
+export type { Found };
 
 /** A read that failed in a way that faults explain. It ends the current operation. */
 export class ReadFailed extends Error {}

@@ -1,0 +1,76 @@
+import { changeOf } from '../named/mutant.ts';
+import { type Row, type Sabotage, sabotagesOf, type World } from './sabotage.ts';
+import { still } from './worlds.ts';
+
+const driver = changeOf('client/core/atomic-reads/atomic-read.ts');
+const keys = changeOf('client/core/atomic-reads/atomic-get-many.ts');
+const page = changeOf('client/core/atomic-reads/first-page.ts');
+const scan = changeOf('client/core/operations/scan.ts');
+const sets = changeOf('client/core/routing/shard-sets.ts');
+const batch = changeOf('store/rpc/read-batch.ts');
+
+const slow: World = { ...still, thinkMs: 300, faults: ['slow', 'leader-pause'] };
+const bank: World = { workload: 'bank', seconds: 3, thinkMs: 10, faults: [] };
+const script = { test: 'test/store/transactions/atomic-reads.integration.test.ts' };
+
+const rows: readonly Row[] = [
+  [
+    'atomic-keys-not-validated',
+    'getMany validates results that stem from several replies',
+    ['atomic reads'],
+    slow,
+    keys("if (isOneState) return 'valid';", "if (isOneState || true) return 'valid';"),
+  ],
+  [
+    'atomic-page-not-validated',
+    'a short scan validates pages that stem from several replies',
+    ['atomic reads'],
+    slow,
+    page("if (isOneState(this.#pages)) return 'valid';", "if (this.#pages.length >= 0) return 'valid';"),
+  ],
+  [
+    'atomic-read-ignores-its-conflict',
+    'a starved read returns only if its commit succeeds',
+    ['bank'],
+    bank,
+    driver('reason === undefined ? conflict === undefined :', 'reason === undefined ? true :'),
+  ],
+  [
+    'atomic-absence-not-validated',
+    'a key that is absent at two reads may have been present in between',
+    ['an absent key that exists only between'],
+    script,
+    keys('validations.push(validationOf({ merged, from, to }));', ''),
+  ],
+  [
+    'atomic-stamp-of-another-group',
+    'a stamp proves nothing once its shard has moved',
+    ['a stamp is void'],
+    script,
+    sets('otherShards: encodeOtherShards([{ shard, depth, epoch }])', 'otherShards: encodeOtherShards([])'),
+  ],
+  [
+    'atomic-read-never-reserves',
+    'a starved read delays the writers of its keys',
+    ['finishes under continuous writes'],
+    script,
+    driver('yield* resultOf((done) => reservation.reserve(checks, done));', ''),
+  ],
+  [
+    'atomic-batch-across-entries',
+    'a store marks results as those of one state only if it applied no entry between them',
+    ['marks its results'],
+    { test: 'packages/store/src/rpc/read-batch.test.ts' },
+    batch(' && evaluation.firstIndex === applied.index', ''),
+  ],
+  [
+    'atomic-page-from-every-shard',
+    'a scan of large values stays merged',
+    ['transfers about what it returns'],
+    script,
+    scan('return count < limit && count * this.#shardBytesMax < 2 * bytesMax;', 'return false;'),
+  ],
+];
+
+/** `getMany`, and scans of one page. */
+export const atomicReads: readonly Sabotage[] = sabotagesOf(rows);
