@@ -52,13 +52,15 @@ async function transactions({ db, random }: Context): Promise<void> {
         tx.put(source.key, `${source.json<number>() - 1}`);
         tx.put(target.key, `${target.json<number>() + 1}`);
       });
+      const seen = await (turn % 2 === 0
+        ? db.getMany(accounts)
+        : db.scan({ prefix: 'soak/account/' }).toArray());
+      assert.equal(
+        seen.reduce((sum, record) => sum + (record?.json<number>() ?? 0), 0),
+        100 * accounts.length,
+      );
     }
   });
-  const balances = (await db.getMany(accounts)).map((record) => record?.json<number>() ?? 0);
-  assert.equal(
-    balances.reduce((sum, each) => sum + each),
-    100 * accounts.length,
-  );
 }
 
 async function expiry({ db, random, scale }: Context): Promise<void> {

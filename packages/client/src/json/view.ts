@@ -90,7 +90,7 @@ export class JsonView<T, Input = T> {
     return this.#raw.exists(key, options);
   }
 
-  /** Returns the records in the order of `keys`. Not a snapshot. */
+  /** Returns the records in the order of `keys`. With the default `read`, they are those of one instant. */
   async getMany(keys: Iterable<Bytes>, options?: ReadOptions): Promise<(JsonRecord<T> | undefined)[]> {
     const records = await this.#raw.getMany(keys, options);
     return await Promise.all(records.map((record) => typedRecord(this.#codec, record)));
@@ -158,7 +158,7 @@ export class JsonView<T, Input = T> {
     return this.#resultOf(await this.#raw.delete(key, options));
   }
 
-  /** Iterates over a range in key order; by default, over the whole view. Not a snapshot. */
+  /** Iterates over a range in key order; by default, over the whole view. It is as consistent as `Db.scan`. */
   scan(options: JsonScanRange = {}): Scan<JsonRecord<T>> {
     const records = typedScan(this.#codec, options, (range) => this.#raw.scan(range));
     return asScan(records, this.#scope.core);
