@@ -157,7 +157,7 @@ test('a stamp is void once its shard has moved', () =>
 
 test('a scan of large values transfers about what it returns', () =>
   withCluster(1, 64, async ({ db }) => {
-    await db.putMany(Array.from({ length: 9 }, (_, at) => [`a/${at}`, new Uint8Array(300_000)]));
+    await db.putMany(Array.from({ length: 16 }, (_, at) => [`a/${at}`, new Uint8Array(300_000)]));
     const submitted = vi.spyOn(Dispatcher.prototype, 'submit');
     const range = { prefix: 'a/', limit: 6 };
     expect(await db.scan(range).toArray()).toHaveLength(6);

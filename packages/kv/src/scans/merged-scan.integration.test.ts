@@ -103,6 +103,13 @@ test('a merged scan reads only the shards that it names, and counts as an operat
   ]);
 });
 
+test('a merge of the largest values returns one record, whatever the number of shards', () => {
+  const rig = KvRig.serving([0, 1, 2]);
+  for (const shard of [0, 1, 2])
+    rig.run({ op: Op.put, shard, key: bytes(`k${shard}`), value: new Uint8Array(limits.valueBytes) });
+  expect(pageOf(rig, merging([1, 2]))).toMatchObject({ keys: ['k0'], more: true });
+});
+
 /** Pauses the scan at every chance. */
 function inSteps(rig: KvRig, part: Partial<Read>, between: () => void) {
   const steps: ScanSteps = { shouldPause: () => true, paused: undefined };
@@ -198,14 +205,6 @@ describe('a merged scan is declined', () => {
     rig.step({ step: MoveStep.freeze, ...move, pos: rig.group.shard(2)?.revision ?? 0, target: 9 });
     expect(rig.read(merging([1, 2]))).toEqual(NOT_MERGED);
     expect(pageOf(rig, merging([1])).keys).toEqual(['a', 'c', 'g', 'i']);
-  });
-
-  test('if the first records of the shards are too large', () => {
-    const rig = KvRig.serving([0, 1, 2]);
-    for (const shard of [0, 1, 2])
-      rig.run({ op: Op.put, shard, key: bytes(`k${shard}`), value: new Uint8Array(limits.valueBytes) });
-    expect(pageOf(rig, merging([1]))).toMatchObject({ keys: ['k0'], more: true });
-    expect(rig.read(merging([1, 2]))).toEqual(NOT_MERGED);
   });
 
   test('at a long run of expired records, unless it can end the page before them', () => {

@@ -12,6 +12,8 @@ import type { MergedPage } from './merged-page.ts';
 const READ_BYTES_MAX = 3 * limits.scanPageBytes;
 /** The limit applies once for this many shards, because a merge needs the first record of each. */
 const SHARDS_PER_READ_LIMIT = 256;
+/** Of a larger record, a merge copies only the head, even from a memtable. The first records of all shards then fit within the limit. */
+const COPIED_BYTES_MAX = 8_192;
 const FIRST_BUFFER_BYTES = 16_384;
 const SPARE_BUFFER_BYTES_MAX = 524_288;
 const SPARE_BUFFERS_MAX = 8;
@@ -161,8 +163,9 @@ export class MergedScan {
   }
 
   readonly #visit = (key: Uint8Array, stored: Uint8Array, readWhole?: () => Uint8Array): boolean => {
-    const record = readWhole === undefined ? stored : stored.subarray(0, VALUE_HEAD_BYTES);
-    const unread = readWhole === undefined ? 0 : recordValueBytes(stored);
+    const isLarge = readWhole !== undefined || stored.length > COPIED_BYTES_MAX;
+    const record = isLarge ? stored.subarray(0, VALUE_HEAD_BYTES) : stored;
+    const unread = isLarge ? recordValueBytes(stored) : 0;
     const source = this.#source as Source;
     this.#readBytesLeft -= key.length + record.length;
     this.#isStopped = this.#readBytesLeft < 0;
