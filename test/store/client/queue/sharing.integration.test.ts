@@ -110,6 +110,8 @@ test('idle workers with free slots take turns', () =>
         .db.queue('mail')
         .work(() => takers.push(name), { concurrency: 8 });
     const mail = scene.client('app').db.queue('mail');
+    // All four must wait for the lock before the first job.
+    await scene.sleep(1_000);
     for (let job = 0; job < 8; job++) await scene.sleep(250).then(() => mail.add(job));
     await scene.sleep(250);
     expect(takers.sort().join('')).toBe('aabbccdd');
