@@ -71,6 +71,13 @@ export interface RuleStart {
   readonly since: number;
 }
 
+export interface ScheduleLease {
+  /** The time of the current declaration. */
+  readonly declared: number;
+  /** When one of its processes will write the record again. */
+  readonly until: number;
+}
+
 /** Version 0.8.0 ignores the optional fields, and drops them when it writes the record. */
 export interface ScheduleRecord extends RuleStart {
   /** The last occurrence that was added, or 0. */
@@ -81,8 +88,8 @@ export interface ScheduleRecord extends RuleStart {
   readonly digest?: string | undefined;
   /** The rules that were replaced, the latest first. */
   readonly former?: readonly RuleStart[] | undefined;
-  /** Set once a declaration has replaced another: the time of the current one, and when one of its processes will write again. */
-  readonly lease?: { readonly declared: number; readonly until: number } | undefined;
+  /** Set once a declaration has replaced another. */
+  readonly lease?: ScheduleLease | undefined;
 }
 
 /** A timer with its exact key and value, which a transition checks. */

@@ -43,7 +43,7 @@ const rows: readonly Row[] = [
     'a later declaration regains the schedule from an earlier one',
     ['no process has the later one'],
     schedules,
-    advance(' && lease.declared >= declared', ' && this.#declared !== undefined'),
+    advance(' && other.declared >= declared', ' && this.#declared !== undefined'),
   ],
   [
     'occurrence-of-a-redeclared-name',

@@ -195,18 +195,17 @@ test('after a canary with another rule has ended, downtime still loses no occurr
     expect(secondsAfter(start, times)).toEqual([2]);
   }));
 
-test('a running schedule regains a record that version 0.8.0 has written', () =>
+test('the latest declaration regains a record that version 0.8.0 has written', () =>
   withStart(async (db, cluster, start) => {
     const { times } = logOccurrences(db);
-    db.queue('mail').schedule('digest', 1, { every: 2_000 });
+    cluster.client().queue('mail').schedule('digest', 1, { every: 1_000 });
     await cluster.advance(300);
-    await db.put(
-      `${PREFIX}s/digest`,
-      JSON.stringify({ v: 1, rule: 'every 3000', since: start + 500, at: 0 }),
-    );
+    db.queue('mail').schedule('digest', 1, { every: 3_000 });
+    await cluster.advance(1_000);
+    await db.put(`${PREFIX}s/digest`, JSON.stringify({ v: 1, rule: 'every 4000', since: start, at: 0 }));
     await cluster.advance(2_000);
-    expect(secondsAfter(start, times)).toEqual([2]);
-    const record = { v: 1, rule: 'every 2000', since: expect.closeTo(start + 200, -2), at: start + 2_000 };
+    expect(secondsAfter(start, times)).toEqual([3]);
+    const record = { v: 1, rule: 'every 3000', since: expect.closeTo(start + 500, -2), at: start + 3_000 };
     expect((await db.get(`${PREFIX}s/digest`))?.json()).toMatchObject(record);
   }));
 

@@ -6,7 +6,14 @@ import { traced } from '../../telemetry.ts';
 import { runTransaction } from '../../transactions/run.ts';
 import type { Tx } from '../../transactions/types.ts';
 import { putJob } from '../add.ts';
-import { decodeState, encode, isUnreadable, SCHEDULES, type ScheduleRecord } from '../layout.ts';
+import {
+  decodeState,
+  encode,
+  isUnreadable,
+  SCHEDULES,
+  type ScheduleLease,
+  type ScheduleRecord,
+} from '../layout.ts';
 import { locate } from '../records.ts';
 import type { Declaration } from './declaration.ts';
 import { jobIdOf } from './occurrence.ts';
@@ -28,7 +35,12 @@ const OVERDUE_MS = 30_000;
 /** What a process has found in the record. `wakeAt` is the cluster's time of its next call. */
 export type Step =
   | { readonly state: 'current'; readonly wakeAt: number; readonly at: number; readonly declared: number }
-  | { readonly state: 'replaced'; readonly wakeAt: number; readonly until: number; readonly resumeAt: number }
+  | {
+      readonly state: 'replaced';
+      readonly wakeAt: number;
+      readonly lease: ScheduleLease;
+      readonly resumeAt: number;
+    }
   | { readonly state: 'removed' };
 
 /**
@@ -83,13 +95,15 @@ export class ScheduleAdvancer {
     const isContested = !isOwn || lease !== undefined;
     const declared = this.#declared ?? (isContested ? Math.max(now, (lease?.declared ?? 0) + 1) : 0);
 
-    if (!isOwn && lease !== undefined && lease.declared >= declared) {
-      const { until } = lease;
+    // Version 0.8.0 drops the lease when it writes.
+    const other = lease ?? (last?.state === 'replaced' ? last.lease : undefined);
+    if (!isOwn && other !== undefined && other.declared >= declared) {
       const resumeAt =
-        last?.state === 'replaced' && last.until === until
+        last?.state === 'replaced' && last.lease.until === other.until
           ? last.resumeAt
-          : Math.min(Math.max(until, now), now + PAUSE_MS_MAX) + OVERDUE_MS;
-      if (now < resumeAt) return { state: 'replaced', wakeAt: Math.min(wakeAt, resumeAt), until, resumeAt };
+          : Math.min(Math.max(other.until, now), now + PAUSE_MS_MAX) + OVERDUE_MS;
+      if (now < resumeAt)
+        return { state: 'replaced', wakeAt: Math.min(wakeAt, resumeAt), lease: other, resumeAt };
     }
 
     const record = {
