@@ -74,7 +74,8 @@ test('a caller that reads what it has just transferred does not poll', async () 
     call: async (db, at) => {
       const keys = [`a${at}`, `b${at}`] as const;
       await transfer(db, ...keys);
-      expect((await db.getMany(keys)).map((record) => record?.text())).toEqual(['-1', '1']);
+      const records = await Promise.all(keys.map((key) => db.get(key)));
+      expect(records.map((record) => record?.text())).toEqual(['-1', '1']);
     },
   });
   expect(pollsBefore).toBeGreaterThan(50);
