@@ -57,6 +57,8 @@ async function listAndFlush({ deployment }: Context): Promise<void> {
   assert.deepEqual(await client.send('SELECT 2', ['EVAL', fill, '0', at]), ['+OK', 'null$']);
   const replies = await client.send(['EVAL', invalidate, '0'], 'GET page:2', 'FLUSHDB', 'DBSIZE');
   assert.deepEqual(replies, [':11', `$${at}`, '+OK', ':0']);
+  const watched = await client.send('WATCH page:1', 'SET page:1 x', 'DEL page:1', 'MULTI', 'PING', 'EXEC');
+  assert.equal(watched.at(-1), 'null*');
 }
 
 /** One DEL with more keys than a transaction holds, as libraries send it to clear a cache. */

@@ -32,3 +32,23 @@ test('a flush never deletes the keys of native clients', () =>
     await confined.send('FLUSHALL');
     expect(await Array.fromAsync(db.keys(), ({ key }) => key)).toEqual(['orders/1']);
   }));
+
+test('WATCH notices that an absent key has existed in between', () =>
+  start().drive(async (cluster) => {
+    const gateway = new GatewayFixture(await cluster.connect());
+    const exec = async (commands: string): Promise<unknown> =>
+      (await gateway.send(`${commands}; MULTI; GET k; EXEC`)).at(-1);
+    // DBSIZE ends a shared commit.
+    for (const change of [
+      'SET k 1; DEL k',
+      'SET k 1; DBSIZE; RENAME k other',
+      'MSET k 1 x 1; DBSIZE; DEL k x',
+    ])
+      expect(await exec(`WATCH k; ${change}`), change).toEqual({ type: 'null-array' });
+    for (const other of [
+      'SET x 1; DEL x k',
+      'GETDEL k; EXPIRE k 0; SET k 1 XX',
+      'SET k 1; DEL k; UNWATCH; WATCH k',
+    ])
+      expect(await exec(`WATCH k; ${other}`), other).toEqual([null]);
+  }));

@@ -3,6 +3,7 @@ import { readEach } from '../execution/commit.ts';
 import { Claim } from '../execution/value-budget.ts';
 import { Access, needsCommit, type Operation, WorkingSet } from '../execution/working-set.ts';
 import { checkResultSize, OK, type Reply, ReplyError, sizeOf } from '../resp/reply.ts';
+import type { PendingTransaction } from '../server/pending-transaction.ts';
 import type { Session } from '../server/session.ts';
 import { type Args, type Commands, distinctKeys, keyless } from './command.ts';
 
@@ -12,13 +13,15 @@ function multi({ transaction }: Session): Reply {
   return OK;
 }
 
-function combine(queued: readonly Operation[], watched: ReadonlyMap<string, number>): Operation {
+function combine(transaction: PendingTransaction): Operation {
+  const { queued, watched } = transaction;
   return {
     keys: distinctKeys([...watched.keys(), ...queued.flatMap(({ keys }) => keys)]),
     access: queued.reduce<number>((bits, { access }) => bits | access, watched.size > 0 ? Access.value : 0),
     isScript: queued.some(({ isScript }) => isScript),
     listsKeys: queued.some(({ listsKeys }) => listsKeys),
     async apply(data) {
+      if (transaction.hasChangedAbsentKey()) return { type: 'null-array' };
       for (const [key, version] of watched) if (!data.hasVersion(key, version)) return { type: 'null-array' };
       let bytes = 0;
       const replies: Reply[] = [];
@@ -35,15 +38,15 @@ function combine(queued: readonly Operation[], watched: ReadonlyMap<string, numb
 }
 
 async function exec(session: Session): Promise<Reply> {
-  const { isOpen, hasFailed, queued, watched, database } = session.transaction;
-  if (!isOpen) throw new ReplyError('ERR EXEC without MULTI');
-  session.endTransaction();
-  if (hasFailed) throw new ReplyError('EXECABORT Transaction discarded because of previous errors.');
-  const operation = combine(queued, watched);
+  if (!session.transaction.isOpen) throw new ReplyError('ERR EXEC without MULTI');
+  using transaction = session.takeTransaction();
+  if (transaction.hasFailed)
+    throw new ReplyError('EXECABORT Transaction discarded because of previous errors.');
+  const operation = combine(transaction);
   const reply = needsCommit(operation)
     ? ((await session.login.executor.run([operation]))[0] as Reply)
     : await operation.apply(new WorkingSet());
-  if (Array.isArray(reply)) session.database = database ?? session.database;
+  if (Array.isArray(reply)) session.database = transaction.database ?? session.database;
   return reply;
 }
 
@@ -58,8 +61,9 @@ async function watch({ db, database, transaction, shared }: Session, args: Args)
     const added = distinctKeys(args.map((key) => storedKey(database, key))).filter(
       (key) => !transaction.watched.has(key),
     );
+    for (const key of added) transaction.beginWatch(key, shared.watched);
     using claim = new Claim(shared.values);
-    await readEach(db, added, claim, (key, record) => transaction.watch(key, record?.version ?? 0));
+    await readEach(db, added, claim, (key, record) => transaction.watched.set(key, record?.version ?? 0));
   } catch (error) {
     // A pipelined EXEC must not run without its condition.
     transaction.hasFailed = true;

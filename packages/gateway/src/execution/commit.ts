@@ -14,6 +14,7 @@ import { limits } from '../limits.ts';
 import { checkResultSize, type Reply, sizeOf } from '../resp/reply.ts';
 import { type ColdKey, type ColdValues, NeedsColdValues } from './cold-values.ts';
 import { Claim, type ValueBudget } from './value-budget.ts';
+import type { WatchedKeys } from './watched-keys.ts';
 import { Access, type Entry, NEVER, NeedsTransaction, type Operation, WorkingSet } from './working-set.ts';
 
 /** After this many conflicts, a single key is written by a transaction, which can reserve it. */
@@ -30,6 +31,7 @@ export async function commit(
   timeoutMs: number,
   budget: ValueBudget,
   cold: ColdValues,
+  watched: WatchedKeys,
 ): Promise<Reply[]> {
   const uses = new Map<string, number>();
   for (const { keys, access } of operations)
@@ -41,11 +43,15 @@ export async function commit(
   let deadline: number | undefined;
   for (let attempt = 0; ; attempt++) {
     try {
-      return await (only !== undefined && attempt < CONDITIONAL_ATTEMPTS
-        ? runOnKey(db, cold, new WorkingSet(counted), ...only, operations)
-        : db.transaction((tx) =>
-            runInTransaction(db, cold, new WorkingSet(counted), claim, tx, uses, operations),
-          ));
+      let data = new WorkingSet(counted);
+      const replies = await (only !== undefined && attempt < CONDITIONAL_ATTEMPTS
+        ? runOnKey(db, cold, data, ...only, operations)
+        : db.transaction((tx) => {
+            data = new WorkingSet(counted);
+            return runInTransaction(db, cold, data, claim, tx, uses, operations);
+          }));
+      watched.committed(data.entries);
+      return replies;
     } catch (error) {
       if (error instanceof NeedsTransaction) only = undefined;
       else if (!(error instanceof ConflictError)) throw error;

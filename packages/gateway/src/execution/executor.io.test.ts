@@ -6,6 +6,7 @@ import { limits } from '../limits.ts';
 import { OK, type Reply } from '../resp/reply.ts';
 import { Executor } from './executor.ts';
 import { ValueBudget } from './value-budget.ts';
+import { WatchedKeys } from './watched-keys.ts';
 import { Access, NEVER, type Operation } from './working-set.ts';
 
 /** An executor whose commits last until the test finishes them. */
@@ -21,7 +22,12 @@ function rig() {
       return replies;
     },
   };
-  const executor = new Executor(db as unknown as Db, 1000, new ValueBudget(limits.runningBytes));
+  const executor = new Executor(
+    db as unknown as Db,
+    1000,
+    new ValueBudget(limits.runningBytes),
+    new WatchedKeys(),
+  );
   const mset = (keys: Iterable<string>): Operation => ({
     keys: [...keys],
     access: Access.write,

@@ -5,6 +5,7 @@ import { type ColdKey, ColdValues, type Fetch, NeedsColdValues } from './cold-va
 import { commit } from './commit.ts';
 import { failureReply, isIndividual, isTooLarge, notRunReply, UnknownOutcome } from './failures.ts';
 import type { ValueBudget } from './value-budget.ts';
+import type { WatchedKeys } from './watched-keys.ts';
 import { Access, type Operation } from './working-set.ts';
 
 /** Consecutive operations of one connection. */
@@ -69,13 +70,15 @@ export class Executor {
   readonly #timeoutMs: number;
   readonly #budget: ValueBudget;
   readonly #cold: ColdValues;
+  readonly #watched: WatchedKeys;
   /** The keys of the commits in progress. */
   readonly #busy = new Set<string>();
   /** In order of arrival; at most one per connection. */
   readonly #waiting: Task[] = [];
   #isScheduled = false;
 
-  constructor(db: Db, timeoutMs: number, budget: ValueBudget) {
+  constructor(db: Db, timeoutMs: number, budget: ValueBudget, watched: WatchedKeys) {
+    this.#watched = watched;
     this.db = db;
     this.#timeoutMs = timeoutMs;
     this.#budget = budget;
@@ -147,7 +150,7 @@ export class Executor {
     const operations = steps.map(({ operation }) => operation);
     let replies: Reply[];
     try {
-      replies = await commit(this.db, operations, this.#timeoutMs, this.#budget, this.#cold);
+      replies = await commit(this.db, operations, this.#timeoutMs, this.#budget, this.#cold, this.#watched);
     } catch (error) {
       if (error instanceof NeedsColdValues) return this.#runWithout(steps, error);
       if (steps.length > 1 && isIndividual(error)) return this.#runHalves(steps);

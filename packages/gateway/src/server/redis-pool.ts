@@ -1,5 +1,6 @@
 import { Executor } from '../execution/executor.ts';
 import type { ValueBudget } from '../execution/value-budget.ts';
+import type { WatchedKeys } from '../execution/watched-keys.ts';
 import { ScriptCache } from '../scripts/script-cache.ts';
 import { ClientPool, type Connect } from './client-pool.ts';
 
@@ -13,10 +14,11 @@ export function redisPool(
   connect: Connect,
   timeoutMs: number,
   budget: ValueBudget,
+  watched: WatchedKeys,
   prefix?: string,
 ): ClientPool<RedisState> {
   return new ClientPool(connect, (db) => ({
-    executor: new Executor(prefix === undefined ? db : db.namespace(prefix), timeoutMs, budget),
+    executor: new Executor(prefix === undefined ? db : db.namespace(prefix), timeoutMs, budget, watched),
     scripts: new ScriptCache(),
   }));
 }
