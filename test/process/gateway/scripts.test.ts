@@ -89,6 +89,7 @@ test.each([
   ['local t = {} t[1] = t return t', /more than 100 levels/],
   ['local function f() return 1 + f() end f()', /stack overflow/],
   ["local s = 'x' while true do pcall(function() s = s .. s end) end", /more than 64 MiB of memory/],
+  ["return #('x'):rep(2^30)", /more than 64 MiB of memory/],
   ["local s, t = ('x'):rep(2^10):rep(2^10), {} for i = 1, 17 do t[i] = s end return t", /limit|more than/],
   ["for i = 1, 3 do redis.call('setrange', 'big' .. i, 2^20 - 1, 'x') end", /limit 2.* MiB/],
   ["for i = 1, 99 do redis.pcall('setrange', 'big' .. i, 2^20 - 1, 'x') end", /holds more than/],

@@ -3,12 +3,13 @@ import { ARGUMENTS } from './lua/arguments.ts';
 import { INTEGERS } from './lua/integers.ts';
 import { RANDOM } from './lua/random.ts';
 import { REDIS } from './lua/redis.ts';
+import { REPEAT } from './lua/repeat.ts';
 import { RUNNER } from './lua/runner.ts';
 import { SERIALIZERS } from './lua/serializers.ts';
 import { STRUCT } from './lua/struct.ts';
 
 /** One chunk, so each part sees the local variables of those before it. */
-const PRELUDE = [ARGUMENTS, INTEGERS, RANDOM, STRUCT, SERIALIZERS, REDIS, RUNNER].join('');
+const PRELUDE = [ARGUMENTS, INTEGERS, RANDOM, REPEAT, STRUCT, SERIALIZERS, REDIS, RUNNER].join('');
 const CHANGED_TABLES = ['_G', 'getmetatable(_G)', 'redis', 'string', 'math', 'struct', 'cjson', 'cmsgpack'];
 /** The offset of the field `readonly` in the runtime's `struct Table`. */
 const READONLY_AT = 8;
