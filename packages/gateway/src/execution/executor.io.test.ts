@@ -1,5 +1,5 @@
 import { setImmediate, setTimeout } from 'node:timers/promises';
-import type { Db, Tx } from '@flotilla/client';
+import { type Db, DeadlineError, type Tx } from '@flotilla/client';
 import { expect, test } from 'vitest';
 import { toBinary } from '../binary.ts';
 import { limits } from '../limits.ts';
@@ -115,4 +115,23 @@ test('the replies of a pipeline of scripts are bounded', async () => {
     reply instanceof Error ? reply.message.split(' ')[0] : typeof reply,
   );
   expect(summary).toEqual(['string', 'string', 'string', 'TRYAGAIN', 'TRYAGAIN']);
+});
+
+test.each([
+  [limits.valueBytes, /^ERR the result exceeds/],
+  [1, /^TRYAGAIN /],
+])('a read of 80 values of %i bytes that reaches its deadline gets %s', async (size, message) => {
+  const db = {
+    transaction: () => Promise.reject(new DeadlineError('the deadline passed')),
+    valueSize: () => Promise.resolve(size),
+  };
+  const executor = new Executor(
+    db as unknown as Db,
+    1000,
+    new ValueBudget(limits.runningBytes),
+    new WatchedKeys(),
+  );
+  const keys = Array.from({ length: 80 }, (_, at) => `${at}`);
+  const [reply] = await executor.run([{ keys, access: Access.value, apply: () => OK }]);
+  expect(reply).toMatchObject({ message: expect.stringMatching(message) });
 });

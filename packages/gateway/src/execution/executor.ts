@@ -4,6 +4,7 @@ import { type Reply, ReplyError, sizeOf } from '../resp/reply.ts';
 import { type ColdKey, ColdValues, type Fetch, NeedsColdValues } from './cold-values.ts';
 import { commit } from './commit.ts';
 import { failureReply, isIndividual, isTooLarge, notRunReply, UnknownOutcome } from './failures.ts';
+import { causeOfFailure } from './oversized-read.ts';
 import type { ValueBudget } from './value-budget.ts';
 import type { WatchedKeys } from './watched-keys.ts';
 import { Access, type Operation } from './working-set.ts';
@@ -161,9 +162,10 @@ export class Executor {
   }
 
   /** Returns the reply to an operation whose commit has failed. */
-  async #afterFailure({ keys, access, inSteps }: Operation, error: unknown): Promise<Reply> {
+  async #afterFailure(operation: Operation, error: unknown): Promise<Reply> {
+    const { keys, access, inSteps } = operation;
     if (inSteps !== undefined && isTooLarge(error)) return inSteps(this.db, keys);
-    return failureReply(error, (access & Access.write) !== 0);
+    return failureReply(await causeOfFailure(this.db, operation, error), (access & Access.write) !== 0);
   }
 
   async #runHalves(steps: readonly Step[]): Promise<void> {
