@@ -85,6 +85,8 @@ export interface HostTuning {
   readonly logHoldBytes: number;
   /** Unapplied entries of all groups, above which leaders pause replication to this store. By default it follows the free space. */
   readonly applyBacklogBytesMax?: number;
+  /** The same limit on the memory that the index of the log takes for those entries. */
+  readonly applyBacklogIndexBytesMax: number;
   readonly inboxBytesMax: number;
   /** Free space below which new replicas and snapshots are rejected. */
   readonly diskLowBytes: number;
@@ -145,6 +147,7 @@ export const hostTuning: HostTuning = {
   logsKeepBytes: 1_073_741_824,
   logKeepBytes: 16_777_216,
   logHoldBytes: 1_073_741_824,
+  applyBacklogIndexBytesMax: 335_544_320,
   inboxBytesMax: 67_108_864,
   diskLowBytes: DISK_RESERVE_BYTES,
   diskFullBytes: 268_435_456,

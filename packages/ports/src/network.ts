@@ -57,6 +57,8 @@ export interface Socket {
   readonly bufferedBytes: number;
   /** Bytes received, including partial messages. Only for networks that receive messages in chunks. */
   readonly receivedBytes?: number;
+  /** Whether this end has paused in a large message, until it has memory for the rest. */
+  readonly awaitsTurn?: boolean;
   /** `host:port` of the remote end, for diagnostics. */
   readonly remoteAddress: string;
   /** What has kept a dial from connecting so far, if that is known. For the message of a timeout. */

@@ -4,7 +4,7 @@ import { availableParallelism } from 'node:os';
 import { withPath } from '@flotilla/base';
 import type { Hasher, LogSink, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { type DataDirectory, openFilesLimit, stateSizesOf } from '@flotilla/storage';
-import { StoreNode, savedConfig } from '@flotilla/store';
+import { memorySharesOf, StoreNode, savedConfig } from '@flotilla/store';
 import {
   MsgpackControlCodec,
   NodeClock,
@@ -26,7 +26,7 @@ import { PlaintextCallers } from './access/plaintext-callers.ts';
 import { readRecoveryTokens } from './access/recovery-tokens.ts';
 import { Secrets } from './access/secrets.ts';
 import { PinoSink } from './adapters/pino-sink.ts';
-import { defaultMemoryBytes, queueScaleOf, storeBytesOf } from './config/memory.ts';
+import { boundBytesOf, defaultMemoryBytes, storeBytesOf } from './config/memory.ts';
 import type { StoreConfig } from './config/settings.ts';
 import { electionsSince } from './console/elections.ts';
 import { ConsoleFeed } from './console/feed.ts';
@@ -49,10 +49,13 @@ import { httpHandlers } from './http-handlers.ts';
 import { resolveLocation } from './kubernetes-location.ts';
 import { detectManager, type Launch, launchOf } from './launch.ts';
 import { openListener } from './listen.ts';
+import { ConnectionMemory } from './memory/connection-memory.ts';
+import { collectGarbage } from './memory/full-collection.ts';
+import { GarbageLimit } from './memory/garbage-limit.ts';
 import { ProcessMetrics } from './metrics/process-metrics.ts';
 import { ObjectStores } from './objects/object-stores.ts';
 import { checkNotFenced, checkNotRecovering, FENCED_REASON, markFenced } from './recovery/markers.ts';
-import { applyTuningOf, borrowedMemoryOf, hostTuningOf, tierTuningOf } from './tuning.ts';
+import { applyTuningOf, borrowedMemoryOf, boundTuningOf, hostTuningOf, tierTuningOf } from './tuning.ts';
 
 const { version } = createRequire(import.meta.url)('../package.json') as { readonly version: string };
 
@@ -90,8 +93,11 @@ export async function startStore(config: StoreConfig, hooks: StartHooks): Promis
   const sink = hooks.log ?? new PinoSink({ level: config.logLevel, storeId });
   const log = new EventFindings(storeId, sink, new NodeClock());
   const memory = config.memory ?? defaultMemoryBytes();
-  const stateSizes = stateSizesOf(memory);
-  const { directory, timers, hasher } = await openStorage(config.data, { storeId }, log, { stateSizes });
+  const sizes = {
+    stateSizes: stateSizesOf(memory),
+    entryCacheBytes: memorySharesOf(boundBytesOf(memory)).entries,
+  };
+  const { directory, timers, hasher } = await openStorage(config.data, { storeId }, log, sizes);
   try {
     checkNotFenced(directory.path);
     checkNotRecovering(directory.path);
@@ -162,6 +168,10 @@ async function compose(
     log,
   });
   const descriptors = new DescriptorBudget({ storeId, limit: openFilesLimit(), clock, log });
+  const boundBytes = boundBytesOf(config.memory);
+  const shares = memorySharesOf(boundBytes);
+  const connections = new ConnectionMemory(shares.connections, secrets.identity !== undefined);
+  const garbage = new GarbageLimit(storeBytesOf(config.memory));
   const plaintext =
     config.allowPlaintext &&
     new PlaintextCallers({ storeId, userOf: (request) => authenticator.userOf(request), clock, log });
@@ -172,7 +182,9 @@ async function compose(
     allowsPlaintext: plaintext !== undefined,
     origins: config.origins,
     refuseClient: (request, openClients) =>
-      withRole(refusal(request), handlers.role()) ?? descriptors.refusal(openClients, handlers.storeCount()),
+      withRole(refusal(request), handlers.role()) ??
+      descriptors.refusal(openClients, handlers.storeCount()) ??
+      connections.refusal(openClients),
     credentialOf: (request) => {
       plaintext?.record(request);
       return authenticator.credentialOf(request);
@@ -184,7 +196,11 @@ async function compose(
     onPeerDistrusted: ({ remoteAddress: from, provenStoreId }, why) =>
       log.log('info', 'access-ended', { from, identity: `store ${provenStoreId}`, why }),
     onTurnedAway: (from, why) => log.log('warn', 'connection-refused', { from, why }),
-    tuning: { ...descriptors.tuning, connectionsPerAddressMax: config.connectionsPerAddress },
+    tuning: {
+      ...descriptors.tuning,
+      connectionsPerAddressMax: config.connectionsPerAddress,
+      arrivingBytesMax: shares.arriving,
+    },
     onHttpRequest: (request, response) => {
       plaintext?.record(request);
       const { http } = handlers;
@@ -275,7 +291,10 @@ async function compose(
       incarnation,
       address,
       addressVersion: peerFiles.addressVersion,
-      onTick: (lateMs) => processMetrics.recordDelay(lateMs),
+      onTick: (lateMs) => {
+        processMetrics.recordDelay(lateMs);
+        if (garbage.isReached()) collectGarbage();
+      },
       zone,
       region,
       node: config.node,
@@ -288,9 +307,13 @@ async function compose(
       shardCount: config.shards,
       layout: config.layout,
       authMaxAgeMs: config.authMaxAge,
-      tuning: { ...hostTuningOf(config), ...applyTuningOf(stateSizesOf(config.memory)) },
-      memoryBytes: storeBytesOf(config.memory),
-      queueScale: queueScaleOf(),
+      tuning: {
+        ...hostTuningOf(config),
+        ...applyTuningOf(stateSizesOf(config.memory)),
+        ...boundTuningOf(shares),
+      },
+      boundBytes,
+      networkBytes: (clients) => connections.bytesOf(clients) + network.arrivingBytes,
       integrityTuning: config.scrubInterval === undefined ? {} : { scrubIntervalMs: config.scrubInterval },
       tierTuning: tierTuningOf(config),
       ...borrowedMemoryOf(config, (bytes) => directory.stateStore.limitIndexCache(bytes)),

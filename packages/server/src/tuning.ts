@@ -1,6 +1,6 @@
 import { type HostTuning, hostTuning } from '@flotilla/host';
 import { type StateSizes, stateSizesOf } from '@flotilla/storage';
-import { type StoreOptions, type TierTuning, tierTuning } from '@flotilla/store';
+import { type MemoryShares, type StoreOptions, type TierTuning, tierTuning } from '@flotilla/store';
 import type { StoreConfig } from './config/settings.ts';
 
 /** Identical on all stores, because a leader's lease relies on its followers' vote promises. */
@@ -33,6 +33,16 @@ export function applyTuningOf({ memtableBytes }: StateSizes): Partial<HostTuning
   const { stateBytesPendingMax } = hostTuning;
   return {
     stateBytesPendingMax: Math.max(stateBytesPendingMax, 2 * memtableBytes),
+  };
+}
+
+/** The limits of the host on what clients' writes make it hold. */
+export function boundTuningOf({ uncommitted, inbox, logIndex }: MemoryShares): Partial<HostTuning> {
+  return {
+    groupUncommittedBytesMax: Math.min(hostTuning.groupUncommittedBytesMax, uncommitted),
+    storeUncommittedBytesMax: uncommitted,
+    inboxBytesMax: inbox,
+    applyBacklogIndexBytesMax: logIndex,
   };
 }
 

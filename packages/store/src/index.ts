@@ -3,6 +3,7 @@ export { AUDIT_EVENT } from './auth/audit-log.ts';
 export type { LoadHistoryStorage } from './history/load-recorder.ts';
 export type { IntegrityTuning } from './integrity/tuning.ts';
 export { type MoveTuning, moveTuning } from './moves/tuning.ts';
+export { type MemoryShares, memorySharesOf } from './node/memory-bound.ts';
 export type { StoreOptions, StorePorts } from './ports.ts';
 export { exportRecords } from './recovery/export.ts';
 export {

@@ -65,10 +65,10 @@ export interface StoreOptions {
   readonly moveTuning?: Partial<MoveTuning>;
   readonly integrityTuning?: Partial<IntegrityTuning>;
   readonly tierTuning?: Partial<TierTuning>;
-  /** The memory of the store, which limits what clients can make it hold. By default, the largest limits apply. */
-  readonly memoryBytes?: number | undefined;
-  /** Scales the limits on the queued requests, unread replies, open polls and relayed frames of all clients. Default: 1. */
-  readonly queueScale?: number;
+  /** The bound on all that clients can make the store hold. By default, each holder has its largest share. */
+  readonly boundBytes?: number | undefined;
+  /** The part of it that the network holds for this many clients and their arriving requests. */
+  readonly networkBytes?: (clients: number) => number;
   /** Without it, no scan is cached. */
   readonly rangeCache?: RangeCacheOptions | undefined;
   /** Called at each periodic tick, with the time since it was due. */

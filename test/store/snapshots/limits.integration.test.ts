@@ -80,12 +80,17 @@ test('the status names the client of a snapshot that has been open for ten minut
     expect(await snapshotFindings(db)).toEqual([]);
   }));
 
-test('too many images end the largest pin of the user who has most', () => {
-  Object.assign(pinLimits, { imageBytes: 100_000 });
-  return withKeys(async (_, cluster) => {
+test('too many images end the largest pin of the user who has most', () =>
+  withKeys(async (_, cluster) => {
+    // While its memory bound is exhausted, the smallest store keeps 2 MiB of images.
+    const store = cluster.store('s1');
+    store.crash();
+    store.boundBytes = 0;
+    store.start();
+    cluster.run(3_000);
     for (const gid of [1, 2]) cluster.lead(gid, 's1');
     const { root, alice, bob } = await users(cluster);
-    const sizes = { 'a/large': 35_000, 'a/small': 30_000, 'b/largest': 40_000 };
+    const sizes = { 'a/large': 735_000, 'a/small': 630_000, 'b/largest': 840_000 };
     await root.putMany(Object.entries(sizes).map(([key, size]) => [key, new Uint8Array(size)]));
     const large = await alice.snapshot({ prefix: 'a/large' });
     const small = await alice.snapshot({ prefix: 'a/small' });
@@ -93,8 +98,7 @@ test('too many images end the largest pin of the user who has most', () => {
     await root.deleteMany(Object.keys(sizes));
     await expect(large.count()).rejects.toMatchObject(lost('memory'));
     expect([await small.count(), await largest.count()]).toEqual([1, 1]);
-  });
-});
+  }));
 
 test('renewals keep an idle snapshot, and the pins of a silent client end', () =>
   withKeys(async (db, cluster) => {

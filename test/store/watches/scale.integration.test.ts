@@ -103,7 +103,7 @@ describe('in the memory of the smallest replica', () => {
 
   function shrinkFollower(cluster: ClusterFixture): void {
     const follower = cluster.stores.find((store) => store !== cluster.leader(1)) as StoreFixture;
-    follower.memoryBytes = 8 * SHARE_BYTES;
+    follower.boundBytes = 4 * SHARE_BYTES;
     follower.crash();
     follower.start();
   }

@@ -7,8 +7,8 @@ import { ConditionBroadcast } from './condition-broadcast.ts';
 
 /** A smaller backlog can result from a burst of writes on a healthy store. */
 const LARGE_BYTES = 268_435_456;
-/** The index of the log takes up to 160 bytes of memory per entry. */
-const ENTRIES_MAX = 2_000_000;
+/** The most memory that the index of the log takes per entry. */
+const INDEX_BYTES = 160;
 
 /**
  * Bounds the log of a store that applies more slowly than its leaders write (decision 57). The store reports when it has no
@@ -51,7 +51,8 @@ export class ApplyBacklog {
     }
     this.#isLarge = exceeds(bytes, LARGE_BYTES, this.#isLarge);
     this.#isFull =
-      exceeds(bytes, this.#bytesMax(), this.#isFull) || exceeds(entries, ENTRIES_MAX, this.#isFull);
+      exceeds(bytes, this.#bytesMax(), this.#isFull) ||
+      exceeds(entries * INDEX_BYTES, this.#tuning.applyBacklogIndexBytesMax, this.#isFull);
   }
 
   /** The state needs space for the backlog before the log can free it. Afterwards the store must still accept a snapshot. */

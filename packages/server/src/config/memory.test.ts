@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { cgroupMemoryLimit } from './cgroup.ts';
 import { loadConfig } from './load.ts';
-import { defaultMemoryBytes, queueScaleOf, storeBytesOf } from './memory.ts';
+import { boundBytesOf, defaultMemoryBytes, storeBytesOf } from './memory.ts';
 
 const MIB = 2 ** 20;
 
@@ -20,18 +20,15 @@ test.each([
 });
 
 test.each([
-  [512, 512, 512],
-  [1_536, 2_048, 2_048],
-  [1_536, 65_536, 2_048],
-  [4_096, 2_048, 2_048],
-  [512, 256, 512],
-])('a store with a budget of %i MiB in %i MiB counts on %i MiB', (budget, usable, memory) => {
-  expect(storeBytesOf(budget * MIB, usable * MIB)).toBe(memory * MIB);
-});
-
-test('queues shrink only with less than 1.25 GiB, and at most to an eighth', () => {
-  const scales = [256, 512, 896, 1_280, 65_536].map((mebibytes) => queueScaleOf(mebibytes * MIB));
-  expect(scales).toEqual([1 / 8, 1 / 8, 9 / 16, 1, 1]);
+  ['the smallest container', 512, 512, 256],
+  ['a container below the minimum', 512, 256, 256],
+  ['a container', 1_536, 2_048, 768],
+  ['a container with other stores', 1_536, 8_192, 768],
+  ['a container that its budget exceeds', 4_096, 2_048, 256],
+  ['a large machine', 2_048, 65_536, 2_304],
+])('the bound of a store in %s', (_, budget, usable, bound) => {
+  const sizes = { containerBytes: usable * MIB, machineBytes: 65_536 * MIB, usableBytes: usable * MIB };
+  expect(boundBytesOf(budget * MIB, storeBytesOf(budget * MIB, sizes))).toBe(bound * MIB);
 });
 
 test.each<[string, string, Record<string, string>, number]>([

@@ -15,7 +15,7 @@ export async function openStorage(
   path: string,
   expectations: DirectoryExpectations,
   log: LogSink,
-  sizes: { readonly stateSizes?: StateSizes } = {},
+  sizes: { readonly stateSizes?: StateSizes; readonly entryCacheBytes?: number } = {},
 ): Promise<{ readonly directory: DataDirectory; readonly timers: NodeTimers; readonly hasher: Hasher }> {
   // An application may change its working directory later.
   const fixedPath = expectations.isLibrary === true ? resolve(path) : path;

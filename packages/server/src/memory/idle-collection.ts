@@ -1,7 +1,6 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import type { LogSink } from '@flotilla/ports';
 import { releaseFreePages } from './allocator.ts';
+import { collectGarbage } from './full-collection.ts';
 import { residentBytes } from './resident.ts';
 
 /** V8 collects garbage when a program allocates, so an idle store would keep the buffers of its last burst (decision 218). */
@@ -33,14 +32,6 @@ export class BurstDetector {
   }
 }
 
-function collect(): void {
-  setFlagsFromString('--expose-gc');
-  const gc: NodeJS.GCFunction = runInNewContext('gc');
-  setFlagsFromString('--no-expose-gc');
-  // The flavor `last-resort` frees more, but repeats the collection. On a busy machine, that pause costs a store its leaderships.
-  gc({ type: 'major' });
-}
-
 /** After each burst, once the process is idle, runs one full collection and returns the allocator's free pages. */
 export function collectAfterBursts(log: LogSink): void {
   let detector = new BurstDetector(residentBytes());
@@ -59,7 +50,7 @@ export function collectAfterBursts(log: LogSink): void {
       detector = new BurstDetector(bytesAfter);
     } else if (detector.hasEnded(bytesBefore, utilization)) {
       const startMs = performance.now();
-      collect();
+      collectGarbage();
       collection = { bytesBefore, ms: Math.round(performance.now() - startMs) };
     }
   }, SAMPLE_MS).unref();

@@ -65,6 +65,8 @@ export interface DirectoryOptions {
   readonly segmentBytes?: number;
   /** From `stateSizesOf`. */
   readonly stateSizes?: StateSizes;
+  /** For the cache of recent log entries. */
+  readonly entryCacheBytes?: number;
   /** Overrides the sizes of tables and the merge policy. */
   readonly stateTuning?: Partial<LsmTuning>;
   /**
@@ -202,7 +204,12 @@ class OpenDirectory implements DataDirectory {
             tuning: options.stateTuning,
           }),
       );
-      const logOptions = { ...common, ...logSpaceOptions(space), segmentBytes };
+      const logOptions = {
+        ...common,
+        ...logSpaceOptions(space),
+        segmentBytes,
+        cacheBytesMax: options.entryCacheBytes,
+      };
       this.logStore = new SegmentedLogStore(segmentedLogPath(path), log, logOptions);
     } catch (error) {
       space.close();

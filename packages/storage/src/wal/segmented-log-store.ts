@@ -37,7 +37,7 @@ export interface SegmentedLogOptions {
   readonly mayFill?: (() => boolean) | undefined;
   /** Retries writes that lack space. Without it, a commit fails on a full disk. */
   readonly space?: SpaceRetry | undefined;
-  readonly cacheBytesMax?: number;
+  readonly cacheBytesMax?: number | undefined;
   /** A multiple of 4 KiB. */
   readonly segmentBytes?: number | undefined;
 }

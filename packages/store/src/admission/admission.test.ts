@@ -2,6 +2,7 @@ import { Prng, VirtualTime } from '@flotilla/base';
 import { limits, type Urgency } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { openAccess } from '../auth/open-access.ts';
+import { MemoryBound } from '../node/memory-bound.ts';
 import type { Account } from './accounts.ts';
 import { Admission } from './admission.ts';
 import { RateLimiter } from './rate-limiter.ts';
@@ -15,9 +16,9 @@ class AdmissionRig {
   busyMs = 0;
   readonly admission: Admission;
 
-  constructor(queueScale?: number) {
+  constructor(boundBytes?: number) {
     this.admission = new Admission({
-      queueScale,
+      memory: new MemoryBound(boundBytes),
       storeId: 's1',
       now: () => this.time.monoMs(),
       timers: this.time,
@@ -105,7 +106,7 @@ test('a stalled group holds at most its share of the queue, blocks no other grou
 });
 
 test('the smallest queue admits a largest request from each of several connections, up to 32 MiB', () => {
-  const rig = new AdmissionRig(1 / 8);
+  const rig = new AdmissionRig(256 * MIB);
   const stalled = { commitMs: Number.POSITIVE_INFINITY };
   const accounts = Array.from({ length: 8 }, () => rig.connect());
   const states = accounts.map(

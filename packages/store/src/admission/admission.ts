@@ -1,6 +1,7 @@
 import { isTooLate } from '@flotilla/base';
 import type { Urgency } from '@flotilla/wire';
 import type { StoreContext } from '../node/context.ts';
+import type { MemoryBound, MemoryLimit } from '../node/memory-bound.ts';
 import { type Account, Accounts } from './accounts.ts';
 import { FairQueue } from './fair-queue.ts';
 import type { ReadRequest, Rejection, Request, WriteRequest } from './request.ts';
@@ -16,8 +17,6 @@ const BYPASS_WEIGHT = 4 * PART_WEIGHT;
 const WEIGHT_PER_MS = 131_072;
 /** The least cost of a step. */
 const STEP_MS = 0.01;
-/** Beyond this size of all queues, a connection may queue only its share of it. Twice the size is never exceeded. */
-const QUEUED_BYTES = 134_217_728;
 const RETRY_MS = 50;
 const RETRY_MS_MAX = 1_000;
 /** A client may pause for the whole delay, although the limit is raised meanwhile. */
@@ -32,7 +31,7 @@ const EXPIRED: Rejection = {
 
 export interface AdmissionOptions
   extends Pick<StoreContext, 'storeId' | 'now' | 'timers' | 'isStopped' | 'failpoints'> {
-  readonly queueScale?: number | undefined;
+  readonly memory: MemoryBound;
   /** Does what the end of a turn would do for requests that have run outside one, such as sending their replies. */
   readonly afterSteps: () => void;
   /** The total time for which the store's thread has been busy. */
@@ -55,7 +54,7 @@ interface GroupWrites {
 export class Admission {
   readonly accounts: Accounts;
   readonly #options: AdmissionOptions;
-  readonly #queueBytes: number;
+  readonly #limit: MemoryLimit;
   readonly #reads = new FairQueue<ReadRequest>();
   readonly #groups = new WeakMap<object, GroupWrites>();
   /** The groups with waiting writes, in the order in which they are served. */
@@ -71,8 +70,14 @@ export class Admission {
 
   constructor(options: AdmissionOptions) {
     this.#options = options;
-    this.#queueBytes = QUEUED_BYTES * (options.queueScale ?? 1);
+    this.#limit = options.memory.limit('requests', () => this.#queuedBytes);
+    options.memory.count(() => this.#proposedWeight);
     this.accounts = new Accounts(options.storeId, options.now);
+  }
+
+  /** Beyond this size of all queues, a connection may queue only its share of it. Twice the size is never exceeded. */
+  get #queueBytes(): number {
+    return this.#limit.bytes / 2;
   }
 
   /** The thread's total idle time, sampled once per turn. It includes reads, which a smaller write window would not shorten. */

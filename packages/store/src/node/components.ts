@@ -98,7 +98,7 @@ import type { FeatureContext, StoreContext } from './context.ts';
 import type { Lifecycle } from './lifecycle.ts';
 import { LogTimeMonitor } from './log-time-monitor.ts';
 import { LogTimeObserver } from './log-time-observer.ts';
-import { memorySharesOf } from './memory-shares.ts';
+import { MemoryBound } from './memory-bound.ts';
 import { PeerSelector } from './peer-selector.ts';
 
 export interface ComponentOptions {
@@ -148,6 +148,7 @@ export class StoreComponents {
     const keys = new ConfirmedKeys(ports.stateStore);
     const proven = provenStores(ports.signing, keys);
     const format = new StoreFormat(options.storageFormat, options.formatMax);
+    const memory = register(new MemoryBound(options.boundBytes));
 
     // The routers, with which the features below register their requests
     const forwarding = registerForMigration(
@@ -159,7 +160,7 @@ export class StoreComponents {
     const surveys = new Surveys({ ...store, admin, forwarding });
     const clients = new ClientRouter({
       ...store,
-      queueScale: options.queueScale,
+      memory,
       wallMs: () => ports.clock.wallMs(),
       accessOf: (socket) => this.authorizer.accessOf(socket),
       newSession: sessionIssuer(store, this.logClock),
@@ -168,7 +169,8 @@ export class StoreComponents {
       migration: () => migrationText(store),
       relay: (storeId, client) => relay.open(storeId, client),
     });
-    const context: FeatureContext = { ...store, admin, surveys, clients };
+    memory.count(() => options.networkBytes?.(clients.connections) ?? 0);
+    const context: FeatureContext = { ...store, admin, surveys, clients, memory };
     this.admin = admin;
     serveAdminFrames(context);
 
@@ -310,7 +312,6 @@ export class StoreComponents {
     const admission = register(
       new Admission({
         ...context,
-        queueScale: context.options.queueScale,
         afterSteps,
         busyMs,
         replicas: () => context.host.replicas(),
@@ -339,7 +340,7 @@ export class StoreComponents {
     if (this.rangeCaches !== undefined) register(new RangeCacheDriver(context, this.rangeCaches));
     const relay = register(new ClientRelay(context, acceptClient));
     this.transactions = register(new TransactionRecovery(context, logTime));
-    const feedBudget = register(new FeedBudget(context, memorySharesOf(options.memoryBytes).feeds));
+    const feedBudget = register(new FeedBudget(context));
     const polls = register(new PollService({ ...context, logTime, coldReads: tiering.reads, feedBudget }));
     register(new LockWaitService(context));
     register(new KeyQueueService(context));

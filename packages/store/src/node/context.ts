@@ -7,6 +7,7 @@ import type { AdminRouter } from '../admin/router.ts';
 import type { Surveys } from '../admin/survey.ts';
 import type { StoreOptions, StorePorts } from '../ports.ts';
 import type { ClientRouter } from '../rpc/client-router.ts';
+import type { MemoryBound } from './memory-bound.ts';
 
 /** The dependencies that a store's components share. */
 export interface StoreContext extends Pick<StorePorts, 'codec' | 'hasher' | 'links' | 'log' | 'timers'> {
@@ -34,4 +35,5 @@ export interface FeatureContext extends StoreContext {
   readonly admin: AdminRouter;
   readonly surveys: Surveys;
   readonly clients: ClientRouter;
+  readonly memory: MemoryBound;
 }

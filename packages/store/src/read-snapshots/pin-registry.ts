@@ -2,8 +2,9 @@ import { DISK_RESERVE_BYTES, must } from '@flotilla/base';
 import type { DataGroup, Pin } from '@flotilla/kv';
 import type { StatusProblem } from '@flotilla/wire';
 import { type PinLoss, pinLimits, pinLosses, writePinLost } from '@flotilla/wire/internal/read-snapshots';
-import type { StoreContext } from '../node/context.ts';
+import type { FeatureContext } from '../node/context.ts';
 import type { DataReplica } from '../node/data-replicas.ts';
+import type { MemoryLimit } from '../node/memory-bound.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
 import type { PinnedReader } from '../rpc/read-batch.ts';
 import { describeHolders, type HeldPin } from './holders.ts';
@@ -51,8 +52,8 @@ function trim(ended: Set<string> | Map<string, PinLoss>): void {
 
 /** The open pins of a store. It ends those that exceed a limit, and remembers why. */
 export class PinRegistry {
-  readonly #context: StoreContext;
-  readonly #bytesMax: number;
+  readonly #context: FeatureContext;
+  readonly #limit: MemoryLimit;
   readonly #task: PeriodicTask;
   readonly #open = new Map<string, OpenPin>();
   /** The latest pins that have ended. Closes are frequent, and must not displace the reasons of losses. */
@@ -60,9 +61,9 @@ export class PinRegistry {
   readonly #losses = new Map<string, PinLoss>();
   readonly #lost = new Map<PinLoss, number>(pinLosses.map((reason) => [reason, 0]));
 
-  constructor(context: StoreContext) {
+  constructor(context: FeatureContext) {
     this.#context = context;
-    this.#bytesMax = pinLimits.imageBytes * (context.options.queueScale ?? 1);
+    this.#limit = context.memory.limit('snapshots', () => bytesOf(this.#open.values()));
     this.#task = new PeriodicTask(context.now, PERIOD_MS);
   }
 
@@ -164,7 +165,7 @@ export class PinRegistry {
 
   /** Keeps the images within their limit, at the expense of the user who has most. */
   applied(): void {
-    while (this.#open.size > 0 && bytesOf(this.#open.values()) > this.#bytesMax) {
+    while (this.#open.size > 0 && bytesOf(this.#open.values()) > this.#limit.bytes) {
       const byUser = [...Map.groupBy(this.#open.values(), ({ userId }) => userId).values()];
       const [pins] = byUser.sort((left, right) => bytesOf(right) - bytesOf(left));
       const largest = pins?.sort((left, right) => right.pin.bytes - left.pin.bytes)[0];

@@ -1,8 +1,9 @@
 import type { StoreId } from '@flotilla/base';
 import type { PeerLinks, Socket, SocketHandler } from '@flotilla/ports';
 import { decodeRelayedCaller, decodeRelayFrame, FrameKind, RelayEvent } from '@flotilla/wire';
-import type { StoreContext } from '../node/context.ts';
-import { sendClose, type Tunnel, type TunnelName, type TunnelOwner, totalBytesMax } from './tunnel.ts';
+import type { FeatureContext } from '../node/context.ts';
+import type { MemoryLimit } from '../node/memory-bound.ts';
+import { sendClose, type Tunnel, type TunnelName, type TunnelOwner } from './tunnel.ts';
 import { ClientEnd, type RelayedClient, StoreEnd } from './tunnel-ends.ts';
 
 function keyOf({ peer, id, kind }: TunnelName): string {
@@ -18,19 +19,19 @@ export class ClientRelay implements TunnelOwner {
   readonly acceptsFrames = 'once-joined';
   readonly links: PeerLinks;
   readonly now: () => number;
-  readonly queuedBytesMax: number;
+  readonly queueLimit: MemoryLimit;
   queuedBytes = 0;
   /** Connections that this store relays to others. */
   #relayed = 0;
-  readonly #context: StoreContext;
+  readonly #context: FeatureContext;
   readonly #accept: (socket: Socket) => SocketHandler | undefined;
   readonly #tunnels = new Map<string, Tunnel>();
   #lastId: number;
 
-  constructor(context: StoreContext, accept: (socket: Socket) => SocketHandler | undefined) {
+  constructor(context: FeatureContext, accept: (socket: Socket) => SocketHandler | undefined) {
     this.links = context.links;
     this.now = context.now;
-    this.queuedBytesMax = totalBytesMax(context.options.queueScale);
+    this.queueLimit = context.memory.limit('relay', () => this.queuedBytes);
     this.#context = context;
     this.#accept = accept;
     // A frame of a tunnel from before a restart must not match a new one.

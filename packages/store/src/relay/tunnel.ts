@@ -1,23 +1,18 @@
 import { EMPTY_BYTES, Fifo, type StoreId } from '@flotilla/base';
 import { Lane, type PeerLinks } from '@flotilla/ports';
 import { encodeRelayFrame, RelayEvent, type RelayFrame } from '@flotilla/wire';
+import type { MemoryLimit } from '../node/memory-bound.ts';
 
 /** Tunnels leave the rest of the bulk lane's queue to snapshots and moves. */
 const LANE_BYTES_MAX = 4_194_304;
-/** Limits on the frames that wait for the lane: of one tunnel, and of all. A tunnel that exceeds one is closed. */
+/** Limit on the frames of one tunnel that wait for the lane. A tunnel that exceeds it, or the limit of all, is closed. */
 const QUEUED_BYTES_MAX = 33_554_432;
-const TOTAL_BYTES_MAX = 134_217_728;
-
-/** Returns the limit of all tunnels, which is never below that of one. */
-export function totalBytesMax(queueScale = 1): number {
-  return Math.max(QUEUED_BYTES_MAX, queueScale * TOTAL_BYTES_MAX);
-}
 
 /** What the tunnels of one store share. */
 export interface TunnelOwner {
   readonly links: PeerLinks;
   readonly now: () => number;
-  readonly queuedBytesMax: number;
+  readonly queueLimit: MemoryLimit;
   queuedBytes: number;
   ended(tunnel: Tunnel): void;
 }
@@ -90,7 +85,7 @@ export abstract class Tunnel {
     this.#count(body.length);
     this.#flush();
     const isOverLimit =
-      this.#queuedBytes > QUEUED_BYTES_MAX || this.owner.queuedBytes > this.owner.queuedBytesMax;
+      this.#queuedBytes > QUEUED_BYTES_MAX || this.owner.queuedBytes > this.owner.queueLimit.bytes;
     if (this.#queuedBytes > 0 && isOverLimit) this.shutdown();
   }
 

@@ -3,6 +3,7 @@ import type { Socket } from '@flotilla/ports';
 import { beginFrame, entryFormats, FrameKind, protocol, Role, sealFrame, writeHello } from '@flotilla/wire';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { openAccess } from '../auth/open-access.ts';
+import { MemoryBound } from '../node/memory-bound.ts';
 import { Backlog, type BackloggedClient } from './backlog.ts';
 import { ClientConnection } from './client-connection.ts';
 
@@ -34,7 +35,7 @@ describe('the reply backlog of all clients', () => {
   let backlog: Backlog;
   beforeEach(() => {
     clients = new Set();
-    backlog = new Backlog(clients);
+    backlog = new Backlog(clients, new MemoryBound());
   });
   const addClients = (count: number, bytes: number, reads: boolean) =>
     Array.from({ length: count }, () => new FakeClient(clients, bytes, reads));
@@ -59,7 +60,7 @@ describe('the reply backlog of all clients', () => {
   });
 
   test('has proportionally lower thresholds in a small container', () => {
-    backlog = new Backlog(clients, 1 / 8);
+    backlog = new Backlog(clients, new MemoryBound(256 * MIB));
     addClients(25, MIB, false);
     backlog.sent(8 * MIB);
     expect([backlog.isLarge, clients.size]).toEqual([true, 25]);
@@ -82,7 +83,7 @@ describe('the reply backlog of all clients', () => {
 describe('client connections', () => {
   const hasher = { low: 0, high: 0, hash: () => 0 };
   const connections = new Set<ClientConnection>();
-  const backlog = new Backlog(connections);
+  const backlog = new Backlog(connections, new MemoryBound());
   const owner = {
     hasher,
     backlog,

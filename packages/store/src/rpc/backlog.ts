@@ -1,9 +1,9 @@
-/** Limit on unread replies across all clients. Above it, clients that do not read are disconnected. */
-const BYTES_MAX = 402_653_184;
-/** Above this total, the per-client limit is lowered. */
-const BYTES_HIGH = BYTES_MAX / 2;
-/** The total is recomputed each time this many bytes have been sent. */
-const SAMPLE_BYTES = 67_108_864;
+import type { MemoryBound, MemoryLimit } from '../node/memory-bound.ts';
+
+/** Above this part of the limit, the limit of each client is lowered. */
+const LARGE_SHARE = 1 / 2;
+/** The total is recomputed each time this part of the limit has been sent. */
+const SAMPLE_SHARE = 1 / 6;
 
 export interface BackloggedClient {
   /** Bytes buffered for this client. */
@@ -21,13 +21,14 @@ export interface BackloggedClient {
  */
 export class Backlog {
   readonly #clients: ReadonlySet<BackloggedClient>;
-  readonly #scale: number;
+  /** Above it, clients that do not read are disconnected. */
+  readonly #limit: MemoryLimit;
   #sentBytes = 0;
+  #waitingBytes = 0;
   #isLarge = false;
 
-  /** `scale` multiplies the thresholds. */
-  constructor(clients: ReadonlySet<BackloggedClient>, scale = 1) {
-    this.#scale = scale;
+  constructor(clients: ReadonlySet<BackloggedClient>, memory: MemoryBound) {
+    this.#limit = memory.limit('replies', () => this.#waitingBytes);
     this.#clients = clients;
   }
 
@@ -36,17 +37,21 @@ export class Backlog {
     return this.#isLarge;
   }
 
+  /** Updates the total that counts against the store's memory bound. */
+  measure(): void {
+    this.#waitingBytes = 0;
+    for (const { waitingBytes } of this.#clients) this.#waitingBytes += waitingBytes;
+  }
+
   sent(bytes: number): void {
     this.#sentBytes += bytes;
-    if (this.#sentBytes < this.#scale * SAMPLE_BYTES) return;
+    if (this.#sentBytes < SAMPLE_SHARE * this.#limit.bytes) return;
     this.#sentBytes = 0;
-    let waitingBytes = 0;
-    for (const client of this.#clients) {
-      client.sample();
-      waitingBytes += client.waitingBytes;
-    }
-    this.#isLarge = waitingBytes > this.#scale * BYTES_HIGH;
-    if (waitingBytes > this.#scale * BYTES_MAX) this.#shed(waitingBytes);
+    for (const client of this.#clients) client.sample();
+    this.measure();
+    const waitingBytes = this.#waitingBytes;
+    this.#isLarge = waitingBytes > LARGE_SHARE * this.#limit.bytes;
+    if (waitingBytes > this.#limit.bytes) this.#shed(waitingBytes);
   }
 
   #shed(waitingBytes: number): void {
@@ -55,7 +60,7 @@ export class Backlog {
     );
     let left = waitingBytes;
     for (const client of worstFirst) {
-      if (left <= this.#scale * BYTES_MAX) return;
+      if (left <= this.#limit.bytes) return;
       left -= client.waitingBytes;
       client.disconnect(
         'it does not read its replies, and the reply buffers of all clients exceed their shared limit',

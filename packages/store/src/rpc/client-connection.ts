@@ -206,7 +206,9 @@ export class ClientConnection implements SocketHandler, BackloggedClient, Relaye
     const receivedBytes = this.#socket.receivedBytes ?? 0;
     const tunnelBytes = this.#tunnel?.receivedBytes ?? 0;
     const isArriving =
-      (receivedBytes > this.#receivedBytes && !this.#hasMessage) || tunnelBytes > this.#tunnelBytes;
+      (receivedBytes > this.#receivedBytes && !this.#hasMessage) ||
+      tunnelBytes > this.#tunnelBytes ||
+      this.#socket.awaitsTurn === true;
     this.#receivedBytes = receivedBytes;
     this.#tunnelBytes = tunnelBytes;
     this.#hasMessage = false;

@@ -15,6 +15,7 @@ import { frameRules } from '../auth/rules.ts';
 import type { ConfigChange } from '../config/holder.ts';
 import { type DataReplica, isDataReplica } from '../node/data-replicas.ts';
 import { HandlerTable } from '../node/handler-table.ts';
+import type { MemoryBound } from '../node/memory-bound.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
 import { Backlog } from './backlog.ts';
 import { ClientConnection, type ConnectionOwner } from './client-connection.ts';
@@ -28,7 +29,7 @@ export interface ClientRouterOptions
   readonly host: Host;
   readonly now: () => number;
   readonly links: PeerLinks;
-  readonly queueScale?: number | undefined;
+  readonly memory: MemoryBound;
 }
 
 /** Handles a frame that has passed its rule in `frameRules`. A `DecodeError` closes the connection. */
@@ -48,7 +49,7 @@ export class ClientRouter {
 
   constructor(options: ClientRouterOptions) {
     this.#options = options;
-    this.#backlog = new Backlog(this.#connections, options.queueScale);
+    this.#backlog = new Backlog(this.#connections, options.memory);
     this.#progress = new PeriodicTask(options.now, PROGRESS_MS);
     this.serve(FrameKind.ping, onPing);
   }
@@ -100,7 +101,9 @@ export class ClientRouter {
   }
 
   tick(): void {
-    if (this.#progress.takeIfDue()) for (const connection of this.#connections) connection.reportProgress();
+    if (!this.#progress.takeIfDue()) return;
+    for (const connection of this.#connections) connection.reportProgress();
+    this.#backlog.measure();
   }
 
   endTurn(): void {

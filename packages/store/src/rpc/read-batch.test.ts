@@ -16,6 +16,7 @@ import { expect, test } from 'vitest';
 import { Admission } from '../admission/admission.ts';
 import { openAccess } from '../auth/open-access.ts';
 import type { DataReplica } from '../node/data-replicas.ts';
+import { MemoryBound } from '../node/memory-bound.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { ClientReadBatch } from './read-batch.ts';
 import type { BatchOwner } from './write-batch.ts';
@@ -91,6 +92,7 @@ function answerTo(
   const no = (): boolean => false;
   const admission = new Admission({
     storeId: 's1',
+    memory: new MemoryBound(),
     now,
     timers,
     afterSteps,
@@ -103,7 +105,7 @@ function answerTo(
     step();
     return true;
   };
-  const owner = { now, admission, attempt, logTime: () => 0, readAnswered: () => {} };
+  const owner = { now, admission, attempt, logTime: () => 0, readAnswered: () => {}, readLeft: () => {} };
   const work = new ClientReadBatch(
     owner as unknown as BatchOwner,
     { machine, applied } as unknown as DataReplica,

@@ -87,6 +87,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
   readonly #isOutsideWindow: boolean;
   readonly #isSole: boolean;
   readonly #arrivedAt: number;
+  #isNew = true;
   /** A batch waits for intents only once. */
   #wasHeld = false;
   #evaluation: Evaluation | undefined;
@@ -144,7 +145,14 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
     return (this.#evaluation?.remaining ?? 0) === 0;
   }
 
+  /** Each later wait has a limit of its own. */
+  #leave(): void {
+    if (this.#isNew) this.#owner.readLeft(this.bytes);
+    this.#isNew = false;
+  }
+
   evaluate(): void {
+    this.#leave();
     this.#begin();
     const limitMs = this.#owner.admission.readTimeMs(this.account, !isKeyRead(this.#body[this.#bodyAt] ?? 0));
     if (limitMs > 0 || this.isDone) this.#step(limitMs, this.#bytesMax);
@@ -359,6 +367,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
   }
 
   refused(refusal: Refusal): void {
+    this.#leave();
     this.#refund(this.#head.count - (this.#evaluation?.executed ?? 0));
     this.#evaluation = undefined;
     const { replies } = this.#connection;
@@ -370,6 +379,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
 
   /** Answers the batch without results, and lets the client retry it. */
   postpone(retryAfterMs: number, why: string): void {
+    this.#leave();
     this.#refund(this.#head.count);
     writeBatchWait(this.#connection.replies, this.#head.request, BatchStatus.notNow, retryAfterMs, why);
     this.#connection.replied();

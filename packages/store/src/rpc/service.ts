@@ -27,6 +27,7 @@ import { repeatReads, type WaitingReads } from '../expiry/waiting-reads.ts';
 import type { WriteThrottle } from '../moves/throttle/write-throttle.ts';
 import type { FeatureContext } from '../node/context.ts';
 import type { DataReplica } from '../node/data-replicas.ts';
+import type { MemoryLimit } from '../node/memory-bound.ts';
 import type { PinRegistry } from '../read-snapshots/pin-registry.ts';
 import type { ColdReads } from '../tiering/cold-reads.ts';
 import type { Recalls } from '../tiering/recall.ts';
@@ -37,6 +38,14 @@ import { RangeDeletes } from './range-deletes.ts';
 import { ClientReadBatch, RESULT_BYTES_SOFT } from './read-batch.ts';
 import { ServiceStats } from './service-stats.ts';
 import { type BatchOwner, type ReplyTarget, WriteBatch, type WriteOrigin } from './write-batch.ts';
+
+/** The memory of a waiting batch of reads, besides its bytes. */
+const READ_BATCH_BYTES = 512;
+const TOO_MANY_READS: Rejection = {
+  reason: 'queue-full',
+  retryAfterMs: 50,
+  what: 'too many reads are waiting',
+};
 
 /** Sees each admitted batch. */
 interface BatchObserver {
@@ -93,6 +102,9 @@ export class RpcService implements BatchOwner {
   readonly admission: Admission;
   readonly #options: ServiceOptions;
   readonly #rangeDeletes = new RangeDeletes();
+  /** The batches of reads that wait for a quorum, for apply or for the disk. */
+  #readBytes = 0;
+  readonly #readLimit: MemoryLimit;
 
   constructor(options: ServiceOptions) {
     this.#options = options;
@@ -100,6 +112,7 @@ export class RpcService implements BatchOwner {
     this.recalls = options.recalls;
     this.logTime = options.logTime;
     this.admission = options.admission;
+    this.#readLimit = options.memory.limit('reads', () => this.#readBytes);
     options.clients.onClosed((connection) => this.admission.accounts.close(connection));
     for (const kind of [FrameKind.write, FrameKind.blockedWrite, FrameKind.soleWrite])
       options.clients.serve(kind, (connection, body) => this.#write(connection, body, kind));
@@ -108,7 +121,7 @@ export class RpcService implements BatchOwner {
   }
 
   budgetsTaken(): Readonly<Record<string, number>> {
-    return { rangeDeleteKeys: this.#rangeDeletes.keys };
+    return { rangeDeleteKeys: this.#rangeDeletes.keys, readBytes: this.#readBytes };
   }
 
   now(): number {
@@ -136,6 +149,10 @@ export class RpcService implements BatchOwner {
   readAnswered(arrivedAtMs: number): void {
     this.stats.readAnswered(arrivedAtMs, this.#options.now);
     this.#options.host.background.recordRequest(arrivedAtMs);
+  }
+
+  readLeft(bytes: number): void {
+    this.#readBytes -= READ_BATCH_BYTES + bytes;
   }
 
   isSureToLead(replica: Replica): boolean {
@@ -358,7 +375,10 @@ export class RpcService implements BatchOwner {
       },
       now,
     );
-    if (isPinned) this.#options.host.readNow(replica, work);
+    const isFull = this.#readBytes > this.#readLimit.bytes;
+    this.#readBytes += READ_BATCH_BYTES + body.length;
+    if (isFull) work.reject(TOO_MANY_READS);
+    else if (isPinned) this.#options.host.readNow(replica, work);
     else if (isServedHere && replica.machine.prefetcher.isActive) this.#prefetch(replica, work, head, from);
     else this.#serve(replica, work, head);
   }

@@ -55,6 +55,8 @@ export interface BatchOwner {
   /** Called when a write batch has been answered. Releases the keys reserved for its range deletes. */
   writeAnswered(arrivedAtMs: number, rangeKeys: number): void;
   readAnswered(arrivedAtMs: number): void;
+  /** Called once for a batch of reads of this size, when it is first evaluated or is refused. */
+  readLeft(bytes: number): void;
   /** Repeats the reads once the group's log time has reached `time`. */
   awaitLogTime(replica: DataReplica, batch: ReadBatch, time: number): void;
   /** Repeats the reads once one of their intents is resolved. Returns false if they may not wait. */

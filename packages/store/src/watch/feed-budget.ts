@@ -52,8 +52,12 @@ export class FeedBudget {
   /** The lowest use of each group since it reached its share. */
   readonly #lowest = new WeakMap<DataReplica, number>();
   #surveyed = '';
+  /** Of all local replicas, at the last refresh. */
+  #usedBytes = 0;
 
-  constructor(context: FeatureContext, bytesMax: number) {
+  constructor(context: FeatureContext) {
+    const bytesMax = context.memory.shares.feeds;
+    context.memory.count(() => this.#usedBytes);
     this.#context = context;
     this.#bytesMax = bytesMax;
     this.#survey = context.surveys.define('feedMemory', feedReport, () => ({ bytesMax }));
@@ -71,6 +75,7 @@ export class FeedBudget {
     let bytes = 0;
     for (const replica of host.replicas())
       if (isDataReplica(replica)) bytes += replica.machine.polls.feedBytes;
+    this.#usedBytes = bytes;
     const state = `${config().number} ${bytes}`;
     if (bytes === 0 || state === this.#surveyed) return;
     this.#task.runIfDue((done) => {

@@ -16,6 +16,7 @@ import { checkPoll } from '../auth/check-requests.ts';
 import { mayWatch } from '../auth/rules.ts';
 import type { FeatureContext } from '../node/context.ts';
 import { type DataReplica, isDataReplica } from '../node/data-replicas.ts';
+import type { MemoryLimit } from '../node/memory-bound.ts';
 import { PeriodicTask } from '../node/periodic-task.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
 import type { ColdReads } from '../tiering/cold-reads.ts';
@@ -26,9 +27,7 @@ import { isHeartbeat, OpenPoll, pollBytes } from './open-poll.ts';
 import { type PollOwner, PollRead, pollReplied } from './poll-read.ts';
 import { stampFeedCommands } from './stamp-feeds.ts';
 
-/** Limit on the memory of all open polls, by {@link pollBytes}. A small container scales it down. */
-const OPEN_BYTES_MAX = 134_217_728;
-/** The last part of it is for heartbeats, without which the polls that were admitted would end too. */
+/** The last part of the memory for open polls is for heartbeats, without which the polls that were admitted would end too. */
 const HEARTBEAT_SHARE = 1 / 16;
 const OVERLOADED_RETRY_MS = 1_000;
 /**
@@ -74,7 +73,8 @@ export class PollService implements PollOwner {
   readonly #bytesByUser = new Map<number, number>();
   readonly #release: PeriodicTask;
   readonly #eviction: FeedEviction;
-  readonly #openBytesMax: number;
+  /** On all open polls, by {@link pollBytes}. */
+  readonly #limit: MemoryLimit;
   #mustRecheck = false;
   #openPolls = 0;
   #openBytes = 0;
@@ -84,7 +84,7 @@ export class PollService implements PollOwner {
   constructor(options: PollServiceOptions) {
     this.coldReads = options.coldReads;
     this.#options = options;
-    this.#openBytesMax = OPEN_BYTES_MAX * (options.options.queueScale ?? 1);
+    this.#limit = options.memory.limit('polls', () => this.#openBytes);
     this.#release = new PeriodicTask(options.now, POLL_WAIT_MS);
     this.#eviction = new FeedEviction(options.now, options.logTime);
     const { clients } = options;
@@ -306,10 +306,10 @@ export class PollService implements PollOwner {
    * for the next.
    */
   #hasRoom({ access }: ClientConnection, poll: Poll, bytes: number): boolean {
-    const free = this.#openBytesMax - this.#openBytes - bytes;
-    if (isHeartbeat(poll)) return free >= 0;
+    if (isHeartbeat(poll)) return this.#openBytes + bytes <= this.#options.memory.shares.polls;
+    const free = this.#limit.bytes - this.#openBytes - bytes;
     const held = access.userId === 0 ? 0 : (this.#bytesByUser.get(access.userId) ?? 0);
-    return held <= free - HEARTBEAT_SHARE * this.#openBytesMax;
+    return held <= free - HEARTBEAT_SHARE * this.#limit.bytes;
   }
 
   /** Returns the poll's replica, or rejects the poll. */

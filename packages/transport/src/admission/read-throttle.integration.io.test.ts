@@ -128,6 +128,22 @@ test.each([
   },
 );
 
+test('reads all large messages of senders that take turns, and then holds nothing', async () => {
+  const small = new TestNetwork({ tuning: { arrivingBytesMax: 4 * 1024 * 1024 } });
+  const accepted: AcceptedConnection[] = [];
+  const address = await openPort(accepted, small);
+  const ignored = { onOpen: () => opened++, onMessage: () => {}, onClose: () => {} };
+  let opened = 0;
+  const senders = Array.from({ length: 8 }, () => network.dial(address, '/client', ignored));
+  await until(() => opened === senders.length);
+  for (const { socket } of accepted) socket.vouch('member');
+  for (const sender of senders)
+    for (const bytes of [10, 600_000, 200, 600_000]) sender.send(new Uint8Array(bytes));
+  await until(() => accepted.every(({ received }) => received === 4));
+  expect(small.arrivingBytes).toBe(0);
+  await small.closeAll();
+});
+
 test('terminates a connection that is throttled too long, but not one with valid requests', async () => {
   // A share every 250 ms, and sixteen would be needed.
   const impatient = new TestNetwork({ tuning: { strangersBytesPerSecond: 256 * 1024, waitMsMax: 900 } });

@@ -1,12 +1,15 @@
 import type { Socket as NetSocket } from 'node:net';
 import type { TrustLevel } from '@flotilla/ports';
 import type { WebSocket } from 'ws';
+import type { ArrivingRequests, Sender } from './arriving-requests.ts';
 import type { Credit } from './credit.ts';
 import type { LoopTurns } from './loop-turns.ts';
 import type { SharedRateLimit } from './shared-rate-limit.ts';
 
 export interface ReadThrottleOptions {
   readonly turns: LoopTurns;
+  /** Undefined for a peer, of which there are few. */
+  readonly arriving: ArrivingRequests | undefined;
   /** Maximum bytes read from one socket per turn, so that one sender cannot starve the others. */
   readonly turnBytesMax: number;
   /** The rate limit shared by unauthenticated connections. */
@@ -27,10 +30,10 @@ export interface ReadThrottleOptions {
 }
 
 /** Pauses and resumes reading from one socket. While it is paused, TCP applies backpressure to the sender. */
-export class ReadThrottle {
+export class ReadThrottle implements Sender {
   readonly #ws: WebSocket;
   readonly #options: ReadThrottleOptions;
-  readonly #waitedTooLong: () => void;
+  readonly disconnect: (why: string) => void;
   #rateLimit: SharedRateLimit;
   #grantedBytes: number;
   /** The advance granted to this connection; cleared by its first valid request. */
@@ -38,15 +41,24 @@ export class ReadThrottle {
   #turn = 0;
   #turnBytes = 0;
   #waitedMs = 0;
+  /** What has arrived of the current message. */
+  #partBytes = 0;
+  /** The frames that the current chunk has completed. */
+  #completedBytes = 0;
   #wait: { readonly sinceMs: number; readonly timer: NodeJS.Timeout } | undefined;
   readonly #granted = (bytes: number): void => {
     this.#endWait();
     this.#grantedBytes += bytes;
-    this.#ws.resume();
+    this.resume();
   };
 
-  constructor(ws: WebSocket, stream: NetSocket, options: ReadThrottleOptions, waitedTooLong: () => void) {
-    this.#waitedTooLong = waitedTooLong;
+  constructor(
+    ws: WebSocket,
+    stream: NetSocket,
+    options: ReadThrottleOptions,
+    disconnect: (why: string) => void,
+  ) {
+    this.disconnect = disconnect;
     this.#ws = ws;
     this.#options = options;
     this.#rateLimit = options.unauthenticatedLimit;
@@ -68,13 +80,34 @@ export class ReadThrottle {
       standing
     ];
     this.#grantedBytes = Math.max(this.#grantedBytes, bytes);
-    if (wasWaiting) this.#ws.resume();
+    if (wasWaiting) this.resume();
+  }
+
+  pause(): void {
+    this.#ws.pause();
+  }
+
+  get awaitsTurn(): boolean {
+    return this.#options.arriving?.isPaused(this) === true;
+  }
+
+  /** Reads again, unless the socket waits for a rate limit or for its turn. */
+  resume(): void {
+    if (this.#wait === undefined && !this.awaitsTurn) this.#ws.resume();
+  }
+
+  /** Called for each whole message, before this class sees the chunk that has completed it. */
+  received(bytes: number): void {
+    // The header of a masked frame.
+    this.#completedBytes += bytes + (bytes < 126 ? 6 : bytes < 65_536 ? 8 : 14);
   }
 
   #beginWait(): void {
     if (this.#wait !== undefined) return;
-    const leftMs = Math.max(0, this.#options.waitMsMax - this.#waitedMs);
-    this.#wait = { sinceMs: performance.now(), timer: setTimeout(this.#waitedTooLong, leftMs) };
+    const { waitMsMax } = this.#options;
+    const leftMs = Math.max(0, waitMsMax - this.#waitedMs);
+    const why = `it was throttled for ${waitMsMax} ms without sending a valid request`;
+    this.#wait = { sinceMs: performance.now(), timer: setTimeout(this.disconnect, leftMs, why) };
     this.#rateLimit.request(this.#granted);
   }
 
@@ -89,6 +122,7 @@ export class ReadThrottle {
   }
 
   #onClose(): void {
+    this.#options.arriving?.release(this);
     this.#endWait();
     const spentBytes = this.#advanceBytes - Math.max(0, this.#grantedBytes);
     if (spentBytes > 0) this.#options.credit.recordLoss(spentBytes, performance.now());
@@ -96,7 +130,7 @@ export class ReadThrottle {
   }
 
   #onData(bytes: number): void {
-    const { turns, turnBytesMax } = this.#options;
+    const { turns, turnBytesMax, arriving } = this.#options;
     const ws = this.#ws;
     const turn = turns.now();
     this.#turnBytes = this.#turn === turn ? this.#turnBytes + bytes : bytes;
@@ -107,9 +141,23 @@ export class ReadThrottle {
       // socket can wait for the close timeout instead.
       ws.pause();
       if (ws.readyState === ws.OPEN) this.#beginWait();
-    } else if (this.#turnBytes >= turnBytesMax && !ws.isPaused) {
+    } else if (this.#turnBytes >= turnBytesMax && !ws.isPaused && arriving?.hasTurn(this) !== true) {
       ws.pause();
-      setImmediate(() => ws.resume());
+      setImmediate(() => this.resume());
     }
+    this.#countPart(bytes);
+  }
+
+  #countPart(chunkBytes: number): void {
+    const { arriving } = this.#options;
+    let bytes = this.#partBytes + chunkBytes;
+    if (this.#completedBytes > 0) {
+      if (this.#partBytes > 0) arriving?.release(this);
+      // The next message began in this chunk. The headers of fragments and control frames must not add up.
+      bytes = Math.max(0, Math.min(bytes - this.#completedBytes, chunkBytes));
+      this.#completedBytes = 0;
+    }
+    this.#partBytes = bytes;
+    if (bytes > 0 && this.#ws.readyState === this.#ws.OPEN) arriving?.hold(this, bytes);
   }
 }

@@ -4,6 +4,7 @@ import { connect as connectTls } from 'node:tls';
 import type { Listener, Network, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { type ClientOptions, WebSocket } from 'ws';
 import { type HostPort, parseAddress } from '../address.ts';
+import { ArrivingRequests } from '../admission/arriving-requests.ts';
 import { realTimers } from '../platform/real-timers.ts';
 import { recordHandshake } from '../tls/peer-trust.ts';
 import { checkStoreIdentity } from '../tls/peer-verification.ts';
@@ -33,12 +34,19 @@ export class WsNetwork implements Network {
   readonly #tuning: WsTuning;
   readonly #lookups = new DnsLookups();
   readonly #connections: OpenConnections;
+  readonly #arriving: ArrivingRequests;
   #clientDials = 0;
 
   constructor(options: WsNetworkOptions = {}) {
     this.#options = options;
     this.#tuning = wsTuning(options.tuning);
     this.#connections = new OpenConnections(options);
+    this.#arriving = new ArrivingRequests(this.#tuning.arrivingBytesMax);
+  }
+
+  /** The memory of the clients' requests that have partly arrived. */
+  get arrivingBytes(): number {
+    return this.#arriving.bytes;
   }
 
   /** Judges the accepted clients and all peers again. Call it when the identity or the accepted tokens have changed. */
@@ -136,6 +144,7 @@ export class WsNetwork implements Network {
       accept,
       done,
       tuning: this.#tuning,
+      arriving: this.#arriving,
       connections: this.#connections,
     });
   }

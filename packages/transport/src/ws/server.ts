@@ -5,6 +5,7 @@ import { TLSSocket } from 'node:tls';
 import type { Listener, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { type ServerOptions, WebSocketServer } from 'ws';
 import { formatAddress, parseAddress } from '../address.ts';
+import type { ArrivingRequests } from '../admission/arriving-requests.ts';
 import { ConnectionLimits } from '../admission/connection-limits.ts';
 import { Credit } from '../admission/credit.ts';
 import { LoopTurns } from '../admission/loop-turns.ts';
@@ -36,6 +37,7 @@ export interface ListenRequest
   readonly address: string;
   readonly tuning: WsTuning;
   readonly connections: OpenConnections;
+  readonly arriving: ArrivingRequests;
   readonly accept: (socket: Socket, path: SocketPath) => SocketHandler | undefined;
   readonly done: (result: { readonly listener: Listener } | { readonly failure: Error }) => void;
 }
@@ -222,6 +224,7 @@ class WsListener implements Listener {
       }
       socket.throttleReads({
         turns: this.#turns,
+        arriving: isPeer ? undefined : this.#request.arriving,
         turnBytesMax: isPeer ? Number.POSITIVE_INFINITY : this.#request.tuning.turnBytesMax,
         unauthenticatedLimit: this.#unauthenticatedLimit,
         identifiedLimit: this.#identifiedLimit,

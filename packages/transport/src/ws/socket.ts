@@ -96,10 +96,7 @@ export class WsSocket implements Socket {
 
   throttleReads(options: ReadThrottleOptions): void {
     if (this.#stream === undefined) return;
-    this.#throttle = new ReadThrottle(this.#ws, this.#stream, options, () => {
-      this.#failure ??= `it was throttled for ${options.waitMsMax} ms without sending a valid request`;
-      this.terminate();
-    });
+    this.#throttle = new ReadThrottle(this.#ws, this.#stream, options, (why) => this.fail(why));
   }
 
   vouch(standing: TrustLevel): void {
@@ -133,6 +130,10 @@ export class WsSocket implements Socket {
 
   get receivedBytes(): number {
     return this.#stream?.bytesRead ?? 0;
+  }
+
+  get awaitsTurn(): boolean {
+    return this.#throttle?.awaitsTurn === true;
   }
 
   send(bytes: Uint8Array): void {
@@ -194,6 +195,7 @@ export class WsSocket implements Socket {
 
   #received(data: Buffer, isBinary: boolean): void {
     this.#removeFirstMessageGuard();
+    this.#throttle?.received(data.length);
     if (this.#closing !== undefined) return;
     if (!isBinary) {
       this.#close(NO_TEXT, 'only binary messages are supported');

@@ -33,6 +33,8 @@ export interface WsTuning {
   readonly headerBytesMax: number;
   /** Maximum size of the first message, which holds only an identity and at most an address book. */
   readonly greetingBytesMax: number;
+  /** Limit on the requests of all clients that have partly arrived. */
+  readonly arrivingBytesMax: number;
   /** Maximum bytes read from one client per turn. */
   readonly turnBytesMax: number;
   /** The read rate shared by all unauthenticated connections. */
@@ -67,6 +69,7 @@ export const defaultWsTuning: WsTuning = {
   checkIntervalMs: 1000,
   headerBytesMax: 8 * 1024,
   greetingBytesMax: 512 * 1024,
+  arrivingBytesMax: 512 * 1024 * 1024,
   turnBytesMax: 128 * 1024,
   strangersBytesPerSecond: 1024 * 1024,
   guestsBytesPerSecond: 2 * 1024 * 1024,

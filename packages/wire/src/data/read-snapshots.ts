@@ -33,8 +33,6 @@ export const pinLimits = {
   perGroup: 16,
   /** In one group. Clients without a user are limited only by `perGroup`. */
   perUser: 4,
-  /** The images of all pins in a store that has its full memory budget. */
-  imageBytes: 67_108_864,
   /** The longest time without a read or a renewal, and the greatest age, in ms. */
   silence: 30_000,
   age: 3_600_000,

@@ -20,6 +20,27 @@ const rows: readonly Row[] = [
     still,
     service('    this.#rangeDeletes.keys -= rangeKeys;\n', ''),
   ],
+  [
+    'reads-keep-their-bytes',
+    'an evaluated batch of reads releases its part of the memory bound',
+    ['budgets'],
+    still,
+    service('    this.#readBytes -= READ_BATCH_BYTES + bytes;\n', ''),
+  ],
+  [
+    'memory-bound-ignores-other-holders',
+    'the limit of a queue is what the other holders leave',
+    ['the limits of the queues fall'],
+    { test: 'packages/store/src/node/memory-bound.test.ts' },
+    changeOf('store/node/memory-bound.ts')('left - usedBytes()', 'left'),
+  ],
+  [
+    'arriving-requests-grow-together',
+    'the senders of large requests take turns while memory is short',
+    ['take turns'],
+    { test: 'packages/transport/src/admission/arriving-requests.test.ts' },
+    changeOf('transport/admission/arriving-requests.ts')('this.#turns.size >= this.#turnsMax', 'false'),
+  ],
 ];
 
 /**
