@@ -18,7 +18,7 @@ const rows: readonly Row[] = [
   [
     'load-guesses-a-cell',
     'a cell with two meanings is refused',
-    ['an escape is refused'],
+    ['starts a TSV cell is refused'],
     load,
     ambiguity('if (doubt !== undefined) throw', 'if (doubt === null) throw'),
   ],
