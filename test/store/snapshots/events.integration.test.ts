@@ -193,7 +193,10 @@ test('a read of a value whose object has been collected fails, and returns nothi
     await using snapshot = await db.snapshot({ prefix: 'old/' });
     await db.putMany(cold.KEYS.map((key) => [key, 'new']));
     cluster.objectStore.objects.clear();
-    await expect(snapshot.get(cold.FIRST, { timeout: 3_000 })).rejects.toThrow(/cold|object/);
+    await expect(snapshot.get(cold.FIRST, { timeout: 3_000 })).rejects.toMatchObject({
+      code: 'FLOTILLA_REFUSED',
+      message: expect.stringMatching(/\/values\/.*open a new snapshot/),
+    });
     expect(await snapshot.count()).toBe(cold.KEYS.length);
   }));
 

@@ -339,7 +339,11 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
     this.#owner.coldReads.fill(reply, (failures, hasWaited) => {
       const failed = results.flatMap(({ from, to }, at) => {
         const failure = failures[at];
-        return failure === undefined ? [] : [{ from, to, failure }];
+        if (failure === undefined) return [];
+        if (failure.kind !== 'unconfirmed' || this.#pinned === undefined) return [{ from, to, failure }];
+        // A snapshot has no other replica and gets no newer stub, so a retry cannot help.
+        const why = `${failure.why}; restore the object, or overwrite the key, and open a new snapshot`;
+        return [{ from, to, failure: { kind: 'lost' as const, why } }];
       });
       replaceResults(out, failed);
       endResults(out, lengthAt);
