@@ -15,9 +15,20 @@ take_directory
 survivors=("${operands[@]:1}")
 check_pods "${survivors[@]}"
 
-export_records() {
-  kube exec "$1" -- flotilla dump --from-disk /var/lib/flotilla || { (($? == 2)) && has_option --incomplete-export; }
+# `whole_output POD CODES ARGUMENT...` prints the output of `flotilla`, and fails unless its exit code is one of the digits CODES.
+# `kubectl exec` can lose the end of the output and still succeed, so the pod sends the exit code as a last line.
+whole_output() {
+  local program='console.log("exit", child_process.spawnSync("flotilla", process.argv.slice(1), { stdio: "inherit" }).status + "")'
+  kube exec "$1" -- node -e "$program" "${@:3}" | LC_ALL=C awk -v accepted="^exit [$2]\$" -v script="$script" '
+    NR > 1 { print last }
+    { last = $0 }
+    END {
+      if (last !~ /^exit /) print script ": the output of the pod was cut short" > "/dev/stderr"
+      exit last !~ accepted
+    }'
 }
+
+if has_option --incomplete-export; then export_codes=02; else export_codes=0; fi
 
 find_recovery
 umask 077
@@ -33,9 +44,10 @@ for pod in "${survivors[@]}"; do
   step "Copying the files of $pod"
   kube exec -i "$pod" -- node - save "$recovery" <"$scripts/../recovery/safety-copy.cjs"
   step "Exporting the records of $pod to $files/$pod.jsonl"
-  [ -f "$files/$pod.jsonl" ] || write_whole "$files/$pod.jsonl" export_records "$pod"
+  [ -f "$files/$pod.jsonl" ] ||
+    write_whole "$files/$pod.jsonl" whole_output "$pod" "$export_codes" dump --from-disk /var/lib/flotilla
   step "Writing the report of $pod"
-  [ -f "$files/$pod.report" ] || write_whole "$files/$pod.report" kube exec "$pod" -- flotilla recover /var/lib/flotilla --report
+  [ -f "$files/$pod.report" ] || write_whole "$files/$pod.report" whole_output "$pod" 0 recover /var/lib/flotilla --report
   reports+=("$files/$pod.report")
 done
 

@@ -54,14 +54,20 @@ else
   kube exec "${survivors[0]}" -- flotilla scale
 fi
 
-step 'Restarting the Deployments, because the cluster has a new ID'
-kube exec "${survivors[0]}" -- flotilla backup unfollow
-deployments=$(kube get deployment -l "$OBJECTS" --output name)
-for deployment in $deployments; do kube rollout restart "$deployment"; done
-wait_for_deployments
+# Each `unfollow` and each restart would begin the archiver's full backup again.
+restarted=$(recorded restarted)
+if [ "$restarted" != "$recovery" ]; then
+  step 'Restarting the Deployments, because the cluster has a new ID'
+  kube exec "${survivors[0]}" -- flotilla backup unfollow
+  deployments=$(kube get deployment -l "$OBJECTS" --output name)
+  for deployment in $deployments; do kube rollout restart "$deployment"; done
+  record restarted "$recovery"
+fi
 
 step 'Verifying the replicas'
 kube exec "${survivors[0]}" -- flotilla verify
+wait_for_deployments
 remove_record lost
 remove_record recovery
+remove_record restarted
 step 'The cluster is recovered'

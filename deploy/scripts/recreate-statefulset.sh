@@ -9,7 +9,7 @@ source "$(dirname "$0")/lib/common.sh"
 parse_arguments DIRECTORY '' "$@"
 take_directory
 
-confirm_installation_if_secrets
+confirm_installation_id
 step "Rendering the StatefulSet of $directory"
 stores=$(kube create -k "$directory" -l app.kubernetes.io/component=store --dry-run=client --output yaml)
 

@@ -50,7 +50,7 @@ replace_all_stores() {
   kube delete pod -l "$outdated" --wait=false
 }
 
-confirm_installation_if_secrets
+confirm_installation_id
 if has_option --all-at-once; then
   apply_overlay
   replace_all_stores

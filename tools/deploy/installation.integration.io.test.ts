@@ -147,6 +147,19 @@ test('upgrade replaces older or missing manifests, and keeps everything else', a
   expect(await kubernetes('upgrade', temporaryDirectory())).toMatchObject(refusal('not an installation'));
 });
 
+test('init writes the ID of the secrets beside the overlay, and upgrade adds it to an older directory', async () => {
+  const directory = await init();
+  const file = join(directory, 'installation-id');
+  const id = read(file);
+  expect(read(directory, 'secrets', 'kustomization.yaml')).toContain(`type: flotilla/installation-${id}`);
+  rmSync(file);
+  await kubernetes('upgrade', directory);
+  expect(read(file)).toBe(id);
+  rmSync(join(directory, 'secrets'), { recursive: true });
+  expect(await kubernetes('upgrade', directory)).toMatchObject({ code: 0 });
+  expect(read(file)).toBe(id);
+});
+
 describe.skipIf(!hasKubectl)('the rendered installation', () => {
   test('has every file that a pod names, but not the key of the CA', async () => {
     const directory = await init();
@@ -326,7 +339,7 @@ describe.skipIf(!hasKubectl)('the rendered installation', () => {
     const clone = temporaryDirectory();
     for (const args of [['init'], ['add', '.'], ['checkout-index', '--all', `--prefix=${clone}/`]])
       execFileSync('git', args, { cwd: directory, stdio: 'ignore', env: { PATH: process.env.PATH } });
-    expect(readdirSync(clone)).toEqual(['.gitignore', 'deploy', 'kustomization.yaml']);
+    expect(readdirSync(clone)).toEqual(['.gitignore', 'deploy', 'installation-id', 'kustomization.yaml']);
     expect(render(clone)).toEqual(render(directory));
     expect(await kubernetes('renew', clone)).toMatchObject(refusal('not in Git'));
   });

@@ -40,25 +40,32 @@ const calls: Readonly<Record<string, string>> = {
 };
 
 /**
- * Runs a script beside the overlays `production` and `own`, which has no secrets.
+ * Runs a script beside the overlays `production` and `own`, which has neither secrets nor an ID.
  * kubectl names the context `east`. It logs any other request, and then runs `kubectl`, which is shell code.
+ * If that does not exit, the secrets have the ID of `production`.
  */
-function run(name: string, args: string, kubectl = 'exit 1', cwd = temporaryDirectory()) {
+function run(name: string, args: string, kubectl = 'exit 1', cwd = temporaryDirectory(), env = {}) {
   const log = join(cwd, 'requests');
   rmSync(log, { force: true });
   for (const folder of ['production/secrets', 'production', 'own']) {
     mkdirSync(join(cwd, folder), { recursive: true });
-    writeFileSync(join(cwd, folder, 'kustomization.yaml'), '');
+    writeFileSync(join(cwd, folder, 'kustomization.yaml'), 'flotilla/installation-1a');
   }
+  writeFileSync(join(cwd, 'production', 'installation-id'), '1a\r\n');
+  const type = `code=$?; case "$*" in *'{.type}') echo flotilla/installation-1a ;; esac; exit $code`;
   const context = `[ "$*" != 'config current-context' ] || exec echo east`;
-  writeFileSync(join(cwd, 'kubectl'), `#!/bin/sh\n${context}\nprintf '%s\\n' "$*" >>requests\n${kubectl}\n`, {
-    mode: 0o755,
-  });
-  writeFileSync(join(cwd, 'flotilla'), '#!/bin/sh\n', { mode: 0o755 });
+  writeFileSync(
+    join(cwd, 'kubectl'),
+    `#!/bin/sh\n${context}\nprintf '%s\\n' "$*" >>requests\n${kubectl}\n${type}\n`,
+    {
+      mode: 0o755,
+    },
+  );
+  writeFileSync(join(cwd, 'flotilla'), '#!/bin/sh\necho "$*"; exit $CODE\n', { mode: 0o755 });
   const { status, stdout, stderr } = spawnSync(
     join(root, 'deploy', 'scripts', `${name}.sh`),
     args.match(/\S+/g) ?? [],
-    { cwd, env: { PATH: [cwd, process.env.PATH].join(delimiter) }, encoding: 'utf8' },
+    { cwd, env: { ...env, PATH: [cwd, process.env.PATH].join(delimiter) }, encoding: 'utf8' },
   );
   return {
     status,
@@ -149,7 +156,8 @@ test.each([
 
 const REFUSED = 'case "$*" in *can-discard*) exit 1 ;; esac';
 /** A running cluster whose secrets have another installation ID. */
-const FOREIGN = 'case "$*" in *" replace "*) exit 1 ;; *spec.replicas*) echo 3 ;; esac';
+const FOREIGN =
+  'case "$*" in *{.type}) exec echo flotilla/installation-2b ;; *spec.replicas*) echo 3 ;; esac';
 
 /** A cluster whose pod 0 is restarting. Pod 1 runs this command in place of `flotilla config`. */
 function withConfig(command: string): string {
@@ -199,16 +207,99 @@ test.each([
 });
 
 test.each(['upgrade', 'recreate-statefulset'])(
-  '%s applies an overlay that has no secrets, and says so',
+  '%s applies an overlay without secrets only if it has the ID',
   (name) => {
-    const { status, stdout, requests } = run(name, '-n shop own', `${FOREIGN}; ${CURRENT}`);
-    expect({ status, stdout }).toEqual({
-      status: 0,
-      stdout: expect.stringContaining('Not checking the installation ID, because own/secrets is missing'),
+    const cwd = temporaryDirectory();
+    const apply = (uid: string) => {
+      const kubectl = `case "$*" in *{.type}) exit ;; *metadata.uid*) echo ${uid} ;; *spec.replicas*) echo 3 ;; esac; ${CURRENT}`;
+      const { status, stderr, requests } = run(name, '-n shop own', kubectl, cwd);
+      return { status, stderr, isApplied: requests.includes('--context=east --namespace shop apply -k own') };
+    };
+    const refusal = (text: string) => ({
+      status: 1,
+      stderr: expect.stringContaining(text),
+      isApplied: false,
     });
-    expect(requests).toContain('--context=east --namespace shop apply -k own');
+    expect(apply('u1')).toEqual(refusal('echo u1 > own/installation-id'));
+    writeFileSync(join(cwd, 'own', 'installation-id'), 'u1\n');
+    expect(apply('u2')).toEqual(refusal('has the installation u2'));
+    expect(apply('')).toEqual(refusal('does not exist'));
+    expect(apply('u1')).toEqual({ status: 0, stderr: '', isApplied: true });
   },
 );
+
+test('only a first request, which changes nothing, has the preferences of the operator', () => {
+  const cwd = temporaryDirectory();
+  writeFileSync(join(cwd, 'kuberc'), '');
+  const env = { KUBERC: 'kuberc', KUBECTL_EXTERNAL_DIFF: 'viewer' };
+  const kubectl = 'echo "with $KUBERC,$KUBECTL_EXTERNAL_DIFF" >>requests';
+  const [first, preferences, ...rest] = run(
+    'check-secrets',
+    '-n shop production',
+    kubectl,
+    cwd,
+    env,
+  ).requests;
+  expect([first, preferences]).toEqual(['--context=east version --client=false', 'with kuberc,viewer']);
+  expect(rest.filter((line) => line.startsWith('with '))).toEqual(['with off,', 'with off,']);
+  // The preferences forbid the credential plugin.
+  expect(run('restart', '-n shop', '[ $KUBERC = off ]', cwd, env)).toMatchObject({
+    status: 1,
+    requests: [first],
+  });
+});
+
+test('a job prints the log of each of its pods, the oldest first', () => {
+  const kubectl = `case "$*" in
+    *' get pod -l job-name=a-now --sort-by=.metadata.creationTimestamp '*) echo pod/z pod/b ;;
+    *' logs '*) echo "log of $5" ;;
+  esac`;
+  const { stdout } = run('run-job', '-n shop --from a', kubectl);
+  expect(stdout.match(/log of .*/g)).toEqual(['log of pod/z', 'log of pod/b']);
+});
+
+test.each([
+  ['cat', 0, '', true],
+  ['head -n 1', 0, '', false],
+  ['head -n 1', 0, '--incomplete-export', false],
+  ['cat', 2, '', false],
+  ['cat', 2, '--incomplete-export', true],
+])(
+  'copy-survivors keeps an export through "%s" with the exit code %i %s: %s',
+  (filter, code, option, isKept) => {
+    const cwd = temporaryDirectory();
+    const kubectl = `case "$*" in
+    *' get '*flotilla/recovery*) echo first ;;
+    *' node -e '*' dump '*) shift 6; CODE=${code} "$@" | ${filter} ;;
+    *' node -e '*) echo report; echo exit 0 ;;
+  esac`;
+    const { status } = run('copy-survivors', `-n shop production flotilla-0 ${option}`, kubectl, cwd);
+    const file = join(cwd, 'production', 'safety-copy', 'first', 'flotilla-0.jsonl');
+    expect([status, existsSync(file) && readFileSync(file, 'utf8')]).toEqual(
+      isKept ? [0, 'dump --from-disk /var/lib/flotilla\n'] : [1, false],
+    );
+  },
+);
+
+test('rebuild-cluster verifies before it waits for the archiver, and restarts that only once', () => {
+  const cwd = temporaryDirectory();
+  const files = join(cwd, 'production', 'safety-copy', 'first');
+  mkdirSync(files, { recursive: true });
+  for (const file of ['survivors', 'rebuilt']) writeFileSync(join(files, file), 'flotilla-0\n');
+  const rebuild = (code: number) => {
+    const kubectl = `case "$*" in
+      *' get '*flotilla/recovery*) echo first ;;
+      *flotilla/restarted=first) echo first >restarted ;;
+      *' get '*flotilla/restarted*) cat restarted || true ;;
+      *' get deployment '*) echo deployment/flotilla-archiver ;;
+      *' rollout status deployment '*) exit ${code} ;;
+    esac`;
+    const { status, requests } = run('rebuild-cluster', `-n shop ${calls['rebuild-cluster']}`, kubectl, cwd);
+    return [status, requests.join().match(/unfollow|rollout restart|verify/g)];
+  };
+  expect(rebuild(1)).toEqual([1, ['unfollow', 'rollout restart', 'verify']]);
+  expect(rebuild(0)).toEqual([0, ['verify']]);
+});
 
 test.each([
   [`echo '{"number":3,"format":6}'`, 'the cluster has format 6'],

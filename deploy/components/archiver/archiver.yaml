@@ -6,6 +6,7 @@ metadata:
     app.kubernetes.io/name: flotilla
     app.kubernetes.io/component: archiver
 spec:
+  progressDeadlineSeconds: 900
   replicas: 1
   # The archiver exits at its start if it cannot use the cluster or the destination. A rollout must not succeed then.
   minReadySeconds: 30

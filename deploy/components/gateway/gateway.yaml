@@ -6,6 +6,7 @@ metadata:
     app.kubernetes.io/name: flotilla
     app.kubernetes.io/component: gateway
 spec:
+  progressDeadlineSeconds: 900
   replicas: 2
   selector:
     matchLabels: *gateways

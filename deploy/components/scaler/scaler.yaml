@@ -14,6 +14,7 @@ metadata:
     app.kubernetes.io/name: flotilla
     app.kubernetes.io/component: scaler
 spec:
+  progressDeadlineSeconds: 900
   replicas: 1
   strategy:
     type: Recreate

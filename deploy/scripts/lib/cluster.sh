@@ -10,6 +10,16 @@ keep_context() {
   context=$("$kubectl_path" config current-context 2>/dev/null) || context=''
 }
 
+# A kuberc file can change the default of any flag, and a diff viewer can exit with 0 after differences.
+# That file can also forbid the credential plugin of the context, so one request is first sent with it.
+ignore_preferences() {
+  if [ -f "${KUBERC:-$HOME/.kube/kuberc}" ]; then
+    kubectl version --client=false >/dev/null || fail 'kubectl cannot reach the cluster with your preferences, and nothing was changed'
+  fi
+  export KUBERC=off
+  unset KUBECTL_EXTERNAL_DIFF
+}
+
 kubectl() { "$kubectl_path" --context="$context" "$@"; }
 kube() { kubectl --namespace "$namespace" "$@"; }
 
@@ -94,6 +104,7 @@ wait_for_rollout() {
   kube rollout status statefulset/flotilla --timeout=30m
 }
 
+# kubectl also gives up at the `progressDeadlineSeconds` of a Deployment, so the manifests set the same time.
 wait_for_deployments() {
   step 'Waiting for the Deployments'
   kube rollout status deployment -l "$OBJECTS" --timeout=15m

@@ -77,6 +77,7 @@ parse_arguments() {
   [ -n "$namespace" ] || fail_usage 'name the namespace with --namespace'
   check_name namespace "$namespace"
   keep_context
+  ignore_preferences
 }
 
 check_operands() {

@@ -1,6 +1,8 @@
 # shellcheck shell=bash
 # Checks that stop a script before it changes the wrong installation.
 
+SECRET_TYPE=flotilla/installation-
+
 require_secrets() {
   [ -f "$directory/secrets/kustomization.yaml" ] ||
     fail "$directory/secrets is missing. It is not in Git, so copy it from where you keep it"
@@ -12,15 +14,25 @@ confirm_installation() {
   step "Checking that $directory is the installation in the namespace $namespace"
   kube replace -k "$directory/secrets" --dry-run=server >/dev/null 2>&1 ||
     fail "cannot confirm that $directory is the installation in the namespace $namespace. Check that kubectl reaches the intended cluster, that both names are right, and that $directory/secrets exists and has been applied"
+  grep -q "$SECRET_TYPE" "$directory/secrets/kustomization.yaml" || confirm_installation_id
 }
 
-# Only the secrets have the installation ID. An overlay of the user's own, or a clone of its repository, has none.
-confirm_installation_if_secrets() {
-  if [ -f "$directory/secrets/kustomization.yaml" ]; then
-    confirm_installation
+# Needs no secrets, so it also works in a clone. If `kubernetes init` did not write the secrets, the UID of the namespace is the ID.
+confirm_installation_id() {
+  local file=$directory/installation-id type installed expected
+  step "Checking the installation ID of the namespace $namespace"
+  type=$(field secret/flotilla-tls .type)
+  if [[ $type == "$SECRET_TYPE"* ]]; then
+    installed=${type#"$SECRET_TYPE"}
   else
-    step "Not checking the installation ID, because $directory/secrets is missing"
+    installed=$(field "namespace/$namespace" .metadata.uid)
   fi
+  [ -n "$installed" ] || fail "the namespace $namespace does not exist. Check its name, and that kubectl reaches the intended cluster"
+  [ -f "$file" ] ||
+    fail "$file is missing, and nothing was changed. If the namespace $namespace${context:+ of the context $context} is the installation of this directory, run this, and commit the file: echo $installed > $(printf %q "$file")"
+  expected=$(tr -d '[:space:]' <"$file")
+  [ "$installed" = "$expected" ] ||
+    fail "the namespace $namespace has the installation $installed, but $file names $expected. Nothing was changed. Check both names, and that kubectl reaches the intended cluster"
 }
 
 # A refusal quotes the secrets. Without the dry run, the ConfigMap of another installation would be replaced.

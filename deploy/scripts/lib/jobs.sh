@@ -21,7 +21,15 @@ job_from() {
   fi
 }
 
-print_log() { kube logs "job/$1" --all-containers --ignore-errors --tail=-1; }
+# Each attempt has its own pod, and `logs job/NAME` would choose one of them.
+print_log() {
+  local pods pod
+  pods=$(kube get pod -l "job-name=$1" --sort-by=.metadata.creationTimestamp --output name)
+  for pod in $pods; do
+    echo "--- $pod"
+    kube logs "$pod" --all-containers --ignore-errors --tail=-1
+  done
+}
 
 # Prints the conditions that hold, such as Complete or Failed.
 job_conditions() { field "job/$1" '.status.conditions[?(@.status=="True")].type'; }

@@ -49,3 +49,11 @@ export function writeOverlay(
 export function ownOverlay(name: string): Record<string, string> {
   return { 'production/deploy': 'deploy', production: name };
 }
+
+/** Creates the file that the scripts ask for in an overlay that `kubernetes init` did not write. */
+export async function writeInstallationId(workspace: Workspace, name: string): Promise<void> {
+  workspace.write(
+    `${name}/installation-id`,
+    await workspace.get(`namespace/${workspace.namespace}`, '.metadata.uid'),
+  );
+}

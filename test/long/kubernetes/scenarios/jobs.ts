@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { followInterrupted } from '../interruptions.ts';
 import { underLoad } from '../load.ts';
-import { ownOverlay, patch, smallStores, writeOverlay } from '../overlays.ts';
+import { ownOverlay, patch, smallStores, writeInstallationId, writeOverlay } from '../overlays.ts';
 import { writeRecords } from '../records.ts';
 import { expectSpread, flotilla, incarnations, podIds, settledStatus, waitForScaler } from '../stores.ts';
 import { eventually, type Workspace } from '../workspace.ts';
@@ -72,6 +72,7 @@ async function addScalerAndGrowVolumes(workspace: Workspace): Promise<void> {
   await workspace.run(`kubectl patch storageclass ${storageClass} -p '{"allowVolumeExpansion":true}'`);
   writeOverlay(workspace, 'stores', 'overlays/scaled', [smallStores, larger]);
   await workspace.follow('Growing volumes');
+  await writeInstallationId(workspace, 'stores');
   await followInterrupted(workspace, 'Recreating the StatefulSet', ownOverlay('stores'));
   await waitForScaler(workspace, 3);
   assert.equal(await workspace.get('pvc', '.items[*].spec.resources.requests.storage'), '100Gi 100Gi 100Gi');

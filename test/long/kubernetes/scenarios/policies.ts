@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { globSync } from 'node:fs';
 import { pause } from '../../../support/process/waits.ts';
 import { substitute } from '../manual.ts';
-import { ownOverlay, patch, writeOverlay } from '../overlays.ts';
+import { ownOverlay, patch, writeInstallationId, writeOverlay } from '../overlays.ts';
 import { STORES } from '../stores.ts';
 import { eventually, type Workspace } from '../workspace.ts';
 
@@ -85,6 +85,7 @@ async function keepsPods(workspace: Workspace): Promise<void> {
   await applyAsFlux(workspace);
   assert.equal(await livePods(), before);
 
+  await writeInstallationId(workspace, 'stores');
   await workspace.followUntil('Waiting for the rollout', 'Recreating the StatefulSet', ownOverlay('stores'));
   await applyAsFlux(workspace);
   assert.equal(await livePods(), before);

@@ -8,7 +8,7 @@ import { input } from '../inputs.ts';
 import { followInterrupted } from '../interruptions.ts';
 import { asApp, underLoad } from '../load.ts';
 import { applyLabelledNamespace } from '../namespace.ts';
-import { ownOverlay, smallStores, writeOverlay } from '../overlays.ts';
+import { ownOverlay, smallStores, writeInstallationId, writeOverlay } from '../overlays.ts';
 import { writeRecords } from '../records.ts';
 import { expectSpread, flotilla, incarnations, podIds, waitForScaler } from '../stores.ts';
 import type { Workspace } from '../workspace.ts';
@@ -41,6 +41,7 @@ export async function upgrade(workspace: Workspace): Promise<void> {
   });
   writeOverlay(workspace, 'production', 'overlays/scaled', [smallStores]);
   await workspace.run('kubectl apply -k production');
+  await writeInstallationId(workspace, 'production');
   await waitForScaler(workspace, 3);
   await expectVersion(workspace, release);
   const expectRecords = await writeRecords(workspace, 'upgrade');

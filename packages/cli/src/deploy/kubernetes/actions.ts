@@ -14,7 +14,13 @@ import type { KubernetesOptions } from './flags.ts';
 import { copyManifests, hasManifests, versionOfManifests } from './manifests.ts';
 import { overlayText, PER_NAMESPACE, S3_AUTHORITY_FILE } from './overlay.ts';
 import { readS3Authority } from './s3-authority.ts';
-import { createSecrets, issueCertificates, listsNamespace, readScope } from './secrets.ts';
+import {
+  createSecrets,
+  issueCertificates,
+  listsNamespace,
+  readInstallationId,
+  readScope,
+} from './secrets.ts';
 import { DAYS_DEFAULT, maxStoresOption, settingsOf } from './settings.ts';
 
 /** The actions of `flotilla kubernetes` (decision 176). None of them contacts a cluster. */
@@ -49,6 +55,11 @@ async function createDirectory<T>(path: string, fill: (partial: string) => T | P
 
 function scriptOf(directory: string, name: string): string {
   return join(directory, 'deploy', 'scripts', `${name}.sh`);
+}
+
+/** Git has this copy of the ID, so that the scripts can check it in a clone. */
+function writeInstallationId(directory: string, id: string): void {
+  writeFileSync(join(directory, 'installation-id'), `${id}\n`);
 }
 
 function certificatesText(maxStores: number, expires: string): string {
@@ -100,6 +111,7 @@ const init: Action = async (directory, options) => {
     copyManifests(join(partial, 'deploy'));
     await createSecrets(join(partial, 'secrets'), settings, variables, encryptionKeys);
     const scope = { ...settings, installationId: randomBytes(8).toString('hex'), hasNamespaceObject: false };
+    writeInstallationId(partial, scope.installationId);
     return issueCertificates(join(partial, 'secrets'), scope, settings.days);
   });
   const { namespace, maxStores } = settings;
@@ -143,6 +155,8 @@ const upgrade: Action = async (directory) => {
     throw new CommandFailure(
       `${deploy} has version ${current}, but this command has ${version}: install the version to upgrade to`,
     );
+  const installationId = readInstallationId(join(directory, 'secrets'));
+  if (installationId !== undefined) writeInstallationId(directory, installationId);
   // Someone may have edited these files.
   const previous = exists(deploy) ? unusedName(deploy, 'previous') : undefined;
   await createDirectory(deploy, (partial) => {

@@ -127,6 +127,12 @@ export function listsNamespace(path: string): boolean {
   return exists(file) && /^[^#\n]*\bnamespace\.yaml/m.test(readTextFile(file));
 }
 
+/** Returns undefined if the secrets are missing, as in a clone. */
+export function readInstallationId(path: string): string | undefined {
+  const file = join(path, KUSTOMIZATION);
+  return exists(file) ? /flotilla\/installation-(\w+)/.exec(readTextFile(file))?.[1] : undefined;
+}
+
 /** Returns what the certificates were last issued for. Throws unless they can be issued again. */
 export function readScope(path: string): Scope {
   const file = join(path, KUSTOMIZATION);
@@ -138,7 +144,7 @@ export function readScope(path: string): Scope {
   const text = readTextFile(file);
   const namespace = /^namespace: ["']?([a-z\d-]+)/m.exec(text)?.[1];
   const maxStores = /maxStores=(\d+)/.exec(text)?.[1];
-  const installationId = /flotilla\/installation-(\w+)/.exec(text)?.[1];
+  const installationId = readInstallationId(path);
   if (namespace !== undefined && maxStores !== undefined && installationId !== undefined)
     return {
       namespace,
