@@ -209,6 +209,22 @@ test('the latest declaration regains a record that version 0.8.0 has written', (
     expect((await db.get(`${PREFIX}s/digest`))?.json()).toMatchObject(record);
   }));
 
+test.each([1_000, 3_000])('a write of 0.8.0 with the latest rule does not revive every %i', (every) =>
+  withStart(async (db, cluster, start) => {
+    const { data } = logOccurrences(db);
+    cluster.client().queue('mail').schedule('digest', 'old', { every });
+    await cluster.advance(300);
+    db.queue('mail').schedule('digest', 'new', { every: 3_000 });
+    await cluster.advance(3_000);
+    const key = `${PREFIX}s/digest`;
+    const { declared } = (await db.get(key))?.json<{ lease: { declared: number } }>().lease ?? {};
+    await db.put(key, JSON.stringify({ v: 1, rule: 'every 3000', since: start, at: start + 3_000 }));
+    await cluster.advance(3_000);
+    expect(data).toEqual(['new', 'new']);
+    expect((await db.get(key))?.json()).toMatchObject({ lease: { declared, until: start + 9_000 } });
+  }),
+);
+
 test('the deletion of the record repeats no occurrence', () =>
   withStart(async (db, cluster, start) => {
     const { times } = logOccurrences(db);

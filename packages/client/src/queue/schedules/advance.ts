@@ -90,12 +90,13 @@ export class ScheduleAdvancer {
     let found = stored ?? { rule, since: this.#from, at: 0 };
     if (this.#needsReset(found, now)) found = { rule, since: now, at: now };
     const wakeAt = Math.min(recurrence.next(now), now + PAUSE_MS_MAX);
-    const isOwn = found.rule === rule && (found.digest ?? digest) === digest;
+    // Version 0.8.0 drops the digest and the lease when it writes, so a process remembers whether it was replaced or has replaced another.
+    const isSameData = found.digest === undefined ? last?.state !== 'replaced' : found.digest === digest;
+    const isOwn = found.rule === rule && isSameData;
     const { lease } = found;
-    const isContested = !isOwn || lease !== undefined;
+    const isContested = !isOwn || lease !== undefined || (this.#declared ?? 0) > 0;
     const declared = this.#declared ?? (isContested ? Math.max(now, (lease?.declared ?? 0) + 1) : 0);
 
-    // Version 0.8.0 drops the lease when it writes.
     const other = lease ?? (last?.state === 'replaced' ? last.lease : undefined);
     if (!isOwn && other !== undefined && other.declared >= declared) {
       const resumeAt =
