@@ -352,6 +352,17 @@ export class Db implements AsyncDisposable {
   }
 
   /**
+   * Returns the reads of several keys for a caller that needs no common instant. They validate nothing, and never delay a writer.
+   * @internal
+   */
+  readingEachKey(): Pick<Tx, 'getMany' | 'peekMany'> {
+    return {
+      getMany: (keys) => this.#call('getMany', () => getMany(this.#scope, keys, {}), keys),
+      peekMany: (keys) => this.#call('peekMany', () => peekMany(this.#scope, keys, {}), keys),
+    };
+  }
+
+  /**
    * Iterates over a range in key order, across all shards. Pages are fetched on demand, each within
    * `timeout`. Leaving the loop ends the scan. With the default `read`, a scan that fits in one page returns the state of one
    * instant: it has fewer than 1,000 records or a `limit` of at most 1,000, and at most 1 MiB. For more, use `snapshot`.

@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { Dispatcher } from '../../../packages/client/src/core/batching/dispatcher.ts';
 import { ClusterFixture } from '../../support/store/cluster.ts';
 import { GatewayFixture } from '../../support/store/gateway.ts';
 
@@ -38,6 +39,10 @@ test('WATCH notices that an absent key has existed in between', () =>
     const gateway = new GatewayFixture(await cluster.connect());
     const exec = async (commands: string): Promise<unknown> =>
       (await gateway.send(`${commands}; MULTI; GET k; EXEC`)).at(-1);
+    // Each key is read once, because EXEC validates it.
+    using submitted = vi.spyOn(Dispatcher.prototype, 'submit');
+    await gateway.send('WATCH a b c d e f; UNWATCH');
+    expect(submitted).toHaveBeenCalledTimes(6);
     // DBSIZE ends a shared commit.
     for (const change of [
       'SET k 1; DEL k',

@@ -134,6 +134,7 @@ describe('client calls', () => {
       'delayDrain',
       'setTimer',
       'waitingForTransfers',
+      'readingEachKey',
       'json',
       'queue',
       'election',

@@ -1,5 +1,6 @@
 import type { Db, KeyRecord } from '@flotilla/client';
-import { Op } from '@flotilla/wire';
+import { KeyvFlotilla } from '@flotilla/client/keyv';
+import { Op, ReadKind } from '@flotilla/wire';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Dispatcher } from '../../../packages/client/src/core/batching/dispatcher.ts';
 import { Link } from '../../../packages/client/src/core/connection/link.ts';
@@ -137,6 +138,23 @@ describe.each(Object.entries(reads))('%s', (_, read) => {
     }),
   );
 });
+
+test('getMany validates absent keys before it reads present ones again', () =>
+  withCluster(2, 8, async ({ db, keys }) => {
+    await db.put(keys[0], 'v');
+    const submitted = vi.spyOn(Dispatcher.prototype, 'submit');
+    await db.getMany(keys);
+    const last = submitted.mock.calls.slice(-2).map(([read]) => read);
+    expect(last).toMatchObject([{ validation: {} }, { kind: ReadKind.exists }]);
+  }));
+
+test("Keyv's getMany reads each key once", () =>
+  withCluster(2, 8, async ({ db }) => {
+    const keys = [...'abcdefgh'];
+    const submitted = vi.spyOn(Dispatcher.prototype, 'submit');
+    expect(await new KeyvFlotilla(db).getMany(keys)).toEqual(keys.map(() => undefined));
+    expect(submitted).toHaveBeenCalledTimes(keys.length);
+  }));
 
 test('a stamp is void once its shard has moved', () =>
   withCluster(2, 2, async ({ db, cluster, keys }) => {

@@ -41,8 +41,8 @@ export class Entries<V extends Bytes> {
     return earlier.result.then(() => copy);
   }
 
-  getMany(keys: readonly Key[]): Promise<(V | undefined)[]> {
-    return this.#order.run(keys.map(nameOf), false, () => this.#records.getMany(keys));
+  getMany(keys: readonly Key[], isAtomic: boolean): Promise<(V | undefined)[]> {
+    return this.#order.run(keys.map(nameOf), false, () => this.#records.getMany(keys, isAtomic));
   }
 
   has(key: Key): Promise<boolean> {

@@ -53,7 +53,8 @@ export class KeyvFlotilla {
   }
 
   async getMany(keys: readonly string[]): Promise<(string | undefined)[]> {
-    return await this.#entries.getMany(keys.map((key) => this.#prefixed(key)));
+    const prefixed = keys.map((key) => this.#prefixed(key));
+    return await this.#entries.getMany(prefixed, false);
   }
 
   async has(key: string): Promise<boolean> {

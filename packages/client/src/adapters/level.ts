@@ -69,7 +69,8 @@ export class FlotillaLevel<K = string, V = string> extends AbstractLevel<Uint8Ar
   }
 
   protected _getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
-    return this.#entries.getMany(keys.map((key) => this.#keys.stored(key)));
+    const stored = keys.map((key) => this.#keys.stored(key));
+    return this.#entries.getMany(stored, true);
   }
 
   protected _has(key: Uint8Array): Promise<boolean> {

@@ -60,9 +60,10 @@ export class Records<V> {
     return this.db.get(this.#stored(key)).then(this.#valueOf);
   }
 
-  async getMany(keys: readonly Key[]): Promise<(V | undefined)[]> {
+  async getMany(keys: readonly Key[], isAtomic: boolean): Promise<(V | undefined)[]> {
+    const source = isAtomic ? this.db : this.db.readingEachKey();
     const values: (V | undefined)[] = [];
-    for (const record of await this.db.getMany(keys.map((key) => this.#stored(key)))) {
+    for (const record of await source.getMany(keys.map((key) => this.#stored(key)))) {
       const value = this.#valueOf(record);
       values.push(value instanceof Promise ? await value : value);
     }

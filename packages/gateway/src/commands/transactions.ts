@@ -63,7 +63,9 @@ async function watch({ db, database, transaction, shared }: Session, args: Args)
     );
     for (const key of added) transaction.beginWatch(key, shared.watched);
     using claim = new Claim(shared.values);
-    await readEach(db, added, claim, (key, record) => transaction.watched.set(key, record?.version ?? 0));
+    await readEach(db.readingEachKey(), added, claim, (key, record) =>
+      transaction.watched.set(key, record?.version ?? 0),
+    );
   } catch (error) {
     // A pipelined EXEC must not run without its condition.
     transaction.hasFailed = true;

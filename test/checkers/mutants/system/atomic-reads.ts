@@ -43,6 +43,13 @@ const rows: readonly Row[] = [
     keys('validations.push(validationOf({ merged, from, to }));', ''),
   ],
   [
+    'atomic-reads-for-a-cache',
+    "Keyv's getMany validates nothing",
+    ['reads each key once'],
+    script,
+    changeOf('client/adapters/keyv.ts')('getMany(prefixed, false)', 'getMany(prefixed, true)'),
+  ],
+  [
     'atomic-stamp-of-another-group',
     'a stamp proves nothing once its shard has moved',
     ['a stamp is void'],

@@ -55,12 +55,14 @@ export class AtomicGetMany extends AtomicRead {
 
     // The instant is now: each key is between its two reads.
     const present = checks.filter(({ version }) => version > 0);
+    // Stamps come first, because about 1,500 writes of any keys make one too old.
     const reads = yield* this.readAll([
-      ...present.map(({ key }) => ({ kind: ReadKind.exists, key })),
       ...validations,
+      ...present.map(({ key }) => ({ kind: ReadKind.exists, key })),
     ]);
-    if (present.some(({ version }, at) => version !== versionIn(reads[at]?.result))) return 'changed';
-    return reads.slice(present.length).every(({ result }) => result?.status === Status.ok)
+    const versions = reads.slice(validations.length).map(({ result }) => versionIn(result));
+    if (present.some(({ version }, at) => version !== versions[at])) return 'changed';
+    return reads.slice(0, validations.length).every(({ result }) => result?.status === Status.ok)
       ? 'valid'
       : 'unproven';
   }
