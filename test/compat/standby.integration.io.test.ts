@@ -79,7 +79,7 @@ describe.each(testedReleases(STANDBY_SINCE))('a primary and its standby of %s', 
       code: 1,
       err: expect.stringContaining('--accept-loss'),
     });
-    await standby.output('standby', 'promote', ...destination, '--accept-loss');
+    await standby.output('standby', 'promote', ...destination, '--accept-loss', '--take-over', '--force');
     await expectServing(standby.db, archived, STANDBY_PHASES.slice(0, -1));
   });
 

@@ -27,6 +27,8 @@ export async function takeOver(
     deployment.flotilla('standby', 'promote', ...second, '--accept-loss', '--take-over');
   await assert.rejects(promote(), /first stop or demote it/);
   await archiver.stop('SIGKILL');
+  const decision = await deployment.flotilla('standby', 'promote', ...second, '--accept-loss', '--plan');
+  assert.match(decision, /would open this cluster as a drill/);
   await promote();
   await using promoted = await deployment.clientModule.connect({ endpoints });
   // The next resync must undo the first split, and reuse its shard number for another.

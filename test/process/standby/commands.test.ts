@@ -166,10 +166,9 @@ test('without the destination, a promotion cannot exclude a loss', async () => {
   const lossy = ['standby', 'promote', dest, '--accept-loss'];
   const { err } = await standby.run(lossy);
   const id = /add --id (\S+)/.exec(err)?.[1] ?? err;
-  expect(await standby.json([...lossy, '--id', id])).toMatchObject([
-    { event: 'planned', isLossless: false },
-    { event: 'promoted', changed: true },
-  ]);
+  const takeOver = [...lossy, '--id', id, '--take-over'];
+  expect(await standby.run(takeOver)).toMatchObject(refusal('add --force'));
+  expect(await standby.run([...takeOver, '--force'])).toMatchObject(refusal('is not fenced'));
   expect(await standby.run(['get', 'key'])).toMatchObject({ out: '1' });
   expect(await health(standby, 'Healthy')).toContain('all 2 shards are served');
   await expectMetrics(standby, /^flotilla_backup_never_completed 1/m, /^flotilla_standby/m);

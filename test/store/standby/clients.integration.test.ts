@@ -116,7 +116,7 @@ test('a client of a silent site ends only when the other site is open', () =>
     const write = errorOf(db.put('a', 'lost', { timeout: 80_000 }));
     await sites.sleep(20_000);
     expect(db.signal.aborted).toBe(false);
-    await standby.promote(primary, { acceptLoss: true });
+    await standby.promote(primary, { acceptLoss: true, takeOver: true, force: true });
     await sites.until(() => db.signal.aborted);
     const error = closed('replaced');
     const results = await Promise.all([db.signal.reason, waiter, watch, write, errorOf(db.get('a'))]);
@@ -133,7 +133,7 @@ test.for([
 ])('a client returns to the former primary only after a forced undo (%o)', ({ isDemoted, revisionFloor }) =>
   withPair(async ({ sites, primary, standby, archiver }) => {
     await archiver.stop();
-    await standby.promote(primary, { acceptLoss: true, revisionFloor });
+    await standby.promoteUnfenced(primary, { revisionFloor });
     primary.archive();
     for (const store of primary.cluster.stores) store.crash();
     const db = await connectTo([standby, primary]);
@@ -159,7 +159,7 @@ test('a client leaves a reopened primary for a successor with a low revision flo
     await sites.sleep(120_000);
     const db = await connectTo([primary, standby]);
     for (const store of primary.cluster.stores) store.crash();
-    await standby.promote(primary, { acceptLoss: true, revisionFloor: 1e9 });
+    await standby.promote(primary, { acceptLoss: true, takeOver: true, force: true, revisionFloor: 1e9 });
     await sites.until(() => db.signal.aborted);
     expect(db.signal.reason).toMatchObject(closed('replaced'));
   }));
@@ -209,7 +209,7 @@ test('`connect` refuses an open cluster whose successor responds without a quoru
     later.follow(primary);
     await later.reach(first);
     await archiver.stop();
-    await later.promote(primary, { acceptLoss: true });
+    await later.promoteUnfenced(primary);
     await sites.sleep(1_000);
     for (const store of later.cluster.stores.slice(1)) store.crash();
     await sites.sleep(3_000);

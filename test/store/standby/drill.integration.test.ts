@@ -94,17 +94,18 @@ test.for([{}, { layout: 'range', shards: 2 }] as const)(
     }, shape),
 );
 
-test('a promotion beside a silent primary waits once, and is no drill', async () => {
-  for (const takeOver of [false, true]) {
-    await withSites(async ({ primary, standby, archiver }) => {
+test.for([false, true])(
+  'only a takeover replaces a silent primary, or waits for it (takeover: %s)',
+  (takeOver) =>
+    withSites(async ({ primary, standby, archiver }) => {
       await archiver.stop();
       const onWait = vi.fn();
-      expect((await standby.promote(primary, { ...LOSSY, takeOver, onWait })).isDrill).toBeUndefined();
-      expect(onWait).toHaveBeenCalledTimes(1);
-      expect((await standby.db.admin.config()).extensions?.standby?.role).toBe('primary');
-    });
-  }
-});
+      expect((await standby.promote(primary, { ...LOSSY, takeOver, onWait })).isDrill).toBe(!takeOver);
+      expect(onWait).toHaveBeenCalledTimes(takeOver ? 1 : 0);
+      if (takeOver) expect((await standby.db.admin.config()).extensions?.standby?.role).toBe('primary');
+      else expect(await chosenOf(primary, standby)).toBe(primary);
+    }),
+);
 
 test('a drill that is interrupted at any step never takes the applications', () =>
   withSites(async ({ primary, standby }) => {
@@ -184,7 +185,7 @@ test('a demoted cluster gives its cause, which ends with an undo', () =>
     expect(await closeCluster(admin, {})).toEqual({ changed: false });
     await expectCause('for a planned switch');
     await primary.demote();
-    expect((await standby.promote(primary, LOSSY)).isDrill).toBeUndefined();
+    expect((await standby.promote(primary, LOSSY)).isDrill).toBe(false);
     await sites.sleep(6_000);
     await expectCause(`cluster ${standby.db.clusterId} has replaced it`);
   }));
@@ -209,18 +210,15 @@ test('the demotion of a replaced primary succeeds without its archiver', () =>
     expect(Date.now() - startedAt).toBeLessThan(15_000);
   }));
 
-test('a primary that was closed by force is silent, although its archiver has a heartbeat', async () => {
-  for (const takeOver of [false, true]) {
-    await withSites(async ({ sites, primary, standby }) => {
-      await primary.db.put('last', '1');
-      await closeCluster(primary.db.admin, {});
-      await sites.sleep(3_000);
-      expect((await standby.promote(primary, { ...LOSSY, takeOver })).isDrill).toBeUndefined();
-      expect(await chosenOf(primary, standby)).toBe(standby);
-      expect(await standby.values()).toEqual({ a: '1', last: '1' });
-    });
-  }
-});
+test('a primary that was closed by force is silent, although its archiver has a heartbeat', () =>
+  withSites(async ({ sites, primary, standby }) => {
+    await primary.db.put('last', '1');
+    await closeCluster(primary.db.admin, {});
+    await sites.sleep(3_000);
+    await standby.promote(primary, { ...LOSSY, takeOver: true });
+    expect(await chosenOf(primary, standby)).toBe(standby);
+    expect(await standby.values()).toEqual({ a: '1', last: '1' });
+  }));
 
 test('the takeover of a drill omits later writes only at the point of its plan', () =>
   withSites(async ({ primary, standby, archiver }) => {

@@ -157,7 +157,7 @@ test.for(seeds)('a promoted standby equals a restore of its point, seed %i', asy
     await stop();
     if (!isPlanned) sites.destroy(primary);
     await pair.settle(standby);
-    const options = { ...primary.source, acceptLoss: !isPlanned };
+    const options = { ...primary.source, acceptLoss: !isPlanned, takeOver: !isPlanned };
     await standby.killedAt(1 + random.below(40), ({ admin }) => promoteStandby(admin, options));
     const { point, isLossless, problem } = await standby.promote(primary, options);
     expect({ isLossless, problem }).toEqual({ isLossless: isPlanned, problem: undefined });

@@ -13,6 +13,7 @@ import { connectTo } from '../../support/store/two-sites.ts';
 afterEach(() => vi.restoreAllMocks());
 
 const LOSSY = { acceptLoss: true } as const;
+const UNUSABLE = { reason: 'destination-unusable' } as const;
 
 async function expectChosen(wanted: Site, other: Site): Promise<void> {
   await using db = await connectTo([wanted, other]);
@@ -36,72 +37,54 @@ function failingSigns(store: ArchiveStore, failures: number): ArchiveStore {
   };
 }
 
-test.for([true, false])('one failed read does not make a second primary (takeover: %s)', (takeOver) =>
+test('a failed read refuses a takeover', () =>
   withPair(async ({ primary, standby }) => {
     const from = failingSigns(primary.store, 1);
-    await expectNoPrimary(standby.promote(primary, { ...LOSSY, takeOver, from }), takeOver);
+    await expect(standby.promote(primary, { ...LOSSY, takeOver: true, from })).rejects.toMatchObject(
+      UNUSABLE,
+    );
     await expectChosen(primary, standby);
-  }),
-);
+  }));
 
 const denied = (): Promise<never> => Promise.reject(new BackupError('storage', 'access denied'));
 
 test.for([
   ['location', () => memoryStore()],
   ['credential', (store: ArchiveStore) => ({ ...store, directories: denied, files: denied })],
-] as const)('a wrong %s is not taken for a disaster while the follower receives points', ([, wrong]) =>
+  [
+    'key',
+    (store: ArchiveStore) => ({
+      ...store,
+      read(): never {
+        throw new BackupError('wrong-key', 'the file has another key');
+      },
+    }),
+  ],
+] as const)('with a wrong %s, only a forced takeover makes a primary', ([, wrong]) =>
   withPair(async ({ sites, primary, standby, archiver }) => {
     await archiver.stop();
-    const running = primary.archive({ heartbeat: 10_000 });
-    const id = await primary.pointAfter({ b: '2' });
-    await standby.reach(id);
-    const options = { ...LOSSY, from: wrong(primary.store) };
-    const refused = { reason: 'primary-running' };
-    await expect(standby.plan(primary, options)).rejects.toMatchObject(refused);
-    const named = () => ({ ...options, id: must(standby.marker?.point, 'a point').id });
-    await expect(standby.promote(primary, named())).rejects.toMatchObject(refused);
+    await sites.sleep(2_000);
+    const { id } = must(standby.marker?.point, 'a point');
+    const options = { ...LOSSY, takeOver: true, id, from: wrong(primary.store) };
+    for (const command of ['plan', 'promote'] as const)
+      await expect(standby[command](primary, options)).rejects.toMatchObject(UNUSABLE);
     expect(standby.marker?.role).toBe('following');
 
-    await running.stop();
     sites.destroy(primary);
-    await sites.sleep(2_000);
-    expect((await standby.promote(primary, named())).isDrill).toBeUndefined();
+    await expect(standby.promote(primary, { ...options, force: true })).rejects.toMatchObject({
+      reason: 'takeover-not-recorded',
+    });
+    expect((await standby.db.admin.config()).extensions?.standby?.role).toBe('primary');
   }),
 );
 
-test('a promotion with a wrong key is refused, unless it names its point', () =>
-  withPair(async ({ sites, primary, standby, archiver, follower }) => {
-    await follower.stop();
-    const from: ArchiveStore = {
-      ...primary.store,
-      read() {
-        throw new BackupError('wrong-key', 'the file has another key');
-      },
-    };
-    await expect(standby.promote(primary, { ...LOSSY, from })).rejects.toMatchObject({
-      reason: 'destination-unread',
-    });
-    expect(standby.marker?.role).toBe('following');
-
-    await archiver.stop();
-    sites.destroy(primary);
-    const { id } = must(standby.marker?.point, 'a point');
-    expect(await standby.promote(primary, { ...LOSSY, from, id })).toMatchObject({ changed: true });
-  }));
-
 test('an interrupted drill does not become a primary with a wrong location', () =>
   withPair(async ({ primary, standby }) => {
-    const stop = new AbortController();
-    const interrupted = standby.promote(primary, {
-      ...LOSSY,
-      signal: stop.signal,
-      onWait: () => stop.abort(),
-    });
-    await expect(interrupted).rejects.toThrow();
-    await expect(standby.promote(primary, { ...LOSSY, from: memoryStore() })).rejects.toThrow(
-      'Only if you know that the primary is stopped',
-    );
-    await expectNoPrimary(standby.promote(primary, LOSSY), false);
+    vi.spyOn(StandbyCluster.prototype, 'recordRole').mockRejectedValueOnce(new Error('killed'));
+    await expect(standby.promote(primary, LOSSY)).rejects.toThrow('killed');
+    const options = { ...LOSSY, from: memoryStore() };
+    await expect(standby.promote(primary, { ...options, takeOver: true })).rejects.toMatchObject(UNUSABLE);
+    await expectNoPrimary(standby.promote(primary, options), false);
   }));
 
 test('a takeover needs the key of the archiver, although a later backup is not signed', () =>
@@ -127,9 +110,9 @@ test('a destination with only backups of the primary does not show that it is si
     await primary.db.put('b', '2');
     await primary.db.admin.backup({ to: from });
     expect((await standby.plan(primary, { from })).activity).toBeUndefined();
-    await expect(standby.promote(primary, { ...LOSSY, from })).rejects.toThrow(
-      'make sure that the primary is stopped',
-    );
+    await expect(standby.promote(primary, { ...LOSSY, from })).rejects.toMatchObject({
+      reason: 'avoidable-loss',
+    });
   }));
 
 test('a standby or a drill cluster records no takeover in a destination with only backups', () =>
@@ -147,7 +130,7 @@ test('a standby or a drill cluster records no takeover in a destination with onl
     await expectChosen(primary, standby);
   }));
 
-test('a promotion sees the points of an older archiver whose heartbeat is rare', () =>
+test('a takeover sees the points of an older archiver whose heartbeat is rare', () =>
   withPair(async ({ sites, primary, standby, archiver }) => {
     await archiver.stop();
     primary.archive({ heartbeat: 900_000 });
@@ -158,16 +141,16 @@ test('a promotion sees the points of an older archiver whose heartbeat is rare',
       read: (name) => (name.startsWith('activity/') ? memoryStore() : store).read(name),
     };
     const onWait = (): void => void sites.sleep(3_000).then(() => primary.db.put('c', '3'));
-    await expectNoPrimary(standby.promote(primary, { ...LOSSY, from, onWait }), false);
+    await expectNoPrimary(standby.promote(primary, { ...LOSSY, takeOver: true, from, onWait }), true);
   }));
 
-test('a promotion says that it cannot read the signs of life', () =>
+test('a plan says that it cannot read the signs of life', () =>
   withPair(async ({ sites, primary, standby, archiver }) => {
     await archiver.stop();
     sites.destroy(primary);
     const onWarning = vi.fn();
     const from = failingSigns(primary.store, Number.POSITIVE_INFINITY);
-    expect((await standby.promote(primary, { ...LOSSY, from, onWarning })).isDrill).toBeUndefined();
+    expect((await standby.plan(primary, { from, onWarning })).activity).toBeUndefined();
     expect(onWarning).toHaveBeenCalledWith(expect.stringContaining('whether the primary runs'));
   }));
 
@@ -184,7 +167,7 @@ test.for([true, false])('a sign of life refutes the record of a demotion (takeov
   }),
 );
 
-test('a promotion sees a successor that has not finished its first backup', () =>
+test('a plan sees a successor that has not finished its first backup', () =>
   withPair(async ({ sites, primary, standby, archiver, first }) => {
     const third = sites.add();
     third.follow(primary);
@@ -199,6 +182,7 @@ test('a promotion sees a successor that has not finished its first backup', () =
     };
     standby.archive({ to: { ...store, write } });
     await sites.sleep(15_000);
+    expect((await third.plan(primary)).activity?.kind).toBe('alive');
     await expectNoPrimary(third.promote(primary, LOSSY), false);
     await expectChosen(standby, third);
   }));

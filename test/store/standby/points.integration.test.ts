@@ -152,7 +152,6 @@ test('a current standby reads and lists no older point', () =>
     await standby.reach(next);
     const points = (names: Iterable<string>) => [...names].filter((name) => /\/(point|shard)-/.test(name));
     expect(points(listed)).toEqual([current, next]);
-    // A promotion also lists the earlier points, to see whether the primary runs.
     await standby.promote(primary, { from, acceptLoss: true });
     expect([current, next]).toEqual(expect.arrayContaining(points(read)));
   }));

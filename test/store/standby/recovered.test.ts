@@ -1,4 +1,9 @@
-import { demoteCluster, followStandby, promoteStandby } from '@flotilla/client/internal/standby';
+import {
+  demoteCluster,
+  followStandby,
+  promoteStandby,
+  takeOverFrom,
+} from '@flotilla/client/internal/standby';
 import { readModel } from '@flotilla/client/internal/timelines';
 import { afterEach, expect, test, vi } from 'vitest';
 import { chooseFirstPoint } from '../../../packages/cli/src/recovery/standby/first-point.ts';
@@ -59,5 +64,35 @@ test('a recovered cluster starts a period with its promotion, and another recove
       await expect(db.get('a', { timeout: 500 })).rejects.toMatchObject({ details: { reason: 'demoted' } });
     });
     await recovered.stopArchiver();
+  });
+});
+
+test.for([true, false])('a takeover after a recovery names later data (survivor behind: %s)', (isBehind) => {
+  const world = new SharedDestination();
+  const [site, from] = [world.addSite(), world.store];
+  const takeOver = (id?: string) => site.use(({ admin }) => takeOverFrom(admin, { from, id }));
+  return world.run(async () => {
+    await site.follow();
+    await world.sleep(1_000);
+    await site.write('a');
+    await world.sleep(1_000);
+    const rollBack = site.snapshot();
+    await site.write('b');
+    await world.sleep(1_000);
+    await site.stopArchiver();
+    if (isBehind) rollBack();
+    recover(site.cluster, 's1');
+    await world.sleep(3_000);
+    const backupId = await site.backUp();
+    let id: string | undefined;
+    if (isBehind) {
+      const refused = await takeOver().catch((error) => error);
+      expect(refused).toMatchObject({ reason: 'avoidable-loss' });
+      id = /add --id (\S+)/.exec(refused.message)?.[1];
+    }
+    expect(await takeOver(id)).toMatchObject({ changed: true });
+    expect(await takeOver()).toMatchObject({ changed: false });
+    const chosen = await choose(from, { at: 'latest' });
+    expect([chosen.id, /--timeline \w+/.test(chosen.notes)]).toEqual([backupId, isBehind]);
   });
 });

@@ -98,7 +98,7 @@ test('a damaged, older or unrelated source deletes nothing, and an open cluster 
 test('a demoted cluster needs a copy of its last writes', () =>
   withPair(async ({ sites, primary, standby, archiver }) => {
     await archiver.stop();
-    await standby.promote(primary, { acceptLoss: true });
+    await standby.promoteUnfenced(primary);
     const restarted = primary.archive();
     standby.archive();
     const last = await standby.pointAfter({ b: '2' });

@@ -117,7 +117,9 @@ test('a promotion stops at a named point, and names the newer data', () =>
     const id = await primary.pointAfter({ a: '2' });
     const later = await primary.pointAfter({ a: '3' });
     await archiver.stop();
-    expect(await standby.promote(primary, { id, acceptLoss: true, revisionFloor: 2 ** 52 })).toMatchObject({
+    expect(
+      await standby.promote(primary, { id, acceptLoss: true, takeOver: true, revisionFloor: 2 ** 52 }),
+    ).toMatchObject({
       point: { id },
       pendingPoints: 1,
       unreachable: { id: later },

@@ -61,9 +61,9 @@ test('an archiver finishes a demotion that was interrupted', () =>
       await expect(primary.db.put(key, '', { timeout: 200 })).rejects.toThrow('demoted');
   }));
 
-test('a drill warns of the running primary, and changes neither it nor the destination', () =>
+test('a drill changes neither the primary nor the destination', () =>
   withPair(async ({ sites, primary, standby }) => {
-    expect(await standby.promote(primary, { acceptLoss: true })).toMatchObject({ isRecent: true });
+    expect(await standby.promote(primary, { acceptLoss: true })).toMatchObject({ isDrill: true });
     await sites.sleep(POLL_MS);
     expect(recordsOf(primary)).toEqual([]);
     expect(await primary.values()).toEqual({ a: '1' });
@@ -97,12 +97,14 @@ test.for([{ heartbeat: 1_000 }, { every: 60_000 }])(
     }),
 );
 
-test('a promotion that cannot record its takeover opens the cluster and fails, and a later command records it', () =>
+test('a takeover that cannot be recorded opens the cluster only by force, and a later command records it', () =>
   withPair(async ({ sites, primary, standby, archiver }) => {
     await archiver.stop();
-    await expect(
-      standby.promote(primary, { ...disaster, from: { ...primary.store, write: deny } }),
-    ).rejects.toMatchObject({ reason: 'takeover-not-recorded' });
+    const promote = (force: boolean) =>
+      standby.promote(primary, { ...disaster, force, from: { ...primary.store, write: deny } });
+    await expect(promote(false)).rejects.toMatchObject({ reason: 'destination-unusable' });
+    expect(standby.marker?.promotion).toBeUndefined();
+    await expect(promote(true)).rejects.toMatchObject({ reason: 'takeover-not-recorded' });
     expect(await standby.values()).toEqual({ a: '1' });
     for (const changed of [true, false])
       expect(await takeOverFrom(standby.db.admin, primary.source)).toMatchObject({ changed });

@@ -40,7 +40,7 @@ test('a note without a time does not apply after the switch back', () =>
 test('a note without a time refuses the undo of a cluster that was itself promoted', () =>
   withPair(async ({ primary, standby, archiver }) => {
     await archiver.stop();
-    await standby.promote(primary, { acceptLoss: true });
+    await standby.promoteUnfenced(primary);
     standby.archive();
     await standby.pointAfter({ a: '2' });
     await standby.demote();
@@ -100,7 +100,7 @@ test('a takeover warns that it cannot see a later promotion, and fences it after
     standby.follow(primary, { resync: {} });
     await standby.reach(point);
     await first.stop();
-    await standby.promote(primary, { acceptLoss: true });
+    await standby.promoteUnfenced(primary);
 
     const takeover = { ...primary.source, replaces: standby.db.clusterId, force: true, onWarning };
     await takeOverFrom(primary.db.admin, takeover);

@@ -24,7 +24,7 @@ import {
 import { SimCluster } from '@flotilla/testkit/internal';
 import type { ShardLayout } from '@flotilla/wire/internal/shard-map';
 import type { StandbyMarker } from '@flotilla/wire/internal/standby';
-import { vi } from 'vitest';
+import { expect, vi } from 'vitest';
 import { isDataReplica } from '../../../packages/store/src/node/data-replicas.ts';
 import { runInSteps } from './archiver-rig.ts';
 import { memoryStore } from './memory-backup-store.ts';
@@ -215,6 +215,14 @@ export class Site {
 
   promote(primary: Site, options: Partial<PromoteOptions> = {}): Promise<PromotionResult> {
     return promoteStandby(this.connect().admin, { ...primary.source, ...options });
+  }
+
+  /** Makes this cluster a primary by a forced takeover, whose record the destination refuses. */
+  async promoteUnfenced(primary: Site, options: Partial<PromoteOptions> = {}): Promise<void> {
+    const from = { ...primary.store, write: () => Promise.reject(new Error('access denied')) };
+    await expect(
+      this.promote(primary, { ...options, from, acceptLoss: true, takeOver: true, force: true }),
+    ).rejects.toMatchObject({ reason: 'takeover-not-recorded' });
   }
 
   /** Requires a point with the last writes. */

@@ -23,7 +23,7 @@ import {
   withLearners,
   withPublicKey,
 } from '@flotilla/wire';
-import { RECOVERY_AUTHOR } from '@flotilla/wire/internal/redundancy';
+import { RECOVERY_AUTHOR, RECOVERY_CAUSE } from '@flotilla/wire/internal/redundancy';
 import { checkStaysClosed } from './closed-shards.ts';
 import { highest } from './copies.ts';
 import { afterDoublings, pairHalves, reopenDoubling } from './plan-doubling.ts';
@@ -107,14 +107,17 @@ export function planRecovery(given: readonly SurvivorReport[]): RecoveryPlan {
   );
   const isSurvivor = ({ storeId, incarnation }: StoreRecord): boolean =>
     reports.some((report) => report.storeId === storeId && report.incarnation === incarnation);
-  const config = reopenDoubling(recoveredConfig(former, records, shards, reports), shards);
+  const groups = remains.map((group, at) =>
+    describe(group, must(outcomes[at], 'an outcome per group'), reports),
+  );
+  const config = reopenDoubling(recoveredConfig(former, records, shards, reports, groups), shards);
   return {
     isNeeded,
     formerClusterId,
     clusterId,
     survivors: reports.map(({ storeId }) => storeId),
     excluded: former.stores.filter((store) => !isSurvivor(store)),
-    groups: remains.map((group, at) => describe(group, must(outcomes[at], 'an outcome per group'), reports)),
+    groups,
     shards,
     endedMoves: newest.shards.filter(({ intent }) => intent !== undefined).length,
     revisionFloor: revisionFloor(reports, formerClusterId),
@@ -289,7 +292,13 @@ function recoveredConfig(
   records: readonly GroupRecord[],
   shards: readonly ShardPlan[],
   reports: readonly SurvivorReport[],
+  plans: readonly GroupPlan[],
 ): ClusterConfig {
+  const atMs = Math.floor(maxOf([former.atMs, ...reports.map(({ atMs }) => atMs)]));
+  // A group with a quorum also counts, because its disks may be older copies.
+  const keptUntil = plans
+    .filter(({ group }) => group.gid !== 0)
+    .reduce((time, { lastStamp, rebuild }) => Math.min(time, rebuild?.isEmpty ? 0 : lastStamp), atMs);
   const [controller = former.controller, ...groups] = records;
   const inUse = new Set(records.flatMap(({ replicas }) => replicas.map(({ storeId }) => storeId)));
   const survivors = reports.map(({ storeId, incarnation }): StoreRecord => {
@@ -324,9 +333,9 @@ function recoveredConfig(
       prefixPlacements: extensions?.prefixPlacements,
     }),
     number: nextConfigNumber(former, reports),
-    cause: 'recover from a lost quorum',
+    cause: RECOVERY_CAUSE + new Date(keptUntil).toISOString(),
     author: RECOVERY_AUTHOR,
-    atMs: Math.floor(maxOf([former.atMs, ...reports.map(({ atMs }) => atMs)])),
+    atMs,
     format: maxOf([clusterFormat(former), ...contentsOf(reports).map(({ format }) => format)]),
     shards: shards.map(({ owner, epoch, shard }) => {
       const before = former.shards[shard];

@@ -4,6 +4,9 @@ import type { ClusterConfig, GroupRecord } from './config.ts';
 /** The author of the configs that a recovery writes. Stored histories contain this text, so it must not change. */
 export const RECOVERY_AUTHOR = 'flotilla recover';
 
+/** The cause of such a config is this text, followed by a time up to which every group has its writes. */
+export const RECOVERY_CAUSE = 'recover from a lost quorum, keeping the writes before ';
+
 /** The fewest voters with which a group survives a failure. */
 export const REDUNDANT_VOTERS = 3;
 

@@ -45,7 +45,7 @@ export const DRILL_SHARD_COUNT = 1;
 
 type RoleHolder = { readonly extensions?: { readonly standby?: ClusterRole | undefined } | undefined };
 
-/** Whether the cluster has its data from a promotion beside a running primary. It may have been demoted since. */
+/** Whether the cluster has its data from a drill. It may have been demoted since. */
 export function hasDrillData(config: RoleHolder | undefined): boolean {
   const recorded = config?.extensions?.standby;
   return recorded?.shardCount === DRILL_SHARD_COUNT && recorded.role !== 'primary';

@@ -12,11 +12,13 @@ import {
   stateOf,
   takeoverBy,
 } from '../../../../packages/client/src/admin/backup/succession/state.ts';
+import { decidePromotion } from '../../../../packages/client/src/admin/standby/promotion-decision.ts';
 import type { Command, Standby } from './bounds.ts';
 
 /** The steps of the commands, which decide with the real functions. The primary has one shard, and its data is a count of writes. */
 
 export const PERIOD = { since: 10 } as const;
+const POINT = { id: '', time: PERIOD.since } as const;
 /** The primary was replaced once before, and has been promoted again. */
 const EARLIER: SuccessionRecord = {
   name: '',
@@ -76,8 +78,18 @@ export function stepsOf(state: State, run: Run, at: number, command: Command, ha
     [state.isOpen, state.claim, run.claim] = [isOpen, at + 1, at + 1];
   };
   const hasClaim = (): boolean => state.claim === run.claim;
-  const isLossless = (): boolean =>
-    isDemotedAt(stateBefore(read(), PERIOD, standby), PERIOD.since, `${run.data}`);
+  /** The operator accepts a loss, but does not take over. A drill adds no record, and is no primary. */
+  const isSwitch = (): boolean => {
+    const isLossless = isDemotedAt(stateBefore(read(), PERIOD, standby), PERIOD.since, `${run.data}`);
+    const facts = {
+      state: 'standby',
+      sourceClusterId: 'A',
+      point: POINT,
+      pendingPoints: 0,
+      isLossless,
+    } as const;
+    return decidePromotion(facts, { acceptLoss: true }).kind === 'switch';
+  };
   const promote = (isLossless: boolean): void => {
     const listed = recordsOf(state, run.seen);
     const known = listed.flatMap((each) => (each.kind === 'demotion' ? each.predecessors : []));
@@ -126,9 +138,9 @@ export function stepsOf(state: State, run: Run, at: number, command: Command, ha
     case 'promote':
       return [
         ['applies a point', load],
-        ['lists', isLossless],
+        ['lists', isSwitch],
         ['adds its record', () => add({ kind: 'takeover', successorId: standby, isExplicit: false })],
-        ['lists again and opens', () => isLossless() && promote(true)],
+        ['lists again and opens', () => isSwitch() && promote(true)],
       ];
     case 'take over':
       return [

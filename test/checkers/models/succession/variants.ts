@@ -57,7 +57,20 @@ export const variants: readonly FaultyVariant[] = [
     rule: 'a promotion lists after it has written',
     harm: 'two primaries',
     bounds: 'rivals',
-    patches: inCommands('isLossless() && promote(true)', 'promote(true)'),
+    patches: inCommands('isSwitch() && promote(true)', 'promote(true)'),
+  },
+  {
+    name: 'drill-becomes-primary',
+    rule: 'a lossy promotion without a takeover is a drill',
+    harm: 'two primaries',
+    bounds: 'rivals',
+    patches: [
+      {
+        file: 'packages/client/src/admin/standby/promotion-decision.ts',
+        find: "isLossless ? 'switch' : 'drill'",
+        replace: "'switch'",
+      },
+    ],
   },
   {
     name: 'claim-not-checked',

@@ -120,6 +120,27 @@ const rows: readonly Row[] = [
     takeovers,
     takeover('!start.isNamed', 'false'),
   ],
+  [
+    'lossy-promotion-is-no-drill',
+    'a lossy promotion without a takeover is a drill',
+    ['the decisions for'],
+    { test: 'packages/client/src/admin/standby/promotion-decision.test.ts' },
+    changeOf('client/admin/standby/promotion-decision.ts')("isLossless ? 'switch' : 'drill'", "'switch'"),
+  ],
+  [
+    'takeover-without-destination',
+    'a takeover that cannot be recorded needs force',
+    ['only by force'],
+    takeovers,
+    changeOf('client/admin/standby/promote.ts')('if (force === true) return error;', 'return error;'),
+  ],
+  [
+    'recovery-hides-later-points',
+    'a takeover after a recovery starts at what the survivors had',
+    ['names later data'],
+    { test: 'test/store/standby/recovered.test.ts' },
+    changeOf('store/recovery/plan.ts')('new Date(keptUntil)', 'new Date(atMs)'),
+  ],
 ];
 
 export const standby: readonly Sabotage[] = sabotagesOf(rows);

@@ -13,7 +13,10 @@ export const standbyFlags = {
     '--accept-loss',
     'promote although the primary may have later writes, or resync although no backup has the last writes of this cluster',
   ],
-  takeOver: ['--take-over', 'record a takeover, so that the archiver of the former primary demotes it'],
+  takeOver: [
+    '--take-over',
+    'replace the former primary, whose archiver then demotes it; without it, --accept-loss gives a drill',
+  ],
   replaces: ['--replaces <cluster-id>', 'the former primary (default: the cluster that the data came from)'],
   signKey: ['--sign-key <file>', 'sign the succession record with the private key of the backups'],
   id: ['--id <id>', 'the restore point of the new primary, if later ones are given up (default: the last)'],
@@ -25,7 +28,7 @@ export const standbyFlags = {
   undo: ['--undo', 'open a demoted cluster again; safe only if no standby has been promoted'],
   force: [
     '--force',
-    'close a cluster without its archiver or destination, take over from a primary that may be running, or undo although the destination is unreachable or records a takeover',
+    'close a cluster without its archiver or destination, take over from a primary that may be running or without the destination, or undo although the destination is unreachable or records a takeover',
   ],
   ...destinationFlags,
 } as const satisfies Flags;

@@ -19,16 +19,13 @@ function commandAfter(plan: Partial<PromotionPlan>, given: Record<string, unknow
     pendingPoints: 0,
     isLossless: false,
   } as const;
-  return nextStep(
-    { ...base, unreachable: undefined, problem: undefined, ...plan },
-    { location: 'dest', clusterId: 'b', options },
-  ).command;
+  return nextStep({ ...base, ...plan }, { location: 'dest', clusterId: 'b', options }).command;
 }
 
 test.each<[string, Partial<PromotionPlan>, string | undefined]>([
   ['a running primary', { activity: alive }, undefined],
   ['a running successor', { activity: alive, successorClusterId: 'c' }, undefined],
-  ['a drill beside its primary', { state: 'promoted', isDrill: true, activity: alive }, undefined],
+  ['a drill beside its primary', { state: 'drill', activity: alive }, undefined],
   ['a finished promotion', { state: 'promoted' }, undefined],
   ['a demoted primary', { activity: silent, isLossless: true }, 'promote dest'],
   ['a silent primary', { activity: silent }, 'promote dest --accept-loss --take-over'],
@@ -51,16 +48,12 @@ test.each<[string, Partial<PromotionPlan>, string | undefined]>([
   ],
   [
     'a drill whose primary is demoted',
-    { state: 'promoted', isDrill: true, activity: { kind: 'silent', text: '', isDemoted: true } },
+    { state: 'drill', activity: { kind: 'silent', text: '', isDemoted: true } },
     undefined,
   ],
-  [
-    'a drill whose primary is lost',
-    { state: 'promoted', isDrill: true, activity: silent },
-    'take-over dest --id b/point-1',
-  ],
-  ['a drill whose primary may run', { state: 'promoted', isDrill: true, activity: unproven }, undefined],
-  ['a drill without its destination', { state: 'promoted', isDrill: true }, undefined],
+  ['a drill whose primary is lost', { state: 'drill', activity: silent }, 'take-over dest --id b/point-1'],
+  ['a drill whose primary may run', { state: 'drill', activity: unproven }, undefined],
+  ['a drill without its destination', { state: 'drill' }, undefined],
   [
     'an unfinished promotion',
     { state: 'committed', activity: silent },

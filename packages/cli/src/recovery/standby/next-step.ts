@@ -1,5 +1,5 @@
 import { shellWord } from '@flotilla/base';
-import { avoidableLoss, type PromotionPlan } from '@flotilla/client/internal/standby';
+import { decidePromotion, type PromotionPlan } from '@flotilla/client/internal/standby';
 import { flagOf } from '../../framework/arguments.ts';
 import { type GlobalOptions, globalArguments } from '../../framework/globals.ts';
 import type { StandbyCommandOptions } from './flags.ts';
@@ -53,11 +53,11 @@ function commandOf(
 }
 
 export function nextStep(plan: PromotionPlan, invocation: Invocation): NextStep {
-  const { state, point, activity, isDrill, problem, laterBackup, successorClusterId } = plan;
+  const { state, point, activity, problem, laterBackup, successorClusterId } = plan;
   const { id, signKey } = invocation.options;
   const signing = plan.isSigned === true && signKey === undefined ? [SIGN_KEY] : [];
   const promote = (...added: string[]): string => commandOf(invocation, 'promote', ...added);
-  if (state === 'promoted' && isDrill !== true) return { advice: 'nothing; this cluster is the primary' };
+  if (state === 'promoted') return { advice: 'nothing; this cluster is the primary' };
   if (activity?.kind === 'alive')
     return {
       advice:
@@ -66,12 +66,12 @@ export function nextStep(plan: PromotionPlan, invocation: Invocation): NextStep 
           : 'the primary is running, so keep using it. This cluster can only be a drill, and `flotilla status` names its next step',
     };
   const named = ['--id', shellWord(point.id)];
-  if (isDrill === true && activity?.isDemoted === true)
+  if (state === 'drill' && activity?.isDemoted === true)
     return {
       advice:
         'this drill cluster lacks the later writes of the primary, so a switch would lose them. Reopen the primary with `flotilla standby demote --undo`, and end the drill as `flotilla status` here shows',
     };
-  if (isDrill === true)
+  if (state === 'drill')
     return activity?.kind === 'silent'
       ? {
           advice: `${CHECK_SILENCE}. If it is lost, make this drill cluster the primary. It keeps the writes of the drill, and gives up the later ones of the primary, which only a restore or a resync would keep`,
@@ -80,20 +80,20 @@ export function nextStep(plan: PromotionPlan, invocation: Invocation): NextStep 
       : {
           advice: `the destination does not show that the primary is silent. Only if it is stopped, make this drill cluster the primary with \`flotilla standby take-over\` and the flags ${named.join(' ')} --force`,
         };
-  if (plan.isLossless) return { advice: 'finish the planned switch', command: promote(...signing) };
-  const isAvoidable = id === undefined && state === 'standby';
-  if (isAvoidable && (successorClusterId ?? (laterBackup && problem)) !== undefined)
+  const { kind } = decidePromotion(plan, { id, acceptLoss: true });
+  if (kind === 'switch') return { advice: 'finish the planned switch', command: promote(...signing) };
+  if (id === undefined && (successorClusterId ?? (laterBackup && problem)) !== undefined)
     return {
       advice: 'load the later data, and repeat this plan',
       command: commandOf(invocation, 'resync'),
     };
-  if (isAvoidable && laterBackup !== undefined)
+  if (laterBackup !== undefined)
     return {
       advice: `no restore point leads to backup ${laterBackup.id}. To keep its data, load it into an empty cluster with \`flotilla restore\`. To give it up, repeat this plan at the last point`,
       command: promote('--plan', ...named),
     };
   // An unfinished promotion cannot apply the points that the primary has stored since.
-  const omitsPoints = isAvoidable ? avoidableLoss(plan) !== undefined : id === undefined;
+  const omitsPoints = kind === 'refuse' || (state === 'committed' && id === undefined);
   const atPoint = omitsPoints ? named : [];
   if (activity?.kind !== 'silent')
     return {
@@ -101,9 +101,9 @@ export function nextStep(plan: PromotionPlan, invocation: Invocation): NextStep 
         activity === undefined
           ? 'the destination does not show the primary, so check the location, the key and the credentials, and repeat this plan'
           : `the primary may be running (${activity.text}). If it answers, make a planned switch`
-      }. Only if you know that the primary is stopped, replace --plan with ${['--accept-loss', ...atPoint].join(' ')}`,
+      }. Only if you know that the primary is stopped, replace --plan with ${['--accept-loss --take-over --force', ...atPoint].join(' ')}`,
     };
-  if (isAvoidable && omitsPoints)
+  if (kind === 'refuse')
     return {
       advice:
         'make the later points readable, and repeat this plan. To give them up, repeat it at the last point',

@@ -1,36 +1,25 @@
 import { formatDuration, shell } from '@flotilla/base';
 import {
-  avoidableLoss,
+  decidePromotion,
   type PromoteOptions,
-  type PromotionResult,
+  type PromotionPlan,
   planPromotion,
   promoteStandby,
 } from '@flotilla/client/internal/standby';
 import { timeText } from '@flotilla/client/internal/timelines';
-import { eventText, fencedText, planLines, waitText, warningText } from '../succession/text.ts';
+import { decisionText, eventText, fencedText, planLines, waitText, warningText } from '../succession/text.ts';
 import type { StandbyCommandOptions } from './flags.ts';
-import { nextStep } from './next-step.ts';
+import { type NextStep, nextStep } from './next-step.ts';
 import { noteObstacles } from './obstacles.ts';
 import type { Session } from './session.ts';
 
-function drillLines({ activity }: PromotionResult, clusterId: string): string[] {
+function drillLines(clusterId: string): string[] {
   return [
-    `This is a drill${activity === undefined ? '' : `, because the primary is running (${activity.text})`}.`,
+    'This is a drill, because the promotion may have lost writes and has no --take-over. This cluster is not the primary.',
     `Applications and gateways that list both sites ignore this cluster. To test one here, give it only this cluster's endpoints and its ID ${clusterId}.`,
     'This cluster no longer follows, and its archiver makes no backups. If the primary is lost, `flotilla standby take-over` makes it the primary.',
     `To end the drill, close it:\n  ${shell`flotilla standby demote --force --cluster-id ${clusterId}`}`,
   ];
-}
-
-/** The destination shows only the primary's archiver, so the operator must check the cluster itself. */
-function notFencedText({ activity, sourceClusterId }: PromotionResult, clusterId: string): string {
-  const close = (id: string): string => `\`${shell`flotilla standby demote --force --cluster-id ${id}`}\``;
-  return [
-    `this is not a drill, because ${activity?.text ?? 'the destination does not show the primary'}.`,
-    'The former primary is not fenced, and serves clients whenever it runs, also without its archiver.',
-    `If it should remain the primary, close this cluster now with ${close(clusterId)}.`,
-    `If it is lost, run \`flotilla standby take-over\` with the same destination on this cluster, or close it at its own site with ${close(sourceClusterId)}`,
-  ].join(' ');
 }
 
 export async function promote(
@@ -38,7 +27,6 @@ export async function promote(
   options: StandbyCommandOptions,
 ): Promise<void> {
   const { id, acceptLoss, revisionFloor, takeOver, force } = options;
-  const onWarning = (message: string): void => output.note(warningText(message, output.json));
   const request: PromoteOptions = {
     ...call,
     id,
@@ -47,37 +35,37 @@ export async function promote(
     takeOver,
     force,
     keepUsers: options.keepUsers,
-    async onPlan(plan) {
-      const next = options.plan ? nextStep(plan, { location, clusterId, options }) : undefined;
-      if (output.json) await output.value({ event: 'planned', ...plan, next });
-      else for (const line of planLines(plan, Date.now())) await output.line(line);
-      await output.flush();
-    },
-    onWarning,
+    onPlan: print,
+    onWarning: (message) => output.note(warningText(message, output.json)),
     onWait: (ms) => output.note(waitText(ms, output.json)),
     onEvent: (event) => output.note(output.json ? JSON.stringify(event) : eventText(event)),
   };
+  async function print(plan: PromotionPlan, next?: NextStep): Promise<void> {
+    const decision = decidePromotion(plan, request);
+    if (output.json) await output.value({ event: 'planned', ...plan, decision, next });
+    else for (const line of planLines(plan, Date.now())) await output.line(line);
+    if (!output.json && options.plan) await output.line(decisionText(decision));
+    await output.flush();
+  }
   if (options.plan) {
     const plan = await planPromotion(admin, request);
-    const refusal = avoidableLoss(plan);
-    if (refusal !== undefined && id === undefined)
-      onWarning(`a promotion would be refused, because ${refusal.message}`);
+    const next = nextStep(plan, { location, clusterId, options });
+    await print(plan, next);
     await noteObstacles({ output, admin, call });
     if (output.json) return;
-    const { advice, command } = nextStep(plan, { location, clusterId, options });
-    return output.line(`next: ${advice}${command === undefined ? '' : `:\n  ${command}`}`);
+    return output.line(`next: ${next.advice}${next.command === undefined ? '' : `:\n  ${next.command}`}`);
   }
   const startedAt = performance.now();
   const result = await promoteStandby(admin, request);
   const elapsedMs = performance.now() - startedAt;
   if (output.json)
     return output.value({ event: 'promoted', clusterId, ...result, seconds: elapsedMs / 1000 });
-  const { point, changed, formerClusterId, isLossless } = result;
+  const { point, changed, formerClusterId, isDrill } = result;
   if (changed)
     await output.line(
       `promoted at restore point ${point.id} (${timeText(point.time)}) in ${formatDuration(elapsedMs)}`,
     );
-  if (result.isDrill === true) return output.line(drillLines(result, clusterId).join('\n'));
+  if (isDrill) return output.line(drillLines(clusterId).join('\n'));
   if (changed) {
     await output.line(
       `Applications and gateways that list both sites connect to this cluster. Restart the others with its endpoints, and its ID ${clusterId}.`,
@@ -88,5 +76,4 @@ export async function promote(
     await output.line('This cluster has no backup yet: check that its archiver runs.');
   }
   if (formerClusterId !== undefined) await output.line(fencedText(formerClusterId));
-  else if (changed && !isLossless) onWarning(notFencedText(result, clusterId));
 }

@@ -1,5 +1,5 @@
 import { formatRoundedDuration, plural } from '@flotilla/base';
-import type { PromotionPlan, StandbyEvent } from '@flotilla/client/internal/standby';
+import type { PromotionDecision, PromotionPlan, StandbyEvent } from '@flotilla/client/internal/standby';
 import { timeText } from '@flotilla/client/internal/timelines';
 import { userLines } from './user-text.ts';
 
@@ -42,6 +42,17 @@ export function fencedText(formerClusterId: string): string {
   return `The takeover from cluster ${formerClusterId} is recorded. If that cluster runs, it serves until its archiver reads the record and demotes it.`;
 }
 
+const ACTIONS = {
+  switch: 'make this cluster the primary',
+  takeover: 'record a takeover, and make this cluster the primary',
+  drill: 'open this cluster as a drill',
+  nothing: 'change nothing',
+} as const;
+
+export function decisionText(decision: PromotionDecision): string {
+  return `decision: without --plan, this command would ${decision.kind === 'refuse' ? `be refused, because ${decision.message}` : ACTIONS[decision.kind]}`;
+}
+
 /** Says at which point a promotion opens the cluster, and what it loses. */
 export function planLines(plan: PromotionPlan, nowMs: number): string[] {
   const { sourceClusterId, point, pendingPoints, isLossless, unreachable, problem, state } = plan;
@@ -56,21 +67,19 @@ export function planLines(plan: PromotionPlan, nowMs: number): string[] {
     `restore point: ${point.id}`,
     `data as of: ${time} (${age})`,
   ];
-  if (state === 'promoted')
+  if (state === 'promoted' || state === 'drill')
     return [
       ...lines,
-      `the cluster has already been promoted${plan.isDrill === true ? ' as a drill' : '; nothing changed'}`,
+      `the cluster has already been promoted${state === 'drill' ? ' as a drill' : '; nothing changed'}`,
     ];
   if (pendingPoints > 0) lines.push(`still to apply: ${plural(pendingPoints, 'restore point')}`);
   if (isLossless)
     lines.push(
-      `contains: all writes up to the demotion at ${timeText(plan.demotedAt ?? point.time)}`,
+      'contains: all writes up to the demotion',
       'loss: only if the primary was reopened by an undo that has not reached this destination',
     );
   else lines.push(`loss: every write that the primary accepted after ${time}`);
   if (plan.activity !== undefined) lines.push(`activity: ${plan.activity.text}`);
-  else if (plan.isRecent === true)
-    lines.push('warning: the primary has just stored a restore point, so it may still be running');
   if (plan.finding !== undefined) lines.push(`warning: ${plan.finding}`);
   if (plan.successorClusterId !== undefined)
     lines.push(

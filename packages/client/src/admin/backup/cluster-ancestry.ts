@@ -7,7 +7,7 @@ import {
   RestoreStep,
   recoveryCount,
 } from '@flotilla/wire';
-import { RECOVERY_AUTHOR } from '@flotilla/wire/internal/redundancy';
+import { RECOVERY_AUTHOR, RECOVERY_CAUSE } from '@flotilla/wire/internal/redundancy';
 import { shardMapOf } from '@flotilla/wire/internal/shard-map';
 import { adminCall, fetchConfig } from '../../calls/admin-call.ts';
 import type { ClientCore } from '../../core/index.ts';
@@ -85,6 +85,20 @@ function isRecoveredSinceOrigin(clusterId: string, { config, summaries, standbyA
 export async function readIsRecovered(core: ClientCore, options: CallOptions): Promise<boolean> {
   const { clusterId } = core;
   return recoveryCount(clusterId) > 0 && isRecoveredSinceOrigin(clusterId, await readHistory(core, options));
+}
+
+/** Returns the time before which a cluster has all writes of one from which it was recovered, or 0 if that is unknown. */
+export async function readKeptTime(
+  core: ClientCore,
+  formerId: string,
+  options: CallOptions,
+): Promise<number> {
+  const { summaries } = await readHistory(core, options);
+  const recoveries = summaries.filter(({ author }) => author === RECOVERY_AUTHOR);
+  const length = recoveryCount(core.clusterId) - recoveryCount(formerId);
+  // Version 0.8.0 has stored no time, and a later recovery can lose the history.
+  const timeOf = (cause = ''): number => Date.parse(cause.slice(RECOVERY_CAUSE.length)) || 0;
+  return Math.min(...Array.from({ length }, (_, at) => timeOf(recoveries[at]?.cause)));
 }
 
 async function restoreSourceOf(core: ClientCore, history: History): Promise<string | undefined> {

@@ -1,12 +1,8 @@
-import { DRILL_SHARD_COUNT, siteRoleOf } from '@flotilla/wire/internal/cluster-role';
+import { DRILL_SHARD_COUNT } from '@flotilla/wire/internal/cluster-role';
 import type { StandbyCluster } from './cluster.ts';
 import type { StandbyView } from './view.ts';
 
 /** A drill cluster has the open shards of a primary, and the role of a standby (decision 245). */
-
-export function isDrill({ config }: StandbyView): boolean {
-  return siteRoleOf(config) === 'drill';
-}
 
 export function recordDrill(cluster: StandbyCluster): Promise<void> {
   return cluster.recordRole('standby', DRILL_SHARD_COUNT);

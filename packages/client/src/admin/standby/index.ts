@@ -26,7 +26,7 @@ import { undo } from './undo.ts';
 
 /** The commands of a standby. All their progress is replicated, so each can be interrupted and repeated. */
 
-export { avoidableLoss } from './promotion-loss.ts';
+export { decidePromotion } from './promotion-decision.ts';
 export type * from './types.ts';
 
 /** Makes an empty cluster a standby, or continues one. Resolves when the signal fires or the cluster is promoted. */

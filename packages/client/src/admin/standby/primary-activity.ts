@@ -6,10 +6,6 @@ import { archiversBackup, findPrimary } from '../backup/succession/takeover.ts';
 import type { StandbyCluster } from './cluster.ts';
 import type { PromoteOptions, PromotionPlan } from './types.ts';
 
-/** One failed read must not make a second primary. */
-const ATTEMPTS = 3;
-const RETRY_MS = 500;
-
 type Observation = Pick<PromotionPlan, 'activity' | 'isSigned'>;
 
 /** Observes the standby's primary, or the last successor of that. An unusable destination shows nothing. */
@@ -20,18 +16,11 @@ export async function observePrimary(
 ): Promise<Observation> {
   // Each further call would wait for a destination that is lost.
   if (plan.problem?.reason === 'storage') return {};
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await observe(cluster, plan, options);
-    } catch (error) {
-      if (!(error instanceof BackupError)) throw error;
-      if (error.reason !== 'storage' || attempt === ATTEMPTS) {
-        options.onWarning?.(`the destination does not show whether the primary runs: ${error.message}`);
-        return {};
-      }
-    }
-    await cluster.sleep(RETRY_MS);
-  }
+  return observe(cluster, plan, options).catch((error: unknown) => {
+    if (!(error instanceof BackupError)) throw error;
+    options.onWarning?.(`the destination does not show whether the primary runs: ${error.message}`);
+    return {};
+  });
 }
 
 async function observe(

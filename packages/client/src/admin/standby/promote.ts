@@ -6,142 +6,140 @@ import { floorsOf } from '../backup/restore-cluster.ts';
 import { refusal, SMALL_STEPS_MAX } from '../backup/restore-target.ts';
 import type { PlannedTakeover } from '../backup/succession/takeover.ts';
 import { applyPoint } from './apply-point.ts';
-import { checkDestination } from './check-destination.ts';
 import { lostState, replaced, type StandbyCluster } from './cluster.ts';
-import { isDrill, recordDrill } from './drill.ts';
+import { recordDrill } from './drill.ts';
 import { observePrimary } from './primary-activity.ts';
-import { avoidableLoss, checkLoss, checkResumable } from './promotion-loss.ts';
-import { walkToLastPoint } from './promotion-plan.ts';
+import { decidePromotion } from './promotion-decision.ts';
+import { walkToLastPoint } from './promotion-facts.ts';
 import { SourceSuccession } from './source-succession.ts';
-import { fixedStart, notRecorded, planTakeoverBy, takeOver } from './take-over.ts';
-import type { PromoteOptions, PromotionPlan, PromotionResult } from './types.ts';
+import { fixedStart, isUnusableDestination, notRecorded, planTakeoverBy, takeOver } from './take-over.ts';
+import type {
+  PromoteOptions,
+  PromotionDecision,
+  PromotionFacts,
+  PromotionPlan,
+  PromotionResult,
+} from './types.ts';
 import { importUsers } from './users.ts';
 import { loadedPoint, type StandbyView, shardsOf } from './view.ts';
 
+/** The former primary that a takeover has recorded, or the failure that `force` has overridden. */
+type Fencing = string | Error | undefined;
+
 /** Reads the points that a promotion would apply and the state of the primary, and changes nothing. */
 export async function planOnly(cluster: StandbyCluster, options: PromoteOptions): Promise<PromotionPlan> {
-  const view = await cluster.inspect();
-  const reached = await walkToLastPoint(cluster, view, options);
-  await checkDestination(cluster, view, reached, options);
-  const isPrimary = reached.state === 'promoted' && !isDrill(view);
-  const plan = { ...reached, ...(!isPrimary && (await observePrimary(cluster, reached, options))) };
-  await options.onPlan?.(plan);
-  // The silence has just been observed.
-  await checkTakeover(
-    cluster,
-    plan,
-    plan.activity?.kind === 'silent' ? { ...options, force: true } : options,
-  );
+  const facts = await walkToLastPoint(cluster, await cluster.inspect(), options);
+  if (facts.state === 'promoted') return facts;
+  const plan = { ...facts, ...(await observePrimary(cluster, facts, options)) };
+  if (facts.state !== 'drill' && decidePromotion(facts, options).kind === 'takeover')
+    // The silence has just been observed.
+    await checkTakeover(
+      cluster,
+      facts,
+      plan.activity?.kind === 'silent' ? { ...options, force: true } : options,
+    );
   return plan;
-}
-
-/** Checks the takeover of a promotion, if it has one. An unusable destination must not prevent the promotion. */
-async function checkTakeover(
-  cluster: StandbyCluster,
-  { state, sourceClusterId, point, problem }: PromotionPlan,
-  options: PromoteOptions,
-): Promise<PlannedTakeover | undefined> {
-  if (options.takeOver !== true || state === 'promoted' || problem?.reason === 'storage') return undefined;
-  // The primary may have stored more points since an earlier run fixed this one.
-  const start = state === 'committed' ? fixedStart(point, options.id !== undefined) : undefined;
-  return planTakeoverBy(cluster, sourceClusterId, options, start).catch((error: unknown) => {
-    const isEmpty = error instanceof RefusedError && error.reason === 'not-followed';
-    if (!isEmpty && !(error instanceof BackupError)) throw error;
-    options.onWarning?.(`the takeover cannot be recorded now: ${error.message}`);
-    return undefined;
-  });
 }
 
 /** Opens a standby at its last point (decision 191). */
 export async function promote(cluster: StandbyCluster, options: PromoteOptions): Promise<PromotionResult> {
-  let view = await cluster.inspect();
-  let planned: Omit<PromotionResult, 'changed'> = await walkToLastPoint(cluster, view, options);
-  await checkDestination(cluster, view, planned, options);
-  await options.onPlan?.(planned);
-  if (isDrill(view)) return takeOverIfAsked(cluster, planned, options);
-  if (planned.state === 'committed') {
-    checkResumable(planned, options);
-    // A refusal must precede the role, or a primary that has returned would lose its clients.
-    const takeover = await checkTakeover(cluster, planned, options);
-    const formerClusterId = await takeover?.record(planned.point).then(
-      () => takeover.formerId,
-      (error: unknown) => {
-        if (error instanceof BackupError) return undefined;
-        throw error;
-      },
-    );
-    planned = { ...planned, formerClusterId };
+  const view = await cluster.inspect();
+  const facts = await walkToLastPoint(cluster, view, options);
+  await options.onPlan?.(facts);
+  const action = actionOf(facts, options);
+  if (action === 'nothing') return { ...facts, changed: false, isDrill: facts.state === 'drill' };
+  if (facts.state === 'drill' || facts.state === 'promoted') {
+    const { formerClusterId } = await takeOver(cluster, options);
+    return { ...facts, changed: facts.state === 'drill', isDrill: false, formerClusterId };
   }
-  if (planned.state === 'standby') ({ view, planned } = await commit(cluster, planned, options));
-  cluster.adoptClaim(view);
-  const changed = planned.state !== 'promoted';
-  // An interrupted run has left the role of a standby, which clients with two sites ignore. Each run can therefore decide again.
-  const isForced = options.takeOver === true && options.force === true;
-  if (changed && !planned.isLossless && planned.formerClusterId === undefined && !isForced)
-    planned = { ...planned, activity: (await observePrimary(cluster, planned, options)).activity };
-  if (view.marker?.role === 'opening') await open(cluster, view, options);
-  // The promotion may have used its claim to allow splits.
-  cluster.incrementClaim();
-  if (planned.activity?.kind === 'alive') {
-    await recordDrill(cluster);
-    if (options.takeOver === true)
-      throw refusal(
-        'primary-running',
-        `no takeover was recorded, because ${planned.activity.text}. This cluster is now a drill, and \`flotilla status\` names its next step`,
-      );
-    return { ...planned, changed, isDrill: true };
-  }
-  // The role of a primary outranks the drill of a concurrent run.
-  cluster.incrementClaim();
-  cluster.raiseClaimToTime(view.marker?.promotion?.timeFloor);
-  if (view.config.extensions?.standby?.role === 'standby') await cluster.recordRole('primary');
-  if (options.takeOver !== true || planned.formerClusterId !== undefined) return { ...planned, changed };
-  const { formerClusterId } = await takeOver(cluster, options).catch((cause: unknown) => {
-    if (!(cause instanceof BackupError || cause instanceof RefusedError)) throw cause;
-    throw notRecorded(cause);
-  });
-  return { ...planned, changed, formerClusterId };
+  const takeover = action === 'takeover' ? await checkTakeover(cluster, facts, options) : undefined;
+  if (facts.state === 'standby') return commit(cluster, facts, takeover, options);
+  return finish(cluster, view, facts, await recordTakeover(takeover, facts, options), options);
 }
 
-/** A repeated promotion leaves a drill as it is, whatever the primary does now. */
-async function takeOverIfAsked(
+/** Throws the refusal, if that is the decision. */
+function actionOf(facts: PromotionFacts, options: PromoteOptions): PromotionDecision['kind'] {
+  const decision = decidePromotion(facts, options);
+  if (decision.kind === 'refuse') throw refusal(decision.reason, decision.message);
+  return decision.kind;
+}
+
+/** Returns an error if the destination cannot record the takeover, and `force` overrides that. */
+async function checkTakeover(
   cluster: StandbyCluster,
-  drill: PromotionPlan,
+  { state, sourceClusterId, point, problem }: PromotionFacts,
   options: PromoteOptions,
-): Promise<PromotionResult> {
-  if (options.acceptLoss !== true)
-    throw refusal(
-      'loss-not-accepted',
-      'this cluster is a drill, so it lacks the later writes of the primary. If the primary is demoted, reopen it with `flotilla standby demote --undo`. `flotilla status` here shows how to end the drill',
-    );
-  if (options.takeOver !== true) return { ...drill, changed: false };
-  const { formerClusterId } = await takeOver(cluster, options);
-  return { ...drill, isDrill: false, changed: true, formerClusterId };
+): Promise<PlannedTakeover | Error> {
+  // Each further call would wait for a destination that is lost.
+  if (problem?.reason === 'storage') return overridden(new BackupError('storage', problem.message), options);
+  // The primary may have stored more points since an earlier run fixed this one.
+  const start = state === 'committed' ? fixedStart(point, options.id !== undefined) : undefined;
+  return planTakeoverBy(cluster, sourceClusterId, options, start).catch((error) =>
+    overridden(error, options),
+  );
+}
+
+async function recordTakeover(
+  takeover: PlannedTakeover | Error | undefined,
+  { state, point }: PromotionFacts,
+  options: PromoteOptions,
+): Promise<Fencing> {
+  if (takeover === undefined || takeover instanceof Error) return takeover;
+  try {
+    await takeover.record(point);
+    return takeover.formerId;
+  } catch (error) {
+    if (state === 'standby' && error instanceof RefusedError && error.reason === 'primary-running')
+      throw refusal(
+        error.reason,
+        `${error.message}. That cluster remains the primary, and this one is still a closed standby: keep the applications on the primary, and let \`flotilla standby follow\` continue here`,
+      );
+    return overridden(error, options);
+  }
+}
+
+/** Without its destination, a takeover can neither see nor fence the primary, so the operator must vouch for its state. */
+function overridden(error: unknown, { force }: PromoteOptions): Error {
+  if (!isUnusableDestination(error)) throw error;
+  if (force === true) return error;
+  throw refusal(
+    'destination-unusable',
+    `this cluster is not promoted, because the destination cannot record the takeover: ${error.message}. Correct the location, the key or the credentials. If that is impossible, make sure that the primary is stopped, and add --force`,
+  );
 }
 
 async function commit(
   cluster: StandbyCluster,
-  plan: PromotionPlan,
+  planned: PromotionFacts,
+  takeover: PlannedTakeover | Error | undefined,
   options: PromoteOptions,
-): Promise<{ view: StandbyView; planned: Omit<PromotionResult, 'changed'> }> {
-  checkLoss(plan, options);
-  const avoidable = options.id === undefined && avoidableLoss(plan);
-  if (avoidable) throw avoidable;
-  const takeover = await checkTakeover(cluster, plan, options);
+): Promise<PromotionResult> {
   const { newestTime, heartbeatMs, problem } = must((await claimFirst(cluster)).marker, 'a standby');
   cluster.reportRegularly(() => ({ newestTime, heartbeatMs, problem }));
   // The follower may have advanced until the claim.
   let view = await cluster.inspectClaimed();
   await cluster.claimOthers('promoting');
-  const reached = await walkToLastPoint(cluster, view, options, {
-    until: plan.point.time,
+  const { point } = await walkToLastPoint(cluster, view, options, {
+    until: planned.point.time,
     take: async (state, file) => {
       view = await applyPoint(cluster, view, state, file, options);
     },
   });
-  const { point } = reached;
   await checkShards(cluster, view);
-  const planned = await recordSuccession(cluster, view, { ...plan, point }, takeover, options);
+  const succession = new SourceSuccession(options, planned.sourceClusterId, cluster.core.clusterId);
+  /** Repeats the proof of a planned switch. An undo may have changed the decision. */
+  const confirm = async (former: PromotionFacts): Promise<PromotionFacts> => {
+    const current = former.isLossless
+      ? { ...former, ...(await succession.assess(loadedPoint(view))) }
+      : former;
+    actionOf(current, options);
+    return current;
+  };
+  const before = await confirm({ ...planned, point });
+  const fencing = await recordTakeover(takeover, before, options);
+  if (takeover === undefined && before.isLossless) await recordSwitch(succession, view, options);
+  // An undo also writes and then reads, so one of the two commands sees the other.
+  const facts = await confirm(before);
   const floors = floorsOf(loadedPoint(view).header, options.revisionFloor, cluster.core.ports.clock.wallMs());
   const marker = await cluster.send(0, {
     step: StandbyStep.promote,
@@ -150,11 +148,35 @@ async function commit(
       ...floors,
       // The periods of succession records must start in order, even while the clock is behind the log time.
       timeFloor: Math.max(floors.timeFloor, point.time + 1),
-      isLossless: planned.isLossless,
+      isLossless: facts.isLossless,
     },
   });
   if (marker.role === 'promoting') throw lostState(0);
-  return { view: { ...view, marker }, planned };
+  return finish(cluster, { ...view, marker }, facts, fencing, options);
+}
+
+/** Takes the steps after the commit point. Until the last, the config has the role of a standby, which clients with two sites ignore. */
+async function finish(
+  cluster: StandbyCluster,
+  view: StandbyView,
+  facts: PromotionFacts,
+  fencing: Fencing,
+  options: PromoteOptions,
+): Promise<PromotionResult> {
+  const isDrill = actionOf(facts, options) === 'drill';
+  cluster.adoptClaim(view);
+  if (view.marker?.role === 'opening') await open(cluster, view, options);
+  // The promotion may have used its claim to allow splits.
+  cluster.incrementClaim();
+  if (isDrill) await recordDrill(cluster);
+  else {
+    // The role of a primary outranks the drill of a concurrent run.
+    cluster.incrementClaim();
+    cluster.raiseClaimToTime(view.marker?.promotion?.timeFloor);
+    if (view.config.extensions?.standby?.role === 'standby') await cluster.recordRole('primary');
+  }
+  if (fencing instanceof Error) throw notRecorded(fencing);
+  return { ...facts, changed: true, isDrill, formerClusterId: fencing };
 }
 
 /** Repeats the claim until no follower precedes it. */
@@ -168,45 +190,24 @@ async function claimFirst(cluster: StandbyCluster): Promise<StandbyView> {
   }
 }
 
-/** Adds the record of an explicit or a lossless takeover, and returns the plan as the records then prove it. */
-async function recordSuccession(
-  { core }: StandbyCluster,
+/** A standby may lack the right to write, which must not prevent a planned switch. */
+async function recordSwitch(
+  succession: SourceSuccession,
   view: StandbyView,
-  plan: PromotionPlan,
-  takeover: PlannedTakeover | undefined,
-  options: PromoteOptions,
-): Promise<Omit<PromotionResult, 'changed'>> {
-  const point = loadedPoint(view);
-  const succession = new SourceSuccession(options, plan.sourceClusterId, core.clusterId);
-  const confirm = async (former: PromotionPlan): Promise<PromotionPlan> => {
-    const current = former.isLossless ? { ...former, ...(await succession.assess(point)) } : former;
-    checkLoss(current, options);
-    return current;
-  };
-  const before = await confirm(plan);
-  let formerClusterId: string | undefined;
+  { verifyKey, signKey, onWarning }: PromoteOptions,
+): Promise<void> {
   try {
-    if (takeover !== undefined) await takeover.record(plan.point);
-    else if (before.isLossless) await succession.recordPromotion(point);
-    formerClusterId = takeover?.formerId;
-    if (before.isLossless && options.verifyKey !== undefined && options.signKey === undefined)
-      options.onWarning?.(
+    await succession.recordPromotion(loadedPoint(view));
+    if (verifyKey !== undefined && signKey === undefined)
+      onWarning?.(
         'the record of this promotion is not signed, so commands with --verify-key cannot follow it: afterwards, run `flotilla standby take-over` here with --sign-key',
       );
   } catch (error) {
-    if (error instanceof RefusedError && error.reason === 'primary-running')
-      throw refusal(
-        error.reason,
-        `${error.message}. That cluster remains the primary, and this one is still a closed standby: keep the applications on the primary, and let \`flotilla standby follow\` continue here`,
-      );
-    // A standby may lack the right to write, which must not prevent its promotion.
     if (!(error instanceof BackupError)) throw error;
-    options.onWarning?.(
+    onWarning?.(
       `the destination does not record this promotion, so the old primary could be reopened: stop its stores, and run \`flotilla standby take-over\` with write access. Cause: ${error.message}`,
     );
   }
-  // An undo also writes and then reads, so one of the two commands sees the other.
-  return { ...(await confirm(before)), formerClusterId };
 }
 
 /** Every shard must be able to open, because the commit point cannot be reversed. */

@@ -15,13 +15,10 @@ import {
 import { nameOf } from './point-feed.ts';
 import { checksumOf } from './positions.ts';
 import { StandbyStop } from './problems.ts';
-import type { PromotionPlan, StandbyOptions } from './types.ts';
+import type { PromotionFacts, StandbyOptions } from './types.ts';
 import type { PointState } from './view.ts';
 
-type Assessment = Pick<
-  PromotionPlan,
-  'isLossless' | 'isReplica' | 'demotedAt' | 'successorClusterId' | 'finding'
->;
+type Assessment = Pick<PromotionFacts, 'isLossless' | 'isReplica' | 'successorClusterId' | 'finding'>;
 
 /** See decision 228. */
 const REPLICA = 'the demotion was replicated from another bucket, so this one may lack a later undo';
@@ -63,10 +60,9 @@ export class SourceSuccession {
       const state = await this.#read(point);
       const isLossless = isDemotedAt(state, point.time, checksumOf(point.header.shards));
       if (isLossless && state.kind === 'demoted' && (await this.#records.isReplica(state.demotion)))
-        return { isLossless: false, isReplica: true, demotedAt: state.demotion.point.time, finding: REPLICA };
+        return { isLossless: false, isReplica: true, finding: REPLICA };
       return {
         isLossless,
-        demotedAt: state.kind === 'demoted' ? state.demotion.point.time : undefined,
         successorClusterId: state.kind === 'replaced' ? state.takeover.successorId : undefined,
         finding: state.kind === 'unknown' ? state.finding : undefined,
       };

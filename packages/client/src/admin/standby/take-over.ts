@@ -2,9 +2,11 @@ import { isRecoveredFrom } from '@flotilla/wire';
 import { RefusedError } from '../../errors.ts';
 import { BackupError } from '../backup/backup-error.ts';
 import type { BackupInfo } from '../backup/backup-info.ts';
+import { readKeptTime } from '../backup/cluster-ancestry.ts';
 import { parsePointId } from '../backup/points/catalog.ts';
 import { backupsOf } from '../backup/points/point-chain.ts';
 import { refusal } from '../backup/restore-target.ts';
+import { lastInstantOf } from '../backup/succession/later-data.ts';
 import { SuccessionRecords } from '../backup/succession/records.ts';
 import { mayBeReplaced, replacementText, stateOf } from '../backup/succession/state.ts';
 import { type PlannedTakeover, planTakeover, type Start } from '../backup/succession/takeover.ts';
@@ -16,13 +18,37 @@ import type { StandbyView } from './view.ts';
 
 interface Origin {
   readonly sourceId: string | undefined;
-  readonly point: PointRef | undefined;
+  readonly point: PointRef | 'recovered' | undefined;
 }
 
 /** The start of a cluster that can apply no later point. */
 export function fixedStart(point: PointRef, isNamed: boolean): Start {
   const advice = `to keep them, restore an empty cluster with --at latest. To give them up, add --id ${point.id}`;
   return { point, isNamed, advice };
+}
+
+/** A recovered cluster starts at the last backup or point that all its groups have kept. */
+async function recoveredStart(
+  { core, call }: StandbyCluster,
+  sourceId: string,
+  backups: readonly BackupInfo[],
+  { from, id, force }: TakeOverOptions,
+): Promise<Start> {
+  const own = backups.filter(({ clusterId }) => clusterId === sourceId);
+  const time = await readKeptTime(core, sourceId, call);
+  const point = await lastInstantOf(from, own, time);
+  return {
+    point: point ?? { id: '', time },
+    isNamed: force === true || (point !== undefined && id === point.id),
+    advice: `the recovery may have lost some of them. To keep them, restore an empty cluster with that ID as --id. To give them up, add ${point === undefined ? '--force' : `--id ${point.id}`}`,
+  };
+}
+
+/** Lets readers name the omitted data. It has a backup's ID, because that of a point would start a period, which a recovery does not. */
+function recordedStart({ omitsData }: PlannedTakeover, start: Start | undefined): PointRef | undefined {
+  if (!omitsData || start === undefined || start.point.id === '') return undefined;
+  const { id, time } = start.point;
+  return { id: parsePointId(id)?.backupId ?? id, time };
 }
 
 export function planTakeoverBy(
@@ -58,7 +84,7 @@ function originOf(
   const point = parsePointId(id);
   // A recovery keeps the record of an earlier restore or promotion.
   if (recovered !== undefined && recovered.time >= (point?.time ?? 0))
-    return { sourceId: recovered.clusterId, point: undefined };
+    return { sourceId: recovered.clusterId, point: 'recovered' };
   const backup = backups.find((each) => each.id === (point?.backupId ?? id));
   const time = (point ?? backup)?.time;
   return {
@@ -74,14 +100,17 @@ export async function takeOver(cluster: StandbyCluster, options: TakeOverOptions
   // A promotion that was interrupted after it opened the shards has also left the role of a standby.
   if (view.config.extensions?.standby?.role !== 'standby') return recordTakeover(cluster, inspected, options);
   const result = await recordTakeover(cluster, inspected, options).catch(async (error: unknown) => {
-    const isEmpty = error instanceof RefusedError && error.reason === 'not-followed';
-    if (options.force !== true || !(isEmpty || error instanceof BackupError)) throw error;
+    if (options.force !== true || !isUnusableDestination(error)) throw error;
     // The destination may be lost together with the primary.
     await endDrill(cluster, view);
     throw notRecorded(error);
   });
   await endDrill(cluster, view);
   return { ...result, changed: true };
+}
+
+export function isUnusableDestination(error: unknown): error is Error {
+  return error instanceof BackupError || (error instanceof RefusedError && error.reason === 'not-followed');
 }
 
 export function notRecorded({ message }: Error): Error {
@@ -107,7 +136,8 @@ async function recordTakeover(
       'already-promoted',
       `${replacementText(clusterId, own)}, which is this cluster: check the endpoints, or first run \`flotilla standby demote --undo --force\` here`,
     );
-  const origin = originOf(clusterId, view, await backupsOf(from), restoredFrom);
+  const backups = await backupsOf(from);
+  const origin = originOf(clusterId, view, backups, restoredFrom);
   const sourceId = replaces ?? origin.sourceId;
   if (sourceId === undefined)
     throw refusal(
@@ -116,9 +146,12 @@ async function recordTakeover(
     );
   const point = sourceId === origin.sourceId ? origin.point : undefined;
   // A running primary always has later points, and released scripts replace one with `force` alone.
-  const start = point && fixedStart(point, id === point.id || options.force === true);
+  const start =
+    point === 'recovered'
+      ? await recoveredStart(cluster, sourceId, backups, options)
+      : point && fixedStart(point, id === point.id || options.force === true);
   const planned = await planTakeoverBy(cluster, sourceId, options, start);
-  const changed = await planned.record(point);
+  const changed = await planned.record(point === 'recovered' ? recordedStart(planned, start) : point);
   if (planned.isReplaced)
     options.onWarning?.(
       `this cluster had already replaced cluster ${planned.formerId}, and the destination shows no later promotion of that cluster. If it has been promoted since, it is not fenced: start its archiver, and repeat this command after its first backup`,

@@ -93,10 +93,10 @@ export interface TakeOverResult {
 export interface PromoteOptions extends StandbyOptions, Omit<TakeOverOptions, 'replaces'> {
   /** The promoted data must be that of this point. Default: the last point that can be reached. */
   readonly id?: string | undefined;
-  /** Makes the archiver of the former primary demote it. */
+  /** Makes the archiver of the former primary demote it. Without it, a promotion that may lose writes is a drill. */
   readonly takeOver?: boolean | undefined;
   /** Called before anything changes. The promotion may lose less than its plan, but never more. */
-  readonly onPlan?: ((plan: PromotionPlan) => Promise<void>) | undefined;
+  readonly onPlan?: ((facts: PromotionFacts) => Promise<void>) | undefined;
   readonly acceptLoss?: boolean | undefined;
   readonly revisionFloor?: number | undefined;
   /** Keeps the standby's own users even if the primary has no complete record of its revocations. */
@@ -108,9 +108,10 @@ export type UserPlan = Readonly<
   Record<'added' | 'replaced' | 'removed' | 'kept' | 'warnings', readonly string[]>
 >;
 
-export interface PromotionPlan {
+/** What the standby and the destination show before a promotion. */
+export interface PromotionFacts {
   /** `committed`: an earlier promotion has fixed the point, and can only be finished. */
-  readonly state: 'standby' | 'committed' | 'promoted';
+  readonly state: 'standby' | 'committed' | 'drill' | 'promoted';
   readonly sourceClusterId: string;
   /** The point at which the cluster opens. */
   readonly point: PointRef;
@@ -120,33 +121,37 @@ export interface PromotionPlan {
   readonly users?: UserPlan | undefined;
   /** Whether the primary was demoted with exactly this data, and no other standby has taken over. */
   readonly isLossless: boolean;
-  /** The time of the primary's last point, if the records end with its demotion. */
-  readonly demotedAt?: number | undefined;
   /** Whether the demotion proves nothing, because it was replicated from another destination. */
   readonly isReplica?: boolean | undefined;
   /** Why the succession records prove nothing. */
   readonly finding?: string | undefined;
-  /** Whether the last point is so recent that the primary may still be running. */
-  readonly isRecent?: boolean | undefined;
-  /** Whether the cluster was promoted beside its running primary, and has not taken over since. */
-  readonly isDrill?: boolean | undefined;
-  /** Whether the primary runs. Absent if that was not needed, or if the destination cannot show it. */
-  readonly activity?:
-    | { readonly kind: 'alive' | 'silent' | 'unproven'; readonly text: string; readonly isDemoted?: boolean }
-    | undefined;
-  /** Whether the primary signs its backups, so that a takeover needs the key. Only a dry run reads this. */
-  readonly isSigned?: boolean | undefined;
   /** A backup with later data, which the standby can reach only by loading again. */
   readonly laterBackup?: PointRef | undefined;
   /** Another standby that has taken over from the primary. This one lacks its writes. */
   readonly successorClusterId?: string | undefined;
   /** The newest point or backup in the destination, if it is later than `point`. */
-  readonly unreachable: PointRef | undefined;
+  readonly unreachable?: PointRef | undefined;
   /** Why no later point can be applied. */
-  readonly problem: StandbyProblem | undefined;
+  readonly problem?: StandbyProblem | undefined;
 }
 
-export interface PromotionResult extends PromotionPlan {
+/** `switch` and `takeover` make this cluster the primary. `nothing` leaves an open cluster as it is. */
+export type PromotionDecision =
+  | { readonly kind: 'switch' | 'takeover' | 'drill' | 'nothing' }
+  | { readonly kind: 'refuse'; readonly reason: string; readonly message: string };
+
+/** A dry run also observes the primary, to advise the operator. No decision depends on that. */
+export interface PromotionPlan extends PromotionFacts {
+  /** Whether the primary runs. Absent if the destination cannot show it. */
+  readonly activity?:
+    | { readonly kind: 'alive' | 'silent' | 'unproven'; readonly text: string; readonly isDemoted?: boolean }
+    | undefined;
+  /** Whether the primary signs its backups, so that a takeover needs the key. */
+  readonly isSigned?: boolean | undefined;
+}
+
+export interface PromotionResult extends PromotionFacts {
+  readonly isDrill: boolean;
   /** False if the cluster had already been promoted. */
   readonly changed: boolean;
   /** The cluster whose archiver will demote it, after `takeOver`. */

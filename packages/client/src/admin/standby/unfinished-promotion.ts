@@ -8,12 +8,12 @@ import { PointFeed } from './point-feed.ts';
 import { haveSameData } from './positions.ts';
 import { problemOf } from './problems.ts';
 import { SourceSuccession } from './source-succession.ts';
-import type { PointRef, PromoteOptions, PromotionPlan } from './types.ts';
+import type { PointRef, PromoteOptions, PromotionFacts } from './types.ts';
 import type { PointState, StandbyView } from './view.ts';
 
 /** Checks what has happened since a promotion was interrupted after its commit point. */
 
-type Loss = Pick<PromotionPlan, 'isLossless' | 'finding'>;
+type Loss = Pick<PromotionFacts, 'isLossless' | 'finding'>;
 
 /** Rejects if another cluster has replaced this one. Unreadable records must not prevent a promotion. */
 export async function checkNotReplaced(

@@ -10,7 +10,7 @@ export function drillFinding(clusterId: string): StatusProblem {
     code: 'drill',
     what: 'this is a drill cluster',
     evidence:
-      'it was promoted while its primary was running. Applications that list both sites ignore it, it no longer follows, and its archiver makes no backups. Only a takeover makes it the primary',
+      'it was promoted with a possible loss, and without a takeover. Applications that list both sites ignore it, it no longer follows, and its archiver makes no backups. Only a takeover makes it the primary',
     next: 'close it when the drill is over',
     command: shell`flotilla standby demote --force --cluster-id ${clusterId}`,
   };

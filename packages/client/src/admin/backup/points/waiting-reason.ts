@@ -7,6 +7,6 @@ export function waitingReason(config: ClusterConfig | undefined): string | undef
   if (role === 'standby') return 'the cluster is a standby: waiting for its promotion';
   if (!hasDrillData(config)) return undefined;
   return role === 'drill'
-    ? 'the cluster was promoted as a drill beside its running primary, so none of its writes are backed up: waiting for `flotilla standby take-over`'
+    ? 'the cluster was promoted as a drill, so none of its writes are backed up: waiting for `flotilla standby take-over`'
     : 'the cluster is demoted after a drill, so none of its writes are backed up: waiting for its resync and promotion';
 }

@@ -12,7 +12,7 @@ import type { SuccessionState } from './state.ts';
 /** The default interval between points. Nothing shorter is assumed of an archiver that states no interval. */
 const INTERVAL_MS = 10_000;
 const UPLOAD_MS = 2_000;
-export const WATCH_MS_MAX = 300_000;
+const WATCH_MS_MAX = 300_000;
 /** How far the clock of the other site may be behind. */
 const SKEW_MS = 60_000;
 const POLL_MS = 500;
@@ -45,7 +45,7 @@ interface Evidence extends Points {
 }
 
 /** Returns the longest silence of an archiver that runs. `intervalMs` is 0 if it is unknown. */
-export function silenceMsMax(intervalMs: number): number {
+function silenceMsMax(intervalMs: number): number {
   return 1.5 * (intervalMs || INTERVAL_MS) + UPLOAD_MS;
 }
 

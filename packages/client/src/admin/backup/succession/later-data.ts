@@ -18,13 +18,16 @@ async function readDigest(store: ArchiveStore, id: string): Promise<string | und
   }
 }
 
-async function lastInstantOf(
+/** Returns the last backup or point before a time. `backups` are newest first. */
+export async function lastInstantOf(
   store: ArchiveStore,
   backups: readonly BackupInfo[],
+  before = Number.POSITIVE_INFINITY,
 ): Promise<PointRef | undefined> {
-  const [newest] = backups;
-  for (const { id } of backups) {
-    const point = linkPoints(await listFiles(store, id)).at(-1);
+  const earlier = backups.filter(({ time }) => time < before);
+  const [newest] = earlier;
+  for (const { id } of earlier) {
+    const point = linkPoints(await listFiles(store, id)).findLast(({ time }) => time < before);
     if (point !== undefined) return point.time >= (newest?.time ?? 0) ? point : newest;
   }
   return newest;
@@ -38,6 +41,7 @@ export async function findLaterData(
 ): Promise<PointRef | undefined> {
   const last = await lastInstantOf(store, backups);
   if (last === undefined || last.time <= point.time) return undefined;
+  if (point.id === '') return last;
   const digest = await readDigest(store, last.id);
   return digest !== undefined && digest === (await readDigest(store, point.id)) ? undefined : last;
 }

@@ -20,6 +20,7 @@ import { lastEntries, mayBeReplaced, replacementText, stateOf, takeoverBy } from
 /** An explicit takeover, which makes the archiver of the former primary demote its cluster (decision 206). */
 
 export interface Start {
+  /** Its ID is empty if the destination has nothing as old as the successor's data. */
   readonly point: PointRef;
   /** Whether the operator has named the point, and thereby accepts that later data is omitted. */
   readonly isNamed: boolean;
@@ -46,6 +47,8 @@ export interface PlannedTakeover {
   readonly formerId: string;
   /** Whether the records already name this successor. They cannot show a later promotion of the former primary without a backup. */
   readonly isReplaced: boolean;
+  /** Whether the operator has given up later data than that of `start`. */
+  readonly omitsData: boolean;
   /**
    * Checks the former primary again, stores the record unless it exists, and returns whether it did. Rejects with
    * `primary-running` if that cluster has returned, and with `succession-conflict` if another command was faster.
@@ -136,17 +139,18 @@ async function mayServe(
 async function checkLaterData(
   { store, start, successorId, onWarning }: TakeoverRequest,
   { records, entries, period, backups }: FormerPrimary,
-): Promise<void> {
+): Promise<boolean> {
   const isRepeated = takeoversIn(lastEntries(entries, period)).some(
     (each) => each.successorId === successorId,
   );
-  if (start === undefined || isRepeated) return;
+  if (start === undefined || isRepeated) return false;
   const later = await findLaterData(store, backups, start.point);
-  if (later === undefined) return;
+  if (later === undefined) return false;
   const [from, until] = [start.point, later].map(({ time }) => new Date(time).toISOString());
   const finding = `this takeover has the data of ${from}, and omits later writes of cluster ${records.clusterId}, which the destination has until ${until} in ${later.id}`;
   if (!start.isNamed) throw refusal('avoidable-loss', `${finding}: ${start.advice}`);
   onWarning?.(finding);
+  return true;
 }
 
 /** The check before a load and the one before the record share a watch, so that only the first waits. */
@@ -241,7 +245,7 @@ export async function planTakeover(request: TakeoverRequest): Promise<PlannedTak
   const watch = new ActivityWatch(request.store, formerId, request);
   // A running primary always has later data, and nothing must advise giving that up.
   if (force !== true && (await mayServe(request, primary))) await checkSilent(request, watch, 'plan');
-  await checkLaterData(request, primary);
+  const omitsData = await checkLaterData(request, primary);
   if (backups.length === 0 && hasTakenOver)
     request.onWarning?.(
       `cluster ${formerId} has no backup in this destination, so this takeover does not fence it unless it archives here: keep it stopped. If it has another destination, also run \`flotilla standby take-over\` there with --replaces ${formerId}`,
@@ -252,6 +256,7 @@ export async function planTakeover(request: TakeoverRequest): Promise<PlannedTak
     );
   return {
     formerId,
+    omitsData,
     isReplaced: state.kind === 'replaced' && state.takeover.successorId === successorId,
     record: (point) => record(request, primary, watch, point),
   };

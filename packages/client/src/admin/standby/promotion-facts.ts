@@ -2,20 +2,22 @@ import { quote } from '@flotilla/base';
 import { siteRoleOf } from '@flotilla/wire/internal/cluster-role';
 import type { StandbyProblem } from '@flotilla/wire/internal/standby';
 import { InvalidArgumentError } from '../../errors.ts';
+import { BackupError } from '../backup/backup-error.ts';
+import { digestOf } from '../backup/checksums.ts';
+import { readManifest } from '../backup/manifest.ts';
 import { parsePointId } from '../backup/points/catalog.ts';
 import { readPointFile } from '../backup/points/point-file.ts';
+import type { ArchiveStore } from '../backup/ports.ts';
 import { floorsOf } from '../backup/restore-cluster.ts';
 import { refusal } from '../backup/restore-target.ts';
-import { silenceMsMax } from '../backup/succession/activity.ts';
 import type { StandbyCluster } from './cluster.ts';
-import { isDrill } from './drill.ts';
 import { checkPlacedBeforeSplits } from './placement.ts';
-import { PointFeed, type TakePoint } from './point-feed.ts';
+import { nameOf, PointFeed, type TakePoint } from './point-feed.ts';
 import { haveSameData, mayPrecede, type Positions } from './positions.ts';
 import { problemOf } from './problems.ts';
-import { findLaterBackup } from './promotion-loss.ts';
+import { isBrokenChain } from './promotion-decision.ts';
 import { SourceSuccession } from './source-succession.ts';
-import type { PromoteOptions, PromotionPlan } from './types.ts';
+import type { PointRef, PromoteOptions, PromotionFacts } from './types.ts';
 import { checkNotReplaced, proveLossless } from './unfinished-promotion.ts';
 import { planUsers } from './users.ts';
 import { loadedPoint, type PointState, type StandbyView } from './view.ts';
@@ -33,7 +35,7 @@ export async function walkToLastPoint(
   view: StandbyView,
   options: PromoteOptions,
   execution?: Execution,
-): Promise<PromotionPlan> {
+): Promise<PromotionFacts> {
   const { marker } = view;
   if (marker === undefined || marker.sourceClusterId === '' || marker.role === 'demoted')
     throw refusal(
@@ -50,26 +52,25 @@ export async function walkToLastPoint(
     sourceClusterId,
     point: { id: point.id, time: point.time },
     pendingPoints: 0,
-    unreachable: undefined,
-    problem: undefined,
   };
   if (promotion !== undefined) {
     await checkPromotedAt(point.id, options);
     // Clients of two sites use the cluster only once its config has the role.
-    const isUnfinished = role === 'opening' || siteRoleOf(view.config) === 'standby';
+    const siteRole = siteRoleOf(view.config);
+    const isUnfinished = role === 'opening' || siteRole === 'standby';
     if (isUnfinished) await checkNotReplaced(cluster, point, options);
     // The primary may have been reopened since an interrupted run.
-    const { isLossless, finding }: Pick<PromotionPlan, 'isLossless' | 'finding'> =
+    const { isLossless, finding }: Pick<PromotionFacts, 'isLossless' | 'finding'> =
       isUnfinished && promotion.isLossless
         ? await proveLossless(cluster, view, sourceClusterId, point, options)
         : promotion;
     return {
       ...plan,
-      state: isUnfinished ? 'committed' : 'promoted',
+      state: isUnfinished ? 'committed' : siteRole === 'drill' ? 'drill' : 'promoted',
       users: await planUsers(cluster, view.point?.auth ?? '', options),
-      isLossless,
+      // The marker keeps the proof of the run that has committed, which a later run may have refuted.
+      isLossless: isLossless && siteRole !== 'drill',
       finding,
-      ...(isDrill(view) && { isDrill: true }),
     };
   }
   if (marker.problem?.reason === 'digest-mismatch') throw refusal('digest-mismatch', marker.problem.message);
@@ -130,16 +131,38 @@ export async function walkToLastPoint(
   if (execution !== undefined || problem?.reason === 'storage') return reached;
   const assessed = await new SourceSuccession(options, sourceClusterId, cluster.core.clusterId).assess(last);
   if (assessed.isLossless && problem === undefined && !skipsChanges) return { ...reached, ...assessed };
-  const ageMs = cluster.core.ports.clock.wallMs() - feed.newestPointTime;
   const lossy = {
     ...reached,
     ...assessed,
     isLossless: false,
-    isRecent: assessed.demotedAt === undefined && ageMs < silenceMsMax(marker.heartbeatMs),
     unreachable: (feed.newest?.time ?? 0) > time ? feed.newest : undefined,
   };
   if (options.id !== undefined) return lossy;
   return { ...lossy, laterBackup: await findLaterBackup(options.from, feed, last, lossy) };
+}
+
+/** Returns a backup with data after `point`. Any other cluster may be a successor whose takeover was not recorded. */
+async function findLaterBackup(
+  store: ArchiveStore,
+  { destination }: PointFeed,
+  point: PointState,
+  { sourceClusterId, successorClusterId, problem }: PromotionFacts,
+): Promise<PointRef | undefined> {
+  try {
+    const { backups } = await destination.backupsAfter(nameOf(point.id).backupId);
+    const last = backups.findLast(
+      ({ clusterId, time }) => clusterId === successorClusterId || time > point.time,
+    );
+    if (last === undefined) return undefined;
+    const found = { id: last.id, time: last.time };
+    if (problem !== undefined || last.clusterId !== sourceClusterId) return found;
+    const marks = (await readManifest(store, last.id)).shards.map(({ mark }) => mark);
+    return digestOf(marks) === digestOf(point.header.shards) ? undefined : found;
+  } catch (error) {
+    // Such a problem needs `--id` in any case.
+    if (error instanceof BackupError && problem !== undefined && !isBrokenChain(problem)) return;
+    throw error;
+  }
 }
 
 async function checkPromotedAt(pointId: string, { from, id }: PromoteOptions): Promise<void> {
