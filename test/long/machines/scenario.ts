@@ -24,7 +24,8 @@ async function command(directory: string, line: string): Promise<void> {
     FLOTILLA_TLS_CERT: 'certs/admin.crt',
     FLOTILLA_TLS_KEY: 'certs/admin.key',
   };
-  const { code, out, err } = await flotilla([...line.split(' '), `--timeout=${TIMEOUT_MS}ms`], {
+  const timeout = line.startsWith('cert ') ? [] : [`--timeout=${TIMEOUT_MS}ms`];
+  const { code, out, err } = await flotilla([...line.split(' '), ...timeout], {
     cwd: directory,
     env,
   });
