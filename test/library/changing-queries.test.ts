@@ -31,6 +31,7 @@ function initial() {
   return {
     scores: [3, 1, 2],
     ada,
+    people: [ada, { age: 7 }],
     born,
     frozen,
     status: OPEN,
@@ -43,8 +44,10 @@ function initial() {
 }
 type State = ReturnType<typeof initial>;
 
-async function start(): Promise<(query: (state: State) => unknown) => Promise<unknown>> {
-  const machine = { initial, apply: () => {}, snapshot: () => 0, restore: initial };
+async function start(
+  create: () => object = initial,
+): Promise<(query: (state: State) => unknown) => Promise<unknown>> {
+  const machine = { initial: create, apply: () => {}, snapshot: () => 0, restore: create };
   const cluster = await LibraryCluster.start({ machine: machine as AnyMachine });
   const [{ node }] = cluster.byRole();
   return (query) => cluster.finish(node.read(query as (state: unknown) => unknown));
@@ -58,6 +61,9 @@ test('a query cannot change the state', async () => {
     (state) => Reflect.deleteProperty(state, 'ada'),
     (state) => Object.freeze(state.ada),
     (state) => state.frozen.ada.age++,
+    (state) => state.people.map((person) => person.age++),
+    (state) => state.people.filter(Boolean).map((person) => person.age++),
+    (state) => [...state.people].map((person) => person.age++),
     (state) => state.users.clear(),
     (state) => state.users.getOrInsert('zoe', { age: 1 }),
     (state) => Object.assign(state.users.get('ada') ?? {}, { age: 1 }),
@@ -80,6 +86,12 @@ test('a query reads the state like the object itself, and its answer is a copy',
   const queries: ((state: State) => unknown)[] = [
     (state) => [state.scores.toSorted(), [...state.scores].sort(), Array.isArray(state.scores)],
     (state) => JSON.stringify(state),
+    (state) => [state.people.filter((person) => person === state.ada), state.scores.reduce((a, b) => a + b)],
+    (state) =>
+      [state.scores.values(), state.members.values()].map((items) => {
+        const [first] = items;
+        return [first, items.toArray().length];
+      }),
     (state) => [state.users.get('ada') === state.ada, state.frozen.ada === state.ada, state.status === OPEN],
     (state) => [state.ada, state.born, state.frozen].map((member) => state.members.has(member)),
     (state) => [state.users.size, new Map(state.users), state.members.isSubsetOf(state.members)],
@@ -91,4 +103,20 @@ test('a query reads the state like the object itself, and its answer is a copy',
   const answer = (await read(({ scores }) => ({ scores }))) as Pick<State, 'scores'>;
   expect(structuredClone(answer.scores.sort())).toEqual([1, 2, 3]);
   expect(await read(({ scores }) => scores)).toEqual([3, 1, 2]);
+});
+
+test('only the first query visits all properties of a large frozen object', async () => {
+  let visits = 0;
+  const users = Object.freeze({
+    ...Object.fromEntries(Array.from({ length: 100 }, (_, at) => [`user${at}`, { age: at }])),
+    get visits() {
+      return ++visits;
+    },
+  });
+  const read = await start(() => ({ ...initial(), users }));
+  expect(await read((state) => state.users)).toMatchObject({ user7: { age: 7 } });
+  const before = visits;
+  expect(await read((state) => Reflect.get(state.users, 'user7').age)).toBe(7);
+  await expect(read((state) => Reflect.get(state.users, 'user7').age++)).rejects.toThrow('cannot change');
+  expect(await read((state) => Reflect.get(state.users, 'visits'))).toBe(before + 1);
 });

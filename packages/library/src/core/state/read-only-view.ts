@@ -13,8 +13,18 @@ const COLLECTION_WRITES: ReadonlySet<unknown> = new Set([
 ]);
 /** In the source of a class whose methods fail on a proxy. */
 const USES_PRIVATE_STATE = /\.#|\[native code\]/;
+/** The methods that visit every element of an array. They are faster on an array than on its proxy. */
+const WHOLE_ARRAY_METHODS: ReadonlySet<unknown> = new Set(
+  (['filter', 'flatMap', 'forEach', 'map', 'reduce', 'toSorted'] as const).map(
+    (name) => Array.prototype[name],
+  ),
+);
+/** A frozen object with fewer properties is copied by each query, which saves the memory for its copy. */
+const KEPT_COPY_PROPERTIES_MIN = 32;
 
 const privacyByPrototype = new WeakMap<object, boolean>();
+/** Without these results of `targetOf`, reading one property of a large frozen object would visit all of them. */
+const keptTargets = new WeakMap<object, object | undefined>();
 
 /** Returns an object in memory as one query sees it: writes throw. The cost depends only on what the query reads. */
 export function readOnlyView(state: unknown): unknown {
@@ -24,17 +34,11 @@ export function readOnlyView(state: unknown): unknown {
 /** The views of one query. An object has one view, so comparisons within the state work. */
 class Views {
   readonly #views = new Map<object, object>();
-  /** By the views that are copies, or proxies of copies. */
+  /** By the views that are copies. */
   readonly #originals = new Map<unknown, object>();
   readonly #handler: ProxyHandler<object> = {
     ...REFUSALS,
-    get: (target, key, view) => {
-      if (key === SOURCE) return target;
-      // An inherited getter sees only views, so its result needs none.
-      return Object.hasOwn(target, key)
-        ? this.of(Reflect.get(target, key, view))
-        : Reflect.get(target, key, view);
-    },
+    get: (source, key, view) => this.#property(source, key, view),
   };
 
   of(value: unknown): unknown {
@@ -48,13 +52,12 @@ class Views {
   }
 
   #create(source: object): object {
-    if (sourceOf(source) !== source || this.#originals.has(source) || isConstant(source)) return source;
-    const prototype = Object.getPrototypeOf(source);
-    if (Array.isArray(source) || !hasPrivateState(prototype)) {
-      const target = unfrozen(source);
-      const view = new Proxy(target, this.#handler);
-      if (target !== source) this.#originals.set(view, source);
-      return view;
+    if (sourceOf(source) !== source || this.#originals.has(source)) return source;
+    const target = targetOf(source);
+    if (target === undefined) return source;
+    if (Array.isArray(source) || !hasPrivateState(Object.getPrototypeOf(source))) {
+      if (target === source) return new Proxy(source, this.#handler);
+      return new Proxy(target, { ...REFUSALS, get: (_, key, view) => this.#property(source, key, view) });
     }
     // Native functions accept no proxy of a date or a typed array, so the query gets a copy.
     const copy = source instanceof Map || source instanceof Set ? source : copyData(source);
@@ -62,7 +65,24 @@ class Views {
       this.#originals.set(copy, source);
       return copy;
     }
-    return new Proxy(unfrozen(source), { ...REFUSALS, get: (_, key) => this.#member(source, key) });
+    return new Proxy(target, { ...REFUSALS, get: (_, key) => this.#member(source, key) });
+  }
+
+  #property(source: object, key: string | symbol, view: unknown): unknown {
+    if (key === SOURCE) return source;
+    const value: unknown = Reflect.get(source, key, view);
+    if (typeof value === 'function' && Array.isArray(source)) {
+      if (value === Array.prototype.values) return () => mapped(source.values(), (item) => this.of(item));
+      if (WHOLE_ARRAY_METHODS.has(value))
+        return (...args: unknown[]) =>
+          Reflect.apply(
+            value,
+            source.map((item) => this.of(item)),
+            args,
+          );
+    }
+    // An inherited getter sees only views, so its result needs none.
+    return isObject(value) && Object.hasOwn(source, key) ? this.of(value) : value;
   }
 
   /** The methods of a collection, or of a class with private fields, must run on the object itself. */
@@ -80,8 +100,8 @@ class Views {
       if (!(result instanceof Iterator)) return this.of(result);
       // Each entry is a new array, which belongs to the query.
       return member === Map.prototype.entries
-        ? result.map(([name, value]) => [this.of(name), this.of(value)])
-        : result.map((item) => this.of(item));
+        ? mapped(result, ([name, value]) => [this.of(name), this.of(value)])
+        : mapped(result, (item) => this.of(item));
     };
   }
 
@@ -97,6 +117,17 @@ class Views {
         ),
     });
   }
+}
+
+/** Unlike `Iterator.prototype.map`, it lets the iterator of a collection continue after a loop has left it. */
+function mapped<T>(items: Iterator<T>, convert: (item: T) => unknown): Iterator<unknown> {
+  return Iterator.from({
+    next: () => {
+      const result = items.next();
+      return result.done ? result : { done: false, value: convert(result.value) };
+    },
+    return: () => items.return?.() ?? { done: true, value: undefined },
+  });
 }
 
 function refuse(): never {
@@ -124,11 +155,20 @@ function hasPrivateState(prototype: object | null): boolean {
   );
 }
 
-/** A proxy of a frozen object would have to return its properties themselves, instead of their views. */
-function unfrozen(source: object): object {
+/**
+ * Returns the target for the proxy of an object, or undefined for a constant. That of a frozen object is a copy, because
+ * the proxy would otherwise have to return the properties themselves, instead of their views.
+ */
+function targetOf(source: object): object | undefined {
+  if (Object.isExtensible(source)) return source;
+  if (keptTargets.has(source)) return keptTargets.get(source);
   if (!Object.isFrozen(source)) return source;
-  return Object.setPrototypeOf(
-    Array.isArray(source) ? [...source] : { ...source },
-    Object.getPrototypeOf(source),
-  );
+  const target = isConstant(source)
+    ? undefined
+    : Object.setPrototypeOf(
+        Array.isArray(source) ? [...source] : { ...source },
+        Object.getPrototypeOf(source),
+      );
+  if (Object.keys(source).length >= KEPT_COPY_PROPERTIES_MIN) keptTargets.set(source, target);
+  return target;
 }
