@@ -23,6 +23,13 @@ const rows: readonly Row[] = [
     ambiguity('if (doubt !== undefined) throw', 'if (doubt === null) throw'),
   ],
   [
+    'load-stores-null-as-text',
+    'an empty cell without quotes can be NULL',
+    ['only NULLs in CSV is refused'],
+    load,
+    ambiguity("if (text !== '') return undefined;", 'if (text !== null) return undefined;'),
+  ],
+  [
     'load-writes-before-its-check',
     'a file is checked before the first write',
     ['checked before anything is stored'],

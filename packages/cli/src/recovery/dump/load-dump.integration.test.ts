@@ -259,7 +259,7 @@ test.each(['[{"key":"a","value":"', '{\n"a":"', 'key,value\na,"'])(
 );
 
 const bareQuotes = 'key\tvalue\na\t"x" y\nb\t{"x":"y"}\nc\t"z"\n';
-const people = 'ID;Full name;2024;\n007;"Ada ""A""";;\n';
+const people = 'ID;Full name;2024;\n007;"Ada ""A""";"";\n';
 const words = (flags: string): string[] =>
   flags
     .split(' ')
@@ -332,6 +332,18 @@ test.each<[string, string, string, Record<string, string>]>([
   ['TSV with a quoted header', '"key"\t"value"\n"a"\t"z"', '', { a: 'z' }],
   ['whole rows', people, '--key-field id', { '007': '{"ID":"007","Full name":"Ada \\"A\\"","2024":""}' }],
   ['part of each row', people, '--key-field id --ignore-fields id,full_name', { '007': '{"2024":""}' }],
+  [
+    'empty cells that are not stored',
+    'key,value,valueHex,ttl,x\na,1,,,\nb,,32,,\nc,"",,,',
+    '--ignore-fields x',
+    { a: '1', b: '2', c: '' },
+  ],
+  [
+    'a dump with backslashes',
+    '{"key":"a","value":"C:\\\\temp","expiresAt":"2031-01-01T00:00:00.000Z"}\r\n',
+    '',
+    { a: 'C:\\temp' },
+  ],
   ['whole rows with a value', 'key,value\na,1', '--whole-record', { a: '{"key":"a","value":"1"}' }],
   ['whole objects', '{"id": 7, "n": 1.0}', '--key-field id --whole-record', { 7: '{"id":7,"n":1.0}' }],
 ])('%s: the values', (_name, input, flags, stored) => expectStored(input, flags, stored));
@@ -376,6 +388,36 @@ test.each<[string, string, string, string, Record<string, string>]>([
     '--key-field id',
     '--format postgres-csv',
     { a: '{"id":"a","x":null,"y":""}' },
+  ],
+  [
+    'only NULLs in CSV',
+    'id,x\na,\n',
+    '--key-field id',
+    '--format postgres-csv',
+    { a: '{"id":"a","x":null}' },
+  ],
+  ['an empty cell in TSV', 'id\tx\na\t\n', '--key-field id', "--null ''", { a: '{"id":"a","x":null}' }],
+  ['an empty value', 'key,value,valueHex\na,,', '', '--format spreadsheet', { a: '' }],
+  [
+    'an empty part of a key',
+    'a,b,value\n1,,x',
+    '--key-field a,b --key-separator /',
+    '--format spreadsheet',
+    { '1/': 'x' },
+  ],
+  [
+    'a JSON column from COPY',
+    '{"key":"a","value":["1\\\\n2"]}',
+    '',
+    '--format postgres-json',
+    { a: '["1\\n2"]' },
+  ],
+  [
+    'a row from COPY',
+    '{"key":"a","x":"\\\\t"}',
+    '--whole-record',
+    '--format postgres-json',
+    { a: '{"key":"a","x":"\\t"}' },
   ],
   ['a NULL value', 'key\tvalue\na\t\\N\n\\.\n', '--format postgres-text', "--default-value ''", { a: '' }],
   ['JSON from COPY', '{"key" : "a", "value" : "1\\\\n2"}', '', '--format postgres-json', { a: '1\n2' }],
@@ -582,11 +624,11 @@ describe('conditions and expiry', () => {
 
   test('ttl and expiresAt set the TTL, and an expired record is skipped', async () => {
     const rows = [
-      'a,,1500,',
-      'b,,7d,',
-      'c,,-1,',
-      'd,,1h,2030-01-01T01:00:05+01:00',
-      'e,,,2029-12-31T00:00:00Z',
+      'a,1,1500,',
+      'b,1,7d,',
+      'c,1,-1,',
+      'd,1,1h,2030-01-01T01:00:05+01:00',
+      'e,1,,2029-12-31T00:00:00Z',
     ];
     const { out } = await load(['key,value,ttl,expiresAt', ...rows].join('\n'), ['--ttl-unit', 'ms']);
     expect(Object.fromEntries(ttls)).toStrictEqual({ a: 1_500, b: 604_800_000, c: undefined, d: 5_000 });
@@ -649,10 +691,10 @@ describe('conditions and expiry', () => {
   });
 
   test('a ttl may be a whole number as a spreadsheet writes it', async () => {
-    await load('key;value;ttl\na;;3.600000E+06\nb;;8,64E+07\nc;;5000.00\nd;;1e3\ne;;0.00E+00\nf;;-1.0', [
-      '--ttl-unit',
-      'ms',
-    ]);
+    await load(
+      'key;value;ttl\na;1;3.600000E+06\nb;1;8,64E+07\nc;1;5000.00\nd;1;1e3\ne;1;0.00E+00\nf;1;-1.0',
+      ['--ttl-unit', 'ms'],
+    );
     expect([...ttls.values()]).toStrictEqual([3_600_000, 86_400_000, 5_000, 1_000, undefined, undefined]);
   });
 

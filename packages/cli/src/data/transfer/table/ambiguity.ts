@@ -17,8 +17,6 @@ export class AmbiguityCheck {
   readonly #syntax: Syntax;
   readonly #isDrawn: boolean;
   readonly #nullText: string | undefined;
-  /** Whether the empty cells so far were quoted. */
-  #quotesEmptyCells: boolean | undefined;
 
   constructor(syntax: Syntax, isDrawn: boolean, nullText: string | undefined) {
     this.#syntax = syntax;
@@ -47,14 +45,14 @@ export class AmbiguityCheck {
   }
 
   #nullDoubt({ text, isQuoted }: Cell): string | undefined {
-    if (this.#nullText !== undefined) return undefined;
-    if (text === 'NULL' && !isQuoted) {
-      const option = this.#syntax.delimiter === '\t' ? '--format mysql-batch or --null NULL' : '--null NULL';
+    if (this.#nullText !== undefined || isQuoted) return undefined;
+    const { delimiter, hasQuotes } = this.#syntax;
+    if (text === 'NULL') {
+      const option = delimiter === '\t' ? '--format mysql-batch or --null NULL' : '--null NULL';
       return `a cell is NULL: ${option} reads it as null, and ${verbatimFormat(this.#syntax)} as text`;
     }
     if (text !== '') return undefined;
-    this.#quotesEmptyCells ??= isQuoted;
-    if (this.#quotesEmptyCells === isQuoted) return undefined;
-    return `the table has empty cells with and without quotes: --format postgres-csv or --null '' reads those without as null, and --format spreadsheet as empty text`;
+    const option = hasQuotes && delimiter !== '\t' ? "--format postgres-csv or --null ''" : "--null ''";
+    return `a cell is empty, as PostgreSQL writes NULL: ${option} reads it as null, and ${verbatimFormat(this.#syntax)} as empty text`;
   }
 }

@@ -18,8 +18,11 @@ export function copiedJson(line: string): string {
     : withoutEscapes(line);
 }
 
-/** Whether valid JSON has another meaning as the output of `COPY`. A line that starts as those of `dump` do has not. */
+/** A line of `dump` without escaped quotes. */
+const DUMPED = /^\{"key(Hex)?":"[^"]*","value(Hex)?":"[^"]*"(,"expiresAt":"[^"]*Z")?\}\s*$/;
+
+/** Whether valid JSON has another meaning as the output of `COPY`. A line that `dump` can have written has not. */
 export function mayBeCopied(json: string): boolean {
-  if (!json.includes('\\\\') || /^\{"key(Hex)?":"/.test(json)) return false;
+  if (!json.includes('\\\\') || DUMPED.test(json)) return false;
   return !json.replace(/\\\\(\\\\|[bfnrt/]|u[\da-f]{4})/g, '').includes('\\');
 }

@@ -57,7 +57,7 @@ class RowReader {
     if (this.#dialect.isExport && !row.hasLineEnd)
       throw new CommandFailure('the last row has no line break, so the export is truncated: make it again');
     if (isFirst || options.columns === undefined) this.#refuseHeader(cells);
-    this.#ambiguity?.check(cells.filter((cell, column) => this.#matters(cell, column)));
+    this.#ambiguity?.check(cells.filter(({ text }, column) => this.#matters(text, column, cells)));
     if (this.#ambiguity !== undefined) this.#refuseLayout(row, cells, isFirst);
     this.#checkLength(row, cells);
     const fields: Record<string, string | null> = Object.create(null);
@@ -80,9 +80,22 @@ class RowReader {
   }
 
   /** A quote or a backslash in an ignored column still decides where the row ends. */
-  #matters({ text }: Cell, column: number): boolean {
+  #matters(text: string, column: number, cells: readonly Cell[]): boolean {
     if (this.#isIgnored[column]) return /^"|\\$/.test(text);
-    return text !== '' || Boolean(this.#table.names[column]);
+    return text !== '' || this.#storesEmpty(column, cells);
+  }
+
+  /** In the other columns, such as a TTL, empty text and NULL both mean that the field is absent. */
+  #storesEmpty(column: number, cells: readonly Cell[]): boolean {
+    const { names, labels } = this.#table;
+    const { keyFields, valueField } = this.#options;
+    const name = names[column];
+    if (!name) return false;
+    if (labels !== undefined || (keyFields.length > 1 && keyFields.includes(name))) return true;
+    const valueNames = [valueField, 'valueHex'];
+    const isFilled = (cell: Cell | undefined): boolean =>
+      cell !== undefined && (cell.isQuoted || cell.text !== '');
+    return valueNames.includes(name) && !valueNames.some((each) => isFilled(cells[names.indexOf(each)]));
   }
 
   #valueOf({ text, isQuoted }: Cell): string | null {
