@@ -74,7 +74,7 @@ describe.each(recordings)('a %s cluster with a placed prefix that %s left', (lay
     const { db } = cluster;
     await db.admin.join({ 1: ['s1'] });
     await settled(db);
-    const restore = ['restore', unpacked(release, `${part}/destination`), '--at=latest'];
+    const restore = ['restore', unpacked(release, `${part}/destination`)];
     expect(await cluster.run(...restore)).toMatchObject({
       code: 1,
       err: expect.stringContaining(PLACED_PREFIX),

@@ -49,7 +49,7 @@ describe.each(testedReleases(SUCCESSION_SINCE))('a former primary and its succes
     await using cluster = await openCluster(temporaryDirectory(), { bootstrap: 's1', layout: 'range' });
     await cluster.db.admin.join({ 1: ['s1'] });
     await settled(cluster.db);
-    await cluster.output('restore', ...destination, '--at=latest');
+    await cluster.output('restore', ...destination);
     expect(await describeRecords(cluster.db)).toEqual(records);
     expect(await describeShards(cluster.db)).toEqual(shards);
   });

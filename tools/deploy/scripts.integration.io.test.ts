@@ -28,7 +28,7 @@ const calls: Readonly<Record<string, string>> = {
   reinstall: 'production',
   'replace-store': 'flotilla-2',
   restart: '',
-  'restore-cluster': 'production -- --at=latest',
+  'restore-cluster': 'production -- --at=2026-01-15T14:30:00Z',
   'revoke-token': 'production app',
   'rotate-token': 'production app',
   'run-job': '--from flotilla-backup',

@@ -1,4 +1,4 @@
-# Restores the latest backup into a new cluster (docs/operations/restore.md). A restarted pod resumes the restore.
+# Restores the latest state into a new cluster (docs/operations/restore.md). A restarted pod resumes the restore.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -11,7 +11,7 @@ patches:
       - op: replace
         path: /spec/template/spec/containers/0/args
         value: [restore, $(BACKUP_DEST)]
-      # With --at, the changes since the backup are sorted in a temporary file.
+      # The changes since the backup are sorted in a temporary file.
       - op: add
         path: /spec/template/spec/volumes
         value: [{ name: tmp, emptyDir: {} }]

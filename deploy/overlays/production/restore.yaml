@@ -38,7 +38,7 @@ spec:
           containers:
             - name: restore
               image: flotilla
-              args: [restore, $(BACKUP_DEST), --at=latest]
+              args: [restore, $(BACKUP_DEST)]
               env:
                 - { name: FLOTILLA_ENDPOINTS, value: "flotilla:7401" }
                 - { name: FLOTILLA_TLS_CA, value: /etc/flotilla/ca.crt }

@@ -282,7 +282,7 @@ async function soak(deployment: Deployment): Promise<void> {
   report(deployment, samples);
   await step('stop', async () => {
     await deployment.archiver.stop();
-    await deployment.flotilla('backup', 'verify', ...ARCHIVE, '--at', 'latest');
+    await deployment.flotilla('backup', 'verify', ...ARCHIVE);
     for (const name of SERVERS.toReversed()) await deployment.server(name).stop('SIGTERM');
   });
   checkLogs(deployment);

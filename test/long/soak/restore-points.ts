@@ -48,6 +48,7 @@ export async function restorePoints({ deployment, db, random, scale }: Context):
   await nextPoint(archiver, () => db.deleteRange({ prefix: PREFIX }));
   const rotations = await rotateKey(deployment);
   await deployment.flotilla('backup', 'prune', ...ARCHIVE, '--keep-for', '5m');
+  await assert.rejects(deployment.flotilla('restore', ...ARCHIVE, '--prefix', PREFIX), /needs a time/);
   await deployment.flotilla('restore', ...ARCHIVE, '--prefix', PREFIX, '--at', time);
   await checkRecords(db, PREFIX, records);
   await db.deleteRange({ prefix: PREFIX });

@@ -125,9 +125,10 @@ test('counts each change once across full backups in S3, and leads from an empty
 test('names the periods that have no points or an unreadable file', async () => {
   const dest = temporaryDirectory();
   await archive(dest, 1);
-  const { err } = await run('restore', dest, '--prefix', 'p/', '--plan');
-  expect(err).toContain('backup history');
-  expect(err).not.toContain('--at latest');
+  expect(await run('restore', dest, '--prefix', 'p/', '--plan')).toMatchObject({
+    code: 1,
+    err: expect.stringMatching(/needs a time.*backup history/),
+  });
   await run('backup', 'create', dest);
   const history = await historyOf(dest, '--prefix', 'p/', '--since', '1h30m');
   expect(history).toMatchObject({ code: 0, deletes: 50, unseen: [{ reason: 'no-points' }] });

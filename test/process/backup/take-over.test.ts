@@ -24,7 +24,7 @@ test('restore --take-over fences the former primary, whose later writes stay in 
   const sign = ['--sign-key', join(keys, 'backup-signing.key')];
   const onNext = (...args: string[]) => call([...args, '--endpoints', next.endpoints.join()]);
   const dump = async (...flags: string[]): Promise<string[]> => {
-    const { out } = await call(['dump', '--from-backup', dest, '--at', 'latest', ...flags]);
+    const { out } = await call(['dump', '--from-backup', dest, ...flags]);
     return out.split('\n').map((line) => JSON.parse(line).key);
   };
 
@@ -40,10 +40,9 @@ test('restore --take-over fences the former primary, whose later writes stay in 
   const takeOver = ['restore', dest, '--take-over'];
   expect(await onNext(...takeOver, '--prefix', 'a')).toMatchObject(refusal('omit it with --prefix'));
   expect(await onNext(...takeOver)).toMatchObject(refusal('add --sign-key'));
-  expect(await onNext(...takeOver, ...sign, '--force')).toMatchObject(refusal(`or --id ${id}`));
-  expect(await onNext(...takeOver, ...sign, '--at', 'latest')).toMatchObject(refusal('a new sign of life'));
+  expect(await onNext(...takeOver, ...sign)).toMatchObject(refusal('a new sign of life'));
   expect(await onNext('count', '')).toMatchObject({ out: '0' });
-  expect((await onNext('restore', dest)).err).toContain('has not fenced the former primary');
+  expect((await onNext('restore', dest, '--id', id)).err).toContain('has not fenced the former primary');
   for (const changed of [true, false])
     expect((await next.json([...takeOver, ...sign, '--id', id, '--force'])).at(-1)).toMatchObject({
       event: 'took-over',

@@ -128,6 +128,6 @@ test('the runbook closes no running primary, and undoes a mistaken drill and a m
   step('Setting up', 2);
   await primary.run('flotilla put order 4');
   await standby.untilCurrent();
-  const latest = await primary.run(`flotilla dump --from-backup ${DESTINATION} --at latest`, environment);
+  const latest = await primary.run(`flotilla dump --from-backup ${DESTINATION}`, environment);
   expect(JSON.parse(latest)).toMatchObject({ key: 'order', value: '4' });
 });

@@ -153,7 +153,7 @@ const procedures: Record<string, () => Promise<void>> = {
     await expectServes(primary, 'point');
   },
 
-  'the restore of a point': () => expectRestores(HASH, './points --at latest', 'point'),
+  'the restore of a point': () => expectRestores(HASH, './points', 'point'),
 
   async 'a promotion'() {
     standby = await startDegraded(HASH);

@@ -7,7 +7,7 @@ import { newBackupId } from '../../../packages/client/src/admin/backup/names.ts'
 import { newPointName, type PointName } from '../../../packages/client/src/admin/backup/points/catalog.ts';
 import { backupsOf } from '../../../packages/client/src/admin/backup/points/point-chain.ts';
 import { writePointFile } from '../../../packages/client/src/admin/backup/points/point-file.ts';
-import { choose, memoryDestination, prune } from '../../support/store/choose-source.ts';
+import { choose, memoryDestination, prune, verified } from '../../support/store/choose-source.ts';
 
 const DAY = 86_400;
 const files = new Map<string, Uint8Array>();
@@ -58,19 +58,51 @@ async function add(
 
 test('every choice is printed, and a manual backup does not hide later points', async () => {
   const [, point] = await add([10, 30]);
-  await add([20]);
-  const { notes } = await choose(store, {});
-  expect(notes).toContain(`using the backup of ${at(20)}`);
-  expect(notes).toContain(`until ${at(30)}: --at latest`);
-  expect((await choose(store, { id: point })).notes).toContain(`using the restore point of ${at(30)}`);
+  const [id] = await add([20]);
+  expect(await choose(store, {})).toEqual({
+    id: point,
+    notes: expect.stringContaining(`using the restore point of ${at(30)}`),
+  });
+  expect((await choose(store, { id })).notes).toContain(`using the backup of ${at(20)}`);
+});
+
+test('a missing point in the middle fails, and the error names the last intact state', async () => {
+  const [, intact, missing = ''] = await add([10, 20, 30, 40]);
+  files.delete(missing);
+  await expect(choose(store, {})).rejects.toThrow(new RegExp(`is missing.* add --id ${intact}$`));
+  expect((await choose(store, { id: intact })).id).toBe(intact);
+});
+
+test('a prefix restore needs a time once there are points', async () => {
+  const prefixRestore = { historyAdvice: 'See the history' };
+  const [first] = await add([5]);
+  expect((await choose(store, {}, prefixRestore)).id).toBe(first);
+  const [id, point] = await add([10, 30]);
+  const [last] = await add([40]);
+  await expect(choose(store, {}, prefixRestore)).rejects.toThrow(/needs a time.*See the history$/);
+  for (const [options, expected] of [
+    [{ at: at(30) }, point],
+    [{ at: 'latest' }, last],
+    [{ id }, id],
+  ] as const)
+    expect((await choose(store, options, prefixRestore)).id).toBe(expected);
+});
+
+test('verification covers the last backup and the last point', async () => {
+  const [id, point] = await add([10, 30]);
+  expect(await verified(store, {})).toEqual([point]);
+  const [earlier] = await add([20]);
+  expect(await verified(store, {})).toEqual([point, earlier]);
+  const [later] = await add([40]);
+  expect(await verified(store, {})).toEqual([later, point]);
+  expect(await verified(store, { id })).toEqual([id]);
 });
 
 test("files that were dated by a wrong clock are ordered and pruned by the cluster's", async () => {
   const [oldest] = await add([10], { ahead: 900 });
   await add([20, 30]);
-  const [backup, point] = await add([40, 50], { ahead: -900 });
-  expect((await choose(store, {})).id).toBe(backup);
-  expect((await choose(store, { at: 'latest' })).id).toBe(point);
+  const [, point] = await add([40, 50], { ahead: -900 });
+  expect((await choose(store, {})).id).toBe(point);
   expect(await prune(store, 25_000)).toEqual([oldest]);
 });
 
@@ -86,7 +118,7 @@ test('revisions decide within the skew of log times, and contradict the times be
   await add([25], { lost: 10 });
   expect((await choose(store, {})).id).toBe(first);
   const [last] = await add([26], { lost: 10 });
-  await expect(choose(store, {})).rejects.toThrow(new RegExp(`--id ${first}.*--id ${last}`));
+  await expect(choose(store, {})).rejects.toThrow(new RegExp(`backup: ${first}.*backup: ${last}`));
 });
 
 test.each<[[number, ...number[]], string | undefined]>([
@@ -99,7 +131,7 @@ test.each<[[number, ...number[]], string | undefined]>([
     const [unreadable] = await add(seconds);
     files.set(`${unreadable}/manifest.json`, Uint8Array.of(0));
     const [id] = await add([20]);
-    const choice = choose(store, { at: 'latest' });
+    const choice = choose(store, {});
     if (problem === undefined) expect((await choice).notes).toContain(`${unreadable} was skipped`);
     else await expect(choice).rejects.toThrow(new RegExp(`${problem}.*add --id ${id}`));
     expect(await choose(store, { at: 'latest', id })).toMatchObject({ id });
@@ -131,19 +163,18 @@ test('an unreadable backup is skipped if its ID is over a day older than the ID 
     await expect(choose(store, {})).rejects.toThrow(`add --id ${id}`);
   }
   const [id] = await add([DAY + 20]);
-  for (const options of [{}, { at: 'latest' }])
-    expect(await choose(store, options)).toEqual({
-      id,
-      notes: expect.stringContaining(`${old} was skipped`),
-    });
+  expect(await choose(store, {})).toEqual({
+    id,
+    notes: expect.stringContaining(`${old} was skipped`),
+  });
 });
 
 test('a later unreadable backup blocks only the times that the chosen points do not cover', async () => {
-  const [id, point] = await add([10, 20, 30]);
+  const [, point, last] = await add([10, 20, 30]);
   await addCorrupt([4 * DAY, 4 * DAY + 10]);
   expect((await choose(store, { at: at(25) })).id).toBe(point);
-  for (const options of [{}, { at: at(35) }, { at: 'latest' }])
-    await expect(choose(store, options)).rejects.toThrow(new RegExp(`add --id ${id}|use --at ${at(30)}`));
+  for (const options of [{}, { at: at(35) }])
+    await expect(choose(store, options)).rejects.toThrow(new RegExp(`add --id ${last}|use --at ${at(30)}`));
   const [manual] = await add([40]);
   expect((await choose(store, { at: at(40) })).id).toBe(manual);
 });
@@ -152,10 +183,10 @@ test('a storage error stops restores and the archiver only for a recent backup, 
   const [old, point] = await add([0, 10]);
   const [recent] = await add([20]);
   await expect(choose(denying(old), {})).rejects.toThrow(`permission denied. To use the backup of ${at(20)}`);
-  await expect(choose(denying(point), { at: 'latest' })).rejects.toThrow(`add --id ${recent}`);
+  await expect(choose(denying(point), {})).rejects.toThrow(`add --id ${recent}`);
   await expect(backupsOf(denying(old))).rejects.toMatchObject({ reason: 'storage' });
   expect((await choose(denying(old), { at: 'latest', id: recent })).id).toBe(recent);
-  expect((await choose(denying(point), {})).id).toBe(recent);
+  expect((await choose(denying(point), { id: recent })).id).toBe(recent);
 
   const [id] = await add([2 * DAY]);
   expect(await choose(denying(old), {})).toEqual({
@@ -164,7 +195,7 @@ test('a storage error stops restores and the archiver only for a recent backup, 
   });
   expect(await backupsOf(denying(old))).toMatchObject([{ id }, { id: recent }]);
   for (const denied of [denying(old), denying(point)]) {
-    expect((await choose(denied, { at: 'latest' })).id).toBe(id);
+    expect((await choose(denied, {})).id).toBe(id);
     await expect(prune(denied)).rejects.toMatchObject({ reason: 'storage' });
   }
 });
@@ -178,9 +209,8 @@ test('an incomplete backup is named if its ID is later', async () => {
   expect(notes).not.toContain(earlier);
 });
 
-test('a named backup warns of its points, and needs no listing', async () => {
+test('a named backup needs no listing', async () => {
   const [id] = await add([10, 30]);
-  expect((await choose(store, { id })).notes).toContain(`until ${at(30)}: --at latest`);
   expect((await choose({ ...store, files: (name) => denying().files(name) }, { id })).id).toBe(id);
 });
 
@@ -188,13 +218,13 @@ test('the advice for an unreadable point is the last readable one', async () => 
   const [, readable, ...later] = await add([10, 20, 30, 40]);
   for (const id of later) files.set(id, Uint8Array.of(0));
   await addCorrupt([35, 50]);
-  await expect(choose(store, { at: 'latest' })).rejects.toThrow(`replace --at with --id ${readable}`);
+  await expect(choose(store, {})).rejects.toThrow(`add --id ${readable}`);
 });
 
 test('the empty backup of a replacement cluster is not chosen over that of the lost one', async () => {
   const [id] = await add([10], { records: 1 });
   await add([20], { clusterId: 'two' });
-  await expect(choose(store, {})).rejects.toThrow(`--id ${id}, 1 record`);
+  await expect(choose(store, {})).rejects.toThrow(`backup: ${id}, 1 record`);
 });
 
 test('pruning keeps lost writes after the revisions have caught up', async () => {
@@ -203,7 +233,7 @@ test('pruning keeps lost writes after the revisions have caught up', async () =>
   await add([40, 100], { lost: 20 });
   await add([110, 120], { lost: 20 });
   expect(await prune(store)).toEqual([oldest]);
-  await expect(choose(store, {})).rejects.toThrow(`--id ${lost}`);
+  await expect(choose(store, {})).rejects.toThrow(`backup: ${lost}`);
 });
 
 test('the points that two clones add to one backup are two timelines', async () => {
@@ -212,7 +242,7 @@ test('the points that two clones add to one backup are two timelines', async () 
   await expect(choose(store, { at: 'latest', id })).rejects.toThrow('2 timelines');
   const model = await readModel(store);
   const [one = '', other = ''] = model.timelines.map(({ name }) => name);
-  expect((await choose(store, { at: 'latest', timeline: one })).id).toBe(first[1]);
+  expect((await choose(store, { timeline: one })).id).toBe(first[1]);
   expect(planRemoval(model, other).removed).toEqual(second.toReversed());
   await add([40, 50]);
   expect(await prune(store)).toEqual([]);

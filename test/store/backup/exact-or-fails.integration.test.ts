@@ -33,7 +33,7 @@ function idsIn(files: Files): string[] {
     .map((name) => name.replace('/manifest.json', ''));
 }
 
-async function restore(files: Files, at: string | undefined): Promise<Keys> {
+async function restore(files: Files, at?: string): Promise<Keys> {
   const store = memoryDestination(files);
   return keysOf(await openById(store, (await choose(store, { at })).id));
 }
@@ -88,7 +88,7 @@ class Scenario {
     for (const id of ids)
       if (!this.#states.has(id))
         this.#states.set(id, await keysOf(await openById(memoryDestination(files), id)));
-    if (this.#isOrdinary) for (const at of [undefined, 'latest']) await restore(files, at);
+    if (this.#isOrdinary) await restore(files);
     await this.#checkRestores(files, ids, 'no fault');
     for (let count = 0; count < FAULTS_PER_ROUND; count++) await this.#checkFault(new Map(files), ids);
 
@@ -120,11 +120,9 @@ class Scenario {
   }
 
   async #checkRestores(files: Files, ids: readonly string[], fault: string): Promise<void> {
-    for (const at of [undefined, 'latest']) {
-      const keys = await restore(files, at).catch(expectRefusal);
-      const required = ids.filter((id) => at !== undefined || !id.includes('/'));
-      if (keys !== undefined) expect(this.#missingFrom([keys], required), `--at ${at}, ${fault}`).toEqual([]);
-    }
+    const latest = await restore(files).catch(expectRefusal);
+    if (latest !== undefined)
+      expect(this.#missingFrom([latest], ids), `the latest state, ${fault}`).toEqual([]);
     const { at, live } = this.#pick(this.#rounds.slice(-4));
     const keys = await restore(files, at).catch(expectRefusal);
     if (keys !== undefined) expect(live, `--at ${at}, ${fault}`).toContainEqual(keys);

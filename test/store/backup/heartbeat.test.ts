@@ -29,7 +29,7 @@ test('an idle cluster gets a point in each period, and full backups whose chains
   expect(timelines.flatMap(({ chains }) => periodsOf(chains))).toHaveLength(1);
   expect(await prune(store)).toEqual([old]);
   expect(await backupIds(store)).toEqual([current]);
-  expect(await rig.valuesAt((await choose(store, { at: 'latest' })).id)).toEqual({ a: '1' });
+  expect(await rig.valuesAt((await choose(store, {})).id)).toEqual({ a: '1' });
 });
 
 test('the files state the period of the latest archiver, and record only its changes', async () => {

@@ -43,8 +43,7 @@ test.each([
   else rig.files.set(name, whole.subarray(0, -1));
 
   expect(await states()).toEqual(['complete', 'broken', 'broken']);
-  for (const options of [{}, { at: 'latest' }])
-    await expect(choose(copy, options)).rejects.toThrow(new RegExp(`${name}.* --id ${ids[0]}$`));
+  await expect(choose(copy, {})).rejects.toThrow(new RegExp(`${name}.* --id ${ids[0]}$`));
   await expect(prune(copy)).rejects.toThrow(
     `nothing was pruned, because backup ${ids[2]} cannot be restored`,
   );

@@ -84,8 +84,8 @@ class Scenario {
       files,
       fault === 'key' ? [this.#pick(this.#keys.slice(0, 2))] : this.#keys,
     );
-    const time = this.#pick([undefined, LATEST, LATEST, ...this.#roundEnds.slice(-4)]);
-    const at = time === LATEST ? 'latest' : time && new Date(time).toISOString();
+    const time = this.#pick([LATEST, LATEST, LATEST, ...this.#roundEnds.slice(-4)]);
+    const at = time === LATEST ? undefined : new Date(time).toISOString();
     const result = await restore(store, at).catch(expectKnown);
     if (result === undefined) return false;
 
@@ -96,21 +96,15 @@ class Scenario {
       if (!notes.includes(`${backupId} was skipped, because it is unreadable`) || file !== manifestOf(file))
         return false;
       const isContinued = present.some(
-        (each) => manifestOf(each.name) === manifestOf(`${id}/`) && each.storedAt > (time ?? LATEST),
+        (each) => manifestOf(each.name) === manifestOf(`${id}/`) && each.storedAt > time,
       );
       return isContinued || storedAt - backupStartTime(backupId) > 86_400_000;
     };
     const required = present.filter((each) => !isExcused(each));
-    const candidates = required.filter(
-      (each) => at !== undefined || (each.name.endsWith('.json') && files.has(each.name)),
-    );
-    const written = this.#roundEnds.filter((end) => end <= (time ?? LATEST)).length;
+    const written = this.#roundEnds.filter((end) => end <= time).length;
     const what = `--at ${at} with the fault ${fault}`;
-    expect(records, `an older state for ${what}`).toBeGreaterThanOrEqual(
-      newestAt(candidates, time ?? LATEST),
-    );
+    expect(records, `an older state for ${what}`).toBeGreaterThanOrEqual(newestAt(required, time));
     expect(records, `a later state for ${what}`).toBeLessThanOrEqual(written);
-    if (at === undefined && records < newestAt(required, LATEST)) expect(notes).toContain('--at latest');
     return true;
   }
 

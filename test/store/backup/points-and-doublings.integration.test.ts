@@ -69,7 +69,7 @@ test.each(['runs', 'is stopped'])(
     );
     for (const [id, then] of expected) expect(await rig.valuesAt(id)).toEqual(then);
 
-    const { id } = await choose(store, { at: 'latest' });
+    const { id } = await choose(store, {});
     expect(id).toBe(ids.at(-1));
     const { timelines } = await readModel(store);
     expect(timelines.flatMap(({ chains }) => periodsOf(chains))).toHaveLength(1);

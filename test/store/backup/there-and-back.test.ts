@@ -15,7 +15,7 @@ test('two sites share a destination through three switches, and their archivers 
   const firstPoint = async (): Promise<string | undefined> =>
     chooseFirstPoint(await readModel(store), undefined).id;
   const latestKeys = async (timeline?: string): Promise<string[]> => {
-    const { id } = await choose(store, { at: 'latest', timeline });
+    const { id } = await choose(store, { timeline });
     return [...(await keysOf(await openById(store, id)))].sort();
   };
   const switchOver = async (from: Site, to: Site, key: string): Promise<void> => {

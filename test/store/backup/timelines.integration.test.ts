@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { readBackupPosition } from '@flotilla/client';
 import { planTakeover } from '@flotilla/client/internal/backups';
-import { LATEST, planRemoval, readModel, select } from '@flotilla/client/internal/timelines';
+import { planRemoval, readModel, select } from '@flotilla/client/internal/timelines';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { chooseFirstPoint } from '../../../packages/cli/src/recovery/standby/first-point.ts';
 import { describeBackup, writeAncestry } from '../../../packages/client/src/admin/backup/ancestry.ts';
@@ -122,7 +122,7 @@ test('an archiver does not continue its points past a backup that the cluster ha
     await site.write('other', 50);
     await site.follow();
     await world.sleep(2_000);
-    await expect(choose(world.store, { at: 'latest' })).rejects.toThrow('2 timelines');
+    await expect(choose(world.store, {})).rejects.toThrow('2 timelines');
   }));
 
 test('a busy cluster keeps its timeline whenever its archiver ends, and through a doubling', () =>
@@ -155,7 +155,7 @@ test('a restore follows recorded takeovers', () =>
     await site.write('a');
     await world.sleep(1_000);
     await site.stopArchiver();
-    const second = await takenOver((await choose(world.store, { at: 'latest' })).id);
+    const second = await takenOver((await choose(world.store, {})).id);
     expect(chooseFirstPoint(await readModel(world.store), undefined)).toEqual({
       id: undefined,
       notes: [expect.stringContaining('waiting for a backup of the new primary')],
@@ -272,8 +272,8 @@ test('a live cluster does not receive the keys of a copy that was restored from 
     const copy = await backUpAfter('b', await restored(source));
     const liveId = (await describeBackup(world.store, source)).info.clusterId;
     const model = await readModel(world.store);
-    for (const time of [undefined, LATEST]) expect(select(model, { time, liveId }).chosen.id).toBe(source);
-    expect(select(model, { time: LATEST, liveId, backupId: copy }).chosen.id).toBe(copy);
+    expect(select(model, { liveId }).chosen.id).toBe(source);
+    expect(select(model, { liveId, backupId: copy }).chosen.id).toBe(copy);
   }));
 
 test("a time before a cluster's oldest backup selects its origin, but no unrelated cluster", () =>

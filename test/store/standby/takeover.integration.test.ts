@@ -241,10 +241,10 @@ test('a takeover omits later writes only if it names its point, and a restore th
     expect(await takeOverFrom(admin, primary.source)).toMatchObject({ changed: false });
     const { id } = await admin.backup({ to: primary.store });
     const destination = memoryDestination(primary.files);
-    const chosen = await choose(destination, { at: 'latest' });
+    const chosen = await choose(destination, {});
     expect(chosen.id).toBe(id);
-    const [, timeline] = must(/--timeline (\w+) --at latest/.exec(chosen.notes) ?? undefined, 'a command');
-    expect(await choose(destination, { at: 'latest', timeline })).toMatchObject({ id: last });
+    const [, timeline] = must(/--timeline (\w+)$/m.exec(chosen.notes) ?? undefined, 'a command');
+    expect(await choose(destination, { timeline })).toMatchObject({ id: last });
   }));
 
 test('later points without a write need no consent', () =>

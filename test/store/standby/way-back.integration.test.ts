@@ -31,7 +31,7 @@ test('a note without a time does not apply after the switch back', () =>
     primary.archive();
     await primary.pointAfter({ a: '3' });
     const shared = memoryDestination(new Map([...primary.files, ...standby.files]));
-    expect(await choose(shared, {})).toMatchObject({ id: primary.backups.at(-1) });
+    expect((await choose(shared, {})).id).toContain(`${primary.backups.at(-1)}/point-`);
     await primary.demote();
     await undoDemotion(primary.db.admin, { to: primary.store });
     expect(await primary.values()).toEqual({ a: '3' });

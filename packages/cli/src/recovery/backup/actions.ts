@@ -4,7 +4,9 @@ import type { Context } from '../../framework/command-spec.ts';
 import { untilSignal } from '../../framework/signals/until-signal.ts';
 import { readKeyFile } from '../destination/key-file.ts';
 import { openDestination } from '../destination/open-store.ts';
-import { openSource } from '../source/open-source.ts';
+import { chooseForVerification } from '../source/choose-source.ts';
+import { openChosen } from '../source/open-instant.ts';
+import { openLocation } from '../source/open-source.ts';
 import { createBackup } from './create.ts';
 import type { BackupOptions } from './flags.ts';
 import { follow, unfollow } from './follow.ts';
@@ -40,18 +42,17 @@ const create: Action = async (context, location, options) => {
 };
 
 const verify: Action = async ({ output }, location, options) => {
-  const startedAt = performance.now();
-  const {
-    backupId: id,
-    shards,
-    signature,
-  } = await openSource(output, location, options, undefined, { needsAncestry: true });
-  const elapsedMs = performance.now() - startedAt;
-  const records = shards.reduce((sum, shard) => sum + shard.records, 0);
-  const what = signature === 'verified' ? `${id} and its signature` : id;
-  await (output.json
-    ? output.value({ event: 'verified', id, records, signature, seconds: elapsedMs / 1000 })
-    : output.line(`verified backup ${what}: ${plural(records, 'record')} in ${formatDuration(elapsedMs)}`));
+  const { store, verifyKey } = await openLocation(output, location, options);
+  for (const id of await chooseForVerification(output, store, options, verifyKey)) {
+    const startedAt = performance.now();
+    const { shards, signature } = await openChosen(output, store, id, { verifyKey });
+    const elapsedMs = performance.now() - startedAt;
+    const records = shards.reduce((sum, shard) => sum + shard.records, 0);
+    const what = signature === 'verified' ? `${id} and its signature` : id;
+    await (output.json
+      ? output.value({ event: 'verified', id, records, signature, seconds: elapsedMs / 1000 })
+      : output.line(`verified backup ${what}: ${plural(records, 'record')} in ${formatDuration(elapsedMs)}`));
+  }
 };
 
 export const backupActions: Readonly<

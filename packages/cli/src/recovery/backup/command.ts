@@ -22,7 +22,7 @@ const actions = {
     'since',
     'timeline',
   ),
-  verify: onDestination('check a backup', 'id', 'at', 'timeline', 'verifyKey'),
+  verify: onDestination('check the latest backup and restore points', 'id', 'at', 'timeline', 'verifyKey'),
   prune: onDestination('remove old backups', 'keep', 'keepFor', 'removeTimeline', 'plan'),
   follow: onDestination('write restore points until stopped', 'every', 'fullEvery', 'heartbeat', 'signKey'),
   unfollow: { summary: 'stop keeping changes for follow', options: [] },

@@ -25,8 +25,8 @@ export const backupFlags = {
   prefix: ['--prefix <prefix>', 'the prefix of the keys that were written or deleted'],
   hex: ['--hex', 'the prefix is hexadecimal'],
   since: ['--since <duration>', 'read only the points of this last period, like 2h', { parse: ageOf }],
-  id: ['--id <id>', 'the backup to check (default: the latest)'],
-  at: ['--at <time>', 'check the last restore point at or before this time, or latest'],
+  id: ['--id <id>', 'check only this backup or restore point'],
+  at: ['--at <time>', 'check the last restore point at or before this time'],
   timeline: ['--timeline <name>', 'the timeline to read: its name or its cluster ID'],
   verifyKey: ['--verify-key <file>', 'require a signature by this public key'],
   keep: [

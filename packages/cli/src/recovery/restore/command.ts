@@ -16,11 +16,8 @@ function unfencedText(formerId: string, dest: string): string {
 
 export const restoreCommand = defineCommand({
   usage: 'restore <dest>',
-  summary: 'load a backup into a new cluster, or one prefix into a live one; run it again to resume',
-  examples: [
-    'restore /mnt/backups --prefix orders/ --plan',
-    'restore s3://backups/flotilla --id 20260115T020000.123Z-9f86d081',
-  ],
+  summary: 'load the latest state into a new cluster, or one prefix into a live one; run it again to resume',
+  examples: ['restore /mnt/backups --prefix orders/ --at "10m ago" --plan', 'restore s3://backups/flotilla'],
   flags: restoreFlags,
   async run(context, args, options) {
     const { output, globals } = context;

@@ -122,6 +122,7 @@ export async function restorePrefix(
       take,
       signal,
       liveId: database.clusterId,
+      historyAdvice: historyAdvice(dest, options),
       check: async ({ prefixPlacements = [] }) => {
         if (options.skipPlacement || prefixPlacements.length === 0) return;
         checkPrefixPlacement(await database.admin.config(undefined, { signal }), prefixPlacements, from, to);

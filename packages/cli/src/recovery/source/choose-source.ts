@@ -1,5 +1,5 @@
 import { formatDuration } from '@flotilla/base';
-import { BackupError, listRestorePoints, readBackupInfo, readBackupPosition } from '@flotilla/client';
+import { BackupError, readBackupInfo, readBackupPosition } from '@flotilla/client';
 import { describeBackup } from '@flotilla/client/internal/backups';
 import {
   checkInTimeline,
@@ -21,11 +21,11 @@ import { parseTime } from './parse-time.ts';
 import type { SourceSelection } from './source-flags.ts';
 
 export interface SourceOptions {
-  /** The cluster that will receive the keys. Its own timelines are preferred. */
+  /** The running cluster that will receive the keys. Its own timelines are preferred. */
   readonly liveId?: string | undefined;
   readonly verifyKey?: Uint8Array | undefined;
-  /** Fails if the ancestry of the chosen backup is unusable. Its records can be restored without it. */
-  readonly needsAncestry?: boolean;
+  /** Requires `--at` or `--id` if there are restore points. The refusal ends with this text. */
+  readonly historyAdvice?: string | undefined;
 }
 
 interface Choice {
@@ -35,77 +35,88 @@ interface Choice {
   readonly warnings: readonly string[];
   /** The last takeover by its cluster. */
   readonly takeover?: RecordedTakeover | undefined;
+  /** The last backup if `chosen` is a point, and otherwise the last point. Only without `--id` and `--at`. */
+  readonly counterpart?: Instant | undefined;
 }
 
-/** Returns the ID of the backup or the restore point that `--id`, `--at` and `--timeline` select, and prints its time. */
+/**
+ * Returns the ID of the backup or the restore point that `--id`, `--at` and `--timeline` select, and prints its time.
+ * Without them, that is the latest state.
+ */
 export async function chooseSource(
   output: Output,
   store: Destination,
   options: SourceSelection,
   source: SourceOptions = {},
 ): Promise<string> {
-  const { id, at, timeline } = options;
-  if (at !== undefined && id?.includes('/point-'))
-    throw new CommandFailure('--id names a restore point, which has its own time: omit --at');
-  const choice =
-    id !== undefined && at === undefined
-      ? await named(store, id, timeline, source)
-      : await selected(store, options, source);
+  const choice = await choose(store, options, source);
   report(output, choice);
-  if (source.needsAncestry === true) {
-    const { ancestry } = await describeBackup(store, choice.chosen.backupId, source.verifyKey);
-    if (ancestry instanceof BackupError) throw ancestry;
-  }
   return choice.chosen.id;
 }
 
-function laterPointsWarning(end: number, time: number, liveId: string | undefined): string[] {
-  if (end <= time) return [];
-  // The latest point of a live cluster already lacks the keys that were deleted.
-  const flag = liveId === undefined ? '--at latest' : '--at TIME';
-  return [
-    `restore points continue until ${timeText(end)}: ${flag} uses them, and flotilla backup history finds the time before a delete`,
-  ];
+/**
+ * Returns the IDs that `backup verify` reads. Without `--id` and `--at`, they cover the last backup and the last point,
+ * so that neither a manual backup nor the archiver hides a fault of the other. It also checks their ancestries, which a
+ * restore does not need.
+ */
+export async function chooseForVerification(
+  output: Output,
+  store: Destination,
+  options: SourceSelection,
+  verifyKey: Uint8Array | undefined,
+): Promise<string[]> {
+  const choice = await choose(store, options, { verifyKey });
+  report(output, choice);
+  const { chosen, counterpart = chosen } = choice;
+  const instants = counterpart.backupId === chosen.backupId ? [chosen] : [chosen, counterpart];
+  for (const { backupId } of instants) {
+    const { ancestry } = await describeBackup(store, backupId, verifyKey);
+    if (ancestry instanceof BackupError) throw ancestry;
+  }
+  return instants.map(({ id }) => id);
+}
+
+function choose(store: Destination, options: SourceSelection, source: SourceOptions): Promise<Choice> {
+  const { id, at, timeline } = options;
+  if (at !== undefined && id?.includes('/point-'))
+    throw new CommandFailure('--id names a restore point, which has its own time: omit --at');
+  return id !== undefined && at === undefined
+    ? named(store, id, timeline, source)
+    : selected(store, options, source);
 }
 
 async function named(
   store: Destination,
   id: string,
   timeline: string | undefined,
-  { liveId, verifyKey }: SourceOptions,
+  { verifyKey }: SourceOptions,
 ): Promise<Choice> {
   if (timeline !== undefined)
     checkInTimeline(await readModel(store, { storageErrors: 'unreadable', verifyKey }), id, timeline);
   const { id: backupId, clusterId } = await readBackupInfo(store, id.split('/point-')[0] as string);
   const { time } = await readBackupPosition(store, id);
-  const chosen = { id, backupId, clusterId, time };
-  if (isPoint(chosen)) return { chosen, warnings: [] };
-  const points = await listRestorePoints(store, id).catch((error: unknown) => {
-    // A named backup needs no permission to list.
-    if (error instanceof BackupError) return [];
-    throw error;
-  });
-  return { chosen, warnings: laterPointsWarning(points.at(-1)?.time ?? 0, time, liveId) };
+  return { chosen: { id, backupId, clusterId, time }, warnings: [] };
 }
 
 async function selected(
   store: Destination,
   { id, at, timeline }: SourceSelection,
-  { liveId, verifyKey }: SourceOptions,
+  { liveId, verifyKey, historyAdvice }: SourceOptions,
 ): Promise<Choice> {
   const model = await readModel(store, { storageErrors: 'unreadable', verifyKey });
   const lastTime = Math.max(0, ...model.timelines.map(({ chains }) => endOf(chains).time));
   const time = at === undefined ? undefined : parseTime(at, Date.now(), lastTime);
-  const { chosen, pointsUntil, warnings } = select(model, { time, backupId: id, timeline, liveId });
+  const { chosen, lastBackup, lastPoint, warnings } = select(model, { time, backupId: id, timeline, liveId });
+  // The latest point of a running cluster already lacks the deleted keys, and a backup may have outdated values.
+  if (time === undefined && historyAdvice !== undefined && lastPoint !== undefined)
+    throw new CommandFailure(
+      `restore --prefix needs a time, because the destination has restore points until ${timeText(lastPoint.time)}: add --at TIME, or --at latest for the last state. ${historyAdvice}`,
+    );
   const takeover = model.takeovers.findLast(
     ({ clusterId, point }) => clusterId === chosen.clusterId && (point?.time ?? 0) <= chosen.time,
   );
   if (time === undefined)
-    return {
-      chosen,
-      takeover,
-      warnings: [...warnings, ...laterPointsWarning(pointsUntil, chosen.time, liveId)],
-    };
+    return { chosen, takeover, warnings, counterpart: isPoint(chosen) ? lastBackup : lastPoint };
   // The model has only the name of most points, which version 0.4.0 took from the archiver's clock.
   const actual = chosen.position === undefined ? await readBackupPosition(store, chosen.id) : chosen;
   if (actual.time === chosen.time) return { chosen, time, takeover, warnings };
@@ -118,7 +129,7 @@ async function selected(
 function report(output: Output, { chosen, time, takeover, warnings }: Choice): void {
   const { id, clusterId } = chosen;
   if (output.json) {
-    // Without `--at`, only a warning is reported, because earlier releases left standard error empty.
+    // The result of the command has the ID, so the default choice needs no event.
     if (time !== undefined || warnings.length > 0)
       output.note(JSON.stringify({ event: 'chosen', id, time: chosen.time, clusterId, takeover, warnings }));
     return;

@@ -31,15 +31,10 @@ export async function openSource(
   { deferChecks, ...choice }: Pick<OpenBackupOptions, 'deferChecks'> & Omit<SourceOptions, 'verifyKey'> = {},
 ): Promise<RestoreSource> {
   // Loaded lazily, to keep the client out of other commands.
-  const { isBackupId } = await import('@flotilla/client');
   const { chooseSource } = await import('./choose-source.ts');
-  const { openInstant } = await import('./open-instant.ts');
+  const { openChosen } = await import('./open-instant.ts');
   const { store, verifyKey } =
     typeof dest === 'string' ? await openLocation(output, dest, options, signal) : dest;
   const id = await chooseSource(output, store, options, { ...choice, verifyKey });
-  if (!output.json && isBackupId(id)) output.note(`verifying backup ${id}`);
-  const source = await openInstant(output, store, id, { signal, verifyKey, deferChecks });
-  if (source.signature === 'unchecked' && !output.json)
-    output.note('warning: the signature of this backup was not checked: add --verify-key');
-  return source;
+  return openChosen(output, store, id, { signal, verifyKey, deferChecks });
 }

@@ -1,15 +1,14 @@
 import { type RestoreSource, readBackupPrefix, type SavedRecord } from '@flotilla/client';
 import type { Output } from '../../framework/output.ts';
 import { LoggedProgress } from '../../framework/text/logged-progress.ts';
+import type { SourceOptions } from './choose-source.ts';
 import { openSource } from './open-source.ts';
 import type { SourceSelection } from './source-flags.ts';
 
-interface Selection {
+interface Selection extends Omit<SourceOptions, 'verifyKey'> {
   readonly prefix: Uint8Array;
   readonly take: (records: readonly SavedRecord[]) => Promise<void>;
   readonly signal?: AbortSignal;
-  /** The ID of the cluster that will receive the records. */
-  readonly liveId?: string;
   /** Can reject the backup before its records are read. */
   readonly check?: (source: RestoreSource) => Promise<void>;
 }
@@ -19,9 +18,9 @@ export async function readSource(
   output: Output,
   dest: string,
   options: SourceSelection,
-  { prefix, take, signal, liveId, check }: Selection,
+  { prefix, take, signal, check, ...choice }: Selection,
 ): Promise<RestoreSource> {
-  const source = await openSource(output, dest, options, signal, { deferChecks: true, liveId });
+  const source = await openSource(output, dest, options, signal, { ...choice, deferChecks: true });
   await check?.(source);
   const progress = new LoggedProgress(output, 'reading');
   await readBackupPrefix(source, prefix, take, {

@@ -3,7 +3,7 @@ import { destinationFlags } from '../destination/destination-flags.ts';
 
 /** The flags that `openSource` reads. Every command that takes data from a backup has all of them. */
 export const sourceFlags = {
-  id: ['--id <id>', 'the backup to read (default: the latest)'],
+  id: ['--id <id>', 'read this backup or restore point instead of the latest state'],
   at: ['--at <time>', 'read the last restore point at or before 2026-01-15T14:30:00Z, "10m ago" or latest'],
   timeline: ['--timeline <name>', 'the timeline to read if there are several: its name or its cluster ID'],
   verifyKey: ['--verify-key <file>', 'require a signature by this public key'],

@@ -2,7 +2,6 @@ import { BackupError } from '@flotilla/client';
 import {
   currentAmong,
   isPoint,
-  LATEST,
   MissingFileError,
   type Model,
   select,
@@ -20,7 +19,7 @@ function waitingFor(what: string): FirstPoint {
 }
 
 function latestPoint(model: Model, timeline: string | undefined): FirstPoint {
-  const { chosen, warnings } = select(model, { time: LATEST, timeline });
+  const { chosen, warnings } = select(model, { timeline });
   if (isPoint(chosen)) return { id: chosen.id, notes: warnings };
   return waitingFor(
     `a restore point after backup ${chosen.id}: the primary's archiver must run with --heartbeat`,
@@ -35,7 +34,7 @@ export function timelineOf({ timelines }: Model, clusterId: string | undefined):
   return hasBackup ? clusterId : undefined;
 }
 
-/** Chooses what an empty standby loads, as `restore --at latest` does. A destination without any backup is an error. */
+/** Chooses what an empty standby loads, as `restore` does. A destination without any backup is an error. */
 export function chooseFirstPoint(model: Model, timeline: string | undefined): FirstPoint {
   const { backups, location, timelines } = model;
   const incomplete = backups.filter(({ state }) => state === 'incomplete').map(({ id }) => id);

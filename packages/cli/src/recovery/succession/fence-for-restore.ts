@@ -34,7 +34,7 @@ function unrecordedText({ message, details }: FlotillaError, formerId: string): 
 export async function prepareTakeover(task: Task): Promise<() => Promise<void>> {
   const { output, store, from, clusterId, isNamed, force, signKey, verifyKey, signal } = task;
   const point = { id: from.backupId, time: (await readBackupPosition(store, from.backupId)).time };
-  const advice = `add --at latest to restore them, or --id ${point.id} to give them up. Nothing was loaded`;
+  const advice = `pass that ID as --id to restore them, or --id ${point.id} to give them up. Nothing was loaded`;
   const planned = await planTakeover({
     store,
     sourceId: from.clusterId,

@@ -23,7 +23,7 @@ interface Origin {
 
 /** The start of a cluster that can apply no later point. */
 export function fixedStart(point: PointRef, isNamed: boolean): Start {
-  const advice = `to keep them, restore an empty cluster with --at latest. To give them up, add --id ${point.id}`;
+  const advice = `to keep them, restore them into an empty cluster. To give them up, add --id ${point.id}`;
   return { point, isNamed, advice };
 }
 

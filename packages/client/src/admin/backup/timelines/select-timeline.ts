@@ -25,7 +25,7 @@ import {
 export const LATEST: number = Number.POSITIVE_INFINITY;
 
 export interface Request {
-  /** The value of `--at`. Without it, points are no candidates. */
+  /** The value of `--at`. Default: `LATEST`. */
   readonly time?: number | undefined;
   /** Considers only this backup and its points. */
   readonly backupId?: string | undefined;
@@ -87,7 +87,7 @@ function competing(timelines: readonly Timeline[]): BackupError {
   const lasts = timelines.map(({ chains }) => lastOf(chains));
   const choices = timelines.map(({ name, chains }) => {
     const { id, clusterId, records } = lastOf(chains).backup;
-    return `--timeline ${name} for cluster ${clusterId} until ${timeText(endOf(chains).time)} (last backup: --id ${id}, ${plural(records, 'record')})`;
+    return `--timeline ${name} for cluster ${clusterId} until ${timeText(endOf(chains).time)} (last backup: ${id}, ${plural(records, 'record')})`;
   });
   const isForked = new Set(lasts.map(({ backup }) => backup.clusterId)).size < lasts.length;
   const cause =

@@ -4,7 +4,6 @@ import type { Chain } from './model.ts';
 import { periodsOf } from './periods.ts';
 import { planPrune } from './retention.ts';
 import { select } from './select.ts';
-import { LATEST } from './select-timeline.ts';
 
 const chains = [
   chain('a', '10 11 20 31'),
@@ -31,7 +30,7 @@ test('a time is refused before the first backup, in a gap, at a missing point an
   expect(() => idAt(chains, 41)).toThrow(/gap.*040Z before.*060Z after/);
   expect(() => idAt(chains, 79)).toThrow(/gap.*070Z before.*080Z after/);
   expect(() => idAt(chains, 95)).toThrow(/is missing.*--at .*090Z/);
-  expect(() => idAt(chains, LATEST)).toThrow(/is missing.*--id c\/90/);
+  expect(() => idAt(chains, undefined)).toThrow(/is missing.*--id c\/90/);
   expect(() => idAt(chains.slice(0, 1), 32)).toThrow(/was idle.*--at .*031Z/);
 });
 
@@ -48,15 +47,15 @@ test.each([
 
 test('among several clusters, only the live one is chosen without a name', () => {
   const shared = [chain('a', '10 11 20'), chain('b', '20 21', 'two')];
-  for (const time of [undefined, 20, LATEST]) {
+  for (const time of [undefined, 20]) {
     expect(() => idAt(shared, time, 'three')).toThrow(
       /--timeline a for cluster one.*--timeline b for cluster two/,
     );
-    expect(idAt(shared, time, 'one')).toBe(time === undefined ? 'a' : 'a/20');
+    expect(idAt(shared, time, 'one')).toBe('a/20');
   }
   expect(() => idAt(shared, 19, 'two')).toThrow('--timeline a for cluster one');
   expect(select(modelOf(shared), { time: 19, liveId: 'two', timeline: 'a' }).chosen.id).toBe('a/11');
-  expect(select(modelOf(shared), { timeline: 'two' }).chosen.id).toBe('b');
+  expect(select(modelOf(shared), { timeline: 'two' }).chosen.id).toBe('b/21');
 });
 
 test('a time is refused once a cluster and its clone have both recorded points', () => {

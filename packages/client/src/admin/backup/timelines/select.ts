@@ -44,8 +44,10 @@ interface Selected extends Timeline {
 
 interface Selection {
   readonly chosen: Instant;
-  /** The time of the last point that may belong to its timeline; 0 if there is none. */
-  readonly pointsUntil: number;
+  /** The last backup of its timeline. */
+  readonly lastBackup: Instant;
+  /** The last restore point of its timeline. */
+  readonly lastPoint: Instant | undefined;
   readonly warnings: readonly string[];
 }
 
@@ -58,7 +60,12 @@ function instantAt(chains: readonly Chain[], time: number): Instant {
   return lasts.reduceRight((newest, each) => (isAhead(each, newest) ? each : newest));
 }
 
-function checkIntact(chains: readonly Chain[], chosen: Instant, { time }: Request): void {
+/** Tells the operator how to accept a state that may not be the latest. */
+function choiceOf(instant: Instant): string {
+  return `To use ${instantText(instant)} instead, omit --at and add --id ${instant.id}`;
+}
+
+function checkIntact(chains: readonly Chain[], chosen: Instant): void {
   if (isIntact(chosen) || (!isPoint(chosen) && chosen.error === undefined)) return;
   const {
     reason = 'damaged',
@@ -70,8 +77,7 @@ function checkIntact(chains: readonly Chain[], chosen: Instant, { time }: Reques
     .at(-1);
   const options = chosen.error instanceof MissingFileError ? { cause: chosen.error } : {};
   if (earlier === undefined || reason === 'storage') throw new BackupError(reason, message, options);
-  const remedy = `${time === undefined ? 'pass' : 'replace --at with'} --id ${earlier.id}`;
-  throw new BackupError(reason, `${message}. To use ${instantText(earlier)} instead, ${remedy}`, options);
+  throw new BackupError(reason, `${message}. ${choiceOf(earlier)}`, options);
 }
 
 function checkCovered(chains: readonly Chain[], chosen: Instant, time: number): void {
@@ -120,12 +126,11 @@ function isSuperseded(
 function checkUnplaced(unplaced: Unplaced, timeline: Selected, chosen: Instant, request: Request): string[] {
   const { backup, pointTimes, isCopied } = unplaced;
   const { id } = backup;
-  const { time } = request;
-  const later = pointTimes.findLast((each) => time !== undefined && chosen.time < each && each <= time);
-  const isExact = time !== undefined && time !== LATEST;
+  const { time = LATEST } = request;
+  const later = pointTimes.findLast((each) => chosen.time < each && each <= time);
   if (later === undefined && !isCopied) {
     const warning = `backup ${id} was skipped, because it is still running, has failed, or has lost its manifest`;
-    return isExact || id < chosen.backupId ? [] : [warning];
+    return time !== LATEST || id < chosen.backupId ? [] : [warning];
   }
   const [reason, problem] =
     backup.state === 'unreadable'
@@ -137,11 +142,7 @@ function checkUnplaced(unplaced: Unplaced, timeline: Selected, chosen: Instant, 
   if (later === undefined && isSuperseded(unplaced, timeline, chosen, request))
     return [`backup ${id} was skipped, because it ${problem}`];
   const has = later === undefined ? 'may have later writes' : `has a restore point of ${timeText(later)}`;
-  const remedy = isExact ? `replace --at with --id ${chosen.id}` : `add --id ${chosen.backupId}`;
-  throw new BackupError(
-    reason,
-    `backup ${id} ${has}, but ${problem}. To use ${instantText(chosen)} instead, ${remedy}`,
-  );
+  throw new BackupError(reason, `backup ${id} ${has}, but ${problem}. ${choiceOf(chosen)}`);
 }
 
 /** Whether the archiver of a timeline is taking this backup. It stores each point in both of its chains. */
@@ -158,7 +159,7 @@ function checkCompared(chains: readonly Chain[], chosen: Instant): void {
       continue;
     throw new BackupError(
       'storage',
-      `backup ${backupId} may have later writes, but is unreadable: ${error.message}. To use ${instantText(chosen)} instead, add --id ${chosen.backupId}`,
+      `backup ${backupId} may have later writes, but is unreadable: ${error.message}. ${choiceOf(chosen)}`,
     );
   }
 }
@@ -171,32 +172,32 @@ function omittedIn(former: Timeline, location: string): string[] {
   const digest = instantsOf(former.chains).find(({ id }) => id === point.id)?.position?.digest;
   if (digest !== undefined && digest === end.position?.digest) return [];
   return [
-    `the replaced cluster ${clusterOf(former)} may have later writes, which this timeline lacks: the takeover has the data of ${timeText(point.time)}, and that cluster continues until ${timeText(end.time)}. To read them, run this with the same keys: flotilla dump --from-backup ${shellWord(location)} --timeline ${former.name} --at latest`,
+    `the replaced cluster ${clusterOf(former)} may have later writes, which this timeline lacks: the takeover has the data of ${timeText(point.time)}, and that cluster continues until ${timeText(end.time)}. To read them, run this with the same keys: flotilla dump --from-backup ${shellWord(location)} --timeline ${former.name}`,
   ];
 }
 
 export function select(whole: Model, request: Request): Selection {
-  const { time, backupId } = request;
+  const { time = LATEST, backupId } = request;
   if (backupId !== undefined) checkInTimeline(whole, backupId, request.timeline);
   const named = { ...whole, timelines: timelinesNamed(whole.timelines, request.timeline) };
   const model = backupId === undefined ? named : restrictedTo(named, backupId);
   const timeline = selectTimeline(model, request);
   const { chains } = timeline;
-  const chosen = time === undefined ? lastOf(chains).instants[0] : instantAt(chains, time);
+  const chosen = instantAt(chains, time);
   const warnings = [...whole.findings, ...checkSuccession(timeline, chosen, request)];
-  checkIntact(chains, chosen, request);
+  checkIntact(chains, chosen);
   const predecessors = whole.timelines.filter((each) => leadsTo(each, timeline));
   const unplaced = model.unplaced.filter((each) => !predecessors.some((former) => isRunningIn(former, each)));
   for (const each of unplaced)
     warnings.push(...checkUnplaced(each, { ...timeline, predecessors }, chosen, request));
-  if (time === LATEST) warnings.push(...predecessors.flatMap((each) => omittedIn(each, whole.location)));
-  if (time === LATEST) checkCompared(chains, chosen);
-  else if (time !== undefined) checkCovered(chains, chosen, time);
-  const ends = chains.map(({ instants }) => lastOf(instants)).filter(isPoint);
-  const pointsUntil = Math.max(
-    0,
-    ...ends.map((end) => end.time),
-    ...unplaced.map(({ pointTimes }) => pointTimes.at(-1) ?? 0),
-  );
-  return { chosen, pointsUntil, warnings };
+  if (time === LATEST) {
+    warnings.push(...predecessors.flatMap((each) => omittedIn(each, whole.location)));
+    checkCompared(chains, chosen);
+  } else checkCovered(chains, chosen, time);
+  const lastPoint = chains
+    .map(({ instants }) => lastOf(instants))
+    .filter(isPoint)
+    .sort((left, right) => left.time - right.time)
+    .at(-1);
+  return { chosen, lastBackup: lastOf(chains).instants[0], lastPoint, warnings };
 }

@@ -5,7 +5,7 @@ import { chain, modelOf } from './model.fixture.ts';
 import type { Chain, Instant, Model } from './model.ts';
 import { planPrune } from './retention.ts';
 import { select } from './select.ts';
-import { LATEST, type Request } from './select-timeline.ts';
+import type { Request } from './select-timeline.ts';
 
 const ids = new Map<number, string>();
 
@@ -48,7 +48,7 @@ function model(chains: readonly Chain[], records: Record<string, Entry[]> = {}):
 }
 
 function chosen(from: Model, request: Request = {}): number {
-  return select(from, { time: LATEST, ...request }).chosen.time;
+  return select(from, request).chosen.time;
 }
 
 function pruned(from: Model, keep: number): number[] {
@@ -66,15 +66,13 @@ test('a selection follows a recorded successor, and needs a name for the later w
   expect(() => chosen(model([...a, ...b]))).toThrow('no takeover between them is recorded');
   const linked = model([...a, ...b], there);
   for (const timeline of [undefined, 'B']) {
-    expect([LATEST, undefined, 51, 22].map((time) => chosen(linked, { time, timeline }))).toEqual([
-      61, 60, 51, 22,
-    ]);
+    expect([undefined, 51, 22].map((time) => chosen(linked, { time, timeline }))).toEqual([61, 51, 22]);
     expect(() => chosen(linked, { time: 30, timeline })).toThrow(`--timeline 00000031 for`);
   }
   expect(() => chosen(linked, { timeline: 'B', backupId: a[2]?.backup.id })).toThrow(
     'is not in the timeline',
   );
-  expect(select(linked, { time: LATEST, timeline: 'A' })).toMatchObject({
+  expect(select(linked, { timeline: 'A' })).toMatchObject({
     chosen: { time: 70 },
     warnings: [expect.stringContaining('the current timeline is 00000060')],
   });
@@ -95,7 +93,7 @@ test('a cluster that is the primary again has a new timeline', () => {
 
 test('a successor without a backup is reported', () => {
   expect(() => chosen(model(a, there))).toThrow(`--id ${at(22)} without --at`);
-  const { warnings } = select(model(a, { A: [takeover('B', 70)] }), { time: LATEST });
+  const { warnings } = select(model(a, { A: [takeover('B', 70)] }), {});
   expect(warnings).toEqual([expect.stringContaining('has no backup in this destination')]);
   // The heartbeats of a demoted cluster cover times at which its successor had other data.
   const switched = model(a, { A: [takeover('B', 22, { isExplicit: false })] });
