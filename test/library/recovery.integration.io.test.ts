@@ -71,12 +71,13 @@ test('dry runs rank the survivors, and recovery keeps an uncommitted command and
 
   // A fenced directory keeps its data.
   const fenced = { ...options.c, peers: undefined };
-  expect((await recoverRaft(fenced)).warnings).toContainEqual(expect.stringContaining('already recovered'));
+  const { warnings } = await recoverRaft({ ...fenced, peers: { c: options.peers.c } });
+  expect(warnings).toContainEqual(expect.stringContaining('already recovered'));
   await using alone = await openRaft(fenced);
   expect(await alone.propose(0, patient)).toBe(11);
 });
 
-test('a recovered copy dials its new peers, and not the former members', async () => {
+test('while another node runs, only a copy is recovered, which dials its new peers', async () => {
   const production = await threeNodes();
   const peers = { a: production.peers.a, b: production.peers.b };
   await using a = await openRaft({ ...production.a, peers });
@@ -84,6 +85,12 @@ test('a recovered copy dials its new peers, and not the former members', async (
   await b.ready(patient);
   await a.propose(1, patient);
   await a.close();
+  const files = filesOf(production.a.dataDir);
+  for (const given of [peers, undefined])
+    await expect(recoverRaft({ ...production.a, peers: given })).rejects.toThrow(
+      `another node still answers (b at ${peers.b})`,
+    );
+  expect(filesOf(production.a.dataDir)).toEqual(files);
   const staging = await threeNodes();
   const options = { ...staging.a, dataDir: copyOf(production.a.dataDir) };
   await recoverRaft(options);
@@ -111,7 +118,7 @@ test('the replay follows changes of the members', async () => {
   await c.propose(10, patient);
   await c.removeMember('a', patient);
   await again.propose(100, patient);
-  await Promise.all([again.close(), c.close()]);
+  await Promise.all([a.close(), again.close(), c.close()]);
 
   // With the older state, the directory is as after a crash: all changes are only in the log.
   const dataDir = copyOf(options.b.dataDir);

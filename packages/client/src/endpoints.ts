@@ -5,6 +5,8 @@ import type { Db } from './db.ts';
 import { findOtherCluster, unlistedEndpoints } from './sites/other-clusters.ts';
 import { warnOnce } from './warnings.ts';
 
+export { acceptsConnection } from '@flotilla/transport';
+
 /** The cores of the clients that `connect` has returned. A member of `Db` would become public. */
 export const coresOfClients: WeakMap<Db, ClientCore> = new WeakMap();
 

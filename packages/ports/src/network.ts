@@ -63,6 +63,8 @@ export interface Socket {
   readonly remoteAddress: string;
   /** What has kept a dial from connecting so far, if that is known. For the message of a timeout. */
   readonly dialProblem?: string | undefined;
+  /** Whether the remote end accepted the connection of a dial, even if the socket then did not open. */
+  readonly wasAccepted?: boolean;
   /** The authenticated store ID of the remote end; undefined if the network does not authenticate. */
   readonly provenStoreId?: StoreId | undefined;
   /** What an accepted client proves now; undefined if the network does not authenticate. A reload or an expiry changes it. */

@@ -31,6 +31,11 @@ export function deleteAddressBook(directory: string): Promise<void> {
   return rm(join(directory, FILE), { force: true });
 }
 
+/** Returns the addresses of the last run, or none if the file is absent or corrupt. */
+export function storedAddresses(directory: string): readonly AddressEntry[] {
+  return readBook(join(directory, FILE)).entries;
+}
+
 export class AddressBookFile {
   /** The entries from the previous run. This store's entry has version `ownVersion - 1`. */
   readonly entries: readonly AddressEntry[];

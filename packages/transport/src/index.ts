@@ -12,6 +12,7 @@ export type { PeerMeshOptions } from './peers/options.ts';
 export { PeerMesh } from './peers/peer-mesh.ts';
 export { Traffic } from './peers/traffic.ts';
 export { defaultPeerMeshTuning } from './peers/tuning.ts';
+export { acceptsConnection } from './platform/accepts-connection.ts';
 export { NodeClock, NodeRandom, NodeTimers, nodeJitter } from './platform/node-platform.ts';
 export { nodeSigning } from './platform/node-signing.ts';
 export { realTimers } from './platform/real-timers.ts';

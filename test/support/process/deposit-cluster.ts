@@ -150,6 +150,10 @@ export async function fixRecoverAndRestore(cluster: DepositCluster): Promise<voi
   const backedUp = cluster.expected;
   await cluster.deposit('abc', 1.5);
 
+  await cluster.stop('c');
+  await assert.rejects(cluster.recover('c'), /another node still answers/);
+  await cluster.restart('c', 'abc');
+  await cluster.deposit('abc', 1.5);
   await Promise.all([cluster.loseDisk('a'), cluster.loseDisk('b')]);
   await cluster.stop('c');
   assert.deepEqual((await cluster.recover('c')).log?.members, ['a', 'b', 'c']);

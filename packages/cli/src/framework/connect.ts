@@ -49,24 +49,5 @@ async function open(
   });
 }
 
-/** Whether a store of this cluster accepts a connection at the address. */
-async function answers(
-  address: string,
-  clusterId: string,
-  timeoutMs: number,
-  access: Access,
-): Promise<boolean> {
-  const { connect } = await import('@flotilla/client');
-  const options = {
-    endpoints: [address],
-    clusterId,
-    connectTimeoutMs: timeoutMs,
-    ...readCredentials(access),
-  };
-  const db = await connect(options).catch(() => undefined);
-  await db?.close();
-  return db !== undefined;
-}
-
-/** An object, so that tests can replace its functions. */
-export const connector: { open: typeof open; answers: typeof answers } = { open, answers };
+/** An object, so that tests can replace its function. */
+export const connector: { open: typeof open } = { open };

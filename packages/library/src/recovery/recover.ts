@@ -20,8 +20,8 @@ import { OTHER_SOURCE, recoverSurvivor } from './survivor.ts';
 
 /**
  * Makes the directory of a stopped node a new cluster of one, which fences the former members. It takes the options of
- * `openRaft`. Commands that the directory lacks are lost. If the call is interrupted, repeat it. The other nodes then
- * return empty, with `join` and `addMember`.
+ * `openRaft`. It rejects while another node answers. Commands that the directory lacks are lost.
+ * If the call is interrupted, repeat it. The other nodes then return empty, with `join` and `addMember`.
  */
 export function recoverRaft<Command, Result, Memory, Snapshot = Memory>(
   options: VersionedMemoryMachine<Command, Result, Memory, Snapshot> &
@@ -85,6 +85,7 @@ async function recoverOrRestore(
   const recovery = {
     dataDir,
     id,
+    peers: options.peers,
     isDryRun,
     machine: options,
     log: sinkOf(options.log),

@@ -19,6 +19,7 @@ import { parseMark } from './marks.ts';
 export interface Recovery {
   readonly dataDir: string;
   readonly id: string;
+  readonly peers: Readonly<Record<string, string>> | undefined;
   readonly machine: AnyMachine;
   readonly log: LogSink;
   readonly isDryRun: boolean;

@@ -22,6 +22,7 @@ import { entryMessage, type MachineRecord } from '../core/formats.ts';
 import type { RecoverySummary } from './api.ts';
 import { checkNotMarked, parseMark, withMark } from './marks.ts';
 import { foundCluster, offlineMachine, type Recovery, withDirectory } from './rewrite.ts';
+import { refuseRunningMembers } from './running-members.ts';
 
 export const OTHER_SOURCE = 'Use the directory of another node, or restore a backup with restoreRaft';
 
@@ -49,6 +50,7 @@ export async function recoverSurvivor(recovery: Recovery): Promise<RecoverySumma
     return { clusterId, ...positionOf(record), bytes, log, warnings };
   });
   if (recovery.isDryRun) return summary;
+  if (mark !== 'recovering') await refuseRunningMembers(recovery);
   const newClusterId =
     mark === 'recovering' ? clusterId : recoveredClusterId(clusterId, new NodeRandom().u32());
   await withDirectory(recovery, storedId, async (directory) => {

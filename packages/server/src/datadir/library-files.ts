@@ -2,7 +2,7 @@
 
 export { type DataDirectory, DataDirectoryError } from '@flotilla/storage';
 export { readOnlyStore } from '@flotilla/storage/internal/read-only-store';
-export { deleteAddressBook } from '../address-book-file.ts';
+export { deleteAddressBook, storedAddresses } from '../address-book-file.ts';
 export { withOfflineDirectory } from '../recovery/offline-directory.ts';
 export { unusedBackupPath, withBackup, writeBackup } from './library-backup-file.ts';
 export { storedIdentity } from './stored-identity.ts';

@@ -92,6 +92,11 @@ export class Link implements SocketHandler {
     return this.#socket?.remoteAddress ?? '';
   }
 
+  /** Something listens at the dialled address, even if TLS or the upgrade has failed. */
+  get wasAccepted(): boolean {
+    return this.wasOpen || this.#socket?.wasAccepted === true;
+  }
+
   get provenStoreId(): StoreId | undefined {
     return this.#socket?.provenStoreId;
   }

@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { Xxh64 } from '@flotilla/base';
 import { Lane, type Listener, type Network, type Socket } from '@flotilla/ports';
 import { FrameKind } from '@flotilla/wire';
@@ -49,6 +51,9 @@ class RealStore {
       vouch: (standing) => socket.vouch(standing),
       bufferedBytes: 0,
       remoteAddress: socket.remoteAddress,
+      get wasAccepted() {
+        return socket.wasAccepted === true;
+      },
     });
     return {
       dial: (address, path, handler) => freezable(this.#network.dial(address, path, handler)),
@@ -107,6 +112,19 @@ describe('the peer mesh over real sockets', () => {
     stores.every(
       ({ fabric }) => fabric.peers().filter((peer) => peer.consensusUp && peer.bulkUp).length === count - 1,
     );
+
+  test('an uninitialized store expects a cluster for as long as a seed fails its handshake', async () => {
+    const seed = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+    await once(seed, 'listening');
+    const seeds = [`127.0.0.1:${(seed.address() as AddressInfo).port}`];
+    const { fabric } = await start('s1', { clusterId: '', seeds, tuning: { seedsWaitMs: 0 } });
+    await once(seed, 'connection');
+    await once(seed, 'connection');
+    const expectsCluster = fabric.expectsCluster();
+    seed.close();
+    expect(expectsCluster).toBe(true);
+    await until(() => !fabric.expectsCluster());
+  });
 
   test('three stores with one seed find each other and exchange frames, also large ones', async () => {
     const seed = await start('s1');

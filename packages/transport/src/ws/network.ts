@@ -105,6 +105,9 @@ export class WsNetwork implements Network {
         : new WebSocket(url, SUBPROTOCOL, options);
     const socket = new WsSocket(ws, address, tuning.bufferedBytesMax, true);
     socket.attach(handler);
+    stream.once('connect', () => {
+      socket.wasAccepted = true;
+    });
     if (isIP(target.host) === 0) {
       socket.dialProblem = `the DNS lookup of ${target.host} got no answer`;
       stream.once('lookup', () => {

@@ -29,6 +29,7 @@ export class WsSocket implements Socket {
   provenStoreId: StoreId | undefined;
   credential: Credential | undefined;
   dialProblem: string | undefined;
+  wasAccepted = false;
   readonly #ws: WebSocket;
   readonly #bufferedBytesMax: number;
   /** The end that dialled must mask its frames. */

@@ -19,6 +19,7 @@ import { placements } from './placement.ts';
 import { progress } from './progress.ts';
 import { queue } from './queue.ts';
 import { rangeCache } from './range-cache.ts';
+import { recoveries } from './recoveries.ts';
 import { repairs } from './repair.ts';
 import type { Sabotage } from './sabotage.ts';
 import { sessions } from './sessions.ts';
@@ -44,6 +45,7 @@ export const sabotages: readonly Sabotage[] = [
   ...keyRanges,
   ...configs,
   ...members,
+  ...recoveries,
   ...repairs,
   ...placements,
   ...lineage,

@@ -1,12 +1,28 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatList } from '@flotilla/base';
+import type { ClusterStatus } from '@flotilla/client';
 import { storeIdOf } from '../../framework/arguments.ts';
 import { defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure, ExitCode } from '../../framework/failure.ts';
+import type { Access } from '../../framework/globals.ts';
 import { lostQuorumReport, missingQuorum, runningStore, survivingData } from './discard-check.ts';
 
 /** The time in which a follower must receive what was committed. */
 const CATCH_UP_MS = 1_000;
+
+/** The status also shows a store as down if it runs, but its peers refuse its certificate or cannot reach it. */
+async function cutOffStores(
+  stores: ClusterStatus['stores'],
+  clusterId: string,
+  access: Access,
+): Promise<string | undefined> {
+  const { findRunning } = await import('../../framework/running-stores.ts');
+  const running = await findRunning(stores, clusterId, access);
+  return (
+    running &&
+    `a store or another program still answers through ${running}, although the status lacks it: check the certificates and the logs of the stores, or stop it`
+  );
+}
 
 export const canDiscard = defineCommand({
   usage: 'can-discard <stores...>',
@@ -22,7 +38,7 @@ export const canDiscard = defineCommand({
   async run(context, args, { down, lostQuorum }) {
     const { output } = context;
     const stores = args.flatMap((list) => list.split(',')).map((id) => storeIdOf(id.trim(), 'can-discard'));
-    const { admin } = await context.database();
+    const { admin, clusterId } = await context.database();
     const earlier = await admin.status();
     await sleep(CATCH_UP_MS);
     const status = await admin.status();
@@ -34,7 +50,13 @@ export const canDiscard = defineCommand({
       );
     const names = formatList(stores);
     const needed = lostQuorum ? survivingData(status, stores) : missingQuorum(status, stores, earlier);
-    const reason = needed ?? (down ? runningStore(status, stores) : undefined);
+    const presumedDown = status.stores.filter(
+      ({ storeId, up }) => !up && (lostQuorum || (down && stores.includes(storeId))),
+    );
+    const reason =
+      needed ??
+      (down ? runningStore(status, stores) : undefined) ??
+      (await cutOffStores(presumedDown, clusterId, context.globals.access));
     if (reason !== undefined)
       throw new CommandFailure(`keep the data of ${names}: ${reason}`, ExitCode.refused, 'FLOTILLA_REFUSED');
     const { result, warning } = lostQuorum

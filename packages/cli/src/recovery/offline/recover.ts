@@ -2,7 +2,6 @@ import { formatList } from '@flotilla/base';
 import type { RecoveryPlan } from '@flotilla/server/recovery';
 import { resolveDataPath } from '@flotilla/server/texts';
 import { type Context, defineCommand } from '../../framework/command-spec.ts';
-import { connector } from '../../framework/connect.ts';
 import { CommandFailure, ExitCode, messageOf } from '../../framework/failure.ts';
 import { inputName, openInput } from '../../framework/stdin.ts';
 import { Progress } from '../../framework/text/progress.ts';
@@ -10,7 +9,6 @@ import { planJson, planLines } from './recovery-text.ts';
 
 /** Recovery from a lost quorum. */
 
-const PROBE_MS = 1_000;
 const REPORTS_BYTES_MAX = 256 * 1024 * 1024;
 
 async function readReports(file: string, { io }: Context): Promise<string> {
@@ -33,15 +31,12 @@ async function refuseRunningStores(
   { excluded, formerClusterId }: RecoveryPlan,
   { globals }: Context,
 ): Promise<void> {
-  const answers = await Promise.all(
-    excluded.map(({ address }) => connector.answers(address, formerClusterId, PROBE_MS, globals.access)),
-  );
-  const running = excluded
-    .filter((_, at) => answers[at])
-    .map(({ storeId, address }) => `${storeId} at ${address}`);
-  if (running.length === 0) return;
+  const { findRunning } = await import('../../framework/running-stores.ts');
+  const running = await findRunning(excluded, formerClusterId, globals.access);
+  if (running === undefined) return;
   throw new CommandFailure(
-    `the cluster still answers through ${formatList(running)}: stop every store, and name each data directory that is left`,
+    `a store or another program still answers through ${running}: stop it, and name each data directory that is left. ` +
+      'A store of another cluster may keep running if you give the TLS and token options for it',
   );
 }
 

@@ -4,9 +4,10 @@ import type { Link } from '../link.ts';
 
 /**
  * A seed's last response. `blank`: it is uninitialized, or is this store. `taken`: it belongs to a cluster,
- * or refused the handshake. `foreign`: it belongs to another cluster than this store.
+ * or refused the handshake. `foreign`: it belongs to another cluster than this store. `unidentified`: it
+ * accepts connections, but no handshake has reached its answer, so it may belong to a cluster.
  */
-export type SeedResponse = 'none' | 'blank' | 'taken' | 'foreign';
+export type SeedResponse = 'none' | 'unidentified' | 'blank' | 'taken' | 'foreign';
 
 export function responseOfRefusal(code: string): SeedResponse {
   if (code === 'self-connection') return 'blank';
@@ -17,6 +18,8 @@ interface Seed {
   readonly address: string;
   readonly backoff: Backoff;
   answer: SeedResponse;
+  /** Whether it accepted the last connection that has closed. */
+  wasAccepted: boolean;
   link: Link | undefined;
   timer: TimerId | undefined;
 }
@@ -52,6 +55,7 @@ export class Discovery {
       address,
       backoff: options.makeBackoff(),
       answer: 'none',
+      wasAccepted: false,
       link: undefined,
       timer: undefined,
     }));
@@ -107,7 +111,11 @@ export class Discovery {
 
   /** Returns the responses of all seeds except those at `addresses`. */
   responsesExcept(addresses: readonly (string | undefined)[]): readonly SeedResponse[] {
-    return this.#seeds.filter(({ address }) => !addresses.includes(address)).map(({ answer }) => answer);
+    return this.#seeds
+      .filter(({ address }) => !addresses.includes(address))
+      .map(({ answer, wasAccepted, link }) =>
+        answer === 'none' && (wasAccepted || link?.wasAccepted) ? 'unidentified' : answer,
+      );
   }
 
   /** Returns the seed that the link belonged to, if any. The seed is retried later if discovery is still needed. */
@@ -115,6 +123,7 @@ export class Discovery {
     const seed = this.#seeds.find((candidate) => candidate.link === link);
     if (seed === undefined) return undefined;
     seed.link = undefined;
+    seed.wasAccepted = link.wasAccepted;
     // Successful attempts also increase the backoff: an immediate retry is unlikely to learn more.
     seed.backoff.failed();
     this.advance();
