@@ -25,7 +25,7 @@ const rows: readonly Row[] = [
   [
     'load-stores-null-as-text',
     'an empty cell without quotes can be NULL',
-    ['only NULLs in CSV is refused'],
+    ['two kinds of empty cells is refused', 'only NULLs in CSV is refused'],
     load,
     ambiguity("if (text !== '') return undefined;", 'if (text !== null) return undefined;'),
   ],
