@@ -83,7 +83,7 @@ describe('corruption quarantines only the affected replica', () => {
     faulty.state.corrupt(faulty.journal(1).keyOf(index));
     const open = faulty.propose('open', 1);
     const look = faulty.look(1);
-    cluster.run(0);
+    cluster.run(10);
     expect(look.refusal).toEqual({ kind: 'not-leader' });
     expect(open.outcome).not.toBe('open');
     expect(faulty.replica(1).isLeader).toBe(false);
