@@ -45,6 +45,7 @@ export function typeName(given: unknown): string {
   if (Array.isArray(given)) return 'an array';
   if (ArrayBuffer.isView(given)) return 'bytes';
   if (given instanceof RegExp) return 'a regular expression';
+  // oxlint-disable-next-line no-restricted-globals -- The class is only compared.
   if (given instanceof Date) return 'a date';
   return typeof given === 'object' ? 'an object' : `a ${typeof given}`;
 }

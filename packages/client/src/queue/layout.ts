@@ -64,7 +64,7 @@ export interface Failure {
   readonly error: string;
 }
 
-export interface RuleStart {
+interface RuleStart {
   /** An interval or a cron expression. */
   readonly rule: string;
   /** The occurrences of the rule after this time are added. */
