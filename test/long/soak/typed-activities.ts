@@ -19,7 +19,7 @@ async function typedViews({ db, random }: Context, signal: AbortSignal): Promise
   await db.put(`soak/carts/${broken}`, '{"items":[1,1]}');
   await assert.rejects(carts.put(shared, { items: [0.5] }), { code: 'FLOTILLA_INVALID_VALUE', key: shared });
   const stored = db.namespace('soak/carts/');
-  await stored.put(shared, '{"items":[],"id":1234567890123456789}');
+  await stored.put(shared, '{"items":[],"price":19.90,"id":1234567890123456789}');
   await together(CALLERS, async (caller) =>
     caller % 2 === 0
       ? carts.update(shared, (cart) => ({ items: [...(cart?.items ?? []), caller] }), {
@@ -31,7 +31,7 @@ async function typedViews({ db, random }: Context, signal: AbortSignal): Promise
           { timeout: 60_000, signal },
         ),
   );
-  assert.match((await stored.get(shared))?.text() ?? '', /"id":1234567890123456789}$/);
+  assert.match((await stored.get(shared))?.text() ?? '', /"price":19\.90,"id":1234567890123456789}$/);
   assert.equal(await carts.count(), 2);
   assert.deepEqual(await Array.fromAsync(carts.keys(), ({ key }) => key), [broken, shared]);
   await using lock = await db.lock(`soak/${shared}`, { ttl: 120_000, signal });
@@ -48,6 +48,8 @@ async function typedViews({ db, random }: Context, signal: AbortSignal): Promise
     mirror.errors.map(({ key }) => key),
     [broken],
   );
+  await carts.put('copy', { ...mirror.get(shared)?.value, items: [] }, { timeout: 60_000, signal });
+  assert.equal((await stored.get('copy'))?.text(), '{"items":[]}');
 }
 
 export const typedActivities: Readonly<Record<string, Activity>> = { 'typed views': typedViews };

@@ -25,13 +25,17 @@ async function write(value: unknown, schema?: StandardSchema, prefix?: string): 
   return text;
 }
 
-/** A `get`, and then a `put` that knows nothing else about the read. */
+/** Reads a record, and replaces it as `update` does. */
 async function rewrite<T>(
-  text: string,
-  schema: StandardSchema<unknown, T>,
+  stored: string,
+  schema: StandardSchema<unknown, T> | undefined,
   change: (value: T) => unknown,
 ): Promise<string> {
-  return await write(change(await read(text, schema)), schema);
+  const codec = codecOf(schema);
+  const { value, origin } = orThrow(await codec.parse('k', stored, 1));
+  const { text, validation } = codec.encode('k', change(value), origin());
+  await validation;
+  return text;
 }
 
 describe('types', () => {
@@ -111,9 +115,9 @@ describe('writing back', () => {
     const text = await rewrite('{"at":"1970-01-01","price":3,"a":1,"old":1,"new":1}', schema, (value) => {
       value.at.setTime(1);
       delete value.a;
-      return Object.assign(value, { price: 4, old: undefined });
+      return Object.assign(value, { old: undefined });
     });
-    expect(text).toBe('{"at":"1970-01-01T00:00:00.001Z","price":4,"new":1,"b":7}');
+    expect(text).toBe('{"at":"1970-01-01T00:00:00.001Z","price":3,"new":1,"b":7}');
   });
 
   test('follows the elements of an array', async () => {
@@ -123,9 +127,9 @@ describe('writing back', () => {
     const moved = await rewrite(text, schema, ({ items: [first], ...rest }) => ({
       ...rest,
       items: [{ n: 3 }, { ...first, n: 9 }],
-      prices: [5, ...rest.prices.toReversed()],
+      prices: [0, ...rest.prices.toReversed()],
     }));
-    expect(moved).toBe('{"items":[{"n":3,"x":3},{"n":9,"x":1}],"prices":[5,2,1]}');
+    expect(moved).toBe('{"items":[{"n":3,"x":3},{"n":9,"x":1}],"prices":[0,2,1]}');
     expect(await rewrite(text, schema, (value) => ({ ...value, items: [...value.items, { n: 4 }] }))).toBe(
       text.replace('}]', '},{"n":4}]'),
     );
@@ -136,7 +140,7 @@ describe('writing back', () => {
     const items = z.array(Count);
     await expect(
       rewrite(text, z.object({ items }), (value) => ({ ...value, items: [{ n: 5 }] })),
-    ).rejects.toThrow('a new element replaces');
+    ).rejects.toThrow('a new element may replace');
     const sorted = z.object({ items: items.transform((all) => all.toSorted((a, b) => a.n - b.n)) });
     await expect(
       rewrite(text, sorted, (value) => ({ ...value, items: value.items.slice(1) })),
@@ -160,16 +164,91 @@ describe('writing back', () => {
     const raise = (value: object) => ({ ...value, price: 400 });
     const text = '{"v":1,"price":3,"x":1}';
     expect(await rewrite(text, schema, raise)).toBe('{"v":2,"price":400,"x":1}');
+    const First = z.object({ v: z.literal(1) }).transform(() => ({ v: 2, price: 0 }));
+    expect(await rewrite('{"v":1}', z.union([schema.options[0], First]), raise)).toBe('{"v":2,"price":400}');
     const slow = schema.refine(async () => true);
     await expect(rewrite(text, slow, raise)).rejects.toThrow('cannot upgrade');
   });
 
-  test('removed fields do not leave their view', async () => {
-    const value = await read('{"n":1,"secret":"hash"}', Count);
-    expect(inspect(value, { showHidden: true, depth: 9 })).not.toContain('hash');
-    expect(await write({ value }, undefined, 'public/')).toBe('{"value":{"n":1}}');
-    await expect(write(value, Count, 'public/')).rejects.toThrow('another prefix');
-    expect(await write(structuredClone(value), Count, 'public/')).toBe('{"n":1}');
+  test('removed fields stay with their record', async () => {
+    const User = z.object({ name: z.string().optional(), theme: z.string().optional() });
+    const other = orThrow(await codecOf(User).parse('root', '{"theme":"dark","hash":"ROOT"}', 1)).value;
+    expect(inspect(other, { showHidden: true, depth: 9 })).not.toContain('ROOT');
+    expect(await write({ ...other, name: 'Eve' }, User)).toBe('{"theme":"dark","name":"Eve"}');
+    expect(await write({ other }, undefined, 'public/')).toBe('{"other":{"theme":"dark"}}');
+    for (const change of [(ada: object) => ({ ...ada, ...other }), () => ({ ...other, name: 'Ada' })])
+      expect(await rewrite('{"name":"Ada","hash":"ADA"}', User, change)).toBe(
+        '{"name":"Ada","hash":"ADA","theme":"dark"}',
+      );
+    // As in a transaction that has not read the key.
+    await expect(write(await read('{"hash":"ADA"}', User), User)).rejects.toThrow('read the key again');
+  });
+
+  test('removed fields stay in their place', async () => {
+    const pair = z.object({ a: Count, b: Count });
+    const text = '{"a":{"n":1,"x":7},"b":{"n":2}}';
+    await expect(rewrite(text, pair, ({ a, b }) => ({ a: b, b: a }))).rejects.toThrow(
+      'b: it has stored data',
+    );
+    expect(await rewrite(text, pair, ({ a, b }) => ({ a: b, b: structuredClone(a) }))).toBe(
+      '{"a":{"n":2,"x":7},"b":{"n":1}}',
+    );
+    const list = z.array(Count);
+    const equal = '[{"n":1,"x":1},{"n":1},{"n":1,"x":3}]';
+    expect(await rewrite(equal, list, (all) => all.slice(2))).toBe('[{"n":1,"x":3}]');
+    expect(await rewrite(equal, list, (all) => all.toReversed())).toBe(
+      '[{"n":1,"x":3},{"n":1},{"n":1,"x":1}]',
+    );
+    await expect(rewrite(equal, list, (all) => all.slice(1))).rejects.toThrow('a new element may');
+    await expect(
+      rewrite('[{"a":{"n":1,"x":1}},{"a":{"n":2,"x":2}}]', z.array(z.object({ a: Count })), (all) =>
+        all.map((item, at) => ({ ...item, a: all[1 - at]?.a })),
+      ),
+    ).rejects.toThrow('0.a: it has stored data');
+  });
+
+  test('an explicit write is stored or refused', async () => {
+    const role = z.object({ role: z.enum(['user', 'admin']).catch('user') });
+    await expect(rewrite('{"role":"owner"}', role, () => ({ role: 'user' }))).rejects.toThrow(
+      'role: the schema reads another',
+    );
+    expect(await rewrite('{"role":"owner"}', role, () => ({ role: 'admin' }))).toBe('{"role":"admin"}');
+    await expect(rewrite('{"price":3}', z.object({ price: cents }), () => ({ price: 300 }))).rejects.toThrow(
+      'price: the schema reads another',
+    );
+  });
+
+  test('a change is not transformed twice', async () => {
+    for (const price of [cents, z.number().max(999).pipe(cents), cents.refine(async () => true)])
+      for (const text of ['{"price":3}', '{"price":0}'])
+        await expect(
+          rewrite(text, z.object({ price }), (value) => ({ ...value, price: value.price + 1 })),
+        ).rejects.toThrow('price: the schema transforms it');
+    const priced = z.object({ price: cents });
+    await expect(write(await read('{"price":3}', priced), priced, 'other/')).rejects.toThrow('transforms it');
+    const schema = z.object({ name: z.string().trim(), size: z.string().transform(Number) });
+    expect(await rewrite('{"name":"a","size":"1"}', schema, () => ({ name: ' b', size: '2' }))).toBe(
+      '{"name":" b","size":"2"}',
+    );
+  });
+
+  test.each([
+    '90071992547409.93',
+    '987654321.98765432',
+    '0.123456789012345678901',
+    '1.0',
+    '19.90',
+    '1E3',
+    '-0',
+    '0.0000001',
+  ])('keeps the text of %s', async (number) => {
+    const text = (n: number) => `{"a":${number},"list":[{"a":${number},"n":${n}}],"n":${n}}`;
+    const change = ({ a, list }: { a: number; list: object[] }) => ({
+      a,
+      list: list.map((item) => ({ ...item, n: 1 })),
+      n: 1,
+    });
+    expect(await rewrite(text(0), undefined, change)).toBe(text(1));
   });
 });
 

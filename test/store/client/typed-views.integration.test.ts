@@ -196,8 +196,17 @@ test('a read that is written back keeps the fields that the schema does not know
     await view.update('a', () => ({ count: 1 }));
     await expectText(stored(1));
     const record = await view.get('a');
-    await view.put('a', { ...record?.value, count: 2 }, { ifVersion: record?.version ?? 0 });
+    const condition = { ifVersion: record?.version ?? 0 };
+    await view.put('a', { count: 2 }, condition);
     await expectText(stored(2));
+    await expect(view.put('a', { count: 9 }, condition)).rejects.toBeInstanceOf(ConflictError);
+    const copy = { ...record?.value, count: 6 };
+    const putting = view.put('a', copy);
+    copy.count = 7;
+    await putting;
+    await expectText(stored(6));
+    await view.put('b', copy);
+    expect((await db.get('v/b'))?.text()).toBe('{"count":7}');
     await db.transaction(async (tx) => {
       await view.in(tx).scan().toArray();
       view.in(tx).put('a', { count: 3 });
@@ -218,7 +227,7 @@ test('a job keeps a 64-bit integer, also when its handler adds it again', () =>
   withClient(async (db) => {
     const data = { id: JSON.rawJSON('1234567890123456789'), count: 0 };
     await db.queue('q').add(data);
-    const queue = db.queue('q', { schema: Item });
+    const queue = db.queue('q', { schema: Item.loose() });
     const added = Promise.withResolvers<string>();
     await using _ = queue.work(async (job) =>
       added.resolve(await queue.add({ ...job.data, count: 1 }, { delay: 60_000 })),

@@ -8,11 +8,11 @@ import { type Bytes, type KeyRecord, keyOf, textOf } from '../values.ts';
 import { describeIssues, issuesOf } from './issues.ts';
 import { mayRound, parseExactly, parseValue } from './numbers.ts';
 import { jsonRules } from './option-rules.ts';
-import { type Origin, type Reader, withOrigin } from './origin.ts';
+import { type Origin, withOrigin } from './origin.ts';
 import type { SchemaResult, StandardSchema } from './schema.ts';
-import { copyOf, covers, missingParts } from './tree.ts';
+import { copyOf, covers, missingParts, type Path, partAt } from './tree.ts';
 import type { JsonOptions, JsonRecord } from './types.ts';
-import { JsonWriter, Refusal, type Restoration } from './writer.ts';
+import { JsonWriter, Refusal, type Target, UNTYPED } from './writer.ts';
 
 export function orThrow<T>(result: T | InvalidValueError): T {
   if (result instanceof InvalidValueError) throw result;
@@ -26,8 +26,8 @@ function after<T, R>(result: Eventual<T>, next: (value: T) => Eventual<R>): Even
   return result instanceof Promise ? result.then(next) : next(result);
 }
 
-/** It has an `origin` if writing the value would not give the stored JSON again. */
-type Parsed<T> = { readonly value: T; readonly origin?: Origin } | InvalidValueError;
+/** `origin` returns what a write needs to replace the value. */
+type Parsed<T> = { readonly value: T; readonly origin: () => Origin } | InvalidValueError;
 
 /** The schema's output, its input, and whether that has the exact numbers of the text. */
 type Validated<T> =
@@ -60,12 +60,10 @@ function schemaOf<T>(options: JsonOptions<T, unknown>): StandardSchema<unknown, 
 export class JsonCodec<T> {
   readonly #keys: KeySpace;
   readonly #schema: StandardSchema<unknown, T> | undefined;
-  readonly #view: Reader;
 
   constructor(keys: KeySpace, options: JsonOptions<T, unknown>) {
     this.#keys = keys;
     this.#schema = schemaOf(options);
-    this.#view = { prefix: keys.describe(''), schema: this.#schema };
   }
 
   get hasSchema(): boolean {
@@ -74,8 +72,7 @@ export class JsonCodec<T> {
 
   /**
    * Returns the JSON text, and throws or rejects through `validation` if it is invalid. The schema sees the parsed text,
-   * as it will on a read, so a view cannot write what it cannot read. The parts of `value` that were read keep their stored
-   * form. So do those of a new object, if `replaced` is the origin of the value that it replaces.
+   * as it will on a read, so a view cannot write what it cannot read. The hidden and unchanged fields of `replaced` are kept.
    */
   encode(
     key: Bytes,
@@ -83,29 +80,25 @@ export class JsonCodec<T> {
     replaced?: Origin,
   ): { readonly text: string; readonly validation: Promise<unknown> | undefined } {
     const name = textOf(keyOf(key));
-    const view = this.#view;
-    const writer = this.#write(name, value, { view, replaced, undoesTransforms: true });
+    const target = { key: this.#keys.describe(name), replaced, undoesTransforms: true };
+    const writer = this.#write(name, value, target);
     if (this.#schema === undefined && !writer.needsCheck) return { text: writer.text, validation: undefined };
-    const given = writer.hasRestored ? copyOf(value) : undefined;
+    const given = replaced && copyOf(value);
     const text = after(this.#validate(name, writer.text, undefined), (validated) => {
-      let best: Eventual<Trial> = { writer, returned: orThrow(validated).value };
+      const first = { writer, returned: orThrow(validated).value };
       // A schema that upgrades old records would apply its upgrade to the changed fields too.
-      if (writer.hasRestored)
-        for (const restoration of [{ view, replaced, undoesTransforms: false }, undefined])
-          best = after(best, (trial) =>
-            this.#better(name, trial, given, () => new JsonWriter(value, restoration)),
-          );
-      return after(best, (trial) => {
-        const issue = trial.writer.check(trial.returned);
-        if (issue === undefined) return trial.writer.text;
-        throw this.#error(name, undefined, [issue]);
-      });
+      const upgraded = (): JsonWriter => new JsonWriter(value, { ...target, undoesTransforms: false });
+      return after(replaced ? this.#better(name, first, given, upgraded) : first, (trial: Trial) =>
+        after(trial.writer.check(trial.returned) ?? this.#ambiguityOf(name, trial), (issue) => {
+          if (issue === undefined) return trial.writer.text;
+          throw this.#error(name, undefined, [issue]);
+        }),
+      );
     });
     if (typeof text === 'string') return { text, validation: undefined };
     const validation = text.then((chosen) => {
       if (chosen === writer.text) return;
-      const message =
-        'an asynchronous schema cannot upgrade the stored value: put a new object outside a transaction';
+      const message = `an asynchronous schema cannot upgrade the stored value: ${UNTYPED}`;
       throw this.#error(name, undefined, [{ path: [], message }]);
     });
     return { text: writer.text, validation };
@@ -124,8 +117,10 @@ export class JsonCodec<T> {
       if (validated instanceof InvalidValueError) return validated;
       const { value, json, isExact } = validated;
       try {
-        const isWhole = isExact && covers(value, json);
-        return isWhole ? validated : withOrigin(value, parseExactly(text), this.#view);
+        if (isExact && covers(value, json))
+          return { value, origin: () => ({ seen: JSON.parse(text), stored: parseExactly(text) }) };
+        const read = withOrigin(value, parseExactly(text), this.#keys.describe(key));
+        return { value: read.value, origin: () => read.origin };
       } catch (thrown) {
         return this.#schemaError(key, version, json, thrown);
       }
@@ -139,7 +134,7 @@ export class JsonCodec<T> {
   async decode(
     record: KeyRecord,
     keyBytes: Uint8Array = record.keyBytes,
-    onOrigin?: (origin: Origin | undefined) => void,
+    onOrigin?: (origin: () => Origin) => void,
   ): Promise<JsonRecord<T> | InvalidValueError> {
     const { version, createVersion, ttl } = record;
     const key = keyBytes === record.keyBytes ? record.key : textOf(keyBytes);
@@ -150,9 +145,15 @@ export class JsonCodec<T> {
     return printable(ttl === undefined ? typed : { ...typed, ttl });
   }
 
-  #write(key: string, value: unknown, restoration: Restoration): JsonWriter {
+  /** Returns what `encode` needs to replace a record. An invalid record has nothing to keep. */
+  async originOf(record: KeyRecord | undefined): Promise<Origin | undefined> {
+    const parsed = record && (await this.parse(record.key, record.value, record.version));
+    return parsed instanceof InvalidValueError ? undefined : parsed?.origin();
+  }
+
+  #write(key: string, value: unknown, target: Target): JsonWriter {
     try {
-      return new JsonWriter(value, restoration);
+      return new JsonWriter(value, target);
     } catch (thrown) {
       const path = thrown instanceof Refusal ? thrown.path : [];
       throw this.#error(key, undefined, [{ path, message: messageOf(thrown) }]);
@@ -175,6 +176,35 @@ export class JsonCodec<T> {
       return left.size < missing.size && left.isSubsetOf(missing)
         ? { writer, returned: validated.value }
         : trial;
+    });
+  }
+
+  /**
+   * Finds a change that can be meant as the schema's input or as its output. A schema may convert a change to another type,
+   * or normalize it, as `trim` does. It must not also change its own output.
+   */
+  #ambiguityOf(key: string, { writer, returned }: Trial): Eventual<ValueIssue | undefined> {
+    const altered = writer.changes.filter(({ path, value }) => {
+      const part = partAt(returned, path);
+      return typeof part === typeof value && part !== value;
+    });
+    if (altered.length === 0) return undefined;
+    const root = [parseExactly(writer.text)];
+    for (const { path } of altered) {
+      const steps: Path = [0, ...path];
+      Reflect.set(
+        partAt(root, steps.slice(0, -1)) as object,
+        steps.at(-1) as PropertyKey,
+        partAt(returned, path),
+      );
+    }
+    return after(this.#validate(key, JSON.stringify(root[0]), undefined), (again) => {
+      const unstable = altered.find(
+        ({ path }) =>
+          again instanceof InvalidValueError || partAt(again.value, path) !== partAt(returned, path),
+      );
+      const message = `the schema transforms it, so a read would return another value: ${UNTYPED}`;
+      return unstable && { path: unstable.path, message };
     });
   }
 

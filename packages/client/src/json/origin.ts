@@ -1,57 +1,88 @@
-import { copyOf, covers, type Fields, fieldOf, hasJsonForm, isPlain, sortKeyOf } from './tree.ts';
+import {
+  copyOf,
+  covers,
+  type Fields,
+  fieldOf,
+  hasJsonForm,
+  isPlain,
+  type Path,
+  sortKeyOf,
+  spells,
+} from './tree.ts';
 
 /**
- * A read can return less than is stored: a schema removes or transforms fields, and a long fraction is rounded. Each
- * object of such a value records its origin, from which a write restores what the application has not changed. The record
- * is an enumerable symbol, the only thing that `{ ...value }` preserves. Other values have none.
+ * A read can return less than is stored: a schema removes or transforms fields, and a long fraction is rounded. A write
+ * takes what is missing only from the value that it overwrites, so stored data cannot reach another key or field.
+ *
+ * An object that differs from its stored form has a mark, which has only what the read returned. It tells `put` to read the key
+ * first, identifies an element of an array, and distinguishes a copy from a new object. It is an enumerable symbol, the
+ * only thing that `{ ...value }` preserves.
  */
 
-const ORIGIN = Symbol('flotilla.origin');
+const MARK = Symbol('flotilla.read');
 
-/** The view or queue that read a value. */
-export interface Reader {
-  readonly prefix: string;
-  readonly schema: unknown;
-}
-
-/** One part of a value that was read. */
+/** One part of the value that a write replaces. */
 export interface Origin {
-  readonly reader: Reader;
-  /** The names of the fields that lead to it. */
-  readonly place: string;
-  /** A copy of what the application received. */
+  /** What a read returns, as a result of `copyOf`. */
   readonly seen: unknown;
   readonly stored: unknown;
 }
 
-/** Hides the origin from `console.log` and from comparisons, because it has fields that the schema has removed. */
+interface Source {
+  readonly key: string;
+  readonly path: Path;
+  readonly seen: unknown;
+  readonly isPartial: boolean;
+}
+
+/** Hides the source from `console.log` and from comparisons. */
 class Mark {
-  readonly #origin: Origin;
-  constructor(origin: Origin) {
-    this.#origin = origin;
+  readonly #source: Source;
+  constructor(source: Source) {
+    this.#source = source;
   }
-  get origin(): Origin {
-    return this.#origin;
+  get source(): Source {
+    return this.#source;
   }
 }
 
-export function markedOrigin(value: unknown): Origin | undefined {
-  return (fieldOf(value, ORIGIN) as Mark | undefined)?.origin;
+/** Returns where an object, or the one that it is a copy of, was read. */
+export function sourceOf(value: unknown): Source | undefined {
+  return (fieldOf(value, MARK) as Mark | undefined)?.source;
 }
 
-export function placeOf(parent: string, step: PropertyKey): string {
-  return typeof step === 'string' ? `${parent}.${step}` : parent;
+/** Whether the value, or one of its own fields or elements, has a mark. */
+export function wasRead(value: unknown): boolean {
+  return (isPlain(value) || Array.isArray(value)) && [value, ...Object.values(value)].some(sourceOf);
 }
 
-export function partOf({ reader, place, seen, stored }: Origin, step: PropertyKey): Origin {
-  return { reader, place: placeOf(place, step), seen: fieldOf(seen, step), stored: fieldOf(stored, step) };
+/** Copies the objects and arrays of a value with their marks, for a write that converts it later. */
+export function detached(value: unknown, copies = new Map<unknown, unknown>()): unknown {
+  if (!isPlain(value) && !Array.isArray(value)) return value instanceof Date ? new Date(value) : value;
+  if (copies.has(value)) return copies.get(value);
+  const copy = Object.assign(Array.isArray(value) ? [...value] : { ...value }, {
+    [MARK]: fieldOf(value, MARK),
+  }) as Record<string, unknown>;
+  copies.set(value, copy);
+  for (const name of Object.keys(copy)) copy[name] = detached(copy[name], copies);
+  return copy;
 }
 
-/** Returns the stored fields of an object that the schema has removed. */
-export function hiddenNames({ seen, stored }: Origin): string[] {
-  return isPlain(seen) && isPlain(stored)
-    ? Object.keys(stored).filter((name) => !Object.hasOwn(seen, name))
-    : [];
+/** Returns the field names of a path as text. All elements of an array have one place. */
+export function placeOf(path: Path): string {
+  return JSON.stringify(path.map((step) => (typeof step === 'string' ? step : 0)));
+}
+
+export function partOf({ seen, stored }: Origin, step: PropertyKey): Origin {
+  return { seen: fieldOf(seen, step), stored: fieldOf(stored, step) };
+}
+
+/** Whether a read omits a stored field or the digits of a fraction, at any depth. */
+export function isPartial(origin: Origin): boolean {
+  const { seen, stored } = origin;
+  if (spells(stored, seen)) return !covers(seen, stored);
+  if (!(isPlain(seen) && isPlain(stored)) && !(Array.isArray(seen) && Array.isArray(stored))) return false;
+  return Object.keys(stored).some((name) => !Object.hasOwn(seen, name) || isPartial(partOf(origin, name)));
 }
 
 /** Whether each element that was read is the stored one at its position. A schema can filter or sort an array. */
@@ -80,30 +111,32 @@ function seenOf(value: unknown, stored: unknown): unknown {
 }
 
 /** Marks copies, because a schema can return objects that are frozen or shared. */
-function marked(value: unknown, origin: Origin): unknown {
+function marked(value: unknown, origin: Origin, key: string, path: Path): unknown {
   const { seen, stored } = origin;
   if (typeof value !== 'object' || value === null || covers(seen, stored)) return value;
+  const mark = new Mark({ key, path, seen, isPartial: isPartial(origin) });
   let copy: object;
   if (Array.isArray(value)) {
     const hasParts = Array.isArray(stored) && isAligned(seen as unknown[], stored);
-    copy = value.map((item, at) => (hasParts ? marked(item, partOf(origin, at)) : item));
+    copy = value.map((item, at) => (hasParts ? marked(item, partOf(origin, at), key, [...path, at]) : item));
     // No copy of an array preserves a property, so it need not be enumerable.
-    Object.defineProperty(copy, ORIGIN, { value: new Mark(origin) });
+    Object.defineProperty(copy, MARK, { value: mark });
   } else if (!isPlain(seen) || !isPlain(stored)) {
     return value;
   } else if (isPlain(value)) {
-    const fields: Record<PropertyKey, unknown> = { ...value, [ORIGIN]: new Mark(origin) };
-    for (const name of Object.keys(value)) fields[name] = marked(value[name], partOf(origin, name));
+    const fields: Record<PropertyKey, unknown> = { ...value, [MARK]: mark };
+    for (const name of Object.keys(value))
+      fields[name] = marked(value[name], partOf(origin, name), key, [...path, name]);
     copy = fields;
   } else {
-    Reflect.set(value, ORIGIN, new Mark(origin));
+    Reflect.set(value, MARK, mark);
     return value;
   }
   return Object.isFrozen(value) ? Object.freeze(copy) : copy;
 }
 
 /** Returns the value for the application, and its origin. `stored` must not share objects with `value`. */
-export function withOrigin<T>(value: T, stored: unknown, reader: Reader): { value: T; origin: Origin } {
-  const origin = { reader, place: '', seen: seenOf(value, stored), stored };
-  return { value: marked(value, origin) as T, origin };
+export function withOrigin<T>(value: T, stored: unknown, key: string): { value: T; origin: Origin } {
+  const origin = { seen: seenOf(value, stored), stored };
+  return { value: marked(value, origin, key, []) as T, origin };
 }

@@ -15,7 +15,7 @@ import type { Origin } from './origin.ts';
 import type { JsonRecord } from './types.ts';
 
 /** By transaction and key, the origins of the values that were read. Each call of `view.in` creates another `JsonTx`. */
-const origins = new WeakMap<TransactionBuffer, Map<string, Origin>>();
+const origins = new WeakMap<TransactionBuffer, Map<string, () => Origin>>();
 
 /** The keys of a typed view in a running transaction. Reads throw `InvalidValueError` for an invalid record. */
 export class JsonTx<T, Input = T> {
@@ -79,7 +79,7 @@ export class JsonTx<T, Input = T> {
     const { text, validation } = this.#codec.encode(
       key,
       value,
-      origins.get(this.#tx)?.get(binaryText(stored)),
+      origins.get(this.#tx)?.get(binaryText(stored))?.(),
     );
     if (validation !== undefined) this.#tx.require(validation);
     this.#tx.put(stored, text, options);
@@ -108,11 +108,11 @@ export class JsonTx<T, Input = T> {
 
   async #decode(record: KeyRecord): Promise<JsonRecord<T>> {
     const { keyBytes } = record;
-    const remember = (origin: Origin | undefined): void => this.#remember(keyBytes, origin);
+    const remember = (origin: () => Origin): void => this.#remember(keyBytes, origin);
     return orThrow(await this.#codec.decode(record, this.#inner.visible(keyBytes), remember));
   }
 
-  #remember(key: Uint8Array, origin: Origin | undefined): void {
+  #remember(key: Uint8Array, origin: (() => Origin) | undefined): void {
     if (origin === undefined) origins.get(this.#tx)?.delete(binaryText(key));
     else origins.getOrInsertComputed(this.#tx, () => new Map()).set(binaryText(key), origin);
   }

@@ -1,5 +1,7 @@
 /** Inspects and compares the trees of objects and arrays that views read and write. */
 
+import { mayRound } from './numbers.ts';
+
 export type Fields = Readonly<Record<PropertyKey, unknown>>;
 export type Path = readonly PropertyKey[];
 
@@ -52,8 +54,16 @@ export function covers(value: unknown, json: unknown): boolean {
     );
   if (isPlain(json))
     return isPlain(value) && Object.keys(json).every((name) => covers(value[name], json[name]));
-  if (JSON.isRawJSON(json)) return JSON.isRawJSON(value) && value.rawJSON === json.rawJSON;
+  if (JSON.isRawJSON(json))
+    return JSON.isRawJSON(value)
+      ? value.rawJSON === json.rawJSON
+      : spells(json, value) && !mayRound(json.rawJSON);
   return Object.is(value, json);
+}
+
+/** Whether `json` is the text of a number that is read as `value`. */
+export function spells(json: unknown, value: unknown): boolean {
+  return JSON.isRawJSON(json) && Number(json.rawJSON) === value;
 }
 
 /** Returns the paths, as text, of the primitive parts of `json` that `value` does not have. */

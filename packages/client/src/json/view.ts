@@ -19,6 +19,7 @@ import type { Watch, WatchOptions } from '../watch/watch.ts';
 import { JsonCodec, orThrow } from './codec.ts';
 import { JsonMirror, type JsonMirrorOptions } from './mirror.ts';
 import { updateRules, viewIncrementRules } from './option-rules.ts';
+import { wasRead } from './origin.ts';
 import { splitHandler, typedRecord, typedScan } from './reads.ts';
 import { JsonSnapshot } from './snapshot.ts';
 import { JsonTx } from './transaction.ts';
@@ -33,6 +34,7 @@ import type {
   JsonWriteResult,
 } from './types.ts';
 import { type JsonWatch, type JsonWatchOptions, typedWatch } from './watch.ts';
+import { encodeAll, writeBack } from './write-back.ts';
 
 /** The methods of `Db` that a view builds on. */
 interface UntypedCalls {
@@ -96,14 +98,22 @@ export class JsonView<T, Input = T> {
     return await Promise.all(records.map((record) => typedRecord(this.#codec, record)));
   }
 
-  /** Validates a value and stores it as given. If it was read, or is a spread copy of one, its unchanged fields stay as stored. */
+  /**
+   * Validates a value and stores it. To keep unknown and unchanged fields, it first reads the key if the value differs from
+   * the stored form that it was read from, or if the view has a schema and `ifVersion` names a version.
+   */
   async put(key: Bytes, value: Input, options?: JsonWriteOptions): Promise<JsonWriteResult<T>> {
     checkCondition(options);
+    const scope = this.#scope;
+    if (wasRead(value) || (this.#codec.hasSchema && options?.ifVersion)) {
+      const putBack = () =>
+        traced(scope, 'put', writeBack(scope, this.#codec, key, value, options ?? {}), key);
+      return this.#resultOf(await admitted(scope.core, putBack));
+    }
     const { text, validation } = this.#codec.encode(key, value);
     if (validation === undefined) return this.#resultOf(await this.#raw.put(key, text, options));
     // A refused call does not await its validation.
     validation.catch(() => {});
-    const scope = this.#scope;
     const put = async (): Promise<WriteResult> => {
       await validation;
       return await traced(scope, 'put', write(scope, Op.put, key, text, options), key);
@@ -116,14 +126,9 @@ export class JsonView<T, Input = T> {
     entries: Iterable<readonly [Bytes, Input]> | Readonly<Record<string, Input>>,
     options: PutManyOptions = {},
   ): Promise<void> {
-    const encode = async ([key, value]: readonly [Bytes, Input]): Promise<[Bytes, string]> => {
-      const { text, validation } = this.#codec.encode(key, value);
-      await validation;
-      return [key, text];
-    };
     const scope = this.#scope;
     await admitted(scope.core, async () => {
-      const pairs = await Promise.all(pairsOf(entries).map(encode));
+      const pairs = await encodeAll(scope, this.#codec, pairsOf(entries), limitsOf(Object(options)));
       await traced(scope, 'putMany', putMany(scope, pairs, options), pairs);
     });
   }

@@ -1,22 +1,22 @@
 import type { ValueIssue } from '../errors.ts';
 import { typeName } from '../options/check.ts';
 import { mayRound } from './numbers.ts';
-import { hiddenNames, isAligned, markedOrigin, type Origin, partOf, placeOf, type Reader } from './origin.ts';
+import { isAligned, isPartial, type Origin, partOf, placeOf, sourceOf } from './origin.ts';
 import {
   copyOf,
   covers,
   type Fields,
-  fieldOf,
   hasJsonForm,
   isPlain,
   isSame,
   type Path,
   partAt,
   sortKeyOf,
+  spells,
 } from './tree.ts';
 
 const DEPTH_MAX = 1_000;
-const REPLACE = 'replace the whole value by putting a new object outside a transaction';
+export const UNTYPED = 'write the stored form through a view without a schema';
 
 /** A part of a value cannot be written. */
 export class Refusal extends Error implements ValueIssue {
@@ -36,43 +36,36 @@ function classOf(instance: object): string {
   return `an instance of ${instance.constructor?.name || 'a class'}`;
 }
 
-/** Whether `given`, if it was made from the part that was read, lacks hidden fields or repeats transformed ones. */
-function damages(given: unknown, origin: Origin): boolean {
-  const { seen, stored } = origin;
-  if (covers(seen, stored)) return false;
-  if (Array.isArray(given) && Array.isArray(stored) && Array.isArray(seen))
-    return stored.some((_, at) => given.some((item) => damages(item, partOf(origin, at))));
-  if (!isPlain(given) || !isPlain(stored) || !isPlain(seen)) return isSame(given, seen);
-  return Object.keys(stored).some((name) =>
-    Object.hasOwn(seen, name)
-      ? damages(fieldOf(given, name), partOf(origin, name))
-      : !Object.hasOwn(given, name),
-  );
-}
-
-/** What a write takes from the stored form of the parts that were read. */
-export interface Restoration {
-  /** The view that writes. */
-  readonly view: Reader;
-  /** The origin of the key's value, if the transaction has read it. */
+/** Where a value is written. */
+export interface Target {
+  /** The key with its prefix. */
+  readonly key: string;
+  /** The value that the write replaces, if it was read. */
   readonly replaced: Origin | undefined;
-  /** Whether unchanged fields get their stored form. Hidden fields are kept in any case. */
+  /** Whether unchanged fields get their stored form. Hidden fields and the text of numbers are kept in any case. */
   readonly undoesTransforms: boolean;
 }
 
 /** Converts one value to the JSON text to store. It accepts only the types that can return unchanged. */
 export class JsonWriter {
   readonly text: string;
-  /** Whether the text has stored parts that the value does not have. */
-  hasRestored = false;
-  readonly #restoration: Restoration | undefined;
+  /** The strings and numbers that the application may have computed from the schema's output. */
+  readonly changes: { readonly path: Path; readonly value: unknown }[] = [];
+  readonly #target: Target;
   readonly #path: PropertyKey[] = [];
   readonly #expectations: Expectation[] = [];
+  /** By place and value, the stored text of numbers. It serves the elements of arrays that have no origin. */
+  readonly #spellings = new Map<string, unknown>();
+  /** Whether the nearest object is a copy of the one that was read here. */
+  #isCopy = false;
+  #followsRead: boolean;
 
   /** Throws a `Refusal`, or whatever a getter or `toJSON` throws. */
-  constructor(value: unknown, restoration?: Restoration) {
-    this.#restoration = restoration;
-    this.text = JSON.stringify(this.#convert(value, restoration?.replaced));
+  constructor(value: unknown, target: Target) {
+    this.#target = target;
+    this.#followsRead = target.replaced !== undefined;
+    this.#collectSpellings(target.replaced?.stored, []);
+    this.text = JSON.stringify(this.#convert(value, target.replaced));
   }
 
   /** Whether the text must be checked even without a schema. */
@@ -86,32 +79,69 @@ export class JsonWriter {
     return unmet && { path: unmet.path, message: unmet.message };
   }
 
-  #convert(value: unknown, inherited: Origin | undefined): unknown {
+  #collectSpellings(stored: unknown, path: Path): void {
+    if (JSON.isRawJSON(stored)) this.#spellings.set(placeOf(path) + Number(stored.rawJSON), stored);
+    else if (typeof stored === 'object' && stored !== null)
+      for (const [step, part] of Array.isArray(stored) ? stored.entries() : Object.entries(stored))
+        if (typeof part === 'object') this.#collectSpellings(part, [...path, step]);
+  }
+
+  #convert(value: unknown, origin: Origin | undefined): unknown {
     if (this.#path.length > DEPTH_MAX)
       throw new Refusal([], `it contains itself, or has more than ${DEPTH_MAX} levels`);
-    const found = this.#ownOrigin(value) ?? inherited;
-    const origin = found?.stored === undefined || covers(found.seen, found.stored) ? undefined : found;
-    if (origin === undefined) return this.#new(value);
+    const source = sourceOf(value);
+    const isOfKey = source?.key === this.#target.key;
+    const isInPlace =
+      isOfKey &&
+      origin?.stored !== undefined &&
+      placeOf(source.path) === placeOf(this.#path) &&
+      (source.path.every((step) => typeof step === 'string') ||
+        sortKeyOf(source.seen) === sortKeyOf(origin.seen));
+    if (isOfKey && !isInPlace && source.isPartial)
+      throw this.#refusal(
+        'it has stored data that a read omits, and does not replace the object that it was read from: read the key again, within the transaction if there is one, and leave the object in its field; or pass structuredClone() of it to write it without that data',
+      );
+    const wasCopy = this.#isCopy;
+    if (source !== undefined || isPlain(value)) this.#isCopy = isInPlace;
+    this.#followsRead ||= source !== undefined;
+    const converted = origin?.stored === undefined ? this.#new(value) : this.#replace(value, origin);
+    this.#isCopy = wasCopy;
+    return converted;
+  }
+
+  #replace(value: unknown, origin: Origin): unknown {
     const { seen, stored } = origin;
     const json = hasJsonForm(value) ? this.#jsonForm(value) : value;
     if (isPlain(json) && isPlain(seen) && isPlain(stored)) return this.#object(json, origin);
     const areArrays = Array.isArray(json) && Array.isArray(seen) && Array.isArray(stored);
     if (areArrays && isAligned(seen, stored)) return this.#array(json, this.#elementOrigins(json, origin));
-    if (this.#restoration?.undoesTransforms && isSame(copyOf(json), seen)) return this.#restore(origin);
+    if (isSame(copyOf(json), seen)) {
+      if (covers(seen, stored) || spells(stored, seen)) return stored;
+      if (this.#target.undoesTransforms) {
+        // A date or a bigint is the schema's output. Any other value can also be a new input.
+        if (this.#isCopy || json !== value || typeof value === 'bigint') return stored;
+        throw this.#refusal(
+          `the schema reads another stored value as this one: to keep that, copy the object that was read with { ...object }; to replace it, ${UNTYPED}`,
+        );
+      }
+    }
     if (areArrays && !stored.every((item) => seen.some((each) => covers(each, item))))
       throw this.#refusal(
-        `the schema omits a part of the stored array, which a change would erase: ${REPLACE}`,
+        `the schema omits a part of the stored array, which a change would erase: ${UNTYPED}`,
       );
     return this.#new(json);
   }
 
   /** Converts a part without an origin. The objects in it can have their own. */
   #new(value: unknown): unknown {
-    if (typeof value === 'string' || typeof value === 'boolean' || value === null) return value;
-    if (typeof value === 'number') {
-      if (Number.isFinite(value)) return value;
-      throw this.#refusal(`JSON cannot represent ${value}`);
+    if (typeof value === 'boolean' || value === null) return value;
+    if (typeof value === 'string' || Number.isFinite(value)) {
+      if (this.#followsRead) this.changes.push({ path: [...this.#path], value });
+      if (typeof value === 'string' || this.#spellings.size === 0) return value;
+      const spelling = this.#spellings.get(placeOf(this.#path) + value);
+      return covers(value, spelling) ? spelling : value;
     }
+    if (typeof value === 'number') throw this.#refusal(`JSON cannot represent ${value}`);
     if (typeof value !== 'object') throw this.#refusal(`JSON cannot represent ${typeName(value)}`);
     if (Array.isArray(value)) return this.#array(value, []);
     if (isPlain(value)) return this.#object(value, undefined);
@@ -137,18 +167,18 @@ export class JsonWriter {
   #object(value: Fields, origin: Origin | undefined): Fields {
     if (typeof value.rawJSON === 'string' && mayRound(value.rawJSON))
       throw this.#refusal('a copy of a JSON.rawJSON would be stored as an object: copy it by reference');
-    const hidden = origin && new Set(hiddenNames(origin));
+    const hidden = new Set(
+      Object.keys(origin?.stored ?? {}).filter((name) => !Object.hasOwn(origin?.seen as Fields, name)),
+    );
     // The spread defines each field, so that the assignments are safe for `__proto__`.
     const fields: Record<string, unknown> = { ...(origin?.stored as Fields | undefined), ...value };
     for (const name of Object.keys(fields)) {
       const part = origin && partOf(origin, name);
       const isGiven = part === undefined || Object.hasOwn(value, name);
-      if (part !== undefined && hidden?.has(name)) {
-        if (isGiven)
-          fields[name] = fields[name] === undefined ? undefined : this.#part(name, fields[name], undefined);
-        else this.#keepHidden(part);
+      if (hidden.has(name)) {
+        if (isGiven && fields[name] !== undefined) fields[name] = this.#part(name, fields[name], undefined);
       } else if (isGiven && fields[name] !== undefined) {
-        if (part !== undefined && hidden?.size !== 0) this.#expectChange(name, fields[name], part);
+        if (part !== undefined && hidden.size > 0) this.#expectChange(name, fields[name], part);
         fields[name] = this.#part(name, fields[name], part);
       } else {
         // A schema can turn a stored value, such as null, into undefined.
@@ -171,50 +201,32 @@ export class JsonWriter {
     return converted;
   }
 
-  /** Elements can move, so one without an origin of its own is found by its value. */
+  /** Elements can move, so each is found by the value that it had when it was read. Marked ones choose first. */
   #elementOrigins(items: readonly unknown[], array: Origin): (Origin | undefined)[] {
-    const own = items.map((item) => this.#ownOrigin(item));
-    const taken = new Set(own.map((origin) => origin?.stored));
     const parts = (array.stored as unknown[]).map((_, at) => partOf(array, at));
-    const free = Map.groupBy(parts.filter(({ stored }) => !taken.has(stored)).reverse(), ({ seen }) =>
-      sortKeyOf(seen),
-    );
-    const copies = items.map((item, at) => (own[at] === undefined ? copyOf(item) : undefined));
-    const origins = own.map((origin, at) => origin ?? free.get(sortKeyOf(copies[at]))?.pop());
-    const added = copies.filter((copy, at) => origins[at] === undefined && typeof copy === 'object');
-    if ([...free.values()].flat().some((removed) => added.some((copy) => damages(copy, removed))))
+    const free = Map.groupBy(parts.toReversed(), ({ seen }) => sortKeyOf(seen));
+    const origins = items.map((item) => {
+      const source = sourceOf(item);
+      if (source?.key !== this.#target.key) return undefined;
+      const equals = free.get(sortKeyOf(source.seen)) ?? [];
+      const at = equals.lastIndexOf(parts[source.path.at(-1) as number] as Origin);
+      return at < 0 ? undefined : equals.splice(at, 1)[0];
+    });
+    const hiding = new Set(free.values().filter((equals) => equals.some(isPartial)));
+    let hasNew = false;
+    for (const [at, item] of items.entries()) {
+      if (origins[at] !== undefined) continue;
+      const equals = free.get(sortKeyOf(copyOf(item))) ?? [];
+      const isObject = typeof item === 'object' && item !== null;
+      // A value does not tell which of several equal elements it is.
+      if (!isObject || equals.length === 1 || !hiding.has(equals)) origins[at] = equals.pop();
+      hasNew ||= isObject && origins[at] === undefined;
+    }
+    if (hasNew && [...free.values()].flat().some(isPartial))
       throw this.#refusal(
-        `a new element replaces one with fields that the schema removes or transforms: copy it with { ...element }, or ${REPLACE}`,
+        'a new element may replace one with stored data that a read omits: change an element with { ...element }, or remove it in a separate write',
       );
     return origins;
-  }
-
-  /** The stored form belongs to the views of one prefix, and of one schema. For any other, the value is new. */
-  #ownOrigin(value: unknown): Origin | undefined {
-    const origin = markedOrigin(value);
-    const view = this.#restoration?.view;
-    if (origin === undefined || view === undefined) return undefined;
-    const { prefix, schema } = origin.reader;
-    return prefix === view.prefix || schema === view.schema ? origin : undefined;
-  }
-
-  #keepHidden({ reader }: Origin): void {
-    this.hasRestored = true;
-    if (reader.prefix !== this.#restoration?.view.prefix)
-      throw this.#refusal(
-        'it was read under another prefix, and has stored fields that the schema removes: to copy them, read it without a schema; to omit them, pass structuredClone(value)',
-      );
-  }
-
-  #restore({ reader, place, seen, stored }: Origin): unknown {
-    this.hasRestored = true;
-    // In its old place, a field can differ rightly, because the schema computes it from other fields.
-    if (reader.schema !== this.#restoration?.view.schema || place !== this.#path.reduce(placeOf, ''))
-      this.#expect(
-        'it was read with a transformation that does not apply here: pass structuredClone() of the object that has it',
-        (returned) => covers(returned, seen),
-      );
-    return stored;
   }
 
   /** A schema that renames a field would still read the hidden, old one. */

@@ -1,6 +1,7 @@
 import { getMany } from '../calls/many-keys.ts';
 import { count, scan, scanKeys } from '../calls/ranges.ts';
 import type { Scope } from '../calls/scope.ts';
+import { parseValue } from '../json/numbers.ts';
 import type { CallOptions } from '../promise-operations.ts';
 import { runTransaction } from '../transactions/run.ts';
 import type { KeyRecord } from '../values.ts';
@@ -73,7 +74,7 @@ function describe(
   return {
     id,
     state,
-    data: job?.data,
+    data: job?.data === undefined ? undefined : parseValue(JSON.stringify(job.data)),
     // The repeat of a last attempt keeps its number.
     attempt: Math.min(known?.attempt ?? 0, job?.attempts ?? Number.POSITIVE_INFINITY),
     attempts: job?.attempts,
