@@ -45,11 +45,14 @@ async function measure({
       const random = new Prng(seed);
       const startMs = cluster.now();
       let next = 0;
+      // The time of all calls counts. The end of the last one depends on a single delayed message or sync.
+      let busyMs = 0;
       const caller = async (): Promise<void> => {
         while (next < calls) await call(db, next++, random);
+        busyMs += cluster.now() - startMs;
       };
       await Promise.all(Array.from({ length: callers }, caller));
-      totals.logMs += Math.log(cluster.now() - startMs);
+      totals.logMs += Math.log(busyMs);
       totals.frames += requests.mock.calls.length;
       totals.polls += pauses.mock.calls.length;
     });
