@@ -55,6 +55,8 @@ export interface Gates {
   readonly admitsRange?: (shard: number, keysMax: number) => boolean;
   /** Called for each range delete that is admitted, with its position in the batch. The command is valid only during the call. */
   readonly onRangeDelete?: (command: Command, position: number) => void;
+  /** Called for each plain write that a reservation refuses, with its position in the batch. */
+  readonly onReserved?: (position: number) => void;
   /** Protects operations that transactions would starve. `now` returns the log time. */
   readonly reservations?: { readonly gate: ReservationGate; readonly now: () => number };
 }
@@ -114,11 +116,15 @@ function validateCommands(
         refuseCommand(entry, head, at);
       continue;
     }
+    const isValid = !isInvalid(scratch, head.format, hashing);
+    const isReserved =
+      isValid &&
+      hasSession(scratch.op) &&
+      reservations?.gate.admitsWrite(scratch, reservations.now) === false;
+    if (isReserved) gates.onReserved?.(at);
     const isAdmitted =
-      !isInvalid(scratch, head.format, hashing) &&
-      (reservations === undefined ||
-        !hasSession(scratch.op) ||
-        reservations.gate.admitsWrite(scratch, reservations.now)) &&
+      isValid &&
+      !isReserved &&
       (admits === undefined || admits(shardOfField(scratch.shard), commandBytes(scratch))) &&
       (admitsRange === undefined ||
         scratch.op !== Op.deleteRange ||

@@ -295,6 +295,7 @@ export class RpcService implements BatchOwner {
     const ranges = this.#rangeDeletes;
     const keysBefore = ranges.keys;
     let deletes: AuditedDeletes | undefined;
+    let reserved: Set<number> | undefined;
     const malformed = prepareBatch(
       entry,
       0,
@@ -305,6 +306,10 @@ export class RpcService implements BatchOwner {
         onRangeDelete: (command, position) => {
           deletes ??= new AuditedDeletes();
           deletes.add(connection.access, command, position);
+        },
+        onReserved: (position) => {
+          reserved ??= new Set();
+          reserved.add(position);
         },
         reservations: { gate: group.reservations, now: this.logTime },
       },
@@ -323,7 +328,7 @@ export class RpcService implements BatchOwner {
     const part = this.admission.beginProposal(replica, account, weightOf(entry));
     this.#options.host.propose(
       replica,
-      new WriteBatch(this, origin, target, entry, rangeKeys, part, denials, deletes),
+      new WriteBatch(this, origin, target, entry, rangeKeys, part, denials, deletes, reserved),
     );
   }
 

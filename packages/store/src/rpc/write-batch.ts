@@ -21,6 +21,7 @@ import type { ColdReads } from '../tiering/cold-reads.ts';
 import { replaceResults } from '../tiering/failed-results.ts';
 import type { Recalls } from '../tiering/recall.ts';
 import type { BlockedBatch } from '../transactions/intent-waits.ts';
+import { shortenDelays } from '../transactions/reserved-writes.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { isKeepalive } from './keepalives.ts';
 
@@ -74,6 +75,8 @@ export class WriteBatch implements Proposal {
   readonly #rangeKeys: number;
   readonly #denials: Denials | undefined;
   readonly #deletes: AuditedDeletes | undefined;
+  /** The positions of the writes that a reservation has refused. */
+  readonly #reserved: ReadonlySet<number> | undefined;
   readonly #part: ProposedWrites;
   #resultsAt = -1;
 
@@ -86,6 +89,7 @@ export class WriteBatch implements Proposal {
     part: ProposedWrites,
     denials?: Denials,
     deletes?: AuditedDeletes,
+    reserved?: ReadonlySet<number>,
   ) {
     this.#owner = owner;
     this.#origin = origin;
@@ -94,6 +98,7 @@ export class WriteBatch implements Proposal {
     this.#rangeKeys = rangeKeys;
     this.#denials = denials;
     this.#deletes = deletes;
+    this.#reserved = reserved;
     this.#part = part;
   }
 
@@ -125,6 +130,7 @@ export class WriteBatch implements Proposal {
     if (!this.#origin.replica.machine.wanted.isEmpty)
       replaceResults(replies, this.#owner.recalls.start(this.#origin.replica, this.#part.sentAtMs));
     this.#deletes?.applied(replies.bytes.subarray(this.#resultsAt + 4, replies.length));
+    if (this.#reserved !== undefined) shortenDelays(replies, this.#resultsAt + 4, this.#reserved);
     if (this.#denials !== undefined) insertDenials(replies, this.#resultsAt + 4, this.#denials);
     endResults(replies, this.#resultsAt);
     this.#replied(true);
