@@ -4,6 +4,7 @@ export { BoundedQueue } from './bounded-queue.ts';
 export { type ByteView, viewOf } from './byte-view.ts';
 export {
   binaryText,
+  commonPrefixBytes,
   compareBytes,
   concatBytes,
   decodeTextFile,

@@ -42,6 +42,8 @@ async function hotKey({ db }: Context): Promise<void> {
 async function transactions({ db, random }: Context): Promise<void> {
   const accounts = Array.from({ length: 50 }, (_, at) => `soak/account/${at}`);
   await db.putMany(accounts.map((key) => [key, '100'] as const));
+  // Only the first `getMany` has these, which are more than a transaction can check.
+  const absent = Array.from({ length: 10_001 }, (_, at) => `soak/account/absent/${at}`);
   await together(8, async () => {
     for (let turn = 0; turn < 10; turn++) {
       const from = random.below(accounts.length);
@@ -53,7 +55,7 @@ async function transactions({ db, random }: Context): Promise<void> {
         tx.put(target.key, `${target.json<number>() + 1}`);
       });
       const seen = await (turn % 2 === 0
-        ? db.getMany(accounts)
+        ? db.getMany([...accounts, ...absent.splice(0)])
         : db.scan({ prefix: 'soak/account/' }).toArray());
       assert.equal(
         seen.reduce((sum, record) => sum + (record?.json<number>() ?? 0), 0),

@@ -1,10 +1,15 @@
+import { utf8Decode } from '@flotilla/base';
 import type { Db, KeyRecord } from '@flotilla/client';
 import { KeyvFlotilla } from '@flotilla/client/keyv';
-import { Op, ReadKind } from '@flotilla/wire';
+import { Op, ReadKind, transactionLimits } from '@flotilla/wire';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Dispatcher } from '../../../packages/client/src/core/batching/dispatcher.ts';
 import { Link } from '../../../packages/client/src/core/connection/link.ts';
 import type { ReadOperation } from '../../../packages/client/src/core/operations/operation.ts';
+import { SnapshotOpening } from '../../../packages/client/src/core/snapshots/opening.ts';
+import { Reservation } from '../../../packages/client/src/core/transactions/reserve.ts';
+import { EXPIRED_MAX } from '../../../packages/kv/src/commands/shard-reads.ts';
+import { TimeEntries } from '../../../packages/kv/src/group/time-entries.ts';
 import { TransactionApplier } from '../../../packages/kv/src/transactions/applier.ts';
 import { RecentWrites } from '../../../packages/kv/src/transactions/recent-writes.ts';
 import { ClientConnection } from '../../../packages/store/src/rpc/client-connection.ts';
@@ -138,6 +143,82 @@ describe.each(Object.entries(reads))('%s', (_, read) => {
     }),
   );
 });
+
+test('a short scan passes many expired records, with stamps or else in a snapshot', () =>
+  withCluster(1, 1, async ({ db, cluster }) => {
+    vi.spyOn(TimeEntries.prototype, 'dueAt').mockReturnValue(undefined);
+    const expired = Array.from({ length: EXPIRED_MAX + 1 }, (_, at) => [`a/${at}`, ''] as const);
+    await db.putMany(expired, { ttl: 1_000 });
+    await db.put('a/z', 'last');
+    await db.put('a/y', 'brief', { ttl: 10_000 });
+    const pass = (ms: number) => {
+      cluster.run(ms);
+      return db.put('b', 'an entry advances log time');
+    };
+    await pass(2_000);
+    const commands = vi.spyOn(TransactionApplier.prototype, 'apply');
+    const openings = vi.spyOn(SnapshotOpening.prototype, 'start');
+    expect(await reads.scan(db)).toEqual(['brief', 'last']);
+
+    holdRead(isValidation, () => db.put('a/', 'first'));
+    expect(await reads.scan(db)).toEqual(['first', 'brief', 'last']);
+
+    vi.mocked(Dispatcher.prototype.submit).mockRestore();
+    holdRead(
+      ({ kind, key }) => kind === ReadKind.exists && utf8Decode(key) === 'a/y',
+      () => pass(9_000),
+    );
+    expect(await db.scan({ prefix: 'a/', timeout: 60_000 }).toArray()).toHaveLength(2);
+    expect([commands.mock.calls.length, openings.mock.calls.length]).toEqual([0, 0]);
+
+    vi.spyOn(RecentWrites.prototype, 'isUnchanged').mockReturnValue(false);
+    expect(await reads.scan(db)).toEqual(['first', 'last']);
+    expect(openings).toHaveBeenCalledOnce();
+  }));
+
+test.each(['getMany', 'peekMany'] as const)(
+  '%s of more keys than a transaction can check uses a snapshot',
+  (method) =>
+    withCluster(2, 8, async ({ db, cluster, keys }) => {
+      await db.putMany(keys.map((key) => [key, '0']));
+      await secure(cluster);
+      const alice = await cluster.connect(credentialOf('alice'));
+      vi.spyOn(transactionLimits, 'checks', 'get').mockReturnValue(100 as never);
+      vi.spyOn(RecentWrites.prototype, 'isUnchanged').mockReturnValue(false);
+      const absent = Array.from({ length: 200 }, (_, at) => `a/absent/${at}`);
+      let isWriting = true;
+      const writes = keys.map((key, at) => ({ type: 'increment', key, by: at === 0 ? -1 : 1 }) as const);
+      const writers = Array.from({ length: 2 }, async () => {
+        while (isWriting) await alice.atomic({ writes });
+      });
+      const openings = vi.spyOn(SnapshotOpening.prototype, 'start');
+      const records = await alice[method]([...keys, ...absent]).finally(() => {
+        isWriting = false;
+        return Promise.all(writers);
+      });
+      const present = records.filter((record) => record !== undefined) as KeyRecord[];
+      expect(present.map(({ version }) => version > 0)).toEqual([true, true]);
+      expect(Number(present[0]?.text()) + Number(present[1]?.text())).toBe(0);
+      expect(openings).toHaveBeenCalled();
+    }),
+);
+
+test('a write that meets the reservation of a scan waits only a few milliseconds', () =>
+  withCluster(2, 8, async ({ db, cluster, keys }) => {
+    const writer = await cluster.connect();
+    await writer.putMany(keys.map((key) => [key, 'old']));
+    const { release } = Reservation.prototype;
+    vi.spyOn(RecentWrites.prototype, 'isUnchanged').mockImplementation(() => reserving.mock.calls.length > 0);
+    const reserving = vi.spyOn(Reservation.prototype, 'reserve');
+    const releasing = vi.spyOn(Reservation.prototype, 'release').mockReturnValueOnce();
+    expect(await reads.scan(db)).toEqual(['old', 'old']);
+    const startMs = cluster.time.monoMs();
+    const written = writer.put(keys[0], 'new');
+    await writer.put('b', 'follows the refusal');
+    release.call(releasing.mock.contexts[0] as Reservation);
+    await written;
+    expect(cluster.time.monoMs() - startMs).toSatisfy((ms: number) => ms >= 5 && ms < 20);
+  }));
 
 test('getMany validates absent keys before it reads present ones again', () =>
   withCluster(2, 8, async ({ db, keys }) => {

@@ -8,6 +8,7 @@ import { expiryKey } from '../records/keys.ts';
 import {
   encodeRecord,
   isCold,
+  isExpired,
   recordExpiresAt,
   recordValue,
   recordValueBytes,
@@ -100,8 +101,8 @@ export class ItemWriter {
     const { name } = item;
     const matching = feeds?.matching(name);
     if (matching !== undefined) {
-      const isExpired = item.exists && createVersion === 0;
-      if (isExpired) this.#emitDeletion(shard, matching, item, now);
+      const replacesExpired = item.exists && createVersion === 0;
+      if (replacesExpired) this.#emitDeletion(shard, matching, item, now);
       feeds?.takeRevision(matching);
     }
     const created = createVersion === 0 ? shard.revision : createVersion;
@@ -119,7 +120,7 @@ export class ItemWriter {
     const matching = shard.feeds?.matching(item.name);
     if (matching !== undefined) this.#emitDeletion(shard, matching, item, now);
     shard.queues?.noteRemoved(item.name);
-    this.replace(shard, item, undefined);
+    this.replace(shard, item, undefined, !isExpired(item.expiresAt, now));
   }
 
   #emitDeletion({ feeds }: Shard, matching: readonly Feed[], item: ItemHandle, now: number): void {
@@ -137,9 +138,9 @@ export class ItemWriter {
 
   /**
    * Stores an encoded item, or deletes the item if `stored` is undefined. The bytes must not be borrowed from the store. It
-   * emits no event, so a record comes here directly only from a move or a restore.
+   * emits no event, so a record comes here directly only from a move or a restore. A change that reads cannot see is no recent write.
    */
-  replace(shard: Shard, item: ItemHandle, stored: Uint8Array | undefined): void {
+  replace(shard: Shard, item: ItemHandle, stored: Uint8Array | undefined, isVisible = true): void {
     if (stored === undefined && !item.exists) return;
     const { openExport, mark, pins, split } = shard;
     if (!item.exists && item.kind === ItemKind.record) this.#workQueues?.created(shard, item.name);
@@ -151,7 +152,8 @@ export class ItemWriter {
     if (split !== undefined) this.#mirror(shard, split, item, stored);
     this.#replaceIn(shard, item, stored);
     if (item.kind === ItemKind.record) shard.ranges?.set(shard, item.name, stored);
-    if (item.kind === ItemKind.record && shard.state === ShardState.serving) this.recentWrites.add(item.name);
+    if (isVisible && item.kind === ItemKind.record && shard.state === ShardState.serving)
+      this.recentWrites.add(item.name);
     shard.journal?.append(item, stored, shard.revision);
   }
 

@@ -1,10 +1,12 @@
 import { binaryText, prefixEnd, type Writer } from '@flotilla/base';
 import {
+  isKeyRead,
   isScanRead,
   type Read,
   ReadKind,
   Status,
   shardOfField,
+  writeColdRecord,
   writeRecord,
   writeRefused,
   writeStatus,
@@ -14,7 +16,14 @@ import type { Positions } from '@flotilla/wire/internal/read-snapshots';
 import { executeCount } from '../commands/count.ts';
 import { executeScan, type ReadContext } from '../commands/shard-reads.ts';
 import { keyUnder } from '../records/keys.ts';
-import { isExpired, recordCreateVersion, recordExpiresAt, recordVersion } from '../records/record-format.ts';
+import {
+  isCold,
+  isExpired,
+  recordCreateVersion,
+  recordExpiresAt,
+  recordValueBytes,
+  recordVersion,
+} from '../records/record-format.ts';
 import { type ColdHole, noteHole, valueOrPlaceholder } from '../tiering/stub.ts';
 import type { PinnedCopy, PinScope } from './pinned-copy.ts';
 
@@ -48,8 +57,8 @@ export class Pin implements PinScope {
     const copy = this.copies.get(shardOfField(read.shard));
     if (copy === undefined || !this.#allows(read)) {
       writeRefused(out, 'a read outside the snapshot');
-    } else if (read.kind === ReadKind.get) {
-      writeFound(copy, read.key, out, holes);
+    } else if (isKeyRead(read.kind)) {
+      writeFound(copy, read, out, holes);
     } else {
       const context: ReadContext = { clock: () => copy.time, isStale: true, holes };
       (read.kind === ReadKind.count ? executeCount : executeScan)(copy, copy, read, copy.time, context, out);
@@ -57,7 +66,7 @@ export class Pin implements PinScope {
   }
 
   #allows({ kind, key, hasEnd, to, otherShards }: Read): boolean {
-    if (kind === ReadKind.get) return this.covers(binaryText(key));
+    if (kind === ReadKind.get || kind === ReadKind.peek) return this.covers(binaryText(key));
     const range = { from: key, to: hasEnd ? to : undefined };
     const isRange = (isScanRead(kind) || kind === ReadKind.count) && otherShards === undefined;
     return isRange && this.spans.some((span) => spanContains(span, range));
@@ -65,12 +74,14 @@ export class Pin implements PinScope {
 }
 
 /** Unlike `executeGet`, it does not take version 0 for absence: the write of an intent has no version yet. */
-function writeFound(copy: PinnedCopy, key: Uint8Array, out: Writer, holes: ColdHole[]): void {
+function writeFound(copy: PinnedCopy, { kind, key }: Read, out: Writer, holes: ColdHole[]): void {
   const record = copy.get(keyUnder(copy.recordHead, key));
   if (record === undefined || isExpired(recordExpiresAt(record), copy.time)) {
     writeStatus(out, Status.absent);
-    return;
+  } else if (kind === ReadKind.peek && isCold(record)) {
+    writeColdRecord(out, recordVersion(record), recordCreateVersion(record), recordValueBytes(record));
+  } else {
+    writeRecord(out, recordVersion(record), recordCreateVersion(record), valueOrPlaceholder(record));
+    noteHole(holes, out, key, record);
   }
-  writeRecord(out, recordVersion(record), recordCreateVersion(record), valueOrPlaceholder(record));
-  noteHole(holes, out, key, record);
 }

@@ -1,4 +1,4 @@
-import { keyAfter, Scratch, Writer } from '@flotilla/base';
+import { commonPrefixBytes, keyAfter, Scratch, Writer } from '@flotilla/base';
 import { type ScanOptions, VALUE_HEAD_BYTES } from '@flotilla/ports';
 import { limits, type Read } from '@flotilla/wire';
 import { returnsValues, type ScanSteps } from '../commands/shard-reads.ts';
@@ -224,12 +224,6 @@ function bound(scratch: Scratch, head: Uint8Array, name: Uint8Array): Uint8Array
   key.set(head);
   key.set(name, head.length);
   return key;
-}
-
-function commonPrefixBytes(left: Uint8Array, right: Uint8Array): number {
-  let length = 0;
-  while (length < left.length && left[length] === right[length]) length++;
-  return length;
 }
 
 function keyOf(buffer: Writer, item: number): Uint8Array {

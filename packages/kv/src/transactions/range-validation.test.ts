@@ -156,6 +156,16 @@ test("a range is valid until its first record expires, by the leader's clock or 
   expect(isValid(rig, stamp)).toBe(false);
 });
 
+test('the removal of a record that had expired before the scan is no change', () => {
+  const rig = filled();
+  rig.put('b', 'v', { flags: Flag.ttl, ttl: 100 });
+  rig.time([], rig.now + 100);
+  const stamp = scan(rig);
+  rig.time([{ shard: 0, items: 1 }], rig.now);
+  expect(rig.group.timeEntry(rig.now)).toBeUndefined();
+  expect(isValid(rig, stamp)).toBe(true);
+});
+
 test('a stamp is valid until the writes after it exceed the limit', () => {
   const rig = filled();
   const stamp = scan(rig);

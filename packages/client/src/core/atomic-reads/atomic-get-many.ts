@@ -1,13 +1,15 @@
-import { EMPTY_BYTES, keyAfter, type Task } from '@flotilla/base';
+import type { Task } from '@flotilla/base';
 import { CheckKind, ReadKind, ReadLevel, type Result, Status } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { GetMany, versionIn } from '../operations/get-many.ts';
 import type { ReadOperation } from '../operations/operation.ts';
 import { tuning } from '../options.ts';
 import { setAtEpoch } from '../routing/shard-sets.ts';
+import type { PinnedReads } from '../snapshots/pinned-reads.ts';
 import type { PlacedCheck } from '../transactions/parts.ts';
-import { validationOf } from '../transactions/range-validation.ts';
+import { stampedScanOf, validationOf } from '../transactions/range-validation.ts';
 import { AtomicRead, type Verdict } from './atomic-read.ts';
+import { prefixesOfKeys } from './prefixes.ts';
 
 const LINEARIZABLE = { level: ReadLevel.linearizable, maxAgeMs: 0 };
 
@@ -67,6 +69,19 @@ export class AtomicGetMany extends AtomicRead {
       : 'unproven';
   }
 
+  protected prefixes(): Uint8Array[] {
+    return prefixesOfKeys(this.#keys);
+  }
+
+  protected *readFrom(snapshot: PinnedReads): Task<number[] | undefined> {
+    const { results, failure } = yield* this.try(
+      (done) => new GetMany(snapshot, this.#keys, LINEARIZABLE, this.deadlineMs, done, this.#kind),
+    );
+    this.results = results;
+    if (failure !== undefined) return undefined;
+    return results.filter((result) => result?.status !== Status.absent).map(versionIn);
+  }
+
   protected checks(): (PlacedCheck & { readonly version: number })[] {
     return this.#keys.map((key, at) => ({
       kind: CheckKind.version,
@@ -74,10 +89,4 @@ export class AtomicGetMany extends AtomicRead {
       version: versionIn(this.results[at]),
     }));
   }
-}
-
-/** Only a merged scan has a stamp, so this one merges its shard with no others. */
-function stampedScanOf(key: Uint8Array): Partial<ReadOperation> {
-  const range = { key, hasEnd: true, to: keyAfter(key) };
-  return { kind: ReadKind.scanKeys, ...range, limit: 1, otherShards: EMPTY_BYTES, wantsStamp: true };
 }

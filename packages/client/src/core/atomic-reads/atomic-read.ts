@@ -4,15 +4,20 @@ import { partBytes, transactionLimits } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
 import type { ReadOperation } from '../operations/operation.ts';
+import { prefixRange } from '../operations/range.ts';
 import { conflictDelayMs } from '../retry/backoff.ts';
 import { Deadline } from '../retry/deadline.ts';
+import { SnapshotOpening } from '../snapshots/opening.ts';
+import type { PinnedReads } from '../snapshots/pinned-reads.ts';
 import { TransactionCommit } from '../transactions/commit.ts';
-import { newPriority, type PlacedCheck } from '../transactions/parts.ts';
+import { newPriority, type PlacedCheck, pageCheck } from '../transactions/parts.ts';
 import { Reservation } from '../transactions/reserve.ts';
 import { ReadMany } from './read-many.ts';
 
 /** After this many attempts a read counts as starved, and reserves its keys. */
 const OPTIMISTIC_ATTEMPTS = 3;
+
+const ENDED = failure('aborted', 'the read has ended');
 
 const STARVED =
   'the keys kept changing while they were read: ' +
@@ -29,18 +34,22 @@ interface Step {
 
 /**
  * Reads keys or a range as of one instant, as a read-only transaction does. It repeats an attempt until one is valid. A starved
- * read delays the writers of its keys. If reads still cannot prove an attempt, it commits the attempt's checks.
+ * read delays the writers of its keys. If reads still cannot prove an attempt, it commits the attempt's checks. A read
+ * that exceeds the limits of a transaction uses a snapshot instead.
  */
 export abstract class AtomicRead {
   failure: ClientFailure | undefined;
   protected readonly core: ClientCore;
   protected readonly waitsForTransfers: boolean;
+  /** Whether a commit of the last attempt's checks would have to wait for the removal of expired records. */
+  protected hasManyExpired = false;
   readonly #timeoutMs: number;
   readonly #deadline: Deadline;
   readonly #done: () => void;
   #step: Step | undefined;
   #timer: TimerId | undefined;
   #reservation: Reservation | undefined;
+  #snapshot: PinnedReads | undefined;
   #priority: number | undefined;
   #isDone = false;
 
@@ -58,6 +67,12 @@ export abstract class AtomicRead {
 
   /** The checks that hold if the results of the last attempt are current. Undefined if they are unknown. */
   protected abstract checks(): PlacedCheck[] | undefined;
+
+  /** Prefixes that cover all keys of the read. */
+  protected abstract prefixes(): Uint8Array[];
+
+  /** Reads the records from a snapshot, and returns their versions. Undefined if it has no result. */
+  protected abstract readFrom(snapshot: PinnedReads): Task<number[] | undefined>;
 
   start(): void {
     runTask(this.#run(), {
@@ -77,9 +92,13 @@ export abstract class AtomicRead {
 
   /** Runs a step. Its failure ends the read. */
   protected *perform<S extends Step>(create: (done: () => void) => S): Task<S> {
-    const step = yield* this.#try(create);
-    if (step.failure !== undefined) yield* resultOf(() => this.#finish(step.failure));
-    return step;
+    const step = yield* this.try(create);
+    return step.failure === undefined ? step : yield* this.fail(step.failure);
+  }
+
+  /** Ends the read, and never returns. */
+  protected fail(reason: ClientFailure): Task<never> {
+    return resultOf<never>(() => this.#finish(reason));
   }
 
   /** Sends a linearizable read with each set of fields, and returns them when all have their results. */
@@ -92,7 +111,8 @@ export abstract class AtomicRead {
     return reads;
   }
 
-  #try<S extends Step>(create: (done: () => void) => S): Task<S> {
+  /** Runs a step whose failure the caller handles. */
+  protected try<S extends Step>(create: (done: () => void) => S): Task<S> {
     return resultOf<S>((done) => {
       const step = create(() => {
         this.#step = undefined;
@@ -116,18 +136,20 @@ export abstract class AtomicRead {
       this.#priority ??= newPriority(core);
       const priority = this.#priority;
       const checks = this.checks();
-      if (checks !== undefined && fitsTransaction(checks)) {
-        if (verdict === 'unproven' && attempts > OPTIMISTIC_ATTEMPTS) {
+      if (checks !== undefined) {
+        const fits = fitsTransaction(checks);
+        const lacksProof = verdict === 'unproven' && attempts > OPTIMISTIC_ATTEMPTS;
+        if (fits && lacksProof && !this.hasManyExpired) {
           const request = { checks, writes: [], priority };
-          const { failure: reason, conflict } = yield* this.#try(
+          const { failure: reason, conflict } = yield* this.try(
             (done) => new TransactionCommit(core, request, this.#deadline, done),
           );
-          // A range can examine too many expired records, until the leader has deleted them.
           if (reason === undefined ? conflict === undefined : reason.code !== 'refused') return reason;
+          if (reason !== undefined && (yield* this.#readSnapshot(priority))) return undefined;
+        } else if ((!fits || lacksProof) && (yield* this.#readSnapshot(priority))) {
+          return undefined;
         }
-        const reservation = this.#reservation ?? new Reservation(core, priority);
-        this.#reservation = reservation;
-        yield* resultOf((done) => reservation.reserve(checks, done));
+        if (fits) yield* this.#reserve(priority, checks);
       }
       const delayMs = conflictDelayMs(random, attempts - OPTIMISTIC_ATTEMPTS);
       yield* resultOf((done) => {
@@ -136,16 +158,48 @@ export abstract class AtomicRead {
     }
   }
 
+  #reserve(priority: number, checks: readonly PlacedCheck[]): Task<void> {
+    const reservation = this.#reservation ?? new Reservation(this.core, priority);
+    this.#reservation = reservation;
+    return resultOf((done) => reservation.reserve(checks, done));
+  }
+
+  /** Returns whether it has the results. After a failure, the next attempt may still succeed by reads. */
+  *#readSnapshot(priority: number): Task<boolean> {
+    const { core } = this;
+    const prefixes = this.prefixes();
+    // A snapshot has no version for a write that is being installed, so those must end first.
+    yield* this.#reserve(
+      priority,
+      prefixes.flatMap((prefix) => checksOfPrefix(core, prefix)),
+    );
+    const timeoutMs = Math.max(0, this.deadlineMs - core.ports.clock.monoMs());
+    const { snapshot } = yield* this.try((done) => new SnapshotOpening(core, prefixes, timeoutMs, done));
+    this.#reservation?.release();
+    if (snapshot === undefined) return false;
+    this.#snapshot = snapshot;
+    const versions = yield* this.readFrom(snapshot);
+    snapshot.end(ENDED);
+    return versions?.includes(0) === false;
+  }
+
   #finish(reason: ClientFailure | undefined): void {
     if (this.#isDone) return;
     this.#isDone = true;
     const isStarved = reason?.code === 'deadline' && this.#priority !== undefined;
     this.failure = isStarved ? { ...reason, message: `${STARVED} (${reason.message})` } : reason;
-    this.#step?.giveUp('aborted', 'the read has ended');
+    this.#step?.giveUp(ENDED.code, ENDED.message);
+    this.#snapshot?.end(ENDED);
     if (this.#timer !== undefined) this.core.ports.timers.clear(this.#timer);
     this.#reservation?.release();
     this.#done();
   }
+}
+
+/** These checks serve only to reserve the prefix. */
+function checksOfPrefix({ routes }: ClientCore, prefix: Uint8Array): PlacedCheck[] {
+  const span = prefixRange(prefix);
+  return routes.map.covering(span).flatMap((id) => pageCheck({ ...id, ...span, records: [] }, span) ?? []);
 }
 
 function fitsTransaction(checks: readonly PlacedCheck[]): boolean {

@@ -1,15 +1,25 @@
 import { EMPTY_BYTES, keyAfter, type Task } from '@flotilla/base';
-import { limits, type PageRecord, Status } from '@flotilla/wire';
+import { limits, type PageRecord, ReadKind, Status } from '@flotilla/wire';
 import { type KeySpan, spansOverlap } from '@flotilla/wire/internal/extent';
 import type { ClientCore } from '../client-core.ts';
+import { versionIn } from '../operations/get-many.ts';
 import type { ReadOperation } from '../operations/operation.ts';
 import { intersection, type KeyRange } from '../operations/range.ts';
 import { ScanCursor, type ScanOptions } from '../operations/scan.ts';
-import { type AnsweredPage, hasSplit, type PageLog, pagesByShard } from '../operations/scanned-pages.ts';
+import {
+  type AnsweredPage,
+  hasSplit,
+  type MergedOrigin,
+  type PageLog,
+  pagesByShard,
+} from '../operations/scanned-pages.ts';
+import type { ShardId } from '../routing/routes.ts';
 import { setAtEpoch } from '../routing/shard-sets.ts';
+import type { PinnedReads } from '../snapshots/pinned-reads.ts';
 import { type PlacedCheck, pageCheck } from '../transactions/parts.ts';
-import { validationOf } from '../transactions/range-validation.ts';
+import { stampedScanOf, validationOf } from '../transactions/range-validation.ts';
 import { AtomicRead, type Verdict } from './atomic-read.ts';
+import { prefixOfSpan } from './prefixes.ts';
 
 /** Reads the start of a scan. If the whole scan fits in one page, the records are those of one instant. */
 export class FirstPage extends AtomicRead {
@@ -21,6 +31,8 @@ export class FirstPage extends AtomicRead {
   /** The part of the range that the records describe, and the pages that overlap it. */
   #span: KeySpan;
   #pages: readonly AnsweredPage[] = [];
+  /** The pages for which the last attempt got no stamp. */
+  #stampless: readonly AnsweredPage[] = [];
 
   constructor(core: ClientCore, range: KeyRange, options: ScanOptions, done: () => void) {
     super(core, options.timeoutMs, 1, done);
@@ -30,12 +42,15 @@ export class FirstPage extends AtomicRead {
   }
 
   protected *attempt(isFirst: boolean): Task<Verdict> {
+    const earlyStamps = yield* this.#stampShards();
     const log: PageLog = { pages: [], wantsStamps: !isFirst };
     // Each further page of a group would add a check for each of its shards.
     const options = isFirst ? this.#options : { ...this.#options, expected: Number.POSITIVE_INFINITY };
     const cursor = new ScanCursor(this.core, this.#range, options);
     cursor.log = log;
-    if (!(yield* this.#collect(cursor))) {
+    const hasEnded = yield* this.#collect(cursor);
+    if (cursor.failure !== undefined) return yield* this.fail(cursor.failure);
+    if (!hasEnded) {
       cursor.log = undefined;
       this.rest = cursor;
       return 'valid';
@@ -46,17 +61,62 @@ export class FirstPage extends AtomicRead {
     this.#pages = log.pages.filter((page) => spansOverlap(page, span));
     if (isOneState(this.#pages)) return 'valid';
 
+    this.hasManyExpired = this.#pages.some(({ isGap }) => isGap);
+    const stampless = this.#pages.filter(({ stamp }) => stamp === undefined);
+    // A first attempt may not have asked for stamps.
+    if (!isFirst || this.hasManyExpired) this.#stampless = stampless;
     const validations: Partial<ReadOperation>[] = [];
     for (const page of this.#pages) {
       const { set, epoch, stamp } = page;
-      if (stamp === undefined) return 'unproven';
+      if (stamp === undefined) continue;
       const { from, to = EMPTY_BYTES } = intersection(page, span);
       const merged = { set: set.others.length > 0 ? set : setAtEpoch(set, epoch), stamp };
       validations.push(validationOf({ merged, from, to }));
     }
+    for (const { shard } of shardsOf(stampless)) {
+      const merged = earlyStamps.get(shard);
+      if (merged === undefined) return 'unproven';
+      validations.push(validationOf({ merged, from: span.from, to: span.to ?? EMPTY_BYTES }));
+    }
+    // An early stamp does not tell when the records expire.
+    const undated = stampless.length === 0 ? [] : this.records;
     // The instant is now: each page is between its scan and its validation.
-    const reads = yield* this.readAll(validations);
-    return reads.every(({ result }) => result?.status === Status.ok) ? 'valid' : 'unproven';
+    const reads = yield* this.readAll([
+      ...validations,
+      ...undated.map(({ key }) => ({ kind: ReadKind.exists, key })),
+    ]);
+    if (undated.some(({ version }, at) => version !== versionIn(reads[validations.length + at]?.result)))
+      return 'changed';
+    return reads.slice(0, validations.length).every(({ result }) => result?.status === Status.ok)
+      ? 'valid'
+      : 'unproven';
+  }
+
+  /** A group gives no stamp to a page with many expired records. A stamp from before the scan also proves that a range is unchanged. */
+  *#stampShards(): Task<Map<number, MergedOrigin>> {
+    const stamps = new Map<number, MergedOrigin>();
+    const shards = shardsOf(this.#stampless);
+    this.#stampless = [];
+    if (shards.length === 0) return stamps;
+    for (const read of yield* this.readAll(
+      shards.map((id) => ({ ...stampedScanOf(this.#range.from), ...id })),
+    )) {
+      const index = read.result?.status === Status.page ? read.result.stamp?.index : undefined;
+      if (index !== undefined)
+        stamps.set(read.shard, { set: setAtEpoch(read, read.epoch), stamp: { index, expiresAt: 0 } });
+    }
+    return stamps;
+  }
+
+  protected prefixes(): Uint8Array[] {
+    return [prefixOfSpan(this.#range)];
+  }
+
+  protected *readFrom(snapshot: PinnedReads): Task<number[] | undefined> {
+    const cursor = new ScanCursor(snapshot, this.#range, this.#options);
+    const isWhole = (yield* this.#collect(cursor)) && cursor.failure === undefined;
+    cursor.close();
+    return isWhole ? this.records.map(({ version }) => version) : undefined;
   }
 
   protected checks(): PlacedCheck[] | undefined {
@@ -67,7 +127,7 @@ export class FirstPage extends AtomicRead {
       .flatMap((page) => pageCheck(page, this.#span) ?? []);
   }
 
-  /** Takes records until they fill a page. Returns whether the scan has ended within it. */
+  /** Takes records until they fill a page. Returns whether the scan has ended or failed within it. */
   *#collect(cursor: ScanCursor): Task<boolean> {
     const records: PageRecord[] = [];
     this.records = records;
@@ -76,7 +136,7 @@ export class FirstPage extends AtomicRead {
       if (records.length === limits.scanPageRecords) break;
       const record = cursor.take();
       if (record === undefined) {
-        yield* this.perform((done) => new Fill(cursor, done));
+        yield* this.try((done) => new Fill(cursor, done));
         continue;
       }
       records.push(record);
@@ -94,11 +154,20 @@ export class FirstPage extends AtomicRead {
   }
 }
 
-/** A store may merge a page in several steps, unless it has a stamp. It reads the page of one shard at once. */
+/** Lists each shard of the pages once. */
+function shardsOf(pages: readonly AnsweredPage[]): ShardId[] {
+  const ids = pages.flatMap(({ set }) => [set, ...set.others]);
+  return [...new Map(ids.map(({ shard, depth }) => [shard, { shard, depth }])).values()];
+}
+
+/**
+ * A store reads the page of one shard at once. It may merge a page in several steps, between which a stamp excludes writes,
+ * but no expiry.
+ */
 function isOneState(pages: readonly AnsweredPage[]): boolean {
   const [first] = pages;
   if (first === undefined) return true;
-  if (pages.length === 1 && (first.stamp !== undefined || first.set.others.length === 0)) return true;
+  if (pages.length === 1 && (first.stamp?.expiresAt === 0 || first.set.others.length === 0)) return true;
   return first.state !== undefined && pages.every(({ state }) => state === first.state);
 }
 

@@ -311,7 +311,16 @@ export class ScanCursor {
     const end = hasEnd ? to : undefined;
     const from = more && reverse ? (stream.to as Uint8Array) : key;
     const until = more && !reverse ? stream.from : end;
-    const page = { set: stream.set, epoch, from, to: until, records, stamp, state };
+    const page = {
+      set: stream.set,
+      epoch,
+      from,
+      to: until,
+      records,
+      stamp,
+      state,
+      isGap: more && records.length === 0,
+    };
     this.log?.pages.push(page);
     if (onPage !== undefined) for (const part of pagesByShard(this.#core, page)) onPage(part);
   }

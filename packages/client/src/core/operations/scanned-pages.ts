@@ -14,6 +14,8 @@ export interface AnsweredPage extends KeySpan {
   readonly epoch: number;
   readonly records: readonly PageRecord[];
   readonly stamp: ScanStamp | undefined;
+  /** The page has ended at the limit on expired records, before it found another. */
+  readonly isGap: boolean;
   /** See `ReadOperation.state`. */
   readonly state: object | undefined;
 }

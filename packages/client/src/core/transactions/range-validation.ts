@@ -1,3 +1,4 @@
+import { EMPTY_BYTES, keyAfter } from '@flotilla/base';
 import { type Attempt, CheckKind, type Part, ReadKind, Status } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { ReadOperation } from '../operations/operation.ts';
@@ -58,6 +59,12 @@ export function planValidation(core: ClientCore, request: TransactionRequest): V
   if (nearby.length === 0 || spared.size - nearby.length <= added) return undefined;
   const home = { ...(nearby[priority % nearby.length] as ShardId), checks: [], writes: [] };
   return { ranges, parts: [...parts, home], home };
+}
+
+/** The fields of a read of one key that returns a stamp. Only a merged scan has one, so it merges its shard with no others. */
+export function stampedScanOf(key: Uint8Array): Partial<ReadOperation> {
+  const range = { key, hasEnd: true, to: keyAfter(key) };
+  return { kind: ReadKind.scanKeys, ...range, limit: 1, otherShards: EMPTY_BYTES, wantsStamp: true };
 }
 
 /** The fields of a read that asks a group's leader whether a range is unchanged since its page was read. */
