@@ -61,7 +61,7 @@ const rows: readonly Row[] = [
     'a starved read delays the writers of its keys',
     ['finishes under continuous writes'],
     script,
-    driver('yield* resultOf((done) => reservation.reserve(checks, done));', ''),
+    driver('if (fits) yield* this.#reserve(priority, checks);', ''),
   ],
   [
     'atomic-early-stamp-not-validated',

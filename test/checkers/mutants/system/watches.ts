@@ -44,7 +44,7 @@ const rows: readonly Row[] = [
     'overwriting an expired record emits its deletion first',
     ['watch'],
     watch,
-    writer('if (isExpired) this.#emitDeletion(shard, matching, item, now);', ''),
+    writer('if (replacesExpired) this.#emitDeletion(shard, matching, item, now);', ''),
   ],
   [
     'watch-events-share-a-revision',
