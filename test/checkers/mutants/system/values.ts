@@ -12,7 +12,7 @@ export const values: readonly Sabotage[] = sabotagesOf([
     'a value that is written back keeps its unknown and unchanged fields',
     ['keeps long numbers'],
     codec,
-    writer('this.#convert(value, target.replaced)', 'this.#convert(structuredClone(value), undefined)'),
+    writer('this.#convert(value, target.replaced)', 'this.#convert(value, undefined)'),
   ],
   [
     'json-hidden-fields-left-behind',
