@@ -20,6 +20,7 @@ confirm_installation() {
 # Needs no secrets, so it also works in a clone. If `kubernetes init` did not write the secrets, the UID of the namespace is the ID.
 confirm_installation_id() {
   local file=$directory/installation-id type installed expected
+  local refusal="cannot confirm that $directory is the installation in the namespace $namespace"
   step "Checking the installation ID of the namespace $namespace"
   type=$(field secret/flotilla-tls .type)
   if [[ $type == "$SECRET_TYPE"* ]]; then
@@ -27,12 +28,12 @@ confirm_installation_id() {
   else
     installed=$(field "namespace/$namespace" .metadata.uid)
   fi
-  [ -n "$installed" ] || fail "the namespace $namespace does not exist. Check its name, and that kubectl reaches the intended cluster"
+  [ -n "$installed" ] || fail "$refusal: that namespace does not exist. Check its name, and that kubectl reaches the intended cluster"
   [ -f "$file" ] ||
     fail "$file is missing, and nothing was changed. If the namespace $namespace${context:+ of the context $context} is the installation of this directory, run this, and commit the file: echo $installed > $(printf %q "$file")"
   expected=$(tr -d '[:space:]' <"$file")
   [ "$installed" = "$expected" ] ||
-    fail "the namespace $namespace has the installation $installed, but $file names $expected. Nothing was changed. Check both names, and that kubectl reaches the intended cluster"
+    fail "$refusal: that has the installation $installed, but $file names $expected. Nothing was changed. Check both names, and that kubectl reaches the intended cluster"
 }
 
 # A refusal quotes the secrets. Without the dry run, the ConfigMap of another installation would be replaced.

@@ -92,7 +92,7 @@ async function expectMismatchRefused(first: Workspace, second: Workspace): Promi
     );
   await assert.rejects(
     first.follow(RECREATE, { shop: 'second', production: 'mixed' }),
-    /does not match the namespace "second"/,
+    /but mixed\/installation-id names/,
   );
 }
 

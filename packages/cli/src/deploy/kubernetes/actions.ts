@@ -57,9 +57,10 @@ function scriptOf(directory: string, name: string): string {
   return join(directory, 'deploy', 'scripts', `${name}.sh`);
 }
 
-/** Git has this copy of the ID, so that the scripts can check it in a clone. */
+/** Git has this copy of the ID, so that the scripts can check it in a clone. Secrets that were copied by mistake do not replace it. */
 function writeInstallationId(directory: string, id: string): void {
-  writeFileSync(join(directory, 'installation-id'), `${id}\n`);
+  const file = join(directory, 'installation-id');
+  if (!exists(file)) writeFileSync(file, `${id}\n`);
 }
 
 function certificatesText(maxStores: number, expires: string): string {
