@@ -34,6 +34,23 @@ test('JSON keeps its numbers, duplicate members and strings', () => {
   );
 });
 
+test.each([
+  ['a\\x01b', 'a\\\\x01b'],
+  ['a\x01b', 'a\\x01b'],
+  ['a\u00a0b\u200d\r\n\t', 'a\\xc2\\xa0b\\xe2\\x80\\x8d\\x0d\n\t'],
+  ['👩🏽\u200d💻', '👩🏽\u200d💻'],
+])('different values have different texts: %#', (value, text) => {
+  expect(valueText(utf8(value), 100)).toBe(text);
+  expect(parseKey(text)).toEqual(utf8(value));
+});
+
+test('hidden characters are shown as JSON of the same value', () => {
+  const stored = '["a\u200b\u{e0001}\\\\",{\r}]';
+  const text = jsonText(utf8(stored), 100);
+  expect(text).toContain('"a\\u200b\\udb40\\udc01');
+  expect(JSON.parse(text)).toEqual(JSON.parse(stored));
+});
+
 test('each view stops at its limit, between characters', () => {
   const value = utf8('["aéééé"]');
   expect([valueText(value, 6), jsonText(value, 6)]).toEqual(['["aé', '[\n  "aé']);

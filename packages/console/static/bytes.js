@@ -4,8 +4,11 @@ const encoder = new TextEncoder();
 const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /** Characters that are invisible, look like a space or reorder the text around them. */
 const HIDDEN = /(?! )[\p{C}\p{Z}\p{Default_Ignorable_Code_Point}]/gu;
-/** The same without the whitespace of ordinary text, and without the joiners and selectors of emoji. */
-const HIDDEN_IN_TEXT = /(?![\t\n\r\u200c\u200d])\p{C}/gu;
+/** The same without tabs and line feeds, and without the joiners and selectors within emoji. */
+const HIDDEN_IN_TEXT = new RegExp(
+  String.raw`(?![\t\n]|(?<=\p{Extended_Pictographic}[\p{Emoji_Modifier}\ufe0f]?)[\u200d\ufe0f])${HIDDEN.source}`,
+  'gu',
+);
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:]+/g;
 const INDENT_MAX = 32;
 
@@ -34,6 +37,16 @@ function utf8Of(bytes) {
 /** @param {string} character */
 function escaped(character) {
   return `\\x${hexOf(encoder.encode(character), '\\x')}`;
+}
+
+/** @param {string} text */
+function escapedText(text) {
+  return text.replaceAll('\\', '\\\\').replace(HIDDEN_IN_TEXT, escaped);
+}
+
+/** @param {string} character */
+function escapedInJson(character) {
+  return character.replace(/./gs, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
 /**
@@ -90,7 +103,7 @@ export function viewsOf(value) {
  * @param {number} bytesMax
  */
 export function valueText(value, bytesMax) {
-  return decoded(startOf(value, bytesMax), (part) => part.replace(HIDDEN_IN_TEXT, escaped));
+  return decoded(startOf(value, bytesMax), escapedText);
 }
 
 /**
@@ -103,9 +116,7 @@ export function previewText(start, size) {
   // The last character may be incomplete.
   const text = utf8Of(isCut ? startOf(start, start.length - 1) : start);
   const isBinary = text === undefined || text.includes('\0');
-  const line = isBinary
-    ? hexOf(start, ' ')
-    : text.replace(/[ \t\n\r]+/g, ' ').replace(HIDDEN_IN_TEXT, escaped);
+  const line = isBinary ? hexOf(start, ' ') : escapedText(text.replace(/[ \t\n\r]+/g, ' '));
   return isCut ? `${line}…` : line;
 }
 
@@ -127,7 +138,8 @@ export function jsonText(value, bytesMax) {
     depth += Number(token === '{' || token === '[') - Number(token === '}' || token === ']');
     if (token === '{' || token === '[' || token === ',') parts.push(token, lineBreak());
     else if (token === '}' || token === ']') parts.push(lineBreak(), token);
-    else parts.push(token === ':' ? ': ' : token.replace(HIDDEN_IN_TEXT, escaped));
+    else if (token.startsWith('"')) parts.push(token.replace(HIDDEN_IN_TEXT, escapedInJson));
+    else parts.push(token === ':' ? ': ' : token);
   }
   return parts.join('');
 }

@@ -2,7 +2,7 @@
 import { bytesOfHex, hexDump, jsonText, keyText, valueText, viewsOf } from './bytes.js';
 import { byId, factsOf, setText } from './dom.js';
 import { LatestRequest } from './request.js';
-import { sentence, sizeText, ttlText } from './text.js';
+import { sentence, sizeText, timeText, ttlText } from './text.js';
 
 /** The key browser's view of one record. */
 
@@ -17,19 +17,12 @@ const request = new LatestRequest();
 let value = new Uint8Array();
 let view = 'text';
 let shownBytes = FIRST_BYTES;
-/**
- * Gets the focus back when the record closes.
- * @type {HTMLElement | undefined}
- */
-let opener;
 
-/**
- * @param {string} key in hexadecimal
- * @param {HTMLElement} from
- */
-export async function openRecord(key, from) {
-  opener = from;
-  panel.hidden = false;
+/** @param {string | undefined} key in hexadecimal; undefined closes the record */
+export async function showRecord(key) {
+  request.cancel();
+  panel.hidden = key === undefined;
+  if (key === undefined) return;
   byId('record-body').hidden = true;
   setText(byId('record-key'), keyText(bytesOfHex(key)));
   setText(byId('record-error'), '');
@@ -37,16 +30,11 @@ export async function openRecord(key, from) {
   /** @type {{ body?: BrowsedRecord, error?: string | undefined } | undefined} */
   const result = await request.get('/client/value', { key });
   if (result?.error !== undefined) setText(byId('record-error'), sentence(result.error));
-  if (result?.body !== undefined) showRecord(result.body);
-}
-
-export function closeRecord() {
-  request.cancel();
-  panel.hidden = true;
+  if (result?.body !== undefined) showBody(result.body);
 }
 
 /** @param {BrowsedRecord} record */
-function showRecord(record) {
+function showBody(record) {
   value = Uint8Array.from(atob(record.value), (character) => character.charCodeAt(0));
   byId('record-facts').replaceChildren(
     ...factsOf({
@@ -54,6 +42,7 @@ function showRecord(record) {
       Version: `${record.version}`,
       'Created at version': `${record.createVersion}`,
       TTL: ttlText(record.ttlMs),
+      'Read at': timeText(Date.now()),
       Shard: `${record.shard}`,
       Group: `${record.gid}`,
     }),
@@ -78,11 +67,6 @@ function showValue() {
   setText(byId('value-shown'), `The first ${sizeText(shownBytes)} of ${sizeText(value.length)}.`);
 }
 
-function closeByUser() {
-  closeRecord();
-  opener?.focus();
-}
-
 for (const button of buttons) {
   button.addEventListener('click', () => {
     view = button.value;
@@ -94,9 +78,4 @@ byId('value-more').addEventListener('click', () => {
   shownBytes *= 4;
   showValue();
   if (shownBytes >= value.length) panel.focus();
-});
-
-byId('record-close').addEventListener('click', closeByUser);
-panel.addEventListener('keydown', ({ key }) => {
-  if (key === 'Escape') closeByUser();
 });

@@ -1,7 +1,6 @@
 /** @import { BrowsedKey, ValuePreview } from '@flotilla/wire' */
 import { bytesOfHex, keyText, previewText } from './bytes.js';
-import { byId, make } from './dom.js';
-import { openRecord } from './key-record.js';
+import { make } from './dom.js';
 import { NO_VALUE, sizeText, ttlText } from './text.js';
 
 /** The rows of the key browser's list. */
@@ -21,19 +20,17 @@ export function folderRow(name, open) {
 /**
  * @param {string} name in hexadecimal
  * @param {BrowsedKey} found
+ * @param {() => void} open
  */
-export function keyRow(name, { key, version, ttlMs, shard, preview }) {
+export function keyRow(name, { key, version, ttlMs, shard, preview }, open) {
   const button = make('button', { class: 'key' }, keyText(bytesOfHex(name)));
   const size = preview === undefined ? NO_VALUE : sizeText(preview.size);
   const figures = Object.entries({ size, version: `${version}`, TTL: ttlText(ttlMs), shard: `${shard}` }).map(
     ([label, text]) => make('td', { class: 'number', data: { label } }, text),
   );
   const value = make('td', { class: 'text preview' }, preview === undefined ? '' : previewOf(preview));
-  const row = make('tr', {}, make('td', {}, button), value, ...figures);
-  row.onclick = () => {
-    for (const each of byId('key-rows').children) each.ariaCurrent = each === row ? 'true' : null;
-    void openRecord(key, button);
-  };
+  const row = make('tr', { data: { key } }, make('td', {}, button), value, ...figures);
+  row.onclick = open;
   return row;
 }
 

@@ -21,7 +21,7 @@ import { showUsers } from './users.js';
 
 /**
  * The page is rendered from the latest view, the recent history and the URL fragment, which is empty or one of
- * `#group=GID`, `#store`, `#store=ID`, `#queues` and `#keys=PREFIX&delimiter=TEXT`.
+ * `#group=GID`, `#store`, `#store=ID`, `#queues` and `#keys=PREFIX&delimiter=TEXT&after=KEY&record=KEY`.
  */
 
 /** @type {ClusterView | undefined} */
@@ -52,9 +52,10 @@ function draw() {
   byId('all-stores').hidden = storeId !== '';
   byId('one-store').hidden = !storeId;
   byId('summary').hidden = page === 'keys' || page === 'queues' || storeId === '';
-  if (page === 'keys') showKeys(fragment());
-  void showQueues(page === 'queues');
+  // No request is sent before the store has accepted the credential.
   if (view === undefined || past === undefined) return;
+  showKeys(page === 'keys' ? fragment() : undefined);
+  void showQueues(page === 'queues');
   const spanMs = Number(span.value);
   const stores = storeRows(view, past.columns.at(-1)?.traffic);
   if (storeId) showStore(view, stores, storeId, spanMs);
@@ -99,7 +100,7 @@ function selectSpan({ atMs, loads }) {
   span.value = [...span.options].find(({ value }) => Number(value) > ageMs)?.value ?? span.value;
 }
 
-connect((next, isFirst) => {
+void connect((next, isFirst) => {
   if (view === undefined) selectSpan(next);
   view = next;
   past = extendHistory(isFirst ? undefined : past, next);

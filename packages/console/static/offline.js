@@ -17,13 +17,20 @@ export function showOnline(view) {
   showLive(true);
 }
 
-/** @param {'closed' | 'silent'} cause */
-export function showOffline(cause) {
+/**
+ * @param {'closed' | 'silent' | 'refused'} cause
+ * @param {string} [reason] of a refusal
+ */
+export function showOffline(cause, reason) {
   showLive(false);
   byId('state').dataset.health = 'unknown';
   document.title = 'disconnected: Flotilla';
   const store = `store ${last?.view.storeId ?? location.host}`;
-  const what = cause === 'closed' ? `No connection to ${store}` : `No response from ${store}`;
+  const what = {
+    closed: `No connection to ${store}`,
+    silent: `No response from ${store}`,
+    refused: `No data from ${store} (${reason})`,
+  }[cause];
   setText(byId('offline-title'), `${what}: the state of the cluster is unknown.`);
   showAge();
   ageTimer ??= setInterval(showAge, 1_000);

@@ -63,6 +63,9 @@ export async function showQueues(isOpen) {
   if (!isOpen) {
     request.cancel();
     dueAtMs = 0;
+    // The counts would be old when the page opens again.
+    byId('queues-table').hidden = true;
+    setText(byId('queues-status'), 'Counting jobs …');
   }
   if (!isOpen || performance.now() < dueAtMs) return;
   dueAtMs = Number.POSITIVE_INFINITY;
@@ -74,7 +77,13 @@ export async function showQueues(isOpen) {
   const rows = queueRows(body?.rows ?? []);
   const notes = body?.notes ?? [];
   setText(byId('queues-error'), error);
-  setText(byId('queues-status'), body?.rows.length === 0 ? 'No queues were found.' : '');
+  const none =
+    notes.length === 0 ? 'No queues were found.' : 'The list is incomplete, so there may be queues.';
+  setText(byId('queues-status'), body?.rows.length === 0 ? none : '');
+  const commands = rows.flatMap(({ command }) => command ?? []).slice(0, ROWS_MAX);
+  renderIfChanged(byId('queues-failed'), commands, () =>
+    commands.map((command) => make('p', {}, 'To see the failed jobs, run ', make('code', {}, command))),
+  );
   renderIfChanged(byId('queues-notes'), notes, () => notes.map((note) => make('p', {}, note)));
   byId('queues-table').hidden = rows.length === 0;
   table.show(rows);

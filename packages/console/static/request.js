@@ -1,3 +1,5 @@
+import { token } from './session.js';
+
 /** Longer than the store's own timeouts, whose messages say more. */
 const TIMEOUT_MS = 15_000;
 
@@ -14,7 +16,7 @@ export class LatestRequest {
    * @template Body
    * @param {string} path
    * @param {Record<string, string>} [keyQuery] the parameters of a key browser request
-   * @returns {Promise<{ body?: Body, error?: string | undefined } | undefined>}
+   * @returns {Promise<{ body?: Body, error?: string | undefined, status?: number } | undefined>}
    */
   async get(path, keyQuery) {
     this.cancel();
@@ -23,12 +25,16 @@ export class LatestRequest {
     try {
       // The page's own URL may contain a password, which `fetch` rejects.
       const response = await fetch(location.origin + path, {
-        headers: keyQuery === undefined ? {} : { 'flotilla-query': `${new URLSearchParams(keyQuery)}` },
+        headers: {
+          ...(keyQuery && { 'flotilla-query': `${new URLSearchParams(keyQuery)}` }),
+          ...(token() !== null && { authorization: `Bearer ${token()}` }),
+        },
         signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]),
       });
       if (response.ok) return { body: await response.json() };
       const status = `${response.status} ${response.statusText}`.trim();
-      return { error: (await response.text()).trim() || `the request failed with HTTP status ${status}` };
+      const error = (await response.text()).trim() || `the request failed with HTTP status ${status}`;
+      return { error, status: response.status };
     } catch {
       return signal.aborted ? undefined : { error: 'the store did not respond: try again' };
     }

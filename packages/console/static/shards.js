@@ -3,7 +3,7 @@ import { byId, make, setAttributes, setText } from './dom.js';
 import { colourOf, groupAttributes } from './palette.js';
 import { pluralText, rateText, sizeText } from './text.js';
 
-/** One cell per shard, coloured by group. A moving shard fills with its target's colour, and a pinned one has a marked corner. */
+/** One cell per shard, coloured by group. A moving shard fills with its target's colour, a pinned one has a marked corner, and one without a leader is empty. */
 
 const map = byId('shards');
 /** @type {ClusterView | undefined} */
@@ -31,6 +31,7 @@ export function showShards(next, chosen) {
   if (shards.join() !== order.join()) build(shards);
   const moving = new Map(moves.map((move) => [move.shard, move]));
   const pins = new Set(view.pinned);
+  const leaderless = leaderlessGroups(view);
   setAttributes(map, { data: { chosen: chosen === undefined ? undefined : 'yes' } });
   order.forEach((shard, at) => {
     const owner = owners[shard] ?? 0;
@@ -44,6 +45,7 @@ export function showShards(next, chosen) {
         ...data,
         owner: `${owner}`,
         moving: move === undefined ? undefined : 'yes',
+        leaderless: leaderless.has(owner) ? 'yes' : undefined,
         pinned: pins.has(shard) ? 'yes' : undefined,
         chosen: isChosen && chosen !== undefined ? 'yes' : undefined,
       },
@@ -54,13 +56,23 @@ export function showShards(next, chosen) {
   describe();
 }
 
+/** @param {ClusterView} view */
+function leaderlessGroups({ status }) {
+  return new Set(
+    status.groups.filter(({ leader, shards }) => leader === '' && shards > 0).map(({ gid }) => gid),
+  );
+}
+
 /**
  * Sizes come from group leaders, so a total is a lower bound while one is missing or does not count keys.
  * @param {ClusterView} view
  */
-function totalsText({ status, bytes, keys }) {
-  const isLed = status.groups.every(({ leader, shards }) => leader !== '' || shards === 0);
-  const size = `${isLed ? '' : 'at least '}${sizeText(bytes.reduce((sum, each) => sum + each, 0))}`;
+function totalsText(view) {
+  const { bytes, keys } = view;
+  const isLed = leaderlessGroups(view).size === 0;
+  const known = bytes.reduce((sum, each) => sum + each, 0);
+  if (!isLed && known === 0) return 'size unknown';
+  const size = `${isLed ? '' : 'at least '}${sizeText(known)}`;
   const counted = keys.filter((count) => count !== null);
   if (counted.length === 0) return size;
   const total = counted.reduce((sum, count) => sum + count, 0);
@@ -122,8 +134,9 @@ function describe() {
     owner === 0 ? 'unassigned' : `group ${owner}`,
     ...(pinned.includes(shard) ? ['pinned'] : []),
     ...(count === null ? [] : [pluralText(count, 'key')]),
-    sizeText(bytes[shard] ?? 0),
-    rateText(operations[shard] ?? 0),
+    ...(leaderlessGroups(view).has(owner)
+      ? ['no leader']
+      : [sizeText(bytes[shard] ?? 0), rateText(operations[shard] ?? 0)]),
   ];
   if (move !== undefined) details.push(`moving to group ${move.target}: ${move.state}, ${shareOf(move)} %`);
   line.textContent = details.join(' · ');

@@ -41,6 +41,9 @@ const contentSecurityPolicy =
   "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
   "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
+/** The routes that only the console's page requests. */
+const CONSOLE_ROUTE = /^\/(console|client)\//;
+
 const TEXT = 'text/plain; charset=utf-8';
 const METRICS = 'text/plain; version=0.0.4; charset=utf-8';
 const JSON_TYPE = 'application/json; charset=utf-8';
@@ -63,6 +66,8 @@ const routes: Readonly<Record<string, Handler>> = {
     contentType: JSON_TYPE,
     body: `${JSON.stringify(handlers.status(), undefined, 2)}\n`,
   }),
+  '/console/user': (handlers, request) =>
+    json({ name: handlers.console.accessOf(request).rights.user?.name }),
   '/console/traffic': async (handlers, request) => json(await handlers.console.traffic(request)),
   '/client/prefixes': async (handlers, request) => json(handlers.console.prefixes(request)),
   '/client/keys': async (handlers, request) => json(await handlers.console.keys(request)),
@@ -97,8 +102,9 @@ export function serveHttp(
     const [path = ''] = (request.url ?? '').split('?');
     const refusal = refusalOf(request);
     if (refusal !== undefined) {
-      // Makes a browser prompt for the token as a password.
-      if (refusal.status === 401) response.setHeader('www-authenticate', 'Basic realm="flotilla"');
+      // For `Basic`, a browser prompts for the token as a password. The console has its own form.
+      const scheme = CONSOLE_ROUTE.test(path) ? 'Bearer' : 'Basic';
+      if (refusal.status === 401) response.setHeader('www-authenticate', `${scheme} realm="flotilla"`);
       return { code: refusal.status, contentType: TEXT, body: `${refusal.text}\n` };
     }
     const handler = Object.hasOwn(routes, path) ? routes[path] : undefined;
@@ -110,8 +116,7 @@ export function serveHttp(
     }
     if (handler === undefined) {
       const documents = [...handlers.pages].filter(([, each]) => each.contentType.startsWith('text/html'));
-      // The routes below /console and /client belong to the console's page.
-      const own = Object.keys(routes).filter((name) => !/^\/(console|client)\//.test(name));
+      const own = Object.keys(routes).filter((name) => !CONSOLE_ROUTE.test(name));
       const paths = [...own, ...documents.map(([name]) => name)];
       return { code: 404, contentType: TEXT, body: `not found; available paths: ${paths.join(' ')}\n` };
     }

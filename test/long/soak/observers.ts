@@ -47,7 +47,7 @@ export class Observers {
       writes: [{ type: 'put', key: 'soak/holder', value: 'x' }],
     });
     assert(performance.now() - this.#viewAtMs < CONSOLE_SILENCE_MS_MAX, 'the console receives no views');
-    for (const path of ['console', 'console/traffic?store=s2', 'metrics']) {
+    for (const path of ['console', 'console/user', 'console/traffic?store=s2', 'metrics']) {
       const response = await fetch(`http://${deployment.addressOf('s1')}/${path}`, { signal });
       assert.equal(response.status, 200, `/${path}: ${await response.text()}`);
     }

@@ -251,11 +251,52 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     expect(await other.evaluate('document.documentElement.scrollWidth')).toBe(360);
   });
 
-  test('shows a store that is down and the command to restart it', async () => {
+  test('asks for a token when the access ends, names the user, and signs out', async () => {
+    const { endpoints } = await Cluster.start({ stores: 1 });
+    const tokenOf = (user: string): string => `the-token-of-the-user-${user}`;
+    await using db = await connect({ endpoints, token: tokenOf('root') });
+    const { auth } = db.admin;
+    await auth.addRole('app', { read: ['a/'] });
+    for (const [user, roles] of Object.entries({ root: ['admin'], app: ['app'], viewer: ['app', 'monitor'] }))
+      await auth.addUser(user, { roles, tokens: [tokenOf(user)] });
+    await db.put('a/k', 'private');
+    await using other = await browser.newPage({ viewport: { width: 1_280, height: 500 } });
+    other.on('pageerror', (error) => browserMessages.push(error.message));
+    const shows = (id: string, hasText: string) => other.locator(`#${id}:visible`, { hasText }).waitFor();
+    const signIn = async (user: string): Promise<void> => {
+      await other.locator('#token').fill(tokenOf(user));
+      await Promise.all([other.waitForEvent('load'), other.locator('#sign-in button').click()]);
+    };
+    await other.goto(`http://${endpoints[0]}/console#keys=a/&record=a/k`);
+    await shows('value', 'private');
+
+    await auth.enable();
+    await shows('sign-in-error', 'Your access has ended');
+    expect(await other.content()).not.toContain('private');
+    await screenshot(other, 'sign-in');
+    await signIn('app');
+    await shows('sign-in-error', 'lacks the role monitor');
+    // The last of these is answered with 429.
+    for (let attempt = 0; attempt < 6; attempt++) {
+      await signIn('unknown');
+      await shows('sign-in-error', 'not valid');
+    }
+    await signIn('viewer');
+    await shows('user', 'user viewer');
+    await shows('value', 'private');
+    await screenshot(other, 'signed-in');
+    await other.locator('#sign-out').click();
+    await signIn('viewer');
+    await shows('value', 'private');
+    await auth.revokeUser('viewer', { tokens: [tokenOf('viewer')] });
+    await shows('sign-in-error', 'Your access has ended. The token is not valid');
+  });
+
+  test('shows a store that is down and how to restart it', async () => {
     process.kill(cluster.store('s3').pid, 'SIGKILL');
     await page.locator('#state[data-health="degraded"]').waitFor();
     const problem = page.locator('.problem', { hasText: /^Store s3 \S+ does not answer/ });
-    expect(await problem.locator('code').textContent()).toContain('flotilla store --id s3');
+    expect(await problem.textContent()).toContain('flotilla dev prints the command that starts it');
     await screenshot(page, 'lost');
     const headers = { 'flotilla-query': 'prefix=' };
     expect((await fetch(`http://${cluster.endpoints[0]}/client/keys`, { headers })).status).toBe(200);

@@ -445,7 +445,7 @@ describe('dev --secure from the tarball', { tags: 'release' }, () => {
   async function startSecure(...flags: readonly string[]): Promise<(line: string) => Promise<string>> {
     const dev = full.start(FLOTILLA, ['dev', '--secure', `--port=${await freePorts(2)}`, ...flags]);
     onTestFinished(async () => void (await dev.stop()));
-    await dev.line(/console's password/);
+    await dev.line(/console's token/);
     const exports = dev.out.filter((line) => line.startsWith('  export '));
     const api = (await dev.line(/^HTTP API at /)).replace('HTTP API at ', 'api=');
     return (line) => full.run('sh', '-ec', [...exports, api, line].join('\n'));

@@ -94,7 +94,9 @@ async function expectSecuredCluster(start: string): Promise<void> {
 
   const statusOfConsole = (options: string): Promise<string> =>
     outputOf(
-      paste(`curl -so page -w '%{http_code}' --cacert certs/ca.crt ${options} https://${address(1)}/console`),
+      paste(
+        `curl -so page -w '%{http_code}' --cacert certs/ca.crt ${options} https://${address(1)}/console/user`,
+      ),
     );
   expect(await statusOfConsole('')).toBe('401');
   expect(await statusOfConsole('--user ":$(cat shop.token)"')).toBe('403');

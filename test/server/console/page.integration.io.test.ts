@@ -342,6 +342,42 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     ]);
   });
 
+  test('shows no figures for shards without a leader', async () => {
+    const view = small.nextView();
+    const groups = view.status.groups.map((group) => ({ ...group, leader: '' }));
+    await show({ ...view, status: { ...view.status, groups }, bytes: view.bytes.map(() => 0) });
+    expect(await texts('#totals')).toEqual(['size unknown']);
+    expect(await texts('.shard[data-leaderless]')).toHaveLength(view.owners.length);
+    await screenshot(page, 'leaderless');
+  });
+
+  test('keeps the page and the record through a reload and Back, and reads them again on a return', async () => {
+    const keys = Array.from({ length: 51 }, (_, at) => `p${100 + at}`);
+    small.cluster.fill(keys.map((key) => [key, 'old']));
+    const value = (hasText: string) => page.locator('#value:visible', { hasText }).waitFor();
+    await page.goto('http://127.0.0.1/console#keys=p');
+    await page.locator('#keys-status', { hasText: 'Page 1' }).waitFor();
+    await page.locator('#next').click();
+    await page.locator('#key-rows button', { hasText: 'p150' }).click();
+    await value('old');
+    await page.reload();
+    await show(small.nextView());
+    await value('old');
+    await page.locator('#key-rows [aria-current]', { hasText: 'p150' }).waitFor();
+    await expectToFit('record');
+    await page.locator('#overview-link').click();
+    small.cluster.fill([['p150', 'new']]);
+    await page.goBack();
+    await value('new');
+    await page.locator('#key-rows .preview', { hasText: 'new' }).waitFor();
+    await page.goBack();
+    await page.locator('#record').waitFor({ state: 'hidden' });
+    expect(await texts('#keys-status')).toEqual(['Page 2 · 1 key']);
+    await page.locator('#key-path a').click();
+    await page.locator('#keys-status', { hasText: 'Page 1' }).waitFor();
+    await page.locator('#overview-link').click();
+  });
+
   test("opens a restricted user's prefixes and folders, and previews values as text", async () => {
     await small.cluster.drive(async (cluster) => {
       const root = await secure(cluster);

@@ -23,8 +23,11 @@ export async function openConsole(
         ({ status, message }) => route.fulfill({ status, body: message }),
       );
   });
-  const socket = Promise.withResolvers<WebSocketRoute>();
-  await page.routeWebSocket('**/console/live', socket.resolve);
+  let socket = Promise.withResolvers<WebSocketRoute>();
+  await page.routeWebSocket('**/console/live', (route) => socket.resolve(route));
+  page.on('request', (request) => {
+    if (request.isNavigationRequest()) socket = Promise.withResolvers();
+  });
   // Views arrive only on request, so the page's timeouts for a silent store must not expire.
   await page.addInitScript(
     '{ const set = setTimeout; setTimeout = (run, ms, ...rest) => (ms >= 5000 ? 0 : set(run, ms, ...rest)); }',

@@ -44,6 +44,9 @@ test.skipIf(executablePath === undefined)(
     expect(await column(1)).toEqual(['mail', 'hidden', HOSTILE.replace('\u202e', '\\xe2\\x80\\xae')]);
     expect(await column(2)).toEqual(['a/', '', 'a/<u>\\x0a/']);
     expect(await column(7)).toEqual(['10,000+', '0', '0']);
+    expect(await page.locator('#queues-failed code').allTextContents()).toEqual([
+      'flotilla queue list --state failed --namespace=a/ mail',
+    ]);
     expect(await page.locator('#queues img, #queues u').count()).toBe(0);
     for (const width of [390, 1_280]) {
       await page.setViewportSize({ width, height: 600 });

@@ -103,6 +103,18 @@ describe('authentication', () => {
     }
   });
 
+  test("serves the console's files to anyone, and takes a token from a subprotocol only for its socket", () => {
+    const statusOf = (url: string, token?: string) => {
+      const offer = token && `flotilla.v1, flotilla.token.${Buffer.from(token).toString('hex')}`;
+      const incoming = { ...request(), url, headers: { 'sec-websocket-protocol': offer } };
+      return makeAuthenticator(good).refusal(incoming as IncomingMessage)?.status ?? 200;
+    };
+    expect(['/console', '/console/main.js'].map((url) => statusOf(url))).toEqual([200, 200]);
+    for (const url of ['/console/user', '/console/live', '/console/other', '/console/../a.js', '/a.js'])
+      expect(statusOf(url), url).toBe(401);
+    expect([statusOf('/console/live', good), statusOf('/client', good)]).toEqual([200, 401]);
+  });
+
   test('blocks a sender after five invalid tokens, but always accepts a valid one', () => {
     const authenticator = makeAuthenticator(good);
     const statuses = Array.from(

@@ -135,8 +135,13 @@ export function withRole(
   return { ...refusal, text: `${refusal.text} ${closedRoleNotes[role]}` };
 }
 
-/** Extracts a bearer token or a Basic auth password. The user name is ignored. */
-function tokenOf({ headers }: IncomingMessage): string | undefined {
+/** A browser cannot add a header to a WebSocket request, so the console offers its token as a subprotocol, in hexadecimal. */
+const TOKEN_PROTOCOL = /(?:^|[ ,])flotilla\.token\.([\da-f]+)/;
+
+/** Extracts the console's token, a bearer token or a Basic auth password. The user name is ignored. */
+function tokenOf({ url, headers }: IncomingMessage): string | undefined {
+  const offered = url === '/console/live' && TOKEN_PROTOCOL.exec(headers['sec-websocket-protocol'] ?? '');
+  if (offered) return Buffer.from(offered[1] as string, 'hex').toString('latin1');
   const [scheme = '', value = ''] = (headers.authorization ?? '').split(' ');
   if (value === '') return undefined;
   if (scheme.toLowerCase() === 'bearer') return value;

@@ -10,6 +10,7 @@ const routeRules = {
   // It names only the queues that the caller may read.
   '/metrics/queues': 'monitor',
   '/api/status': 'monitor',
+  '/console/user': 'monitor',
   '/console/live': 'monitor',
   '/console/traffic': 'monitor',
   '/client': 'user',
@@ -22,13 +23,13 @@ const routeRules = {
 
 export type Route = keyof typeof routeRules;
 
-/**
- * Returns the route of a URL. An unknown path counts as a file of the console. Its text comes from the client, and
- * is never logged.
- */
+/** The page and its files hold no data, and must load so that the page can ask for a token. */
+const CONSOLE_FILE = /^\/console(\/|\/[\w-]+\.(css|js|svg))?$/;
+
+/** Returns the route of a URL. An unknown path has the name `/console`. Its text comes from the client, and is never logged. */
 export function routeOf(url = ''): { readonly name: string; readonly rule: RouteRule } {
   const [path = ''] = url.split('?');
   return Object.hasOwn(routeRules, path)
     ? { name: path, rule: routeRules[path as Route] }
-    : { name: '/console', rule: 'monitor' };
+    : { name: '/console', rule: CONSOLE_FILE.test(path) ? 'open' : 'monitor' };
 }

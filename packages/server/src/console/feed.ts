@@ -165,6 +165,7 @@ export class ConsoleFeed {
     const { events, loads } = this.#timeline;
     const progress = this.#moves.update(clock.monoMs(), overview);
     const changes = this.#options.changes();
+    this.#timeline.recordJoins(atMs, overview, changes);
     const common = { ...overview, moves: activeMoves(overview.moves), progress, changes, atMs, storeId };
     for (const subscriber of this.#subscribers) {
       if (!subscriber.isAllowed()) {

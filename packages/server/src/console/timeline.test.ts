@@ -77,3 +77,13 @@ test('a reader gets the retained items after its cursor', () => {
     4,
   ]);
 });
+
+test('the end of a join is recorded once', () => {
+  const timeline = new Timeline();
+  const overview = { ...overviewOf({}), owners: [1, 3, 3] };
+  for (const [atMs, joining] of [[3], [3], [], []].entries())
+    timeline.recordJoins(atMs, overview, { joining });
+  expect(timeline.events.since(0)).toEqual([
+    { atMs: 2, kind: 'config', what: 'the join of group 3 has ended: it has 2 shards' },
+  ]);
+});

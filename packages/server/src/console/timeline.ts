@@ -1,9 +1,11 @@
+import { plural } from '@flotilla/base';
 import {
   type ClusterEvent,
   type ClusterOverview,
   type ConfigSummary,
   type LoadColumn,
   loadBands,
+  type MembershipChanges,
   type MoveProgress,
 } from '@flotilla/wire';
 import { electionText } from './elections.ts';
@@ -29,6 +31,7 @@ export class Timeline {
   #last: ClusterOverview | undefined;
   /** The overview from which the last load column was made. */
   #sampled: ClusterOverview | undefined;
+  #joining: readonly number[] = [];
   /** Finished moves that were already reported. */
   #ended: ReadonlySet<string> = new Set();
 
@@ -43,6 +46,7 @@ export class Timeline {
     this.#missed = missed.slice(-MISSED_MAX);
     // A comparison with the last overview would date all changes since then to the present.
     this.#last = undefined;
+    this.#joining = [];
   }
 
   /** Backfills a column from the time when no browser was connected. */
@@ -68,6 +72,23 @@ export class Timeline {
     }
     this.#ended = new Set(endedNow.map(nameOf));
     this.#load(atMs, next);
+  }
+
+  /** Records the end of each join. Its config only says that the last move is done. */
+  recordJoins(
+    atMs: number,
+    { owners }: ClusterOverview,
+    { joining }: Pick<MembershipChanges, 'joining'>,
+  ): void {
+    for (const gid of this.#joining.filter((each) => !joining.includes(each))) {
+      const shards = plural(owners.filter((owner) => owner === gid).length, 'shard');
+      this.events.push({
+        atMs,
+        kind: 'config',
+        what: `the join of group ${gid} has ended: it has ${shards}`,
+      });
+    }
+    this.#joining = joining;
   }
 
   /**

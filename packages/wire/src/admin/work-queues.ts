@@ -52,7 +52,12 @@ export const GROUP_QUEUES_MAX = 1_000;
 
 /** What the console shows. The namespace and the name are hexadecimal, and absent if they are hidden. */
 export interface QueueTable {
-  readonly rows: readonly (QueueFigures & { readonly namespace?: string; readonly name?: string })[];
+  readonly rows: readonly (QueueFigures & {
+    readonly namespace?: string;
+    readonly name?: string;
+    /** Lists the failed jobs, if there are any. */
+    readonly command?: string | undefined;
+  })[];
   readonly notes: readonly string[];
 }
 

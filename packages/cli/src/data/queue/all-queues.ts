@@ -63,7 +63,13 @@ export async function printAllQueues(context: Context, namespace: string | undef
   else if (queues.length > 0) await output.line(queueLines(queues).join('\n'));
   await output.flush();
   const where = namespace === undefined ? '' : ` in the namespace ${printableJson(namespace)}`;
-  if (queues.length === 0 && !output.json) output.note(`No queues that you may read were found${where}.`);
+  const isIncomplete = list.unreadShards > 0 || list.partlySearchedShards > 0 || list.isTruncated;
+  if (queues.length === 0 && !output.json)
+    output.note(
+      isIncomplete
+        ? `The list is incomplete, so there may be queues${where}.`
+        : `No queues that you may read were found${where}.`,
+    );
   const notes = queueListNotes(list);
   for (const note of notes) output.note(note);
   if (!output.json && suggestsExactCounts(list.queues, notes.length > 0 || queues.some(isCapped)))

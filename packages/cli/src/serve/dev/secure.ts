@@ -64,6 +64,6 @@ export function connectionHelp(endpoints: readonly string[], credentials: DevCre
     'To connect from another shell:',
     ...Object.entries(variables).map(([name, value]) => `  export FLOTILLA_${name}=${shellWord(value)}`),
     'In a program, pass the contents of these files to connect({ endpoints, tls: { ca, cert, key } }).',
-    `The console's password, with any user name, is in ${tokenFile}`,
+    `The console's token is in ${tokenFile}`,
   ];
 }

@@ -43,11 +43,19 @@ export function formatGroups(gids: readonly number[]): string {
  * would start an empty store, so the command takes it from a variable and fails while that is unset. The same
  * applies to paths that are not shown. Kubernetes restarts pods itself, so for a pod the command shows why
  * it is not starting. For a store of `--processes`, the command starts all stores of its machine.
+ * `flotilla dev` prints a complete command itself.
  */
 export function startCommand(
-  { config: { stores }, accessFlags, launchOf, showsPaths }: StartOptions & Pick<FindingContext, 'config'>,
+  {
+    config: { stores },
+    accessFlags,
+    launchOf,
+    showsPaths,
+    isDev,
+  }: StartOptions & Pick<FindingContext, 'config' | 'isDev'>,
   down: StoreId,
 ): string {
+  if (isDev === true) return '';
   const { first: storeId, count, ids } = processesOf(stores, down);
   const address = stores.find((store) => store.storeId === storeId)?.address;
   if (address === undefined) return '';

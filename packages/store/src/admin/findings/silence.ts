@@ -76,6 +76,11 @@ export function restartAdvice(
   storeId: StoreId,
   next: string,
 ): Pick<StatusProblem, 'next' | 'command'> {
+  if (context.isDev === true)
+    return {
+      next: `${next}. When one of its stores ends, flotilla dev prints the command that starts it`,
+      command: '',
+    };
   const { first, count } = processesOf(context.config.stores, storeId);
   const isManaged = context.launchOf?.(first).manager !== undefined;
   const supervised = isManaged

@@ -218,7 +218,7 @@ export class MoveDriver {
     const movesMax = Math.min(movesPerStore, Math.max(running, concurrentMoves(this.#shardBytes, pace)));
     const admissions = admitMoves(candidates, movesMax);
     for (const [at, admission] of admissions.entries())
-      this.#applyAdmission(open[at] as TrackedMove, admission, movesMax);
+      this.#applyAdmission(open[at] as TrackedMove, admission);
     // Paused moves need no polling: a frozen source ends the pause itself.
     this.#freezes.poll(
       open.filter((_, at) => admissions[at] === 'full' || admissions[at] === 'source-stalled'),
@@ -232,7 +232,7 @@ export class MoveDriver {
     else if (this.#tracked.size === 0) this.#shardBytes = undefined;
   }
 
-  #applyAdmission(each: TrackedMove, admission: Admission, movesMax: number): void {
+  #applyAdmission(each: TrackedMove, admission: Admission): void {
     if (admission === 'runs') {
       if (each.task !== undefined && this.#context.failpoints?.take('move-run-begun-anew') === true) {
         each.task.stop();
@@ -245,8 +245,7 @@ export class MoveDriver {
     if (task !== undefined && admission === 'suspended') log.suspended();
     task?.stop();
     each.task = undefined;
-    if (admission === 'full')
-      log.problem = `queued: the limit on concurrent moves into one store is ${movesMax}`;
+    if (admission === 'full') log.problem = 'queued behind other moves into the same store';
     else if (admission === 'source-stalled') log.problem = `source group ${order.source} is not responding`;
     else log.problem = '';
   }
