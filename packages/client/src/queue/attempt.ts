@@ -83,6 +83,10 @@ export class Attempt<T> {
       .then(() => this.#isHandedBack || this.#end());
   }
 
+  get id(): string {
+    return this.#claim.id;
+  }
+
   get hasStarted(): boolean {
     return this.#phase !== 'waiting';
   }

@@ -30,6 +30,10 @@ import { repeat, replace, type Transition } from './transition.ts';
 const EXPIRY_MARGIN_MS = 100;
 /** The share of the TTL after which a claim is renewed. */
 const RENEWED_AT = 1 / 3;
+/** The process has stalled if a timer of the claim is late by this share of the TTL. */
+const STALL = 1 / 10;
+/** The share of the TTL after a stall during which the signal aborts only if the handler asks for it again. */
+const GRACE = 1 / 3;
 /** A job runs alone after this many of its claims have expired in a row. A single one rarely is the fault of any job. */
 export const ALONE_AFTER_CRASHES = 2;
 const LATE = 'its claim was not renewed in time';
@@ -77,6 +81,7 @@ export class Claim {
   #isWatched = false;
   /** The monotonic time at which the last successful claim or renewal was first sent. */
   #sentAtMs: number;
+  #graceUntilMs = Number.NEGATIVE_INFINITY;
   #renewal: Promise<void> | undefined;
   #isRenewing = true;
   #hasEnded = false;
@@ -351,16 +356,31 @@ export class Claim {
   #schedule(): void {
     this.#clearTimers();
     if (this.#hasEnded) return;
-    const after = (share: number, action: () => void): (() => void) =>
-      setTimer(this.#scope.core, Math.max(0, share * this.#ttl - this.#ageMs), action);
-    this.#cancelTimers = [
-      after(LOST_AT, () => {
-        if (this.#isWatched) this.abandon(LATE);
-      }),
-      after(RENEWED_AT, () => {
-        if (this.#isRenewing) void this.renew();
-      }),
-    ];
+    this.#atAge(LOST_AT * this.#ttl, () => {
+      if (this.#isWatched) this.#lose(LATE);
+    });
+    this.#atAge(RENEWED_AT * this.#ttl, () => {
+      if (this.#isRenewing) void this.renew();
+    });
+  }
+
+  #atAge(ageMs: number, action: () => void): void {
+    const { core } = this.#scope;
+    const fire = (): void => {
+      if (this.#ageMs >= ageMs + STALL * this.#ttl) this.#graceUntilMs = core.deadlineMs(GRACE * this.#ttl);
+      action();
+    };
+    this.#cancelTimers.push(setTimer(core, Math.max(0, Math.ceil(ageMs - this.#ageMs)), fire));
+  }
+
+  /**
+   * Abandons the claim, but not directly after a stall. Nothing tells whether a handler that returns after the abort has finished,
+   * so it first gets time to return, and the renewal gets time to succeed.
+   */
+  #lose(why: string, cause?: unknown): void {
+    const leftMs = this.#graceUntilMs - this.#scope.core.ports.clock.monoMs();
+    if (leftMs <= 0 || !this.#isWatched) this.abandon(why, cause);
+    else if (!this.#hasEnded) this.#atAge(this.#ageMs + leftMs, () => this.#lose(why, cause));
   }
 
   /** A renewal replaces the timer, so it must not overlap a commit that checks the timer. */
@@ -382,12 +402,12 @@ export class Claim {
       const next = await holding(scope, this.id, state, this.#ttl);
       const sentAtMs = scope.core.ports.clock.monoMs();
       if ((await replace(scope, this.#timer, next, this.#forOneTtl())) !== undefined)
-        return this.abandon(TAKEN);
+        return this.#lose(TAKEN);
       this.#timer = next.successor;
       this.#sentAtMs = sentAtMs;
       this.#schedule();
     } catch (error) {
-      this.abandon('its claim could not be renewed', error);
+      this.#lose('its claim could not be renewed', error);
     } finally {
       this.#renewal = undefined;
     }

@@ -32,6 +32,7 @@ interface Stray {
 export class DueTimers {
   readonly #scope: Scope;
   readonly #signal: AbortSignal;
+  readonly #isOwn: (id: string) => boolean;
   readonly #onUnreadable: (error: Unreadable) => void;
   /** By ID, the monotonic time until which a job is skipped. */
   readonly #skipped = new Map<string, number>();
@@ -44,7 +45,14 @@ export class DueTimers {
   #fullScanAtMs = 0;
   #lastFullScanMs = 0;
 
-  constructor(scope: Scope, signal: AbortSignal, onUnreadable: (error: Unreadable) => void) {
+  /** `isOwn` tells whether the worker has an attempt of a job. */
+  constructor(
+    scope: Scope,
+    signal: AbortSignal,
+    isOwn: (id: string) => boolean,
+    onUnreadable: (error: Unreadable) => void,
+  ) {
+    this.#isOwn = isOwn;
     this.#scope = scope;
     this.#signal = signal;
     this.#onUnreadable = onUnreadable;
@@ -153,6 +161,8 @@ export class DueTimers {
         if (stray !== undefined) strays.set(record.key, stray);
         if (stray !== undefined && stray.untilMs > startMs) continue;
         this.rewind(timer.at);
+        // The worker's own attempt is about to renew this expired claim, or to complete the job.
+        if (timer.state.running === true && this.#isOwn(timer.id)) continue;
         if (!this.#skipped.has(timer.id) && timers.push(timer) === limit) return timers;
       }
       if (left === 0) continue;

@@ -51,7 +51,7 @@ export interface Job<T> {
   readonly attempts: number;
   /**
    * Aborts with a `LeaseLostError` when the job was removed or handed back, or another worker may have taken it, and with a
-   * `DeadlineError` after the worker's `timeout`. A handler that has read the signal and returns after that does not complete the job.
+   * `DeadlineError` after the worker's `timeout`. The attempt has then failed, so its handler can stop by returning.
    */
   readonly signal: AbortSignal;
   /**

@@ -80,7 +80,8 @@ export class Worker<T> implements QueueWorker {
     };
     this.#claimant = { name: scope.core.ports.processName?.(), ttl, isShared: concurrency > 1 };
     this.#settings = settings;
-    this.#timers = new DueTimers(scope, this.#stopped.signal, (error) => {
+    const isOwn = (id: string): boolean => this.#attempts.values().some((attempt) => attempt.id === id);
+    this.#timers = new DueTimers(scope, this.#stopped.signal, isOwn, (error) => {
       if (!this.#reported.has(error.code)) reporter.report(error);
       this.#reported.add(error.code);
     });

@@ -133,7 +133,21 @@ const rows: readonly Row[] = [
     'a late renewal does not end the claim of a handler that has not read its signal',
     ['keeps its claim'],
     sharing,
-    claim('if (this.#isWatched) this.abandon(LATE);', 'this.abandon(LATE);'),
+    claim('if (this.#isWatched) this.#lose(LATE);', 'this.#lose(LATE);'),
+  ],
+  [
+    'job-aborted-directly-after-a-stall',
+    'a handler has time to finish after a stall',
+    ['after a stall'],
+    sharing,
+    claim('leftMs <= 0 || !this.#isWatched', 'true'),
+  ],
+  [
+    'job-claimed-again-by-its-worker',
+    'a worker does not claim the expired claim of its own attempt',
+    ['after a stall'],
+    sharing,
+    worker('attempt.id === id', 'attempt.id === id && false'),
   ],
   [
     'job-handlers-started-in-one-turn',

@@ -57,7 +57,7 @@ test.each([
     [1, 2],
     ['FLOTILLA_LEASE_LOST'],
   ],
-])('after a pause of almost the TTL, %s', (_, readsSignal, expected, errors) =>
+])('without replies for almost the TTL, %s', (_, readsSignal, expected, errors) =>
   withScene(async (scene) => {
     const { db } = scene.client('worker');
     await db.queue('mail').add(1, { backoff: 10 });
@@ -71,11 +71,43 @@ test.each([
     };
     db.queue('mail').work(handler, { ttl, onError });
     await scene.until(() => attempts.length > 0);
-    scene.process('worker').gate.pause();
+    const heal = scene.loseReplies('worker');
     await scene.sleep(1_700);
-    scene.process('worker').gate.resume();
+    heal();
     await scene.sleep(6_000);
     expect([attempts, codes, await keysOf(db)]).toEqual([expected, errors, []]);
+  }),
+);
+
+test.each([
+  { stallMs: 1_700, restMs: 3_000, concurrency: 1, hasRival: false, runs: 1, left: 0 },
+  { stallMs: 2_600, restMs: 0, concurrency: 1, hasRival: false, runs: 1, left: 0 },
+  { stallMs: 2_600, restMs: 3_000, concurrency: 4, hasRival: false, runs: 1, left: 0 },
+  { stallMs: 4_000, restMs: 300, concurrency: 1, hasRival: true, runs: 2, left: 0 },
+  // This handler is still at work when its signal aborts, and returns early.
+  { stallMs: 4_000, restMs: 3_000, concurrency: 1, hasRival: true, runs: 2, left: 1 },
+])('after a stall, a handler with a signal completes its job if it finishes: %o', (row) =>
+  withScene(async (scene) => {
+    const { db } = scene.client('worker');
+    await db.queue('mail').add(1, { attempts: 2 });
+    const options = { ttl, concurrency: row.concurrency, onError() {} };
+    let runs = 0;
+    const handler = async (job: Job<unknown>): Promise<void> => {
+      const signal = AbortSignal.any([job.signal]);
+      if (++runs > 1) return;
+      const hang = () => new Promise(() => runs++);
+      if (row.hasRival) scene.client('rival').db.queue('mail').work(hang, options);
+      await sleepIn(db, 200);
+      const { gate } = scene.process('worker');
+      gate.pause();
+      await scene.sleep(row.stallMs);
+      gate.resume();
+      for (let ms = 0; ms < row.restMs && !signal.aborted; ms += 100) await sleepIn(db, 100);
+    };
+    db.queue('mail').work(handler, options);
+    await scene.sleep(9_000);
+    const payloads = (await keysOf(db)).filter((key) => key.startsWith('j/'));
+    expect([runs, payloads.length]).toEqual([row.runs, row.left]);
   }),
 );
 
