@@ -59,8 +59,11 @@ export { putU32, putU32Big, putU53, putU53Big, u32At, u32BigAt, u53At, u64BigAt 
 export { type Child, childrenOf, memberText } from './json-text.ts';
 export { expose, type Metric, type Reading } from './metric.ts';
 export {
+  type ArityTable,
   adviceByName,
+  checkNoSurplus,
   checkOptions,
+  limitArguments,
   type OptionRules,
   type OptionTable,
   type RulesFor,

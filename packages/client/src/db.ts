@@ -36,7 +36,7 @@ import { checkedTerms, type KeyLeaseOptions, leaseKey } from './leases/key-lease
 import type { Lease, LeaseOptions } from './leases/lease.ts';
 import { NamedLock } from './leases/lock.ts';
 import { Registration } from './leases/registration.ts';
-import { checkNoOptions, checkOptions } from './options/check.ts';
+import { checkOptions, limitArguments } from './options/check.ts';
 import type { IncrementBounds, UpdateOptions } from './options/update.ts';
 import { type ExpireOptions, expireRules, type WriteOptions } from './options/write.ts';
 import type { CallOptions, IncrementResult, ReadOptions, WriteResult } from './promise-operations.ts';
@@ -111,9 +111,7 @@ export class Db implements AsyncDisposable {
    * await shop.put('status', 'open'); // Writes the key shop/status.
    * ```
    */
-  namespace(prefix: Bytes): Db;
-  namespace(prefix: Bytes, options?: unknown): Db {
-    checkNoOptions('namespace', options);
+  namespace(prefix: Bytes): Db {
     const { core, keys } = this.#scope;
     const view = new Db(core);
     view.#scope = { core, keys: keys.nested(prefix) };
@@ -611,9 +609,7 @@ export class Db implements AsyncDisposable {
    * lease.signal.addEventListener('abort', () => console.log('no longer the leader'));
    * ```
    */
-  election(name: Bytes): Election;
-  election(name: Bytes, options?: unknown): Election {
-    checkNoOptions('election', options);
+  election(name: Bytes): Election {
     return new Election(this.#scope, name);
   }
 
@@ -680,3 +676,55 @@ export class Db implements AsyncDisposable {
     return (await write(this.#scope, Op.expire, key, EMPTY_BYTES, withTtl())).version > 0;
   }
 }
+
+limitArguments(Db.prototype, {
+  async: {
+    whoami: 1,
+    put: 3,
+    putMany: 2,
+    append: 3,
+    delete: 2,
+    deleteMany: 2,
+    increment: 3,
+    expire: 3,
+    persist: 2,
+    ttl: 2,
+    expiry: 2,
+    get: 2,
+    exists: 2,
+    valueSize: 2,
+    getMany: 2,
+    peek: 2,
+    peekMany: 2,
+    count: 1,
+    snapshot: 1,
+    deleteRange: 1,
+    deleteWholeRange: 1,
+    transaction: 2,
+    atomic: 2,
+    settle: 2,
+    mirror: 1,
+    lease: 3,
+    register: 3,
+    lock: 2,
+    tryLock: 2,
+    close: 1,
+  },
+  sync: {
+    namespace: 1,
+    namespaceBytes: 0,
+    json: 2,
+    queue: 2,
+    readingEachKey: 0,
+    scan: 1,
+    keys: 1,
+    begin: 1,
+    watch: 1,
+    polledWatch: 2,
+    election: 1,
+    detachedLock: 2,
+    delayDrain: 2,
+    setTimer: 2,
+    waitingForTransfers: 0,
+  },
+});

@@ -1,4 +1,4 @@
-import { parseStoreId } from '@flotilla/base';
+import { limitArguments, parseStoreId } from '@flotilla/base';
 import type { HostPorts, HostTuning } from '@flotilla/host';
 import type { Compressor, Network, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { PeerMesh, type PeerMeshOptions, parseAddress } from '@flotilla/transport';
@@ -136,6 +136,10 @@ export function assembleNode(ports: NodePorts, settings: NodeSettings): Assemble
     closed,
     [Symbol.asyncDispose]: close,
   };
+  limitArguments(node, {
+    async: { propose: 2, read: 2, ready: 1, addMember: 3, removeMember: 2, transferLeadership: 2, close: 0 },
+    sync: { status: 0, metrics: 0 },
+  });
   return {
     node,
     start: () => {

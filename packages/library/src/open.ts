@@ -1,4 +1,11 @@
-import { checkOptions, FlotillaError, fileProblemOf, UsageError } from '@flotilla/base';
+import {
+  checkNoSurplus,
+  checkOptions,
+  FlotillaError,
+  fileProblemOf,
+  limitArguments,
+  UsageError,
+} from '@flotilla/base';
 import { type HostTuning, hostTuning } from '@flotilla/host';
 import type { Listener, LogSink } from '@flotilla/ports';
 import { DirectoryMonitor, openListener, openStorage, PeerFiles } from '@flotilla/server/runtime';
@@ -47,7 +54,9 @@ export function openRaft<Command, Result, Value = unknown>(
 ): Promise<RaftNode<Command, Result, ReadonlyState<Value>>>;
 export async function openRaft(
   options: AnyMachine & NodeOptions,
+  ...rest: unknown[]
 ): Promise<RaftNode<unknown, unknown, unknown>> {
+  checkNoSurplus('openRaft', 1, rest);
   checkRuntime(process.versions);
   const { id, listen } = checkNodeOptions(options);
   checkOptions('openRaft', options, openRules);
@@ -166,6 +175,10 @@ export async function openRaft(
       network.recheck();
     },
   };
+  limitArguments<Pick<typeof service, 'backup' | 'setTls'>>(service, {
+    async: { backup: 2 },
+    sync: { setTls: 1 },
+  });
   return service;
 }
 

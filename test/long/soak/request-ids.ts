@@ -33,6 +33,8 @@ export async function requestIds({ db, random }: Context, signal: AbortSignal): 
   await assert.rejects(space.increment('a', 1, { ...limits, max: 0 }), { current: applied });
   await assert.rejects(space.atomic(add(1), { requestId: '0' } as never), /need applyOnce/);
   await assert.rejects(space.deleteRange({ from: 'a', to: undefined } as never), /to is undefined/);
+  // @ts-expect-error: it has one parameter.
+  await assert.rejects(space.deleteRange({ prefix: '' }, { dryRun: true }), /too many arguments/);
   await assert.rejects(space.close({ drain: true }), /a namespace cannot be closed/);
   await space.deleteMany(KEYS, limits);
   // The receipts never expire.

@@ -31,7 +31,7 @@ import { adminCall } from '../calls/admin-call.ts';
 import { clusterStatus } from '../calls/status.ts';
 import type { ClientCore } from '../core/index.ts';
 import { InvalidArgumentError, ProtocolError } from '../errors.ts';
-import { checkNoOptions, checkOptions, listedOptions, typeName } from '../options/check.ts';
+import { checkOptions, limitArguments, listedOptions, typeName } from '../options/check.ts';
 import type { CallOptions } from '../promise-operations.ts';
 import { type Bytes, keyOf, textOf, wholeNumber } from '../values.ts';
 import { AuthAdmin } from './auth/auth-admin.ts';
@@ -549,9 +549,7 @@ export class Admin {
   }
 
   /** Ends any `follow`, and makes the cluster discard the changes that it keeps for restore points. No backup is affected. */
-  unfollow(): Promise<void>;
-  async unfollow(options?: unknown): Promise<void> {
-    checkNoOptions('admin.unfollow', options);
+  async unfollow(): Promise<void> {
     return stopJournals(this.#core);
   }
 
@@ -653,3 +651,63 @@ async function sourceOf(options: RestoreOptions): Promise<RestoreSource> {
 function rejectInvalid(message: string): Promise<never> {
   return Promise.reject(new InvalidArgumentError(message));
 }
+
+limitArguments(Admin.prototype, {
+  async: {
+    scale: 1,
+    join: 2,
+    leave: 2,
+    move: 3,
+    unpin: 2,
+    rebalance: 1,
+    doubleShards: 1,
+    splitAt: 2,
+    spread: 2,
+    cancelSplit: 1,
+    sampleKeys: 2,
+    contendedKeys: 1,
+    queues: 1,
+    evidence: 1,
+    pause: 2,
+    resume: 2,
+    cancel: 2,
+    policy: 2,
+    replace: 3,
+    setReplicas: 3,
+    setLearners: 3,
+    setPlacement: 3,
+    placePrefix: 3,
+    placedPrefixes: 1,
+    tierInit: 2,
+    tierSet: 3,
+    tierUnset: 2,
+    tierRecall: 2,
+    tierRun: 1,
+    tierTakeOver: 1,
+    tierStatus: 1,
+    verifyCold: 3,
+    cancelReplace: 2,
+    drain: 2,
+    planDrain: 2,
+    undrain: 2,
+    forget: 2,
+    moves: 1,
+    transferLeader: 3,
+    config: 2,
+    configs: 3,
+    status: 1,
+    shards: 1,
+    transitions: 2,
+    loadHistory: 2,
+    upgradeStatus: 1,
+    finalizeUpgrade: 1,
+    verify: 1,
+    compact: 2,
+    restore: 1,
+    backup: 1,
+    follow: 1,
+    unfollow: 0,
+    where: 2,
+  },
+  sync: {},
+});

@@ -1,5 +1,6 @@
 import type { Scope } from '../calls/scope.ts';
 import { InvalidValueError } from '../errors.ts';
+import { limitArguments } from '../options/check.ts';
 import { printable } from '../printable.ts';
 import { traced } from '../telemetry.ts';
 import type { Bytes, KeyRecord } from '../values.ts';
@@ -129,3 +130,8 @@ export class JsonMirror<T>
     return record && this.#decoded.get(record);
   }
 }
+
+limitArguments<Omit<JsonMirror<unknown>, 'on' | 'off'>>(JsonMirror.prototype, {
+  async: {},
+  sync: { get: 1, close: 0 },
+});

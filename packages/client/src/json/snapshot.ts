@@ -1,7 +1,7 @@
 import { asScan, type Scan } from '../calls/scan.ts';
 import type { Scope } from '../calls/scope.ts';
 import { InvalidArgumentError } from '../errors.ts';
-import { typeName } from '../options/check.ts';
+import { limitArguments, typeName } from '../options/check.ts';
 import type { CallOptions } from '../promise-operations.ts';
 import { Snapshot, type SnapshotRange } from '../snapshots/snapshot.ts';
 import type { Bytes, KeyInfo } from '../values.ts';
@@ -56,3 +56,8 @@ export class JsonSnapshot<T> {
     return this.#raw.count(options);
   }
 }
+
+limitArguments(JsonSnapshot.prototype, {
+  async: { get: 2, getMany: 2, count: 1 },
+  sync: { scan: 1, keys: 1 },
+});

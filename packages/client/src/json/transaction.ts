@@ -4,7 +4,7 @@ import { asScan, type Scan } from '../calls/scan.ts';
 import type { Scope } from '../calls/scope.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import type { KeySpace } from '../key-space.ts';
-import { checkNoOptions } from '../options/check.ts';
+import { limitArguments } from '../options/check.ts';
 import type { WriteOptions } from '../options/write.ts';
 import { TransactionBuffer } from '../transactions/buffer.ts';
 import { leaseKeyOf } from '../transactions/lease-check.ts';
@@ -50,17 +50,13 @@ export class JsonTx<T, Input = T> {
   }
 
   /** Returns the record of a key, or undefined if it is absent. */
-  get(key: Bytes): Promise<JsonRecord<T> | undefined>;
-  async get(key: Bytes, options?: unknown): Promise<JsonRecord<T> | undefined> {
-    checkNoOptions('a read in a transaction', options);
+  async get(key: Bytes): Promise<JsonRecord<T> | undefined> {
     const record = await this.#tx.get(this.#inner.stored(key));
     return record && this.#decode(record);
   }
 
   /** Returns the records in the order of `keys`. */
-  getMany(keys: readonly Bytes[]): Promise<(JsonRecord<T> | undefined)[]>;
-  async getMany(keys: readonly Bytes[], options?: unknown): Promise<(JsonRecord<T> | undefined)[]> {
-    checkNoOptions('a read in a transaction', options);
+  async getMany(keys: readonly Bytes[]): Promise<(JsonRecord<T> | undefined)[]> {
     const records = await this.#tx.getMany(listOf('getMany', keys).map((key) => this.#inner.stored(key)));
     return Promise.all(records.map(async (record) => record && (await this.#decode(record))));
   }
@@ -86,10 +82,9 @@ export class JsonTx<T, Input = T> {
   }
 
   /** Deletes a key. */
-  delete(key: Bytes): void;
-  delete(key: Bytes, options?: unknown): void {
+  delete(key: Bytes): void {
     const stored = this.#inner.stored(key);
-    this.#tx.delete(stored, options);
+    this.#tx.delete(stored);
     this.#remember(stored, undefined);
   }
 
@@ -117,3 +112,8 @@ export class JsonTx<T, Input = T> {
     else origins.getOrInsertComputed(this.#tx, () => new Map()).set(binaryText(key), origin);
   }
 }
+
+limitArguments(JsonTx.prototype, {
+  async: { get: 1, getMany: 1 },
+  sync: { scan: 1, put: 3, delete: 1, check: 1 },
+});

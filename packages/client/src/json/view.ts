@@ -7,7 +7,7 @@ import type { Scope } from '../calls/scope.ts';
 import { write } from '../calls/single-key.ts';
 import { withCount } from '../counts.ts';
 import { InvalidArgumentError, InvalidValueError } from '../errors.ts';
-import { checkOptions, listedOptions, typeName } from '../options/check.ts';
+import { checkOptions, limitArguments, listedOptions, typeName } from '../options/check.ts';
 import type { WriteOptions } from '../options/write.ts';
 import { type CallOptions, limitsOf, type ReadOptions, type WriteResult } from '../promise-operations.ts';
 import type { Snapshot } from '../snapshots/snapshot.ts';
@@ -261,3 +261,20 @@ export class JsonView<T, Input = T> {
       : { version, previous: decoded };
   }
 }
+
+limitArguments(JsonView.prototype, {
+  async: {
+    get: 2,
+    exists: 2,
+    getMany: 2,
+    put: 3,
+    putMany: 2,
+    increment: 3,
+    delete: 2,
+    count: 1,
+    update: 3,
+    transaction: 2,
+    mirror: 1,
+  },
+  sync: { scan: 1, keys: 1, in: 1, at: 1, watch: 1 },
+});

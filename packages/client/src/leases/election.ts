@@ -2,7 +2,7 @@ import { FlotillaError } from '@flotilla/base';
 import { admitted } from '../calls/pending.ts';
 import type { Scope } from '../calls/scope.ts';
 import { errorOf } from '../errors.ts';
-import { checkNoOptions, checkOptions } from '../options/check.ts';
+import { checkOptions, limitArguments } from '../options/check.ts';
 import type { Bytes } from '../values.ts';
 import { KeyChanges } from './key-changes.ts';
 import type { Lease, LeaseOptions } from './lease.ts';
@@ -27,9 +27,7 @@ export class Election {
   }
 
   /** Returns the current leader. */
-  leader(): Promise<Leader>;
-  async leader(options?: unknown): Promise<Leader> {
-    checkNoOptions('leader', options);
+  async leader(): Promise<Leader> {
     return await admitted(this.#scope.core, () => this.#read(undefined));
   }
 
@@ -63,3 +61,8 @@ export class Election {
     return record && { value: record.value, token: record.createVersion };
   }
 }
+
+limitArguments(Election.prototype, {
+  async: { campaign: 2, leader: 0 },
+  sync: { observe: 1 },
+});

@@ -14,7 +14,7 @@ import {
   PermissionDeniedError,
   SessionExpiredError,
 } from '../errors.ts';
-import { checkOptions, type OptionRules } from '../options/check.ts';
+import { checkOptions, limitArguments, type OptionRules } from '../options/check.ts';
 import { callOptions } from '../options/rules.ts';
 import { type CallOptions, checkSignal, watchSignal } from '../promise-operations.ts';
 import { rejection } from '../rejection.ts';
@@ -316,3 +316,8 @@ function usable(lease: Lease, terms: Terms): Lease {
     `the lease on ${quote(textOf(terms.key))} was granted too late to be used: try again, or use a longer ttl`,
   );
 }
+
+limitArguments<Lease>(HeldLease.prototype, {
+  async: { release: 0 },
+  sync: {},
+});

@@ -1,4 +1,5 @@
 import type { Scope } from '../calls/scope.ts';
+import { limitArguments } from '../options/check.ts';
 import type { Check } from '../transactions/types.ts';
 import type { Bytes } from '../values.ts';
 import { Emitter } from '../watch/emitter.ts';
@@ -92,3 +93,8 @@ export class Registration extends Emitter<RegistrationEvents> implements Lease {
     }
   }
 }
+
+limitArguments<Lease>(Registration.prototype, {
+  async: { release: 0 },
+  sync: {},
+});

@@ -1,4 +1,10 @@
-import { checkOptions as check, type OptionRules, type RulesFor } from '@flotilla/base';
+import {
+  type ArityTable,
+  checkOptions as check,
+  limitArguments as limit,
+  type OptionRules,
+  type RulesFor,
+} from '@flotilla/base';
 import { InvalidArgumentError } from '../errors.ts';
 
 export { adviceByName, type OptionRules, type OptionTable, typeName } from '@flotilla/base';
@@ -6,6 +12,11 @@ export { adviceByName, type OptionRules, type OptionTable, typeName } from '@flo
 /** Throws the client's error for an unknown option. Compiles only if the rules have all options of the type of `given`. */
 export function checkOptions<T>(call: string, given: T, rules: RulesFor<T>): void {
   check(call, given, rules, InvalidArgumentError);
+}
+
+/** Makes the methods of `target` refuse surplus arguments with the client's error. */
+export function limitArguments<T extends object>(target: T, table: NoInfer<ArityTable<T>>): void {
+  limit(target, table, InvalidArgumentError);
 }
 
 /** For a call without options that resembles one with options. The public signature omits the parameter. */

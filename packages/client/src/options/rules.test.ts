@@ -61,8 +61,19 @@ test.each<[(db: any) => unknown, string]>([
   [(db) => new FlotillaLevel(db, 'a').clear({ prefix: 'a' } as never), '"prefix" is not an option'],
   [(db) => db.put('k', '', { ttl: 1e18 }), 'below 2^53'],
   [(db) => db.count({ withTtl: true }), '"withTtl" is not an option of count'],
-  [(db) => db.namespace('a/', { ttl: 5 }), 'it has no options'],
-  [(db) => db.election('a', { ttl: 5 }), 'it has no options'],
+  [(db) => db.namespace('a/', { ttl: 5 }), 'too many arguments for namespace'],
+  [(db) => db.election('a', { ttl: 5 }), 'too many arguments for election'],
+  [(db) => db.election('a').leader({ timeout: 5 }), 'it has no options'],
+  [(db) => db.deleteRange({ prefix: 'a' }, { dryRun: true }), 'at most 1'],
+  [(db) => db.scan({ prefix: 'a' }, { limit: 1 }), 'too many arguments for scan'],
+  [(db) => db.scan({ prefix: 'a' }, 1), 'too many arguments for scan'],
+  [(db) => db.put('k', 'v', undefined, { ttl: 5 }), 'too many arguments for put'],
+  [(db) => db.json('').count({}, { limit: 1 }), 'too many arguments for count'],
+  [(db) => db.begin().scan({}, { limit: 1 }), 'too many arguments for scan'],
+  [(db) => db.queue('q').add('name', {}, { delay: 5 }), 'too many arguments for add'],
+  [(db) => db.queue('q').in(db.begin()).add('name', {}, { delay: 5 }), 'too many arguments for add'],
+  [(db) => db.scan().toArray({ limit: 1 }), 'too many arguments for toArray'],
+  [(db) => db.admin.leave(1, {}, { plan: true }), 'too many arguments for leave'],
   [(db) => db.election('a').observe({ timeout: 5 }).next(), 'use signal'],
   [(db) => db.transaction(async () => {}, { readOnly: true }), 'a transaction that calls no write'],
   [(db) => db.begin({ results: 1 }), 'results: true'],
@@ -70,9 +81,9 @@ test.each<[(db: any) => unknown, string]>([
   [(db) => db.begin({ requestTtl: 3_600_000, results: true }), 'need applyOnce'],
   [(db) => db.begin().commit({ applyOnce: true }), 'pass it to begin()'],
   [(db) => db.begin().put('k', 'v', { expireIn: 5 }), 'use "ttl"'],
-  [(db) => db.begin().get('k', { read: 'stale' }), 'it has no options'],
+  [(db) => db.begin().get('k', { read: 'stale' }), 'too many arguments for get'],
   [(db) => db.begin().delete('k', { ifVersion: 1 }), 'use check()'],
-  [(db) => db.json('').in(db.begin()).delete('k', { ifVersion: 1 }), 'use check()'],
+  [(db) => db.json('').in(db.begin()).delete('k', { ifVersion: 1 }), 'too many arguments for delete'],
   [(db) => db.queue('q').add('welcome', { to: 'ada' }), "use add({ name: 'welcome', to })"],
   [(db) => db.queue('q').work(() => {}, { limiter: {} }), '"limiter" is not an option of work'],
   [(db) => db.admin.status({ all: true }), '"all" is not an option of admin.status'],
@@ -90,4 +101,23 @@ test.each<[(db: any) => unknown, string]>([
     code: 'FLOTILLA_INVALID_ARGUMENT',
     message: expect.stringContaining(advice),
   });
+});
+
+test('a call that returns a promise rejects for a surplus argument', async () => {
+  await using db = await new FacadeHarness().connect();
+  // @ts-expect-error: it has one parameter.
+  const result = db.deleteRange({ prefix: 'a' }, { dryRun: true });
+  await expect(result).rejects.toThrow('too many arguments for deleteRange');
+});
+
+test('a method can be the callback of an array or a set, or a listener', async () => {
+  await using db = await new FacadeHarness().connect();
+  expect(['a/', 'bc/'].map(db.namespace, db).map((view) => view.namespaceBytes())).toEqual([2, 3]);
+  expect(db.namespace(...(['a/', {}, undefined] as unknown as [string])).namespaceBytes()).toBe(2);
+  const tx = db.begin();
+  ['a', 'b'].forEach(tx.delete, tx);
+  new Set(['c']).forEach(tx.delete, tx);
+  expect(tx).toHaveProperty('writes.length', 3);
+  for (const args of [['SIGINT', 2], [new Event('abort')], [new Error('ended')]])
+    await expect(Reflect.apply(tx.rollback, db.begin(), args)).resolves.toBeUndefined();
 });

@@ -1,3 +1,4 @@
+import { checkNoSurplus } from '@flotilla/base';
 import type { Scope } from '../calls/scope.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { typeName } from '../options/check.ts';
@@ -22,16 +23,21 @@ export async function callHandler<T>(
   let isOpen = true;
   let canComplete = true;
 
-  function complete<R>(body: (tx: Tx) => Promise<R> = async () => undefined as R): Promise<R> {
+  function complete<R>(
+    body: (tx: Tx) => Promise<R> = async () => undefined as R,
+    ...rest: unknown[]
+  ): Promise<R> {
     if (!isOpen || !canComplete)
       return Promise.reject(
         new InvalidArgumentError('complete() must be called once, before the handler returns'),
       );
     canComplete = false;
-    const result =
-      typeof body === 'function'
-        ? claim.complete(outer, payloadVersion, body)
-        : Promise.reject(new InvalidArgumentError(`complete needs a function, not ${typeName(body)}`));
+    const result = Promise.try(() => {
+      if (typeof body !== 'function')
+        throw new InvalidArgumentError(`complete needs a function, not ${typeName(body)}`);
+      checkNoSurplus('complete', 1, rest, InvalidArgumentError);
+      return claim.complete(outer, payloadVersion, body);
+    });
     completion = result;
     // This also covers a handler that does not await the result.
     result.catch(() => {

@@ -4,7 +4,7 @@ import { asScan, type Scan } from '../calls/scan.ts';
 import type { Scope } from '../calls/scope.ts';
 import { ClosedError, InvalidArgumentError } from '../errors.ts';
 import { JsonCodec } from '../json/codec.ts';
-import { checkNoOptions, checkOptions, typeName } from '../options/check.ts';
+import { checkOptions, limitArguments, typeName } from '../options/check.ts';
 import { type CallOptions, limitsOf } from '../promise-operations.ts';
 import { traced } from '../telemetry.ts';
 import { runTransaction } from '../transactions/run.ts';
@@ -96,14 +96,15 @@ export class Queue<T, Input = T> {
   /** Returns this queue within a transaction of `db.transaction`, `db.begin` or `job.complete`. */
   in(tx: Tx): QueueTx<Input> {
     const changes = new JobChanges(tx, this.#scope, this.#codec);
-    return {
+    const calls: QueueTx<Input> = {
       add: (data, options = {}) => changes.add(data, jobSettingsOf(data, options, txAddRules)),
-      remove: (id, options?: unknown) => {
-        checkNoOptions('remove in a transaction', options);
+      remove: (id) => {
         checkId(id);
         changes.remove(id);
       },
     };
+    limitArguments(calls, { async: {}, sync: { add: 2, remove: 1 } });
+    return calls;
   }
 
   /**
@@ -231,3 +232,8 @@ export class Queue<T, Input = T> {
     }
   }
 }
+
+limitArguments(Queue.prototype, {
+  async: { add: 2, unschedule: 2, stats: 1, get: 2, retry: 2, remove: 2, removeFailed: 2 },
+  sync: { in: 1, schedule: 3, work: 2, list: 2 },
+});

@@ -4,7 +4,7 @@ import { get } from '../calls/single-key.ts';
 import { setTimer, sleep } from '../calls/timer.ts';
 import { AbortedError, ClosedError, errorOf } from '../errors.ts';
 import { TIMER_MS_MAX } from '../leases/lease.ts';
-import { checkOptions } from '../options/check.ts';
+import { checkOptions, limitArguments } from '../options/check.ts';
 import { type CallOptions, timeoutOf, watchSignal } from '../promise-operations.ts';
 import { Attempt, type AttemptContext, type WorkSource } from './attempt.ts';
 import { Batch } from './batch.ts';
@@ -307,3 +307,8 @@ export class Worker<T> implements QueueWorker {
     this.#giveUp('an error has stopped its worker');
   }
 }
+
+limitArguments(Worker.prototype, {
+  async: { close: 1 },
+  sync: {},
+});

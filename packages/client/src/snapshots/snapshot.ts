@@ -10,7 +10,7 @@ import { failure, isEmptyRange } from '../core/index.ts';
 import { SnapshotOpening } from '../core/snapshots/opening.ts';
 import type { PinnedReads } from '../core/snapshots/pinned-reads.ts';
 import { InvalidArgumentError } from '../errors.ts';
-import { adviceByName, checkOptions, type OptionRules, typeName } from '../options/check.ts';
+import { adviceByName, checkOptions, limitArguments, type OptionRules, typeName } from '../options/check.ts';
 import { callOptions } from '../options/rules.ts';
 import { type CallOptions, runToEnd, timeoutOf } from '../promise-operations.ts';
 import { traced, tracedScan } from '../telemetry.ts';
@@ -214,3 +214,8 @@ export class Snapshot implements AsyncDisposable {
     );
   }
 }
+
+limitArguments(Snapshot.prototype, {
+  async: { get: 2, getMany: 2, count: 1, expiry: 1, close: 0 },
+  sync: { within: 1, scan: 1, keys: 1 },
+});

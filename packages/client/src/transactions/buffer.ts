@@ -15,7 +15,7 @@ import { get } from '../calls/single-key.ts';
 import { type Contender, type KeyRange, type PlacedCheck, ScanCursor } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import type { KeySpace } from '../key-space.ts';
-import { checkNoOptions, checkOptions, typeName } from '../options/check.ts';
+import { checkNoOptions, checkOptions, limitArguments, typeName } from '../options/check.ts';
 import {
   boundedIncrementOf,
   type IncrementBounds,
@@ -139,8 +139,7 @@ export class TransactionBuffer implements Tx {
     this.require(done);
   }
 
-  async get(key: Bytes, options?: unknown): Promise<KeyRecord | undefined> {
-    checkNoOptions('a read in a transaction', options);
+  async get(key: Bytes): Promise<KeyRecord | undefined> {
     const stored = this.#stored(key);
     const known = this.#find(stored);
     if (known !== undefined) return known.record;
@@ -151,8 +150,7 @@ export class TransactionBuffer implements Tx {
     return this.#view(stored, record, writes);
   }
 
-  async getMany(keys: readonly Bytes[], options?: unknown): Promise<(KeyRecord | undefined)[]> {
-    checkNoOptions('a read in a transaction', options);
+  async getMany(keys: readonly Bytes[]): Promise<(KeyRecord | undefined)[]> {
     return await this.#getMany(listOf('getMany', keys).map((name) => ({ name, key: this.#stored(name) })));
   }
 
@@ -176,8 +174,7 @@ export class TransactionBuffer implements Tx {
     );
   }
 
-  async peekMany(keys: readonly Bytes[], options?: unknown): Promise<(KeyRecord | ColdRecord | undefined)[]> {
-    checkNoOptions('a read in a transaction', options);
+  async peekMany(keys: readonly Bytes[]): Promise<(KeyRecord | ColdRecord | undefined)[]> {
     const wanted = listOf('peekMany', keys).map((name) => {
       const key = this.#stored(name);
       const known = this.#find(key);
@@ -446,3 +443,8 @@ export class TransactionBuffer implements Tx {
       );
   }
 }
+
+limitArguments<Pick<TransactionBuffer, keyof Tx>>(TransactionBuffer.prototype, {
+  async: { get: 1, getMany: 1, peekMany: 1 },
+  sync: { scan: 1, keys: 1, put: 3, delete: 2, increment: 3, append: 3, check: 1 },
+});

@@ -7,7 +7,7 @@ import { type Conflict, Contender, type Footprint, newPriority } from '../core/i
 import { advisedDelayMs } from '../core/retry/backoff.ts';
 import { withCount } from '../counts.ts';
 import { InvalidArgumentError, OverloadedError } from '../errors.ts';
-import { checkNoOptions, checkOptions, typeName } from '../options/check.ts';
+import { checkNoOptions, checkOptions, limitArguments, typeName } from '../options/check.ts';
 import { type CallOptions, checkSignal, timeoutOf } from '../promise-operations.ts';
 import { traced } from '../telemetry.ts';
 import { TransactionBuffer } from './buffer.ts';
@@ -302,3 +302,8 @@ export async function runAtomic(
   for (const write of writes) addWrite(tx, write);
   return await tx.apply(true);
 }
+
+limitArguments<Pick<OpenTransaction, 'commit' | 'rollback'>>(OpenTransaction.prototype, {
+  async: { commit: 1, rollback: 0 },
+  sync: {},
+});

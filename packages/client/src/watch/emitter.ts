@@ -1,3 +1,5 @@
+import { limitArguments } from '../options/check.ts';
+
 /** Typed events with one argument. A listener that throws affects neither the emitter nor the other listeners. */
 export class Emitter<Events> {
   readonly #listeners: { [Name in keyof Events]?: Set<(value: Events[Name]) => void> } = {};
@@ -28,3 +30,8 @@ export class Emitter<Events> {
     }
   }
 }
+
+limitArguments(Emitter.prototype, {
+  async: {},
+  sync: { on: 2, off: 2 },
+});

@@ -11,7 +11,7 @@ import {
   errorOf,
   InvalidArgumentError,
 } from '../errors.ts';
-import { adviceByName, checkOptions, type OptionRules } from '../options/check.ts';
+import { adviceByName, checkOptions, limitArguments, type OptionRules } from '../options/check.ts';
 import { prefixAdvice } from '../options/rules.ts';
 import { printable } from '../printable.ts';
 import { checkSignal, watchSignal } from '../promise-operations.ts';
@@ -286,3 +286,8 @@ export class Mirror extends Emitter<MirrorEvents> implements Iterable<KeyRecord>
 function recordOf({ key, value, revision, createVersion }: StreamEvent): KeyRecord | undefined {
   return createVersion === 0 ? undefined : new KeyRecord(textOf(key), key, value, revision, createVersion);
 }
+
+limitArguments<Omit<Mirror, 'on' | 'off'>>(Mirror.prototype, {
+  async: {},
+  sync: { get: 1, close: 0 },
+});

@@ -1,4 +1,4 @@
-import { checkOptions, type Prng, quote, UsageError } from '@flotilla/base';
+import { checkNoSurplus, checkOptions, limitArguments, type Prng, quote, UsageError } from '@flotilla/base';
 import {
   type MapMachine,
   type MemoryMachine,
@@ -67,7 +67,9 @@ export function testRaft<Command, Result, Value>(
 export function testRaft(
   machine: TestMachine,
   options: TestRaftOptions = {},
+  ...rest: unknown[]
 ): TestRaft<unknown, unknown, unknown> {
+  checkNoSurplus('testRaft', 2, rest);
   checkOptions('testRaft', options, { options: { seed: 'value', nodes: 'value', trace: 'value' } });
   return new TestRaft(machine, options);
 }
@@ -505,3 +507,20 @@ export class TestRaft<Command, Result, View> implements Disposable {
     return this.#ended;
   }
 }
+
+limitArguments<Omit<TestRaft<unknown, unknown, unknown>, 'powerCut' | 'partition'>>(TestRaft.prototype, {
+  async: { addNode: 1, removeNode: 1, upgrade: 1, run: 2, advance: 1, storm: 1, check: 0 },
+  sync: {
+    node: 1,
+    leader: 0,
+    random: 0,
+    kill: 1,
+    restart: 2,
+    wipe: 1,
+    shiftClock: 2,
+    pause: 1,
+    recover: 0,
+    story: 1,
+    close: 0,
+  },
+});

@@ -1,5 +1,7 @@
 import {
+  checkNoSurplus,
   checkOptions,
+  limitArguments,
   must,
   type OptionRules,
   type Prng,
@@ -82,7 +84,9 @@ const CLIENT_TIMEOUT_MS = 10_000;
 const GROUPS_MAX = 64;
 
 /** Creates a bootstrapped in-process cluster on virtual time. See docs/guide/testing-applications.md. */
-export function testCluster(options: TestClusterOptions = {}): TestCluster {
+export function testCluster(options?: TestClusterOptions): TestCluster;
+export function testCluster(options: TestClusterOptions = {}, ...rest: unknown[]): TestCluster {
+  checkNoSurplus('testCluster', 1, rest);
   return new TestCluster(options);
 }
 
@@ -439,3 +443,27 @@ function firstShardCount(layout: string, shards: number | undefined, groups: num
 function closed(): UsageError {
   return new UsageError('this cluster is closed: make a new one with testCluster()');
 }
+
+limitArguments<Omit<TestCluster, 'powerCut' | 'partition'>>(TestCluster.prototype, {
+  async: { run: 2, advance: 1, storm: 2 },
+  sync: {
+    client: 1,
+    now: 0,
+    random: 0,
+    kill: 1,
+    restart: 1,
+    pause: 1,
+    resume: 1,
+    slow: 3,
+    slowDisk: 2,
+    freeSpace: 2,
+    heal: 0,
+    recover: 0,
+    isUp: 1,
+    leaderOf: 1,
+    groupOf: 1,
+    story: 1,
+    check: 0,
+    close: 0,
+  },
+});

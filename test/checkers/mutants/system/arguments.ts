@@ -19,6 +19,13 @@ const rows: readonly Row[] = [
     ),
   ],
   [
+    'argument-surplus-ignored',
+    'a call refuses a surplus argument',
+    ['is refused'],
+    rules,
+    changeOf('base/options.ts')('args.length <= arity ||', 'args.length <= arity + 1 ||'),
+  ],
+  [
     'argument-bare-request-id-ignored',
     'a request ID without applyOnce is refused',
     ['is refused'],

@@ -12,7 +12,7 @@ import {
 import { adminCall } from '../../calls/admin-call.ts';
 import type { ClientCore } from '../../core/index.ts';
 import { InvalidArgumentError } from '../../errors.ts';
-import { typeName } from '../../options/check.ts';
+import { limitArguments, typeName } from '../../options/check.ts';
 import type { CallOptions } from '../../promise-operations.ts';
 import { type Bytes, bytesOf, wholeNumber } from '../../values.ts';
 import { tokenId } from './credential-text.ts';
@@ -223,3 +223,21 @@ function hashOf(token: string): string {
     );
   return createHash('sha256').update(token.trim()).digest('hex');
 }
+
+limitArguments(AuthAdmin.prototype, {
+  async: {
+    enable: 1,
+    disable: 1,
+    list: 1,
+    addUser: 3,
+    grantUser: 3,
+    revokeUser: 3,
+    limitUser: 3,
+    removeUser: 2,
+    addRole: 3,
+    grantRole: 3,
+    revokeRole: 3,
+    removeRole: 2,
+  },
+  sync: {},
+});

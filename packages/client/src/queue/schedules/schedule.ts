@@ -4,6 +4,7 @@ import type { Scope } from '../../calls/scope.ts';
 import { sleep } from '../../calls/timer.ts';
 import type { ClientCore } from '../../core/index.ts';
 import { ClosedError, errorOf } from '../../errors.ts';
+import { limitArguments } from '../../options/check.ts';
 import { printError, warnOnce } from '../../warnings.ts';
 import { SCHEDULES } from '../layout.ts';
 import { backoffMs, clusterNow } from '../time.ts';
@@ -126,3 +127,8 @@ export class Schedule implements JobSchedule {
     );
   }
 }
+
+limitArguments(Schedule.prototype, {
+  async: { close: 0 },
+  sync: {},
+});
