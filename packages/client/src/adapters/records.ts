@@ -37,6 +37,12 @@ export function isSmall(value: Bytes | undefined, bytesMax: number = PART_BYTES)
   return value === undefined || (value.length <= bytesMax && referenceIn(value) === undefined);
 }
 
+function replacedTooOften(): Error {
+  const message =
+    'a large value was replaced 10 times while it was being read: retry, or write it less often';
+  return limitError('FLOTILLA_VALUE_REPLACED', 'backoff', message);
+}
+
 /** Reads and writes the entries under one prefix, whatever their size. It does not order concurrent calls. */
 export class Records<V> {
   readonly db: Db;
@@ -61,9 +67,10 @@ export class Records<V> {
   }
 
   async getMany(keys: readonly Key[], isAtomic: boolean): Promise<(V | undefined)[]> {
-    const source = isAtomic ? this.db : this.db.readingEachKey();
+    const stored = keys.map((key) => this.#stored(key));
+    if (isAtomic) return this.#getAtOneInstant(stored);
     const values: (V | undefined)[] = [];
-    for (const record of await source.getMany(keys.map((key) => this.#stored(key)))) {
+    for (const record of await this.db.readingEachKey().getMany(stored)) {
       const value = this.#valueOf(record);
       values.push(value instanceof Promise ? await value : value);
     }
@@ -121,28 +128,44 @@ export class Records<V> {
 
   /** Returns the whole value of a record that may hold a reference. It can be a later value of its key. */
   async resolve(first: KeyRecord): Promise<Uint8Array | undefined> {
-    let record: KeyRecord | undefined = first;
     for (let attempt = 0; attempt < READ_ATTEMPTS_MAX; attempt++) {
-      const reference = referenceIn(record?.value);
-      if (record === undefined || reference === undefined) return record?.value;
-      const isOwner = adapterPrefixOf(first.keyBytes, reference) !== undefined;
-      const value = isOwner ? await this.parts.read(reference) : undefined;
-      if (value !== undefined) return value;
-      const version: number = record.version;
-      record = await this.db.get(first.keyBytes);
-      if (record?.version !== version) continue;
-
-      // The key has not changed, so no collection has deleted the parts.
-      if (((await this.db.ttl(first.keyBytes)) ?? 0) <= EXPIRY_MARGIN_MS) return undefined;
-      const code = 'FLOTILLA_MISSING_PARTS';
-      const message = `${quote(first.key)} refers to parts that are missing: finish a restore or load of the adapter's whole prefix, or write the key again`;
-      warnOnce(code, message);
-      if (!isOwner && this.#encoding.isBinary) return record.value;
-      throw adapterError(code, 'never', message);
+      const record = attempt === 0 ? first : await this.db.get(first.keyBytes);
+      const value = record && (await this.#wholeValue(record));
+      if (value !== 'replaced') return value;
     }
-    const message =
-      'a large value was replaced 10 times while it was being read: retry, or write it less often';
-    throw limitError('FLOTILLA_VALUE_REPLACED', 'backoff', message);
+    throw replacedTooOften();
+  }
+
+  /** Parts never change, so they belong to the instant of their reference. If some are gone, all keys are read again. */
+  async #getAtOneInstant(stored: readonly Key[]): Promise<(V | undefined)[]> {
+    for (let attempt = 0; attempt < READ_ATTEMPTS_MAX; attempt++) {
+      const values: (V | undefined)[] = [];
+      for (const record of await this.db.getMany(stored)) {
+        const value = record && referenceIn(record.value) ? await this.#wholeValue(record) : record?.value;
+        if (value === 'replaced') break;
+        values.push(record && value && this.#encoding.value(record.keyBytes, value));
+      }
+      if (values.length === stored.length) return values;
+    }
+    throw replacedTooOften();
+  }
+
+  /** Returns `replaced` if the key has changed and the parts of this version are gone. */
+  async #wholeValue(record: KeyRecord): Promise<Uint8Array | undefined | 'replaced'> {
+    const reference = referenceIn(record.value);
+    if (reference === undefined) return record.value;
+    const isOwner = adapterPrefixOf(record.keyBytes, reference) !== undefined;
+    const value = isOwner ? await this.parts.read(reference) : undefined;
+    if (value !== undefined) return value;
+    if ((await this.db.get(record.keyBytes))?.version !== record.version) return 'replaced';
+
+    // The key has not changed, so no collection has deleted the parts.
+    if (((await this.db.ttl(record.keyBytes)) ?? 0) <= EXPIRY_MARGIN_MS) return undefined;
+    const code = 'FLOTILLA_MISSING_PARTS';
+    const message = `${quote(record.key)} refers to parts that are missing: finish a restore or load of the adapter's whole prefix, or write the key again`;
+    warnOnce(code, message);
+    if (!isOwner && this.#encoding.isBinary) return record.value;
+    throw adapterError(code, 'never', message);
   }
 
   readonly #valueOf = (record: KeyRecord | undefined): V | undefined | Promise<V | undefined> => {

@@ -307,3 +307,19 @@ test('each limit fails the call, changes nothing, and warns once with its remedy
     await fireTimers();
     expect(await db.count()).toBe(0);
   }));
+
+test("Level's getMany reads all keys again if the parts of one are collected meanwhile", () =>
+  withScene(async ({ db, cluster }) => {
+    const reader = await openLevel(db);
+    const both = (small: string, value: string) =>
+      [
+        ['small', small],
+        ['large', value],
+      ] as const;
+    await reader.batch(both('old', OLD));
+    intercept(db, 'get', 2, async (send) => {
+      await (await openLevel(cluster.client())).batch(both('new', NEW));
+      return send();
+    });
+    expect(digest(await reader.getMany(['small', 'large']))).toBe(digest(['new', NEW]));
+  }));
