@@ -42,6 +42,15 @@ test('the figures equal those of stats(), and an empty queue disappears', async 
   expect(scrape(cluster)).toEqual([]);
 });
 
+test('a list has a queue that was created directly after the previous list', async () => {
+  await withDb(startCluster(), async (db) => {
+    await db.put('ready', '');
+    expect((await db.admin.queues()).queues).toEqual([]);
+    await db.queue('mail').add(1);
+    expect(await db.admin.queues()).toMatchObject({ queues: [{ due: 1 }], unreadShards: 0 });
+  });
+});
+
 test('a user sees the names of the queues that it may read, and a monitor the figures of all', async () => {
   const cluster = startCluster();
   await cluster.drive(async () => {
@@ -85,7 +94,7 @@ test('a store that counts for longer than a list waits reports its previous coun
   };
   expect(await listSlowly()).toMatchObject({ queues: [], unreadShards: 4 });
   cluster.run(5_000);
-  expect(await listSlowly()).toMatchObject({ queues: [{ due: 1 }], unreadShards: 0 });
+  expect(await listSlowly()).toMatchObject({ queues: [{ due: 1 }], unreadShards: 4 });
   cluster.run(70_000);
   expect(await listSlowly()).toMatchObject({ queues: [], unreadShards: 4 });
 });

@@ -17,6 +17,8 @@ import type { QueueMeter } from './queue-meter.ts';
 /** How long a list waits for the stores that are still counting. */
 const WAIT_MS = 3_000;
 const RETRY_MS = 100;
+/** Precedes the first survey, so that the pass that it starts is newer than the list even if later surveys travel longer. */
+const MARGIN_MS = 10;
 /** After that wait, a store reports its previous counts up to this age. A slow store would otherwise be in no list. */
 const PREVIOUS_AGE_MS_MAX = 60_000;
 
@@ -27,12 +29,17 @@ export class QueueListing {
 
   constructor(context: FeatureContext, meter: QueueMeter) {
     this.#context = context;
-    this.#survey = context.surveys.define('queues', queueReport, ({ isLast }) => {
-      const hasCounts = meter.refresh() || (isLast === true && meter.ageMs <= PREVIOUS_AGE_MS_MAX);
+    this.#survey = context.surveys.define('queues', queueReport, ({ isLast, waitedMs }) => {
+      // A store of 0.8.0 does not say how long it has waited.
+      const isCurrent = typeof waitedMs === 'number' ? meter.beganWithin(waitedMs) : meter.refresh();
+      if (!isCurrent) meter.refresh();
+      const hasCounts = isCurrent || (isLast === true && meter.ageMs <= PREVIOUS_AGE_MS_MAX);
       if (!hasCounts) return { reading: undefined };
       const { queues, isTruncated, ...rest } = meter.latest();
       const isCut = isTruncated || queues.length > LISTED_QUEUES_MAX;
-      return { reading: { ...rest, queues: queues.slice(0, LISTED_QUEUES_MAX), isTruncated: isCut } };
+      // Previous counts lack the queues that are newer, so their shards count as unread.
+      const shards = isCurrent ? rest.shards : [];
+      return { reading: { ...rest, shards, queues: queues.slice(0, LISTED_QUEUES_MAX), isTruncated: isCut } };
     });
     context.admin.serveAtCaller('listQueues', ({ reply }, { access }) =>
       this.list(access, (list) => reply(success(list))),
@@ -67,13 +74,15 @@ export class QueueListing {
   /** A survey does not wait, so it is repeated for the stores that have only begun to count. */
   *#collect(): Task<Reading[]> {
     const { now, timers } = this.#context;
-    const endMs = now() + WAIT_MS;
+    const startMs = now();
+    yield* resultOf((done) => timers.set(MARGIN_MS, done));
     const readings = new Map<StoreId, Reading>();
     let counting: StoreId[] | undefined;
     for (;;) {
-      const isLast = now() >= endMs;
+      const waitedMs = Math.floor(now() - startMs);
+      const isLast = waitedMs >= WAIT_MS;
       const reports = yield* resultOf<ReadonlyMap<StoreId, QueueReport>>((done) =>
-        this.#survey({ isLast }, done, counting),
+        this.#survey({ isLast, waitedMs }, done, counting),
       );
       for (const [storeId, { reading }] of reports) if (reading !== undefined) readings.set(storeId, reading);
       counting = [...reports.keys()].filter((storeId) => !readings.has(storeId));

@@ -48,6 +48,7 @@ export class QueueMeter {
   readonly #logTime: () => number;
   readonly #waiters = new Set<() => void>();
   #readings: readonly ShardReading[] = [];
+  #startedAtMs = Number.NEGATIVE_INFINITY;
   #endedAtMs = Number.NEGATIVE_INFINITY;
   #isRunning = false;
   /** What remains of the current background step, in keys. */
@@ -63,14 +64,21 @@ export class QueueMeter {
     return this.#context.now() - this.#endedAtMs;
   }
 
+  /** Whether the last complete pass began at most this long ago, and has therefore seen all earlier writes. */
+  beganWithin(ms: number): boolean {
+    return this.#context.now() - this.#startedAtMs <= ms;
+  }
+
   /** Returns true if the last pass is recent. Otherwise it starts a pass, unless one is running. */
   refresh(): boolean {
     if (this.ageMs < FRESH_MS) return true;
     if (this.#isRunning) return false;
     this.#isRunning = true;
+    const startedAtMs = this.#context.now();
     runTask(this.#pass(), {
       done: (readings) => {
         this.#readings = readings;
+        this.#startedAtMs = startedAtMs;
         this.#endedAtMs = this.#context.now();
         this.#isRunning = false;
         for (const waiter of [...this.#waiters]) waiter();

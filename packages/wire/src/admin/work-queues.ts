@@ -36,7 +36,7 @@ export type ListedQueue = QueueFigures & {
 export type QueueList = {
   /** The queues with the oldest due jobs come first. */
   readonly queues: readonly ListedQueue[];
-  /** The shards that no store has reported. Their queues are missing. */
+  /** The shards without current counts. Their queues are missing or out of date. */
   readonly unreadShards: number;
   /** The shards with too many keys to examine them all. A queue without recent writes may be missing. */
   readonly partlySearchedShards: number;
@@ -151,7 +151,7 @@ export function queueListNotes({
   const notes: string[] = [];
   if (unreadShards > 0)
     notes.push(
-      `The queues of ${plural(unreadShards, 'shard')} are missing, because a leader is unavailable, is still counting or is older than version 0.8.0, or because of a restore or a standby.`,
+      `The queues of ${plural(unreadShards, 'shard')} are missing or out of date, because a leader is unavailable, is still counting or is older than version 0.8.0, or because of a restore or a standby.`,
     );
   if (partlySearchedShards > 0)
     notes.push(
