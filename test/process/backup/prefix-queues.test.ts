@@ -1,4 +1,6 @@
 // @module-tag release
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { connect, Db, UnavailableError } from '@flotilla/client';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { Cluster } from '../../support/process/cluster.ts';
@@ -177,6 +179,31 @@ test.each(['shop/ --queues', PAY])(
     expect([await run(line), await keysOf()]).toMatchObject([{ code: 0 }, [`${PAY}settings`]]);
   },
 );
+
+test('load --queues stores nothing of a file beside a worker, and is not repeated after one has run', async () => {
+  for (const id of ['a', 'b']) await payments().add(1, { id });
+  await db.put('shop/orders/1', 'tea');
+  const { out: dump } = await run('dump shop/');
+  const file = join(temporaryDirectory(), 'shop.jsonl');
+  writeFileSync(file, dump);
+  await db.deleteRange({ prefix: '' });
+  const worker = payments().work(() => {});
+  await until('the worker', async () => (await db.exists(`${PAY}flotilla/lock/idle`)) || undefined);
+  const refused = await run(`load ${file} --queues`);
+  await worker.close();
+  expect(refused).toMatchObject({ code: 1, err: expect.stringContaining(`"${PAY}" has workers`) });
+  expect(await keysOf()).toEqual([]);
+
+  intercept(`${PAY}w/b`, () => Promise.reject(new UnavailableError('no store')));
+  expect((await run(`load ${file} --queues`)).code).toBe(3);
+  vi.restoreAllMocks();
+  await workOnce();
+  const remove = `queue remove pay ${MARKER} --namespace shop/`;
+  expect((await run('load - --queues', dump)).err).toContain(`flotilla ${remove}, and repeat the load`);
+  await run(remove);
+  expect(await run('load - --queues --if-absent', dump)).toMatchObject({ code: 0 });
+  expect((await keysOf()).filter((key) => /j\/|restore/.test(key))).toEqual([`${PAY}j/a`, `${PAY}j/b`]);
+});
 
 test('does not restore the former timer of a job that was replaced', async () => {
   const line = `${await lose()} ${PAY}`;

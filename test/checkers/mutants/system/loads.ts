@@ -4,6 +4,9 @@ import { type Row, type Sabotage, type Script, sabotagesOf } from './sabotage.ts
 const ambiguity = changeOf('cli/data/transfer/table/ambiguity.ts');
 const command = changeOf('cli/recovery/dump/load.ts');
 const fields = changeOf('cli/data/transfer/fields.ts');
+const loader = changeOf('cli/data/transfer/load.ts');
+const redis = changeOf('cli/data/transfer/redis.ts');
+const table = changeOf('cli/data/transfer/table/read-table.ts');
 
 const load: Script = { test: 'packages/cli/src/recovery/dump/load-dump.integration.test.ts' };
 
@@ -42,6 +45,27 @@ const rows: readonly Row[] = [
     ['queues and locks are skipped'],
     load,
     command("ifAbsent ? 'skip' :", "ifAbsent ? 'copy' :"),
+  ],
+  [
+    'load-guesses-null-of-mysql',
+    'NULL of mysql --batch can be text',
+    ['NULL of mysql --batch is refused'],
+    load,
+    table('throw new CommandFailure(AMBIGUOUS_NULL);', 'void AMBIGUOUS_NULL;'),
+  ],
+  [
+    'load-stores-damaged-bytes',
+    'U+FFFD in an export of Redis is refused',
+    ['U+FFFD in a Redis value is refused'],
+    load,
+    redis('!options.allowsReplacement &&', 'options.allowsReplacement === null &&'),
+  ],
+  [
+    'load-ignores-workers',
+    'a worker stops the load of its queue',
+    ['a worker stops a load'],
+    load,
+    loader('if (error instanceof WorkersFound) {', 'if (error === WorkersFound) {'),
   ],
 ];
 

@@ -30,6 +30,8 @@ export interface FieldOptions {
   readonly timeZone?: TimeZone | undefined;
   /** The input may be a part of an export. */
   readonly allowsPartial?: boolean;
+  /** U+FFFD in an export of Redis is text, and not the trace of a lost byte. */
+  readonly allowsReplacement?: boolean;
 }
 
 export function knownFields({ keyFields, valueField, ttlField, expiresField }: FieldOptions): string[] {

@@ -3,6 +3,7 @@ import type { WriteOptions } from '@flotilla/client';
 import { CommandFailure, ExitCode, type Failure, failureOf } from '../../framework/failure.ts';
 import type { LoadRecord } from './record.ts';
 import { type Entries, type Entry, MALFORMED_INPUT } from './source.ts';
+import { WorkersFound } from './workers-found.ts';
 
 /**
  * Writes a stream of records concurrently with bounded memory. Writes to the same key are serialized, so the
@@ -48,7 +49,7 @@ export interface LoadSummary {
   readonly resumeLine: number | undefined;
   /** The most severe write failure. */
   readonly writeFailure: Failure | undefined;
-  /** The signal or input error that stopped the load. */
+  /** The signal, input error or worker that stopped the load. */
   readonly interruption: Failure | undefined;
 }
 
@@ -135,7 +136,10 @@ export async function loadEntries(
       }
     } catch (error) {
       const failure = failureOf(error);
-      if (ifAbsent && failure.report.code === 'FLOTILLA_CONFLICT') counts.existing += 1;
+      if (error instanceof WorkersFound) {
+        endAt(line);
+        interrupt(error);
+      } else if (ifAbsent && failure.report.code === 'FLOTILLA_CONFLICT') counts.existing += 1;
       else {
         if (writeFailure === undefined || severity(failure) > severity(writeFailure)) writeFailure = failure;
         await fail(line, failure.report.message, failure.exitCode === ExitCode.unavailable).catch(interrupt);
@@ -201,6 +205,11 @@ export function loadFailure(name: string, summary: LoadSummary): CommandFailure 
     resumeLine === undefined || resumeLine === 1
       ? ''
       : `The lines before line ${resumeLine} have been processed. `;
+  // Beside workers, loading a record twice is not safe.
+  if (interruption?.report.code === 'FLOTILLA_CONFLICT') {
+    const { exitCode, report } = interruption;
+    return new CommandFailure(report.message, exitCode, report.code, report);
+  }
   if (writeFailure === undefined && interruption !== undefined) {
     const { exitCode, report } = interruption;
     if (report.code === MALFORMED_INPUT) {

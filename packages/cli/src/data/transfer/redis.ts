@@ -38,5 +38,9 @@ export function redisRecordOf(
     throw new CommandFailure(
       `the key ${shown(key)} is in database ${shown(db)}: export each database to its own file, and load it with ${ignoring(['db'], options)} and its own --prefix`,
     );
+  if (!options.allowsReplacement && JSON.stringify([key, value]).includes('\ufffd'))
+    throw new CommandFailure(
+      `the record ${shown(key)} contains U+FFFD, which the exporter writes in place of bytes that are not UTF-8: export binary data as JSON Lines with keyHex and valueHex. If Redis holds that character, add --allow-replacement-character`,
+    );
   return { ...recordOf({ key, value }, options, sourceOf), ...lifetimeOf(fields, options) };
 }

@@ -7,8 +7,10 @@ import { ConflictError, type Db, KeyRecord, type WriteOptions } from '@flotilla/
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { LINE_BYTES_MAX } from '../../data/transfer/line-reader.ts';
+import { WorkersFound } from '../../data/transfer/workers-found.ts';
 import { connector } from '../../framework/connect.ts';
 import { runInProcess } from '../../testing/run-in-process.ts';
+import { QueueGuard } from '../restore/queue-guard.ts';
 
 const NOW = Date.parse('2030-01-01T00:00:00Z');
 const values = new Map<string, string>();
@@ -26,8 +28,12 @@ async function put(key: Uint8Array, value: Uint8Array, conditions: WriteOptions 
 
 beforeEach(() => {
   vi.spyOn(Date, 'now').mockReturnValue(NOW);
+  vi.spyOn(QueueGuard.prototype, 'begin').mockResolvedValue();
+  vi.spyOn(QueueGuard.prototype, 'end').mockResolvedValue();
   vi.spyOn(connector, 'open').mockResolvedValue({
     put,
+    atomic: ({ writes: [{ key, value }] }: { writes: [{ key: Uint8Array; value: Uint8Array }] }) =>
+      put(key, value),
     scan,
     get,
     expiry,
@@ -451,6 +457,27 @@ test.each<[string, string, string, string, Record<string, string>]>([
     '--ignore-fields type',
     { a: '{"b":"1"}' },
   ],
+  [
+    'NULL of mysql --batch',
+    'id\tx\na\tNULL\n',
+    '--format mysql-batch --key-field id',
+    '--null NULL',
+    { a: '{"id":"a","x":null}' },
+  ],
+  [
+    'U+FFFD in a Redis value',
+    '{"a":{"value":"\\ufffd"}}',
+    '--format redis',
+    '--allow-replacement-character',
+    { a: '\ufffd' },
+  ],
+  [
+    'U+FFFD in a Redis key',
+    '{"key":"\ufffd","value":"1"}',
+    '--format redis',
+    '--allow-replacement-character',
+    { '\ufffd': '1' },
+  ],
   ['a job', '{"key":"shop/queue/{pay}/j/1","value":1}', '', '--queues', { 'shop/queue/{pay}/j/1': '1' }],
 ])('%s is refused, and the advice works', async (_name, input, flags, advice, stored) => {
   const { code, err } = await load(input, words(flags));
@@ -468,7 +495,12 @@ describe('an export', () => {
     ['postgres-text', '\t', '\n', ['\\N', '', 'a\\tb\\nc\\rd\\\\e', '{"b":"c","d":1}', '\\\\N', '"Zoë\\r']],
     ['postgres-csv', ',', '\n', ['', '""', '"a\tb\nc\rd\\e"', '"{""b"":""c"",""d"":1}"', '\\N', '"""Zoë\r"']],
     ['mysql-outfile', '\t', '\n', ['\\N', '', 'a\\\tb\\\nc\rd\\\\e', '{"b":"c","d":1}', '\\\\N', '"Zoë\r']],
-    ['mysql-batch', '\t', '\n', ['NULL', '', 'a\\tb\\nc\rd\\\\e', '{"b":"c","d":1}', '\\\\N', '"Zoë\r']],
+    [
+      'mysql-batch --null NULL',
+      '\t',
+      '\n',
+      ['NULL', '', 'a\\tb\\nc\rd\\\\e', '{"b":"c","d":1}', '\\\\N', '"Zoë\r'],
+    ],
     [
       'mysql-csv',
       ',',
@@ -494,6 +526,12 @@ describe('an export', () => {
   ])('of JSON by COPY as %s keeps its escapes', (_name, lines) =>
     expectStored(lines.join('\n'), '--format postgres-json --key-field id --whole-record', rows),
   );
+
+  test('of mysql --batch can have the text NULL, and NULL in an ignored column', async () => {
+    const [input, flags] = ['id\tx\na\tNULL\n', '--format mysql-batch --key-field id'];
+    await expectStored(input, `${flags} --null \\N`, { a: '{"id":"a","x":"NULL"}' });
+    await expectStored(input, `${flags} --ignore-fields x`, { a: '{"id":"a"}' });
+  });
 
   test('of Redis keeps its lifetimes', async () => {
     const fields = {
@@ -574,6 +612,17 @@ test('queues and locks are skipped, and receipts are copied', async () => {
     (await load(`${input}\n${again}`, ['--queues', '--allow-repeats'])).stored['flotilla/request/1'],
   ).toBe('v');
 });
+
+test.each(['--queues', '--queues --if-absent --continue-on-error'])(
+  'a worker stops a load with %s',
+  async (flags) => {
+    vi.mocked(QueueGuard.prototype.begin).mockImplementation(async function (this: QueueGuard) {
+      if (this.queues.length > 0) throw new WorkersFound('it has workers', 'not-applied');
+    });
+    const { code, err, stored } = await load('{"key":"queue/{pay}/j/1","value":1}', words(flags));
+    expect([code, err.trim(), stored]).toEqual([1, 'error: it has workers', {}]);
+  },
+);
 
 test('a line is stored while the pipe is idle', async () => {
   values.clear();

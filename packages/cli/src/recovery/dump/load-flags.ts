@@ -59,6 +59,10 @@ export const loadFlags = {
     'accept repeated keys; the last record wins, or the first with --if-absent',
   ],
   allowPartial: ['--allow-partial', "accept a part of an etcd export, or of an adapter's large value"],
+  allowReplacementCharacter: [
+    '--allow-replacement-character',
+    'accept U+FFFD in an export of Redis, where it usually marks damaged binary data',
+  ],
   queues: [
     '--queues',
     'also load the work queues; jobs that were completed since then run again',
@@ -122,6 +126,7 @@ function checkFormat(format: Format, options: LoadOptions): void {
   else if ((options.keyField?.length ?? 1) === 1)
     reject('needs several columns in --key-field, like tenant,id', 'keySeparator');
   if (!isTableFormat(format) && format !== 'etcd') reject(problem, 'defaultValue');
+  if (format !== 'redis') reject(problem, 'allowReplacementCharacter');
   if (format === 'map') reject(problem, 'ignoreFields');
   if (!FIXED_FORMATS.includes(format)) return;
   reject(problem, 'keyField', 'keySeparator', 'valueField', 'wholeRecord');
@@ -176,5 +181,6 @@ export function inputOptions(fileName: string, options: LoadOptions): InputOptio
     ttlUnit: options.ttlUnit,
     timeZone: options.timeZone,
     allowsPartial: options.allowPartial,
+    allowsReplacement: options.allowReplacementCharacter,
   };
 }

@@ -1,4 +1,5 @@
-import { formatBytes, formatCount, formatDuration, plural } from '@flotilla/base';
+import { binaryText, formatBytes, formatCount, formatDuration, plural } from '@flotilla/base';
+import { queuePrefixOf } from '@flotilla/client/internal/queue-keys';
 import { withClientRecords } from '../../data/transfer/client-records.ts';
 import { withPrefix } from '../../data/transfer/key-prefix.ts';
 import { withImportLeases, withWholeValues } from '../../data/transfer/large-values.ts';
@@ -57,7 +58,6 @@ class Failures {
 /** Opening such a file again may continue at its end. */
 const DESCRIPTOR = /^\/dev\/(stdin$|fd\/)/;
 
-const NOWHERE: LoadTarget = { put: async () => {} };
 const NOTHING_DONE = {
   stored: 0,
   existing: 0,
@@ -67,6 +67,16 @@ const NOTHING_DONE = {
   bytes: 0,
   resumeLine: 1,
 };
+
+/** The target of the pass that checks a file. It stores nothing, and collects the queues that would be written. */
+class FileCheck implements LoadTarget {
+  readonly queues = new Map<string, Uint8Array>();
+
+  async put(key: Uint8Array): Promise<void> {
+    const queue = queuePrefixOf(key);
+    if (queue !== undefined) this.queues.set(binaryText(queue), queue);
+  }
+}
 
 /** Adds the refusals that depend on more than one record. */
 function withChecks(entries: Entries, { allowRepeats, allowPartial }: LoadOptions): Entries {
@@ -126,7 +136,7 @@ export const loadCommand = defineCommand({
       isChecked: boolean,
       signal: AbortSignal,
     ): Promise<LoadSummary> => {
-      const progress = new Progress(output, target === NOWHERE ? 'records checked' : 'records');
+      const progress = new Progress(output, target instanceof FileCheck ? 'records checked' : 'records');
       const failures = new Failures(output, name, () => progress.clear());
       let bytesRead = 0;
       async function* chunks(): AsyncGenerator<Uint8Array> {
@@ -153,9 +163,17 @@ export const loadCommand = defineCommand({
     };
     const summary = await untilSignal(async (signal): Promise<LoadSummary> => {
       const checksFirst = total > 0 && !DESCRIPTOR.test(file) && plan === undefined && !continueOnError;
-      const check = checksFirst ? await pass(NOWHERE, false, signal) : undefined;
+      const found = new FileCheck();
+      const check = checksFirst ? await pass(found, false, signal) : undefined;
       if (check?.resumeLine !== undefined) return { ...check, ...NOTHING_DONE };
-      return pass(plan ?? withImportLeases(database), checksFirst, signal);
+      if (plan !== undefined || !options.queues)
+        return pass(plan ?? withImportLeases(database), checksFirst, signal);
+      const { GuardedQueues } = await import('./guarded-queues.ts');
+      const target = new GuardedQueues(database, withImportLeases(database), signal);
+      await target.begin([...found.queues.values()]);
+      const loaded = await pass(target, checksFirst, signal);
+      if (loaded.resumeLine === undefined) await target.end();
+      return loaded;
     });
     const elapsedMs = performance.now() - startedAt;
     const { stored, failed, existing, expired, locks, queueRecords, bytes, resumeLine } = summary;

@@ -8,38 +8,33 @@ import {
   queuePrefixOf,
   workerSigns,
 } from '@flotilla/client/internal/queue-keys';
-import { CommandFailure, ExitCode } from '../../framework/failure.ts';
+import { WorkersFound } from '../../data/transfer/workers-found.ts';
 import { printable } from '../../framework/text/bytes.ts';
 import { WriteWindow } from './write-window.ts';
 
-/** Keeps the restore of a queue from running beside its workers, or after them (decision 241). */
+/** Keeps the restore or load of a queue from running beside its workers, or after them (decision 241). */
 
 /** A worker leaves no sign between two jobs, so the queues are inspected several times. */
 const INSPECTIONS = 20;
 const INSPECTION_PAUSE_MS = 50;
 
-/** Repeating the command does not help until the operator has acted. */
-export class WorkersFound extends CommandFailure {
-  constructor(message: string, outcome: 'not-applied' | 'unknown') {
-    super(message, ExitCode.refused, 'FLOTILLA_CONFLICT', { retry: 'never', outcome });
-  }
-}
+type Command = 'restore' | 'load';
 
-function hasWorkers(queue: Uint8Array): WorkersFound {
+function hasWorkers(command: Command, queue: Uint8Array): WorkersFound {
   return new WorkersFound(
-    `nothing was restored, because the queue "${printable(queue, false)}" has workers: stop them, and run the command again. A killed worker counts until its TTL has passed`,
+    `${command === 'load' ? 'the load has stopped' : 'nothing was restored'}, because the queue "${printable(queue, false)}" has workers: stop them, and run the command again. A killed worker counts until its TTL has passed`,
     'not-applied',
   );
 }
 
-function markerTaken(queue: Uint8Array, outcome: 'not-applied' | 'unknown'): WorkersFound {
+function markerTaken(command: Command, queue: Uint8Array, outcome: 'not-applied' | 'unknown'): WorkersFound {
   const text = printable(queue, false);
   const start = text.lastIndexOf('queue/{');
   const namespace = start === 0 ? '' : ` --namespace ${shellWord(text.slice(0, start))}`;
   const remove = `flotilla queue remove ${shellWord(text.slice(start + 'queue/{'.length, -2))} ${MARKER_ID}${namespace}`;
   return new WorkersFound(
-    `the restore of the queue ${quote(text)} is unfinished and cannot continue, because a worker has run since it began. ` +
-      `The jobs that the worker has completed would run again. To accept that, stop the workers, run ${remove}, and repeat the restore`,
+    `the ${command} of the queue ${quote(text)} is unfinished and cannot continue, because a worker has run since it began. ` +
+      `The jobs that the worker has completed would run again. To accept that, stop the workers, run ${remove}, and repeat the ${command}`,
     outcome,
   );
 }
@@ -54,14 +49,17 @@ export async function isFormerTimer(database: Db, queue: Uint8Array, key: Uint8A
   return at !== undefined && Number(at) !== Number(match[1]);
 }
 
-type Write = { type: 'put'; key: Uint8Array; value: Uint8Array } | { type: 'delete'; key: Uint8Array };
+type Write =
+  { type: 'put'; key: Uint8Array; value: Uint8Array; ttl?: number } | { type: 'delete'; key: Uint8Array };
 
 export class QueueGuard {
   readonly #database: Db;
+  readonly #command: Command;
   /** The prefixes of the queues that are restored, by their binary text. */
   readonly #queues = new Map<string, Uint8Array>();
 
-  constructor(database: Db) {
+  constructor(database: Db, command: Command) {
+    this.#command = command;
     this.#database = database;
   }
 
@@ -81,7 +79,7 @@ export class QueueGuard {
       const records = this.#database.namespace(queue);
       const [timer, pointer] = await records.getMany([marker.timerKey, marker.pointerKey]);
       if (pointer === undefined) unmarked.push(queue);
-      else if (timer === undefined) throw markerTaken(queue, 'not-applied');
+      else if (timer === undefined) throw markerTaken(this.#command, queue, 'not-applied');
       await this.#inspect(queue);
     });
     try {
@@ -100,7 +98,9 @@ export class QueueGuard {
       }
       await forEach(this.queues, async (queue) => {
         if (await this.#database.namespace(queue).exists(marker.timerKey)) return;
-        throw unmarked.includes(queue) ? hasWorkers(queue) : markerTaken(queue, 'not-applied');
+        throw unmarked.includes(queue)
+          ? hasWorkers(this.#command, queue)
+          : markerTaken(this.#command, queue, 'not-applied');
       });
     } catch (error) {
       await forEach(unmarked, (queue) => this.#unmark(queue));
@@ -108,18 +108,18 @@ export class QueueGuard {
     }
   }
 
-  /** Applies the write if the key has this version, and no worker has claimed the marker. Returns undefined for a key of no marked queue. */
-  write(write: Write, version: number): Promise<unknown> | undefined {
+  /** Applies the write if no worker has claimed the marker, and the key has `version` if that is given. Returns undefined for a key of no marked queue. */
+  write(write: Write, version: number | undefined): Promise<unknown> | undefined {
     const queue = queuePrefixOf(write.key);
     if (queue === undefined || !this.#queues.has(binaryText(queue))) return undefined;
     const timerKey = concatBytes(queue, utf8Encode(marker.timerKey));
     const checks = [
       { key: timerKey, value: marker.timerValue },
-      { key: write.key, version },
+      ...(version === undefined ? [] : [{ key: write.key, version }]),
     ];
     return this.#database.atomic({ checks, writes: [write] }).catch(async (error: unknown) => {
       const isTaken = error instanceof ConflictError && !(await this.#database.exists(timerKey));
-      throw isTaken ? markerTaken(queue, 'unknown') : error;
+      throw isTaken ? markerTaken(this.#command, queue, 'unknown') : error;
     });
   }
 
@@ -134,7 +134,7 @@ export class QueueGuard {
       records.count({ prefix: workerSigns.runningPrefix, limit: 1 }),
       records.exists(workerSigns.idleLock),
     ]);
-    if (running > 0 || isIdle) throw hasWorkers(queue);
+    if (running > 0 || isIdle) throw hasWorkers(this.#command, queue);
   }
 
   #unmark(queue: Uint8Array): Promise<void> {

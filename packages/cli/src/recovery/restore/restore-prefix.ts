@@ -6,6 +6,7 @@ import { namesQueue, queuePrefixOf } from '@flotilla/client/internal/queue-keys'
 import { limits } from '@flotilla/wire';
 import { QUEUE_CHOICE } from '../../data/transfer/copy-rules.ts';
 import { checkPartsWithin } from '../../data/transfer/large-values.ts';
+import { WorkersFound } from '../../data/transfer/workers-found.ts';
 import type { Context } from '../../framework/command-spec.ts';
 import { CommandFailure, ExitCode, failureOf } from '../../framework/failure.ts';
 import { untilSignal } from '../../framework/signals/until-signal.ts';
@@ -15,7 +16,7 @@ import { RecordSorter } from '../source/record-sorter.ts';
 import type { PrefixOptions } from './flags.ts';
 import { historyAdvice } from './history-advice.ts';
 import { PrefixReport } from './prefix-report.ts';
-import { QueueGuard, WorkersFound } from './queue-guard.ts';
+import { QueueGuard } from './queue-guard.ts';
 import { reconcile } from './reconcile.ts';
 
 /** `restore --prefix`. */
@@ -96,7 +97,7 @@ export async function restorePrefix(
   const startedAt = performance.now();
   const database = await context.database(timeoutMs);
   using sorter = new RecordSorter();
-  const guard = new QueueGuard(database);
+  const guard = new QueueGuard(database, 'restore');
   const includes = (queue: Uint8Array): boolean =>
     !options.skipQueues && (options.queues || namesQueue(to, queue));
   const needsChoice = (request.overwrite || request.deleteExtra) && !options.queues && !options.skipQueues;

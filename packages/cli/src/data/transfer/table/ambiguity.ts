@@ -47,10 +47,8 @@ export class AmbiguityCheck {
   #nullDoubt({ text, isQuoted }: Cell): string | undefined {
     if (this.#nullText !== undefined || isQuoted) return undefined;
     const { delimiter, hasQuotes } = this.#syntax;
-    if (text === 'NULL') {
-      const option = delimiter === '\t' ? '--format mysql-batch or --null NULL' : '--null NULL';
-      return `a cell is NULL: ${option} reads it as null, and ${verbatimFormat(this.#syntax)} as text`;
-    }
+    if (text === 'NULL')
+      return `a cell is NULL: --null NULL reads it as null, and ${verbatimFormat(this.#syntax)} as text`;
     if (text !== '') return undefined;
     const option = hasQuotes && delimiter !== '\t' ? "--format postgres-csv or --null ''" : "--null ''";
     return `a cell is empty, as PostgreSQL writes NULL: ${option} reads it as null, and ${verbatimFormat(this.#syntax)} as empty text`;

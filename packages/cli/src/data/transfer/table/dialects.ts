@@ -10,6 +10,8 @@ export interface Dialect {
   readonly hasEscapes?: true;
   /** The unquoted cell that stands for NULL. */
   readonly nullText?: string;
+  /** NULL and the text `NULL` are written alike, so such a cell needs `--null`. */
+  readonly hasAmbiguousNull?: true;
   /** Every line after the optional header is a complete row. */
   readonly isExport?: true;
   /** The possible ends of a row, of which a file uses one. MySQL writes the others as data. */
@@ -20,7 +22,7 @@ const ANY = [',', '\t', ';', '|'];
 const unknown: Dialect = { delimiters: ANY, hasQuotes: undefined };
 const text = { delimiters: ['\t'], hasQuotes: false, hasEscapes: true, isExport: true } as const;
 const csv = { delimiters: [',', ';', '|'], hasQuotes: true, isExport: true } as const;
-const mysql = { hasEscapes: true, nullText: '\\N', lineEnds: ['\r\n', '\n'] } as const;
+const mysql = { hasEscapes: true, lineEnds: ['\r\n', '\n'] } as const;
 
 export type TableFormat =
   | 'csv'
@@ -40,9 +42,9 @@ export const dialects: Readonly<Record<TableFormat, Dialect>> = {
   literal: { delimiters: ANY, hasQuotes: false },
   'postgres-text': { ...text, nullText: '\\N' },
   'postgres-csv': { ...csv, nullText: '' },
-  'mysql-outfile': { ...text, ...mysql },
-  'mysql-csv': { ...csv, ...mysql },
-  'mysql-batch': { ...text, ...mysql, nullText: 'NULL' },
+  'mysql-outfile': { ...text, ...mysql, nullText: '\\N' },
+  'mysql-csv': { ...csv, ...mysql, nullText: '\\N' },
+  'mysql-batch': { ...text, ...mysql, hasAmbiguousNull: true },
 };
 
 export function isTableFormat(format: string): format is TableFormat {

@@ -23,6 +23,9 @@ const BROKEN_QUOTE =
   'a quote that opens a cell is not closed at its end: write a quote inside a cell as "". --format mysql-csv reads \\" as a quote, and --format literal keeps all quotes';
 const BROKEN_BOX =
   'this row does not match the header, perhaps because a cell contains | or a line break: export the table with mysql --batch, and load it with --format mysql-batch';
+/** `mysql --batch` doubles each backslash, so no cell is `\N`. */
+const AMBIGUOUS_NULL =
+  "a cell is NULL, which mysql --batch also writes for the text NULL: --null NULL reads it as null, and --null '\\N' as text. If the table has both, export it with mysqldump --tab";
 const ROUNDED_NUMBER = /^\d([.,]\d+)?E\+\d\d$/;
 /** PostgreSQL's mark for the end of the data. */
 const END_MARK = '\\.';
@@ -60,6 +63,7 @@ class RowReader {
     this.#ambiguity?.check(cells.filter(({ text }, column) => this.#matters(text, column, cells)));
     if (this.#ambiguity !== undefined) this.#refuseLayout(row, cells, isFirst);
     this.#checkLength(row, cells);
+    if (this.#dialect.hasAmbiguousNull && this.#nullText === undefined) this.#refuseNull(cells);
     const fields: Record<string, string | null> = Object.create(null);
     const members: Child[] = [];
     for (const [column, cell] of cells.entries()) {
@@ -101,6 +105,11 @@ class RowReader {
   #valueOf({ text, isQuoted }: Cell): string | null {
     if (!isQuoted && text === this.#nullText) return null;
     return this.#dialect.hasEscapes ? withoutEscapes(text) : text;
+  }
+
+  #refuseNull(cells: readonly Cell[]): void {
+    if (cells.some(({ text }, column) => text === 'NULL' && !this.#isIgnored[column]))
+      throw new CommandFailure(AMBIGUOUS_NULL);
   }
 
   /** In concatenated files, the quotes of a cell remain after a byte order mark. */
