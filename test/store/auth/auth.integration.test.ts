@@ -220,6 +220,8 @@ describe('enabling', () => {
   test('does not succeed until a store that was cut off meanwhile has confirmed it', () =>
     startCluster({ count: 4 }).drive(async (cluster) => {
       const { auth } = (await addUsers(cluster)).admin;
+      // The followers apply the users first.
+      cluster.run(500);
       cluster.onApplied = () => cluster.block(/^s4/, /^s/);
       for (const timeout of [3_000, 4_000, 5_000]) {
         await expect(auth.enable({ timeout })).rejects.toMatchObject({
@@ -358,6 +360,7 @@ describe('users and roles', () => {
     const backup = { from: { ...(await openBackup(to, id)), clusterId: 'lost' }, timeout: 5_000 };
     await startCluster({ count: 4 }).drive(async (cluster) => {
       const { admin } = await addUsers(cluster);
+      cluster.run(500);
       cluster.onApplied = (_, { group }) => group.gid === 0 && cluster.block(/^s4/, /^s/);
       for (let run = 0; run < 2; run++)
         await expect(admin.restore(backup)).rejects.toThrow('not yet confirmed by s4');
