@@ -257,7 +257,7 @@ describe('a follower whose flushes stall', () => {
   test('is paused before the index of its log uses too much memory', () => {
     const [cluster, slow] = withStalledFollower(0);
     const { raft, applied } = slow.replica();
-    const seen = [2_000_000, 2_000_001, 1_000_001, 1_000_000].map((entries) => {
+    const seen = [2 ** 21, 2 ** 21 + 1, 2 ** 20 + 1, 2 ** 20].map((entries) => {
       vi.spyOn(raft, 'lastIndex', 'get').mockReturnValue(applied.index + entries);
       return isFullAfterTick(cluster, slow);
     });
