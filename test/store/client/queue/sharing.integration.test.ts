@@ -101,7 +101,8 @@ test.each([
       const { gate } = scene.process('worker');
       gate.pause();
       await scene.sleep(row.stallMs);
-      gate.resume();
+      // As after a computation, the handler continues before the overdue timers fire.
+      void scene.sleep(10).then(() => gate.resume());
       for (let ms = 0; ms < row.restMs && !signal.aborted; ms += 100) await sleepIn(db, 100);
     };
     db.queue('mail').work(handler, options);
