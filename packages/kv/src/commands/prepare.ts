@@ -55,7 +55,7 @@ export interface Gates {
   readonly admitsRange?: (shard: number, keysMax: number) => boolean;
   /** Called for each range delete that is admitted, with its position in the batch. The command is valid only during the call. */
   readonly onRangeDelete?: (command: Command, position: number) => void;
-  /** Called for each plain write that a reservation refuses, with its position in the batch. */
+  /** Called for each command that a reservation refuses, with its position in the batch. */
   readonly onReserved?: (position: number) => void;
   /** Protects operations that transactions would starve. `now` returns the log time. */
   readonly reservations?: { readonly gate: ReservationGate; readonly now: () => number };
@@ -112,7 +112,7 @@ function validateCommands(
   for (let at = 0; at < head.count; at++) {
     readCommand(from, scratch);
     if (isTransactionOp(scratch.op)) {
-      if (!admitsTransaction(scratch, head.format, hashing, knownShards, gates))
+      if (!admitsTransaction(scratch, head.format, hashing, knownShards, gates, at))
         refuseCommand(entry, head, at);
       continue;
     }
@@ -152,7 +152,8 @@ function admitsTransaction(
   format: number,
   placement: Placement | undefined,
   knownShards: number,
-  { admits, reservations }: Gates,
+  { admits, reservations, onReserved }: Gates,
+  position: number,
 ): boolean {
   if (commandFault(command, format) !== undefined) return false;
   const body = readTransactionCommand(command, placement?.shardCount ?? limits.shardCountMax, format);
@@ -163,5 +164,7 @@ function admitsTransaction(
   if (highestPeerShard(body) >= knownShards) return false;
   if (admits !== undefined && !partsOf(body).every((part) => admits(part.shard, partBytes(part))))
     return false;
-  return reservations === undefined || reservations.gate.admitsTransaction(body, reservations.now);
+  const isReserved = reservations?.gate.admitsTransaction(body, reservations.now) === false;
+  if (isReserved) onReserved?.(position);
+  return !isReserved;
 }

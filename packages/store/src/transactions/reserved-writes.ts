@@ -2,8 +2,8 @@ import { Reader, type Writer } from '@flotilla/base';
 import { readResult, Status, waitDelays } from '@flotilla/wire';
 
 /**
- * Advises the delay of a lock to the plain writes that a reservation has refused, because it usually ends as soon. Apply
- * cannot tell them from the writes that a move throttles. The results begin at `resultsAt`.
+ * Advises the delay of a lock to the commands that a reservation has refused, because it usually ends as soon. Apply
+ * cannot tell them from those that a move throttles. The results begin at `resultsAt`.
  */
 export function shortenDelays(replies: Writer, resultsAt: number, positions: ReadonlySet<number>): void {
   const from = new Reader(replies.bytes.subarray(resultsAt, replies.length));
