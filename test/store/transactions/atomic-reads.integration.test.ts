@@ -1,12 +1,14 @@
 import { utf8Decode } from '@flotilla/base';
 import type { Db, KeyRecord } from '@flotilla/client';
 import { KeyvFlotilla } from '@flotilla/client/keyv';
+import { testCluster } from '@flotilla/testkit';
 import { Op, ReadKind, transactionLimits } from '@flotilla/wire';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Dispatcher } from '../../../packages/client/src/core/batching/dispatcher.ts';
 import { Link } from '../../../packages/client/src/core/connection/link.ts';
 import type { ReadOperation } from '../../../packages/client/src/core/operations/operation.ts';
 import { SnapshotOpening } from '../../../packages/client/src/core/snapshots/opening.ts';
+import { TransactionCommit } from '../../../packages/client/src/core/transactions/commit.ts';
 import { Reservation } from '../../../packages/client/src/core/transactions/reserve.ts';
 import { EXPIRED_MAX } from '../../../packages/kv/src/commands/shard-reads.ts';
 import { TimeEntries } from '../../../packages/kv/src/group/time-entries.ts';
@@ -144,6 +146,83 @@ describe.each(Object.entries(reads))('%s', (_, read) => {
   );
 });
 
+test('reads finish among transactions of a client whose clock is behind', async () => {
+  // With this seed, the writer's clock is about 25 s behind the reader's.
+  using cluster = testCluster({
+    seed: 2,
+    groups: 2,
+    shards: 8,
+    record: false,
+    clockDrift: false,
+    regions: {
+      machines: { a: ['s1', 'c1'], b: ['s2', 'c2'], c: ['s3'] },
+      roundTripsMs: [
+        ['a', 'b', 4],
+        ['a', 'c', 4],
+        ['b', 'c', 4],
+      ],
+      jitter: 0.1,
+    },
+  });
+  const [writer, reader] = [cluster.client(), cluster.client()];
+  const keys = Array.from({ length: 10 }, (_, at) => `a/${at}`);
+  const inTransaction = async (db: Db) => textsOf(await db.transaction((tx) => tx.getMany(keys)));
+  const increment = (by: number) =>
+    ({ type: 'increment', key: `a/${Math.floor(10 * cluster.random())}`, by }) as const;
+  const reserving = vi.spyOn(Reservation.prototype, 'reserve');
+  await cluster.run(async () => {
+    await writer.putMany(keys.map((key) => [key, '0']));
+    let endMs = cluster.now() + 4_000;
+    const writers = Array.from({ length: 4 }, async () => {
+      while (cluster.now() < endMs) await writer.atomic({ writes: [increment(1), increment(-1)] });
+    });
+    const times: number[] = [];
+    for (const read of [reads.getMany, reads.scan, inTransaction]) {
+      await cluster.advance(50);
+      const startMs = cluster.now();
+      expect((await read(reader, keys)).reduce((sum, text) => sum + Number(text), 0)).toBe(0);
+      times.push(cluster.now() - startMs);
+    }
+    endMs = 0;
+    await Promise.all(writers);
+    expect(reserving.mock.calls.length).toBeOneOf([4, 5, 6]);
+    expect(times).toSatisfy((all: number[]) => Math.max(...all) < 1_200);
+  });
+});
+
+test("a reader's reservation does not delay its own writes", () =>
+  withCluster(1, 1, async ({ db, cluster }) => {
+    await db.putMany({ 'a/1': '', 'a/2': '' });
+    let runs = 0;
+    const startMs = cluster.time.monoMs();
+    // The first reservation is empty, so that the second run has a conflict too.
+    const reserving = vi.spyOn(Reservation.prototype, 'reserve').mockImplementationOnce(function (
+      this: Reservation,
+      run,
+      done,
+    ) {
+      this.reserve({ ...run, checks: [] }, done);
+    });
+    await db.transaction(async (tx) => {
+      await tx.getMany(['a/1', 'a/2']);
+      if (++runs <= 2) await db.put('a/1', 'outside');
+      else tx.put('a/1', 'inside');
+    });
+    expect([runs, reserving.mock.calls.length]).toEqual([3, 3]);
+    expect(cluster.time.monoMs() - startMs).toBeLessThan(500);
+  }));
+
+test('a scan whose commit has a conflict reads again', () =>
+  withCluster(2, 8, async ({ db, keys }) => {
+    await db.put(keys[0], 'old');
+    vi.spyOn(RecentWrites.prototype, 'isUnchanged').mockReturnValue(false);
+    vi.spyOn(Reservation.prototype, 'reserve').mockImplementation((_, done) => done());
+    vi.spyOn(TransactionCommit.prototype, 'start').mockImplementationOnce(function (this: TransactionCommit) {
+      void db.put(keys[0], 'new').then(() => this.start());
+    });
+    expect(await reads.scan(db)).toEqual(['new']);
+  }));
+
 test('a short scan passes many expired records, with stamps or else in a snapshot', () =>
   withCluster(1, 1, async ({ db, cluster }) => {
     vi.spyOn(TimeEntries.prototype, 'dueAt').mockReturnValue(undefined);
@@ -159,6 +238,7 @@ test('a short scan passes many expired records, with stamps or else in a snapsho
     const commands = vi.spyOn(TransactionApplier.prototype, 'apply');
     const openings = vi.spyOn(SnapshotOpening.prototype, 'start');
     expect(await reads.scan(db)).toEqual(['brief', 'last']);
+    expect(commands).not.toHaveBeenCalled();
 
     holdRead(isValidation, () => db.put('a/', 'first'));
     expect(await reads.scan(db)).toEqual(['first', 'brief', 'last']);
@@ -169,7 +249,8 @@ test('a short scan passes many expired records, with stamps or else in a snapsho
       () => pass(9_000),
     );
     expect(await db.scan({ prefix: 'a/', timeout: 60_000 }).toArray()).toHaveLength(2);
-    expect([commands.mock.calls.length, openings.mock.calls.length]).toEqual([0, 0]);
+    expect(commands.mock.calls.filter(([, { op }]) => op !== Op.reserve)).toEqual([]);
+    expect(openings).not.toHaveBeenCalled();
 
     vi.spyOn(RecentWrites.prototype, 'isUnchanged').mockReturnValue(false);
     expect(await reads.scan(db)).toEqual(['first', 'last']);
@@ -203,7 +284,7 @@ test.each(['getMany', 'peekMany'] as const)(
     }),
 );
 
-test('a write that meets the reservation of a scan waits only a few milliseconds', () =>
+test.each(['put', 'atomic'])('a write (%s) that meets a reservation waits only a few milliseconds', (call) =>
   withCluster(2, 8, async ({ db, cluster, keys }) => {
     const writer = await cluster.connect();
     await writer.putMany(keys.map((key) => [key, 'old']));
@@ -213,12 +294,14 @@ test('a write that meets the reservation of a scan waits only a few milliseconds
     const releasing = vi.spyOn(Reservation.prototype, 'release').mockReturnValueOnce();
     expect(await reads.scan(db)).toEqual(['old', 'old']);
     const startMs = cluster.time.monoMs();
-    const written = writer.put(keys[0], 'new');
+    const writes = [{ type: 'put', key: keys[0], value: 'new' } as const];
+    const written = call === 'put' ? writer.put(keys[0], 'new') : writer.atomic({ writes });
     await writer.put('b', 'follows the refusal');
     release.call(releasing.mock.contexts[0] as Reservation);
     await written;
     expect(cluster.time.monoMs() - startMs).toSatisfy((ms: number) => ms >= 5 && ms < 20);
-  }));
+  }),
+);
 
 test('getMany validates absent keys before it reads present ones again', () =>
   withCluster(2, 8, async ({ db, keys }) => {

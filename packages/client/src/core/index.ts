@@ -22,9 +22,10 @@ export { type ClientOptions, type ClientPorts, settingsOf } from './options.ts';
 export { SnapshotOpening } from './snapshots/opening.ts';
 export type { PinnedReads } from './snapshots/pinned-reads.ts';
 export { type Conflict, TransactionCommit } from './transactions/commit.ts';
-export { Contender, type Footprint } from './transactions/contender.ts';
+export { Contender } from './transactions/contender.ts';
 export {
   checksToReread,
+  type Footprint,
   newPriority,
   type PlacedCheck,
   pageCheck,

@@ -65,7 +65,7 @@ function finish(
   receipt: Receipt | undefined,
 ): Promise<Conflict | undefined> {
   const { priority, tickets } = contender;
-  contender.lastRun = run;
+  contender.beforeCommit(run);
   const { checks, writes } = receipt?.addTo(run) ?? run;
   const isReadOnly = tx.explicit.length === 0 && writes.length === 0;
   // A prepare ends the reservation in its shard, so it must lock the scanned ranges there too.

@@ -5,12 +5,12 @@ import { still } from './worlds.ts';
 const driver = changeOf('client/core/atomic-reads/atomic-read.ts');
 const keys = changeOf('client/core/atomic-reads/atomic-get-many.ts');
 const page = changeOf('client/core/atomic-reads/first-page.ts');
+const reserve = changeOf('client/core/transactions/reserve.ts');
 const scan = changeOf('client/core/operations/scan.ts');
 const sets = changeOf('client/core/routing/shard-sets.ts');
 const batch = changeOf('store/rpc/read-batch.ts');
 
 const slow: World = { ...still, thinkMs: 300, faults: ['slow', 'leader-pause'] };
-const bank: World = { workload: 'bank', seconds: 3, thinkMs: 10, faults: [] };
 const script = { test: 'test/store/transactions/atomic-reads.integration.test.ts' };
 
 const rows: readonly Row[] = [
@@ -31,8 +31,8 @@ const rows: readonly Row[] = [
   [
     'atomic-read-ignores-its-conflict',
     'a starved read returns only if its commit succeeds',
-    ['bank'],
-    bank,
+    ['whose commit has a conflict'],
+    script,
     driver('reason === undefined ? conflict === undefined :', 'reason === undefined ? true :'),
   ],
   [
@@ -64,6 +64,20 @@ const rows: readonly Row[] = [
     driver('if (fits) yield* this.#reserve(priority, checks);', ''),
   ],
   [
+    'atomic-reader-trusts-clocks',
+    "a reader's second reservation also delays writers whose clocks are behind",
+    ['whose clock is behind'],
+    script,
+    reserve('this.#setPriority(isOldest ?', 'this.#setPriority(isOldest && false ?'),
+  ],
+  [
+    'atomic-reader-delays-own-writes',
+    'a transaction that begins to write releases the reservation of a reader',
+    ['does not delay its own writes'],
+    script,
+    reserve('    this.#setPriority(this.#ownPriority);', ''),
+  ],
+  [
     'atomic-early-stamp-not-validated',
     'a scan past many expired records is validated by stamps from before it',
     ['passes many expired records'],
@@ -82,7 +96,7 @@ const rows: readonly Row[] = [
     'a read beyond the limits of a transaction uses a snapshot',
     ['uses a snapshot'],
     script,
-    driver('(!fits || lacksProof) &&', 'lacksProof && fits &&'),
+    driver('else if (needsMore &&', 'else if (needsMore && fits &&'),
   ],
   [
     'atomic-reservation-delays-long',

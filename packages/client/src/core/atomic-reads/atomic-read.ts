@@ -14,8 +14,8 @@ import { newPriority, type PlacedCheck, pageCheck } from '../transactions/parts.
 import { Reservation } from '../transactions/reserve.ts';
 import { ReadMany } from './read-many.ts';
 
-/** After this many attempts a read counts as starved, and reserves its keys. */
-const OPTIMISTIC_ATTEMPTS = 3;
+/** One without a reservation, and one with each of its priorities. A commit or a snapshot may follow. */
+const ATTEMPTS_BY_READS = 3;
 
 const ENDED = failure('aborted', 'the read has ended');
 
@@ -33,8 +33,8 @@ interface Step {
 }
 
 /**
- * Reads keys or a range as of one instant, as a read-only transaction does. It repeats an attempt until one is valid. A starved
- * read delays the writers of its keys. If reads still cannot prove an attempt, it commits the attempt's checks. A read
+ * Reads keys or a range as of one instant, as a read-only transaction does. It repeats an attempt until one is valid. After the
+ * first, it delays the writers of its keys. If reads still cannot prove an attempt, it commits the attempt's checks. A read
  * that exceeds the limits of a transaction uses a snapshot instead.
  */
 export abstract class AtomicRead {
@@ -132,26 +132,25 @@ export abstract class AtomicRead {
       this.#deadline.attemptFailed();
       if (clock.monoMs() >= this.#deadline.atMs)
         return failure('deadline', `the deadline of the read passed in attempt ${attempts}`);
-      if (attempts < OPTIMISTIC_ATTEMPTS) continue;
       this.#priority ??= newPriority(core);
       const priority = this.#priority;
       const checks = this.checks();
       if (checks !== undefined) {
         const fits = fitsTransaction(checks);
-        const lacksProof = verdict === 'unproven' && attempts > OPTIMISTIC_ATTEMPTS;
-        if (fits && lacksProof && !this.hasManyExpired) {
+        const needsMore = attempts >= ATTEMPTS_BY_READS && (!fits || verdict === 'unproven');
+        if (needsMore && fits && !this.hasManyExpired) {
           const request = { checks, writes: [], priority };
           const { failure: reason, conflict } = yield* this.try(
             (done) => new TransactionCommit(core, request, this.#deadline, done),
           );
           if (reason === undefined ? conflict === undefined : reason.code !== 'refused') return reason;
           if (reason !== undefined && (yield* this.#readSnapshot(priority))) return undefined;
-        } else if ((!fits || lacksProof) && (yield* this.#readSnapshot(priority))) {
+        } else if (needsMore && (yield* this.#readSnapshot(priority))) {
           return undefined;
         }
         if (fits) yield* this.#reserve(priority, checks);
       }
-      const delayMs = conflictDelayMs(random, attempts - OPTIMISTIC_ATTEMPTS);
+      const delayMs = conflictDelayMs(random, attempts - 1);
       yield* resultOf((done) => {
         this.#timer = timers.set(delayMs, done);
       });
@@ -161,7 +160,7 @@ export abstract class AtomicRead {
   #reserve(priority: number, checks: readonly PlacedCheck[]): Task<void> {
     const reservation = this.#reservation ?? new Reservation(this.core, priority);
     this.#reservation = reservation;
-    return resultOf((done) => reservation.reserve(checks, done));
+    return resultOf((done) => reservation.reserve({ checks, writes: [] }, done));
   }
 
   /** Returns whether it has the results. After a failure, the next attempt may still succeed by reads. */

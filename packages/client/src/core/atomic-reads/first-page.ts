@@ -43,7 +43,7 @@ export class FirstPage extends AtomicRead {
 
   protected *attempt(isFirst: boolean): Task<Verdict> {
     const earlyStamps = yield* this.#stampShards();
-    const log: PageLog = { pages: [], wantsStamps: !isFirst };
+    const log: PageLog = { pages: [], wantsStamps: !isFirst, wasDeclined: false };
     // Each further page of a group would add a check for each of its shards.
     const options = isFirst ? this.#options : { ...this.#options, expected: Number.POSITIVE_INFINITY };
     const cursor = new ScanCursor(this.core, this.#range, options);
@@ -65,6 +65,7 @@ export class FirstPage extends AtomicRead {
     const stampless = this.#pages.filter(({ stamp }) => stamp === undefined);
     // A first attempt may not have asked for stamps.
     if (!isFirst || this.hasManyExpired) this.#stampless = stampless;
+    const lacksOnlyStamps = isFirst && (this.hasManyExpired || !log.wasDeclined);
     const validations: Partial<ReadOperation>[] = [];
     for (const page of this.#pages) {
       const { set, epoch, stamp } = page;
@@ -75,7 +76,7 @@ export class FirstPage extends AtomicRead {
     }
     for (const { shard } of shardsOf(stampless)) {
       const merged = earlyStamps.get(shard);
-      if (merged === undefined) return 'unproven';
+      if (merged === undefined) return lacksOnlyStamps ? yield* this.attempt(false) : 'unproven';
       validations.push(validationOf({ merged, from: span.from, to: span.to ?? EMPTY_BYTES }));
     }
     // An early stamp does not tell when the records expire.

@@ -216,7 +216,7 @@ export class ScanCursor {
     }
     if (result?.status === Status.notMerged && page.otherShards !== undefined) {
       // Only a plain read of one shard returns its redirect, wait or gap.
-      if (this.log !== undefined && stream.set.parts === undefined) this.log.wantsStamps = false;
+      if (this.log !== undefined && stream.set.parts === undefined) this.log.wasDeclined = true;
       this.#divide(stream, stream.set.parts ?? singlesOf(stream.set), page.deadlineMs);
       return;
     }
@@ -436,7 +436,7 @@ export class ScanCursor {
     page.isContinuation = this.#hasResults;
     page.shard = set.shard;
     page.depth = set.depth;
-    page.wantsStamp = this.#isChecked(set) || this.log?.wantsStamps === true;
+    page.wantsStamp = this.#isChecked(set) || (this.log?.wantsStamps === true && !this.log.wasDeclined);
     // Only a merged scan has a stamp.
     page.otherShards = set.otherShards ?? (page.wantsStamp ? EMPTY_BYTES : undefined);
     page.key = stream.from;

@@ -23,8 +23,10 @@ export interface AnsweredPage extends KeySpan {
 /** Collects the pages of a scan that may turn out to be short. Meanwhile, groups merge their shards whenever they can. */
 export interface PageLog {
   readonly pages: AnsweredPage[];
-  /** The cursor sets it if it expects several replies, and clears it if a group declines. */
+  /** The cursor sets it if it expects several replies. */
   wantsStamps: boolean;
+  /** A group has declined to merge, as it does for a lock. Further pages get no stamps. */
+  wasDeclined: boolean;
 }
 
 /** All the records that one shard had in a range at one instant. */

@@ -5,11 +5,11 @@ import { type FailureCode, failure } from '../failure.ts';
 import { conflictDelayMs } from '../retry/backoff.ts';
 import { Deadline } from '../retry/deadline.ts';
 import type { TicketOwner } from './key-queue-call.ts';
-import { newPriority, type PlacedCheck, type TransactionRequest } from './parts.ts';
+import { type Footprint, newPriority, type PlacedCheck } from './parts.ts';
 import { Reservation } from './reserve.ts';
 import { type Done, Tickets } from './tickets.ts';
 
-/** After this many conflicts a transaction counts as starved, and reserves its keys. */
+/** After this many conflicts a transaction with writes reserves its keys. A reader does so at once, because its ticket covers one key. */
 const RESERVE_AFTER = 3;
 /**
  * A transaction leaves its queue when this much of its timeout remains. In a queue that is too long, every holder would
@@ -19,9 +19,6 @@ const COMMIT_SHARE = 0.1;
 const COMMIT_MS_MAX = 1_000;
 
 const ENDED = failure('aborted', 'the transaction has ended');
-
-/** What one run of a transaction read and wrote. */
-export type Footprint = Pick<TransactionRequest, 'checks' | 'writes'>;
 
 function queueKeyOf(check: PlacedCheck): Uint8Array {
   return check.scanStart ?? check.key;
@@ -79,6 +76,11 @@ export class Contender implements TicketOwner {
     return this.#reservation !== undefined;
   }
 
+  beforeCommit(run: Footprint): void {
+    this.lastRun = run;
+    if (run.writes.length > 0) this.#reservation?.beforeWrites();
+  }
+
   /** Calls `done` when the transaction should run again. `stale` is the read of `run` that did not hold. */
   afterConflict(run: Footprint, stale: PlacedCheck, done: Done): void {
     const { random, timers } = this.#core.ports;
@@ -89,9 +91,9 @@ export class Contender implements TicketOwner {
     this.tickets.acquire((reason) => {
       if (reason !== undefined) {
         done(reason);
-      } else if (this.conflicts >= RESERVE_AFTER) {
+      } else if (run.writes.length === 0 || this.conflicts >= RESERVE_AFTER) {
         this.#reservation ??= new Reservation(this.#core, this.priority);
-        this.#reservation.reserve(run.checks, () => done(undefined));
+        this.#reservation.reserve(run, () => done(undefined));
       } else if (isQueued) {
         done(undefined);
       } else {

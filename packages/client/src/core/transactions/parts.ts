@@ -39,6 +39,9 @@ export interface TransactionRequest {
   readonly lockedShardsMax?: number;
 }
 
+/** What one run of a transaction read and wrote. */
+export type Footprint = Pick<TransactionRequest, 'checks' | 'writes'>;
+
 const PRIORITIES_PER_MS = 1024;
 /** Priorities that are further ahead of the wall clock show that it was set back, and follow it. */
 const AHEAD_MS_MAX = 1_000;
