@@ -19,8 +19,8 @@ vi.setConfig({ testTimeout: 60_000 });
 
 const ALL = ['s1', 's2', 's3'] as const;
 
-function twoGroups(): ClusterFixture {
-  const cluster = new ClusterFixture({ count: 3, shardCount: 4 });
+function twoGroups(leaseEnabled = false): ClusterFixture {
+  const cluster = new ClusterFixture({ count: 3, shardCount: 4, tuning: { leaseEnabled } });
   cluster.bootstrap().until(() => cluster.config.stores.length === ALL.length);
   cluster.join([1, ...ALL], [2, ...ALL]);
   cluster.settled();
@@ -155,8 +155,11 @@ describe('no gap or duplicate', () => {
   });
 });
 
-test('an event arrives no later than the result of its put, and wakes only its own poll', () => {
-  const cluster = twoGroups();
+test.each([
+  ['one quorum round after', false],
+  ['with a lease no later than', true],
+])('an event arrives %s the result of its put, and wakes only its own poll', (_, isLeased) => {
+  const cluster = twoGroups(isLeased);
   const [consumer] = ['{a}', '{a}other', 'b'].map((prefix) => new Consumer(cluster, prefix));
   cluster.run(100);
   const replicas = cluster.stores.flatMap(({ node }) => [...node.host.replicas()]);
@@ -164,6 +167,7 @@ test('an event arrives no later than the result of its put, and wakes only its o
     machine instanceof DataGroup ? vi.spyOn(machine.polls, 'readPositions') : [],
   );
   cluster.put('{a}1', 'v');
+  if (!isLeased) cluster.run(1);
   expect(consumer?.events).toHaveLength(1);
   cluster.run(100);
   expect(reads.flatMap(({ mock }) => mock.calls)).toHaveLength(1);
