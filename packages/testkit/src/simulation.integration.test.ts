@@ -103,7 +103,7 @@ test('a single store keeps its guarantees without failover', () => {
 
 test('the replay command includes every option that affects the run', () => {
   expect(replayCommand({ seed: 7, seconds: 10 })).toBe(
-    'npm run sim -- --seed 7 --seconds 10 --moves 0 --repair 0 --learners 0 --tiering 0 --regions 0 --doublings 0 --evidence 0',
+    'npm run sim -- --seed 7 --seconds 10 --moves 0 --repair 0 --learners 0 --tiering 0 --regions 0 --doublings 0 --evidence 0 --leases 0',
   );
   const options = {
     seed: 7,
