@@ -93,7 +93,8 @@ describe('writing back', () => {
     ['long numbers', z.looseObject({}), `"id":${ID},"rate":0.33333333333333333333`],
     ['removed fields', z.object({ a: z.object({}) }), `"a":{"b":[${ID}]},"__proto__":{"c":1}`],
     ['a transformed number', z.object({ price: cents }), '"price":3'],
-    ['a newer choice', z.object({ state: z.enum(['open']).catch('open') }), '"state":"archived"'],
+    ['a normalized text', z.object({ a: z.string().toLowerCase() }), '"a":"Ada"'],
+    ['a masked text', z.object({ a: z.string().transform(() => '***') }), '"a":"secret"'],
     ['microseconds', z.object({ at: z.coerce.date() }), '"at":"2026-01-01T00:00:00.123456Z"'],
     ['a bigint', z.object({ id: z.coerce.bigint() }), `"id":"${ID}"`],
     ['null', z.object({ a: z.null().transform(() => undefined) }), '"a":null'],
@@ -146,7 +147,9 @@ describe('writing back', () => {
       rewrite(text, sorted, (value) => ({ ...value, items: value.items.slice(1) })),
     ).rejects.toThrow('omits a part of the stored array');
     const renaming = Count.transform(({ n }) => ({ count: n }));
-    await expect(rewrite('{"n":1}', renaming, (value) => ({ ...value, count: 2 }))).rejects.toThrow(
+    await expect(rewrite('{"n":1}', renaming, (value) => ({ ...value, count: 2 }))).rejects.toThrow('(n: ');
+    const optional = Count.partial().transform(({ n }) => ({ count: n }));
+    await expect(rewrite('{"n":1}', optional, (value) => ({ ...value, count: 2 }))).rejects.toThrow(
       'would ignore this change',
     );
     const set = z.object({ a: z.array(z.int()).transform((all) => new Set(all)) });
@@ -207,15 +210,83 @@ describe('writing back', () => {
     ).rejects.toThrow('0.a: it has stored data');
   });
 
-  test('an explicit write is stored or refused', async () => {
-    const role = z.object({ role: z.enum(['user', 'admin']).catch('user') });
-    await expect(rewrite('{"role":"owner"}', role, () => ({ role: 'user' }))).rejects.toThrow(
-      'role: the schema reads another',
-    );
-    expect(await rewrite('{"role":"owner"}', role, () => ({ role: 'admin' }))).toBe('{"role":"admin"}');
-    await expect(rewrite('{"price":3}', z.object({ price: cents }), () => ({ price: 300 }))).rejects.toThrow(
-      'price: the schema reads another',
-    );
+  const Mail = z.object({ email: z.string().trim().toLowerCase(), n: z.int().default(0) });
+  const Role = z.object({ role: z.enum(['user', 'admin']).catch('user') });
+  const NoRole = z.object({ role: z.enum(['user']).optional().catch(undefined) });
+  const Renamed = z
+    .object({
+      user_name: z.string(),
+      is_admin: z.boolean().default(false),
+      token: z.string().optional(),
+      n: z.int().optional(),
+    })
+    .transform((o) => ({ name: o.user_name, isAdmin: o.is_admin, reset: o.token, n: o.n }));
+  const Legacy = z.preprocess(
+    (o: { mail?: string }) => (o.mail ? { ...o, email: o.mail } : o),
+    z.object({ email: z.string().optional() }),
+  );
+  const Staff = z.discriminatedUnion('t', [
+    z.object({ t: z.literal('guest') }),
+    z.object({ t: z.literal('staff'), admin: z.boolean().default(false) }),
+  ]);
+  const Cart = z.array(Count);
+  const tags = (change: (all: string[]) => string[]) =>
+    z.object({ tags: z.array(z.string()).transform(change) });
+  type Read = Record<string, unknown> & { tags: string[] } & { n: number }[];
+  const addTag = (u: Read) => ({ ...u, tags: [...u.tags, 'b'] });
+  const viaHttp = (u: Read) => ({ ...JSON.parse(JSON.stringify(u)), n: 1 });
+  const ada = '{"email":"Ada@x","x":1}';
+  const visited = '{"email":"ada@x","x":1,"n":1}';
+  const owner = '{"role":"owner"}';
+
+  // biome-ignore format: one case on each line
+  test.each<[string, StandardSchema | undefined, string, (value: Read) => unknown, string | RegExp]>([
+    ['a demotion in a new object', Role, owner, () => ({ role: 'user' }), '{"role":"user"}'],
+    ['a demotion in a copy', Role, owner, (u) => ({ ...u, role: 'user' }), '{"role":"user"}'],
+    ['undefined in a new object', NoRole, owner, () => ({ role: undefined }), '{}'],
+    ['undefined in a copy', NoRole, owner, (u) => ({ ...u, role: undefined }), '{}'],
+    ['an input that equals the old output', z.object({ price: cents }), '{"price":3}', () => ({ price: 300 }), /price: the schema transforms it/],
+    ['a renamed flag', Renamed, '{"user_name":"a","is_admin":true,"x":1}', () => ({ user_name: 'b' }), '{"user_name":"b","x":1}'],
+    ['a renamed token', Renamed, '{"user_name":"a","token":"T"}', (u) => ({ user_name: u.name }), '{"user_name":"a"}'],
+    ['a copy with renamed fields', Renamed, '{"user_name":"a","is_admin":true}', (u) => ({ ...u, n: 1 }), '{"user_name":"a","is_admin":true,"name":"a","isAdmin":true,"n":1}'],
+    ['renamed elements', z.array(Renamed), '[{"user_name":"a"}]', () => [{ user_name: 'b' }], '[{"user_name":"b"}]'],
+    ['a sorted array in a clone', Cart.transform((all) => all.toReversed()), '[{"n":1,"x":1},{"n":2}]', structuredClone, '[{"n":1,"x":1},{"n":2}]'],
+    ['a removed legacy field', Legacy, '{"mail":"a","x":1}', ({ email: _, ...u }) => u, '{"x":1}'],
+    ['a changed legacy field', Legacy, '{"mail":"a"}', (u) => ({ ...u, email: 'b' }), '{"email":"b"}'],
+    ['another variant', Staff, '{"t":"guest","admin":true}', () => ({ t: 'staff' }), '{"t":"staff"}'],
+    ['another member of a union', z.union([z.object({ card: z.string() }), z.object({ iban: z.string() })]), '{"card":"1","iban":"old"}', () => ({ iban: 'new' }), '{"iban":"new"}'],
+    ['a random default', Count.extend({ id: z.string().default(() => crypto.randomUUID()) }), '{"n":0,"x":1}', () => ({ n: 1 }), '{"n":1,"x":1}'],
+    ['the same input', Mail, ada, () => ({ email: 'Ada@x', n: 1 }), '{"email":"Ada@x","x":1,"n":1}'],
+    ['listed fields', Mail, ada, (u) => ({ email: u.email, n: 1 }), visited],
+    ['GET and PUT', Mail, ada, viaHttp, visited],
+    ['a parsed copy', Mail, ada, (u) => Mail.parse({ ...u, n: 1 }), visited],
+    ['a clone', Mail, ada, (u) => ({ ...structuredClone(u), n: 1 }), visited],
+    ['a coerced number', z.object({ age: z.coerce.number() }), '{"age":"42"}', (u) => ({ age: u.age }), '{"age":42}'],
+    ['a coerced date', z.object({ due: z.coerce.date() }), '{"due":"2027-01-05"}', viaHttp, '{"due":"2027-01-05T00:00:00.000Z","n":1}'],
+    ['distinct tags', tags((all) => [...new Set(all)]), '{"tags":["a","a"]}', addTag, '{"tags":["a","b"]}'],
+    ['filtered tags', tags((all) => all.filter(Boolean)), '{"tags":["a",""]}', addTag, '{"tags":["a","b"]}'],
+    ['normalized tags', z.object({ tags: z.array(z.string().toLowerCase()) }), '{"tags":["A"]}', (u) => ({ tags: [...u.tags, 'b'] }), '{"tags":["a","b"]}'],
+    ['a new inner object', z.object({ a: Count }), '{"a":{"n":1,"x":7}}', (u) => ({ ...u, a: { n: 2 } }), '{"a":{"n":2,"x":7}}'],
+    ['a new element for an old one', Cart, '[{"n":1,"x":1},{"n":2,"x":2}]', (all) => [...all.slice(1), { n: 9 }], /a new element may/],
+    ['a moved long fraction', undefined, '{"pos":{"x":0.10000000000000001}}', (u) => ({ prev: u.pos }), /prev: it has stored data/],
+  ])('the value of the caller wins, or is refused: %s', async (_, schema, stored, change, expected) => {
+    const written = rewrite(stored, schema, (value) => change(value as Read));
+    if (typeof expected === 'string') expect(await written).toBe(expected);
+    else await expect(written).rejects.toThrow(expected);
+  });
+
+  test.each([
+    ['a retry', '[{"n":2,"x":1},{"n":1,"x":2}]', 2, '[{"n":2,"x":1},{"n":1,"x":2}]'],
+    ['a second change', '[{"n":2,"x":1},{"n":1,"x":2}]', 3, '[{"n":3,"x":1},{"n":1,"x":2}]'],
+    ['an expired key', undefined, 2, '[{"n":2},{"n":1}]'],
+  ])('a value can be put again: %s', async (_, current, n, expected) => {
+    const codec = codecOf(Cart);
+    const value = await read('[{"n":1,"x":1},{"n":1,"x":2}]', Cart);
+    Object.assign(value[0] as object, { n });
+    const origin = current
+      ? orThrow(await codec.parse('k', current, 2)).origin()
+      : await codec.originOf(undefined);
+    expect(codec.encode('k', value, origin).text).toBe(expected);
   });
 
   test('a change is not transformed twice', async () => {

@@ -5,14 +5,15 @@ import type { KeySpace } from '../key-space.ts';
 import { checkOptions } from '../options/check.ts';
 import { printable } from '../printable.ts';
 import { type Bytes, type KeyRecord, keyOf, textOf } from '../values.ts';
+import { checked, type Reading, UNTYPED } from './check.ts';
 import { describeIssues, issuesOf } from './issues.ts';
 import { mayRound, parseExactly, parseValue } from './numbers.ts';
 import { jsonRules } from './option-rules.ts';
-import { type Origin, withOrigin } from './origin.ts';
+import { ABSENT, detached, type Origin, withOrigin } from './origin.ts';
 import type { SchemaResult, StandardSchema } from './schema.ts';
-import { copyOf, covers, missingParts, type Path, partAt } from './tree.ts';
+import { covers } from './tree.ts';
 import type { JsonOptions, JsonRecord } from './types.ts';
-import { JsonWriter, Refusal, type Target, UNTYPED } from './writer.ts';
+import { JsonWriter, Refusal } from './writer.ts';
 
 export function orThrow<T>(result: T | InvalidValueError): T {
   if (result instanceof InvalidValueError) throw result;
@@ -32,12 +33,6 @@ type Parsed<T> = { readonly value: T; readonly origin: () => Origin } | InvalidV
 /** The schema's output, its input, and whether that has the exact numbers of the text. */
 type Validated<T> =
   { readonly value: T; readonly json: unknown; readonly isExact: boolean } | InvalidValueError;
-
-/** One way to write a value, and what a read then returns. */
-interface Trial {
-  readonly writer: JsonWriter;
-  readonly returned: unknown;
-}
 
 const NOT_JSON: readonly ValueIssue[] = [{ path: [], message: 'it is not JSON' }];
 
@@ -80,25 +75,18 @@ export class JsonCodec<T> {
     replaced?: Origin,
   ): { readonly text: string; readonly validation: Promise<unknown> | undefined } {
     const name = textOf(keyOf(key));
-    const target = { key: this.#keys.describe(name), replaced, undoesTransforms: true };
-    const writer = this.#write(name, value, target);
+    const target = { key: this.#keys.describe(name), replaced };
+    const writer = this.#refusing(name, () => new JsonWriter(value, target));
     if (this.#schema === undefined && !writer.needsCheck) return { text: writer.text, validation: undefined };
-    const given = replaced && copyOf(value);
-    const text = after(this.#validate(name, writer.text, undefined), (validated) => {
-      const first = { writer, returned: orThrow(validated).value };
-      // A schema that upgrades old records would apply its upgrade to the changed fields too.
-      const upgraded = (): JsonWriter => new JsonWriter(value, { ...target, undoesTransforms: false });
-      return after(replaced ? this.#better(name, first, given, upgraded) : first, (trial: Trial) =>
-        after(trial.writer.check(trial.returned) ?? this.#ambiguityOf(name, trial), (issue) => {
-          if (issue === undefined) return trial.writer.text;
-          throw this.#error(name, undefined, [issue]);
-        }),
-      );
-    });
+    const given = replaced && detached(value);
+    const text = this.#run(
+      name,
+      checked(writer, given, (variant) => new JsonWriter(given, { ...target, ...variant })),
+    );
     if (typeof text === 'string') return { text, validation: undefined };
     const validation = text.then((chosen) => {
       if (chosen === writer.text) return;
-      const message = `an asynchronous schema cannot upgrade the stored value: ${UNTYPED}`;
+      const message = `an asynchronous schema cannot upgrade, rename or replace a stored field: ${UNTYPED}`;
       throw this.#error(name, undefined, [{ path: [], message }]);
     });
     return { text: writer.text, validation };
@@ -146,66 +134,30 @@ export class JsonCodec<T> {
   }
 
   /** Returns what `encode` needs to replace a record. An invalid record has nothing to keep. */
-  async originOf(record: KeyRecord | undefined): Promise<Origin | undefined> {
+  async originOf(record: KeyRecord | undefined): Promise<Origin> {
     const parsed = record && (await this.parse(record.key, record.value, record.version));
-    return parsed instanceof InvalidValueError ? undefined : parsed?.origin();
+    return parsed === undefined || parsed instanceof InvalidValueError ? ABSENT : parsed.origin();
   }
 
-  #write(key: string, value: unknown, target: Target): JsonWriter {
+  #refusing<R>(key: string, write: () => R): R {
     try {
-      return new JsonWriter(value, target);
+      return write();
     } catch (thrown) {
       const path = thrown instanceof Refusal ? thrown.path : [];
       throw this.#error(key, undefined, [{ path, message: messageOf(thrown) }]);
     }
   }
 
-  /** Prefers another text only if it returns everything of `given` that the trial does, and more. */
-  #better(key: string, trial: Trial, given: unknown, write: () => JsonWriter): Eventual<Trial> {
-    const missing = new Set(missingParts(trial.returned, given));
-    if (missing.size === 0) return trial;
-    let writer: JsonWriter;
-    try {
-      writer = write();
-    } catch {
-      return trial;
+  /** Reads the texts of a check with the schema, and returns the chosen one. */
+  #run(key: string, check: Reading<string | InvalidValueError>, last?: Validated<T>): Eventual<string> {
+    for (let read = last; ;) {
+      const returned = read instanceof InvalidValueError ? read : read?.value;
+      const step = this.#refusing(key, () => check.next(returned));
+      if (step.done) return orThrow(step.value);
+      const next = this.#validate(key, step.value, undefined);
+      if (next instanceof Promise) return next.then((result) => this.#run(key, check, result));
+      read = next;
     }
-    return after(this.#validate(key, writer.text, undefined), (validated) => {
-      if (validated instanceof InvalidValueError) return trial;
-      const left = new Set(missingParts(validated.value, given));
-      return left.size < missing.size && left.isSubsetOf(missing)
-        ? { writer, returned: validated.value }
-        : trial;
-    });
-  }
-
-  /**
-   * Finds a change that can be meant as the schema's input or as its output. A schema may convert a change to another type,
-   * or normalize it, as `trim` does. It must not also change its own output.
-   */
-  #ambiguityOf(key: string, { writer, returned }: Trial): Eventual<ValueIssue | undefined> {
-    const altered = writer.changes.filter(({ path, value }) => {
-      const part = partAt(returned, path);
-      return typeof part === typeof value && part !== value;
-    });
-    if (altered.length === 0) return undefined;
-    const root = [parseExactly(writer.text)];
-    for (const { path } of altered) {
-      const steps: Path = [0, ...path];
-      Reflect.set(
-        partAt(root, steps.slice(0, -1)) as object,
-        steps.at(-1) as PropertyKey,
-        partAt(returned, path),
-      );
-    }
-    return after(this.#validate(key, JSON.stringify(root[0]), undefined), (again) => {
-      const unstable = altered.find(
-        ({ path }) =>
-          again instanceof InvalidValueError || partAt(again.value, path) !== partAt(returned, path),
-      );
-      const message = `the schema transforms it, so a read would return another value: ${UNTYPED}`;
-      return unstable && { path: unstable.path, message };
-    });
   }
 
   #validate(key: string, text: string, version: number | undefined): Eventual<Validated<T>> {

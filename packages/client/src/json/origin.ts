@@ -14,7 +14,7 @@ import {
  * A read can return less than is stored: a schema removes or transforms fields, and a long fraction is rounded. A write
  * takes what is missing only from the value that it overwrites, so stored data cannot reach another key or field.
  *
- * An object that differs from its stored form has a mark, which has only what the read returned. It tells `put` to read the key
+ * An object that differs from its stored form has a mark, from which nothing is written. It tells `put` to read the key
  * first, identifies an element of an array, and distinguishes a copy from a new object. It is an enumerable symbol, the
  * only thing that `{ ...value }` preserves.
  */
@@ -28,11 +28,15 @@ export interface Origin {
   readonly stored: unknown;
 }
 
+/** The origin of a key that is known to have no valid record. */
+export const ABSENT: Origin = { seen: undefined, stored: undefined };
+
 interface Source {
   readonly key: string;
   readonly path: Path;
   readonly seen: unknown;
-  readonly isPartial: boolean;
+  /** A result of `omittedOf`. It identifies an object after its other fields have changed. */
+  readonly omitted: string;
 }
 
 /** Hides the source from `console.log` and from comparisons. */
@@ -77,12 +81,16 @@ export function partOf({ seen, stored }: Origin, step: PropertyKey): Origin {
   return { seen: fieldOf(seen, step), stored: fieldOf(stored, step) };
 }
 
-/** Whether a read omits a stored field or the digits of a fraction, at any depth. */
-export function isPartial(origin: Origin): boolean {
+/** Returns, as text, the stored fields and the long fractions that a read omits at any depth. It is empty if there are none. */
+export function omittedOf(origin: Origin): string {
   const { seen, stored } = origin;
-  if (spells(stored, seen)) return !covers(seen, stored);
-  if (!(isPlain(seen) && isPlain(stored)) && !(Array.isArray(seen) && Array.isArray(stored))) return false;
-  return Object.keys(stored).some((name) => !Object.hasOwn(seen, name) || isPartial(partOf(origin, name)));
+  if (spells(stored, seen)) return covers(seen, stored) ? '' : sortKeyOf(stored);
+  if (!(isPlain(seen) && isPlain(stored)) && !(Array.isArray(seen) && Array.isArray(stored))) return '';
+  return Object.entries(stored)
+    .map(([name, part]) =>
+      Object.hasOwn(seen, name) ? omittedOf(partOf(origin, name)) : sortKeyOf([name, part]),
+    )
+    .join('');
 }
 
 /** Whether each element that was read is the stored one at its position. A schema can filter or sort an array. */
@@ -114,7 +122,7 @@ function seenOf(value: unknown, stored: unknown): unknown {
 function marked(value: unknown, origin: Origin, key: string, path: Path): unknown {
   const { seen, stored } = origin;
   if (typeof value !== 'object' || value === null || covers(seen, stored)) return value;
-  const mark = new Mark({ key, path, seen, isPartial: isPartial(origin) });
+  const mark = new Mark({ key, path, seen, omitted: omittedOf(origin) });
   let copy: object;
   if (Array.isArray(value)) {
     const hasParts = Array.isArray(stored) && isAligned(seen as unknown[], stored);

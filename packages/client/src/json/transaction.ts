@@ -11,7 +11,7 @@ import { leaseKeyOf } from '../transactions/lease-check.ts';
 import type { Check, Tx, TxRange } from '../transactions/types.ts';
 import type { Bytes, KeyRecord } from '../values.ts';
 import { type JsonCodec, orThrow } from './codec.ts';
-import type { Origin } from './origin.ts';
+import { ABSENT, type Origin } from './origin.ts';
 import type { JsonRecord } from './types.ts';
 
 /** By transaction and key, the origins of the values that were read. Each call of `view.in` creates another `JsonTx`. */
@@ -51,14 +51,15 @@ export class JsonTx<T, Input = T> {
 
   /** Returns the record of a key, or undefined if it is absent. */
   async get(key: Bytes): Promise<JsonRecord<T> | undefined> {
-    const record = await this.#tx.get(this.#inner.stored(key));
-    return record && this.#decode(record);
+    const stored = this.#inner.stored(key);
+    return this.#found(stored, await this.#tx.get(stored));
   }
 
   /** Returns the records in the order of `keys`. */
   async getMany(keys: readonly Bytes[]): Promise<(JsonRecord<T> | undefined)[]> {
-    const records = await this.#tx.getMany(listOf('getMany', keys).map((key) => this.#inner.stored(key)));
-    return Promise.all(records.map(async (record) => record && (await this.#decode(record))));
+    const stored = listOf('getMany', keys).map((key) => this.#inner.stored(key));
+    const records = await this.#tx.getMany(stored);
+    return Promise.all(stored.map((key, at) => this.#found(key, records[at])));
   }
 
   /** Iterates over a range in key order; by default, over the whole view. */
@@ -85,7 +86,7 @@ export class JsonTx<T, Input = T> {
   delete(key: Bytes): void {
     const stored = this.#inner.stored(key);
     this.#tx.delete(stored);
-    this.#remember(stored, undefined);
+    this.#remember(stored, () => ABSENT);
   }
 
   /**
@@ -101,15 +102,19 @@ export class JsonTx<T, Input = T> {
     for await (const record of this.#tx.scanOf(this.#keys, range)) yield await this.#decode(record);
   }
 
+  async #found(key: Uint8Array, record: KeyRecord | undefined): Promise<JsonRecord<T> | undefined> {
+    if (record === undefined) this.#remember(key, () => ABSENT);
+    return record && this.#decode(record);
+  }
+
   async #decode(record: KeyRecord): Promise<JsonRecord<T>> {
     const { keyBytes } = record;
     const remember = (origin: () => Origin): void => this.#remember(keyBytes, origin);
     return orThrow(await this.#codec.decode(record, this.#inner.visible(keyBytes), remember));
   }
 
-  #remember(key: Uint8Array, origin: (() => Origin) | undefined): void {
-    if (origin === undefined) origins.get(this.#tx)?.delete(binaryText(key));
-    else origins.getOrInsertComputed(this.#tx, () => new Map()).set(binaryText(key), origin);
+  #remember(key: Uint8Array, origin: () => Origin): void {
+    origins.getOrInsertComputed(this.#tx, () => new Map()).set(binaryText(key), origin);
   }
 }
 

@@ -1,5 +1,6 @@
 /** Inspects and compares the trees of objects and arrays that views read and write. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { mayRound } from './numbers.ts';
 
 export type Fields = Readonly<Record<PropertyKey, unknown>>;
@@ -66,12 +67,19 @@ export function spells(json: unknown, value: unknown): boolean {
   return JSON.isRawJSON(json) && Number(json.rawJSON) === value;
 }
 
-/** Returns the paths, as text, of the primitive parts of `json` that `value` does not have. */
-export function missingParts(value: unknown, json: unknown, path = ''): string[] {
-  if (covers(value, json)) return [];
-  const parts = isPlain(json) || Array.isArray(json) ? Object.entries(json) : [];
-  if (parts.length === 0) return [path];
-  return parts.flatMap(([name, part]) => missingParts(fieldOf(value, name), part, `${path}.${name}`));
+/** Returns the paths, as text, at which two values differ. */
+export function differences(
+  left: unknown,
+  right: unknown,
+  path = '',
+  found = new Set<string>(),
+): Set<string> {
+  const [a, b] = [left, right].map((side) => (hasJsonForm(side) ? side.toJSON() : side));
+  if ((isPlain(a) && isPlain(b)) || (Array.isArray(a) && Array.isArray(b)))
+    for (const name of Object.keys({ ...a, ...b }))
+      differences(fieldOf(a, name), fieldOf(b, name), `${path}.${name}`, found);
+  else if (!isDeepStrictEqual(a, b)) found.add(path);
+  return found;
 }
 
 /** Compares two results of `copyOf`. */

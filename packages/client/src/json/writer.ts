@@ -1,7 +1,7 @@
 import type { ValueIssue } from '../errors.ts';
 import { typeName } from '../options/check.ts';
 import { mayRound } from './numbers.ts';
-import { isAligned, isPartial, type Origin, partOf, placeOf, sourceOf } from './origin.ts';
+import { isAligned, type Origin, omittedOf, partOf, placeOf, sourceOf } from './origin.ts';
 import {
   copyOf,
   covers,
@@ -16,7 +16,8 @@ import {
 } from './tree.ts';
 
 const DEPTH_MAX = 1_000;
-export const UNTYPED = 'write the stored form through a view without a schema';
+/** Only a schema that has a fallback accepts this in place of a stored value. */
+const NONSENSE = [{}];
 
 /** A part of a value cannot be written. */
 export class Refusal extends Error implements ValueIssue {
@@ -27,33 +28,42 @@ export class Refusal extends Error implements ValueIssue {
   }
 }
 
-/** A condition on one part of what the next read returns. */
-interface Expectation extends ValueIssue {
-  holds(returned: unknown): boolean;
-}
-
 function classOf(instance: object): string {
   return `an instance of ${instance.constructor?.name || 'a class'}`;
 }
 
+/** What a merge leaves out of the stored value. It names members of `hidden` and `forms`. */
+export interface Variant {
+  readonly dropped?: ReadonlySet<string>;
+  /** The place that gets nonsense instead of its stored form. */
+  readonly probed?: string;
+}
+
 /** Where a value is written. */
-export interface Target {
+export interface Target extends Variant {
   /** The key with its prefix. */
   readonly key: string;
   /** The value that the write replaces, if it was read. */
   readonly replaced: Origin | undefined;
-  /** Whether unchanged fields get their stored form. Hidden fields and the text of numbers are kept in any case. */
-  readonly undoesTransforms: boolean;
 }
 
-/** Converts one value to the JSON text to store. It accepts only the types that can return unchanged. */
+/**
+ * Merges the stored value, what the schema has read from it, and the caller's value into one JSON text. It accepts only
+ * the types that can return unchanged.
+ */
 export class JsonWriter {
   readonly text: string;
   /** The strings and numbers that the application may have computed from the schema's output. */
   readonly changes: { readonly path: Path; readonly value: unknown }[] = [];
+  /** The paths, as JSON, of the kept fields that the schema's output lacks. */
+  readonly hidden = new Set<string>();
+  /** By place, the unchanged parts that have kept a stored form other than the schema's output. */
+  readonly forms = new Map<string, { readonly path: Path; readonly seen: unknown }>();
+  /** The given fields that the schema has returned although they are not stored. */
+  readonly derived: Path[] = [];
   readonly #target: Target;
   readonly #path: PropertyKey[] = [];
-  readonly #expectations: Expectation[] = [];
+  readonly #instances: { path: Path; type: string; json: unknown }[] = [];
   /** By place and value, the stored text of numbers. It serves the elements of arrays that have no origin. */
   readonly #spellings = new Map<string, unknown>();
   /** Whether the nearest object is a copy of the one that was read here. */
@@ -63,20 +73,24 @@ export class JsonWriter {
   /** Throws a `Refusal`, or whatever a getter or `toJSON` throws. */
   constructor(value: unknown, target: Target) {
     this.#target = target;
-    this.#followsRead = target.replaced !== undefined;
+    this.#followsRead = target.replaced?.stored !== undefined;
     this.#collectSpellings(target.replaced?.stored, []);
     this.text = JSON.stringify(this.#convert(value, target.replaced));
   }
 
   /** Whether the text must be checked even without a schema. */
   get needsCheck(): boolean {
-    return this.#expectations.length > 0;
+    return this.#instances.length > 0;
   }
 
-  /** Finds a part of the value that is wrong in `returned`, the result of reading the text. */
+  /** Finds an instance that is not one in `returned`, the result of reading the text. */
   check(returned: unknown): ValueIssue | undefined {
-    const unmet = this.#expectations.find(({ path, holds }) => !holds(partAt(returned, path)));
-    return unmet && { path: unmet.path, message: unmet.message };
+    const lost = this.#instances.find(({ path, type, json }) => {
+      const part = partAt(returned, path);
+      return !(hasJsonForm(part) && classOf(part) === type && covers(part, json));
+    });
+    const remedy = 'store the result of its toJSON(), or use a schema that converts it back';
+    return lost && { path: lost.path, message: `${lost.type} would not return as one: ${remedy}` };
   }
 
   #collectSpellings(stored: unknown, path: Path): void {
@@ -90,14 +104,18 @@ export class JsonWriter {
     if (this.#path.length > DEPTH_MAX)
       throw new Refusal([], `it contains itself, or has more than ${DEPTH_MAX} levels`);
     const source = sourceOf(value);
-    const isOfKey = source?.key === this.#target.key;
+    const { key, replaced } = this.#target;
+    const isOfKey = source?.key === key;
     const isInPlace =
       isOfKey &&
-      origin?.stored !== undefined &&
       placeOf(source.path) === placeOf(this.#path) &&
-      (source.path.every((step) => typeof step === 'string') ||
-        sortKeyOf(source.seen) === sortKeyOf(origin.seen));
-    if (isOfKey && !isInPlace && source.isPartial)
+      // Below an element, the place alone does not tell whose part an object is.
+      (origin?.stored === undefined ||
+        typeof this.#path.at(-1) === 'number' ||
+        source.path.every((step) => typeof step === 'string') ||
+        sortKeyOf(source.seen) === sortKeyOf(origin.seen) ||
+        source.omitted === omittedOf(origin));
+    if (isOfKey && source.omitted && (!replaced || (replaced.stored !== undefined && !isInPlace)))
       throw this.#refusal(
         'it has stored data that a read omits, and does not replace the object that it was read from: read the key again, within the transaction if there is one, and leave the object in its field; or pass structuredClone() of it to write it without that data',
       );
@@ -115,20 +133,22 @@ export class JsonWriter {
     if (isPlain(json) && isPlain(seen) && isPlain(stored)) return this.#object(json, origin);
     const areArrays = Array.isArray(json) && Array.isArray(seen) && Array.isArray(stored);
     if (areArrays && isAligned(seen, stored)) return this.#array(json, this.#elementOrigins(json, origin));
+    const omitsObjects =
+      areArrays && stored.some((item) => isPlain(item) && !seen.some((each) => covers(each, item)));
     if (isSame(copyOf(json), seen)) {
       if (covers(seen, stored) || spells(stored, seen)) return stored;
-      if (this.#target.undoesTransforms) {
-        // A date or a bigint is the schema's output. Any other value can also be a new input.
-        if (this.#isCopy || json !== value || typeof value === 'bigint') return stored;
-        throw this.#refusal(
-          `the schema reads another stored value as this one: to keep that, copy the object that was read with { ...object }; to replace it, ${UNTYPED}`,
-        );
+      const place = placeOf(this.#path);
+      // A date or a bigint is the schema's output. In a new object, any other value is an input.
+      if (json !== value || typeof value === 'bigint') return stored;
+      if ((this.#isCopy || omitsObjects) && !this.#target.dropped?.has(place)) {
+        this.forms.getOrInsert(place, { path: [...this.#path], seen });
+        return place === this.#target.probed ? NONSENSE : stored;
       }
-    }
-    if (areArrays && !stored.every((item) => seen.some((each) => covers(each, item))))
+    } else if (omitsObjects)
       throw this.#refusal(
-        `the schema omits a part of the stored array, which a change would erase: ${UNTYPED}`,
+        'the schema omits a part of the stored array, which a change would erase: use a view without a schema',
       );
+    if (json === undefined && typeof this.#path.at(-1) === 'string') return undefined;
     return this.#new(json);
   }
 
@@ -154,35 +174,27 @@ export class JsonWriter {
 
   #jsonForm(instance: { toJSON(): unknown }): unknown {
     const json = instance.toJSON();
-    const copy = copyOf(json);
     if (json === null) throw this.#refusal(`${classOf(instance)} is invalid`);
-    this.#expect(
-      `${classOf(instance)} would not return as one: store the result of its toJSON(), or use a schema that converts it back`,
-      (returned) =>
-        hasJsonForm(returned) && classOf(returned) === classOf(instance) && covers(returned, copy),
-    );
+    this.#instances.push({ path: [...this.#path], type: classOf(instance), json: copyOf(json) });
     return json;
   }
 
   #object(value: Fields, origin: Origin | undefined): Fields {
     if (typeof value.rawJSON === 'string' && mayRound(value.rawJSON))
       throw this.#refusal('a copy of a JSON.rawJSON would be stored as an object: copy it by reference');
-    const hidden = new Set(
-      Object.keys(origin?.stored ?? {}).filter((name) => !Object.hasOwn(origin?.seen as Fields, name)),
-    );
     // The spread defines each field, so that the assignments are safe for `__proto__`.
     const fields: Record<string, unknown> = { ...(origin?.stored as Fields | undefined), ...value };
     for (const name of Object.keys(fields)) {
-      const part = origin && partOf(origin, name);
-      const isGiven = part === undefined || Object.hasOwn(value, name);
-      if (hidden.has(name)) {
-        if (isGiven && fields[name] !== undefined) fields[name] = this.#part(name, fields[name], undefined);
-      } else if (isGiven && fields[name] !== undefined) {
-        if (part !== undefined && hidden.size > 0) this.#expectChange(name, fields[name], part);
-        fields[name] = this.#part(name, fields[name], part);
-      } else {
+      const part = origin && Object.hasOwn(origin.seen as Fields, name) ? partOf(origin, name) : undefined;
+      if (origin === undefined || Object.hasOwn(value, name)) {
+        if (part && part.stored === undefined) this.derived.push([...this.#path, name]);
         // A schema can turn a stored value, such as null, into undefined.
-        fields[name] = part?.seen === undefined ? part?.stored : undefined;
+        if (fields[name] !== undefined || (part?.stored !== undefined && part.seen === undefined))
+          fields[name] = this.#part(name, fields[name], part);
+      } else {
+        const place = JSON.stringify([...this.#path, name]);
+        if (part || this.#target.dropped?.has(place)) fields[name] = undefined;
+        else this.hidden.add(place);
       }
     }
     return fields;
@@ -212,36 +224,31 @@ export class JsonWriter {
       const at = equals.lastIndexOf(parts[source.path.at(-1) as number] as Origin);
       return at < 0 ? undefined : equals.splice(at, 1)[0];
     });
-    const hiding = new Set(free.values().filter((equals) => equals.some(isPartial)));
-    let hasNew = false;
+    const omittedAt = (at: number): string => {
+      const source = sourceOf(items[at]);
+      return source?.key === this.#target.key ? source.omitted : '';
+    };
+    const hiding = new Set(free.values().filter((equals) => equals.some(omittedOf)));
     for (const [at, item] of items.entries()) {
-      if (origins[at] !== undefined) continue;
+      if (origins[at] !== undefined || omittedAt(at)) continue;
       const equals = free.get(sortKeyOf(copyOf(item))) ?? [];
       const isObject = typeof item === 'object' && item !== null;
       // A value does not tell which of several equal elements it is.
       if (!isObject || equals.length === 1 || !hiding.has(equals)) origins[at] = equals.pop();
-      hasNew ||= isObject && origins[at] === undefined;
     }
-    if (hasNew && [...free.values()].flat().some(isPartial))
+    // An earlier write of the same value has changed the element, but not what a read omits from it.
+    const left = Map.groupBy([...free.values()].flat().filter(omittedOf), omittedOf);
+    for (const at of items.keys()) origins[at] ??= left.get(omittedAt(at))?.shift();
+    const added = items.filter((item, at) => typeof item === 'object' && item !== null && !origins[at]);
+    // A field that a new element gives is known to the caller, as with a schema that renames it.
+    const known = Object.fromEntries(added.flatMap((item) => Object.entries(item as Fields)));
+    const isErased = ({ seen, stored }: Origin) =>
+      omittedOf({ seen: isPlain(seen) ? { ...known, ...seen } : seen, stored });
+    if (added.length > 0 && left.values().some((rest) => rest.some(isErased)))
       throw this.#refusal(
         'a new element may replace one with stored data that a read omits: change an element with { ...element }, or remove it in a separate write',
       );
     return origins;
-  }
-
-  /** A schema that renames a field would still read the hidden, old one. */
-  #expectChange(name: string, value: unknown, { seen, stored }: Origin): void {
-    const copy = copyOf(value);
-    if (covers(seen, copy) || covers(stored, copy)) return;
-    this.#expect(
-      'the schema would ignore this change: set only the fields of its input',
-      (returned) => !isSame(copyOf(returned), seen),
-      name,
-    );
-  }
-
-  #expect(message: string, holds: Expectation['holds'], ...steps: Path): void {
-    this.#expectations.push({ path: [...this.#path, ...steps], message, holds });
   }
 
   #refusal(message: string): Refusal {

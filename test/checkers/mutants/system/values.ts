@@ -2,6 +2,7 @@ import { changeOf } from '../named/mutant.ts';
 import { type Sabotage, type Script, sabotagesOf } from './sabotage.ts';
 
 const writer = changeOf('client/json/writer.ts');
+const check = changeOf('client/json/check.ts');
 const codec: Script = { test: 'test/store/client/json-codec.test.ts' };
 const views: Script = { test: 'test/store/client/typed-views.integration.test.ts' };
 
@@ -19,28 +20,42 @@ export const values: readonly Sabotage[] = sabotagesOf([
     'an object with hidden fields is not moved to another field',
     ['stay in their place'],
     codec,
-    writer('!isInPlace && source.isPartial', 'origin === undefined && source.isPartial'),
+    writer('replaced.stored !== undefined && !isInPlace', 'origin === undefined && !isInPlace'),
   ],
   [
     'json-explicit-write-dropped',
     'only a copy of the object that was read gets its stored form',
-    ['is stored or refused'],
+    ['equals the old output'],
     codec,
     writer('this.#isCopy = isInPlace', 'this.#isCopy = true'),
+  ],
+  [
+    'json-renamed-field-kept',
+    'a field that the schema reads under another name is not kept as unknown',
+    ['a renamed flag'],
+    codec,
+    check('hidden.size > 0', 'hidden.size < 0'),
+  ],
+  [
+    'json-fallback-not-stored',
+    'the fallback that a schema has read replaces the stored value',
+    ['a demotion in a copy'],
+    codec,
+    check('dropped.add(probed)', 'dropped.delete(probed)'),
   ],
   [
     'json-change-transformed-twice',
     'a change that the schema would transform again is refused',
     ['not transformed twice'],
     codec,
-    changeOf('client/json/codec.ts')('altered.length === 0', 'altered.length >= 0'),
+    check('altered.length === 0', 'altered.length >= 0'),
   ],
   [
     'json-date-returned-as-text',
     'an instance is stored only if it returns as one',
     ['would not return is refused'],
     codec,
-    writer('this.#expectations.length > 0', 'this.#expectations.length < 0'),
+    writer('this.#instances.length > 0', 'this.#instances.length < 0'),
   ],
   [
     'json-integer-rounded',
