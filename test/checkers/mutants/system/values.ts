@@ -32,7 +32,7 @@ export const values: readonly Sabotage[] = sabotagesOf([
   [
     'json-renamed-field-kept',
     'a field that the schema reads under another name is not kept as unknown',
-    ['a renamed flag'],
+    ['refuses what it cannot keep', 'a renamed flag'],
     codec,
     check('hidden.size > 0', 'hidden.size < 0'),
   ],
