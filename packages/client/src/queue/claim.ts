@@ -32,7 +32,7 @@ const EXPIRY_MARGIN_MS = 100;
 const RENEWED_AT = 1 / 3;
 /** The process has stalled if a timer of the claim is late by this share of the TTL. */
 const STALL = 1 / 10;
-/** The share of the TTL after a stall during which the signal aborts only if the handler asks for it again. */
+/** The share of the TTL after a stall during which the loss of the claim does not abort the signal. */
 const GRACE = 1 / 3;
 /** A job runs alone after this many of its claims have expired in a row. A single one rarely is the fault of any job. */
 export const ALONE_AFTER_CRASHES = 2;
@@ -79,6 +79,8 @@ export class Claim {
   #onLost: (reason: unknown) => void = () => {};
   /** Whether the handler has read its signal. */
   #isWatched = false;
+  /** Whether the timer for a late renewal has fired. */
+  #isLate = false;
   /** The monotonic time at which the last successful claim or renewal was first sent. */
   #sentAtMs: number;
   #graceUntilMs = Number.NEGATIVE_INFINITY;
@@ -164,9 +166,10 @@ export class Claim {
 
   /** Returns the handler's signal. Until this is called, a late renewal does not end the claim, because it may still succeed. */
   watch(): AbortSignal {
-    this.#isWatched = true;
-    // After a pause of the process, the caller may run before the timers.
-    this.checkAge();
+    if (!this.#isWatched) {
+      this.#isWatched = true;
+      if (this.#isLate) this.#lose(LATE);
+    }
     return this.#lost.signal;
   }
 
@@ -355,8 +358,10 @@ export class Claim {
 
   #schedule(): void {
     this.#clearTimers();
+    this.#isLate = false;
     if (this.#hasEnded) return;
     this.#atAge(LOST_AT * this.#ttl, () => {
+      this.#isLate = true;
       if (this.#isWatched) this.#lose(LATE);
     });
     this.#atAge(RENEWED_AT * this.#ttl, () => {

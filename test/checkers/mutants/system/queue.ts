@@ -143,6 +143,13 @@ const rows: readonly Row[] = [
     claim('leftMs <= 0 || !this.#isWatched', 'true'),
   ],
   [
+    'job-aborted-by-reading-its-signal',
+    'reading the signal after a stall does not abort it',
+    ['reads its signal after a stall'],
+    sharing,
+    claim('if (this.#isLate) this.#lose(LATE);', 'this.checkAge();'),
+  ],
+  [
     'job-claimed-again-by-its-worker',
     'a worker does not claim the expired claim of its own attempt',
     ['after a stall'],

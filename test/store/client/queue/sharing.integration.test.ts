@@ -112,6 +112,29 @@ test.each([
   }),
 );
 
+test.each(['again', 'first'])(
+  'a handler that reads its signal after a stall (%s) completes its job',
+  (read) =>
+    withScene(async (scene) => {
+      const { db } = scene.client('worker');
+      await db.queue('mail').add(1, { attempts: 2 });
+      const aborted: boolean[] = [];
+      const handler = async (job: Job<unknown>): Promise<void> => {
+        await db.get('sent', read === 'again' ? { signal: job.signal } : {});
+        const { gate } = scene.process('worker');
+        gate.pause();
+        await scene.sleep(2_300);
+        aborted.push(job.signal.aborted);
+        gate.resume();
+        await db.increment('sent', 1, { signal: job.signal });
+      };
+      db.queue('mail').work(handler, { ttl: 2_000, onError() {} });
+      await scene.sleep(6_000);
+      expect([aborted, (await db.get('sent'))?.text()]).toEqual([[false], '1']);
+      expect((await keysOf(db)).filter((key) => key.startsWith('j/'))).toEqual([]);
+    }),
+);
+
 test.each([
   ['computations add up to no long turn', 600, [0, 1, 2, 3]],
   ['short handlers share a turn', 1, [0, 0, 0, 0]],
