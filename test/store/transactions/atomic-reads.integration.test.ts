@@ -146,9 +146,9 @@ describe.each(Object.entries(reads))('%s', (_, read) => {
   );
 });
 
-test('reads finish among transactions of a client whose clock is behind', async () => {
-  // With this seed, the writer's clock is about 25 s behind the reader's.
-  using cluster = testCluster({
+/** Round trips take 4 ms. With this seed, the first client's clock is about 25 s behind the second's. */
+function skewedCluster() {
+  return testCluster({
     seed: 2,
     groups: 2,
     shards: 8,
@@ -164,6 +164,10 @@ test('reads finish among transactions of a client whose clock is behind', async 
       jitter: 0.1,
     },
   });
+}
+
+test('reads finish among transactions of a client whose clock is behind', async () => {
+  using cluster = skewedCluster();
   const [writer, reader] = [cluster.client(), cluster.client()];
   const keys = Array.from({ length: 10 }, (_, at) => `a/${at}`);
   const inTransaction = async (db: Db) => textsOf(await db.transaction((tx) => tx.getMany(keys)));
@@ -188,6 +192,33 @@ test('reads finish among transactions of a client whose clock is behind', async 
     expect(reserving.mock.calls.length).toBeOneOf([4, 5, 6]);
     expect(times).toSatisfy((all: number[]) => Math.max(...all) < 1_200);
   });
+});
+
+test('overlapping reservations starve neither writers nor readers', async () => {
+  using cluster = skewedCluster();
+  const [behind, ahead] = [cluster.client(), cluster.client()];
+  const keys = Array.from({ length: 10 }, (_, at) => `a/${at}`);
+  const anyKey = (): string => `a/${Math.floor(10 * cluster.random())}`;
+  const increment = (by: number) => ({ type: 'increment', key: anyKey(), by }) as const;
+  const longestMs = { read: 0, put: 0, transfer: 0 };
+  await cluster.run(async () => {
+    await behind.putMany(keys.map((key) => [key, '0']));
+    const endMs = cluster.now() + 1_500;
+    const repeat = async (kind: keyof typeof longestMs, call: () => Promise<unknown>): Promise<void> => {
+      while (cluster.now() < endMs) {
+        const startMs = cluster.now();
+        await call();
+        longestMs[kind] = Math.max(longestMs[kind], cluster.now() - startMs);
+      }
+    };
+    await Promise.all([
+      ...Array.from({ length: 6 }, () => repeat('read', () => ahead.getMany(keys))),
+      repeat('put', () => behind.put(anyKey(), '1')),
+      repeat('transfer', () => behind.atomic({ writes: [increment(1), increment(-1)] })),
+    ]);
+  });
+  // A reservation whose holder waits for a delayed transaction would last for 1 s.
+  expect(longestMs).toSatisfy((all: typeof longestMs) => Math.max(...Object.values(all)) < 800);
 });
 
 test("a reader's reservation does not delay its own writes", () =>

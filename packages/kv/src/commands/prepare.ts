@@ -120,7 +120,7 @@ function validateCommands(
     const isReserved =
       isValid &&
       hasSession(scratch.op) &&
-      reservations?.gate.admitsWrite(scratch, reservations.now) === false;
+      reservations?.gate.admitsWrite(scratch, batch, reservations.now) === false;
     if (isReserved) gates.onReserved?.(at);
     const isAdmitted =
       isValid &&
@@ -164,7 +164,5 @@ function admitsTransaction(
   if (highestPeerShard(body) >= knownShards) return false;
   if (admits !== undefined && !partsOf(body).every((part) => admits(part.shard, partBytes(part))))
     return false;
-  const isReserved = reservations?.gate.admitsTransaction(body, reservations.now) === false;
-  if (isReserved) onReserved?.(position);
-  return !isReserved;
+  return reservations?.gate.admitsTransaction(body, reservations.now, () => onReserved?.(position)) ?? true;
 }

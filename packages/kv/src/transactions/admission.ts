@@ -1,5 +1,7 @@
+import { binaryText } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import {
+  type BatchHead,
   CheckKind,
   type Command,
   commutingIncrements,
@@ -52,19 +54,18 @@ export class ReservationGate {
     this.#table = table;
   }
 
-  admitsWrite(command: Command, now: () => number): boolean {
+  admitsWrite(command: Command, { session, floor }: BatchHead, now: () => number): boolean {
     const reservations = this.#shards.get(shardOfField(command.shard))?.transactions?.reservations;
-    return (
-      reservations?.hasReads !== true ||
-      !reservations.delaysWrites([commandSpan(command)], Number.POSITIVE_INFINITY, now())
-    );
+    if (reservations?.hasReads !== true) return true;
+    const id = `${floor + command.seqOffset}/${binaryText(session)}`;
+    return !reservations.delaysWrites(id, [commandSpan(command)], Number.POSITIVE_INFINITY, now());
   }
 
   /**
    * Whether the leader may propose a transaction command. It also notes a reservation, and ends one whose
-   * transaction now commits.
+   * transaction now commits. It calls `onReserved` if the reason for a refusal is a reservation.
    */
-  admitsTransaction(command: TransactionCommand, now: () => number): boolean {
+  admitsTransaction(command: TransactionCommand, now: () => number, onReserved: () => void): boolean {
     if (command.op === Op.reserve) {
       const shard = this.#shards.get(command.part.shard);
       if (shard?.state !== ShardState.serving) return true;
@@ -78,7 +79,10 @@ export class ReservationGate {
     });
     for (const { part, table } of contended) {
       const writes = writeSpans(part);
-      if (table.reservations.delaysWrites(writes, command.priority, now())) return false;
+      if (table.reservations.delaysWrites(String(command.priority), writes, command.priority, now())) {
+        onReserved();
+        return false;
+      }
       if (command.op === Op.prepare && table.delaysPrepare(checkSpans(part), writes, command.priority, now()))
         return false;
       const counters = command.op === Op.prepare ? [...commutingIncrements(part).keys()] : [];

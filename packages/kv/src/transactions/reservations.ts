@@ -2,16 +2,26 @@ import { type Span, SpanSet } from './spans.ts';
 
 /** How long a reservation lasts, and the least time for which a waiter's attempt protects it, in ms of log time. */
 const LIFE_MS = 1_000;
-/** How long a waiter is remembered after an attempt. */
+/** How long a waiter or a delayed write is remembered after an attempt. */
 const MEMORY_MS = 5_000;
 /** An operation that locks have blocked for this long holds off new locks. */
 const STARVED_MS = 100;
 /** The most reservations, and the most waiters, in one shard. Further ones are ignored. */
 const COUNT_MAX = 64;
+/** The most delayed writes that one shard remembers. A further one counts as new in each attempt. */
+const DELAYED_MAX = 1_024;
 
 interface Reservation {
   readonly keys: SpanSet;
   readonly untilMs: number;
+  /** Its position in the order in which the shard's reservations began. */
+  readonly turn: number;
+}
+
+interface DelayedWrite {
+  /** The turn of the last reservation that began before the write was first refused. */
+  readonly turn: number;
+  readonly lastMs: number;
 }
 
 /** The first and the last attempt of a waiter, and the end of its protection. */
@@ -21,7 +31,8 @@ interface Wait {
   readonly untilMs: number;
 }
 
-interface Waiter extends Reservation, Wait {
+interface Waiter extends Wait {
+  readonly keys: SpanSet;
   readonly span: Span;
   readonly isWrite: boolean;
 }
@@ -43,10 +54,13 @@ function continued(wait: Wait | undefined, nowMs: number): Wait {
 export class Reservations {
   /** The keys that a transaction is about to read again, by its priority. */
   readonly #reads = new Map<number, Reservation>();
+  /** The writes that a reservation has refused, by ID, in the order of their last refusals. */
+  readonly #delayed = new Map<string, DelayedWrite>();
   /** Plain operations that met a lock, by kind and first key. */
   readonly #waiters = new Map<string, Waiter>();
   /** Transactions that wait for pending increments, by priority. Overlapping increments would never leave them a gap. */
   readonly #counterWaiters = new Map<number, CounterWaiter>();
+  #lastTurn = 0;
 
   get isEmpty(): boolean {
     return this.#reads.size + this.#waiters.size + this.#counterWaiters.size === 0;
@@ -60,13 +74,14 @@ export class Reservations {
     return this.#reads.size > 0;
   }
 
-  /** Replaces the transaction's reservation. Without keys, it ends it. */
+  /** Replaces the transaction's reservation, which keeps its turn. Without keys, it ends it. */
   reserve(priority: number, spans: readonly Span[], nowMs: number): void {
     this.#expire(nowMs);
     if (spans.length === 0) {
       this.release(priority);
     } else if (this.#reads.size < COUNT_MAX || this.#reads.has(priority)) {
-      this.#reads.set(priority, { keys: new SpanSet(spans), untilMs: nowMs + LIFE_MS });
+      const turn = this.#reads.get(priority)?.turn ?? ++this.#lastTurn;
+      this.#reads.set(priority, { keys: new SpanSet(spans), untilMs: nowMs + LIFE_MS, turn });
     }
   }
 
@@ -104,11 +119,22 @@ export class Reservations {
     return false;
   }
 
-  /** Whether an older transaction has reserved one of the keys. A plain write has infinite `priority`. */
-  delaysWrites(writes: readonly Span[], priority: number, nowMs: number): boolean {
+  /**
+   * Whether an older transaction has reserved one of the keys. A plain write has infinite `priority`.
+   *
+   * A reservation never delays a write that was first refused before it began. So a write waits only for the reservations
+   * that it met, and only the writes that were already waiting pass a reservation. `id` is the same in every attempt of a write.
+   */
+  delaysWrites(id: string, writes: readonly Span[], priority: number, nowMs: number): boolean {
     this.#expire(nowMs);
-    for (const [holder, { keys }] of this.#reads) {
-      if (holder < priority && writes.some((span) => keys.overlaps(span))) return true;
+    const turn = this.#delayed.get(id)?.turn ?? this.#lastTurn;
+    for (const [holder, reservation] of this.#reads) {
+      if (holder >= priority || reservation.turn > turn) continue;
+      if (!writes.some((span) => reservation.keys.overlaps(span))) continue;
+      // An admitted write is not forgotten, because it may still meet a lock.
+      this.#delayed.delete(id);
+      if (this.#delayed.size < DELAYED_MAX) this.#delayed.set(id, { turn, lastMs: nowMs });
+      return true;
     }
     return false;
   }
@@ -125,6 +151,10 @@ export class Reservations {
 
   #expire(nowMs: number): void {
     for (const [priority, { untilMs }] of this.#reads) if (untilMs <= nowMs) this.#reads.delete(priority);
+    for (const [id, { lastMs }] of this.#delayed) {
+      if (nowMs < lastMs + MEMORY_MS) break;
+      this.#delayed.delete(id);
+    }
     for (const [name, { lastMs }] of this.#waiters)
       if (lastMs + MEMORY_MS <= nowMs) this.#waiters.delete(name);
     for (const [priority, { lastMs }] of this.#counterWaiters)

@@ -21,7 +21,7 @@ import type { ColdReads } from '../tiering/cold-reads.ts';
 import { replaceResults } from '../tiering/failed-results.ts';
 import type { Recalls } from '../tiering/recall.ts';
 import type { BlockedBatch } from '../transactions/intent-waits.ts';
-import { shortenDelays } from '../transactions/reserved-writes.ts';
+import { markReserved } from '../transactions/reserved-writes.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { isKeepalive } from './keepalives.ts';
 
@@ -130,7 +130,7 @@ export class WriteBatch implements Proposal {
     if (!this.#origin.replica.machine.wanted.isEmpty)
       replaceResults(replies, this.#owner.recalls.start(this.#origin.replica, this.#part.sentAtMs));
     this.#deletes?.applied(replies.bytes.subarray(this.#resultsAt + 4, replies.length));
-    if (this.#reserved !== undefined) shortenDelays(replies, this.#resultsAt + 4, this.#reserved);
+    if (this.#reserved !== undefined) markReserved(replies, this.#resultsAt + 4, this.#reserved);
     if (this.#denials !== undefined) insertDenials(replies, this.#resultsAt + 4, this.#denials);
     endResults(replies, this.#resultsAt);
     this.#replied(true);

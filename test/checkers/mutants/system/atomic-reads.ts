@@ -8,10 +8,12 @@ const page = changeOf('client/core/atomic-reads/first-page.ts');
 const reserve = changeOf('client/core/transactions/reserve.ts');
 const scan = changeOf('client/core/operations/scan.ts');
 const sets = changeOf('client/core/routing/shard-sets.ts');
+const reservations = changeOf('kv/transactions/reservations.ts');
 const batch = changeOf('store/rpc/read-batch.ts');
 
 const slow: World = { ...still, thinkMs: 300, faults: ['slow', 'leader-pause'] };
 const script = { test: 'test/store/transactions/atomic-reads.integration.test.ts' };
+const order = { test: 'packages/kv/src/transactions/reservations.test.ts' };
 
 const rows: readonly Row[] = [
   [
@@ -104,6 +106,27 @@ const rows: readonly Row[] = [
     ['waits only a few milliseconds'],
     script,
     changeOf('store/transactions/reserved-writes.ts')('positions.has(position)', 'positions.size < 0'),
+  ],
+  [
+    'atomic-readers-starve-writers',
+    'a reservation never delays a write that was refused before it began',
+    ['waits only for the reservations'],
+    order,
+    reservations(' || reservation.turn > turn', ''),
+  ],
+  [
+    'atomic-reservation-awaited-with-locks',
+    'a transaction releases its locks when a reservation refuses it',
+    ['starve neither writers nor readers'],
+    script,
+    changeOf('client/core/transactions/step.ts')('return this.hasOtherLocks &&', 'return false &&'),
+  ],
+  [
+    'atomic-renewal-loses-its-turn',
+    'a renewed reservation still delays the writes that it has refused',
+    ['waits only for the reservations'],
+    order,
+    reservations('this.#reads.get(priority)?.turn ?? ', ''),
   ],
   [
     'atomic-batch-across-entries',

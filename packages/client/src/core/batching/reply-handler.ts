@@ -59,11 +59,7 @@ export class ReplyHandler implements BatchOwner {
         this.#notReady(batch, operation, result.retryAfterMs);
         return;
       case Status.throttled:
-        dispatcher.pause(
-          operation,
-          throttleDelayMs(dispatcher.ports.random, result.retryAfterMs, operation.pauses++),
-          retryReasons.throttled,
-        );
+        this.#throttled(batch, operation, result.retryAfterMs);
         return;
       case Status.tooManySessions:
         dispatcher.pause(
@@ -282,6 +278,20 @@ export class ReplyHandler implements BatchOwner {
     const now = this.#now();
     if (operation.arrivingSinceMs < 0) operation.arrivingSinceMs = now;
     return now - operation.arrivingSinceMs;
+  }
+
+  #throttled(batch: Batch, operation: Operation, retryAfterMs: number): void {
+    const dispatcher = this.#dispatcher;
+    // Stores advise the delay of a lock only if a reservation has refused the command.
+    if (waitReasonOf(retryAfterMs) !== 'locked') {
+      const delayMs = throttleDelayMs(dispatcher.ports.random, retryAfterMs, operation.pauses++);
+      dispatcher.pause(operation, delayMs, retryReasons.throttled);
+    } else if (operation instanceof WriteOperation && operation.yieldsToReservations()) {
+      operation.result = { status: Status.throttled, retryAfterMs };
+      dispatcher.settle(operation);
+    } else {
+      this.#locked(batch, operation, retryAfterMs);
+    }
   }
 
   #locked({ lane, operationsInFlight }: Batch, operation: Operation, retryAfterMs: number): void {

@@ -90,6 +90,11 @@ export abstract class WriteOperation extends Operation implements Command {
     return false;
   }
 
+  /** Whether a reservation settles the command, with the status `throttled`, instead of delaying it. */
+  yieldsToReservations(): boolean {
+    return false;
+  }
+
   measure(): void {
     this.bytes = commandBytes(this);
   }

@@ -226,6 +226,7 @@ export class TransactionCommit {
     // Only an entry of this format reports the value at which a bound was violated.
     if (hasUpdates(this.#request.writes)) step.format = Math.max(step.format, features.incrementResults);
     step.doubtful = isDoubtful;
+    step.hasOtherLocks = this.#attempt?.participants.some((other) => other !== shard) === true;
     step.pausesTimeout = this.#deadline.waitsForTransfers;
     step.changesData = command.op === Op.commit && this.#request.writes.length > 0;
     const key = command.op === Op.prepare ? busiestKey(exclusivePart(command.part)) : undefined;
@@ -245,6 +246,9 @@ export class TransactionCommit {
       if (tickets !== undefined && step.retryReason === retryReasons.locked) this.#noteLocked(tickets, step);
       if (step.failure.code === 'denied' && !step.doubtful) attempt.mayCommit = false;
       this.#fail(step.failure);
+    } else if (result?.status === Status.throttled) {
+      attempt.mayCommit = false;
+      this.#retry(attempt);
     } else if (wait === 'recalling') {
       this.#retryAfterRecall(attempt);
     } else if (wait === 'locked' && tickets !== undefined && queueKey !== undefined) {

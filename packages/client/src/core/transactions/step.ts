@@ -5,6 +5,8 @@ import { WriteOperation } from '../operations/operation.ts';
 export class Step extends WriteOperation {
   /** Set for a prepare whose transaction would rather queue for this key than poll a lock. */
   queueKey: Uint8Array | undefined;
+  /** Whether the attempt takes locks in other shards. */
+  hasOtherLocks = false;
   pausesTimeout = false;
   declare format: number;
   readonly #done: (step: Step) => void;
@@ -20,6 +22,11 @@ export class Step extends WriteOperation {
 
   override yieldsToLocks(): boolean {
     return this.queueKey !== undefined;
+  }
+
+  /** The holder of the reservation may be waiting for those locks. They must stay if an earlier copy may have committed. */
+  override yieldsToReservations(): boolean {
+    return this.hasOtherLocks && !this.doubtful && !this.yieldsToLocks();
   }
 
   override waitsForTransfers(): boolean {
