@@ -242,9 +242,11 @@ describe('writing back', () => {
   // biome-ignore format: one case on each line
   test.each<[string, StandardSchema | undefined, string, (value: Read) => unknown, string | RegExp]>([
     ['a demotion in a new object', Role, owner, () => ({ role: 'user' }), '{"role":"user"}'],
-    ['a demotion in a copy', Role, owner, (u) => ({ ...u, role: 'user' }), '{"role":"user"}'],
+    ['a demotion in a copy', Role, owner, (u) => ({ ...u, role: 'user' }), /role: the schema reads a fallback/],
+    ['another field of a copy', Role, owner, (u) => ({ ...u, n: 1 }), /role: the schema reads a fallback/],
+    ['a fallback in a clone', Role, owner, structuredClone, '{"role":"user"}'],
     ['undefined in a new object', NoRole, owner, () => ({ role: undefined }), '{}'],
-    ['undefined in a copy', NoRole, owner, (u) => ({ ...u, role: undefined }), '{}'],
+    ['undefined in a copy', NoRole, owner, (u) => ({ ...u, role: undefined }), /role: the schema reads a fallback/],
     ['an input that equals the old output', z.object({ price: cents }), '{"price":3}', () => ({ price: 300 }), /price: the schema transforms it/],
     ['a renamed flag', Renamed, '{"user_name":"a","is_admin":true,"x":1}', () => ({ user_name: 'b' }), '{"user_name":"b","x":1}'],
     ['a renamed token', Renamed, '{"user_name":"a","token":"T"}', (u) => ({ user_name: u.name }), '{"user_name":"a"}'],

@@ -23,14 +23,14 @@ export function* checked(
   let dropped = new Set<string>();
   const without = (places: Iterable<string>) => merge({ dropped: dropped.union(new Set(places)) });
 
-  // The fallback of `catch` says nothing about the stored value, which may grant what the caller means to revoke.
+  // The caller may have left the fallback of `catch` alone, or assigned it. Either guess can grant what is to be denied.
   for (const [probed, { path, seen }] of first.forms.entries().take(PROBES_MAX)) {
     const probe = yield merge({ probed }).text;
-    if (!(probe instanceof InvalidValueError) && covers(partAt(probe, path), seen)) dropped.add(probed);
-  }
-  if (dropped.size > 0) {
-    writer = without([]);
-    returned = yield writer.text;
+    if (!(probe instanceof InvalidValueError) && covers(partAt(probe, path), seen))
+      throw new Refusal(
+        path,
+        `the schema reads a fallback instead of the stored value: to store the fallback, pass structuredClone() of the object; to keep the stored value, ${UNTYPED}`,
+      );
   }
 
   // A schema that upgrades old records would apply its upgrade to the changed fields too.

@@ -37,11 +37,11 @@ export const values: readonly Sabotage[] = sabotagesOf([
     check('hidden.size > 0', 'hidden.size < 0'),
   ],
   [
-    'json-fallback-not-stored',
-    'the fallback that a schema has read replaces the stored value',
+    'json-fallback-not-refused',
+    'a copy with the fallback that a schema has read is refused',
     ['a demotion in a copy'],
     codec,
-    check('dropped.add(probed)', 'dropped.delete(probed)'),
+    check('.take(PROBES_MAX)', '.take(0)'),
   ],
   [
     'json-change-transformed-twice',
