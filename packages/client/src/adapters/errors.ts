@@ -16,6 +16,11 @@ export function adapterError(code: string, retry: Retry, message: string, option
   return Object.assign(new Error(message, options), { code, retry, outcome: 'not-applied' });
 }
 
+/** The adapters are bundled without the client, so they cannot use its classes of errors. */
+export function argumentError(message: string): CallError {
+  return adapterError('FLOTILLA_INVALID_ARGUMENT', 'never', message);
+}
+
 export function limitError(code: string, retry: Retry, message: string): CallError {
   warnOfLimit(message);
   const error = adapterError(code, retry, message);

@@ -1,9 +1,8 @@
 import type { Db } from '../db.ts';
-import { adviceByName, checkNoOptions } from '../options/check.ts';
 import { Connection } from './connection.ts';
 import { Cursor } from './cursor.ts';
 import { Entries } from './entries.ts';
-import { adapterError } from './errors.ts';
+import { adapterError, argumentError } from './errors.ts';
 import { KeyvEncoding } from './keyv-encoding.ts';
 import { type Change, lastOfEachKey, prefixOf } from './shared.ts';
 
@@ -32,8 +31,9 @@ export class KeyvFlotilla {
 
   /** `db` is a client, or the promise that `connect` returns. Calls wait for that promise. */
   constructor(db: Db | PromiseLike<Db>);
-  constructor(db: Db | PromiseLike<Db>, options?: unknown) {
-    checkNoOptions('KeyvFlotilla', options, adviceByName({ 'pass it to new Keyv()': 'namespace ttl' }));
+  constructor(db: Db | PromiseLike<Db>, options?: object) {
+    if (Object.keys(options ?? {}).length > 0)
+      throw argumentError('KeyvFlotilla has no options: pass namespace and ttl to new Keyv()');
     this.#connection = new Connection('KeyvFlotilla', db);
   }
 

@@ -1,5 +1,5 @@
 import { type AbstractClearOptions, AbstractSublevel } from 'abstract-level';
-import { InvalidArgumentError } from '../errors.ts';
+import { argumentError } from './errors.ts';
 
 /** abstract-level passes on unknown options for its plugins, so only names that would select keys are refused. */
 const OTHER_BOUNDS = ['prefix', 'start', 'end', 'from', 'to', 'min', 'max', 'range', 'keys'];
@@ -8,14 +8,14 @@ const BOUNDS = ['gt', 'gte', 'lt', 'lte'];
 /** Refuses options with which `clear` would delete more than its caller named. abstract-level encodes an undefined bound as text. */
 export function checkClear(given: unknown): void {
   if (given !== undefined && (typeof given !== 'object' || given === null))
-    throw new InvalidArgumentError('the options of clear must be an object: use { gte, lt }');
+    throw argumentError('the options of clear must be an object: use { gte, lt }');
   for (const [name, value] of Object.entries(given ?? {})) {
     if (OTHER_BOUNDS.includes(name))
-      throw new InvalidArgumentError(`"${name}" is not an option of clear: use gt, gte, lt or lte`);
+      throw argumentError(`"${name}" is not an option of clear: use gt, gte, lt or lte`);
     if (BOUNDS.includes(name) && (value === undefined || value === null))
-      throw new InvalidArgumentError(`${name} is ${value}: omit it to clear without this bound`);
+      throw argumentError(`${name} is ${value}: omit it to clear without this bound`);
     if (name === 'limit' && !Number.isInteger(value) && value !== Number.POSITIVE_INFINITY)
-      throw new InvalidArgumentError('limit must be a whole number: omit it to clear the whole range');
+      throw argumentError('limit must be a whole number: omit it to clear the whole range');
   }
 }
 

@@ -2,7 +2,7 @@ import { type AbstractClearOptions, type AbstractDatabaseOptions, AbstractLevel 
 import type { Db } from '../db.ts';
 import { Connection } from './connection.ts';
 import { Entries } from './entries.ts';
-import { adapterError } from './errors.ts';
+import { argumentError } from './errors.ts';
 import { LevelBatch, type Operation } from './level-batch.ts';
 import { CheckedSublevel, checkClear } from './level-clear.ts';
 import { type IteratorOptions, LevelIterator } from './level-iterator.ts';
@@ -135,5 +135,5 @@ function encoded(value: unknown): Uint8Array {
   if (value instanceof Uint8Array) return Buffer.from(value);
   if (typeof value === 'string' && value.isWellFormed()) return Buffer.from(value);
   const message = `the valueEncoding returned a value of type ${typeof value}: make it return a Uint8Array`;
-  throw adapterError('FLOTILLA_INVALID_ARGUMENT', 'never', message);
+  throw argumentError(message);
 }
