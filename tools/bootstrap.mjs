@@ -21,9 +21,10 @@ function fail(message) {
   process.exit(1);
 }
 
-if (Number.parseInt(process.versions.node, 10) < 26) {
+const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
+if (major < 26 || (major === 26 && minor < 15)) {
   fail(
-    `error: flotilla needs Node.js 26 or later, but this is Node.js ${process.versions.node}. ` +
+    `error: flotilla needs Node.js 26.15 or later, but this is Node.js ${process.versions.node}. ` +
       'Install a newer version, and run the command again.',
   );
 }
