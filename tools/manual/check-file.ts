@@ -27,7 +27,7 @@ const NOT_COMMANDS = [
 ];
 
 /** Removed commands, which only the changelog may name. */
-const REMOVED = ['upgrade rollback'];
+const REMOVED = ['upgrade rollback', 'dump --snapshot'];
 
 /** Quotes the commands of other programs without their names. */
 const COMPARISON = 'docs/guide/coming-from.md';
