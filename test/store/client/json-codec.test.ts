@@ -94,7 +94,6 @@ describe('writing back', () => {
     ['removed fields', z.object({ a: z.object({}) }), `"a":{"b":[${ID}]},"__proto__":{"c":1}`],
     ['a transformed number', z.object({ price: cents }), '"price":3'],
     ['a normalized text', z.object({ a: z.string().toLowerCase() }), '"a":"Ada"'],
-    ['a masked text', z.object({ a: z.string().transform(() => '***') }), '"a":"secret"'],
     ['microseconds', z.object({ at: z.coerce.date() }), '"at":"2026-01-01T00:00:00.123456Z"'],
     ['a bigint', z.object({ id: z.coerce.bigint() }), `"id":"${ID}"`],
     ['null', z.object({ a: z.null().transform(() => undefined) }), '"a":null'],
@@ -221,6 +220,11 @@ describe('writing back', () => {
       n: z.int().optional(),
     })
     .transform((o) => ({ name: o.user_name, isAdmin: o.is_admin, reset: o.token, n: o.n }));
+  const Secret = Mail.extend({ hash: z.string().optional() }).transform(({ hash, ...rest }) => ({
+    ...rest,
+    hasPassword: hash !== undefined,
+  }));
+  const Known = z.object({ role: z.string().transform((role) => (role === 'admin' ? role : 'user')) });
   const Legacy = z.preprocess(
     (o: { mail?: string }) => (o.mail ? { ...o, email: o.mail } : o),
     z.object({ email: z.string().optional() }),
@@ -244,6 +248,11 @@ describe('writing back', () => {
     ['a demotion in a new object', Role, owner, () => ({ role: 'user' }), '{"role":"user"}'],
     ['a demotion in a copy', Role, owner, (u) => ({ ...u, role: 'user' }), /role: the schema reads a fallback/],
     ['another field of a copy', Role, owner, (u) => ({ ...u, n: 1 }), /role: the schema reads a fallback/],
+    ['a fallback from a transformation', Known, owner, (u) => ({ ...u, role: 'user' }), /role: the schema reads a fallback/],
+    ['a masked text, which looks like a fallback', z.object({ a: z.string().transform(() => '***') }), '{"a":"secret"}', (u) => ({ ...u, n: 1 }), /a: the schema reads a fallback/],
+    ['a coerced flag', z.object({ on: z.coerce.boolean() }), '{"on":1}', (u) => ({ ...u, n: 1 }), '{"on":1,"n":1}'],
+    ['a coerced number that equals the fallback', z.object({ age: z.coerce.number().catch(0) }), '{"age":"0"}', (u) => ({ ...u, n: 1 }), '{"age":"0","n":1}'],
+    ['a copy that would lose a secret', Secret, '{"email":"a","hash":"H","hasPassword":true}', (u) => ({ ...u, email: 'B' }), /lose a stored field/],
     ['a fallback in a clone', Role, owner, structuredClone, '{"role":"user"}'],
     ['undefined in a new object', NoRole, owner, () => ({ role: undefined }), '{}'],
     ['undefined in a copy', NoRole, owner, (u) => ({ ...u, role: undefined }), /role: the schema reads a fallback/],

@@ -62,11 +62,12 @@ export function* checked(
         else writer = fuller;
       }
       returned = yield writer.text;
-      const lost = writer.derived.find(
-        (path) => differences(partAt(returned, path), partAt(given, path)).size > 0,
-      );
-      if (lost)
-        throw new Refusal(lost, 'the schema would ignore this change: set only the fields of its input');
+      // A new object is the schema's whole input. A copy is its output, which does not say which inputs to remove.
+      if (first.hidesInCopy && differences(returned, given).size > 0)
+        throw new Refusal(
+          [],
+          'the schema would ignore this change, or lose a stored field that it reads: pass a new object with all fields of its input',
+        );
     }
   }
 

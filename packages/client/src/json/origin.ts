@@ -48,6 +48,10 @@ class Mark {
   get source(): Source {
     return this.#source;
   }
+  /** With a tag of its own, the `cloneDeep` of common libraries copies a mark by reference. */
+  get [Symbol.toStringTag](): string {
+    return 'Mark';
+  }
 }
 
 /** Returns where an object, or the one that it is a copy of, was read. */

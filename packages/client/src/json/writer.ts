@@ -16,8 +16,15 @@ import {
 } from './tree.ts';
 
 const DEPTH_MAX = 1_000;
-/** Only a schema that has a fallback accepts this in place of a stored value. */
-const NONSENSE = [{}];
+
+/** Only a schema that has a fallback reads this as it reads the stored value. */
+function nonsenseFor({ seen, stored }: Origin): unknown {
+  return typeof seen === 'string' && typeof stored === 'string' ? `\0${stored}\0` : [{}];
+}
+
+function isCoerced({ seen, stored }: Origin): boolean {
+  return seen === Boolean(stored) || (typeof stored === 'string' && stored === JSON.stringify(seen));
+}
 
 /** A part of a value cannot be written. */
 export class Refusal extends Error implements ValueIssue {
@@ -59,8 +66,8 @@ export class JsonWriter {
   readonly hidden = new Set<string>();
   /** By place, the unchanged parts that have kept a stored form other than the schema's output. */
   readonly forms = new Map<string, { readonly path: Path; readonly seen: unknown }>();
-  /** The given fields that the schema has returned although they are not stored. */
-  readonly derived: Path[] = [];
+  /** Whether a hidden field belongs to a copy of the object that was read. */
+  hidesInCopy = false;
   readonly #target: Target;
   readonly #path: PropertyKey[] = [];
   readonly #instances: { path: Path; type: string; json: unknown }[] = [];
@@ -140,9 +147,10 @@ export class JsonWriter {
       const place = placeOf(this.#path);
       // A date or a bigint is the schema's output. In a new object, any other value is an input.
       if (json !== value || typeof value === 'bigint') return stored;
+      if (this.#isCopy && typeof seen !== 'object' && isCoerced(origin)) return stored;
       if ((this.#isCopy || omitsObjects) && !this.#target.dropped?.has(place)) {
         this.forms.getOrInsert(place, { path: [...this.#path], seen });
-        return place === this.#target.probed ? NONSENSE : stored;
+        return place === this.#target.probed ? nonsenseFor(origin) : stored;
       }
     } else if (omitsObjects)
       throw this.#refusal(
@@ -187,14 +195,16 @@ export class JsonWriter {
     for (const name of Object.keys(fields)) {
       const part = origin && Object.hasOwn(origin.seen as Fields, name) ? partOf(origin, name) : undefined;
       if (origin === undefined || Object.hasOwn(value, name)) {
-        if (part && part.stored === undefined) this.derived.push([...this.#path, name]);
         // A schema can turn a stored value, such as null, into undefined.
         if (fields[name] !== undefined || (part?.stored !== undefined && part.seen === undefined))
           fields[name] = this.#part(name, fields[name], part);
       } else {
         const place = JSON.stringify([...this.#path, name]);
         if (part || this.#target.dropped?.has(place)) fields[name] = undefined;
-        else this.hidden.add(place);
+        else {
+          this.hidden.add(place);
+          this.hidesInCopy ||= this.#isCopy;
+        }
       }
     }
     return fields;
