@@ -65,7 +65,7 @@ export function wasRead(value: unknown): boolean {
 }
 
 /** Copies the objects and arrays of a value with their marks, for a write that converts it later. */
-export function detached(value: unknown, copies = new Map<unknown, unknown>()): unknown {
+export function detached(value: unknown, copies: Map<unknown, unknown> = new Map()): unknown {
   if (!isPlain(value) && !Array.isArray(value)) return value instanceof Date ? new Date(value) : value;
   if (copies.has(value)) return copies.get(value);
   const copy = Object.assign(Array.isArray(value) ? [...value] : { ...value }, {

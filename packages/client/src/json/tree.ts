@@ -72,7 +72,7 @@ export function differences(
   left: unknown,
   right: unknown,
   path = '',
-  found = new Set<string>(),
+  found: Set<string> = new Set(),
 ): Set<string> {
   const [a, b] = [left, right].map((side) => (hasJsonForm(side) ? side.toJSON() : side));
   if ((isPlain(a) && isPlain(b)) || (Array.isArray(a) && Array.isArray(b)))

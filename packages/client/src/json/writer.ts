@@ -63,9 +63,9 @@ export class JsonWriter {
   /** The strings and numbers that the application may have computed from the schema's output. */
   readonly changes: { readonly path: Path; readonly value: unknown }[] = [];
   /** The paths, as JSON, of the kept fields that the schema's output lacks. */
-  readonly hidden = new Set<string>();
+  readonly hidden: Set<string> = new Set();
   /** By place, the unchanged parts that have kept a stored form other than the schema's output. */
-  readonly forms = new Map<string, { readonly path: Path; readonly seen: unknown }>();
+  readonly forms: Map<string, { readonly path: Path; readonly seen: unknown }> = new Map();
   /** Whether a hidden field belongs to a copy of the object that was read. */
   hidesInCopy = false;
   readonly #target: Target;

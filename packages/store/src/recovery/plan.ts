@@ -333,6 +333,7 @@ function recoveredConfig(
       prefixPlacements: extensions?.prefixPlacements,
     }),
     number: nextConfigNumber(former, reports),
+    // oxlint-disable-next-line no-restricted-globals -- It only formats a given time.
     cause: RECOVERY_CAUSE + new Date(keptUntil).toISOString(),
     author: RECOVERY_AUTHOR,
     atMs,

@@ -22,7 +22,7 @@ async function readDigest(store: ArchiveStore, id: string): Promise<string | und
 export async function lastInstantOf(
   store: ArchiveStore,
   backups: readonly BackupInfo[],
-  before = Number.POSITIVE_INFINITY,
+  before: number = Number.POSITIVE_INFINITY,
 ): Promise<PointRef | undefined> {
   const earlier = backups.filter(({ time }) => time < before);
   const [newest] = earlier;
