@@ -34,10 +34,13 @@ async function typedViews({ db, random }: Context, signal: AbortSignal): Promise
   assert.match((await stored.get(shared))?.text() ?? '', /"price":19\.90,"id":1234567890123456789}$/);
   const Role = z.object({ role: z.enum(['user', 'admin']).catch('user') });
   await db.put(`soak/roles/${shared}`, '{"role":"owner","since":1}');
-  await db
-    .json('soak/roles/', { schema: Role })
-    .update(shared, (user) => ({ ...user, role: 'user' as const }), { timeout: 60_000, signal });
-  assert.equal((await db.get(`soak/roles/${shared}`))?.text(), '{"role":"user","since":1}');
+  const roles = db.json('soak/roles/', { schema: Role });
+  await assert.rejects(
+    roles.update(shared, (user) => ({ ...user, role: 'user' as const }), { timeout: 60_000, signal }),
+    { code: 'FLOTILLA_INVALID_VALUE' },
+  );
+  await roles.update(shared, () => ({ role: 'admin' as const }), { timeout: 60_000, signal });
+  assert.equal((await db.get(`soak/roles/${shared}`))?.text(), '{"role":"admin","since":1}');
   await db.delete(`soak/roles/${shared}`);
   assert.equal(await carts.count(), 2);
   assert.deepEqual(await Array.fromAsync(carts.keys(), ({ key }) => key), [broken, shared]);

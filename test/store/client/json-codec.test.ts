@@ -92,13 +92,9 @@ describe('writing back', () => {
   test.each([
     ['long numbers', z.looseObject({}), `"id":${ID},"rate":0.33333333333333333333`],
     ['removed fields', z.object({ a: z.object({}) }), `"a":{"b":[${ID}]},"__proto__":{"c":1}`],
-    ['a transformed number', z.object({ price: cents }), '"price":3'],
-    ['a normalized text', z.object({ a: z.string().toLowerCase() }), '"a":"Ada"'],
     ['microseconds', z.object({ at: z.coerce.date() }), '"at":"2026-01-01T00:00:00.123456Z"'],
     ['a bigint', z.object({ id: z.coerce.bigint() }), `"id":"${ID}"`],
-    ['null', z.object({ a: z.null().transform(() => undefined) }), '"a":null'],
     ['a frozen object', z.object({ a: z.object({}).readonly() }), '"a":{"b":1}'],
-    ['a filtered array', z.object({ a: z.array(z.int()).transform((a) => a.slice(1)) }), '"a":[1,2]'],
   ])('keeps %s', async (_, fields, text) => {
     const schema = (fields as z.ZodObject).extend(Count.shape);
     for (const each of [schema, schema.refine(async () => true)])
@@ -108,25 +104,23 @@ describe('writing back', () => {
   test('stores changes, also those made in place', async () => {
     const schema = z.object({
       at: z.coerce.date(),
-      price: cents,
       a: z.int().optional(),
       b: z.int().default(7),
     });
-    const text = await rewrite('{"at":"1970-01-01","price":3,"a":1,"old":1,"new":1}', schema, (value) => {
+    const text = await rewrite('{"at":"1970-01-01","a":1,"old":1,"new":1}', schema, (value) => {
       value.at.setTime(1);
       delete value.a;
       return Object.assign(value, { old: undefined });
     });
-    expect(text).toBe('{"at":"1970-01-01T00:00:00.001Z","price":3,"new":1,"b":7}');
+    expect(text).toBe('{"at":"1970-01-01T00:00:00.001Z","new":1,"b":7}');
   });
 
   test('follows the elements of an array', async () => {
-    expect(await rewrite('[1,2]', z.array(cents), (prices) => prices.reverse())).toBe('[2,1]');
-    const schema = z.object({ items: z.array(Count), prices: z.array(cents) });
+    const schema = z.object({ items: z.array(Count), prices: z.array(z.int()) });
     const text = '{"items":[{"n":1,"x":1},{"n":2,"x":2},{"n":3,"x":3}],"prices":[1,2]}';
-    const moved = await rewrite(text, schema, ({ items: [first], ...rest }) => ({
+    const moved = await rewrite(text, schema, ({ items: [first, , third], ...rest }) => ({
       ...rest,
-      items: [{ n: 3 }, { ...first, n: 9 }],
+      items: [third, { ...first, n: 9 }],
       prices: [0, ...rest.prices.toReversed()],
     }));
     expect(moved).toBe('{"items":[{"n":3,"x":3},{"n":9,"x":1}],"prices":[0,2,1]}');
@@ -144,12 +138,12 @@ describe('writing back', () => {
     const sorted = z.object({ items: items.transform((all) => all.toSorted((a, b) => a.n - b.n)) });
     await expect(
       rewrite(text, sorted, (value) => ({ ...value, items: value.items.slice(1) })),
-    ).rejects.toThrow('omits a part of the stored array');
+    ).rejects.toThrow('omits stored data');
     const renaming = Count.transform(({ n }) => ({ count: n }));
     await expect(rewrite('{"n":1}', renaming, (value) => ({ ...value, count: 2 }))).rejects.toThrow('(n: ');
     const optional = Count.partial().transform(({ n }) => ({ count: n }));
     await expect(rewrite('{"n":1}', optional, (value) => ({ ...value, count: 2 }))).rejects.toThrow(
-      'would ignore this change',
+      'reads a stored field',
     );
     const set = z.object({ a: z.array(z.int()).transform((all) => new Set(all)) });
     await expect(rewrite('{"a":[1]}', set, (value) => ({ ...value, a: value.a.add(2) }))).rejects.toThrow(
@@ -158,18 +152,6 @@ describe('writing back', () => {
     await expect(write(await read('{"price":3}', z.object({ price: cents })), z.unknown())).resolves.toBe(
       '{"price":300}',
     );
-  });
-
-  test('a schema that upgrades old records does not upgrade a change', async () => {
-    const Old = z.object({ v: z.literal(1), price: cents }).transform(({ price }) => ({ v: 2, price }));
-    const schema = z.union([z.object({ v: z.literal(2), price: z.number() }), Old]);
-    const raise = (value: object) => ({ ...value, price: 400 });
-    const text = '{"v":1,"price":3,"x":1}';
-    expect(await rewrite(text, schema, raise)).toBe('{"v":2,"price":400,"x":1}');
-    const First = z.object({ v: z.literal(1) }).transform(() => ({ v: 2, price: 0 }));
-    expect(await rewrite('{"v":1}', z.union([schema.options[0], First]), raise)).toBe('{"v":2,"price":400}');
-    const slow = schema.refine(async () => true);
-    await expect(rewrite(text, slow, raise)).rejects.toThrow('cannot upgrade');
   });
 
   test('removed fields stay with their record', async () => {
@@ -201,7 +183,7 @@ describe('writing back', () => {
     expect(await rewrite(equal, list, (all) => all.toReversed())).toBe(
       '[{"n":1,"x":3},{"n":1},{"n":1,"x":1}]',
     );
-    await expect(rewrite(equal, list, (all) => all.slice(1))).rejects.toThrow('a new element may');
+    expect(await rewrite(equal, list, (all) => all.slice(1))).toBe('[{"n":1},{"n":1,"x":3}]');
     await expect(
       rewrite('[{"a":{"n":1,"x":1}},{"a":{"n":2,"x":2}}]', z.array(z.object({ a: Count })), (all) =>
         all.map((item, at) => ({ ...item, a: all[1 - at]?.a })),
@@ -241,30 +223,39 @@ describe('writing back', () => {
   const viaHttp = (u: Read) => ({ ...JSON.parse(JSON.stringify(u)), n: 1 });
   const ada = '{"email":"Ada@x","x":1}';
   const visited = '{"email":"ada@x","x":1,"n":1}';
+  const unseen = /the schema replaces or omits stored data/;
+  const visible = /the schema reads a stored field/;
+  const Upgraded = z.union([
+    z.object({ v: z.literal(2), price: z.number() }),
+    z.object({ v: z.literal(1), price: cents }).transform(({ price }) => ({ v: 2, price })),
+  ]);
+  const Sorted = z.array(Mail).transform((all) => all.toSorted((a, b) => a.email.localeCompare(b.email)));
+  const Doubled = Count.transform(({ n }) => ({ n, twice: n * 2 }));
+  const count = (u: Read) => ({ ...u, n: 1 });
   const owner = '{"role":"owner"}';
 
   // biome-ignore format: one case on each line
   test.each<[string, StandardSchema | undefined, string, (value: Read) => unknown, string | RegExp]>([
-    ['a demotion in a new object', Role, owner, () => ({ role: 'user' }), '{"role":"user"}'],
-    ['a demotion in a copy', Role, owner, (u) => ({ ...u, role: 'user' }), /role: the schema reads a fallback/],
-    ['another field of a copy', Role, owner, (u) => ({ ...u, n: 1 }), /role: the schema reads a fallback/],
-    ['a fallback from a transformation', Known, owner, (u) => ({ ...u, role: 'user' }), /role: the schema reads a fallback/],
-    ['a masked text, which looks like a fallback', z.object({ a: z.string().transform(() => '***') }), '{"a":"secret"}', (u) => ({ ...u, n: 1 }), /a: the schema reads a fallback/],
-    ['a coerced flag', z.object({ on: z.coerce.boolean() }), '{"on":1}', (u) => ({ ...u, n: 1 }), '{"on":1,"n":1}'],
-    ['a coerced number that equals the fallback', z.object({ age: z.coerce.number().catch(0) }), '{"age":"0"}', (u) => ({ ...u, n: 1 }), '{"age":"0","n":1}'],
-    ['a copy that would lose a secret', Secret, '{"email":"a","hash":"H","hasPassword":true}', (u) => ({ ...u, email: 'B' }), /lose a stored field/],
-    ['a fallback in a clone', Role, owner, structuredClone, '{"role":"user"}'],
-    ['undefined in a new object', NoRole, owner, () => ({ role: undefined }), '{}'],
-    ['undefined in a copy', NoRole, owner, (u) => ({ ...u, role: undefined }), /role: the schema reads a fallback/],
-    ['an input that equals the old output', z.object({ price: cents }), '{"price":3}', () => ({ price: 300 }), /price: the schema transforms it/],
-    ['a renamed flag', Renamed, '{"user_name":"a","is_admin":true,"x":1}', () => ({ user_name: 'b' }), '{"user_name":"b","x":1}'],
-    ['a renamed token', Renamed, '{"user_name":"a","token":"T"}', (u) => ({ user_name: u.name }), '{"user_name":"a"}'],
+    ['a demotion in a new object', Role, owner, () => ({ role: 'user' }), unseen],
+    ['a demotion in a copy', Role, owner, (u) => ({ ...u, role: 'user' }), unseen],
+    ['another field of a copy', Role, owner, (u) => ({ ...u, n: 1 }), unseen],
+    ['a fallback from a transformation', Known, owner, (u) => ({ ...u, role: 'user' }), unseen],
+    ['a masked text, which looks like a fallback', z.object({ a: z.string().transform(() => '***') }), '{"a":"secret"}', (u) => ({ ...u, n: 1 }), unseen],
+    ['a coerced flag', z.object({ on: z.coerce.boolean() }), '{"on":1}', (u) => ({ ...u, n: 1 }), '{"on":true,"n":1}'],
+    ['a coerced number that equals the fallback', z.object({ age: z.coerce.number().catch(0) }), '{"age":"0"}', (u) => ({ ...u, n: 1 }), '{"age":0,"n":1}'],
+    ['a copy that would lose a secret', Secret, '{"email":"a","hash":"H","hasPassword":true}', (u) => ({ ...u, email: 'B' }), visible],
+    ['a fallback in a clone', Role, owner, structuredClone, unseen],
+    ['undefined in a new object', NoRole, owner, () => ({ role: undefined }), unseen],
+    ['undefined in a copy', NoRole, owner, (u) => ({ ...u, role: undefined }), unseen],
+    ['an input that equals the old output', z.object({ price: cents }), '{"price":3}', () => ({ price: 300 }), unseen],
+    ['a renamed flag', Renamed, '{"user_name":"a","is_admin":true,"x":1}', () => ({ user_name: 'b' }), visible],
+    ['a renamed token', Renamed, '{"user_name":"a","token":"T"}', (u) => ({ user_name: u.name }), visible],
     ['a copy with renamed fields', Renamed, '{"user_name":"a","is_admin":true}', (u) => ({ ...u, n: 1 }), '{"user_name":"a","is_admin":true,"name":"a","isAdmin":true,"n":1}'],
     ['renamed elements', z.array(Renamed), '[{"user_name":"a"}]', () => [{ user_name: 'b' }], '[{"user_name":"b"}]'],
-    ['a sorted array in a clone', Cart.transform((all) => all.toReversed()), '[{"n":1,"x":1},{"n":2}]', structuredClone, '[{"n":1,"x":1},{"n":2}]'],
-    ['a removed legacy field', Legacy, '{"mail":"a","x":1}', ({ email: _, ...u }) => u, '{"x":1}'],
-    ['a changed legacy field', Legacy, '{"mail":"a"}', (u) => ({ ...u, email: 'b' }), '{"email":"b"}'],
-    ['another variant', Staff, '{"t":"guest","admin":true}', () => ({ t: 'staff' }), '{"t":"staff"}'],
+    ['a sorted array in a clone', Cart.transform((all) => all.toReversed()), '[{"n":1,"x":1},{"n":2}]', structuredClone, unseen],
+    ['a removed legacy field', Legacy, '{"mail":"a","x":1}', ({ email: _, ...u }) => u, visible],
+    ['a changed legacy field', Legacy, '{"mail":"a"}', (u) => ({ ...u, email: 'b' }), visible],
+    ['another variant', Staff, '{"t":"guest","admin":true}', () => ({ t: 'staff' }), visible],
     ['another member of a union', z.union([z.object({ card: z.string() }), z.object({ iban: z.string() })]), '{"card":"1","iban":"old"}', () => ({ iban: 'new' }), '{"iban":"new"}'],
     ['a random default', Count.extend({ id: z.string().default(() => crypto.randomUUID()) }), '{"n":0,"x":1}', () => ({ n: 1 }), '{"n":1,"x":1}'],
     ['the same input', Mail, ada, () => ({ email: 'Ada@x', n: 1 }), '{"email":"Ada@x","x":1,"n":1}'],
@@ -279,6 +270,28 @@ describe('writing back', () => {
     ['normalized tags', z.object({ tags: z.array(z.string().toLowerCase()) }), '{"tags":["A"]}', (u) => ({ tags: [...u.tags, 'b'] }), '{"tags":["a","b"]}'],
     ['a new inner object', z.object({ a: Count }), '{"a":{"n":1,"x":7}}', (u) => ({ ...u, a: { n: 2 } }), '{"a":{"n":2,"x":7}}'],
     ['a new element for an old one', Cart, '[{"n":1,"x":1},{"n":2,"x":2}]', (all) => [...all.slice(1), { n: 9 }], /a new element may/],
+    ['another role', Role, owner, () => ({ role: 'admin' }), '{"role":"admin"}'],
+    ['a deleted input', Renamed, '{"user_name":"a","token":"T","x":1}', () => ({ user_name: 'b', token: undefined }), '{"user_name":"b","x":1}'],
+    ['a normalized copy', Mail, ada, count, visited],
+    ['null as undefined', z.object({ a: z.string().nullish().transform((a) => a ?? undefined) }), '{"a":null}', count, '{"n":1}'],
+    ['the digits of an ID', z.object({ id: z.unknown().transform((id) => JSON.stringify(id)) }), `{"id":${ID}}`, count, `{"id":${ID},"n":1}`],
+    ['formatted numbers', z.object({ a: z.array(z.number().transform((n) => `$${n}`)) }), '{"a":[19.90]}', count, unseen],
+    ['an outdated computed field', Doubled, '{"n":2,"twice":2}', count, unseen],
+    ['a computed field left out', Doubled, '{"n":2,"twice":2,"x":1}', () => ({ n: 1 }), '{"n":1,"x":1}'],
+    ['a rounded ID', z.object({ id: z.coerce.number() }), `{"id":"${ID}"}`, count, unseen],
+    ['an unchanged product', z.object({ price: cents }), '{"price":3}', count, unseen],
+    ['an upgrade', Upgraded, '{"v":1,"price":3}', (u) => ({ ...u, price: 400 }), unseen],
+    ['a negation', z.object({ on: z.boolean().transform((on) => !on) }), '{"on":true}', () => ({ on: true }), /the schema transforms it/],
+    ['a limit', z.object({ n: z.int().transform((n) => Math.min(n, 1)) }), '{"n":5}', count, unseen],
+    ['a caught flag', z.object({ on: z.boolean().catch(true) }), '{"on":"false"}', (u) => ({ ...u, on: true }), unseen],
+    ['a caught array', z.object({ tags: z.array(z.enum(['a', 'b'])).catch([]) }), '{"tags":["a","c"]}', addTag, unseen],
+    ['filtered strings', tags((all) => all.filter((tag) => tag < 'c')), '{"tags":["a","c"]}', addTag, unseen],
+    ['a secret in a copy', Secret, '{"email":"a","hash":"H"}', count, '{"email":"a","hash":"H","n":1,"hasPassword":true}'],
+    ['a secret over HTTP', Secret, '{"email":"a","hash":"H"}', (u) => ({ ...viaHttp(u), email: 'B' }), visible],
+    ['sorted, normalized and stripped', Sorted, '[{"email":"B","x":1},{"email":"A","x":2}]', (all) => all.slice(1), unseen],
+    ['sorted and normalized', Sorted, '[{"email":"B"},{"email":"A"}]', (all) => all.slice(1), '[{"email":"b","n":0}]'],
+    ['an element that becomes a twin', Cart, '[{"n":1,"x":1},{"n":2}]', (all) => [{ ...all[1], n: 1 }], '[{"n":1}]'],
+    ['a cloned array', Cart, '[{"n":1,"x":1},{"n":2}]', structuredClone, '[{"n":1,"x":1},{"n":2}]'],
     ['a moved long fraction', undefined, '{"pos":{"x":0.10000000000000001}}', (u) => ({ prev: u.pos }), /prev: it has stored data/],
   ])('the value of the caller wins, or is refused: %s', async (_, schema, stored, change, expected) => {
     const written = rewrite(stored, schema, (value) => change(value as Read));

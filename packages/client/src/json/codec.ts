@@ -5,7 +5,7 @@ import type { KeySpace } from '../key-space.ts';
 import { checkOptions } from '../options/check.ts';
 import { printable } from '../printable.ts';
 import { type Bytes, type KeyRecord, keyOf, textOf } from '../values.ts';
-import { checked, type Reading, UNTYPED } from './check.ts';
+import { checked, type Reading } from './check.ts';
 import { describeIssues, issuesOf } from './issues.ts';
 import { mayRound, parseExactly, parseValue } from './numbers.ts';
 import { jsonRules } from './option-rules.ts';
@@ -67,7 +67,7 @@ export class JsonCodec<T> {
 
   /**
    * Returns the JSON text, and throws or rejects through `validation` if it is invalid. The schema sees the parsed text,
-   * as it will on a read, so a view cannot write what it cannot read. The hidden and unchanged fields of `replaced` are kept.
+   * as it will on a read, so a view cannot write what it cannot read. The unknown fields of `replaced` are kept.
    */
   encode(
     key: Bytes,
@@ -78,18 +78,8 @@ export class JsonCodec<T> {
     const target = { key: this.#keys.describe(name), replaced };
     const writer = this.#refusing(name, () => new JsonWriter(value, target));
     if (this.#schema === undefined && !writer.needsCheck) return { text: writer.text, validation: undefined };
-    const given = replaced && detached(value);
-    const text = this.#run(
-      name,
-      checked(writer, given, (variant) => new JsonWriter(given, { ...target, ...variant })),
-    );
-    if (typeof text === 'string') return { text, validation: undefined };
-    const validation = text.then((chosen) => {
-      if (chosen === writer.text) return;
-      const message = `an asynchronous schema cannot upgrade, rename or replace a stored field: ${UNTYPED}`;
-      throw this.#error(name, undefined, [{ path: [], message }]);
-    });
-    return { text: writer.text, validation };
+    const given = writer.keepsFields ? detached(value) : undefined;
+    return { text: writer.text, validation: this.#run(name, checked(writer, given)) };
   }
 
   /**
@@ -148,8 +138,12 @@ export class JsonCodec<T> {
     }
   }
 
-  /** Reads the texts of a check with the schema, and returns the chosen one. */
-  #run(key: string, check: Reading<string | InvalidValueError>, last?: Validated<T>): Eventual<string> {
+  /** Reads the texts of a check with the schema. */
+  #run(
+    key: string,
+    check: Reading<InvalidValueError | undefined>,
+    last?: Validated<T>,
+  ): Promise<undefined> | undefined {
     for (let read = last; ;) {
       const returned = read instanceof InvalidValueError ? read : read?.value;
       const step = this.#refusing(key, () => check.next(returned));

@@ -1,3 +1,4 @@
+import { mayRound } from './numbers.ts';
 import {
   copyOf,
   covers,
@@ -15,7 +16,7 @@ import {
  * takes what is missing only from the value that it overwrites, so stored data cannot reach another key or field.
  *
  * An object that differs from its stored form has a mark, from which nothing is written. It tells `put` to read the key
- * first, identifies an element of an array, and distinguishes a copy from a new object. It is an enumerable symbol, the
+ * first, and identifies an element of an array. It is an enumerable symbol, the
  * only thing that `{ ...value }` preserves.
  */
 
@@ -90,23 +91,44 @@ export function omittedOf(origin: Origin): string {
   const { seen, stored } = origin;
   if (spells(stored, seen)) return covers(seen, stored) ? '' : sortKeyOf(stored);
   if (!(isPlain(seen) && isPlain(stored)) && !(Array.isArray(seen) && Array.isArray(stored))) return '';
+  if (Array.isArray(stored) && !isShown(origin)) return '';
   return Object.entries(stored)
-    .map(([name, part]) =>
-      Object.hasOwn(seen, name) ? omittedOf(partOf(origin, name)) : sortKeyOf([name, part]),
-    )
+    .map(([name, part]) => {
+      if (!Object.hasOwn(seen, name)) return sortKeyOf([name, part]);
+      const omitted = omittedOf(partOf(origin, name));
+      return omitted && `${Array.isArray(seen) ? '' : name}(${omitted})`;
+    })
     .join('');
 }
 
-/** Whether each element that was read is the stored one at its position. A schema can filter or sort an array. */
-export function isAligned(seen: readonly unknown[], stored: readonly unknown[]): boolean {
-  const isReordered = (columnOf: (item: unknown) => unknown): boolean => {
-    if (seen.every((item, at) => columnOf(item) === columnOf(stored[at]))) return false;
-    const [now, before] = [seen, stored].map((items) => items.map((item) => sortKeyOf(columnOf(item))));
-    return String(now) !== String(before) && String(now?.sort()) === String(before?.sort());
-  };
-  if (seen.length !== stored.length) return false;
-  if (!isPlain(seen[0])) return !isReordered((item) => item);
-  return !Object.keys(seen[0]).some((name) => isReordered((item) => fieldOf(item, name)));
+/** Returns the text of a string, number, bigint or boolean. */
+export function scalarTextOf(value: unknown): string | undefined {
+  if (JSON.isRawJSON(value)) return value.rawJSON;
+  return ['string', 'number', 'bigint', 'boolean'].includes(typeof value) ? String(value) : undefined;
+}
+
+/**
+ * Whether a read shows the stored value, apart from omitted fields, letter case, surrounding white space, and the type or
+ * format of a number, boolean or date. Null and the empty string have nothing to show. Elements must keep their positions.
+ */
+export function isShown(origin: Origin): boolean {
+  const { seen, stored } = origin;
+  if (seen === stored || stored === null || stored === '' || spells(stored, seen)) return true;
+  if (Array.isArray(stored))
+    return (
+      Array.isArray(seen) &&
+      seen.length === stored.length &&
+      stored.every((_, at) => isShown(partOf(origin, at)))
+    );
+  if (isPlain(stored))
+    return (
+      isPlain(seen) &&
+      Object.keys(stored).every((name) => !Object.hasOwn(seen, name) || isShown(partOf(origin, name)))
+    );
+  const [before, now] = [stored, seen].map((side) => scalarTextOf(side)?.trim().toLowerCase());
+  if (before === now || before === '') return true;
+  if (now && Number(before) === Number(seen)) return !mayRound(before as string);
+  return typeof seen === 'string' && !JSON.isRawJSON(stored) && new Date(stored as string).toJSON() === seen;
 }
 
 function isOrdinaryObject(value: unknown): value is Fields {
@@ -123,14 +145,18 @@ function seenOf(value: unknown, stored: unknown): unknown {
 }
 
 /** Marks copies, because a schema can return objects that are frozen or shared. */
-function marked(value: unknown, origin: Origin, key: string, path: Path): unknown {
+function marked(value: unknown, origin: Origin, key: string, path: Path, always = false): unknown {
   const { seen, stored } = origin;
-  if (typeof value !== 'object' || value === null || covers(seen, stored)) return value;
-  const mark = new Mark({ key, path, seen, omitted: omittedOf(origin) });
+  if (typeof value !== 'object' || value === null || (!always && covers(seen, stored))) return value;
+  const omitted = omittedOf(origin);
+  const mark = new Mark({ key, path, seen, omitted });
   let copy: object;
   if (Array.isArray(value)) {
-    const hasParts = Array.isArray(stored) && isAligned(seen as unknown[], stored);
-    copy = value.map((item, at) => (hasParts ? marked(item, partOf(origin, at), key, [...path, at]) : item));
+    const hasParts = isShown(origin);
+    // If one element has omitted data, all are marked, so that none is taken for another.
+    copy = value.map((item, at) =>
+      hasParts ? marked(item, partOf(origin, at), key, [...path, at], omitted !== '') : item,
+    );
     // No copy of an array preserves a property, so it need not be enumerable.
     Object.defineProperty(copy, MARK, { value: mark });
   } else if (!isPlain(seen) || !isPlain(stored)) {

@@ -1,7 +1,7 @@
 import type { ValueIssue } from '../errors.ts';
 import { typeName } from '../options/check.ts';
 import { mayRound } from './numbers.ts';
-import { isAligned, type Origin, omittedOf, partOf, placeOf, sourceOf } from './origin.ts';
+import { isShown, type Origin, omittedOf, partOf, placeOf, scalarTextOf, sourceOf } from './origin.ts';
 import {
   copyOf,
   covers,
@@ -17,14 +17,9 @@ import {
 
 const DEPTH_MAX = 1_000;
 
-/** Only a schema that has a fallback reads this as it reads the stored value. */
-function nonsenseFor({ seen, stored }: Origin): unknown {
-  return typeof seen === 'string' && typeof stored === 'string' ? `\0${stored}\0` : [{}];
-}
-
-function isCoerced({ seen, stored }: Origin): boolean {
-  return seen === Boolean(stored) || (typeof stored === 'string' && stored === JSON.stringify(seen));
-}
+export const REPLACE: string =
+  'use a view without a schema, or replace the whole record: put structuredClone() of the value, outside a transaction and without ifVersion';
+const NOT_SHOWN = `the schema replaces or omits stored data here, which the write would erase: leave out a field that the schema computes; otherwise ${REPLACE}`;
 
 /** A part of a value cannot be written. */
 export class Refusal extends Error implements ValueIssue {
@@ -39,15 +34,8 @@ function classOf(instance: object): string {
   return `an instance of ${instance.constructor?.name || 'a class'}`;
 }
 
-/** What a merge leaves out of the stored value. It names members of `hidden` and `forms`. */
-export interface Variant {
-  readonly dropped?: ReadonlySet<string>;
-  /** The place that gets nonsense instead of its stored form. */
-  readonly probed?: string;
-}
-
 /** Where a value is written. */
-export interface Target extends Variant {
+export interface Target {
   /** The key with its prefix. */
   readonly key: string;
   /** The value that the write replaces, if it was read. */
@@ -55,26 +43,21 @@ export interface Target extends Variant {
 }
 
 /**
- * Merges the stored value, what the schema has read from it, and the caller's value into one JSON text. It accepts only
- * the types that can return unchanged.
+ * Converts the caller's value to JSON text, and accepts only the types that can return unchanged. From the replaced value
+ * it takes the fields that a read omits, and the text of unchanged numbers and dates.
  */
 export class JsonWriter {
   readonly text: string;
-  /** The strings and numbers that the application may have computed from the schema's output. */
-  readonly changes: { readonly path: Path; readonly value: unknown }[] = [];
-  /** The paths, as JSON, of the kept fields that the schema's output lacks. */
-  readonly hidden: Set<string> = new Set();
-  /** By place, the unchanged parts that have kept a stored form other than the schema's output. */
-  readonly forms: Map<string, { readonly path: Path; readonly seen: unknown }> = new Map();
-  /** Whether a hidden field belongs to a copy of the object that was read. */
-  hidesInCopy = false;
+  /** The strings, numbers and booleans that the application may have taken from the schema's output. */
+  readonly leaves: { readonly path: Path; readonly value: unknown }[] = [];
+  readonly #json: unknown;
+  /** By object of `#json`, the names of the fields that only the replaced value has. */
+  readonly #kept = new Map<unknown, Set<string>>();
   readonly #target: Target;
   readonly #path: PropertyKey[] = [];
   readonly #instances: { path: Path; type: string; json: unknown }[] = [];
   /** By place and value, the stored text of numbers. It serves the elements of arrays that have no origin. */
   readonly #spellings = new Map<string, unknown>();
-  /** Whether the nearest object is a copy of the one that was read here. */
-  #isCopy = false;
   #followsRead: boolean;
 
   /** Throws a `Refusal`, or whatever a getter or `toJSON` throws. */
@@ -82,7 +65,20 @@ export class JsonWriter {
     this.#target = target;
     this.#followsRead = target.replaced?.stored !== undefined;
     this.#collectSpellings(target.replaced?.stored, []);
-    this.text = JSON.stringify(this.#convert(value, target.replaced));
+    this.#json = this.#convert(value, target.replaced);
+    this.text = JSON.stringify(this.#json);
+  }
+
+  get keepsFields(): boolean {
+    return this.#kept.size > 0;
+  }
+
+  /** Returns the text without the kept fields. */
+  plainText(): string {
+    const kept = this.#kept;
+    return JSON.stringify(this.#json, function (this: unknown, name, part) {
+      return kept.get(this)?.has(name) ? undefined : part;
+    });
   }
 
   /** Whether the text must be checked even without a schema. */
@@ -112,60 +108,44 @@ export class JsonWriter {
       throw new Refusal([], `it contains itself, or has more than ${DEPTH_MAX} levels`);
     const source = sourceOf(value);
     const { key, replaced } = this.#target;
-    const isOfKey = source?.key === key;
-    const isInPlace =
-      isOfKey &&
-      placeOf(source.path) === placeOf(this.#path) &&
-      // Below an element, the place alone does not tell whose part an object is.
-      (origin?.stored === undefined ||
-        typeof this.#path.at(-1) === 'number' ||
-        source.path.every((step) => typeof step === 'string') ||
-        sortKeyOf(source.seen) === sortKeyOf(origin.seen) ||
-        source.omitted === omittedOf(origin));
-    if (isOfKey && source.omitted && (!replaced || (replaced.stored !== undefined && !isInPlace)))
-      throw this.#refusal(
-        'it has stored data that a read omits, and does not replace the object that it was read from: read the key again, within the transaction if there is one, and leave the object in its field; or pass structuredClone() of it to write it without that data',
-      );
-    const wasCopy = this.#isCopy;
-    if (source !== undefined || isPlain(value)) this.#isCopy = isInPlace;
+    if (source?.key === key && source.omitted && (!replaced || replaced.stored !== undefined)) {
+      // Below an array, the place alone does not tell whose part an object is.
+      const isInPlace =
+        placeOf(source.path) === placeOf(this.#path) &&
+        (source.path.every((step) => typeof step === 'string') ||
+          (origin && source.omitted === omittedOf(origin)));
+      if (!replaced || !isInPlace)
+        throw this.#refusal(
+          'it has stored data that a read omits, and does not replace the object that it was read from: read the key again, within the transaction if there is one, and leave the object in its field; or pass structuredClone() of it to write it without that data',
+        );
+    }
     this.#followsRead ||= source !== undefined;
-    const converted = origin?.stored === undefined ? this.#new(value) : this.#replace(value, origin);
-    this.#isCopy = wasCopy;
-    return converted;
+    return origin?.stored === undefined ? this.#new(value) : this.#replace(value, origin);
   }
 
   #replace(value: unknown, origin: Origin): unknown {
     const { seen, stored } = origin;
     const json = hasJsonForm(value) ? this.#jsonForm(value) : value;
     if (isPlain(json) && isPlain(seen) && isPlain(stored)) return this.#object(json, origin);
-    const areArrays = Array.isArray(json) && Array.isArray(seen) && Array.isArray(stored);
-    if (areArrays && isAligned(seen, stored)) return this.#array(json, this.#elementOrigins(json, origin));
-    const omitsObjects =
-      areArrays && stored.some((item) => isPlain(item) && !seen.some((each) => covers(each, item)));
+    if (Array.isArray(json) && Array.isArray(seen) && Array.isArray(stored))
+      return this.#array(json, this.#elementOrigins(json, origin));
     if (isSame(copyOf(json), seen)) {
-      if (covers(seen, stored) || spells(stored, seen)) return stored;
-      const place = placeOf(this.#path);
-      // A date or a bigint is the schema's output. In a new object, any other value is an input.
-      if (json !== value || typeof value === 'bigint') return stored;
-      if (this.#isCopy && typeof seen !== 'object' && isCoerced(origin)) return stored;
-      if ((this.#isCopy || omitsObjects) && !this.#target.dropped?.has(place)) {
-        this.forms.getOrInsert(place, { path: [...this.#path], seen });
-        return place === this.#target.probed ? nonsenseFor(origin) : stored;
-      }
-    } else if (omitsObjects)
-      throw this.#refusal(
-        'the schema omits a part of the stored array, which a change would erase: use a view without a schema',
-      );
-    if (json === undefined && typeof this.#path.at(-1) === 'string') return undefined;
-    return this.#new(json);
+      // The caller may have left a fallback alone, or assigned it. Either guess can grant what is to be denied.
+      if (!isShown(origin)) throw this.#refusal(NOT_SHOWN);
+      const isDigits =
+        typeof stored !== 'string' && typeof seen === 'string' && scalarTextOf(stored) === seen;
+      const isInstance = json !== value || typeof value === 'bigint';
+      if (spells(stored, seen) || isDigits || (isInstance && stored !== null && stored !== '')) return stored;
+    }
+    return json === undefined && typeof this.#path.at(-1) === 'string' ? undefined : this.#new(json);
   }
 
   /** Converts a part without an origin. The objects in it can have their own. */
   #new(value: unknown): unknown {
-    if (typeof value === 'boolean' || value === null) return value;
-    if (typeof value === 'string' || Number.isFinite(value)) {
-      if (this.#followsRead) this.changes.push({ path: [...this.#path], value });
-      if (typeof value === 'string' || this.#spellings.size === 0) return value;
+    if (value === null) return value;
+    if (typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) {
+      if (this.#followsRead) this.leaves.push({ path: [...this.#path], value });
+      if (typeof value !== 'number' || this.#spellings.size === 0) return value;
       const spelling = this.#spellings.get(placeOf(this.#path) + value);
       return covers(value, spelling) ? spelling : value;
     }
@@ -194,18 +174,11 @@ export class JsonWriter {
     const fields: Record<string, unknown> = { ...(origin?.stored as Fields | undefined), ...value };
     for (const name of Object.keys(fields)) {
       const part = origin && Object.hasOwn(origin.seen as Fields, name) ? partOf(origin, name) : undefined;
-      if (origin === undefined || Object.hasOwn(value, name)) {
-        // A schema can turn a stored value, such as null, into undefined.
-        if (fields[name] !== undefined || (part?.stored !== undefined && part.seen === undefined))
-          fields[name] = this.#part(name, fields[name], part);
-      } else {
-        const place = JSON.stringify([...this.#path, name]);
-        if (part || this.#target.dropped?.has(place)) fields[name] = undefined;
-        else {
-          this.hidden.add(place);
-          this.hidesInCopy ||= this.#isCopy;
-        }
-      }
+      const isGiven = Object.hasOwn(value, name);
+      if (!isGiven && !part) this.#kept.getOrInsert(fields, new Set()).add(name);
+      else if (!isGiven) fields[name] = this.#part(name, undefined, part);
+      else if (fields[name] !== undefined || part?.stored !== undefined)
+        fields[name] = this.#part(name, fields[name], part);
     }
     return fields;
   }
@@ -223,33 +196,35 @@ export class JsonWriter {
     return converted;
   }
 
-  /** Elements can move, so each is found by the value that it had when it was read. Marked ones choose first. */
+  /** Elements can move. One with omitted fields is found by its mark, or by its position in an unchanged array. */
   #elementOrigins(items: readonly unknown[], array: Origin): (Origin | undefined)[] {
-    const parts = (array.stored as unknown[]).map((_, at) => partOf(array, at));
-    const free = Map.groupBy(parts.toReversed(), ({ seen }) => sortKeyOf(seen));
-    const origins = items.map((item) => {
-      const source = sourceOf(item);
-      if (source?.key !== this.#target.key) return undefined;
-      const equals = free.get(sortKeyOf(source.seen)) ?? [];
-      const at = equals.lastIndexOf(parts[source.path.at(-1) as number] as Origin);
-      return at < 0 ? undefined : equals.splice(at, 1)[0];
-    });
-    const omittedAt = (at: number): string => {
-      const source = sourceOf(items[at]);
-      return source?.key === this.#target.key ? source.omitted : '';
-    };
-    const hiding = new Set(free.values().filter((equals) => equals.some(omittedOf)));
-    for (const [at, item] of items.entries()) {
-      if (origins[at] !== undefined || omittedAt(at)) continue;
-      const equals = free.get(sortKeyOf(copyOf(item))) ?? [];
-      const isObject = typeof item === 'object' && item !== null;
-      // A value does not tell which of several equal elements it is.
-      if (!isObject || equals.length === 1 || !hiding.has(equals)) origins[at] = equals.pop();
+    if (!isShown(array)) {
+      // The schema has sorted, filtered or replaced elements, so a stored one must be known in full.
+      const known = [...(array.seen as unknown[]), ...items.map(copyOf)];
+      const texts = new Set(known.map(sortKeyOf));
+      const isKnown = (stored: unknown) =>
+        texts.has(sortKeyOf(stored)) ||
+        known.some((seen) => isShown({ seen, stored }) && !omittedOf({ seen, stored }));
+      if (!(array.stored as unknown[]).every(isKnown)) throw this.#refusal(NOT_SHOWN);
+      return [];
     }
-    // An earlier write of the same value has changed the element, but not what a read omits from it.
-    const left = Map.groupBy([...free.values()].flat().filter(omittedOf), omittedOf);
-    for (const at of items.keys()) origins[at] ??= left.get(omittedAt(at))?.shift();
-    const added = items.filter((item, at) => typeof item === 'object' && item !== null && !origins[at]);
+    const parts = (array.stored as unknown[]).map((_, at) => partOf(array, at));
+    const sources = items
+      .map(sourceOf)
+      .map((source) => (source?.key === this.#target.key ? source : undefined));
+    if (!sources.some(Boolean) && isSame(copyOf(items), array.seen)) return parts;
+    // An earlier write of the same value may have changed an element, but not what a read omits from it.
+    const idOf = (seen: unknown, omitted: string) =>
+      typeof seen === 'object' && omitted ? `+${omitted}` : sortKeyOf(seen);
+    const left = Map.groupBy(parts.toReversed(), (part) => idOf(part.seen, omittedOf(part)));
+    const origins = items.map((item, at) => {
+      const source = sources[at];
+      const equals = left.get(source ? idOf(source.seen, source.omitted) : sortKeyOf(copyOf(item))) ?? [];
+      return equals.splice(source ? equals.findLastIndex(({ seen }) => isSame(seen, source.seen)) : -1, 1)[0];
+    });
+    const added = items.filter(
+      (item, at) => (isPlain(item) || Array.isArray(item)) && !origins[at] && !sources[at],
+    );
     // A field that a new element gives is known to the caller, as with a schema that renames it.
     const known = Object.fromEntries(added.flatMap((item) => Object.entries(item as Fields)));
     const isErased = ({ seen, stored }: Origin) =>
