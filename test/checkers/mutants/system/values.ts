@@ -32,7 +32,7 @@ export const values: readonly Sabotage[] = sabotagesOf([
   [
     'json-unseen-element-erased',
     'an array is not written back without the elements that a read omits',
-    ['filtered strings'],
+    ['refuses what it cannot keep', 'filtered strings'],
     codec,
     writer('.every(isKnown)', '.every(() => isKnown)'),
   ],
@@ -46,14 +46,14 @@ export const values: readonly Sabotage[] = sabotagesOf([
   [
     'json-fallback-not-refused',
     'a value with the fallback that a schema has read is refused',
-    ['a demotion in a copy'],
+    ['a demotion in a'],
     codec,
     writer('if (!isShown(origin))', 'if (!origin)'),
   ],
   [
     'json-change-transformed-twice',
     'a change that the schema would transform again is refused',
-    ['not transformed twice'],
+    ['a negation', 'not transformed twice'],
     codec,
     check('altered.length === 0', 'altered.length >= 0'),
   ],
