@@ -142,7 +142,10 @@ function invalid({ keys }: Scope, { key, version }: KeyRecord): InvalidValueErro
 function decode<T>(scope: Scope, record: KeyRecord, isValid: (fields: Fields) => boolean): T | Unreadable {
   let fields: Fields;
   try {
-    fields = Object(parseExactly(record.text()));
+    // Only a job's data keeps the spelling of its numbers.
+    fields = { ...Object(parseExactly(record.text())) };
+    for (const [name, value] of Object.entries(fields))
+      if (name !== 'data' && JSON.isRawJSON(value)) Reflect.set(fields, name, Number(value.rawJSON));
   } catch {
     return invalid(scope, record);
   }
