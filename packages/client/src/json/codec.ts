@@ -134,7 +134,9 @@ export class JsonCodec<T> {
       return write();
     } catch (thrown) {
       const path = thrown instanceof Refusal ? thrown.path : [];
-      throw this.#error(key, undefined, [{ path, message: messageOf(thrown) }]);
+      const error = this.#error(key, undefined, [{ path, message: messageOf(thrown) }]);
+      Error.captureStackTrace(error, this.#refusing);
+      throw error;
     }
   }
 

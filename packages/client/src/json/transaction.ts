@@ -52,14 +52,17 @@ export class JsonTx<T, Input = T> {
   /** Returns the record of a key, or undefined if it is absent. */
   async get(key: Bytes): Promise<JsonRecord<T> | undefined> {
     const stored = this.#inner.stored(key);
-    return this.#found(stored, await this.#tx.get(stored));
+    const record = await this.#tx.get(stored);
+    return record ? this.#decode(record) : this.#absent(stored);
   }
 
   /** Returns the records in the order of `keys`. */
   async getMany(keys: readonly Bytes[]): Promise<(JsonRecord<T> | undefined)[]> {
     const stored = listOf('getMany', keys).map((key) => this.#inner.stored(key));
     const records = await this.#tx.getMany(stored);
-    return Promise.all(stored.map((key, at) => this.#found(key, records[at])));
+    return Promise.all(
+      stored.map(async (key, at) => (records[at] ? this.#decode(records[at]) : this.#absent(key))),
+    );
   }
 
   /** Iterates over a range in key order; by default, over the whole view. */
@@ -102,9 +105,8 @@ export class JsonTx<T, Input = T> {
     for await (const record of this.#tx.scanOf(this.#keys, range)) yield await this.#decode(record);
   }
 
-  async #found(key: Uint8Array, record: KeyRecord | undefined): Promise<JsonRecord<T> | undefined> {
-    if (record === undefined) this.#remember(key, () => ABSENT);
-    return record && this.#decode(record);
+  #absent(key: Uint8Array): undefined {
+    this.#remember(key, () => ABSENT);
   }
 
   async #decode(record: KeyRecord): Promise<JsonRecord<T>> {

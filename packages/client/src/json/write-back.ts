@@ -62,5 +62,8 @@ export function encodeAll(
     const value = detached(given);
     return [key, await textFor(codec, key, value, await codec.originOf((await records)[at]))];
   };
-  return Promise.all(pairs.map(encode));
+  // `map` would take one of the ten frames of a stack, which must reach the application.
+  const texts: Promise<[Bytes, string]>[] = [];
+  for (const pair of pairs) texts.push(encode(pair));
+  return Promise.all(texts);
 }
