@@ -69,7 +69,7 @@ function reportOf(storeId: string, replicas: readonly ReplicaReport[]): StoreRep
 
 function makeStatus({ after, ...survey }: StatusSurvey & { readonly after: string }): StatusPage {
   // The configs have single replicas, about which only other clusters get advice.
-  return statusPage(wholeStatus({ ...survey, isDev: true }), after);
+  return statusPage(wholeStatus({ isDev: true, ...survey }), after);
 }
 
 function statusOf(config: ClusterConfig, missing: readonly number[] = [], after = ''): StatusPage {
@@ -233,7 +233,13 @@ test.each([
   const report = reportOf('s1', [leader(0, []), leader(1, [...config.shards.keys()])]);
   const links = [{ storeId: 's2', isUp: false, rttMs: 0, silentMs: 9_000, unansweredMs: 0, lastError }];
   const reports = new Map([['s1', { ...report, vitals: { ...report.vitals, links } }]]);
-  const { problems } = makeStatus({ clusterId: 'c', config: { ...config, groups }, reports, after: '' });
+  const { problems } = makeStatus({
+    clusterId: 'c',
+    config: { ...config, groups },
+    reports,
+    isDev: false,
+    after: '',
+  });
   expect(problems.find(({ what }) => what.endsWith('does not answer'))).toMatchObject({
     next: expect.stringMatching(next),
     command: expect.stringMatching(command),
