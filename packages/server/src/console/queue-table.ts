@@ -10,8 +10,8 @@ import {
 function failedJobsCommand(...parts: [namespace: Uint8Array, name: Uint8Array]): string | undefined {
   const [namespace = '', name = ''] = parts.map((bytes) => Buffer.from(bytes).toString());
   if (/[\p{C}\ufffd]/u.test(namespace + name)) return undefined;
-  const option = namespace === '' ? '' : shell` --namespace=${namespace}`;
-  return `flotilla queue list --state failed${option}${name.startsWith('-') ? ' --' : ''}${shell` ${name}`}`;
+  const option = namespace === '' ? '' : shell`--namespace=${namespace} `;
+  return `flotilla queue list --state failed ${option}${name.startsWith('-') ? '-- ' : ''}${shell`${name}`}`;
 }
 
 export function queueTable(list: QueueList): QueueTable {
