@@ -151,7 +151,7 @@ export function queueListNotes({
   const notes: string[] = [];
   if (unreadShards > 0)
     notes.push(
-      `The queues of ${plural(unreadShards, 'shard')} are missing or out of date, because a leader is unavailable, is still counting or is older than version 0.8.0, or because of a restore or a standby.`,
+      `The queues of ${plural(unreadShards, 'shard')} are missing or out of date, because a leader is unavailable or is still counting, or because of a restore or a standby.`,
     );
   if (partlySearchedShards > 0)
     notes.push(

@@ -131,7 +131,7 @@ test(
     }),
 );
 
-test('unschedule ends a schedule in all processes, and a later declaration starts anew', () =>
+test('unschedule ends a schedule in all processes, and a later declaration starts a new one', () =>
   withStart(async (db, cluster, start) => {
     const { times } = logOccurrences(db);
     const mail = db.queue('mail');

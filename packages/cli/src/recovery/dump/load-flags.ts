@@ -65,7 +65,7 @@ export const loadFlags = {
   ],
   queues: [
     '--queues',
-    'also load the work queues; jobs that were completed since then run again',
+    'also load the work queues; jobs that were completed after the export run again',
     { conflicts: 'skipQueues' },
   ],
   skipQueues: ['--skip-queues', 'reset keys but not the work queues; completed jobs lose their effects'],
