@@ -118,6 +118,20 @@ test('access control is set up, enforced, audited and recovered on a store with 
   };
 
   const store = await start();
+  const auditRecords = () =>
+    store.err.flatMap((line) => (line.includes('"audit"') ? [JSON.parse(line)] : []));
+  /** The log omits the denials of a user beyond ten per second, so the request is repeated until it has a record. */
+  const expectDenialAudited = (record: object, path: string, query?: string) =>
+    expect
+      .poll(() => statusOf(path, 'shop', query).then(auditRecords), { interval: 200, timeout: 30_000 })
+      .toContainEqual(
+        expect.objectContaining({
+          ...record,
+          identity: 'user shop',
+          result: 'denied',
+          time: expect.any(String),
+        }),
+      );
   await ok(token('shared'), 'join 1 --stores s1');
   await ok(token('shared'), 'user add root --role admin --new-token', file('root'));
   expect(statSync(file('root')).mode & 0o777).toBe(0o600);
@@ -145,6 +159,7 @@ test('access control is set up, enforced, audited and recovered on a store with 
     );
     expect(found, path).toEqual(expected);
   }
+  await expectDenialAudited({ action: '/api/status' }, '/api/status');
   await ok(container, 'user grant shop --role monitor');
   // The monitor role opens the key browser, but adds no keys to those of the user's other roles. `web` is the
   // certificate of the user `shop`.
@@ -162,6 +177,11 @@ test('access control is set up, enforced, audited and recovered on a store with 
     const found = await Promise.all(['shop', 'web', 'root'].map((name) => statusOf(path, name, query)));
     expect(found, `${path} ${key}`).toEqual(expected);
   }
+  await expectDenialAudited(
+    { action: 'scan', from: expect.stringMatching(/^127\.0\.0\.1:/) },
+    '/client/keys',
+    'prefix=',
+  );
   const { socket: browser } = await request('/console/live', 'shop');
   let view = '';
   browser.on('data', (chunk) => {
@@ -174,17 +194,10 @@ test('access control is set up, enforced, audited and recovered on a store with 
   browser.destroy();
 
   await endAll();
-  const records = store.err.flatMap((line) => (line.includes('"audit"') ? [JSON.parse(line)] : []));
+  const records = auditRecords();
   for (const record of [
     { identity: 'user root', action: 'auth.enable', result: 'ok' },
     { identity: 'certificate of store s1', action: 'auth.grantUser', result: 'ok' },
-    { identity: 'user shop', action: '/api/status', result: 'denied' },
-    {
-      identity: 'user shop',
-      action: 'scan',
-      result: 'denied',
-      from: expect.stringMatching(/^127\.0\.0\.1:/),
-    },
   ]) {
     expect(records).toContainEqual(expect.objectContaining({ ...record, time: expect.any(String) }));
   }
