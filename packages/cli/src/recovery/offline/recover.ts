@@ -25,7 +25,7 @@ async function readReports(file: string, { io }: Context): Promise<string> {
 
 /**
  * Throws if an excluded store still answers. A store that still runs has data that the recovery would discard. One
- * that cannot be reached counts as lost.
+ * whose address is refused, unreachable or unknown to DNS counts as lost.
  */
 async function refuseRunningStores(
   { excluded, formerClusterId }: RecoveryPlan,
