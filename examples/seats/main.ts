@@ -23,7 +23,7 @@ const children = ids.map((id, at) => {
     `--port=${firstPort + at}`,
     `--data=${join(values.data, id)}`,
     `--peers=${peers}`,
-    ...(existsSync(foundedFile) ? ['--join'] : []),
+    ...(existsSync(foundedFile) ? [] : ['--new-cluster']),
   ];
   const child = fork(server, args).on('exit', (code) => {
     if (code !== 0) process.exitCode = 1;

@@ -2,8 +2,8 @@
 //
 //   node server.ts --id a --port 8501 --data .seats/a --peers a=127.0.0.1:8504,b=127.0.0.1:8505,c=127.0.0.1:8506
 //
-// Add --join to every start once the cluster exists. All nodes must use the same --history, which by default is the
-// file history.db beside the data directory.
+// Add --new-cluster to the first start of a new cluster. All nodes must use the same --history, which by default is
+// the file history.db beside the data directory.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { resolve } from 'node:path';
@@ -21,13 +21,13 @@ const { values } = parseArgs({
     peers: text,
     listen: text,
     history: text,
-    join: { type: 'boolean' },
+    'new-cluster': { type: 'boolean' },
   },
 });
-const { id, port, data, peers, listen, history, join } = values;
+const { id, port, data, peers, listen, history } = values;
 if (id === undefined || port === undefined || data === undefined || peers === undefined) {
   console.error(
-    'usage: server.ts --id ID --port PORT --data DIR --peers ID=HOST:PORT,... [--join] [--listen HOST:PORT] [--history FILE]',
+    'usage: server.ts --id ID --port PORT --data DIR --peers ID=HOST:PORT,... [--new-cluster] [--listen HOST:PORT] [--history FILE]',
   );
   process.exit(2);
 }
@@ -37,7 +37,7 @@ const node = await openRaft({
   dataDir: data,
   peers: Object.fromEntries(peers.split(',').map((peer) => peer.split('='))),
   listen,
-  join,
+  join: !values['new-cluster'],
   applyVersion,
   apply,
   log(level, event, fields) {

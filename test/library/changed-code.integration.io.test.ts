@@ -169,7 +169,7 @@ test('a leader with changed code does not pass its object in memory on to a rebu
 test('a recovery refuses changed code and keeps the files, until the change is accepted', async () => {
   const port = await freePorts(2);
   const peers = { a: `127.0.0.1:${port}`, b: `127.0.0.1:${port + 1}` };
-  const options = { id: 'a', peers, dataDir: temporaryDirectory(), ...adding(1) };
+  const options = { id: 'a', peers, join: false, dataDir: temporaryDirectory(), ...adding(1) };
   await using a = await openRaft(options);
   await using b = await openRaft({ ...options, id: 'b', dataDir: temporaryDirectory() });
   for (let count = 0; count < 5; count++) await a.propose(null, patient);

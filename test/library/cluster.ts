@@ -193,7 +193,7 @@ export class LibraryCluster {
   }
 
   add(id: string, settings: Partial<NodeSettings>): TestNode {
-    const node = new TestNode(this, id, { machine: journal, peers: {}, ...settings });
+    const node = new TestNode(this, id, { machine: journal, peers: {}, join: false, ...settings });
     this.nodes.push(node);
     return node.start();
   }

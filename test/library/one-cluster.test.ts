@@ -9,7 +9,20 @@ test.each(['a', 'b'])('no cluster forms with a node that joins (%s)', async (joi
   for (const { node } of cluster.nodes)
     expect(node.status()).toMatchObject({
       clusterId: undefined,
-      problem: expect.stringContaining('the option join'),
+      problem: expect.stringContaining('with join: false'),
+    });
+});
+
+test('by default, empty nodes with other peers wait, and a single one founds a cluster', async () => {
+  const cluster = new LibraryCluster();
+  const nodes = ['a', 'b'].map((id) => cluster.add(id, { peers: peersOf('a', 'b'), join: undefined }));
+  const alone = cluster.add('alone', { peers: peersOf('alone'), join: undefined });
+  await cluster.run(10_000);
+  expect(alone.node.status().clusterId).toBeDefined();
+  for (const { node } of nodes)
+    expect(node.status()).toMatchObject({
+      clusterId: undefined,
+      problem: expect.stringContaining('open all its nodes with join: false'),
     });
 });
 

@@ -52,7 +52,8 @@ test('three nodes in one process replicate, replace a lost disk and leave the pr
   const sockets = (): string[] => process.getActiveResourcesInfo().filter((name) => name.startsWith('TCP'));
   const before = { listeners: listeners(), sockets: sockets() };
   const peers = await peersOf('a', 'b', 'c');
-  const open = (id: string) => openRaft({ id, peers, dataDir: temporaryDirectory(), apply: book });
+  const open = (id: string) =>
+    openRaft({ id, peers, join: false, dataDir: temporaryDirectory(), apply: book });
   const [a, b, c] = [await open('a'), await open('b'), await open('c')];
   const results = await Promise.all(
     [a, b, c].map((node, at) => node.propose({ seat: '1A', user: `u${at}` }, patient)),
@@ -108,7 +109,7 @@ test('with TLS, only nodes with a certificate of the cluster are connected', asy
   const peers = await peersOf('a', 'b', 'c');
   const open = async (id: string, issuer: Authority, name = id) => {
     const tls = { ca: issuer.ca, ...(await issuer.issue([`flotilla://seats/store/${name}`])) };
-    return openRaft({ id, peers, tls, dataDir: temporaryDirectory(), apply: book });
+    return openRaft({ id, peers, tls, join: false, dataDir: temporaryDirectory(), apply: book });
   };
   await expect(open('a', authority, 'b')).rejects.toThrow('flotilla://seats/store/a');
   await using a = await open('a', authority);
@@ -124,12 +125,12 @@ test('with TLS, only nodes with a certificate of the cluster are connected', asy
 test('a node on an older copy of its directory is refused, and learns the remedy', async () => {
   const peers = await peersOf('a', 'b');
   const [dataDir, original, copy] = [temporaryDirectory(), temporaryDirectory(), temporaryDirectory()];
-  await using a = await openRaft({ id: 'a', peers, dataDir, apply: book });
+  await using a = await openRaft({ id: 'a', peers, join: false, dataDir, apply: book });
   const recordedStart = (): number | undefined =>
     decodeChecksummed(readFileSync(join(dataDir, 'lineage')), 1, readLineage).peers[0]?.recorded?.start;
   for (const start of [1, 2]) {
     if (start === 2) cpSync(original, copy, { recursive: true });
-    await using b = await openRaft({ id: 'b', peers, dataDir: original, apply: book });
+    await using b = await openRaft({ id: 'b', peers, join: false, dataDir: original, apply: book });
     await b.propose({ seat: `${start}A`, user: 'u1' }, patient);
     // A node can commit before it has saved and announced its start.
     await expect.poll(recordedStart, eventually).toBe(start);
@@ -232,7 +233,7 @@ test('a command that has failed stays failed after close and a fix of apply', as
 test('members that are opened without peers keep their addresses', async () => {
   const peers = await peersOf('a', 'b');
   const root = temporaryDirectory();
-  for (const more of [{ peers }, {}, { electionMs: 601 }]) {
+  for (const more of [{ peers, join: false }, {}, { electionMs: 601 }]) {
     const open = (id: string) =>
       openRaft({ id, dataDir: join(root, id), applyVersion: 1, apply: book, ...more });
     await using a = await open('a');
@@ -251,7 +252,15 @@ test('a running node changes its certificate and CA, and refuses unsuitable ones
   });
   const open = async (id: string, issuer: Authority) => {
     const tls = await tlsOf(issuer, `seats/store/${id}`);
-    return openRaft({ id, peers, tls, dataDir: temporaryDirectory(), applyVersion: 1, apply: book });
+    return openRaft({
+      id,
+      peers,
+      tls,
+      join: false,
+      dataDir: temporaryDirectory(),
+      applyVersion: 1,
+      apply: book,
+    });
   };
   await using a = await open('a', former);
   a.setTls(await tlsOf(next, 'seats/store/a'));

@@ -23,7 +23,14 @@ function add(state: State<number>, amount: number): number {
 async function threeNodes() {
   const port = await freePorts(3);
   const peers = { a: `127.0.0.1:${port}`, b: `127.0.0.1:${port + 1}`, c: `127.0.0.1:${port + 2}` };
-  const of = (id: string) => ({ id, peers, dataDir: temporaryDirectory(), applyVersion: 1, apply: add });
+  const of = (id: string) => ({
+    id,
+    peers,
+    join: false,
+    dataDir: temporaryDirectory(),
+    applyVersion: 1,
+    apply: add,
+  });
   return { a: of('a'), b: of('b'), c: of('c'), peers };
 }
 

@@ -13,15 +13,15 @@ export interface NodeOptions<Command = unknown, Result = unknown> {
   /** The node's permanent name: 1 to 64 of `a-z A-Z 0-9 . _ -`. Required with `peers`. Default: `node`. */
   readonly id?: string | undefined;
   /**
-   * The `host:port` of each node by ID, including this one. Empty nodes with the same IDs here form a cluster once all
-   * are connected. An empty node that finds a cluster waits for `addMember`, or replaces the member with its ID.
+   * The `host:port` of each node by ID, including this one. Empty nodes with `join: false` and the same IDs here form a
+   * cluster once all are connected. An empty node that finds a cluster waits for `addMember`, or replaces the member with its ID.
    * Afterwards the list only supplies addresses. Without it, an empty node forms a cluster of one, and a member keeps its
    * address.
    */
   readonly peers?: Readonly<Record<string, string>> | undefined;
   /**
-   * Keeps an empty node from forming a new cluster, alone or with others. Set it on each node that you add or rebuild, and
-   * on all members once the cluster exists.
+   * Keeps an empty node from forming a new cluster, alone or with others. Pass `false` to all nodes at the first start of a
+   * new cluster, and only then. Default: true if `peers` lists another node.
    */
   readonly join?: boolean | undefined;
   /**

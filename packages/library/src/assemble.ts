@@ -57,7 +57,8 @@ export interface AssembledNode {
 }
 
 export function assembleNode(ports: NodePorts, settings: NodeSettings): AssembledNode {
-  const { id, peers, machine, tuning, join = false, warnings = (): readonly string[] => [] } = settings;
+  const { id, peers, machine, tuning, warnings = (): readonly string[] => [] } = settings;
+  const join = settings.join ?? Object.keys(peers).some((peer) => peer !== id);
   const { incarnation, clusterId } = ports;
   const { promise: closed, resolve: settleClosed } = Promise.withResolvers<void>();
   // An application need not await it, and an unhandled rejection would end the process.

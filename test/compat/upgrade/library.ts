@@ -46,7 +46,8 @@ async function upgrade(released: Library, machine: object): Promise<void> {
   const nodes = new Map<string, Node>();
   const open = async (id: string, { openRaft }: Library): Promise<void> => {
     await nodes.get(id)?.close();
-    const node = (await openRaft({ ...machine, id, peers, dataDir: join(directory, id) } as never)) as Node;
+    const options = { ...machine, id, peers, join: nodes.has(id), dataDir: join(directory, id) };
+    const node = (await openRaft(options as never)) as Node;
     nodes.set(id, node);
   };
   const expectResults = async (): Promise<void> => {

@@ -21,6 +21,7 @@ export async function libraryReplay({ deployment }: Context): Promise<void> {
     id,
     dataDir: `${directory}/${id}`,
     peers: { a: `127.0.0.1:${port}`, b: `127.0.0.1:${port + 1}` },
+    join: false,
     applyVersion: 1,
     initial: () => ({ padding: 'x'.repeat(100_000), sum: 0 }),
     apply: (state: { sum: number }, count: number) => (state.sum += fee * count),

@@ -40,9 +40,11 @@ export class DepositCluster {
   /** Rejects with the output of a process that cannot open its node. */
   async start(id: string, peerIds: string, options: object = {}): Promise<void> {
     const peers = Object.fromEntries([...peerIds].map((peer) => [peer, this.#address(peer)]));
-    await this.#spawn(id, { options: { peers, ...options }, port: this.#port + IDS.indexOf(id) }, []).event(
-      'serving',
-    );
+    await this.#spawn(
+      id,
+      { options: { peers, join: false, ...options }, port: this.#port + IDS.indexOf(id) },
+      [],
+    ).event('serving');
   }
 
   async recover(

@@ -68,7 +68,7 @@ export class SeatCluster {
       `--data=${join(this.directory, id)}`,
       `--peers=${peers.join()}`,
       `--listen=${HOST}:${this.#peerPort(id)}`,
-      ...(this.#isFounded ? ['--join'] : []),
+      ...(this.#isFounded ? [] : ['--new-cluster']),
     ];
     const running = new Running([...this.#program(id), ...flags], { file: process.execPath });
     this.#processes.set(id, running);

@@ -61,6 +61,7 @@ function startNode(id: string, peers: NodeTask['peers'], more: Partial<NodeTask>
     id,
     dataDir: temporaryDirectory(),
     peers,
+    join: !FOUNDERS.includes(id),
     load,
     timing,
     warmupOperations,

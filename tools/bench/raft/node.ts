@@ -11,6 +11,7 @@ export interface NodeTask {
   readonly id: string;
   readonly dataDir: string;
   readonly peers: Readonly<Record<string, string>>;
+  readonly join: boolean;
   /** The file that exports `openRaft`. */
   readonly entry: string;
   readonly isInMemory: boolean;

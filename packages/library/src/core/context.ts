@@ -13,7 +13,7 @@ export interface NodeContext {
   readonly incarnation: string;
   /** The sorted IDs of the option `peers`. Empty if the node has no port. */
   readonly peerIds: readonly string[];
-  /** False if the node has the option `join`. */
+  /** False if the node only joins a cluster. */
   readonly mayFound: boolean;
   /** The highest versions that this node can apply. */
   readonly supported: Versions;

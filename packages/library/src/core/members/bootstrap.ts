@@ -6,7 +6,7 @@ import { placesOf } from '../state/roster.ts';
 import type { Reports } from './reports.ts';
 
 const JOIN_ADVICE =
-  'check dataDir, and that peers lists a running member. Omit join only at the first start of a new cluster';
+  'check dataDir, and that peers lists a running member. For the first start of a new cluster, open all its nodes with join: false';
 
 /**
  * Creates the replica of a node that has none.
@@ -53,11 +53,10 @@ export class Bootstrap {
     if (view?.members.some(({ storeId }) => storeId === id) === true)
       return `node ${id} is empty, and waits for a majority of the other members to admit it again`;
     if (view !== undefined) return `node ${id} is not a member: call addMember on a node of the cluster`;
-    if (!mayFound)
-      return `node ${id} is empty and has the option join, but has found no cluster: ${JOIN_ADVICE}`;
+    if (!mayFound) return `node ${id} is empty, and has found no cluster to join: ${JOIN_ADVICE}`;
     for (const [other, report] of this.#reports.received) {
       if (report.peerIds.length === 0)
-        return `node ${other} has the option join, and forms no new cluster: ${JOIN_ADVICE}`;
+        return `node ${other} only joins, and forms no new cluster: ${JOIN_ADVICE}`;
       if (report.peerIds.join() === peerIds.join()) continue;
       return (
         `node ${id} has the peers ${peerIds.join(', ')}, but node ${other} has ${report.peerIds.join(', ')}: give ` +
