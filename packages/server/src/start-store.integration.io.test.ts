@@ -121,6 +121,21 @@ describe('a store with real adapters', () => {
     expect(second.node.clusterId).toBe(first.node.clusterId);
   });
 
+  test('refuses a directory with other founders, unless its list is unchanged', async () => {
+    const tried = await start();
+    await ready(tried);
+    await tried.stop();
+    const refusal = /bootstrapped by s1, but --bootstrap also names s2 and s3\. To create a new cluster/;
+    for (let run = 0; run < 2; run++) await expect(start({ bootstrap: 's1,s2,s3' })).rejects.toThrow(refusal);
+    await (await start({ bootstrap: '' })).stopNow();
+    await expect(start({ bootstrap: 's1,s2,s3' })).rejects.toThrow(refusal);
+
+    // Version 0.8.0 did not record its list.
+    rmSync(join(directory, 's1', 'bootstrap'));
+    for (const bootstrap of ['s1,s2,s3', 's3,s2,s1']) await (await start({ bootstrap })).stopNow();
+    await expect(start({ bootstrap: 's1,s2' })).rejects.toThrow('also names s2.');
+  });
+
   test('leaves nothing open when it cannot start', async () => {
     const store = await start();
     const taken = store.address;

@@ -34,6 +34,7 @@ import { KeyBrowser } from './console/key-browser.ts';
 import { membershipChanges } from './console/membership-changes.ts';
 import { processUsage } from './console/process-usage.ts';
 import { consoleRoutes } from './console/routes.ts';
+import { checkBootstrap, recordBootstrap } from './datadir/check-bootstrap.ts';
 import { checkLayout } from './datadir/check-layout.ts';
 import { LoadHistoryFile } from './datadir/load-history-file.ts';
 import { openStorage } from './datadir/open-storage.ts';
@@ -102,9 +103,11 @@ export async function startStore(config: StoreConfig, hooks: StartHooks): Promis
     checkNotFenced(directory.path);
     checkNotRecovering(directory.path);
     const { logStore, stateStore } = directory;
-    checkLayout(config, () =>
-      savedConfig({ logStore, stateStore, hasher, codec: new MsgpackControlCodec() }),
-    );
+    const saved = (): ClusterConfig =>
+      savedConfig({ logStore, stateStore, hasher, codec: new MsgpackControlCodec() });
+    checkLayout(config, saved);
+    if (!hooks.isDev) checkBootstrap(config, directory.path, directory.identity?.clusterId ?? '', saved);
+    recordBootstrap(config, directory.path);
     const store = await compose(
       { ...config, memory },
       { pages: new Map(), isDev: false, readSettings: undefined, settingsFile: undefined, ...hooks, log },
@@ -259,7 +262,7 @@ async function compose(
       fatal(reason, 70);
     },
   });
-  const checks = startChecks(config, readSettings, (): ClusterConfig => node.config);
+  const checks = startChecks(config, readSettings, (): StoreNode => node);
   const nextStart = new StartMonitor({ storeId, checks, timers, log });
   const discarded = new DiscardedCommits(storeId, directory.path);
   let identityStored: Promise<void> = Promise.resolve();
@@ -303,7 +306,7 @@ async function compose(
       launchOf: (otherId) => launchOf(launch, storeId, otherId),
       version,
       clusterId,
-      bootstrap: config.bootstrap.includes(storeId) ? config.bootstrap : undefined,
+      bootstrap: config.bootstrap.length > 0 ? config.bootstrap : undefined,
       shardCount: config.shards,
       layout: config.layout,
       authMaxAgeMs: config.authMaxAge,

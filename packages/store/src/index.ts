@@ -1,5 +1,6 @@
 export type { Access } from './auth/access.ts';
 export { AUDIT_EVENT } from './auth/audit-log.ts';
+export { otherFounders, storesOf } from './bootstrap/other-founders.ts';
 export type { LoadHistoryStorage } from './history/load-recorder.ts';
 export type { IntegrityTuning } from './integrity/tuning.ts';
 export { type MoveTuning, moveTuning } from './moves/tuning.ts';

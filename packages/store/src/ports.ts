@@ -51,7 +51,7 @@ export interface StoreOptions {
   readonly version: string;
   /** Undefined until the store has bootstrapped or joined a cluster. */
   readonly clusterId: string | undefined;
-  /** The stores with which to bootstrap a cluster, including this one. */
+  /** The stores that bootstrap the cluster. If this store is not among them, it only joins their cluster. */
   readonly bootstrap: readonly StoreId[] | undefined;
   /** The initial shard count of a cluster bootstrapped by this store. */
   readonly shardCount: number;

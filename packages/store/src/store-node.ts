@@ -168,8 +168,8 @@ export class StoreNode {
    */
   readiness(): { readonly ready: boolean; readonly reasons: readonly string[] } {
     const reasons = readinessFailures(this.#context, this.#components.health, this.#drain.hasStarted);
-    const { authorizer, layouts } = this.#components;
-    for (const reason of [authorizer.staleness(), layouts.conflict()])
+    const { authorizer, layouts, joinCheck } = this.#components;
+    for (const reason of [authorizer.staleness(), layouts.conflict(), joinCheck.refusal()])
       if (reason !== undefined) reasons.push(reason);
     return { ready: reasons.length === 0, reasons };
   }

@@ -186,7 +186,7 @@ describe('a cluster with TLS and tokens', () => {
 
   test('a single store or a member runs with a certificate for servers only, and reports it', async () => {
     await certify('s1', undefined, { usage: 'serverAuth' });
-    for (const flags of [{ bootstrap: 's1' }, { bootstrap: 's1,s2' }]) {
+    for (const flags of [{ bootstrap: 's1' }, { bootstrap: '', join: `127.0.0.1:${await freePorts(1)}` }]) {
       const store = await start('s1', flags);
       await until(() => store.node.readiness().ready);
       const db = await connect({ endpoints: store.address, tls: { ca: authority.ca }, token });

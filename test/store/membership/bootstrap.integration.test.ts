@@ -34,10 +34,8 @@ describe('bootstrap', () => {
   test('immediately notifies stores that joined before the first controller replica existed', () => {
     const cluster = new ClusterFixture();
     cluster.store('s1').diskMs = 120;
-    for (const store of cluster.stores) {
-      store.bootstrap = ['s1', 's2', 's3'];
-      store.start();
-    }
+    cluster.store('s1').bootstrap = ['s1', 's2', 's3'];
+    for (const store of cluster.stores) store.start();
     cluster.until(() => hasController(cluster.store('s1')));
     expect(cluster.until(() => cluster.stores.every(hasController))).toBeLessThan(200);
   });
@@ -83,10 +81,9 @@ describe('bootstrap', () => {
     bootstrapStore.holdClusterId = () => {
       wasHeld = true;
     };
-    for (const store of cluster.stores) {
-      store.bootstrap = ['s1', 's2', 's3'];
-      store.start();
-    }
+    // Only stores without a list join a cluster that has no config.
+    bootstrapStore.bootstrap = ['s1', 's2', 's3'];
+    for (const store of cluster.stores) store.start();
     cluster.until(() => wasHeld);
     bootstrapStore.crash();
     bootstrapStore.holdClusterId = undefined;

@@ -230,7 +230,7 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     schema: storeIds,
     fallback: '',
     placeholder: 'IDS',
-    help: 'comma-separated IDs of the stores that create a new cluster, if all are empty; other stores only join',
+    help: 'comma-separated IDs of the stores that create a new cluster, if all are empty; a store neither opens nor joins a cluster that lacks one of them',
   },
   shards: {
     schema: shardCount,

@@ -2,11 +2,12 @@ import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { quote, UsageError, usingFile } from '@flotilla/base';
 import { AccessCheck, DataDirectoryError, requireIdentity } from '@flotilla/storage';
-import type { ClusterConfig } from '@flotilla/wire';
+import type { StoreNode } from '@flotilla/store';
 import { tlsFiles, tokenFiles } from '../access/secrets.ts';
 import { type SecretFiles, WatchedFiles } from '../access/watched-files.ts';
 import type { StoreConfig } from '../config/settings.ts';
 import { readTextFile } from '../config/text-file.ts';
+import { checkBootstrap } from '../datadir/check-bootstrap.ts';
 import { checkLayout } from '../datadir/check-layout.ts';
 import { checkLineageFile } from '../datadir/lineage-file.ts';
 import { checkNotFenced, checkNotRecovering } from '../recovery/markers.ts';
@@ -16,7 +17,7 @@ import type { StartChecks } from './start-monitor.ts';
 export function startChecks(
   running: StoreConfig,
   readSettings: (() => Promise<StoreConfig>) | undefined,
-  cluster: () => ClusterConfig,
+  node: () => Pick<StoreNode, 'config' | 'clusterId'>,
 ): StartChecks {
   const access = new AccessCheck(running.data);
   let next = running;
@@ -24,14 +25,17 @@ export function startChecks(
     async settings() {
       next = (await readSettings?.()) ?? running;
       await checkSameStore(running, next);
-      checkLayout(next, cluster);
+      const { config, clusterId } = node();
+      checkLayout(next, () => config);
+      if (resolve(next.data) === resolve(running.data))
+        checkBootstrap(next, running.data, clusterId, () => config);
     },
     'certificate, key or CA': filesCheck(() => tlsFiles(next)),
     'token file': filesCheck(() => tokenFiles(next)),
     'recovery token file': filesCheck(() => tokenFiles({ tokenFile: next.recoveryTokenFile })),
     async 'data directory'() {
       await access.run();
-      if (cluster().stores.length > 1) checkLineageFile(running.data);
+      if (node().config.stores.length > 1) checkLineageFile(running.data);
       checkNotFenced(running.data);
       checkNotRecovering(running.data);
     },

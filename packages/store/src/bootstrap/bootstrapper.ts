@@ -3,6 +3,7 @@ import type { Host } from '@flotilla/host';
 import { Lane, type LogSink, type PeerLinks, type Random } from '@flotilla/ports';
 import { FrameKind, type ReplicaPlace, readReplicas, writeReplicas } from '@flotilla/wire';
 import { message, struct, text16, type ValueOf } from '@flotilla/wire/layout';
+import type { Contact, JoinCheck } from './join-check.ts';
 
 /** The controller's initial membership. It is announced until the first config supersedes it. */
 export const announcementMessage = message(
@@ -14,6 +15,7 @@ export interface BootstrapperOptions {
   readonly storeId: StoreId;
   readonly incarnation: string;
   readonly bootstrap: readonly StoreId[] | undefined;
+  readonly joinCheck: JoinCheck;
   readonly host: Host;
   readonly links: PeerLinks;
   readonly random: Random;
@@ -33,7 +35,8 @@ const RESUME_TICKS = 60;
  * Bootstraps or joins a cluster. The first store in the sorted `--bootstrap` list starts the bootstrap once
  * all listed stores are connected and empty. It announces the cluster ID and the members with their
  * incarnations. A member creates its controller replica only if its incarnation matches, so a wiped store can
- * never vote under its old Raft ID. Any other empty store joins the first cluster that it connects to.
+ * never vote under its old Raft ID. Any other empty store joins the first cluster that it connects to,
+ * unless its own list names other founders.
  *
  * The cluster ID is persisted before anything else, so a store may crash between storing the ID and creating
  * its replica, and the others may have joined by then. Two rules recover from that:
@@ -80,23 +83,30 @@ export class Bootstrapper {
     if (clusterId === '' || !members.some((member) => member.storeId === from)) {
       throw new DecodeError('a bootstrap announcement does not name its sender');
     }
-    this.#accept({ clusterId, members });
+    const { joinCheck, clusterId: own } = this.#options;
+    if (own() !== '' || joinCheck.allowsFounders({ storeId: from, clusterId }, members))
+      this.#accept({ clusterId, members });
     return true;
   }
 
   #joinAny(): void {
-    const { links, host, adopt, log } = this.#options;
-    for (const { storeId } of host.connectedPeers()) {
-      const clusterId = links.clusterOf(storeId);
-      if (clusterId === undefined || clusterId === '') continue;
-      this.#adopting = true;
-      this.#joined = true;
-      adopt(clusterId, () => {
-        this.#adopting = false;
-        log.log('info', 'cluster-joined', { clusterId, through: storeId });
-      });
-      return;
-    }
+    const { links, host, joinCheck } = this.#options;
+    const contacts = [...host.connectedPeers()]
+      .map(({ storeId }) => ({ storeId, clusterId: links.clusterOf(storeId) ?? '' }))
+      .filter(({ clusterId }) => clusterId !== '');
+    joinCheck.choose(contacts, (contact) => this.#join(contact));
+  }
+
+  #join({ storeId, clusterId }: Contact): void {
+    const { adopt, log, clusterId: own } = this.#options;
+    // An announcement may have arrived during the check.
+    if (this.#adopting || own() !== '') return;
+    this.#adopting = true;
+    this.#joined = true;
+    adopt(clusterId, () => {
+      this.#adopting = false;
+      log.log('info', 'cluster-joined', { clusterId, through: storeId });
+    });
   }
 
   #bootstrap(): void {

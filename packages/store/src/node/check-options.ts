@@ -3,14 +3,11 @@ import { limits } from '@flotilla/wire';
 import type { StoreOptions } from '../ports.ts';
 
 export function checkOptions(options: StoreOptions): void {
-  const { shardCount, bootstrap, storeId } = options;
+  const { shardCount, bootstrap } = options;
   if (!Number.isInteger(shardCount) || shardCount < 1 || shardCount > limits.shardCountMax) {
     throw new UsageError(`${shardCount} shards: use 1 to ${limits.shardCountMax}`);
   }
   if (bootstrap === undefined) return;
-  if (!bootstrap.includes(storeId)) {
-    throw new UsageError(`store ${storeId} is not among the stores to bootstrap (${bootstrap.join(', ')})`);
-  }
   if (new Set(bootstrap).size !== bootstrap.length || bootstrap.length > limits.replicasPerGroup) {
     throw new UsageError(
       `bootstrap names 1 to ${limits.replicasPerGroup} different stores, not ${bootstrap.join(', ')}`,

@@ -33,6 +33,7 @@ import { JournalService } from '../backup/journal-service.ts';
 import { Balancing } from '../balancing/balancing.ts';
 import { Bootstrapper } from '../bootstrap/bootstrapper.ts';
 import { FirstConfig } from '../bootstrap/first-config.ts';
+import { JoinCheck } from '../bootstrap/join-check.ts';
 import { LayoutAgreement } from '../bootstrap/layout-agreement.ts';
 import { Registrar } from '../bootstrap/registrar.ts';
 import { serveCompactions } from '../compaction/compaction-admin.ts';
@@ -117,6 +118,7 @@ export interface ComponentOptions {
 export class StoreComponents {
   readonly logClock: LogClock;
   readonly layouts: LayoutAgreement;
+  readonly joinCheck: JoinCheck;
   readonly authorizer: Authorizer;
   readonly moves: Moves;
   readonly integrity: Integrity;
@@ -197,10 +199,12 @@ export class StoreComponents {
     register(new FirstConfig({ ...context, layouts: this.layouts, store: options, formatMax: format.max }));
     registerForMigration(new UpgradeDriver({ ...context, format }));
     serveUpgrades({ ...context, format, changes });
+    this.joinCheck = new JoinCheck(context, forwarding);
     register(
       new Bootstrapper({
         ...context,
         bootstrap: options.bootstrap,
+        joinCheck: this.joinCheck,
         random: ports.random.fork('cluster id'),
         configNumber: () => holder.config.number,
         adopt: adoptClusterId,

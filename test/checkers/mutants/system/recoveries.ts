@@ -1,7 +1,9 @@
 import { changeOf } from '../named/mutant.ts';
 import { type Row, type Sabotage, type Script, sabotagesOf } from './sabotage.ts';
 
+const connection = changeOf('transport/platform/accepts-connection.ts');
 const discovery = changeOf('transport/peers/discovery/discovery.ts');
+const discard = changeOf('cli/cluster/members/can-discard.ts');
 const running = changeOf('cli/framework/running-stores.ts');
 const select = changeOf('client/admin/backup/timelines/select.ts');
 const source = changeOf('cli/recovery/source/choose-source.ts');
@@ -44,6 +46,41 @@ const rows: readonly Row[] = [
     ['while another node runs'],
     { test: 'test/library/recovery.integration.io.test.ts' },
     survivor('await refuseRunningMembers(recovery)', 'void refuseRunningMembers'),
+  ],
+  [
+    'failed-lookup-counts-as-silence',
+    'only an error that shows absence counts as silence',
+    ['a lookup that fails'],
+    { test: 'packages/transport/src/platform/accepts-connection.io.test.ts' },
+    connection("if (codeOf(error) !== 'ENOTFOUND') throw error;", ''),
+  ],
+  [
+    'discard-trusts-the-status',
+    'the data of a store that seems down is kept while its address answers',
+    ['needs proof'],
+    { test: 'packages/cli/src/cluster/members/can-discard.io.test.ts' },
+    discard('findRunning(stores,', 'findRunning(stores.slice(0, 0),'),
+  ],
+  [
+    'store-joins-other-founders',
+    'an empty store joins no cluster with other founders',
+    ['was tried alone'],
+    { test: 'test/store/membership/other-founders.test.ts' },
+    changeOf('store/bootstrap/join-check.ts')('options.isDev ? undefined : options.bootstrap', 'undefined'),
+  ],
+  [
+    'store-opens-other-founders',
+    'a store opens no cluster with other founders',
+    ['with other founders'],
+    { test: 'packages/server/src/start-store.integration.io.test.ts' },
+    changeOf('server/start-store.ts')('if (!hooks.isDev) checkBootstrap', 'if (hooks.isDev) checkBootstrap'),
+  ],
+  [
+    'library-founds-by-default',
+    'a library node with other peers founds a cluster only on request',
+    ['by default'],
+    { test: 'test/library/one-cluster.test.ts' },
+    changeOf('library/assemble.ts')('.some((peer) => peer !== id)', '.length < 0'),
   ],
   [
     'bootstrap-takes-error-for-silence',
