@@ -231,6 +231,11 @@ describe('writing back', () => {
   ]);
   const Sorted = z.array(Mail).transform((all) => all.toSorted((a, b) => a.email.localeCompare(b.email)));
   const Doubled = Count.transform(({ n }) => ({ n, twice: n * 2 }));
+  const snake = (a_b: z.ZodType) => z.object({ a_b }).transform((o) => ({ aB: o.a_b }));
+  const unrenamed = (u: Read) => ({ a_b: u.aB });
+  const Counts = z.record(z.string(), Count).transform((all) => new Map(Object.entries(all)));
+  const reshaped = /the schema renames, converts or omits it/;
+  const Instant = z.string().transform((text) => Temporal.Instant.from(text));
   const count = (u: Read) => ({ ...u, n: 1 });
   const owner = '{"role":"owner"}';
 
@@ -256,7 +261,7 @@ describe('writing back', () => {
     ['a removed legacy field', Legacy, '{"mail":"a","x":1}', ({ email: _, ...u }) => u, visible],
     ['a changed legacy field', Legacy, '{"mail":"a"}', (u) => ({ ...u, email: 'b' }), visible],
     ['another variant', Staff, '{"t":"guest","admin":true}', () => ({ t: 'staff' }), visible],
-    ['another member of a union', z.union([z.object({ card: z.string() }), z.object({ iban: z.string() })]), '{"card":"1","iban":"old"}', () => ({ iban: 'new' }), '{"iban":"new"}'],
+    ['another member of a union', z.union([z.object({ card: z.string() }), z.object({ iban: z.string() })]), '{"card":"1","iban":"old"}', () => ({ iban: 'new' }), reshaped],
     ['a random default', Count.extend({ id: z.string().default(() => crypto.randomUUID()) }), '{"n":0,"x":1}', () => ({ n: 1 }), '{"n":1,"x":1}'],
     ['the same input', Mail, ada, () => ({ email: 'Ada@x', n: 1 }), '{"email":"Ada@x","x":1,"n":1}'],
     ['listed fields', Mail, ada, (u) => ({ email: u.email, n: 1 }), visited],
@@ -292,6 +297,18 @@ describe('writing back', () => {
     ['sorted and normalized', Sorted, '[{"email":"B"},{"email":"A"}]', (all) => all.slice(1), '[{"email":"b","n":0}]'],
     ['an element that becomes a twin', Cart, '[{"n":1,"x":1},{"n":2}]', (all) => [{ ...all[1], n: 1 }], '[{"n":1}]'],
     ['a cloned array', Cart, '[{"n":1,"x":1},{"n":2}]', structuredClone, '[{"n":1,"x":1},{"n":2}]'],
+    ['a renamed object', snake(Count), '{"a_b":{"n":1}}', () => ({ a_b: { n: 2 } }), '{"a_b":{"n":2}}'],
+    ['a field below a renamed one', snake(Count), '{"a_b":{"n":1,"x":1}}', unrenamed, reshaped],
+    ['a deleted field below a renamed one', snake(Count), '{"a_b":{"n":1,"x":{"y":7}}}', () => ({ a_b: { n: 1, x: undefined } }), '{"a_b":{"n":1}}'],
+    ['a field in a renamed array', snake(Cart), '{"a_b":[{"n":1},{"n":2,"x":1}]}', unrenamed, reshaped],
+    ['a shorter renamed array', snake(Cart), '{"a_b":[{"n":1},{"n":2}]}', () => ({ a_b: [{ n: 2 }] }), '{"a_b":[{"n":2}]}'],
+    ['a renamed fallback', snake(Role.shape.role), '{"a_b":"owner"}', unrenamed, reshaped],
+    ['a renamed date', snake(z.coerce.date()), '{"a_b":"2027-01-05"}', () => ({ a_b: '2028-01-01' }), '{"a_b":"2028-01-01"}'],
+    ['a renamed long fraction', snake(z.number()), '{"a_b":0.10000000000000001}', unrenamed, reshaped],
+    ['a field in a map', Counts, '{"a":{"n":1,"x":1}}', (map) => Object.fromEntries(map as never), reshaped],
+    ['a changed map', Counts, '{"a":{"n":1}}', () => ({ a: { n: 2 } }), '{"a":{"n":2}}'],
+    ['an ID that a copy has rounded', undefined, `{"id":${ID}}`, viaHttp, /a rounded copy/],
+    ['an instant', z.object({ at: Instant }), '{"at":"2027-01-05T00:00:00.120Z"}', count, '{"at":"2027-01-05T00:00:00.120Z","n":1}'],
     ['a moved long fraction', undefined, '{"pos":{"x":0.10000000000000001}}', (u) => ({ prev: u.pos }), /prev: it has stored data/],
   ])('the value of the caller wins, or is refused: %s', async (_, schema, stored, change, expected) => {
     const written = rewrite(stored, schema, (value) => change(value as Read));

@@ -223,6 +223,33 @@ test('a read that is written back keeps the fields that the schema does not know
     await expectText('{"count":5}');
   }));
 
+test('a write-back keeps the fields that only another view shows', () =>
+  withClient(async (db) => {
+    const names = db.json('', { schema: z.object({ name: z.string() }) });
+    const plans = db.json('', { schema: z.object({ name: z.string(), plan: z.string().optional() }) });
+    const stored = async () => (await db.get('k'))?.json();
+    await db.put('k', '{"name":"a","plan":"pro"}');
+    await db.transaction(async (tx) => {
+      await plans.in(tx).get('k');
+      await names.in(tx).get('k');
+      await db.json('').in(tx).get('k');
+      names.in(tx).put('k', { name: 'b' });
+    });
+    expect(await stored()).toEqual({ name: 'b', plan: 'pro' });
+    const renamed = { ...(await names.get('k'))?.value, name: 'c' };
+    await expect(plans.put('k', renamed)).rejects.toThrow('the schema reads a stored field');
+    await db.json('').put('k', renamed);
+    expect(await stored()).toEqual({ name: 'c', plan: 'pro' });
+  }));
+
+test('a put finds the parts of a read at any depth', () =>
+  withClient(async (db) => {
+    const carts = db.json('', { schema: z.object({ items: z.array(Item) }) });
+    await db.put('k', '{"items":[{"count":1,"gift":true}]}');
+    await carts.put('k', { items: [...((await carts.get('k'))?.value.items ?? []), { count: 2 }] });
+    expect((await db.get('k'))?.text()).toBe('{"items":[{"count":1,"gift":true},{"count":2}]}');
+  }));
+
 test('a job keeps a 64-bit integer, also when its handler adds it again', () =>
   withClient(async (db) => {
     const data = { id: JSON.rawJSON('1234567890123456789'), count: 0 };

@@ -61,8 +61,8 @@ export class JsonCodec<T> {
     this.#schema = schemaOf(options);
   }
 
-  get hasSchema(): boolean {
-    return this.#schema !== undefined;
+  get schema(): StandardSchema<unknown, T> | undefined {
+    return this.#schema;
   }
 
   /**

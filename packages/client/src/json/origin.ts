@@ -38,6 +38,8 @@ interface Source {
   readonly seen: unknown;
   /** A result of `omittedOf`. It identifies an object after its other fields have changed. */
   readonly omitted: string;
+  /** The names of the object's stored fields that the read omits. */
+  readonly hidden: readonly string[];
 }
 
 /** Hides the source from `console.log` and from comparisons. */
@@ -60,9 +62,14 @@ export function sourceOf(value: unknown): Source | undefined {
   return (fieldOf(value, MARK) as Mark | undefined)?.source;
 }
 
-/** Whether the value, or one of its own fields or elements, has a mark. */
+/** Whether the value, or any part of it, has a mark. */
 export function wasRead(value: unknown): boolean {
-  return (isPlain(value) || Array.isArray(value)) && [value, ...Object.values(value)].some(sourceOf);
+  const parts = new Set([value]);
+  for (const part of parts) {
+    if (!isPlain(part) && !Array.isArray(part)) continue;
+    for (const each of Object.values(part)) if (typeof each === 'object') parts.add(each);
+  }
+  return (isPlain(value) || Array.isArray(value)) && parts.values().some(sourceOf);
 }
 
 /** Copies the objects and arrays of a value with their marks, for a write that converts it later. */
@@ -128,7 +135,13 @@ export function isShown(origin: Origin): boolean {
   const [before, now] = [stored, seen].map((side) => scalarTextOf(side)?.trim().toLowerCase());
   if (before === now || before === '') return true;
   if (now && Number(before) === Number(seen)) return !mayRound(before as string);
-  return typeof seen === 'string' && !JSON.isRawJSON(stored) && new Date(stored as string).toJSON() === seen;
+  // `Temporal.Instant` omits the zeros that end a fraction.
+  return (
+    typeof seen === 'string' &&
+    seen.endsWith('Z') &&
+    !JSON.isRawJSON(stored) &&
+    new Date(stored as string).getTime() === Date.parse(seen)
+  );
 }
 
 function isOrdinaryObject(value: unknown): value is Fields {
@@ -149,7 +162,9 @@ function marked(value: unknown, origin: Origin, key: string, path: Path, always 
   const { seen, stored } = origin;
   if (typeof value !== 'object' || value === null || (!always && covers(seen, stored))) return value;
   const omitted = omittedOf(origin);
-  const mark = new Mark({ key, path, seen, omitted });
+  const hidden =
+    isPlain(seen) && isPlain(stored) ? Object.keys(stored).filter((name) => !Object.hasOwn(seen, name)) : [];
+  const mark = new Mark({ key, path, seen, omitted, hidden });
   let copy: object;
   if (Array.isArray(value)) {
     const hasParts = isShown(origin);

@@ -14,8 +14,11 @@ import { type JsonCodec, orThrow } from './codec.ts';
 import { ABSENT, type Origin } from './origin.ts';
 import type { JsonRecord } from './types.ts';
 
-/** By transaction and key, the origins of the values that were read. Each call of `view.in` creates another `JsonTx`. */
-const origins = new WeakMap<TransactionBuffer, Map<string, () => Origin>>();
+/** The origins of a key's value, by the schema that has read it. */
+type Readings = Map<unknown, () => Origin>;
+
+/** By transaction and key. Each call of `view.in` creates another `JsonTx`. */
+const readings = new WeakMap<TransactionBuffer, Map<string, Readings>>();
 
 /** The keys of a typed view in a running transaction. Reads throw `InvalidValueError` for an invalid record. */
 export class JsonTx<T, Input = T> {
@@ -76,11 +79,9 @@ export class JsonTx<T, Input = T> {
    */
   put(key: Bytes, value: Input, options?: Pick<WriteOptions, 'ttl' | 'keepTtl'>): void {
     const stored = this.#inner.stored(key);
-    const { text, validation } = this.#codec.encode(
-      key,
-      value,
-      origins.get(this.#tx)?.get(binaryText(stored))?.(),
-    );
+    const origins = readings.get(this.#tx)?.get(binaryText(stored));
+    const origin = origins?.get(this.#codec.schema) ?? origins?.values().next().value;
+    const { text, validation } = this.#codec.encode(key, value, origin?.());
     if (validation !== undefined) this.#tx.require(validation);
     this.#tx.put(stored, text, options);
   }
@@ -89,7 +90,7 @@ export class JsonTx<T, Input = T> {
   delete(key: Bytes): void {
     const stored = this.#inner.stored(key);
     this.#tx.delete(stored);
-    this.#remember(stored, () => ABSENT);
+    this.#absent(stored);
   }
 
   /**
@@ -106,17 +107,22 @@ export class JsonTx<T, Input = T> {
   }
 
   #absent(key: Uint8Array): undefined {
-    this.#remember(key, () => ABSENT);
+    const origins = this.#readingsOf(key);
+    origins.clear();
+    origins.set(this.#codec.schema, () => ABSENT);
   }
 
   async #decode(record: KeyRecord): Promise<JsonRecord<T>> {
     const { keyBytes } = record;
-    const remember = (origin: () => Origin): void => this.#remember(keyBytes, origin);
+    const remember = (origin: () => Origin): Readings =>
+      this.#readingsOf(keyBytes).set(this.#codec.schema, origin);
     return orThrow(await this.#codec.decode(record, this.#inner.visible(keyBytes), remember));
   }
 
-  #remember(key: Uint8Array, origin: () => Origin): void {
-    origins.getOrInsertComputed(this.#tx, () => new Map()).set(binaryText(key), origin);
+  #readingsOf(key: Uint8Array): Readings {
+    return readings
+      .getOrInsertComputed(this.#tx, () => new Map())
+      .getOrInsertComputed(binaryText(key), () => new Map());
   }
 }
 

@@ -105,7 +105,7 @@ export class JsonView<T, Input = T> {
   async put(key: Bytes, value: Input, options?: JsonWriteOptions): Promise<JsonWriteResult<T>> {
     checkCondition(options);
     const scope = this.#scope;
-    if (wasRead(value) || (this.#codec.hasSchema && options?.ifVersion)) {
+    if (wasRead(value) || (this.#codec.schema && options?.ifVersion)) {
       const putBack = () =>
         traced(scope, 'put', writeBack(scope, this.#codec, key, value, options ?? {}), key);
       return this.#resultOf(await admitted(scope.core, putBack));
@@ -145,7 +145,7 @@ export class JsonView<T, Input = T> {
     checkOptions('increment', options, viewIncrementRules);
     const limits = limitsOf(options);
     const update = listedOptions(options, txIncrementRules) as JsonIncrementOptions;
-    if (!this.#codec.hasSchema) {
+    if (this.#codec.schema === undefined) {
       const { text } = await this.#raw.increment(key, by, { ...limits, ...update });
       return withCount({}, text);
     }

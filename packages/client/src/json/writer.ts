@@ -2,10 +2,12 @@ import type { ValueIssue } from '../errors.ts';
 import { typeName } from '../options/check.ts';
 import { mayRound } from './numbers.ts';
 import { isShown, type Origin, omittedOf, partOf, placeOf, scalarTextOf, sourceOf } from './origin.ts';
+import { erasesUnread } from './reshaped.ts';
 import {
   copyOf,
   covers,
   type Fields,
+  fieldOf,
   hasJsonForm,
   isPlain,
   isSame,
@@ -17,8 +19,7 @@ import {
 
 const DEPTH_MAX = 1_000;
 
-export const REPLACE: string =
-  'use a view without a schema, or replace the whole record: put structuredClone() of the value, outside a transaction and without ifVersion';
+export const REPLACE: string = 'change the stored form with update() in a view without a schema';
 const NOT_SHOWN = `the schema replaces or omits stored data here, which the write would erase: leave out a field that the schema computes; otherwise ${REPLACE}`;
 
 /** A part of a value cannot be written. */
@@ -129,6 +130,8 @@ export class JsonWriter {
     if (isPlain(json) && isPlain(seen) && isPlain(stored)) return this.#object(json, origin);
     if (Array.isArray(json) && Array.isArray(seen) && Array.isArray(stored))
       return this.#array(json, this.#elementOrigins(json, origin));
+    if (JSON.isRawJSON(seen) && spells(stored, json))
+      throw this.#refusal('it is a rounded copy of the stored integer: copy a JSON.rawJSON by reference');
     if (isSame(copyOf(json), seen)) {
       // The caller may have left a fallback alone, or assigned it. Either guess can grant what is to be denied.
       if (!isShown(origin)) throw this.#refusal(NOT_SHOWN);
@@ -136,8 +139,18 @@ export class JsonWriter {
         typeof stored !== 'string' && typeof seen === 'string' && scalarTextOf(stored) === seen;
       const isInstance = json !== value || typeof value === 'bigint';
       if (spells(stored, seen) || isDigits || (isInstance && stored !== null && stored !== '')) return stored;
+    } else if (isPlain(stored) ? !isPlain(seen) : Array.isArray(stored) && !Array.isArray(seen)) {
+      this.#checkReshaped(json, stored, this.#path);
     }
     return json === undefined && typeof this.#path.at(-1) === 'string' ? undefined : this.#new(json);
+  }
+
+  #checkReshaped(value: unknown, stored: unknown, path: Path): void {
+    if (erasesUnread(stored, copyOf(value), this.#target.replaced?.seen))
+      throw new Refusal(
+        path,
+        `the schema renames, converts or omits it, and the write would erase stored data that the read may not show: set a field to undefined to delete it, or ${REPLACE}`,
+      );
   }
 
   /** Converts a part without an origin. The objects in it can have their own. */
@@ -172,10 +185,15 @@ export class JsonWriter {
       throw this.#refusal('a copy of a JSON.rawJSON would be stored as an object: copy it by reference');
     // The spread defines each field, so that the assignments are safe for `__proto__`.
     const fields: Record<string, unknown> = { ...(origin?.stored as Fields | undefined), ...value };
+    const source = sourceOf(value);
     for (const name of Object.keys(fields)) {
       const part = origin && Object.hasOwn(origin.seen as Fields, name) ? partOf(origin, name) : undefined;
       const isGiven = Object.hasOwn(value, name);
-      if (!isGiven && !part) this.#kept.getOrInsert(fields, new Set()).add(name);
+      if (isGiven && origin && !part)
+        this.#checkReshaped(value[name], fieldOf(origin.stored, name), [...this.#path, name]);
+      // The value may come from a view whose schema omits more than this one.
+      const wasOmitted = source?.key === this.#target.key && source.hidden.includes(name);
+      if (!isGiven && (!part || wasOmitted)) this.#kept.getOrInsert(fields, new Set()).add(name);
       else if (!isGiven) fields[name] = this.#part(name, undefined, part);
       else if (fields[name] !== undefined || part?.stored !== undefined)
         fields[name] = this.#part(name, fields[name], part);

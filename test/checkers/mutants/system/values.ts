@@ -44,6 +44,20 @@ export const values: readonly Sabotage[] = sabotagesOf([
     check('changed.size > 0', 'changed.size < 0'),
   ],
   [
+    'json-reshaped-part-erased',
+    'a part that the schema renames or converts is replaced only if the read has shown it',
+    ['a field below a renamed one', 'a field in a map'],
+    codec,
+    changeOf('client/json/reshaped.ts')('!fields.has(name) || erases', 'fields.has(name) && erases'),
+  ],
+  [
+    'json-other-view-erases',
+    'a field that the reading view omits is kept by every view',
+    ['only another view shows'],
+    views,
+    writer('(!part || wasOmitted)', '!part'),
+  ],
+  [
     'json-fallback-not-refused',
     'a value with the fallback that a schema has read is refused',
     ['a demotion in a'],
