@@ -13,7 +13,7 @@ const conditions = ['flotilla-source'];
 /** A test that takes longer than this is considered hung. */
 const TEST_MS_MAX = 60_000;
 
-async function run({ texts, files }: Task): Promise<Verdict> {
+async function run({ texts, files, titles = [] }: Task): Promise<Verdict> {
   const loaded = new Set<string>();
   let by: string | undefined;
   let tests = 0;
@@ -45,6 +45,7 @@ async function run({ texts, files }: Task): Promise<Verdict> {
       config: false,
       root,
       include: [...files],
+      testNamePattern: titles.map(RegExp.escape).join('|'),
       watch: false,
       bail: 1,
       isolate: false,

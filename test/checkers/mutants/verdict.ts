@@ -4,6 +4,8 @@ export interface Task {
   readonly texts: Readonly<Record<string, string>>;
   /** Test files relative to the repository root, in run order. */
   readonly files: readonly string[];
+  /** Only the tests whose full name contains one of these texts run. Default: all. */
+  readonly titles?: readonly string[];
 }
 
 /** `broken` means that the suites could not run: the mutant is invalid and does not count as killed. */

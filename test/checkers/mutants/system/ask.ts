@@ -27,7 +27,7 @@ async function runScript(
   millisecondsMax: number,
 ): Promise<Verdict> {
   const runner = new Runner(millisecondsMax, 'ignore');
-  const verdict = await runner.run({ texts: patchedTexts(patches), files: [file] });
+  const verdict = await runner.run({ texts: patchedTexts(patches), files: [file], titles: checkers });
   runner.stop();
   if (verdict.kind === 'broken') return verdict;
   const says = verdict.kind === 'killed' ? verdict.by : undefined;
