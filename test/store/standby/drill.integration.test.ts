@@ -86,6 +86,12 @@ test.for([{}, { layout: 'range', shards: 2 }] as const)(
       expect(waits.at(-1)).toMatch(/as a drill.*none of its writes are backed up/);
       expect(running.signal.aborted).toBe(false);
       await expect(chosenOf(primary, standby)).rejects.toThrow('a drill, which has not taken over');
+      await expect(connectTo([primary, standby], { clusterId: '' })).rejects.toMatchObject({
+        code: 'FLOTILLA_UNAVAILABLE',
+        message: expect.stringContaining('To use the drill cluster, give its ID'),
+      });
+      await using byOtherNames = await connectTo([standby], { clusterId: '' });
+      expect(byOtherNames.clusterId).toBe(tester.clusterId);
 
       expect(await takeOverFrom(standby.db.admin, { from })).toMatchObject({ changed: true });
       await sites.until(() => running.signal.aborted && standby.backups.length > 0);

@@ -1,4 +1,4 @@
-import { quote } from '@flotilla/base';
+import { formatList, quote } from '@flotilla/base';
 import { siteRoleOf } from '@flotilla/wire/internal/cluster-role';
 import {
   ClientCore,
@@ -11,7 +11,7 @@ import {
 import { InvalidArgumentError } from '../errors.ts';
 import { type Connected, readFirstShard, start } from './candidate.ts';
 import { chooseSite } from './choose-site.ts';
-import { findOtherCluster } from './other-clusters.ts';
+import { findOtherCluster, unlistedEndpoints } from './other-clusters.ts';
 import { endWhenReplaced } from './successor-check.ts';
 
 const CLUSTERS_MAX = 8;
@@ -43,10 +43,28 @@ export async function findCluster(ports: ClientPorts, options: ClientOptions): P
   const first = await start(new ClientCore(ports, { ...options, clusterId: ids[0] ?? '' }));
   if ('code' in first || ids.length > 0) return first;
   if ((siteRoleOf(first.routes.config) ?? 'primary') === 'primary') return first;
-  const open = await findOtherCluster(first, ({ role = 'primary' }) => role === 'primary');
-  if (open === undefined) return first;
+  const others = new Set(unlistedEndpoints(first));
+  const open = await findOtherCluster(
+    first,
+    ({ role = 'primary' }) => role === 'primary',
+    (address) => others.delete(address),
+  );
+  // A drill serves requests, and any of the other endpoints may belong to its silent primary.
+  const mayUseFirst = siteRoleOf(first.routes.config) !== 'drill' || others.size === 0;
+  if (open === undefined && mayUseFirst) return first;
   first.close();
+  if (open === undefined) return onlyDrill(first.clusterId, [...others]);
   return start(new ClientCore(ports, { ...options, clusterId: open.clusterId }));
+}
+
+function onlyDrill(clusterId: string, others: readonly string[]): ClientFailure {
+  return failure(
+    'unavailable',
+    `no cluster is open (cluster ${clusterId}: a drill, which has not taken over; no primary at ${formatList(others)}): ` +
+      'check the primary. To use the drill cluster, give its ID',
+    'not-applied',
+    { reason: 'standby' },
+  );
 }
 
 /** Whether a later attempt can succeed with the same settings. */

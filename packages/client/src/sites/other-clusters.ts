@@ -9,10 +9,11 @@ export function unlistedEndpoints({ routes, settings }: ClientCore): string[] {
   return endpoints.size === 1 ? [] : [...endpoints.difference(advertised)];
 }
 
-/** Returns the first matching store of another cluster that responds at an unlisted endpoint. */
+/** Returns the first matching store of another cluster that responds at an unlisted endpoint. `onOwn` receives each that leads to the client's own. */
 export function findOtherCluster(
   core: ClientCore,
   matches: (store: ProbedStore) => boolean,
+  onOwn?: (address: string) => void,
 ): Promise<ProbedStore | undefined> {
   const { ports, settings } = core;
   const addresses = unlistedEndpoints(core);
@@ -27,6 +28,7 @@ export function findOtherCluster(
     const limit = ports.timers.set(Math.min(SILENT_SITE_MS, settings.connectTimeoutMs), () => end());
     const channels = addresses.map((address) =>
       probe(ports, address, (store) => {
+        if (store?.clusterId === core.clusterId) onOwn?.(address);
         if (store !== undefined && store.clusterId !== core.clusterId && matches(store)) end(store);
         else if (--left === 0) end();
       }),
