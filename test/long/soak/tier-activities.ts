@@ -68,7 +68,7 @@ async function archive(context: Context, signal: AbortSignal): Promise<void> {
   }
   await deployment.flotilla('verify', '--cold');
 
-  await deployment.flotilla('tier', 'recall', PREFIX, '--wait');
+  await deployment.flotilla('tier', 'recall', PREFIX);
   const left = await coldBytes(context);
   assert(left <= offloaded - others.length * VALUE_BYTES, `${left} of ${offloaded} bytes stay cold`);
   await expectOthers();

@@ -98,8 +98,7 @@ export class UsageCheck {
       const request = { step: 'usage', gid, shard, cursor, config: config.number } as const;
       const slice = yield* resultOf(this.#options.groups.call(request, readUsageReply));
       if (!slice.ok) throw new TaskFailure(slice.problem);
-      if (slice.value.records > 0)
-        return `shard ${shard} has cold values; run flotilla tier recall '' --wait`;
+      if (slice.value.records > 0) return `shard ${shard} has cold values; run flotilla tier recall ''`;
       if (slice.value.events > 0) {
         const retention = formatRoundedDuration(watchPolicyOf(config).retentionMs);
         return `watch events of shard ${shard} have cold previous values; try again when they have expired, after ${retention}`;

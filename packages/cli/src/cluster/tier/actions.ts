@@ -62,8 +62,9 @@ const unset: Action = (context, prefix, options) =>
 const run: Action = (context, _, options) =>
   change(context, options, (admin, planned) => admin.tierRun(planned), { collects: true });
 
+/** It always waits, because the destination has the only copy of a value until the pass has finished. */
 const recall: Action = (context, prefix, options) =>
-  change(context, options, (admin, planned) => admin.tierRecall(prefix, planned), {
+  change(context, { ...options, wait: true }, (admin, planned) => admin.tierRecall(prefix, planned), {
     timeoutMs: CHECK_TIMEOUT_MS,
   });
 

@@ -15,7 +15,11 @@ const actions = {
   set: { argument: '<prefix>', summary: 'add or change a rule', options: ['after', 'plan'] },
   unset: { argument: '<prefix>', summary: 'remove a rule', options: ['plan'] },
   run: { summary: 'start a pass now', options: ['wait', 'plan'] },
-  recall: { argument: '<prefix>', summary: 'bring cold values back', options: ['wait', 'plan'] },
+  recall: {
+    argument: '<prefix>',
+    summary: 'bring cold values back, and wait for them',
+    options: ['wait', 'plan'],
+  },
   'take-over': { summary: 'let a recovered cluster upload and delete objects', options: ['plan'] },
   status: { summary: 'show the rules and their progress', options: [] },
 } satisfies Record<string, ActionSpec>;

@@ -3,6 +3,8 @@ import { expect, test } from 'vitest';
 import type { Context } from '../../framework/command-spec.ts';
 import type { Output } from '../../framework/output.ts';
 import { runInProcess } from '../../testing/run-in-process.ts';
+import { tierActions } from './actions.ts';
+import type { TierOptions } from './flags.ts';
 import { followPass } from './follow-pass.ts';
 import { statusLines } from './status-text.ts';
 import { verifyCold } from './verify-cold.ts';
@@ -84,6 +86,15 @@ test.each([
   const database = { admin: { tierStatus: async () => polled.shift() } } as unknown as Db;
   await followPass(database, {} as Output, { run: 7, collects });
   expect(polled).toHaveLength(left);
+});
+
+test('a recall ends only with its pass, also without --wait', async () => {
+  const polled = [{ ...finished, groups: [{ ...group, finishedRun: 6 }] }, finished];
+  const admin = { tierRecall: async () => ({ configNumber: 7 }), tierStatus: async () => polled.shift() };
+  const output = { json: true, value: () => {}, flush: () => {} };
+  const context = { output, globals: {}, database: async () => ({ admin }) } as unknown as Context;
+  await tierActions.recall(context, '', {} as TierOptions);
+  expect(polled).toEqual([]);
 });
 
 test('verify --cold follows cursors and splits, and is incomplete after an outage', async () => {
