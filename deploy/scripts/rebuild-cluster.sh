@@ -19,9 +19,13 @@ read -ra survivors <"$files/survivors"
 
 stopped=$(stop_patch)
 if [ -n "$stopped" ]; then
+  # All survivors get the same reports, so the stores that the plan fences are the lost ones.
+  step 'Reading the plan'
+  plan=$(kube exec -i "${survivors[0]}" -- flotilla recover /var/lib/flotilla --reports - --plan --json <"$files/reports")
+  lost=$(sed -n 's/.*"fenced":\[\([^]]*\)\].*/\1/p' <<<"$plan" | tr -d '"')
   for pod in "${survivors[@]}"; do
     step "Rebuilding $pod"
-    kube exec -i "$pod" -- flotilla recover /var/lib/flotilla --reports - --accept-data-loss <"$files/reports"
+    kube exec -i "$pod" -- flotilla recover /var/lib/flotilla --reports - ${lost:+"--lost=$lost"} --accept-data-loss <"$files/reports"
   done
   touch "$files/rebuilt"
   step 'Removing the patch of the StatefulSet'

@@ -27,7 +27,7 @@ export async function lastingFindings({ deployment }: Context): Promise<void> {
     await flotilla('verify');
     await cluster.kill(...cluster.ids);
     for (const { data } of cluster.stores.slice(1)) rmSync(data, { recursive: true });
-    await deployment.flotilla('recover', s1.data, '--accept-data-loss');
+    await deployment.flotilla('recover', s1.data, '--lost=s2,s3', '--accept-data-loss');
     await cluster.revive('s1');
     await cluster.revive('s2', 's3');
     await untilMetric('flotilla_groups_under_replicated 2');

@@ -49,7 +49,9 @@ async function untilFlushed(text: string): Promise<void> {
 function runbook() {
   const steps = stepsOf('operations/lost-quorum.md').map((step) => ({
     ...step,
-    command: step.command.replace(/127\.0\.0\.1:740(\d)/g, (_, store) => address(Number(store))),
+    command: step.command
+      .replace('s1 --lost s2,s3', '$&,s4')
+      .replace(/127\.0\.0\.1:740(\d)/g, (_, store) => address(Number(store))),
   }));
   const exportAt = steps.findIndex(({ command }) => command.includes('intact.jsonl'));
   return { recovery: steps.slice(0, exportAt), export: steps.slice(exportAt) };
@@ -82,6 +84,11 @@ afterAll(removeDirectories);
 test('the runbook recovers the records and three replicas, and a former member is fenced for good', async () => {
   const steps = runbook().recovery;
   const severalMachines = steps.splice(steps.findIndex(({ command }) => command.includes('--report ')));
+  const accept = [data(1), '--accept-data-loss'];
+  await expectRefusal(accept, 'nor --lost names s2, s3 and s4');
+  // The stopped s4 could be recovered on its own machine.
+  await expectRefusal([...accept, '--lost=s2,s3'], 'nor --lost names s4:');
+  await expectRefusal([...accept, data(4), '--lost=s2,s3,s4'], 's4, which the plan does not fence');
   for (const step of steps) await runStep(step, shell);
   expect(await ask(['dump', ''])).toBe(RECORDS.join('\n'));
   expect(readFileSync(join(shell.cwd, 's1.jsonl'), 'utf8').trim().split('\n').sort()).toEqual(RECORDS);
@@ -170,7 +177,9 @@ test.each(['marking', 'rewriting'])(
       err: expect.stringContaining('was interrupted'),
     });
     await expectRefusal([data(1), '--accept-data-loss'], 'name all their directories');
-    expect(await call(['recover', data(1), data(4), '--accept-data-loss'])).toMatchObject({ code: 0 });
+    expect(await call(['recover', data(1), data(4), '--lost=s2,s3', '--accept-data-loss'])).toMatchObject({
+      code: 0,
+    });
     await expectRecords(1, 4);
   },
 );

@@ -171,7 +171,7 @@ const procedures: Record<string, () => Promise<void>> = {
 
   async 'a recovery from the loss of a second store'() {
     await standby.kill('s1', 's2');
-    await run(standby, `recover ${join(standby.directory, 's1')} --accept-data-loss`);
+    await run(standby, `recover ${join(standby.directory, 's1')} --lost s2,s3 --accept-data-loss`);
     await standby.revive('s1');
     await expectServes(standby, 'last');
   },

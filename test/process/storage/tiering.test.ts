@@ -119,7 +119,9 @@ describe.each(['directory', 's3'])('with the destination %s', (kind) => {
       const [data, address = ''] = [join(cluster.directory, 's1'), cluster.endpoints[0]];
       const isRecovered = cluster.stores.length > 1;
       if (isRecovered)
-        expect((await call(['recover', data, '--accept-data-loss'])).out).toContain('tier take-over');
+        expect((await call(['recover', data, '--lost=s2,s3', '--accept-data-loss'])).out).toContain(
+          'tier take-over',
+        );
       const again = new Running(['store', '--id', 's1', '--listen', address, '--data', data]);
       await again.line(/ is ready/);
       const run = (...args: string[]) => call([...args, '--endpoints', address]);

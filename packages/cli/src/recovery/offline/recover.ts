@@ -1,6 +1,7 @@
 import { formatList } from '@flotilla/base';
 import type { RecoveryPlan } from '@flotilla/server/recovery';
 import { resolveDataPath } from '@flotilla/server/texts';
+import { storeIdOf } from '../../framework/arguments.ts';
 import { type Context, defineCommand } from '../../framework/command-spec.ts';
 import { CommandFailure, ExitCode, messageOf } from '../../framework/failure.ts';
 import { inputName, openInput } from '../../framework/stdin.ts';
@@ -40,6 +41,22 @@ async function refuseRunningStores(
   );
 }
 
+/** A stopped survivor looks like a lost store. If it were recovered on its own machine, it would form a second cluster. */
+function requireLost({ excluded }: RecoveryPlan, lost = ''): void {
+  const fenced = new Set(excluded.map(({ storeId }) => storeId));
+  const named = new Set(lost === '' ? [] : lost.split(',').map((id) => storeIdOf(id.trim(), '--lost')));
+  const [unknown, wrong] = [[...fenced.difference(named)], [...named.difference(fenced)]];
+  if (unknown.length > 0)
+    throw new CommandFailure(
+      `neither a directory, a report nor --lost names ${formatList(unknown)}: name only the stores whose data is lost in --lost. ` +
+        'Add the directory of any other, or --reports if it is on another machine. Separate recoveries would form separate clusters',
+    );
+  if (wrong.length > 0)
+    throw new CommandFailure(
+      `--lost names ${formatList(wrong)}, which the plan does not fence: correct --lost, or leave out the directory and the report`,
+    );
+}
+
 async function printPlan(plan: RecoveryPlan, { output }: Context): Promise<void> {
   if (output.json) await output.value(planJson(plan));
   else if (plan.isNeeded) for (const line of planLines(plan)) await output.line(line);
@@ -66,14 +83,16 @@ function interrupted(error: unknown): CommandFailure {
 export const recoverCommand = defineCommand({
   usage: 'recover <dirs...>',
   summary: 'rebuild a cluster that has lost a quorum from the data directories of its stopped survivors',
-  examples: ['recover ./s1 --plan', 'recover ./s1 ./s4 --accept-data-loss'],
+  examples: ['recover ./s1 --plan', 'recover ./s1 ./s4 --lost s2,s3,s5 --accept-data-loss'],
   flags: {
     plan: ['--plan', 'show what would be rebuilt and what may be lost; changes nothing'],
-    acceptDataLoss: ['--accept-data-loss', 'carry out the plan, and fence all other stores permanently'],
+    acceptDataLoss: ['--accept-data-loss', 'carry out the plan, and fence the lost stores permanently'],
+    lost: ['--lost <ids>', 'comma-separated IDs of all stores that are not survivors'],
     report: ['--report', 'print what the directories hold, for use with --reports on other machines'],
     reports: ['--reports <file>', 'the reports of all survivors, if some are elsewhere; - is standard input'],
   },
-  inapplicable: () => [
+  inapplicable: (_, { acceptDataLoss }) => [
+    !acceptDataLoss && [['lost'], 'without --accept-data-loss'],
     [
       ['endpoints', 'clusterId', 'timeout', 'region'],
       'to recover, which finds the cluster in the data directories',
@@ -108,6 +127,7 @@ export const recoverCommand = defineCommand({
     await printPlan(plan, context);
     if (options.plan || !plan.isNeeded) return;
     if (begun.length === 0 && untouched.length > 0) await refuseRunningStores(plan, context);
+    requireLost(plan, options.lost);
     await recovery.beginRecovery(prepared);
     await recovery.finishRecovery(prepared).catch((error: unknown) => Promise.reject(interrupted(error)));
     if (output.json) await output.value({ event: 'recovered', clusterId: plan.clusterId });
