@@ -28,7 +28,7 @@ async function scaledTo(count: number) {
   Object.assign(api, { target: `${count}`, replicas: count, pods: count, state });
   const stores = Array.from({ length: count }, (_, ordinal) => store(ordinal));
   const group = { replicas: stores.slice(0, 3) };
-  const config = { stores, controller: { ...group }, groups: [group] };
+  const config = { stores, controller: { ...group, founders: group.replicas }, groups: [group] };
   const runs: (ScaleOptions & { finish(): void; fail(error: Error): void })[] = [];
   const admin = {
     config: vi.fn(async () => config),
@@ -85,7 +85,7 @@ test('a recovered cluster is not reported as scaled until its groups have three 
   const clusterId = 'ours-r1-00000000';
   connect.mockResolvedValue({ clusterId, admin, close: async () => {} } as unknown as Db);
   Object.assign(api.state, { clusterId });
-  Object.assign(group, { replicas: [store(0)], nextRaftId: 5 });
+  Object.assign(group, { replicas: [store(0)] });
   await rounds(2);
   expect([runs.length, api.state.stores]).toEqual([1, '']);
   group.replicas = stores;

@@ -32,7 +32,7 @@ export async function lastingFindings({ deployment }: Context): Promise<void> {
     await cluster.revive('s2', 's3');
     await untilMetric('flotilla_groups_under_replicated 2');
     await health(cluster, 'Degraded');
-    assert.match(await flotilla('scale', '--groups=1'), /gave groups 0 and 1 three replicas/);
+    assert.match(await flotilla('scale', '--groups=1'), /added replicas to group 1 and the controller group/);
     await health(cluster, 'Healthy');
 
     // The others would take in an empty store at that address.

@@ -149,7 +149,7 @@ test('status warns while the controller is less replicated than the data', () =>
   setReplicas(cluster, 0, 's2');
   expectMembers(cluster, 's2', 0);
   expect(problems(cluster)).toMatchObject([
-    { severity: 'warning', command: 'flotilla replicas 0 --stores s1,s2,s3' },
+    { severity: 'warning', command: 'flotilla scale' },
   ]);
   setReplicas(cluster, 0, 's1 s2 s3');
   expectMembers(cluster, 's2 s1 s3', 0);

@@ -1,23 +1,22 @@
 import { recoveredClusterId } from '@flotilla/wire';
-import { groupsReducedByRecovery } from '@flotilla/wire/internal/redundancy';
+import { groupsLackingVoters } from '@flotilla/wire/internal/redundancy';
 import { expect, test } from 'vitest';
 import { ClusterFixture, TWO_GROUPS } from '../../support/store/cluster.ts';
-import { plan, recover } from '../../support/store/recovery.ts';
+import { recover } from '../../support/store/recovery.ts';
 
 const statusOf = (cluster: ClusterFixture) => cluster.admin('status', { after: '' });
 
-test('a recovered cluster is degraded until scale has given every group three replicas', async () => {
+test('a recovered cluster with new stores is degraded until scale has given every group three replicas', async () => {
   const cluster = ClusterFixture.start({ shardCount: 6, groups: TWO_GROUPS });
   cluster.put('a', 'b');
   cluster.run(1_000);
   recover(cluster, 's1');
   cluster.run(5_000);
-  const what = 'groups 1 and 2 and the controller group have fewer than 3 replicas after a recovery';
-  expect(statusOf(cluster)).toMatchObject({ health: 'degraded', problems: [{ what, command: '' }] });
+  expect(statusOf(cluster).problems).toMatchObject([{ next: 'start more stores, then run flotilla scale' }]);
   expect(cluster.store('s1').node.stats().underReplicated).toBe(3);
   await cluster.drive(async () => {
     const { admin } = await cluster.connect();
-    await expect(admin.scale()).rejects.toMatchObject({ reason: 'too-few-stores' });
+    expect((await admin.scale()).notes).toContainEqual(expect.stringContaining('group 1 has 1 of 3'));
   });
 
   for (const store of cluster.stores.slice(1)) {
@@ -26,12 +25,9 @@ test('a recovered cluster is degraded until scale has given every group three re
   }
   cluster.until(() => cluster.config.stores.length === 3);
   cluster.run(1_000);
-  expect(statusOf(cluster).problems).toMatchObject([
-    { what, command: 'flotilla replicas 0 --stores s1,s2,s3' },
-  ]);
+  expect(statusOf(cluster)).toMatchObject({ health: 'degraded', problems: [{ command: 'flotilla scale' }] });
   await cluster.drive(async () => {
     const { admin } = await cluster.connect();
-    await expect(admin.scale({ without: ['s3'] })).rejects.toMatchObject({ reason: 'too-few-stores' });
     expect(await admin.scale({ plan: true })).toMatchObject({ replicated: [0, 1, 2], groups: 3 });
     expect(await admin.scale()).toMatchObject({ replicated: [0, 1, 2], groups: 3 });
     expect(await admin.scale()).not.toHaveProperty('replicated');
@@ -40,14 +36,19 @@ test('a recovered cluster is degraded until scale has given every group three re
   expect([cluster.get('a'), cluster.store('s1').node.stats().underReplicated]).toEqual(['b', 0]);
 });
 
-test('a store that was always alone is healthy with advice, and a recovery takes no replica from it', () => {
+test('a group that a recovery has reduced is no choice, even if the controller has kept its voters', () => {
+  const { config } = ClusterFixture.start({ shardCount: 2, groups: [['s1']] });
+  const lacking = ['c', recoveredClusterId('c', 1)].map((id) => groupsLackingVoters(id, config));
+  expect(lacking).toEqual([[], config.groups]);
+});
+
+test('a store that is alone is healthy with advice', () => {
   const cluster = ClusterFixture.start({ count: 1, shardCount: 2, groups: [['s1']] });
   cluster.run(1_000);
   expect(statusOf(cluster)).toMatchObject({
     health: 'healthy',
     problems: [{ severity: 'advice', what: 'group 1 and the controller group have fewer than 3 replicas' }],
   });
-  expect(groupsReducedByRecovery(recoveredClusterId('c', 1), plan(cluster, 's1').config)).toEqual([]);
 });
 
 test.each([

@@ -36,6 +36,7 @@ test('on random topologies, scaling ends, is even and idempotent, and never wors
     const initial = 1 + random.below(20);
     for (let gid = initial; gid > 0; gid--) model.start({ kind: 'join', groups: { [gid]: pick(voters) } });
     model.settle();
+    const founded = controller.config.groups.map(({ incarnation }) => incarnation);
     const exposures = () =>
       new Map(
         controller
@@ -61,13 +62,13 @@ test('on random topologies, scaling ends, is even and idempotent, and never wors
         outside: controller
           .groups()
           .flatMap(({ replicas }) => idsOf(replicas).filter((id) => !stores.includes(id))),
-        sizes: [...new Set(groups.map(({ replicas }) => replicas.length))],
+        misfits: groups.filter(({ incarnation, replicas }) => replicas.length !== (founded.includes(incarnation) ? voters : Math.max(3, voters))),
         groups: groups.length,
       };
       expect(found, `seed ${seed}`).toEqual({
         steps: [],
         outside: [],
-        sizes: [voters],
+        misfits: [],
         groups: initial > model.stores.length ? initial : stores.length,
       });
       if (zones > 0) continue;

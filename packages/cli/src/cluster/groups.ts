@@ -24,7 +24,7 @@ const join = defineCommand({
   flags: {
     stores: [
       '--stores <ids>',
-      'comma-separated store IDs, one replica each (default: as many as the other groups have, chosen by placement policy, zone and node)',
+      'comma-separated store IDs, one replica each (default: three, or as many as the other groups have if that is more, chosen by placement policy, zone and node)',
     ],
     ...planAndWaitFlags,
   },

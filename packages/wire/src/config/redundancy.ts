@@ -1,3 +1,4 @@
+import { chooseVoters, placementOf, type StoreLocation } from '@flotilla/base';
 import { recoveryCount } from './cluster-id.ts';
 import type { ClusterConfig, GroupRecord } from './config.ts';
 
@@ -12,21 +13,58 @@ export const REDUNDANT_VOTERS = 3;
 
 /** The groups that survive no failure, with the controller first. A group that is leaving does not count. */
 export function underReplicatedGroups({ controller, groups }: ClusterConfig): GroupRecord[] {
-  if (groups.length === 0) return [];
-  return [controller, ...groups].filter(
-    ({ leaving, replicas }) => !leaving && replicas.length < REDUNDANT_VOTERS,
-  );
+  return groups.length === 0 ? [] : [controller, ...groups].filter(isUnderReplicated);
 }
 
 /**
- * The under-replicated groups of a cluster that has lost replicas in a recovery. The config does not record the former
- * counts, but Raft IDs show whether there ever was a second replica: a single one takes ID 1, and one more per recovery.
+ * Whether only an operator can have given a group fewer than three voters, by naming its stores (decision 154). That is so
+ * if the cluster has had three stores from its start, and no recovery has removed voters.
  */
-export function groupsReducedByRecovery(clusterId: string, config: ClusterConfig): GroupRecord[] {
-  const recoveries = recoveryCount(clusterId);
-  if (recoveries === 0) return [];
-  const wasReplicated = [config.controller, ...config.groups].some(
-    ({ nextRaftId }) => nextRaftId > recoveries + 2,
-  );
-  return wasReplicated ? underReplicatedGroups(config) : [];
+export function hasChosenVoterCounts(clusterId: string, { controller }: ClusterConfig): boolean {
+  const voters = Math.min(controller.founders.length, controller.replicas.length);
+  return voters >= REDUNDANT_VOTERS && recoveryCount(clusterId) === 0;
+}
+
+/**
+ * The groups to which `scale` adds voters: those that have fewer than three, and fewer than `stores` allow, but not by choice.
+ * The controller comes last, because its voters would make the counts of the others appear chosen.
+ */
+export function groupsLackingVoters(
+  clusterId: string,
+  config: ClusterConfig,
+  stores?: readonly StoreLocation[],
+): GroupRecord[] {
+  if (hasChosenVoterCounts(clusterId, config)) return [];
+  const small = [...config.groups, config.controller].filter(isUnderReplicated);
+  if (small.length === 0) return [];
+  const usable = stores ?? votingStores(config);
+  return small.filter(({ gid, replicas }) => replicas.length < allowedVoters(config, gid, usable));
+}
+
+/** The most voters, up to three, that a group's placement policy allows on these stores. */
+export function allowedVoters(
+  { extensions }: ClusterConfig,
+  gid: number,
+  stores: readonly StoreLocation[],
+): number {
+  const policy = placementOf(extensions?.placements, gid);
+  const candidates = stores.map((store) => ({ ...store, replicas: 0 }));
+  const { length } = chooseVoters(policy, [], candidates, REDUNDANT_VOTERS);
+  // Fewer voters survive no failure.
+  return policy.survive !== undefined && length < REDUNDANT_VOTERS ? 0 : length;
+}
+
+/** The stores that neither drain nor hold only read replicas. */
+export function votingStores({ stores, groups, controller }: ClusterConfig): StoreLocation[] {
+  const voting = new Set([controller, ...groups].flatMap(({ replicas }) => replicas.map(idOf)));
+  const reading = new Set(groups.flatMap(({ learners = [] }) => learners.map(idOf)));
+  return stores.filter(({ storeId, draining }) => !draining && (voting.has(storeId) || !reading.has(storeId)));
+}
+
+function isUnderReplicated({ leaving, replicas }: GroupRecord): boolean {
+  return !leaving && replicas.length < REDUNDANT_VOTERS;
+}
+
+function idOf({ storeId }: { readonly storeId: string }): string {
+  return storeId;
 }

@@ -22,6 +22,7 @@ import { rangeCache } from './range-cache.ts';
 import { recoveries } from './recoveries.ts';
 import { repairs } from './repair.ts';
 import type { Sabotage } from './sabotage.ts';
+import { scaling } from './scaling.ts';
 import { sessions } from './sessions.ts';
 import { snapshots } from './snapshots.ts';
 import { standby } from './standby.ts';
@@ -48,6 +49,7 @@ export const sabotages: readonly Sabotage[] = [
   ...recoveries,
   ...repairs,
   ...placements,
+  ...scaling,
   ...lineage,
   ...budgets,
   ...admission,

@@ -19,6 +19,7 @@ import {
   votingRegions,
 } from '@flotilla/base/internal/store-choice';
 import type { ClusterConfig, MembersResult } from '@flotilla/client';
+import { allowedVoters, votingStores } from '@flotilla/wire/internal/redundancy';
 import { CommandFailure } from '../../framework/failure.ts';
 
 /** Chooses stores for new groups and warns about placements that one failure would make unavailable. */
@@ -53,10 +54,11 @@ export function placeGroups(
   const policies = config.extensions?.placements;
   const candidates = storesWithLoad(config, topology).filter(isUsable);
   const placement: Record<number, readonly string[]> = {};
-  const voters = usualVoterCount(topology.groups.filter(({ gid }) => gid !== 0));
+  const usual = usualVoterCount(topology.groups.filter(({ gid }) => gid !== 0));
   for (const [key, named] of Object.entries(wanted)) {
     const gid = Number(key);
     const existing = storesOf(topology, gid);
+    const voters = Math.max(usual, allowedVoters(config, gid, votingStores(config)));
     const stores = named ?? existing ?? chooseStores(gid, placementOf(policies, gid), candidates, voters);
     placement[gid] = stores;
     if (existing !== undefined) continue;

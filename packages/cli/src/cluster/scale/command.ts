@@ -69,12 +69,12 @@ async function printPlan({ output }: Context, database: Db, target: ScaleTarget)
 }
 
 function resultLines(result: ScalePlan): string[] {
-  const { steps, emptied, notes } = result;
+  const { steps, replicated, emptied, notes } = result;
   const state = outcomeText(result);
   const stop = `empty: ${formatList(emptied)}. Shut down each, then run: flotilla forget ${emptied.join(' ')}`;
   return [
-    ...replicationLines(result, 'gave'),
-    steps.length === 0 ? `nothing left to change: ${state}` : `scaled to ${state}`,
+    ...replicationLines(result, 'added'),
+    steps.length === 0 && replicated === undefined ? `nothing left to change: ${state}` : `scaled to ${state}`,
     ...(emptied.length === 0 ? [] : [stop]),
     ...notes.map((note) => `note: ${note}`),
   ];

@@ -35,11 +35,12 @@ export function stepText(step: ScaleStep): string {
   }
 }
 
-/** Describes the voters that are added after a recovery; empty if there are none. */
-export function replicationLines({ replicated }: ScalePlan, verb: 'give' | 'gave'): string[] {
+/** Describes the voters that are added before the steps; empty if there are none. */
+export function replicationLines({ replicated }: ScalePlan, verb: 'add' | 'added'): string[] {
   if (replicated === undefined) return [];
-  const more = 'or as many as before if that number is known and the stores allow it';
-  return [`${verb} ${groupNames(replicated)} three replicas after the recovery, ${more}`];
+  const data = replicated.filter((gid) => gid !== 0);
+  const names = [...(data.length > 0 ? [groupNames(data)] : []), ...(replicated.includes(0) ? [groupName(0)] : [])];
+  return [`${verb} replicas to ${names.join(' and ')}`];
 }
 
 /** `4 groups on 4 stores, after copying about 12 MiB`. */
@@ -52,7 +53,7 @@ export function planLines(plan: ScalePlan): string[] {
   const { steps, copies, obstacle, notes } = plan;
   return [
     ...(obstacle === undefined ? [] : [`plan: wait, because ${obstacle}`]),
-    ...replicationLines(plan, 'give').map((line) => `plan: ${line}`),
+    ...replicationLines(plan, 'add').map((line) => `plan: ${line}`),
     ...steps.map((step) => `plan: ${stepText(step)}`),
     ...(copies > 0 ? ['plan: wait for the copies, then balance the leaders'] : []),
     `${steps.length + copies === 0 ? 'nothing to change' : 'result'}: ${outcomeText(plan)}`,

@@ -9,6 +9,7 @@ import {
 } from '@flotilla/base';
 import { knownStores, votingRegions } from '@flotilla/base/internal/store-choice';
 import { type ClusterConfig, type GroupRecord, limits, namedReplicas, type StatusPage } from '@flotilla/wire';
+import { REDUNDANT_VOTERS } from '@flotilla/wire/internal/redundancy';
 import { RefusedError } from '../../errors.ts';
 import { fewestGroups } from './fewest-groups.ts';
 import { type LayoutGroup, type LayoutStore, planLayout, type Replacement } from './layout.ts';
@@ -165,8 +166,9 @@ function fewestCount(
   return fewestGroups(wanted, (index) => shapes[index] ?? usual, least, most);
 }
 
+/** A new group does not inherit a count below three, even a chosen one. */
 function newGroupSize({ groups }: ClusterConfig, wanted: readonly LayoutStore[]): number {
-  return groups.length === 0 && wanted.length < 3 ? 1 : usualVoterCount(groups);
+  return Math.max(Math.min(REDUNDANT_VOTERS, wanted.length), groups.length === 0 ? 1 : usualVoterCount(groups));
 }
 
 function newGroups(config: ClusterConfig, count: number, wanted: readonly LayoutStore[]): LayoutGroup[] {
@@ -182,7 +184,7 @@ function newGroups(config: ClusterConfig, count: number, wanted: readonly Layout
   });
 }
 
-export function policyRefusal(
+function policyRefusal(
   { gid, policy }: Pick<LayoutGroup, 'gid' | 'policy'>,
   wanted: readonly LayoutStore[],
 ): RefusedError {

@@ -1,4 +1,4 @@
-import { formatList, placementOf, planPlacement, plural, sameGroup } from '@flotilla/base';
+import { formatList, placementOf, must, planPlacement, sameGroup } from '@flotilla/base';
 import {
   type ClusterConfig,
   CONFIG_SUMMARIES_MAX,
@@ -7,15 +7,15 @@ import {
   recoveryCount,
 } from '@flotilla/wire';
 import {
-  groupsReducedByRecovery,
+  allowedVoters,
+  groupsLackingVoters,
   RECOVERY_AUTHOR,
-  REDUNDANT_VOTERS,
 } from '@flotilla/wire/internal/redundancy';
 import type { CallOptions } from '../../promise-operations.ts';
-import { groupName, idsOf, policyRefusal, refusal, type ScaleStatus, storesOf } from './goal.ts';
+import { groupName, idsOf, type ScaleStatus, storesOf } from './goal.ts';
 import type { ScaleTarget } from './steps.ts';
 
-/** After a recovery, voters are added first. Spreading single replicas would make the loss of any disk a loss of data. */
+/** Voters are added first. Spreading single replicas would make the loss of any disk a loss of data. */
 
 /** Not a `ScaleStep`, because programs switch over the released kinds of steps. */
 export interface VoterStep {
@@ -79,39 +79,27 @@ export function fewerVotersNotes(
   ];
 }
 
-/** Whether `scale` would add voters. */
-export function lacksVoters(clusterId: string, config: ClusterConfig): boolean {
-  return groupsReducedByRecovery(clusterId, config).length > 0;
-}
-
-/** Throws `RefusedError` if the wanted stores cannot hold the voters. */
+/** Gives each group that lacks voters three, or as many as it had before a recovery, as far as the wanted stores allow. */
 export function planMissingVoters(
   config: ClusterConfig,
   status: ScaleStatus,
   target: ScaleTarget,
 ): VoterPlan {
-  const reduced = groupsReducedByRecovery(status.clusterId ?? '', config);
-  if (reduced.length === 0) return { steps: [], bytes: 0, after: config };
   const wanted = [...storesOf(config, status, target).values()].filter(({ isWanted }) => isWanted);
-  if (wanted.length < REDUNDANT_VOTERS) {
-    throw refusal(
-      'too-few-stores',
-      `the groups need ${REDUNDANT_VOTERS} replicas again after the recovery, but only ${plural(wanted.length, 'store')} would be used: start more stores`,
-    );
-  }
+  const lacking = groupsLackingVoters(status.clusterId ?? '', config, wanted);
+  if (lacking.length === 0) return { steps: [], bytes: 0, after: config };
   const membersOf = ({ replicas }: GroupRecord) =>
     wanted.filter(({ storeId }) => idsOf(replicas).includes(storeId));
   for (const store of config.groups.flatMap(membersOf)) store.replicas++;
   let bytes = 0;
-  const steps = reduced.map((group): VoterStep => {
+  const steps = lacking.map((group): VoterStep => {
     const { gid } = group;
     const policy = placementOf(config.extensions?.placements, gid);
     const members = membersOf(group);
-    const count = Math.max(REDUNDANT_VOTERS, formerVoters(group, status.beforeRecovery));
+    const allowed = allowedVoters(config, gid, wanted);
     const chosen =
-      planPlacement(policy, members, wanted, count) ??
-      planPlacement(policy, members, wanted, REDUNDANT_VOTERS);
-    if (chosen === undefined) throw policyRefusal({ gid, policy }, wanted);
+      planPlacement(policy, members, wanted, Math.max(allowed, formerVoters(group, status.beforeRecovery))) ??
+      must(planPlacement(policy, members, wanted, allowed), 'the voters that the policy allows');
     const added = wanted.filter((store) => chosen.includes(store) && !members.includes(store));
     if (gid !== 0) for (const store of added) store.replicas++;
     bytes += added.length * (status.groups.find((each) => each.gid === gid)?.bytes ?? 0);

@@ -19,8 +19,6 @@ export function notesOf(config: ClusterConfig, goal: Goal): string[] {
   const domains = new Set(exposed.flatMap((domain) => domain?.name ?? []));
   if (domains.size > 0)
     notes.push(`a quorum depends on ${formatList([...domains])}: add stores in other failure domains`);
-  if (wanted.length >= 3 && [controller, ...groups].some(({ voters }) => voters.length < 3))
-    notes.push('groups with fewer than 3 voters survive no failure: add voters with flotilla replicas');
   const counts = wanted.map(({ replicas }) => replicas);
   const [least, most] = [Math.min(...counts), Math.max(...counts)];
   if (most - least > 1)

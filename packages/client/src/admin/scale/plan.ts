@@ -25,7 +25,7 @@ export interface Planned {
   readonly plan: ScalePlan;
   /** The steps that can start now, together. */
   readonly next: readonly ScaleStep[];
-  /** Present instead of `next` while groups lack voters after a recovery. */
+  /** Present instead of `next` while groups lack voters. */
   readonly nextVoters?: readonly VoterStep[];
   /** Whether a change is open or something prevents progress. */
   readonly isWaiting: boolean;
@@ -78,7 +78,7 @@ export function planScale(
     steps: [...immediate, ...rounds.flat()],
     copies,
     bytes: [...cost.received.values()].reduce((sum, bytes) => sum + bytes, voters.bytes),
-    ...(voters.steps.length > 0 && { replicated: voters.steps.map(({ gid }) => gid) }),
+    ...(voters.steps.length > 0 && { replicated: voters.steps.map(({ gid }) => gid).sort((left, right) => left - right) }),
     obstacle,
     notes,
   };

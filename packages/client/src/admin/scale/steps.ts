@@ -33,7 +33,7 @@ export interface ScalePlan {
   /** The number of data groups in the end. */
   readonly groups: number;
   readonly steps: readonly ScaleStep[];
-  /** The groups that get more voters before the steps, because a recovery left them with fewer than three. Absent if there are none. */
+  /** The groups that get more voters before the steps, because they have fewer than three and the stores allow more. Absent if there are none. */
   readonly replicated?: readonly number[] | undefined;
   /** The shards and replicas to copy, including those in progress. */
   readonly copies: number;

@@ -11,7 +11,8 @@ import { isUsable, receivers } from '@flotilla/base/internal/store-choice';
 import { intendedStores, policyOf, repairDelayMs } from '@flotilla/controller';
 import { type GroupRecord, incomingReplica } from '@flotilla/wire';
 import {
-  groupsReducedByRecovery,
+  groupsLackingVoters,
+  hasChosenVoterCounts,
   REDUNDANT_VOTERS,
   underReplicatedGroups,
 } from '@flotilla/wire/internal/redundancy';
@@ -23,8 +24,11 @@ import { toleratedFailures } from './quorum.ts';
 
 /** Finds problems with the number of replicas, and explains what self-repair does about stores that are down. */
 export function findInReplication(context: FindingContext, inDownRegions: ReadonlySet<StoreId>): void {
-  tooFewReplicas(context);
-  underReplicatedController(context);
+  const { config, clusterId = '' } = context;
+  const lacking = config.groups.length === 0 ? [] : groupsLackingVoters(clusterId, config);
+  if (lacking.length > 0) missingReplicas(context, lacking);
+  else fewReplicas(context);
+  if (!lacking.includes(config.controller)) underReplicatedController(context);
   waitingRemovals(context);
   maintenanceMode(context);
   const down = downStores(context);
@@ -36,29 +40,44 @@ export function findInReplication(context: FindingContext, inDownRegions: Readon
   );
 }
 
-/** An operator may have chosen so few replicas, so this is only advice unless the cluster was recovered. */
-function tooFewReplicas(context: FindingContext): void {
+function missingReplicas({ addProblem }: FindingContext, groups: readonly GroupRecord[]): void {
+  addProblem({
+    severity: 'warning',
+    what: `${groupsHave(groups)} fewer replicas than the stores allow`,
+    evidence: riskOf(groups),
+    next: 'add the replicas, and then spread the data; --plan shows the steps first',
+    command: 'flotilla scale',
+  });
+}
+
+/** The operator has chosen so few replicas, or the stores allow no more. */
+function fewReplicas(context: FindingContext): void {
   const { config, clusterId = '', isDev, addProblem } = context;
   const groups = underReplicatedGroups(config);
   const [first] = groups;
   // The controller alone has its own finding.
   if (first === undefined || groups.every(({ gid }) => gid === 0)) return;
-  const isRecovered = groupsReducedByRecovery(clusterId, config).length > 0;
-  if (isDev === true && !isRecovered && config.stores.length < REDUNDANT_VOTERS) return;
-  const command = replicasCommand(context, first, REDUNDANT_VOTERS);
-  const subject = `${formatGroups(groups.map(({ gid }) => gid))} ${groups.length === 1 ? 'has' : 'have'}`;
-  const remedy = isRecovered
-    ? 'run flotilla scale, or add the replicas of each group with flotilla replicas'
-    : 'add the replicas of each group with flotilla replicas';
+  if (isDev === true && config.stores.length < REDUNDANT_VOTERS) return;
+  const isChosen = hasChosenVoterCounts(clusterId, config);
+  const command = isChosen ? replicasCommand(context, first, REDUNDANT_VOTERS) : '';
+  const remedy = isChosen ? 'add the replicas of each group with flotilla replicas' : 'run flotilla scale';
   addProblem({
-    severity: isRecovered ? 'warning' : 'advice',
-    what: `${subject} fewer than ${REDUNDANT_VOTERS} replicas${isRecovered ? ' after a recovery' : ''}`,
-    evidence: groups.some(({ replicas }) => replicas.length === 1)
-      ? 'a group with one replica loses its data with one disk'
-      : 'a group with two replicas stops when either store fails',
+    severity: 'advice',
+    what: `${groupsHave(groups)} fewer than ${REDUNDANT_VOTERS} replicas`,
+    evidence: riskOf(groups),
     next: `${command === '' ? 'start more stores, then ' : ''}${remedy}`,
     command,
   });
+}
+
+function groupsHave(groups: readonly GroupRecord[]): string {
+  return `${formatGroups(groups.map(({ gid }) => gid))} ${groups.length === 1 ? 'has' : 'have'}`;
+}
+
+function riskOf(groups: readonly GroupRecord[]): string {
+  return groups.some(({ replicas }) => replicas.length === 1)
+    ? 'a group with one replica loses its data with one disk'
+    : 'a group with two replicas stops when either store fails';
 }
 
 function underReplicatedController(context: FindingContext): void {

@@ -34,7 +34,7 @@ export class ScaleRun {
     this.#ended = result.then(
       (done) => {
         this.#isDone = true;
-        for (const line of replicationLines(done, 'gave')) log(line);
+        for (const line of replicationLines(done, 'added')) log(line);
         for (const note of done.notes) log(`note: ${note}`);
       },
       (error: Error) => {

@@ -1,10 +1,7 @@
 import { formatList } from '@flotilla/base';
 import type { ClusterConfig, Db } from '@flotilla/client';
-import {
-  configBeforeRecovery,
-  fewerVotersNotes,
-  lacksVoters,
-} from '@flotilla/client/internal/missing-voters';
+import { configBeforeRecovery, fewerVotersNotes } from '@flotilla/client/internal/missing-voters';
+import { groupsLackingVoters } from '@flotilla/wire/internal/redundancy';
 import { CommandFailure, failureOf } from '../../../framework/failure.ts';
 import type { KubernetesObjects, StatefulSet, StateMap } from './objects.ts';
 import {
@@ -102,7 +99,7 @@ export class Scaler {
 
     // Once the target has been reached, replicas and leaders stay where self-repair or an operator puts them.
     const isReached = this.#run?.isDone() ?? state.data?.stores === String(target);
-    const hasReplicas = config.groups.length > 0 && !lacksVoters(clusterId, config);
+    const hasReplicas = config.groups.length > 0 && groupsLackingVoters(clusterId, config).length === 0;
     if (isReached && needed === target && hasReplicas) {
       const status = await this.#finish(this.#db, state, set, surplus);
       return [status, ...fewerVotersNotes(config, this.#beforeRecovery)].join('; ');
