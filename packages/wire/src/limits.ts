@@ -52,6 +52,8 @@ export const limits = {
   movesPerStoreMax: 64,
   /** The shortest time after which self-repair may replace a store's replicas. */
   replaceAfterMsMin: 1_000,
+  /** How long a run of `scale` keeps other runs waiting after its last request. */
+  scaleLeaseMs: 10_000,
   /** The name of a system item: a type byte and an ID. */
   systemNameBytes: 1101,
 } as const;

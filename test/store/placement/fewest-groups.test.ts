@@ -51,13 +51,14 @@ test('a run fails if another client changes the choice', async () => {
     await admin.scale({ fewestGroups: true });
     let other: Promise<unknown> | undefined;
     const onStep = (): void => {
-      other ??= admin.scale({ fewestGroups: true });
+      other ??= admin.policy({ fewestGroups: true });
     };
     await expect(admin.scale({ fewestGroups: false, onStep })).rejects.toMatchObject({
       reason: 'scale-conflict',
       message: expect.stringContaining('changed the choice'),
     });
     await other;
+    await admin.scale();
     expect(await admin.config()).toMatchObject({ groups: [{}], policy: { fewestGroups: true } });
   });
 });

@@ -100,18 +100,13 @@ test('a slow move or snapshot is not reported as a stall', async () => {
   expect(stalled).toEqual([false, false, false, false, true, false]);
 });
 
-test('concurrent runs with different targets do not undo each other forever', async () => {
-  using cluster = testCluster({ stores: 5, groups: 1, shards: 4 });
+test('a run ends if another client keeps undoing its steps', async () => {
+  using cluster = testCluster({ stores: 4, groups: 1, shards: 4 });
   const { admin } = cluster.client();
-  await cluster.run(
-    async () => {
-      const runs = await Promise.allSettled(['s4', 's5'].map((store) => admin.scale({ without: [store] })));
-      expect(runs.find(({ status }) => status === 'rejected')).toMatchObject({
-        reason: { reason: 'scale-conflict' },
-      });
-    },
-    { withinMs: 30_000 },
-  );
+  await cluster.run(async () => {
+    const scaling = admin.scale({ without: ['s4'], groups: 1, onStep: () => void admin.undrain('s4') });
+    await expect(scaling).rejects.toMatchObject({ reason: 'scale-conflict' });
+  });
 });
 
 test('the plan of several drains moves no replica between those stores, and changes nothing', async () => {

@@ -127,7 +127,7 @@ export class Admin {
 
   /**
    * Spreads data and leaders evenly over the stores, and resolves with the steps that it took. It waits while a store that it
-   * needs is down. After an abort, the started steps finish, and another call continues. Rejects with a `RefusedError` if the
+   * needs is down, or another call is running. After an abort, the started steps finish, and another call continues. Rejects with a `RefusedError` if the
    * stores are too few, too small or in the wrong failure domains.
    */
   scale(options: ScaleOptions = {}): Promise<ScalePlan> {

@@ -10,6 +10,7 @@ import { Forwarding } from '../admin/forwarding.ts';
 import { MovesAdmin } from '../admin/moves/moves-admin.ts';
 import { MoveStallDetector } from '../admin/moves/stall-detector.ts';
 import { serveDrainPlans } from '../admin/plan-drain.ts';
+import { ScaleLeases } from '../admin/scale-leases.ts';
 import { AdminRouter } from '../admin/router.ts';
 import { CopyLimits, snapshotLimit } from '../admin/status/copy-limits.ts';
 import { backlogConditions, diskConditions } from '../admin/status/disk-conditions.ts';
@@ -255,6 +256,7 @@ export class StoreComponents {
     servePlacedPrefixes(context);
     serveLeaderTransfers(context);
     serveDrainPlans(context, reports);
+    register(new ScaleLeases(context));
 
     // Maintenance
     this.integrity = register(

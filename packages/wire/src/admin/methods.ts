@@ -17,6 +17,7 @@ import {
   bytes,
   count,
   countUpTo,
+  enumOf,
   flag,
   groupId,
   invalidField,
@@ -126,6 +127,8 @@ export interface AdminParams {
   readonly drain: Change &
     Planned & { readonly store: StoreId; readonly together?: readonly StoreId[] | undefined };
   readonly planDrain: { readonly stores: readonly StoreId[] };
+  /** `run` identifies a run of `scale`. It renews the lease if its last request was granted, also by another leader. */
+  readonly scaleLease: { readonly run: string; readonly action: 'acquire' | 'renew' | 'release' };
   readonly undrain: Change & { readonly store: StoreId };
   readonly forget: Change & { readonly store: StoreId };
   readonly mergeShards: Change & MergeRequest;
@@ -192,6 +195,8 @@ export interface AdminResults {
   readonly cancelReplace: MembersResult;
   readonly drain: MembersResult;
   readonly planDrain: MembersResult;
+  /** `holder` is the client of another run that has the lease, if the leader knows it. */
+  readonly scaleLease: { readonly isHeld: boolean; readonly holder: string | undefined };
   readonly undrain: MembersResult;
   readonly forget: ChangeResult;
   readonly mergeShards: ChangeResult;
@@ -341,6 +346,11 @@ export const adminSpecs: { readonly [M in AdminMethod]: AdminSpec<M> } = {
     access: 'admin',
     params: { stores: listOf(limits.storesMax, storeId) },
     result: membersResult,
+  },
+  scaleLease: {
+    access: 'admin',
+    params: { run: textUpTo(REQUEST_ID_LENGTH_MAX), action: enumOf(['acquire', 'renew', 'release']) },
+    result: resultOf({ isHeld: flag, holder: optionalOf(text) }),
   },
   undrain: { access: 'change', params: { ...change, store: storeId }, result: membersResult },
   forget: { access: 'change', params: { ...change, store: storeId }, result: changeResult },

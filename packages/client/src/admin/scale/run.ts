@@ -10,6 +10,7 @@ import { callOptions, PREVIEWS } from '../../options/rules.ts';
 import type { CallOptions } from '../../promise-operations.ts';
 import { wholeNumber } from '../../values.ts';
 import { refusal, type ScaleStatus } from './goal.ts';
+import { ScaleLease } from './lease.ts';
 import { type ConfigHistory, configBeforeRecovery, type VoterStep } from './missing-voters.ts';
 import { ambiguityNotes, checkRemainingNodes, resolveNames } from './names.ts';
 import { type Planned, planScale, shardStep } from './plan.ts';
@@ -23,12 +24,12 @@ const LEADER_ROUNDS_MAX = 3;
 const SAME_CHANGE_MAX = 2;
 
 const CONFLICT =
-  'another client keeps undoing the steps of this run, probably a scale with another target: ' +
+  'another client keeps undoing the steps of this run, probably a script or the scale of an earlier version: ' +
   'wait for it or stop it, then scale again';
 
 const CHOICE_CONFLICT =
   'another client changed the choice of groups during this run: ' +
-  'see flotilla policy, wait for the other scale to end, then scale again';
+  'see flotilla policy, then scale again';
 
 /** The options of `scale`. The timeout applies to each request, not to the whole run. */
 export interface ScaleOptions extends ScaleTarget, CallOptions {
@@ -59,6 +60,8 @@ const scaleRules: OptionRules<ScaleOptions> = {
 
 type ClusterState = readonly [ClusterConfig, ScaleStatus & CopyStatus];
 
+type Observe = (call: CallOptions) => Promise<ClusterState>;
+
 interface ScaleAdmin extends ConfigHistory {
   moves(call: CallOptions): Promise<readonly MoveProgress[]>;
   policy(
@@ -75,17 +78,48 @@ interface Taken {
   bytes: number;
 }
 
-/** Plans and starts steps until none is left. After the first plan, it outlasts failures of the cluster. */
+/** Waits until no other run is active, and then scales. Two runs with different targets would undo each other's steps. */
 export async function runScale(
   core: ClientCore,
-  observe: (call: CallOptions) => Promise<ClusterState>,
+  observe: Observe,
   admin: ScaleAdmin,
   options: ScaleOptions,
 ): Promise<ScalePlan> {
   checkOptions('admin.scale', options, scaleRules);
-  const { without, stores, groups, fewestGroups, ...others } = options;
-  const { plan: isDryRun, estimate, onStep, onProgress, ...call } = others;
-  const names = checkTarget({ without, stores, groups }).without ?? [];
+  checkTarget(options);
+  const call = callOf(options);
+  const lease = new ScaleLease(core, call);
+  const follow = (plan: boolean) => followPlans(core, observe, admin, lease, { ...options, plan });
+  if (options.plan === true) return follow(true);
+  try {
+    let obstacle = await lease.claim();
+    // A target that is refused does not wait first.
+    const plan = obstacle === undefined ? undefined : await follow(true);
+    while (plan !== undefined && obstacle !== undefined) {
+      options.onProgress?.({ ...plan, obstacle });
+      await sleep(core, POLL_MS, call.signal);
+      obstacle = await lease.claim().catch(temporaryMessage);
+    }
+    return await follow(false);
+  } finally {
+    await lease.release();
+  }
+}
+
+function callOf({ signal, timeout }: CallOptions): CallOptions {
+  return { signal, timeout };
+}
+
+/** Plans and starts steps until none is left. After the first plan, it outlasts failures of the cluster. */
+async function followPlans(
+  core: ClientCore,
+  observe: Observe,
+  admin: ScaleAdmin,
+  lease: ScaleLease,
+  options: ScaleOptions,
+): Promise<ScalePlan> {
+  const { without: names = [], stores, groups, fewestGroups, plan: isDryRun, estimate, onStep, onProgress } = options;
+  const call = callOf(options);
   let state: ClusterState | undefined = await observe(call);
   const isNewChoice = fewestGroups !== undefined && fewestGroups !== (state[0].policy.fewestGroups === true);
   const locations = knownStores(state[0], state[1].stores);
@@ -128,8 +162,14 @@ export async function runScale(
         notes: [...plan.notes, 'the leaders did not stay balanced: see flotilla doctor'],
       };
     const tolerate = (error: unknown): undefined => {
-      if (!isTemporary(error)) throw error;
-      failure = error.message;
+      failure = temporaryMessage(error);
+    };
+    // The lease is lost if this process pauses, or cannot reach the controller.
+    const withLease = async <T>(request: () => Promise<T>): Promise<T | undefined> => {
+      const obstacle = await lease.claim().catch(temporaryMessage);
+      if (obstacle === undefined) return request().catch(tolerate);
+      failure = obstacle;
+      return undefined;
     };
     const readMoves = () => admin.moves(call).catch(tolerate);
     // Copies that wait for a known reason are not stalled.
@@ -141,7 +181,7 @@ export async function runScale(
       const change = changeOf(step, state?.[0]);
       const times = changes.get(change) ?? 0;
       if (times === SAME_CHANGE_MAX) throw refusal('scale-conflict', CONFLICT);
-      const result = await start(core, step, call).catch(tolerate);
+      const result = await withLease(() => start(core, step, call));
       if (result === undefined) {
         if (step.kind === 'transferLeader') continue;
         break;
@@ -153,7 +193,7 @@ export async function runScale(
       onStep?.(step);
     }
     await sleep(core, POLL_MS, call.signal);
-    state = await observe(call).catch(tolerate);
+    state = await withLease(() => observe(call));
   }
 }
 
@@ -166,14 +206,13 @@ function changeOf(step: ScaleStep | VoterStep, config: ClusterConfig | undefined
   return JSON.stringify(step);
 }
 
-function checkTarget(target: ScaleTarget): ScaleTarget {
+function checkTarget(target: ScaleTarget): void {
   for (const name of ['without', 'stores'] as const) {
     const ids: unknown = target[name] ?? [];
     if (!Array.isArray(ids) || ids.some((id) => typeof id !== 'string'))
       throw new InvalidArgumentError(`${name} must be a list of store IDs: use { ${name}: ['s4'] }`);
   }
   if (target.groups !== undefined) wholeNumber(target.groups, 'groups', 1);
-  return target;
 }
 
 /** Refusals that a new plan or a recovered store can remove. */
@@ -190,6 +229,12 @@ const TEMPORARY_REFUSALS: ReadonlySet<string> = new Set([
   'transfer-failed',
   'unknown-group',
 ]);
+
+/** Returns the message of a temporary error, and throws any other. */
+function temporaryMessage(error: unknown): string {
+  if (!isTemporary(error)) throw error;
+  return error.message;
+}
 
 function isTemporary(error: unknown): error is FlotillaError {
   if (error instanceof RefusedError) return TEMPORARY_REFUSALS.has(error.reason);
