@@ -148,9 +148,7 @@ test('status warns while the controller is less replicated than the data', () =>
   const cluster = serving(3);
   setReplicas(cluster, 0, 's2');
   expectMembers(cluster, 's2', 0);
-  expect(problems(cluster)).toMatchObject([
-    { severity: 'warning', command: 'flotilla scale' },
-  ]);
+  expect(problems(cluster)).toMatchObject([{ severity: 'warning', command: 'flotilla scale' }]);
   setReplicas(cluster, 0, 's1 s2 s3');
   expectMembers(cluster, 's2 s1 s3', 0);
   expect(problems(cluster)).toEqual([]);

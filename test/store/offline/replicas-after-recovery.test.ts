@@ -12,7 +12,9 @@ test('a recovered cluster with new stores is degraded until scale has given ever
   cluster.run(1_000);
   recover(cluster, 's1');
   cluster.run(5_000);
-  expect(statusOf(cluster).problems).toMatchObject([{ next: 'start more stores, then run flotilla scale' }]);
+  expect(statusOf(cluster).problems).toMatchObject([
+    { next: 'start stores on more machines, then run flotilla scale' },
+  ]);
   expect(cluster.store('s1').node.stats().underReplicated).toBe(3);
   await cluster.drive(async () => {
     const { admin } = await cluster.connect();

@@ -24,7 +24,6 @@ function replicaCounts({ stores, controller }: Model): number[] {
 test.each([
   [3, [3, 1], [4, 4], [5, 5], [6, 2], [7, 7], [9, 3], [12, 4]],
   [5, [5, 1], [6, 6], [10, 2]],
-  [1, [3, 3], [4, 4]],
 ])('groups of %i voters number N / gcd(N, R)', (voters, ...cases) => {
   for (const [stores, groups] of cases as [number, number][]) {
     const model = new Model(stores);
@@ -77,8 +76,8 @@ test('on random topologies, an interrupted run ends, uses every store, and keeps
       const held = groups.flatMap(({ replicas }) => idsOf(replicas));
       const idle = target.stores.filter((store) => !held.includes(store));
       expect([...model.plan(target).plan.steps, ...idle], `seed ${seed}`).toEqual([]);
-      // If the groups differ in size, each join or leave can change which count is best.
-      if (sizes.length > 1) continue;
+      // If the groups differ in size, each join or leave can change which count is best. New groups have at least three voters.
+      if (sizes.length > 1 || sizes[0] === 1) continue;
       expect(groups, `seed ${seed}`).toHaveLength(planned);
       if (zones === 0) expect(spread(target.stores, held), `seed ${seed}`).toBe(0);
     }

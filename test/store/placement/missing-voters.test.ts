@@ -84,7 +84,8 @@ test('only stores that may hold voters count, and the controller gets its voters
     shrunk: lacking({ controller: { ...config.controller, founders: places } }),
     draining: lacking({ stores: config.stores.map((store, at) => ({ ...store, draining: at > 0 })) }),
     readers: lacking({ groups: config.groups.map((group) => ({ ...group, learners: places.slice(1) })) }),
+    oneNode: lacking({ stores: config.stores.map((store) => ({ ...store, node: 'n' })) }),
     oneRegion: lacking({ stores, extensions: { placements: { 1: { regions: ['eu'] } } } }),
     unmetPolicy: lacking({ stores, extensions: { placements: { 1: { survive: 'region' } } } }),
-  }).toEqual({ shrunk: [1, 0], draining: [], readers: [], oneRegion: [0], unmetPolicy: [0] });
+  }).toEqual({ shrunk: [1, 0], draining: [], readers: [], oneNode: [], oneRegion: [0], unmetPolicy: [0] });
 });

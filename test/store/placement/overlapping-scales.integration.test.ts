@@ -82,7 +82,10 @@ test('a run can be repeated at once after an interruption, and after the lease i
 
       const doomed = cluster.client();
       const killed = await blockedRun(doomed, {});
-      await Promise.all([expect(killed.ended).rejects.toMatchObject({ code: 'FLOTILLA_CLOSED' }), doomed.close()]);
+      await Promise.all([
+        expect(killed.ended).rejects.toMatchObject({ code: 'FLOTILLA_CLOSED' }),
+        doomed.close(),
+      ]);
       expect(Math.abs((await durationMs(cluster, repeat)) - limits.scaleLeaseMs)).toBeLessThan(1_000);
     },
     { withinMs: 30_000 },

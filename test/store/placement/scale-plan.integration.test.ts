@@ -62,7 +62,10 @@ test('on random topologies, scaling ends, is even and idempotent, and never wors
         outside: controller
           .groups()
           .flatMap(({ replicas }) => idsOf(replicas).filter((id) => !stores.includes(id))),
-        misfits: groups.filter(({ incarnation, replicas }) => replicas.length !== (founded.includes(incarnation) ? voters : Math.max(3, voters))),
+        misfits: groups.filter(
+          ({ incarnation, replicas }) =>
+            replicas.length !== (founded.includes(incarnation) ? voters : Math.max(3, voters)),
+        ),
         groups: groups.length,
       };
       expect(found, `seed ${seed}`).toEqual({

@@ -42,23 +42,27 @@ export function groupsLackingVoters(
 }
 
 /** The most voters, up to three, that a group's placement policy allows on these stores. */
-export function allowedVoters(
-  { extensions }: ClusterConfig,
-  gid: number,
-  stores: readonly StoreLocation[],
-): number {
-  const policy = placementOf(extensions?.placements, gid);
+export function allowedVoters(config: ClusterConfig, gid: number, stores: readonly StoreLocation[]): number {
+  const policy = placementOf(config.extensions?.placements, gid);
   const candidates = stores.map((store) => ({ ...store, replicas: 0 }));
-  const { length } = chooseVoters(policy, [], candidates, REDUNDANT_VOTERS);
-  // Fewer voters survive no failure.
-  return policy.survive !== undefined && length < REDUNDANT_VOTERS ? 0 : length;
+  const voters = chooseVoters(policy, [], candidates, REDUNDANT_VOTERS);
+  // Such a policy cannot be met with fewer.
+  return policy.survive !== undefined && voters.length < REDUNDANT_VOTERS ? 0 : usefulVoters(config, voters);
+}
+
+/** The most voters, up to three, that add safety on these stores. The stores of one node count once, unless the cluster was founded on several. */
+export function usefulVoters({ controller }: ClusterConfig, stores: readonly StoreLocation[]): number {
+  const nodes = new Set(stores.map((store) => store.node || store)).size;
+  return Math.min(REDUNDANT_VOTERS, stores.length, Math.max(nodes, controller.founders.length));
 }
 
 /** The stores that neither drain nor hold only read replicas. */
 export function votingStores({ stores, groups, controller }: ClusterConfig): StoreLocation[] {
   const voting = new Set([controller, ...groups].flatMap(({ replicas }) => replicas.map(idOf)));
   const reading = new Set(groups.flatMap(({ learners = [] }) => learners.map(idOf)));
-  return stores.filter(({ storeId, draining }) => !draining && (voting.has(storeId) || !reading.has(storeId)));
+  return stores.filter(
+    ({ storeId, draining }) => !draining && (voting.has(storeId) || !reading.has(storeId)),
+  );
 }
 
 function isUnderReplicated({ leaving, replicas }: GroupRecord): boolean {

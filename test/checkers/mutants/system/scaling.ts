@@ -14,14 +14,17 @@ const rows: readonly Row[] = [
     'the replica counts of a cluster that began on one store are not a choice',
     ['voters of the controller alone'],
     missingVoters,
-    redundancy('Math.min(controller.founders.length, controller.replicas.length)', 'controller.replicas.length'),
+    redundancy(
+      'Math.min(controller.founders.length, controller.replicas.length)',
+      'controller.replicas.length',
+    ),
   ],
   [
     'scale-spreads-single-replicas',
     'a new group gets three voters if there are three stores',
     ['a chosen single replica'],
     missingVoters,
-    changeOf('client/admin/scale/goal.ts')('Math.min(REDUNDANT_VOTERS, wanted.length)', '1'),
+    changeOf('client/admin/scale/goal.ts')('Math.max(usual, usefulVoters(config, wanted))', 'usual'),
   ],
   [
     'scale-lease-not-renewed',

@@ -17,7 +17,7 @@ const toS4 = { ...change, replicas: [{ gid: 1, from: 's2', to: 's4' }] };
 const copying = { moveId: 5, shard: 0, source: 1, target: 2, state: 'copying', bytes: 0, problem: '' };
 const places = ['s1', 's2', 's3'].map((storeId, at) => ({ storeId, raftId: at + 1 }));
 const config = {
-  controller: { gid: 0, replicas: [] },
+  controller: { gid: 0, founders: places, replicas: [] },
   groups: [{ gid: 1, replicas: places, change: { remove: 2, add: { storeId: 's4' } } }],
   stores: stores.map(({ storeId, zone }) => ({ storeId, zone, draining: storeId === 's8' })),
 };

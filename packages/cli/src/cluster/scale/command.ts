@@ -74,7 +74,9 @@ function resultLines(result: ScalePlan): string[] {
   const stop = `empty: ${formatList(emptied)}. Shut down each, then run: flotilla forget ${emptied.join(' ')}`;
   return [
     ...replicationLines(result, 'added'),
-    steps.length === 0 && replicated === undefined ? `nothing left to change: ${state}` : `scaled to ${state}`,
+    steps.length === 0 && replicated === undefined
+      ? `nothing left to change: ${state}`
+      : `scaled to ${state}`,
     ...(emptied.length === 0 ? [] : [stop]),
     ...notes.map((note) => `note: ${note}`),
   ];

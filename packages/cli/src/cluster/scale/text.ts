@@ -39,7 +39,10 @@ export function stepText(step: ScaleStep): string {
 export function replicationLines({ replicated }: ScalePlan, verb: 'add' | 'added'): string[] {
   if (replicated === undefined) return [];
   const data = replicated.filter((gid) => gid !== 0);
-  const names = [...(data.length > 0 ? [groupNames(data)] : []), ...(replicated.includes(0) ? [groupName(0)] : [])];
+  const names = [
+    ...(data.length > 0 ? [groupNames(data)] : []),
+    ...(replicated.includes(0) ? [groupName(0)] : []),
+  ];
   return [`${verb} replicas to ${names.join(' and ')}`];
 }
 

@@ -9,7 +9,7 @@ import {
 } from '@flotilla/base';
 import { knownStores, votingRegions } from '@flotilla/base/internal/store-choice';
 import { type ClusterConfig, type GroupRecord, limits, namedReplicas, type StatusPage } from '@flotilla/wire';
-import { REDUNDANT_VOTERS } from '@flotilla/wire/internal/redundancy';
+import { REDUNDANT_VOTERS, usefulVoters } from '@flotilla/wire/internal/redundancy';
 import { RefusedError } from '../../errors.ts';
 import { fewestGroups } from './fewest-groups.ts';
 import { type LayoutGroup, type LayoutStore, planLayout, type Replacement } from './layout.ts';
@@ -167,8 +167,10 @@ function fewestCount(
 }
 
 /** A new group does not inherit a count below three, even a chosen one. */
-function newGroupSize({ groups }: ClusterConfig, wanted: readonly LayoutStore[]): number {
-  return Math.max(Math.min(REDUNDANT_VOTERS, wanted.length), groups.length === 0 ? 1 : usualVoterCount(groups));
+function newGroupSize(config: ClusterConfig, wanted: readonly LayoutStore[]): number {
+  const usual =
+    config.groups.length === 0 && wanted.length < REDUNDANT_VOTERS ? 1 : usualVoterCount(config.groups);
+  return Math.max(usual, usefulVoters(config, wanted));
 }
 
 function newGroups(config: ClusterConfig, count: number, wanted: readonly LayoutStore[]): LayoutGroup[] {

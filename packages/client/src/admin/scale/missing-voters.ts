@@ -1,4 +1,4 @@
-import { formatList, placementOf, must, planPlacement, sameGroup } from '@flotilla/base';
+import { formatList, must, placementOf, planPlacement, sameGroup } from '@flotilla/base';
 import {
   type ClusterConfig,
   CONFIG_SUMMARIES_MAX,
@@ -6,11 +6,7 @@ import {
   type GroupRecord,
   recoveryCount,
 } from '@flotilla/wire';
-import {
-  allowedVoters,
-  groupsLackingVoters,
-  RECOVERY_AUTHOR,
-} from '@flotilla/wire/internal/redundancy';
+import { allowedVoters, groupsLackingVoters, RECOVERY_AUTHOR } from '@flotilla/wire/internal/redundancy';
 import type { CallOptions } from '../../promise-operations.ts';
 import { groupName, idsOf, type ScaleStatus, storesOf } from './goal.ts';
 import type { ScaleTarget } from './steps.ts';

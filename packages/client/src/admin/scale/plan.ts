@@ -78,7 +78,9 @@ export function planScale(
     steps: [...immediate, ...rounds.flat()],
     copies,
     bytes: [...cost.received.values()].reduce((sum, bytes) => sum + bytes, voters.bytes),
-    ...(voters.steps.length > 0 && { replicated: voters.steps.map(({ gid }) => gid).sort((left, right) => left - right) }),
+    ...(voters.steps.length > 0 && {
+      replicated: voters.steps.map(({ gid }) => gid).sort((left, right) => left - right),
+    }),
     obstacle,
     notes,
   };

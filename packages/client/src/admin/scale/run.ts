@@ -28,8 +28,7 @@ const CONFLICT =
   'wait for it or stop it, then scale again';
 
 const CHOICE_CONFLICT =
-  'another client changed the choice of groups during this run: ' +
-  'see flotilla policy, then scale again';
+  'another client changed the choice of groups during this run: ' + 'see flotilla policy, then scale again';
 
 /** The options of `scale`. The timeout applies to each request, not to the whole run. */
 export interface ScaleOptions extends ScaleTarget, CallOptions {
@@ -107,7 +106,7 @@ export async function runScale(
 }
 
 function callOf({ signal, timeout }: CallOptions): CallOptions {
-  return { signal, timeout };
+  return { ...(signal !== undefined && { signal }), ...(timeout !== undefined && { timeout }) };
 }
 
 /** Plans and starts steps until none is left. After the first plan, it outlasts failures of the cluster. */
@@ -118,7 +117,16 @@ async function followPlans(
   lease: ScaleLease,
   options: ScaleOptions,
 ): Promise<ScalePlan> {
-  const { without: names = [], stores, groups, fewestGroups, plan: isDryRun, estimate, onStep, onProgress } = options;
+  const {
+    without: names = [],
+    stores,
+    groups,
+    fewestGroups,
+    plan: isDryRun,
+    estimate,
+    onStep,
+    onProgress,
+  } = options;
   const call = callOf(options);
   let state: ClusterState | undefined = await observe(call);
   const isNewChoice = fewestGroups !== undefined && fewestGroups !== (state[0].policy.fewestGroups === true);

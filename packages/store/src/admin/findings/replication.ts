@@ -15,6 +15,7 @@ import {
   hasChosenVoterCounts,
   REDUNDANT_VOTERS,
   underReplicatedGroups,
+  votingStores,
 } from '@flotilla/wire/internal/redundancy';
 import { isWidespreadOutage } from '../../repair/repair-plan.ts';
 import { groupsByStore, linksToSilentStores } from './by-store.ts';
@@ -24,8 +25,9 @@ import { toleratedFailures } from './quorum.ts';
 
 /** Finds problems with the number of replicas, and explains what self-repair does about stores that are down. */
 export function findInReplication(context: FindingContext, inDownRegions: ReadonlySet<StoreId>): void {
-  const { config, clusterId = '' } = context;
-  const lacking = config.groups.length === 0 ? [] : groupsLackingVoters(clusterId, config);
+  const { config, reports, clusterId = '' } = context;
+  const running = votingStores(config).filter(({ storeId }) => reports.has(storeId));
+  const lacking = config.groups.length === 0 ? [] : groupsLackingVoters(clusterId, config, running);
   if (lacking.length > 0) missingReplicas(context, lacking);
   else fewReplicas(context);
   if (!lacking.includes(config.controller)) underReplicatedController(context);
@@ -65,7 +67,7 @@ function fewReplicas(context: FindingContext): void {
     severity: 'advice',
     what: `${groupsHave(groups)} fewer than ${REDUNDANT_VOTERS} replicas`,
     evidence: riskOf(groups),
-    next: `${command === '' ? 'start more stores, then ' : ''}${remedy}`,
+    next: `${command === '' ? 'start stores on more machines, then ' : ''}${remedy}`,
     command,
   });
 }

@@ -199,6 +199,8 @@ test('a follower that its leader has not measured counts only if a report shows 
       { raftId: 2, storeId: 's2', storeIncarnation: 'i' },
     ];
     const groups = config.groups.map((group) => ({ ...group, replicas }));
+    // On two nodes, the controller would lack a replica.
+    const stores = config.stores.map((store) => ({ ...store, node: 'n' }));
     const matches = new Map([
       [1, 20_000],
       [2, match],
@@ -212,7 +214,7 @@ test('a follower that its leader has not measured counts only if a report shows 
       ],
       ['s2', reportOf('s2', [follows])],
     ]);
-    const { problems } = makeStatus({ clusterId: 'c', config: { ...config, groups }, reports, after: '' });
+    const { problems } = makeStatus({ clusterId: 'c', config: { ...config, groups, stores }, reports, after: '' });
     return problems.map(({ what }) => what);
   };
   expect(found(20_000, 1)).toEqual([]);
