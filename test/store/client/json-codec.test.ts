@@ -147,7 +147,7 @@ describe('writing back', () => {
     );
     const set = z.object({ a: z.array(z.int()).transform((all) => new Set(all)) });
     await expect(rewrite('{"a":[1]}', set, (value) => ({ ...value, a: value.a.add(2) }))).rejects.toThrow(
-      'Set',
+      'omits stored data',
     );
     await expect(write(await read('{"price":3}', z.object({ price: cents })), z.unknown())).resolves.toBe(
       '{"price":300}',
@@ -223,7 +223,7 @@ describe('writing back', () => {
   const viaHttp = (u: Read) => ({ ...JSON.parse(JSON.stringify(u)), n: 1 });
   const ada = '{"email":"Ada@x","x":1}';
   const visited = '{"email":"ada@x","x":1,"n":1}';
-  const unseen = /the schema replaces or omits stored data/;
+  const unseen = /the schema replaces, renames or omits stored data/;
   const visible = /the schema reads a stored field/;
   const Upgraded = z.union([
     z.object({ v: z.literal(2), price: z.number() }),
@@ -234,7 +234,11 @@ describe('writing back', () => {
   const snake = (a_b: z.ZodType) => z.object({ a_b }).transform((o) => ({ aB: o.a_b }));
   const unrenamed = (u: Read) => ({ a_b: u.aB });
   const Counts = z.record(z.string(), Count).transform((all) => new Map(Object.entries(all)));
-  const reshaped = /the schema renames, converts or omits it/;
+  const Blocks = z.array(z.union([z.object({ img: z.int(), note: z.string() }), z.object({ n: z.int() })]));
+  const Mutating = z.preprocess(
+    (o: { n: number }) => Object.assign(o, { n: o.n / 100 }),
+    z.object({ n: z.number() }),
+  );
   const Instant = z.string().transform((text) => Temporal.Instant.from(text));
   const count = (u: Read) => ({ ...u, n: 1 });
   const owner = '{"role":"owner"}';
@@ -253,15 +257,15 @@ describe('writing back', () => {
     ['undefined in a new object', NoRole, owner, () => ({ role: undefined }), unseen],
     ['undefined in a copy', NoRole, owner, (u) => ({ ...u, role: undefined }), unseen],
     ['an input that equals the old output', z.object({ price: cents }), '{"price":3}', () => ({ price: 300 }), unseen],
-    ['a renamed flag', Renamed, '{"user_name":"a","is_admin":true,"x":1}', () => ({ user_name: 'b' }), visible],
+    ['a renamed flag', Renamed, '{"user_name":"a","is_admin":true,"x":1}', () => ({ user_name: 'a' }), visible],
     ['a renamed token', Renamed, '{"user_name":"a","token":"T"}', (u) => ({ user_name: u.name }), visible],
     ['a copy with renamed fields', Renamed, '{"user_name":"a","is_admin":true}', (u) => ({ ...u, n: 1 }), '{"user_name":"a","is_admin":true,"name":"a","isAdmin":true,"n":1}'],
-    ['renamed elements', z.array(Renamed), '[{"user_name":"a"}]', () => [{ user_name: 'b' }], '[{"user_name":"b"}]'],
+    ['renamed elements', z.array(Renamed), '[{"user_name":"a"}]', () => [{ user_name: 'b' }], /a new element may/],
     ['a sorted array in a clone', Cart.transform((all) => all.toReversed()), '[{"n":1,"x":1},{"n":2}]', structuredClone, unseen],
     ['a removed legacy field', Legacy, '{"mail":"a","x":1}', ({ email: _, ...u }) => u, visible],
     ['a changed legacy field', Legacy, '{"mail":"a"}', (u) => ({ ...u, email: 'b' }), visible],
     ['another variant', Staff, '{"t":"guest","admin":true}', () => ({ t: 'staff' }), visible],
-    ['another member of a union', z.union([z.object({ card: z.string() }), z.object({ iban: z.string() })]), '{"card":"1","iban":"old"}', () => ({ iban: 'new' }), reshaped],
+    ['another member of a union', z.union([z.object({ card: z.string() }), z.object({ iban: z.string() })]), '{"card":"1","iban":"old"}', () => ({ iban: 'new' }), unseen],
     ['a random default', Count.extend({ id: z.string().default(() => crypto.randomUUID()) }), '{"n":0,"x":1}', () => ({ n: 1 }), '{"n":1,"x":1}'],
     ['the same input', Mail, ada, () => ({ email: 'Ada@x', n: 1 }), '{"email":"Ada@x","x":1,"n":1}'],
     ['listed fields', Mail, ada, (u) => ({ email: u.email, n: 1 }), visited],
@@ -276,7 +280,7 @@ describe('writing back', () => {
     ['a new inner object', z.object({ a: Count }), '{"a":{"n":1,"x":7}}', (u) => ({ ...u, a: { n: 2 } }), '{"a":{"n":2,"x":7}}'],
     ['a new element for an old one', Cart, '[{"n":1,"x":1},{"n":2,"x":2}]', (all) => [...all.slice(1), { n: 9 }], /a new element may/],
     ['another role', Role, owner, () => ({ role: 'admin' }), '{"role":"admin"}'],
-    ['a deleted input', Renamed, '{"user_name":"a","token":"T","x":1}', () => ({ user_name: 'b', token: undefined }), '{"user_name":"b","x":1}'],
+    ['a deleted input', Renamed, '{"user_name":"a","token":"T","x":1}', () => ({ user_name: 'a', token: undefined }), '{"user_name":"a","x":1}'],
     ['a normalized copy', Mail, ada, count, visited],
     ['null as undefined', z.object({ a: z.string().nullish().transform((a) => a ?? undefined) }), '{"a":null}', count, '{"n":1}'],
     ['the digits of an ID', z.object({ id: z.unknown().transform((id) => JSON.stringify(id)) }), `{"id":${ID}}`, count, `{"id":${ID},"n":1}`],
@@ -297,17 +301,21 @@ describe('writing back', () => {
     ['sorted and normalized', Sorted, '[{"email":"B"},{"email":"A"}]', (all) => all.slice(1), '[{"email":"b","n":0}]'],
     ['an element that becomes a twin', Cart, '[{"n":1,"x":1},{"n":2}]', (all) => [{ ...all[1], n: 1 }], '[{"n":1}]'],
     ['a cloned array', Cart, '[{"n":1,"x":1},{"n":2}]', structuredClone, '[{"n":1,"x":1},{"n":2}]'],
-    ['a renamed object', snake(Count), '{"a_b":{"n":1}}', () => ({ a_b: { n: 2 } }), '{"a_b":{"n":2}}'],
-    ['a field below a renamed one', snake(Count), '{"a_b":{"n":1,"x":1}}', unrenamed, reshaped],
-    ['a deleted field below a renamed one', snake(Count), '{"a_b":{"n":1,"x":{"y":7}}}', () => ({ a_b: { n: 1, x: undefined } }), '{"a_b":{"n":1}}'],
-    ['a field in a renamed array', snake(Cart), '{"a_b":[{"n":1},{"n":2,"x":1}]}', unrenamed, reshaped],
-    ['a shorter renamed array', snake(Cart), '{"a_b":[{"n":1},{"n":2}]}', () => ({ a_b: [{ n: 2 }] }), '{"a_b":[{"n":2}]}'],
-    ['a renamed fallback', snake(Role.shape.role), '{"a_b":"owner"}', unrenamed, reshaped],
-    ['a renamed date', snake(z.coerce.date()), '{"a_b":"2027-01-05"}', () => ({ a_b: '2028-01-01' }), '{"a_b":"2028-01-01"}'],
-    ['a renamed long fraction', snake(z.number()), '{"a_b":0.10000000000000001}', unrenamed, reshaped],
-    ['a field in a map', Counts, '{"a":{"n":1,"x":1}}', (map) => Object.fromEntries(map as never), reshaped],
-    ['a changed map', Counts, '{"a":{"n":1}}', () => ({ a: { n: 2 } }), '{"a":{"n":2}}'],
+    ['a renamed field', snake(z.int()), '{"a_b":1}', () => ({ a_b: 2 }), unseen],
+    ['an unchanged renamed object', snake(Count), '{"a_b":{"n":1},"x":1}', unrenamed, '{"a_b":{"n":1},"x":1}'],
+    ['a field below a renamed one', snake(Count), '{"a_b":{"n":1,"x":1}}', unrenamed, unseen],
+    ['a field in a renamed array', snake(Cart), '{"a_b":[{"n":1},{"n":2,"x":1}]}', unrenamed, unseen],
+    ['a renamed fallback', snake(Role.shape.role), '{"a_b":"owner"}', unrenamed, unseen],
+    ['a renamed long fraction', snake(z.number()), '{"a_b":0.10000000000000001}', unrenamed, unseen],
+    ['a field in a map', Counts, '{"a":{"n":1,"x":1}}', (map) => Object.fromEntries(map as never), unseen],
+    ['JSON in a string', z.string().transform((text) => Count.parse(JSON.parse(text))), '"{\\"n\\":1,\\"x\\":1}"', (u) => JSON.stringify(u), unseen],
+    ['a rounded decimal', z.string().transform(Number), '"1.0000000000000000001"', String, unseen],
+    ['a schema that changes its input', Mutating, '{"n":2000}', (u) => u, unseen],
+    ['an appended element over HTTP', Blocks, '[{"n":1,"note":"a"}]', (all) => [...structuredClone(all), { img: 1, note: 'b' }], '[{"n":1,"note":"a"},{"img":1,"note":"b"}]'],
+    ['reordered clones', Cart, '[{"n":1,"x":1},{"n":2}]', (all) => structuredClone(all).reverse(), '[{"n":2},{"n":1,"x":1}]'],
+    ['one of two clones that look equal', Cart, '[{"n":1,"x":1},{"n":1}]', (all) => structuredClone(all).slice(1), /a new element may/],
     ['an ID that a copy has rounded', undefined, `{"id":${ID}}`, viaHttp, /a rounded copy/],
+    ['rounded IDs in an array', undefined, `{"ids":[${ID}]}`, viaHttp, /a rounded copy/],
     ['an instant', z.object({ at: Instant }), '{"at":"2027-01-05T00:00:00.120Z"}', count, '{"at":"2027-01-05T00:00:00.120Z","n":1}'],
     ['a moved long fraction', undefined, '{"pos":{"x":0.10000000000000001}}', (u) => ({ prev: u.pos }), /prev: it has stored data/],
   ])('the value of the caller wins, or is refused: %s', async (_, schema, stored, change, expected) => {

@@ -242,6 +242,52 @@ test('a write-back keeps the fields that only another view shows', () =>
     expect(await stored()).toEqual({ name: 'c', plan: 'pro' });
   }));
 
+test('a write-back keeps the writes of its transaction', () =>
+  withClient(async (db) => {
+    const names = db.json('', { schema: z.object({ name: z.string() }) });
+    const items = db.json('', { schema: Item });
+    await db.put('k', '{"name":"a","count":5,"secret":1}');
+    await db.transaction(async (tx) => {
+      const read = await names.in(tx).get('k');
+      items.in(tx).put('k', { count: 4 });
+      names.in(tx).put('k', { ...read?.value, name: 'b' });
+    });
+    expect((await db.get('k'))?.json()).toEqual({ name: 'b', count: 4, secret: 1 });
+    await db.transaction(async (tx) => {
+      await names.in(tx).get('k');
+      tx.delete('k');
+      names.in(tx).put('k', { name: 'c' });
+    });
+    expect((await db.get('k'))?.json()).toEqual({ name: 'c' });
+  }));
+
+test('an asynchronous check that fails erases nothing', () =>
+  withClient(async (db) => {
+    let next: (() => { issues: { message: string }[] }) | undefined;
+    const { validate, ...standard } = Item['~standard'];
+    const validateLater = async (value: unknown) => {
+      const failure = next;
+      next = undefined;
+      return failure?.() ?? validate(value);
+    };
+    const view = db.json('', { schema: { '~standard': { ...standard, validate: validateLater } } });
+    const { version } = await db.put('k', '{"count":1,"x":1}');
+    const read = { count: 0, ...(await view.get('k'))?.value };
+    next = () => ({ issues: [{ message: 'not found' }] });
+    await expect(view.put('k', read)).rejects.toThrow('read the key again');
+    next = () => {
+      throw new Error('down');
+    };
+    await expect(view.put('k', { count: 2 }, { ifVersion: version })).rejects.toThrow('the schema threw');
+    await expect(view.update('k', () => ({ count: 0.5 }))).rejects.toThrow('the value for "k" is invalid');
+    const unread = view.transaction(async (tx) => {
+      await tx.raw.get('k');
+      tx.put('k', { count: 2 });
+    });
+    await expect(unread).rejects.toThrow('await get() of this view first');
+    expect((await db.get('k'))?.text()).toBe('{"count":1,"x":1}');
+  }));
+
 test('a put finds the parts of a read at any depth', () =>
   withClient(async (db) => {
     const carts = db.json('', { schema: z.object({ items: z.array(Item) }) });

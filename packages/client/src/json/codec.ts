@@ -36,6 +36,8 @@ type Validated<T> =
 
 const NOT_JSON: readonly ValueIssue[] = [{ path: [], message: 'it is not JSON' }];
 
+const THREW = 'the schema threw';
+
 function messageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
 }
@@ -95,7 +97,8 @@ export class JsonCodec<T> {
       if (validated instanceof InvalidValueError) return validated;
       const { value, json, isExact } = validated;
       try {
-        if (isExact && covers(value, json))
+        // A schema can change its input.
+        if (isExact && (this.#schema === undefined || covers(value, JSON.parse(text))))
           return { value, origin: () => ({ seen: JSON.parse(text), stored: parseExactly(text) }) };
         const read = withOrigin(value, parseExactly(text), this.#keys.describe(key));
         return { value: read.value, origin: () => read.origin };
@@ -123,10 +126,17 @@ export class JsonCodec<T> {
     return printable(ttl === undefined ? typed : { ...typed, ttl });
   }
 
-  /** Returns what `encode` needs to replace a record. An invalid record has nothing to keep. */
-  async originOf(record: KeyRecord | undefined): Promise<Origin> {
-    const parsed = record && (await this.parse(record.key, record.value, record.version));
-    return parsed === undefined || parsed instanceof InvalidValueError ? ABSENT : parsed.origin();
+  /**
+   * Returns what `encode` needs to replace a record. An invalid record cannot have been read, so it has no origin. If
+   * the schema throws, the record may be valid, so this throws too.
+   */
+  originOf(record: KeyRecord | undefined): Eventual<Origin | undefined> {
+    if (record === undefined) return ABSENT;
+    return after(this.parse(record.key, record.value, record.version), (parsed) => {
+      if (!(parsed instanceof InvalidValueError)) return parsed.origin();
+      if (parsed.issues[0]?.message.startsWith(THREW)) throw parsed;
+      return undefined;
+    });
   }
 
   #refusing<R>(key: string, write: () => R): R {
@@ -180,7 +190,7 @@ export class JsonCodec<T> {
   }
 
   #schemaError(key: string, version: number | undefined, json: unknown, thrown: unknown): InvalidValueError {
-    const issues = [{ path: [], message: `the schema threw: ${messageOf(thrown)}` }];
+    const issues = [{ path: [], message: `${THREW}: ${messageOf(thrown)}` }];
     return this.#error(key, version, issues, json);
   }
 

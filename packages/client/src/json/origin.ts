@@ -29,7 +29,7 @@ export interface Origin {
   readonly stored: unknown;
 }
 
-/** The origin of a key that is known to have no valid record. */
+/** The origin of a key that is known to have no record. */
 export const ABSENT: Origin = { seen: undefined, stored: undefined };
 
 interface Source {
@@ -142,6 +142,11 @@ export function isShown(origin: Origin): boolean {
     !JSON.isRawJSON(stored) &&
     new Date(stored as string).getTime() === Date.parse(seen)
   );
+}
+
+/** Whether a read shows all of the stored value, including its fields at any depth. */
+export function showsAll(origin: Origin): boolean {
+  return isShown(origin) && !omittedOf(origin);
 }
 
 function isOrdinaryObject(value: unknown): value is Fields {

@@ -1,4 +1,3 @@
-import { binaryText } from '@flotilla/base';
 import { listOf } from '../calls/many-keys.ts';
 import { asScan, type Scan } from '../calls/scan.ts';
 import type { Scope } from '../calls/scope.ts';
@@ -11,14 +10,11 @@ import { leaseKeyOf } from '../transactions/lease-check.ts';
 import type { Check, Tx, TxRange } from '../transactions/types.ts';
 import type { Bytes, KeyRecord } from '../values.ts';
 import { type JsonCodec, orThrow } from './codec.ts';
-import { ABSENT, type Origin } from './origin.ts';
+import type { Origin } from './origin.ts';
 import type { JsonRecord } from './types.ts';
 
-/** The origins of a key's value, by the schema that has read it. */
-type Readings = Map<unknown, () => Origin>;
-
-/** By transaction and key. Each call of `view.in` creates another `JsonTx`. */
-const readings = new WeakMap<TransactionBuffer, Map<string, Readings>>();
+/** By the bytes that a transaction has read and by schema, their origin. Each call of `view.in` creates another `JsonTx`. */
+const origins = new WeakMap<Uint8Array, Map<unknown, () => Origin>>();
 
 /** The keys of a typed view in a running transaction. Reads throw `InvalidValueError` for an invalid record. */
 export class JsonTx<T, Input = T> {
@@ -54,18 +50,15 @@ export class JsonTx<T, Input = T> {
 
   /** Returns the record of a key, or undefined if it is absent. */
   async get(key: Bytes): Promise<JsonRecord<T> | undefined> {
-    const stored = this.#inner.stored(key);
-    const record = await this.#tx.get(stored);
-    return record ? this.#decode(record) : this.#absent(stored);
+    const record = await this.#tx.get(this.#inner.stored(key));
+    return record && this.#decode(record);
   }
 
   /** Returns the records in the order of `keys`. */
   async getMany(keys: readonly Bytes[]): Promise<(JsonRecord<T> | undefined)[]> {
     const stored = listOf('getMany', keys).map((key) => this.#inner.stored(key));
     const records = await this.#tx.getMany(stored);
-    return Promise.all(
-      stored.map(async (key, at) => (records[at] ? this.#decode(records[at]) : this.#absent(key))),
-    );
+    return Promise.all(records.map(async (record) => record && this.#decode(record)));
   }
 
   /** Iterates over a range in key order; by default, over the whole view. */
@@ -79,18 +72,14 @@ export class JsonTx<T, Input = T> {
    */
   put(key: Bytes, value: Input, options?: Pick<WriteOptions, 'ttl' | 'keepTtl'>): void {
     const stored = this.#inner.stored(key);
-    const origins = readings.get(this.#tx)?.get(binaryText(stored));
-    const origin = origins?.get(this.#codec.schema) ?? origins?.values().next().value;
-    const { text, validation } = this.#codec.encode(key, value, origin?.());
+    const { text, validation } = this.#codec.encode(key, value, this.#originOf(stored));
     if (validation !== undefined) this.#tx.require(validation);
     this.#tx.put(stored, text, options);
   }
 
   /** Deletes a key. */
   delete(key: Bytes): void {
-    const stored = this.#inner.stored(key);
-    this.#tx.delete(stored);
-    this.#absent(stored);
+    this.#tx.delete(this.#inner.stored(key));
   }
 
   /**
@@ -106,23 +95,24 @@ export class JsonTx<T, Input = T> {
     for await (const record of this.#tx.scanOf(this.#keys, range)) yield await this.#decode(record);
   }
 
-  #absent(key: Uint8Array): undefined {
-    const origins = this.#readingsOf(key);
-    origins.clear();
-    origins.set(this.#codec.schema, () => ABSENT);
-  }
-
   async #decode(record: KeyRecord): Promise<JsonRecord<T>> {
-    const { keyBytes } = record;
-    const remember = (origin: () => Origin): Readings =>
-      this.#readingsOf(keyBytes).set(this.#codec.schema, origin);
-    return orThrow(await this.#codec.decode(record, this.#inner.visible(keyBytes), remember));
+    const remember = (origin: () => Origin): unknown =>
+      origins.getOrInsertComputed(record.value, () => new Map()).set(this.#codec.schema, origin);
+    return orThrow(await this.#codec.decode(record, this.#inner.visible(record.keyBytes), remember));
   }
 
-  #readingsOf(key: Uint8Array): Readings {
-    return readings
-      .getOrInsertComputed(this.#tx, () => new Map())
-      .getOrInsertComputed(binaryText(key), () => new Map());
+  /** Returns how this view reads the key's current value, including the writes of the transaction. */
+  #originOf(key: Uint8Array): Origin | undefined {
+    const known = this.#tx.knownOf(key);
+    if (known === undefined) return undefined;
+    const { record } = known;
+    const origin =
+      (record && origins.get(record.value)?.get(this.#codec.schema)?.()) ?? this.#codec.originOf(record);
+    if (!(origin instanceof Promise)) return origin;
+    origin.catch(() => {});
+    throw new InvalidArgumentError(
+      'with an asynchronous schema, put needs the current value of a key that the transaction has read: await get() of this view first',
+    );
   }
 }
 

@@ -12,6 +12,7 @@ import type { WriteOptions } from '../options/write.ts';
 import { type CallOptions, limitsOf, type ReadOptions, type WriteResult } from '../promise-operations.ts';
 import type { Snapshot } from '../snapshots/snapshot.ts';
 import { traced } from '../telemetry.ts';
+import type { TransactionBuffer } from '../transactions/buffer.ts';
 import { txIncrementRules } from '../transactions/option-rules.ts';
 import type { CommitOptions, TransactionResult, Tx } from '../transactions/types.ts';
 import type { Bytes, KeyInfo, KeyRecord } from '../values.ts';
@@ -202,6 +203,8 @@ export class JsonView<T, Input = T> {
           'the function of update returned undefined: return the new value, or delete the key in a transaction',
         );
       tx.put(key, value, ttl === undefined ? { keepTtl: true } : { ttl });
+      // The read would blame the stored value for an invalid new one.
+      await Promise.all((tx.raw as TransactionBuffer).validations);
       return ((await tx.get(key)) as JsonRecord<T>).value;
     };
     return await this.transaction(body, limitsOf(options));

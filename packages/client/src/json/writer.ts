@@ -1,8 +1,16 @@
 import type { ValueIssue } from '../errors.ts';
 import { typeName } from '../options/check.ts';
 import { mayRound } from './numbers.ts';
-import { isShown, type Origin, omittedOf, partOf, placeOf, scalarTextOf, sourceOf } from './origin.ts';
-import { erasesUnread } from './reshaped.ts';
+import {
+  isShown,
+  type Origin,
+  omittedOf,
+  partOf,
+  placeOf,
+  scalarTextOf,
+  showsAll,
+  sourceOf,
+} from './origin.ts';
 import {
   copyOf,
   covers,
@@ -20,7 +28,7 @@ import {
 const DEPTH_MAX = 1_000;
 
 export const REPLACE: string = 'change the stored form with update() in a view without a schema';
-const NOT_SHOWN = `the schema replaces or omits stored data here, which the write would erase: leave out a field that the schema computes; otherwise ${REPLACE}`;
+const NOT_SHOWN = `the schema replaces, renames or omits stored data here, which the write would erase: leave out a field that the schema computes; otherwise ${REPLACE}`;
 
 /** A part of a value cannot be written. */
 export class Refusal extends Error implements ValueIssue {
@@ -130,27 +138,22 @@ export class JsonWriter {
     if (isPlain(json) && isPlain(seen) && isPlain(stored)) return this.#object(json, origin);
     if (Array.isArray(json) && Array.isArray(seen) && Array.isArray(stored))
       return this.#array(json, this.#elementOrigins(json, origin));
-    if (JSON.isRawJSON(seen) && spells(stored, json))
-      throw this.#refusal('it is a rounded copy of the stored integer: copy a JSON.rawJSON by reference');
-    if (isSame(copyOf(json), seen)) {
+    const given = copyOf(json);
+    if (isSame(given, seen)) {
       // The caller may have left a fallback alone, or assigned it. Either guess can grant what is to be denied.
       if (!isShown(origin)) throw this.#refusal(NOT_SHOWN);
       const isDigits =
         typeof stored !== 'string' && typeof seen === 'string' && scalarTextOf(stored) === seen;
       const isInstance = json !== value || typeof value === 'bigint';
       if (spells(stored, seen) || isDigits || (isInstance && stored !== null && stored !== '')) return stored;
-    } else if (isPlain(stored) ? !isPlain(seen) : Array.isArray(stored) && !Array.isArray(seen)) {
-      this.#checkReshaped(json, stored, this.#path);
+    } else if (given !== undefined && !isShown(origin) && !showsAll({ seen: given, stored })) {
+      // Only another scalar is clearly meant to replace a scalar that the read has not shown.
+      const isScalar =
+        scalarTextOf(stored) !== undefined && typeof seen !== 'symbol' && !(seen instanceof Object);
+      if (!isScalar || (scalarTextOf(given) && isShown({ seen, stored: given })))
+        throw this.#refusal(NOT_SHOWN);
     }
     return json === undefined && typeof this.#path.at(-1) === 'string' ? undefined : this.#new(json);
-  }
-
-  #checkReshaped(value: unknown, stored: unknown, path: Path): void {
-    if (erasesUnread(stored, copyOf(value), this.#target.replaced?.seen))
-      throw new Refusal(
-        path,
-        `the schema renames, converts or omits it, and the write would erase stored data that the read may not show: set a field to undefined to delete it, or ${REPLACE}`,
-      );
   }
 
   /** Converts a part without an origin. The objects in it can have their own. */
@@ -160,7 +163,10 @@ export class JsonWriter {
       if (this.#followsRead) this.leaves.push({ path: [...this.#path], value });
       if (typeof value !== 'number' || this.#spellings.size === 0) return value;
       const spelling = this.#spellings.get(placeOf(this.#path) + value);
-      return covers(value, spelling) ? spelling : value;
+      if (covers(value, spelling)) return spelling;
+      if (JSON.isRawJSON(spelling) && /^-?\d+$/.test(spelling.rawJSON))
+        throw this.#refusal('it is a rounded copy of the stored integer: copy a JSON.rawJSON by reference');
+      return value;
     }
     if (typeof value === 'number') throw this.#refusal(`JSON cannot represent ${value}`);
     if (typeof value !== 'object') throw this.#refusal(`JSON cannot represent ${typeName(value)}`);
@@ -189,8 +195,10 @@ export class JsonWriter {
     for (const name of Object.keys(fields)) {
       const part = origin && Object.hasOwn(origin.seen as Fields, name) ? partOf(origin, name) : undefined;
       const isGiven = Object.hasOwn(value, name);
-      if (isGiven && origin && !part)
-        this.#checkReshaped(value[name], fieldOf(origin.stored, name), [...this.#path, name]);
+      const unread =
+        isGiven && !part && value[name] !== undefined ? fieldOf(origin?.stored, name) : undefined;
+      if (unread !== undefined && !showsAll({ seen: copyOf(value[name]), stored: unread }))
+        throw new Refusal([...this.#path, name], NOT_SHOWN);
       // The value may come from a view whose schema omits more than this one.
       const wasOmitted = source?.key === this.#target.key && source.hidden.includes(name);
       if (!isGiven && (!part || wasOmitted)) this.#kept.getOrInsert(fields, new Set()).add(name);
@@ -214,15 +222,14 @@ export class JsonWriter {
     return converted;
   }
 
-  /** Elements can move. One with omitted fields is found by its mark, or by its position in an unchanged array. */
+  /** Elements can move. One with omitted fields is found by its mark, or by its value in an array without marks. */
   #elementOrigins(items: readonly unknown[], array: Origin): (Origin | undefined)[] {
     if (!isShown(array)) {
       // The schema has sorted, filtered or replaced elements, so a stored one must be known in full.
       const known = [...(array.seen as unknown[]), ...items.map(copyOf)];
       const texts = new Set(known.map(sortKeyOf));
       const isKnown = (stored: unknown) =>
-        texts.has(sortKeyOf(stored)) ||
-        known.some((seen) => isShown({ seen, stored }) && !omittedOf({ seen, stored }));
+        texts.has(sortKeyOf(stored)) || known.some((seen) => showsAll({ seen, stored }));
       if (!(array.stored as unknown[]).every(isKnown)) throw this.#refusal(NOT_SHOWN);
       return [];
     }
@@ -230,26 +237,25 @@ export class JsonWriter {
     const sources = items
       .map(sourceOf)
       .map((source) => (source?.key === this.#target.key ? source : undefined));
-    if (!sources.some(Boolean) && isSame(copyOf(items), array.seen)) return parts;
+    const hasMarks = sources.some(Boolean);
     // An earlier write of the same value may have changed an element, but not what a read omits from it.
     const idOf = (seen: unknown, omitted: string) =>
-      typeof seen === 'object' && omitted ? `+${omitted}` : sortKeyOf(seen);
+      hasMarks && typeof seen === 'object' && omitted ? `+${omitted}` : sortKeyOf(seen);
     const left = Map.groupBy(parts.toReversed(), (part) => idOf(part.seen, omittedOf(part)));
     const origins = items.map((item, at) => {
       const source = sources[at];
       const equals = left.get(source ? idOf(source.seen, source.omitted) : sortKeyOf(copyOf(item))) ?? [];
       return equals.splice(source ? equals.findLastIndex(({ seen }) => isSame(seen, source.seen)) : -1, 1)[0];
     });
-    const added = items.filter(
+    const hasNew = items.some(
       (item, at) => (isPlain(item) || Array.isArray(item)) && !origins[at] && !sources[at],
     );
-    // A field that a new element gives is known to the caller, as with a schema that renames it.
-    const known = Object.fromEntries(added.flatMap((item) => Object.entries(item as Fields)));
-    const isErased = ({ seen, stored }: Origin) =>
-      omittedOf({ seen: isPlain(seen) ? { ...known, ...seen } : seen, stored });
-    if (added.length > 0 && left.values().some((rest) => rest.some(isErased)))
+    const removed = left.values().toArray().flat();
+    const hasTwin = !hasMarks && origins.some((origin) => origin && left.get(sortKeyOf(origin.seen))?.length);
+    // Without marks, it is not known which of several elements that look equal was removed.
+    if ((hasNew && removed.some(omittedOf)) || (hasTwin && omittedOf(array)))
       throw this.#refusal(
-        'a new element may replace one with stored data that a read omits: change an element with { ...element }, or remove it in a separate write',
+        `a new element may replace one with stored data that a read omits: change an element with { ...element }, remove it in a separate write, or ${REPLACE}`,
       );
     return origins;
   }

@@ -150,6 +150,12 @@ export class TransactionBuffer implements Tx {
     return this.#view(stored, record, writes);
   }
 
+  /** Returns what `get` would, or undefined if the transaction has not read the key. */
+  knownOf(key: Bytes): Known | undefined {
+    const stored = this.#stored(key);
+    return this.reads.find(stored) && this.#find(stored);
+  }
+
   async getMany(keys: readonly Bytes[]): Promise<(KeyRecord | undefined)[]> {
     return await this.#getMany(listOf('getMany', keys).map((name) => ({ name, key: this.#stored(name) })));
   }

@@ -45,10 +45,20 @@ export const values: readonly Sabotage[] = sabotagesOf([
   ],
   [
     'json-reshaped-part-erased',
-    'a part that the schema renames or converts is replaced only if the read has shown it',
-    ['a field below a renamed one', 'a field in a map'],
+    'a part that the schema renames or converts is not changed',
+    ['a field below a renamed one'],
     codec,
-    changeOf('client/json/reshaped.ts')('!fields.has(name) || erases', 'fields.has(name) && erases'),
+    writer('unread !== undefined &&', 'unread === null &&'),
+  ],
+  [
+    'json-own-write-undone',
+    'a put keeps the fields of the value as the transaction has changed it',
+    ['the writes of its transaction'],
+    views,
+    changeOf('client/transactions/buffer.ts')(
+      'this.reads.find(stored) && this.#find(stored)',
+      'this.reads.find(stored)',
+    ),
   ],
   [
     'json-other-view-erases',
