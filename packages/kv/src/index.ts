@@ -1,4 +1,4 @@
-export { prepareBatch } from './commands/prepare.ts';
+export { type LockGate, prepareBatch } from './commands/prepare.ts';
 export type { ReadContext, ScanSteps } from './commands/shard-reads.ts';
 /** @public The README shows it. */
 export type { DataGroupOptions } from './data-group.ts';
@@ -16,7 +16,7 @@ export {
   watchPolicyEntry,
 } from './entries.ts';
 export { groupMetadataRange, ShardCheck, ShardMismatchError } from './integrity/shard-check.ts';
-export { waiterName } from './locks/shard-queues.ts';
+export { waiterMemoryOf, waiterName } from './locks/shard-queues.ts';
 export type { StoredCopy, StoredRecord } from './offline/offline-shards.ts';
 export { assignShards, recordRange, storedCopies, storedRecords } from './offline/offline-shards.ts';
 export { WrittenKeys } from './offline/written-keys.ts';
@@ -41,6 +41,7 @@ export { advanceSweep, beginSweep, followSplits, isCollectable, type Sweep } fro
 export type { Candidate, Reference, ReferenceSlice } from './tiering/tier-reader.ts';
 export { AWAITED_MS, type WantedValue } from './tiering/wanted-values.ts';
 export type { TransactionCounts } from './transactions/applier.ts';
+export { intentMemoryOf } from './transactions/lock-memory.ts';
 export type { Decision, Intent } from './transactions/shard-transactions.ts';
 export { feedMemory, feedName } from './watch/filter-pool.ts';
 export type { PollOutcome } from './watch/poll-reader.ts';

@@ -128,7 +128,7 @@ export const retryReasons: { readonly [name in RetryReasonName]: RetryReason } =
   },
   throttled: {
     kind: 'overload',
-    text: 'writes to the shard are throttled, so that a move or a starved transaction can finish: reduce the load, or increase the timeout',
+    text: 'writes to the shard are throttled, so that a move or other transactions can finish: reduce the load, or increase the timeout',
   },
   lost: { kind: 'lost', text: 'the connection was lost before the response arrived' },
   credentials: {

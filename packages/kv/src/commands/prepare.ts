@@ -17,9 +17,12 @@ import {
   isRecoveryOp,
   isTransactionOp,
   limits,
+  NO_WAITER,
   Op,
+  type Prepare,
   partBytes,
   partsOf,
+  type Reserve,
   readBatchHead,
   readCommand,
   readEntryHead,
@@ -28,6 +31,9 @@ import {
   sessionLimits,
   shardOfField,
   stampEntry,
+  WAITER_BYTES,
+  waitDelays,
+  waiterOf,
 } from '@flotilla/wire';
 import { isInExtent, type ShardLayout, shardCountAt } from '@flotilla/wire/internal/shard-map';
 import { isPlaced, type ReservationGate } from '../transactions/admission.ts';
@@ -47,6 +53,13 @@ export interface Placement {
   readonly layout?: ShardLayout;
 }
 
+/** Limits the memory that locks take on every replica. */
+export interface LockGate {
+  admitsLocks(command: Prepare | Reserve): boolean;
+  /** Whether an `acquire` may get a place in the queue. Otherwise it runs as that of a caller which does not wait. */
+  admitsWaiter(command: Command): boolean;
+}
+
 /** Admission control for valid commands. A command that is not admitted gets a `throttled` result. */
 export interface Gates {
   /** Called for every command, with its size. */
@@ -55,11 +68,15 @@ export interface Gates {
   readonly admitsRange?: (shard: number, keysMax: number) => boolean;
   /** Called for each range delete that is admitted, with its position in the batch. The command is valid only during the call. */
   readonly onRangeDelete?: (command: Command, position: number) => void;
-  /** Called for each command that a reservation refuses, with its position in the batch. */
-  readonly onReserved?: (position: number) => void;
+  readonly locks?: LockGate;
+  /** Called for each command that a reservation or `locks` refuses, with its position in the batch and the delay of its retry. */
+  readonly onThrottled?: (position: number, delayMs: number) => void;
   /** Protects operations that transactions would starve. `now` returns the log time. */
   readonly reservations?: { readonly gate: ReservationGate; readonly now: () => number };
 }
+
+/** The delay of a transaction for whose locks there is no memory. */
+const FULL_RETRY_MS = 100;
 
 const scratch: Command = emptyCommand();
 
@@ -121,7 +138,7 @@ function validateCommands(
       isValid &&
       hasSession(scratch.op) &&
       reservations?.gate.admitsWrite(scratch, batch, reservations.now) === false;
-    if (isReserved) gates.onReserved?.(at);
+    if (isReserved) gates.onThrottled?.(at, waitDelays.locked);
     const isAdmitted =
       isValid &&
       !isReserved &&
@@ -131,8 +148,14 @@ function validateCommands(
         admitsRange(shardOfField(scratch.shard), rangeDeleteKeys(scratch)));
     if (!isAdmitted) refuseCommand(entry, head, at);
     else if (scratch.op === Op.deleteRange) gates.onRangeDelete?.(scratch, at);
+    else if (wantsPlace(scratch) && gates.locks?.admitsWaiter(scratch) === false)
+      scratch.value.fill(NO_WAITER, 0, WAITER_BYTES);
   }
   from.expectEnd();
+}
+
+function wantsPlace({ op, value }: Command): boolean {
+  return op === Op.acquire && waiterOf(value) !== NO_WAITER;
 }
 
 function isInvalid(command: Command, format: number, placement: Placement | undefined): boolean {
@@ -152,7 +175,7 @@ function admitsTransaction(
   format: number,
   placement: Placement | undefined,
   knownShards: number,
-  { admits, reservations, onReserved }: Gates,
+  { admits, locks, reservations, onThrottled }: Gates,
   position: number,
 ): boolean {
   if (commandFault(command, format) !== undefined) return false;
@@ -164,5 +187,11 @@ function admitsTransaction(
   if (highestPeerShard(body) >= knownShards) return false;
   if (admits !== undefined && !partsOf(body).every((part) => admits(part.shard, partBytes(part))))
     return false;
-  return reservations?.gate.admitsTransaction(body, reservations.now, () => onReserved?.(position)) ?? true;
+  if ((body.op === Op.prepare || body.op === Op.reserve) && locks?.admitsLocks(body) === false) {
+    onThrottled?.(position, FULL_RETRY_MS);
+    return false;
+  }
+  // A reservation usually ends as soon as a lock.
+  const onReserved = (): void => onThrottled?.(position, waitDelays.locked);
+  return reservations?.gate.admitsTransaction(body, reservations.now, onReserved) ?? true;
 }

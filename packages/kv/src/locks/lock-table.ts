@@ -4,6 +4,7 @@ import {
   type LockWaitRequest,
   lockLimits,
   NO_WAITER,
+  shardOfField,
   WAITER_BYTES,
   waiterOf,
 } from '@flotilla/wire';
@@ -27,6 +28,22 @@ export class LockTable {
   /** The names of the waiters that may continue after the last entry, or whose place it renewed, removed or moved. */
   get woken(): ReadonlySet<string> {
     return this.#woken;
+  }
+
+  /** An estimate for all shards. */
+  get memoryBytes(): number {
+    let bytes = 0;
+    for (const { queues } of this.#shards.known) bytes += queues?.memoryBytes ?? 0;
+    return bytes;
+  }
+
+  /** Whether the waiter of an `acquire` has a place or a handover. */
+  knows({ shard, key, value }: Command): boolean {
+    const queues = this.#shards.get(shardOfField(shard))?.queues;
+    const waiter = waiterOf(value);
+    return (
+      queues !== undefined && (queues.placeOf(key, waiter) !== 'none' || queues.tokenOf(key, waiter) !== 0)
+    );
   }
 
   placeOf({ shard, key, waiter }: LockWaitRequest): ReturnType<ShardQueues['placeOf']> {

@@ -41,6 +41,15 @@ interface Queue {
   isHeld: boolean;
 }
 
+/** The memory of a queue or a handover, and that of a waiter with its request at the leader. Each holds the key twice. */
+const QUEUE_MEMORY = 600;
+const WAITER_MEMORY = 600;
+
+/** Estimates the memory of a lock's queue. */
+export function waiterMemoryOf(key: Uint8Array, waiters: number): number {
+  return QUEUE_MEMORY + waiters * WAITER_MEMORY + 2 * (1 + waiters) * key.length;
+}
+
 /** Identifies a waiter within a group. */
 export function waiterName(key: Uint8Array, id: number): string {
   return nameIn(binaryText(key), id);
@@ -55,6 +64,10 @@ export function waiterKey(itemId: Uint8Array): Uint8Array {
   return itemId.subarray(WAITER_BYTES);
 }
 
+function memoryOf({ key, waiters }: Queue): number {
+  return waiters.size === 0 ? 0 : waiterMemoryOf(key, waiters.size);
+}
+
 function firstOf({ waiters }: Queue): Waiter {
   return must(waiters.values().next().value, 'a queue has a waiter');
 }
@@ -67,6 +80,8 @@ function byTicket(left: { readonly ticket: number }, right: { readonly ticket: n
 export class ShardQueues {
   /** No place expires before this time. */
   dueAt: number = Number.POSITIVE_INFINITY;
+  /** An estimate for the queues and the handovers. */
+  memoryBytes = 0;
   readonly #items: WaiterItems;
   readonly #woken: Set<string>;
   readonly #queues = new Map<string, Queue>();
@@ -91,8 +106,7 @@ export class ShardQueues {
     });
     for (const { id, ticket, expiresAt, last } of stored.sort(byTicket)) {
       const key = waiterKey(id);
-      if (waiterOf(id) === NO_WAITER)
-        this.#handovers.set(binaryText(key), { id: last, key, ticket, expiresAt });
+      if (waiterOf(id) === NO_WAITER) this.#setHandover({ id: last, key, ticket, expiresAt });
       else Object.assign(this.#add(key, waiterOf(id), ticket), { expiresAt, handoverUntil: last });
       this.dueAt = Math.min(this.dueAt, expiresAt);
     }
@@ -134,12 +148,14 @@ export class ShardQueues {
     const { id, expiresAt } = heir;
     queue.isHeld = true;
     this.#remove(heir);
-    this.#handovers.set(queue.name, { id, key: queue.key, ticket: token, expiresAt });
+    this.#setHandover({ id, key: queue.key, ticket: token, expiresAt });
     this.#store(key, NO_WAITER, token, expiresAt, id);
   }
 
   dropHandover(key: Uint8Array): void {
-    if (this.#handovers.delete(binaryText(key))) this.#items.delete(withWaiter(NO_WAITER, key));
+    if (!this.#handovers.delete(binaryText(key))) return;
+    this.memoryBytes -= waiterMemoryOf(key, 0);
+    this.#items.delete(withWaiter(NO_WAITER, key));
   }
 
   /** Renews a waiter's place, or gives it the last one if there is room. */
@@ -200,6 +216,12 @@ export class ShardQueues {
     this.dueAt = Math.min(this.dueAt, expiresAt);
   }
 
+  #setHandover(handover: Handover): void {
+    const name = binaryText(handover.key);
+    if (!this.#handovers.has(name)) this.memoryBytes += waiterMemoryOf(handover.key, 0);
+    this.#handovers.set(name, handover);
+  }
+
   #all(): Waiter[] {
     return [...this.#queues.values()].flatMap(({ waiters }) => [...waiters.values()]);
   }
@@ -217,7 +239,9 @@ export class ShardQueues {
       isHeld: false,
     };
     const waiter = { id, queue, ticket, expiresAt: 0, handoverUntil: 0 };
+    this.memoryBytes -= memoryOf(queue);
     queue.waiters.set(id, waiter);
+    this.memoryBytes += memoryOf(queue);
     this.#queues.set(name, queue);
     this.#count++;
     return waiter;
@@ -226,7 +250,9 @@ export class ShardQueues {
   #remove(waiter: Waiter): void {
     const { id, queue } = waiter;
     this.#items.delete(withWaiter(id, queue.key));
+    this.memoryBytes -= memoryOf(queue);
     queue.waiters.delete(id);
+    this.memoryBytes += memoryOf(queue);
     this.#count--;
     this.#wake(waiter);
     if (queue.waiters.size === 0) this.#queues.delete(queue.name);

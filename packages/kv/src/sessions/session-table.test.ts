@@ -95,6 +95,16 @@ describe('the cache of session rows', () => {
     expect(rows.versions(one)).toEqual([1, 3]);
   });
 
+  test('rows that were only read leave a cache that has shrunk', () => {
+    const rows = new Table();
+    rows.write(sessionOf(1000), 0, 1);
+    rows.table.flush();
+    rows.table.bytesMax = 1;
+    expect(rows.table.isFull).toBe(true);
+    rows.table.flush();
+    expect(rows.table.isFull).toBe(false);
+  });
+
   test('a deleted row is also evicted', () => {
     const rows = new Table();
     const session = sessionOf(1000);

@@ -20,10 +20,10 @@ const rowScratch = new Scratch();
  * each other, so no choice of session IDs can slow down lookups.
  */
 export class SessionTable {
+  bytesMax: number;
   readonly #store: StateStore;
   readonly #hasher: Hasher;
   readonly #writer: ItemWriter;
-  readonly #bytesMax: number;
   readonly #rows: Map<number, SessionRow> = new Map();
   #bytes = 0;
   #dirty: SessionRow[] = [];
@@ -34,7 +34,7 @@ export class SessionTable {
     this.#writer = writer;
     this.#store = store;
     this.#hasher = hasher;
-    this.#bytesMax = bytesMax;
+    this.bytesMax = bytesMax;
   }
 
   /** The row of a session in a shard; undefined if there is none. `mix` is `mixSession(session)`. */
@@ -107,7 +107,7 @@ export class SessionTable {
 
   /** Whether the cache should be flushed before the current apply batch ends. */
   get isFull(): boolean {
-    return this.#dirty.length >= DIRTY_ROWS_MAX || this.#bytes > this.#bytesMax;
+    return this.#dirty.length >= DIRTY_ROWS_MAX || this.#bytes > this.bytesMax;
   }
 
   /** Flushes the rows if they cannot wait for the end of the apply batch. */
@@ -118,13 +118,12 @@ export class SessionTable {
 
   flush(): void {
     const dirty = this.#dirty;
-    if (dirty.length === 0) return;
     for (const row of dirty) if (row.dirty) this.#write(row);
-    this.#dirty = [];
-    if (this.#bytes <= this.#bytesMax) return;
+    if (dirty.length > 0) this.#dirty = [];
+    if (this.#bytes <= this.bytesMax) return;
     for (const slot of this.#rows.keys()) {
       this.#evict(slot);
-      if (this.#bytes <= KEPT_SHARE * this.#bytesMax) return;
+      if (this.#bytes <= KEPT_SHARE * this.bytesMax) return;
     }
   }
 

@@ -1,3 +1,4 @@
+import { lockMemory } from './lock-memory.ts';
 import { type Span, SpanSet } from './spans.ts';
 
 /** How long a reservation lasts, and the least time for which a waiter's attempt protects it, in ms of log time. */
@@ -13,6 +14,7 @@ const DELAYED_MAX = 1_024;
 
 interface Reservation {
   readonly keys: SpanSet;
+  readonly memoryBytes: number;
   readonly untilMs: number;
   /** Its position in the order in which the shard's reservations began. */
   readonly turn: number;
@@ -74,6 +76,16 @@ export class Reservations {
     return this.#reads.size > 0;
   }
 
+  /** Forgets what has expired. Returns the memory of what grows with the size of a transaction. */
+  memoryAt(nowMs: number): number {
+    if (this.isEmpty && this.#delayed.size === 0) return 0;
+    this.#expire(nowMs);
+    let bytes = 0;
+    for (const { memoryBytes } of this.#reads.values()) bytes += memoryBytes;
+    for (const { names } of this.#counterWaiters.values()) bytes += lockMemory.spanBytes * names.size;
+    return bytes;
+  }
+
   /** Replaces the transaction's reservation, which keeps its turn. Without keys, it ends it. */
   reserve(priority: number, spans: readonly Span[], nowMs: number): void {
     this.#expire(nowMs);
@@ -81,7 +93,11 @@ export class Reservations {
       this.release(priority);
     } else if (this.#reads.size < COUNT_MAX || this.#reads.has(priority)) {
       const turn = this.#reads.get(priority)?.turn ?? ++this.#lastTurn;
-      this.#reads.set(priority, { keys: new SpanSet(spans), untilMs: nowMs + LIFE_MS, turn });
+      const memoryBytes = spans.reduce(
+        (sum, { from, to }) => sum + lockMemory.spanBytes + from.length + to.length,
+        0,
+      );
+      this.#reads.set(priority, { keys: new SpanSet(spans), memoryBytes, untilMs: nowMs + LIFE_MS, turn });
     }
   }
 

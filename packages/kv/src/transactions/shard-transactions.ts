@@ -12,7 +12,9 @@ export interface Intent {
   /** Log times. */
   readonly preparedAt: number;
   readonly settleAt: number;
+  /** As stored. */
   readonly bytes: number;
+  readonly memoryBytes: number;
   readonly exclusive: SpanSet;
   readonly shared: SpanSet;
   /** Its pending increments, by key. These keys are in `exclusive`, but other increments may join them. */
@@ -52,6 +54,8 @@ export class ShardTransactions {
   readonly decisions: Map<string, Decision> = new Map();
   readonly reservations: Reservations = new Reservations();
   intentBytes = 0;
+  /** Of the intents and the decisions. */
+  memoryBytes = 0;
 
   /** Whether the shard has neither intents nor waiters, so that operations can skip all checks. */
   get isUncontended(): boolean {

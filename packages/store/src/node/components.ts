@@ -24,6 +24,7 @@ import { VitalsCollector } from '../admin/status/vitals-collector.ts';
 import { Surveys } from '../admin/survey.ts';
 import { serveLeaderTransfers } from '../admin/transfer-leader.ts';
 import { Admission } from '../admission/admission.ts';
+import { LockBudget } from '../admission/lock-budget.ts';
 import { serveAuth } from '../auth/auth-admin.ts';
 import { Authorizer } from '../auth/authorizer.ts';
 import { Deferrals } from '../background/deferrals.ts';
@@ -97,6 +98,7 @@ import { PollService } from '../watch/poll-service.ts';
 import { QueueListing } from '../work-queues/queue-listing.ts';
 import { QueueMeter } from '../work-queues/queue-meter.ts';
 import type { FeatureContext, StoreContext } from './context.ts';
+import { GroupShares } from './group-shares.ts';
 import type { Lifecycle } from './lifecycle.ts';
 import { LogTimeMonitor } from './log-time-monitor.ts';
 import { LogTimeObserver } from './log-time-observer.ts';
@@ -325,10 +327,12 @@ export class StoreComponents {
     );
     const sampler = new KeySampler(context);
     const pins = register(new PinRegistry(context));
+    const shares = register(new GroupShares(context, logTime));
     this.service = register(
       new RpcService({
         ...context,
         admission,
+        lockBudget: new LockBudget(shares, logTime),
         waitingReads,
         intentWaits,
         coldReads: tiering.reads,
@@ -346,7 +350,7 @@ export class StoreComponents {
     if (this.rangeCaches !== undefined) register(new RangeCacheDriver(context, this.rangeCaches));
     const relay = register(new ClientRelay(context, acceptClient));
     this.transactions = register(new TransactionRecovery(context, logTime));
-    const feedBudget = register(new FeedBudget(context));
+    const feedBudget = new FeedBudget(shares);
     const polls = register(new PollService({ ...context, logTime, coldReads: tiering.reads, feedBudget }));
     register(new LockWaitService(context));
     register(new KeyQueueService(context));

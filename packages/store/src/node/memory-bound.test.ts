@@ -13,7 +13,7 @@ test('the limits of the queues fall to what the other holders leave, and return'
     bound.tick();
     return queues.map(({ bytes }) => bytes / MIB);
   };
-  expect([0, 178, 300, 0].map(limitsWith)).toEqual([
+  expect([0, 162, 300, 0].map(limitsWith)).toEqual([
     [32, 48],
     [30, 20],
     [8, 12],

@@ -7,13 +7,15 @@ const FULL_BYTES = 576 * MIB;
 const QUEUE_FLOOR = 1 / 4;
 
 /** The holders whose limits fall while the others use the bound. */
-type Queue = 'requests' | 'reads' | 'replies' | 'polls' | 'snapshots' | 'relay';
+type Queue = 'requests' | 'reads' | 'replies' | 'polls' | 'snapshots' | 'relay' | 'tickets';
+/** The holders that are part of a group's state. */
+type Replicated = 'feeds' | 'intents' | 'waiters';
 /** The holders whose use is not measured. Their shares count as used. */
-const reserved = ['entries', 'inbox', 'logIndex'] as const;
+const reserved = ['entries', 'inbox', 'logIndex', 'sessions'] as const;
 
 /** The most that each holder may take, in bytes. */
 export type MemoryShares = Readonly<
-  Record<Queue | (typeof reserved)[number] | 'feeds' | 'connections' | 'arriving' | 'uncommitted', number>
+  Record<Queue | (typeof reserved)[number] | Replicated | 'connections' | 'arriving' | 'uncommitted', number>
 >;
 
 /** Divides the bound on what clients can make a store hold. */
@@ -26,18 +28,22 @@ export function memorySharesOf(boundBytes: number = Number.POSITIVE_INFINITY): M
   return {
     // Feeds are objects, and V8 limits its heap to at most 4 GiB.
     feeds: part(4, 2_048),
+    intents: part(8, 512),
+    waiters: part(16, 256),
     connections: part(3, 512),
     arriving: part(8, 512),
     uncommitted: part(8, 256),
     entries: part(16, 64),
     inbox: part(16, 64),
     logIndex: part(16, 320),
+    sessions: part(16, 512),
     requests: between(32, 256),
     reads: between(16, 128),
     replies: between(48, 384),
     polls: between(16, 128),
     snapshots: between(8, 64),
     relay: between(32, 128),
+    tickets: between(16, 128),
   };
 }
 

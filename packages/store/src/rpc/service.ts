@@ -19,6 +19,7 @@ import {
 import { pinId } from '@flotilla/wire/internal/read-snapshots';
 import type { Account } from '../admission/accounts.ts';
 import type { Admission } from '../admission/admission.ts';
+import { type LockBudget, LockClaim } from '../admission/lock-budget.ts';
 import { COMMAND_WEIGHT, type Rejection } from '../admission/request.ts';
 import { AuditedDeletes } from '../auth/audited-deletes.ts';
 import { checkRedirect } from '../auth/check-requests.ts';
@@ -37,7 +38,13 @@ import { outlineOf, QueuedWrites } from './queued-writes.ts';
 import { RangeDeletes } from './range-deletes.ts';
 import { ClientReadBatch, RESULT_BYTES_SOFT } from './read-batch.ts';
 import { ServiceStats } from './service-stats.ts';
-import { type BatchOwner, type ReplyTarget, WriteBatch, type WriteOrigin } from './write-batch.ts';
+import {
+  type BatchOwner,
+  type Claims,
+  type ReplyTarget,
+  WriteBatch,
+  type WriteOrigin,
+} from './write-batch.ts';
 
 /** The memory of a waiting batch of reads, besides its bytes. */
 const READ_BATCH_BYTES = 512;
@@ -57,6 +64,7 @@ interface BatchObserver {
 export interface ServiceOptions extends FeatureContext {
   readonly logTime: () => number;
   readonly admission: Admission;
+  readonly lockBudget: LockBudget;
   readonly observer: BatchObserver;
   /** Completes the feed commands of a batch with what only the leader knows. */
   readonly stampFeeds: (connection: ClientConnection, replica: DataReplica, entry: Uint8Array) => Uint8Array;
@@ -121,7 +129,8 @@ export class RpcService implements BatchOwner {
   }
 
   budgetsTaken(): Readonly<Record<string, number>> {
-    return { rangeDeleteKeys: this.#rangeDeletes.keys, readBytes: this.#readBytes };
+    const lockBytes = this.#options.lockBudget.claimedBytes;
+    return { rangeDeleteKeys: this.#rangeDeletes.keys, readBytes: this.#readBytes, lockBytes };
   }
 
   now(): number {
@@ -141,7 +150,8 @@ export class RpcService implements BatchOwner {
     this.stats.writeRefused(refusal);
   }
 
-  writeAnswered(arrivedAtMs: number, rangeKeys: number): void {
+  writeAnswered(arrivedAtMs: number, { rangeKeys, locks }: Claims): void {
+    locks.release();
     this.#rangeDeletes.keys -= rangeKeys;
     this.#options.host.background.recordRequest(arrivedAtMs);
   }
@@ -295,7 +305,8 @@ export class RpcService implements BatchOwner {
     const ranges = this.#rangeDeletes;
     const keysBefore = ranges.keys;
     let deletes: AuditedDeletes | undefined;
-    let reserved: Set<number> | undefined;
+    let throttled: Map<number, number> | undefined;
+    const locks = new LockClaim(this.#options.lockBudget, replica);
     const malformed = prepareBatch(
       entry,
       0,
@@ -307,9 +318,10 @@ export class RpcService implements BatchOwner {
           deletes ??= new AuditedDeletes();
           deletes.add(connection.access, command, position);
         },
-        onReserved: (position) => {
-          reserved ??= new Set();
-          reserved.add(position);
+        locks,
+        onThrottled: (position, delayMs) => {
+          throttled ??= new Map();
+          throttled.set(position, delayMs);
         },
         reservations: { gate: group.reservations, now: this.logTime },
       },
@@ -317,6 +329,7 @@ export class RpcService implements BatchOwner {
     );
     if (malformed !== undefined) {
       ranges.keys = keysBefore;
+      locks.release();
       deletes?.refused();
       writeMalformed(target.replies, request, malformed);
       target.replied();
@@ -324,11 +337,11 @@ export class RpcService implements BatchOwner {
     }
     this.stats.writes += entryCount(entry);
     this.#options.observer.onWrites(checked.entry);
-    const rangeKeys = ranges.keys - keysBefore;
+    const claims = { rangeKeys: ranges.keys - keysBefore, locks };
     const part = this.admission.beginProposal(replica, account, weightOf(entry));
     this.#options.host.propose(
       replica,
-      new WriteBatch(this, origin, target, entry, rangeKeys, part, denials, deletes, reserved),
+      new WriteBatch(this, origin, target, entry, claims, part, denials, deletes, throttled),
     );
   }
 

@@ -18,7 +18,7 @@ function batchOf(ops: readonly Op[]): WriteBatch {
   for (const op of ops)
     writeCommand(out, { ...emptyCommand(), op, key: Uint8Array.of(1), value: new Uint8Array(0) });
   const unused = undefined as never;
-  return new WriteBatch(unused, unused, unused, out.finish(), 0, unused);
+  return new WriteBatch(unused, unused, unused, out.finish(), unused, unused);
 }
 
 test('a batch of only deletes is allowed on a nearly full disk', () => {

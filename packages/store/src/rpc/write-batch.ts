@@ -13,6 +13,7 @@ import {
 } from '@flotilla/wire';
 import type { Account } from '../admission/accounts.ts';
 import type { Admission } from '../admission/admission.ts';
+import type { LockClaim } from '../admission/lock-budget.ts';
 import type { ProposedWrites } from '../admission/write-window.ts';
 import type { AuditedDeletes } from '../auth/audited-deletes.ts';
 import { type Denials, insertDenials } from '../auth/check-writes.ts';
@@ -21,7 +22,7 @@ import type { ColdReads } from '../tiering/cold-reads.ts';
 import { replaceResults } from '../tiering/failed-results.ts';
 import type { Recalls } from '../tiering/recall.ts';
 import type { BlockedBatch } from '../transactions/intent-waits.ts';
-import { markReserved } from '../transactions/reserved-writes.ts';
+import { markThrottled } from '../transactions/throttled-writes.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { isKeepalive } from './keepalives.ts';
 
@@ -40,6 +41,13 @@ export interface WriteOrigin {
   readonly mayWait: boolean;
 }
 
+/** What a batch holds of the leader's budgets until it has an outcome. */
+export interface Claims {
+  /** The keys that its range deletes may remove. */
+  readonly rangeKeys: number;
+  readonly locks: LockClaim;
+}
+
 /** What batches need from the service. */
 export interface BatchOwner {
   now(): number;
@@ -53,8 +61,8 @@ export interface BatchOwner {
   attempt(replica: Replica, work: () => void): boolean;
   writeNotLeader(out: Writer, request: number, replica: Replica): void;
   writeRefused(refusal: Refusal, account: Account, entry: Uint8Array): void;
-  /** Called when a write batch has been answered. Releases the keys reserved for its range deletes. */
-  writeAnswered(arrivedAtMs: number, rangeKeys: number): void;
+  /** Called when a write batch has been answered. Releases its claims. */
+  writeAnswered(arrivedAtMs: number, claims: Claims): void;
   readAnswered(arrivedAtMs: number): void;
   /** Called once for a batch of reads of this size, when it is first evaluated or is refused. */
   readLeft(bytes: number): void;
@@ -72,11 +80,11 @@ export class WriteBatch implements Proposal {
   readonly #owner: BatchOwner;
   readonly #target: ReplyTarget;
   readonly #origin: WriteOrigin;
-  readonly #rangeKeys: number;
+  readonly #claims: Claims;
   readonly #denials: Denials | undefined;
   readonly #deletes: AuditedDeletes | undefined;
-  /** The positions of the writes that a reservation has refused. */
-  readonly #reserved: ReadonlySet<number> | undefined;
+  /** The delays of the commands that the leader has throttled, by position. */
+  readonly #throttled: ReadonlyMap<number, number> | undefined;
   readonly #part: ProposedWrites;
   #resultsAt = -1;
 
@@ -85,20 +93,20 @@ export class WriteBatch implements Proposal {
     origin: WriteOrigin,
     target: ReplyTarget,
     entry: Uint8Array,
-    rangeKeys: number,
+    claims: Claims,
     part: ProposedWrites,
     denials?: Denials,
     deletes?: AuditedDeletes,
-    reserved?: ReadonlySet<number>,
+    throttled?: ReadonlyMap<number, number>,
   ) {
     this.#owner = owner;
     this.#origin = origin;
     this.#target = target;
     this.data = entry;
-    this.#rangeKeys = rangeKeys;
+    this.#claims = claims;
     this.#denials = denials;
     this.#deletes = deletes;
-    this.#reserved = reserved;
+    this.#throttled = throttled;
     this.#part = part;
   }
 
@@ -130,7 +138,7 @@ export class WriteBatch implements Proposal {
     if (!this.#origin.replica.machine.wanted.isEmpty)
       replaceResults(replies, this.#owner.recalls.start(this.#origin.replica, this.#part.sentAtMs));
     this.#deletes?.applied(replies.bytes.subarray(this.#resultsAt + 4, replies.length));
-    if (this.#reserved !== undefined) markReserved(replies, this.#resultsAt + 4, this.#reserved);
+    if (this.#throttled !== undefined) markThrottled(replies, this.#resultsAt + 4, this.#throttled);
     if (this.#denials !== undefined) insertDenials(replies, this.#resultsAt + 4, this.#denials);
     endResults(replies, this.#resultsAt);
     this.#replied(true);
@@ -174,6 +182,6 @@ export class WriteBatch implements Proposal {
 
   #ended(isApplied: boolean): void {
     this.#owner.admission.endProposal(this.#origin.replica, this.#part, isApplied);
-    this.#owner.writeAnswered(this.#part.sentAtMs, this.#rangeKeys);
+    this.#owner.writeAnswered(this.#part.sentAtMs, this.#claims);
   }
 }

@@ -17,6 +17,7 @@ import {
 import { mayQueue } from '../auth/rules.ts';
 import type { FeatureContext } from '../node/context.ts';
 import { isDataReplica, isLedGroup } from '../node/data-replicas.ts';
+import type { MemoryLimit } from '../node/memory-bound.ts';
 import type { ClientConnection } from '../rpc/client-connection.ts';
 import { ContentionLog, serveContention } from './contention-log.ts';
 import { type Contestant, KeyQueue } from './key-queue.ts';
@@ -25,7 +26,9 @@ import { type Contestant, KeyQueue } from './key-queue.ts';
 const TICKET_MS = 1_000;
 /** How long the waiters of a client that may be frozen keep their places. */
 const SUSPECT_MS = 5_000;
-const TICKETS_MAX = 65_536;
+/** The memory of a ticket, and that of a line without its key, which it holds twice. */
+const TICKET_BYTES = 450;
+const LINE_BYTES = 900;
 const TICKETS_PER_CONNECTION_MAX = 16_384;
 const OVERLOADED_RETRY_MS = 500;
 
@@ -63,12 +66,15 @@ export class KeyQueueService {
   readonly #lines = new Map<string, Line>();
   readonly #byPriority = new Map<number, Set<Ticket>>();
   readonly #byConnection = new Map<ClientConnection, Set<Ticket>>();
+  readonly #limit: MemoryLimit;
   #tickets = 0;
+  #lineBytes = 0;
   #waits = 0;
   #expired = 0;
 
   constructor(context: FeatureContext) {
     this.#context = context;
+    this.#limit = context.memory.limit('tickets', () => this.#bytes);
     this.#contention = new ContentionLog(context.now);
     serveContention(context, this.#contention);
     context.clients.serve(FrameKind.keyTurn, (connection, body) => this.#onRequest(connection, body));
@@ -81,7 +87,11 @@ export class KeyQueueService {
   }
 
   budgetsTaken(): Readonly<Record<string, number>> {
-    return { turns: this.#tickets };
+    return { turns: this.#tickets, turnBytes: this.#bytes };
+  }
+
+  get #bytes(): number {
+    return TICKET_BYTES * this.#tickets + this.#lineBytes;
   }
 
   /** Handles a `keyTurn` frame. Throws `DecodeError` if it is malformed. */
@@ -126,6 +136,7 @@ export class KeyQueueService {
       askedAtMs,
       grantedAtMs: undefined,
     };
+    if (!this.#lines.has(name)) this.#lineBytes += bytesOf(line);
     this.#lines.set(name, line);
     addTo(this.#byPriority, priority, ticket);
     addTo(this.#byConnection, connection, ticket);
@@ -204,7 +215,7 @@ export class KeyQueueService {
       writeBatchDenied(replies, wanted.request, access.deny('transaction', 'read'));
     } else if (!this.#serves(wanted)) {
       writeKeyQueueAnswer(replies, wanted.request, KeyQueueAnswer.elsewhere);
-    } else if (this.#tickets >= TICKETS_MAX || own >= TICKETS_PER_CONNECTION_MAX) {
+    } else if (this.#bytes >= this.#limit.bytes || own >= TICKETS_PER_CONNECTION_MAX) {
       const why = 'too many transactions wait for their turns';
       writeBatchWait(replies, wanted.request, BatchStatus.overloaded, OVERLOADED_RETRY_MS, why);
     } else {
@@ -223,7 +234,7 @@ export class KeyQueueService {
     const byLine = Map.groupBy(tickets, ({ line }) => line);
     for (const [line, leaving] of byLine) {
       line.queue.remove(leaving);
-      if (line.queue.isEmpty) this.#lines.delete(line.name);
+      if (line.queue.isEmpty && this.#lines.delete(line.name)) this.#lineBytes -= bytesOf(line);
     }
     for (const ticket of tickets) {
       removeFrom(this.#byPriority, ticket.priority, ticket);
@@ -247,6 +258,10 @@ export class KeyQueueService {
     this.#contention.waitEnded(line.key, this.#context.now() - askedAtMs);
     answer(connection, request, why);
   }
+}
+
+function bytesOf({ key }: Line): number {
+  return LINE_BYTES + 2 * key.length;
 }
 
 function answer(connection: ClientConnection, request: number, what: KeyQueueAnswer): void {

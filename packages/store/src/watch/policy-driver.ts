@@ -33,7 +33,6 @@ export class WatchPolicyDriver {
     const isDue = this.#task.takeIfDue() || config().number !== this.#configNumber;
     this.#configNumber = config().number;
     if (this.#configNumber === 0) return;
-    if (isDue) this.#budget.refresh();
     // Neither a config nor a shortage of space wakes a quiesced group. A new leader may be about to receive a shard.
     const replicas = [...ledGroups(isDue ? host.replicas() : this.#watch())].filter(
       (replica) => replica.machine.polls.policy !== undefined && (isDue || this.#hasChanged(replica)),

@@ -100,7 +100,7 @@ export interface Resolve {
   readonly commits: boolean;
 }
 
-interface Reserve {
+export interface Reserve {
   readonly op: typeof Op.reserve;
   readonly priority: number;
   readonly part: Part;

@@ -105,7 +105,7 @@ const rows: readonly Row[] = [
     'a write that meets a reservation is repeated soon',
     ['waits only a few milliseconds'],
     script,
-    changeOf('store/transactions/reserved-writes.ts')('!positions.has(position)', 'positions.size > 0'),
+    changeOf('store/transactions/throttled-writes.ts')('delayMs === undefined', 'delayMs !== 0'),
   ],
   [
     'atomic-readers-starve-writers',

@@ -221,7 +221,7 @@ const rows: readonly Row[] = [
     'the feeds of a group fit the memory of its smallest replica',
     ['ended watches give way with an error'],
     scale,
-    budget('this.#reported.get(id) ?? this.#bytesMax', 'this.#bytesMax'),
+    changeOf('store/node/group-shares.ts')('this.#reported.get(id) ?? this.#own', 'this.#own'),
   ],
   [
     'watch-memory-grows-by-replacements',
