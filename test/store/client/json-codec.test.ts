@@ -312,6 +312,7 @@ describe('writing back', () => {
     ['a rounded decimal', z.string().transform(Number), '"1.0000000000000000001"', String, unseen],
     ['a schema that changes its input', Mutating, '{"n":2000}', (u) => u, unseen],
     ['an appended element over HTTP', Blocks, '[{"n":1,"note":"a"}]', (all) => [...structuredClone(all), { img: 1, note: 'b' }], '[{"n":1,"note":"a"},{"img":1,"note":"b"}]'],
+    ['a clone with another order of fields', z.array(Count.extend({ m: z.int() })), '[{"n":1,"m":2,"x":1}]', () => [{ m: 2, n: 1 }], '[{"n":1,"m":2,"x":1}]'],
     ['reordered clones', Cart, '[{"n":1,"x":1},{"n":2}]', (all) => structuredClone(all).reverse(), '[{"n":2},{"n":1,"x":1}]'],
     ['one of two clones that look equal', Cart, '[{"n":1,"x":1},{"n":1}]', (all) => structuredClone(all).slice(1), /a new element may/],
     ['an ID that a copy has rounded', undefined, `{"id":${ID}}`, viaHttp, /a rounded copy/],

@@ -249,6 +249,8 @@ test('a write-back keeps the writes of its transaction', () =>
     await db.put('k', '{"name":"a","count":5,"secret":1}');
     await db.transaction(async (tx) => {
       const read = await names.in(tx).get('k');
+      expect(() => items.in(tx).put('k', { count: 4 })).toThrow('this view has not read');
+      await items.in(tx).get('k');
       items.in(tx).put('k', { count: 4 });
       names.in(tx).put('k', { ...read?.value, name: 'b' });
     });
@@ -259,6 +261,20 @@ test('a write-back keeps the writes of its transaction', () =>
       names.in(tx).put('k', { name: 'c' });
     });
     expect((await db.get('k'))?.json()).toEqual({ name: 'c' });
+    await db.transaction(async (tx) => {
+      tx.put('new', '{"name":"a","count":5}');
+      await items.in(tx).get('new');
+      items.in(tx).put('new', { count: 4 });
+    });
+    expect((await db.get('new'))?.json()).toEqual({ name: 'a', count: 4 });
+    const carts = db.json('', { schema: z.array(Item) });
+    await db.put('cart', '[{"count":1,"x":1},{"count":2}]');
+    const outdated = db.transaction(async (tx) => {
+      const cart = (await carts.in(tx).get('cart'))?.value ?? [];
+      tx.put('cart', '[{"count":1,"x":1},{"count":2,"x":2}]');
+      carts.in(tx).put('cart', cart);
+    });
+    await expect(outdated).rejects.toThrow('read the key again');
   }));
 
 test('an asynchronous check that fails erases nothing', () =>
@@ -274,18 +290,20 @@ test('an asynchronous check that fails erases nothing', () =>
     const { version } = await db.put('k', '{"count":1,"x":1}');
     const read = { count: 0, ...(await view.get('k'))?.value };
     next = () => ({ issues: [{ message: 'not found' }] });
-    await expect(view.put('k', read)).rejects.toThrow('read the key again');
+    await expect(view.put('k', read)).rejects.toThrow('To repair it');
     next = () => {
       throw new Error('down');
     };
     await expect(view.put('k', { count: 2 }, { ifVersion: version })).rejects.toThrow('the schema threw');
     await expect(view.update('k', () => ({ count: 0.5 }))).rejects.toThrow('the value for "k" is invalid');
-    const unread = view.transaction(async (tx) => {
-      await tx.raw.get('k');
-      tx.put('k', { count: 2 });
+    await view.transaction(async (tx) => {
+      for (const count of [2, 3]) {
+        await tx.get('k');
+        tx.put('k', { count });
+      }
+      expect(() => tx.put('k', { count: 4 })).toThrow('await its get() first');
     });
-    await expect(unread).rejects.toThrow('await get() of this view first');
-    expect((await db.get('k'))?.text()).toBe('{"count":1,"x":1}');
+    expect((await db.get('k'))?.text()).toBe('{"count":3,"x":1}');
   }));
 
 test('a put finds the parts of a read at any depth', () =>

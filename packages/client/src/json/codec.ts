@@ -36,8 +36,6 @@ type Validated<T> =
 
 const NOT_JSON: readonly ValueIssue[] = [{ path: [], message: 'it is not JSON' }];
 
-const THREW = 'the schema threw';
-
 function messageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
 }
@@ -126,16 +124,13 @@ export class JsonCodec<T> {
     return printable(ttl === undefined ? typed : { ...typed, ttl });
   }
 
-  /**
-   * Returns what `encode` needs to replace a record. An invalid record cannot have been read, so it has no origin. If
-   * the schema throws, the record may be valid, so this throws too.
-   */
-  originOf(record: KeyRecord | undefined): Eventual<Origin | undefined> {
+  /** Returns what `encode` needs to replace a record. Throws if it is invalid, because its unknown fields cannot be told. */
+  originOf(record: KeyRecord | undefined): Eventual<Origin> {
     if (record === undefined) return ABSENT;
     return after(this.parse(record.key, record.value, record.version), (parsed) => {
       if (!(parsed instanceof InvalidValueError)) return parsed.origin();
-      if (parsed.issues[0]?.message.startsWith(THREW)) throw parsed;
-      return undefined;
+      parsed.message += '. To repair it, use a view without a schema';
+      throw parsed;
     });
   }
 
@@ -190,7 +185,7 @@ export class JsonCodec<T> {
   }
 
   #schemaError(key: string, version: number | undefined, json: unknown, thrown: unknown): InvalidValueError {
-    const issues = [{ path: [], message: `${THREW}: ${messageOf(thrown)}` }];
+    const issues = [{ path: [], message: `the schema threw: ${messageOf(thrown)}` }];
     return this.#error(key, version, issues, json);
   }
 

@@ -1,3 +1,4 @@
+import { binaryText, equalBytes, quote } from '@flotilla/base';
 import { listOf } from '../calls/many-keys.ts';
 import { asScan, type Scan } from '../calls/scan.ts';
 import type { Scope } from '../calls/scope.ts';
@@ -10,11 +11,14 @@ import { leaseKeyOf } from '../transactions/lease-check.ts';
 import type { Check, Tx, TxRange } from '../transactions/types.ts';
 import type { Bytes, KeyRecord } from '../values.ts';
 import { type JsonCodec, orThrow } from './codec.ts';
-import type { Origin } from './origin.ts';
+import { ABSENT, type Origin } from './origin.ts';
 import type { JsonRecord } from './types.ts';
 
-/** By the bytes that a transaction has read and by schema, their origin. Each call of `view.in` creates another `JsonTx`. */
-const origins = new WeakMap<Uint8Array, Map<unknown, () => Origin>>();
+/** By schema, the last read of a key. It is undefined if the key was absent. */
+type Reads = Map<unknown, { readonly bytes: Uint8Array; readonly origin: () => Origin } | undefined>;
+
+/** By transaction and key. Each call of `view.in` creates another `JsonTx`. */
+const reads = new WeakMap<TransactionBuffer, Map<string, Reads>>();
 
 /** The keys of a typed view in a running transaction. Reads throw `InvalidValueError` for an invalid record. */
 export class JsonTx<T, Input = T> {
@@ -50,15 +54,18 @@ export class JsonTx<T, Input = T> {
 
   /** Returns the record of a key, or undefined if it is absent. */
   async get(key: Bytes): Promise<JsonRecord<T> | undefined> {
-    const record = await this.#tx.get(this.#inner.stored(key));
-    return record && this.#decode(record);
+    const stored = this.#inner.stored(key);
+    const record = await this.#tx.get(stored);
+    return record ? this.#decode(record) : this.#absent(stored);
   }
 
   /** Returns the records in the order of `keys`. */
   async getMany(keys: readonly Bytes[]): Promise<(JsonRecord<T> | undefined)[]> {
     const stored = listOf('getMany', keys).map((key) => this.#inner.stored(key));
     const records = await this.#tx.getMany(stored);
-    return Promise.all(records.map(async (record) => record && this.#decode(record)));
+    return Promise.all(
+      stored.map(async (key, at) => (records[at] ? this.#decode(records[at]) : this.#absent(key))),
+    );
   }
 
   /** Iterates over a range in key order; by default, over the whole view. */
@@ -67,7 +74,7 @@ export class JsonTx<T, Input = T> {
   }
 
   /**
-   * Sets the value of a key. If the transaction has read the key, the stored fields that the schema removes are kept. An
+   * Sets the value of a key. If this view has read the key, the stored fields that the schema removes are kept. An
    * invalid value throws at once, or fails the commit if the schema is asynchronous.
    */
   put(key: Bytes, value: Input, options?: Pick<WriteOptions, 'ttl' | 'keepTtl'>): void {
@@ -95,23 +102,37 @@ export class JsonTx<T, Input = T> {
     for await (const record of this.#tx.scanOf(this.#keys, range)) yield await this.#decode(record);
   }
 
-  async #decode(record: KeyRecord): Promise<JsonRecord<T>> {
-    const remember = (origin: () => Origin): unknown =>
-      origins.getOrInsertComputed(record.value, () => new Map()).set(this.#codec.schema, origin);
-    return orThrow(await this.#codec.decode(record, this.#inner.visible(record.keyBytes), remember));
+  #absent(key: Uint8Array): undefined {
+    this.#readsOf(key).set(this.#codec.schema, undefined);
   }
 
-  /** Returns how this view reads the key's current value, including the writes of the transaction. */
+  async #decode(record: KeyRecord): Promise<JsonRecord<T>> {
+    const { keyBytes, value: bytes } = record;
+    const remember = (origin: () => Origin): Reads =>
+      this.#readsOf(keyBytes).set(this.#codec.schema, { bytes, origin });
+    return orThrow(await this.#codec.decode(record, this.#inner.visible(keyBytes), remember));
+  }
+
+  #readsOf(key: Uint8Array): Reads {
+    return reads
+      .getOrInsertComputed(this.#tx, () => new Map())
+      .getOrInsertComputed(binaryText(key), () => new Map());
+  }
+
+  /** Returns how this view reads the key's current value, or undefined if no view has read the key. */
   #originOf(key: Uint8Array): Origin | undefined {
-    const known = this.#tx.knownOf(key);
-    if (known === undefined) return undefined;
-    const { record } = known;
-    const origin =
-      (record && origins.get(record.value)?.get(this.#codec.schema)?.()) ?? this.#codec.originOf(record);
-    if (!(origin instanceof Promise)) return origin;
-    origin.catch(() => {});
+    const bySchema = reads.get(this.#tx)?.get(binaryText(key));
+    if (bySchema === undefined) return undefined;
+    const record = this.#tx.currentOf(key);
+    if (record === undefined) return ABSENT;
+    const { schema } = this.#codec;
+    const last = bySchema.get(schema);
+    if (last !== undefined && equalBytes(last.bytes, record.value)) return last.origin();
+    const origin = bySchema.has(schema) ? this.#codec.originOf(record) : undefined;
+    if (origin !== undefined && !(origin instanceof Promise)) return origin;
+    origin?.catch(() => {});
     throw new InvalidArgumentError(
-      'with an asynchronous schema, put needs the current value of a key that the transaction has read: await get() of this view first',
+      `this view has not read the current value of ${quote(record.key)}, so a put could erase fields: await its get() first, or convert the record in a view without a schema`,
     );
   }
 }

@@ -28,7 +28,7 @@ import {
 const DEPTH_MAX = 1_000;
 
 export const REPLACE: string = 'change the stored form with update() in a view without a schema';
-const NOT_SHOWN = `the schema replaces, renames or omits stored data here, which the write would erase: leave out a field that the schema computes; otherwise ${REPLACE}`;
+const NOT_SHOWN = `the schema replaces, renames or omits stored data here, which the write would erase: leave out a field that the schema computes, delete a field by setting it to undefined, or ${REPLACE}`;
 
 /** A part of a value cannot be written. */
 export class Refusal extends Error implements ValueIssue {
@@ -238,6 +238,7 @@ export class JsonWriter {
       .map(sourceOf)
       .map((source) => (source?.key === this.#target.key ? source : undefined));
     const hasMarks = sources.some(Boolean);
+    if (!hasMarks && isSame(copyOf(items), array.seen)) return parts;
     // An earlier write of the same value may have changed an element, but not what a read omits from it.
     const idOf = (seen: unknown, omitted: string) =>
       hasMarks && typeof seen === 'object' && omitted ? `+${omitted}` : sortKeyOf(seen);
@@ -247,15 +248,13 @@ export class JsonWriter {
       const equals = left.get(source ? idOf(source.seen, source.omitted) : sortKeyOf(copyOf(item))) ?? [];
       return equals.splice(source ? equals.findLastIndex(({ seen }) => isSame(seen, source.seen)) : -1, 1)[0];
     });
-    const hasNew = items.some(
-      (item, at) => (isPlain(item) || Array.isArray(item)) && !origins[at] && !sources[at],
-    );
+    const hasNew = items.some((item, at) => (isPlain(item) || Array.isArray(item)) && !origins[at]);
     const removed = left.values().toArray().flat();
     const hasTwin = !hasMarks && origins.some((origin) => origin && left.get(sortKeyOf(origin.seen))?.length);
     // Without marks, it is not known which of several elements that look equal was removed.
     if ((hasNew && removed.some(omittedOf)) || (hasTwin && omittedOf(array)))
       throw this.#refusal(
-        `a new element may replace one with stored data that a read omits: change an element with { ...element }, remove it in a separate write, or ${REPLACE}`,
+        `a new element may replace one with stored data that a read omits: read the key again and change an element with { ...element }, remove it in a separate write, or ${REPLACE}`,
       );
     return origins;
   }

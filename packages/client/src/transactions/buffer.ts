@@ -150,10 +150,9 @@ export class TransactionBuffer implements Tx {
     return this.#view(stored, record, writes);
   }
 
-  /** Returns what `get` would, or undefined if the transaction has not read the key. */
-  knownOf(key: Bytes): Known | undefined {
-    const stored = this.#stored(key);
-    return this.reads.find(stored) && this.#find(stored);
+  /** Returns what `get` would for a key that it has returned before. */
+  currentOf(key: Bytes): KeyRecord | undefined {
+    return this.#find(this.#stored(key))?.record;
   }
 
   async getMany(keys: readonly Bytes[]): Promise<(KeyRecord | undefined)[]> {

@@ -55,9 +55,9 @@ export const values: readonly Sabotage[] = sabotagesOf([
     'a put keeps the fields of the value as the transaction has changed it',
     ['the writes of its transaction'],
     views,
-    changeOf('client/transactions/buffer.ts')(
-      'this.reads.find(stored) && this.#find(stored)',
-      'this.reads.find(stored)',
+    changeOf('client/json/transaction.ts')(
+      'equalBytes(last.bytes, record.value)',
+      'equalBytes(last.bytes, last.bytes)',
     ),
   ],
   [
