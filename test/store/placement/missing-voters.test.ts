@@ -70,7 +70,10 @@ test('a chosen single replica is healthy and stays, but new groups get three', a
     health: 'healthy',
     problems: [{ severity: 'advice', command: 'flotilla replicas 1 --stores s1,s2,s3' }],
   });
-  await cluster.drive(async () => (await cluster.connect()).admin.scale({ groups: 2 }));
+  await cluster.drive(async () => {
+    const { admin } = await cluster.connect();
+    await admin.scale({ groups: 2 });
+  });
   expect(voterCounts(cluster.config)).toEqual([3, 1, 3]);
 });
 

@@ -214,7 +214,12 @@ test('a follower that its leader has not measured counts only if a report shows 
       ],
       ['s2', reportOf('s2', [follows])],
     ]);
-    const { problems } = makeStatus({ clusterId: 'c', config: { ...config, groups, stores }, reports, after: '' });
+    const { problems } = makeStatus({
+      clusterId: 'c',
+      config: { ...config, groups, stores },
+      reports,
+      after: '',
+    });
     return problems.map(({ what }) => what);
   };
   expect(found(20_000, 1)).toEqual([]);
