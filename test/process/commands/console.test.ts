@@ -1,5 +1,6 @@
 // @module-tag release
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -252,8 +253,10 @@ describe.skipIf(executablePath === undefined)('the console', () => {
   });
 
   test('asks for a token when the access ends, names the user, and signs out', async () => {
-    const { endpoints } = await Cluster.start({ stores: 1 });
-    const tokenOf = (user: string): string => `the-token-of-the-user-${user}`;
+    const { endpoints, directory } = await Cluster.start({ stores: 1 });
+    const printable = String.fromCharCode(...Array.from({ length: 94 }, (_, at) => 33 + at));
+    const tokenOf = (user: string): string => `secret-of-${user}`.padEnd(1_024, printable);
+    const hexOf = (text: string): string => Buffer.from(text).toString('hex');
     await using db = await connect({ endpoints, token: tokenOf('root') });
     const { auth } = db.admin;
     await auth.addRole('app', { read: ['a/'] });
@@ -288,8 +291,18 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     await other.locator('#sign-out').click();
     await signIn('viewer');
     await shows('value', 'private');
+    const offer = [`flotilla.token.${hexOf(tokenOf('viewer'))}`, 'flotilla.v1'];
+    const socket = new WebSocket(`ws://${endpoints[0]}/console/live`, offer);
+    await once(socket, 'open');
+    expect(socket.protocol).toBe('flotilla.v1');
     await auth.revokeUser('viewer', { tokens: [tokenOf('viewer')] });
-    await shows('sign-in-error', 'Your access has ended. The token is not valid');
+    await Promise.all([
+      once(socket, 'close'),
+      shows('sign-in-error', 'Your access has ended. The token is not valid'),
+    ]);
+    const log = readFileSync(join(directory, 'logs', 's1.log'), 'utf8');
+    expect(log).toContain('/console/');
+    expect(log).not.toMatch(new RegExp(`secret-of-|${hexOf('secret-of-')}`));
   });
 
   test('shows a store that is down and how to restart it', async () => {
