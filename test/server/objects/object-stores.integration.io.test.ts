@@ -48,6 +48,17 @@ describe('a directory', () => {
     expect(readdirSync(root)).toEqual([]);
   });
 
+  test('is ignored by Git, unless it has other files', async () => {
+    const [own, project] = [initialized(), initialized()];
+    writeFileSync(join(project, 'main.js'), '');
+    for (const root of [own, project])
+      await new Promise((resolve) => new ObjectStores().open(root).put('a/b', new Uint8Array(1), resolve));
+    expect([own, project].map((root) => readdirSync(root).sort())).toEqual([
+      ['.gitignore', 'a'],
+      ['a', 'main.js'],
+    ]);
+  });
+
   test('is listed in pages, without temporary files, of which the abandoned ones are removed', async () => {
     const root = initialized();
     const store = new ObjectStores().open(root);

@@ -1,4 +1,4 @@
-import { readdir, rm, rmdir, stat } from 'node:fs/promises';
+import { readdir, rm, rmdir, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { accessProblemOf } from '@flotilla/base';
 import type { ObjectPage } from '@flotilla/ports';
@@ -19,6 +19,7 @@ export class DirectoryDriver implements ObjectDriver {
   readonly #waiting = new Set<() => void>();
   /** The directories that each probe has created. They are deleted with it. */
   readonly #probeDirectories = new Map<string, readonly string[]>();
+  #hasStored = false;
   /** The sorted names of a listing that has further pages. */
   #listing:
     | {
@@ -37,7 +38,12 @@ export class DirectoryDriver implements ObjectDriver {
     return this.#withThread(signal, async () => {
       const path = join(this.#root, name);
       if (isProbeName(name)) this.#probeDirectories.set(name, await createDirectory(dirname(path)));
-      else await this.#requireClusterDirectory(name);
+      else {
+        await this.#requireClusterDirectory(name);
+        // A later write reports a fault of the volume.
+        if (!this.#hasStored) await this.#ignoreInGit().catch(() => {});
+        this.#hasStored = true;
+      }
       await writeFileAtomically(path, bytes);
     });
   }
@@ -97,6 +103,12 @@ export class DirectoryDriver implements ObjectDriver {
       }
       return { objects, more: false };
     });
+  }
+
+  /** Makes Git ignore a root that has only the cluster's directory. Unlike `ignoreInGit`, it cannot block on a hung volume. */
+  async #ignoreInGit(): Promise<void> {
+    if ((await readdir(this.#root)).length === 1)
+      await writeFile(join(this.#root, '.gitignore'), '*\n', { flag: 'wx' });
   }
 
   async #namesUnder(prefix: string): Promise<string[]> {
