@@ -140,6 +140,22 @@ test('the command of a disaster makes a drill cluster the primary', () =>
     ]);
   }));
 
+test('the plan of a takeover by a drill cluster refuses what the command refuses', () =>
+  withSites(async ({ primary, standby, archiver }) => {
+    const { point } = await standby.promote(primary, LOSSY);
+    const options = { ...primary.source, ...LOSSY, takeOver: true };
+    const expectRefusal = async (reason: string): Promise<void> => {
+      for (const command of [planPromotion, promoteStandby])
+        await expect(command(standby.db.admin, options)).rejects.toMatchObject({ reason });
+    };
+    await expectRefusal('primary-running');
+    await primary.pointAfter({ b: '2' });
+    await archiver.stop();
+    await expectRefusal('avoidable-loss');
+    for (const consent of [{ id: point.id }, { force: true }])
+      expect((await planPromotion(standby.db.admin, { ...options, ...consent })).state).toBe('drill');
+  }));
+
 test('without its destination, a drill cluster takes over only by force', () =>
   withSites(async ({ primary, standby }) => {
     await standby.promote(primary, LOSSY);

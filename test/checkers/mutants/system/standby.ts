@@ -135,6 +135,16 @@ const rows: readonly Row[] = [
     changeOf('client/admin/standby/promote.ts')('if (force === true) return error;', 'return error;'),
   ],
   [
+    'plan-skips-later-data-of-drill',
+    'the plan of a takeover by a drill cluster compares its point with the destination',
+    ['refuses what the command refuses'],
+    { test: 'test/store/standby/drill.integration.test.ts' },
+    changeOf('client/admin/standby/promote.ts')(
+      "state === 'standby' ? undefined",
+      "state !== 'committed' ? undefined",
+    ),
+  ],
+  [
     'recovery-hides-later-points',
     'a takeover after a recovery starts at what the survivors had',
     ['names later data'],

@@ -31,13 +31,8 @@ export async function planOnly(cluster: StandbyCluster, options: PromoteOptions)
   const facts = await walkToLastPoint(cluster, await cluster.inspect(), options);
   if (facts.state === 'promoted') return facts;
   const plan = { ...facts, ...(await observePrimary(cluster, facts, options)) };
-  if (facts.state !== 'drill' && decidePromotion(facts, options).kind === 'takeover')
-    // The silence has just been observed.
-    await checkTakeover(
-      cluster,
-      facts,
-      plan.activity?.kind === 'silent' ? { ...options, force: true } : options,
-    );
+  if (decidePromotion(facts, options).kind === 'takeover')
+    await checkTakeover(cluster, facts, options, plan.activity?.kind === 'silent');
   return plan;
 }
 
@@ -64,18 +59,24 @@ function actionOf(facts: PromotionFacts, options: PromoteOptions): PromotionDeci
   return decision.kind;
 }
 
-/** Returns an error if the destination cannot record the takeover, and `force` overrides that. */
+/**
+ * Returns an error if the destination cannot record the takeover, and `force` overrides that.
+ * `isSilent` says that the caller has just observed the primary's silence.
+ */
 async function checkTakeover(
   cluster: StandbyCluster,
   { state, sourceClusterId, point, problem }: PromotionFacts,
   options: PromoteOptions,
+  isSilent = false,
 ): Promise<PlannedTakeover | Error> {
   // Each further call would wait for a destination that is lost.
   if (problem?.reason === 'storage') return overridden(new BackupError('storage', problem.message), options);
+  const { id, force = false } = options;
+  const isNamed = id !== undefined || (state === 'drill' && force);
   // The primary may have stored more points since an earlier run fixed this one.
-  const start = state === 'committed' ? fixedStart(point, options.id !== undefined) : undefined;
-  return planTakeoverBy(cluster, sourceClusterId, options, start).catch((error) =>
-    overridden(error, options),
+  const start = state === 'standby' ? undefined : fixedStart(point, isNamed);
+  return planTakeoverBy(cluster, sourceClusterId, { ...options, force: force || isSilent }, start).catch(
+    (error) => overridden(error, options),
   );
 }
 
