@@ -67,32 +67,43 @@ test('a recovered cluster starts a period with its promotion, and another recove
   });
 });
 
-test.for([true, false])('a takeover after a recovery names later data (survivor behind: %s)', (isBehind) => {
-  const world = new SharedDestination();
-  const [site, from] = [world.addSite(), world.store];
-  const takeOver = (id?: string) => site.use(({ admin }) => takeOverFrom(admin, { from, id }));
-  return world.run(async () => {
-    await site.follow();
-    await world.sleep(1_000);
-    await site.write('a');
-    await world.sleep(1_000);
-    const rollBack = site.snapshot();
-    await site.write('b');
-    await world.sleep(1_000);
-    await site.stopArchiver();
-    if (isBehind) rollBack();
-    recover(site.cluster, 's1');
-    await world.sleep(3_000);
-    const backupId = await site.backUp();
-    let id: string | undefined;
-    if (isBehind) {
-      const refused = await takeOver().catch((error) => error);
-      expect(refused).toMatchObject({ reason: 'avoidable-loss' });
-      id = /add --id (\S+)/.exec(refused.message)?.[1];
-    }
-    expect(await takeOver(id)).toMatchObject({ changed: true });
-    expect(await takeOver()).toMatchObject({ changed: false });
-    const chosen = await choose(from, { at: 'latest' });
-    expect([chosen.id, /--timeline \w+/.test(chosen.notes)]).toEqual([backupId, isBehind]);
-  });
-});
+test.for(['nothing', 'the last points', 'all backups'])(
+  'a takeover after a recovery names later data (the survivor lacks %s)',
+  (lack) => {
+    const world = new SharedDestination();
+    const [site, from] = [world.addSite(), world.store];
+    const takeOver = (consent = {}) => site.use(({ admin }) => takeOverFrom(admin, { from, ...consent }));
+    const isBehind = lack !== 'nothing';
+    return world.run(async () => {
+      await site.write('first');
+      await world.sleep(1_000);
+      const beforeBackups = site.snapshot();
+      await site.follow();
+      await world.sleep(1_000);
+      await site.write('a');
+      await world.sleep(1_000);
+      const rollBack = lack === 'all backups' ? beforeBackups : site.snapshot();
+      await site.write('b');
+      await world.sleep(1_000);
+      await site.stopArchiver();
+      if (isBehind) rollBack();
+      recover(site.cluster, 's1');
+      await world.sleep(3_000);
+      let consent = {};
+      if (isBehind) {
+        const refused = await takeOver().catch((error) => error);
+        expect(refused).toMatchObject({ reason: 'avoidable-loss' });
+        const [, flag, id] = /add --(id|force) ?(\S*)$/.exec(refused.message) ?? [];
+        expect(flag).toBe(lack === 'all backups' ? 'force' : 'id');
+        consent = flag === 'id' ? { id } : { force: true };
+      }
+      expect(await takeOver(consent)).toMatchObject({ changed: true });
+      expect(await takeOver()).toMatchObject({ changed: false });
+      // No backup or point has the recovered data, so the refusal must offer none as such.
+      if (isBehind) await expect(choose(from, {})).rejects.toThrow(/use --timeline \w+ for the [^,]*$/);
+      const backupId = await site.backUp();
+      const chosen = await choose(from, {});
+      expect([chosen.id, /--timeline \w+/.test(chosen.notes)]).toEqual([backupId, isBehind]);
+    });
+  },
+);

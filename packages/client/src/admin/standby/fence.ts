@@ -113,7 +113,7 @@ class Fence {
     const start = await lastPointOf(to, cluster.core.clusterId);
     if (start === undefined) return;
     const { id } = await awaitLastPoint(cluster, start.name, shards, { to });
-    onSuccession?.({ event: 'last-point', id, takeoverPointId: takeover.point?.id });
+    onSuccession?.({ event: 'last-point', id, takeoverPointId: takeover.point?.id || undefined });
   }
 
   #warnOfFailure({ message }: FlotillaError): void {

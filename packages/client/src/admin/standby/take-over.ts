@@ -44,11 +44,9 @@ async function recoveredStart(
   };
 }
 
-/** Lets readers name the omitted data. It has a backup's ID, because that of a point would start a period, which a recovery does not. */
+/** Lets readers name the omitted data. It has no ID, because no backup or point has exactly the data of a recovered cluster. */
 function recordedStart({ omitsData }: PlannedTakeover, start: Start | undefined): PointRef | undefined {
-  if (!omitsData || start === undefined || start.point.id === '') return undefined;
-  const { id, time } = start.point;
-  return { id: parsePointId(id)?.backupId ?? id, time };
+  return omitsData && start !== undefined ? { id: '', time: start.point.time } : undefined;
 }
 
 export function planTakeoverBy(

@@ -25,7 +25,7 @@ interface Undo {
 export interface Takeover {
   readonly kind: 'takeover';
   readonly successorId: string;
-  /** The data with which the successor started. It can be absent after a recovery, and is in a note of version 0.6.0. */
+  /** The data with which the successor started. After a recovery it is absent, or has an empty ID. A note of version 0.6.0 has none. */
   readonly point?: PointRef | undefined;
   /** False for a promotion without `--take-over`, which must never close a cluster. */
   readonly isExplicit: boolean;

@@ -157,10 +157,12 @@ export function checkSuccession(timeline: Timeline, chosen: Instant, request: Re
   if (backupId === undefined && !hasName(timeline, request.timeline) && !isLive(timeline, request)) {
     if (doubt !== undefined)
       throw notFound(`${doubt}. To use ${instantText(chosen)} anyway, add --timeline ${name}`);
-    if (point !== undefined)
+    if (point !== undefined) {
+      const other = point.id === '' ? '' : `, or --id ${point.id} without --at for the data of the takeover`;
       throw notFound(
-        `${replaced}. The former primary may have later writes, which the successor lacks: use --timeline ${name} for ${instantText(chosen)}, or --id ${point.id} without --at for the data of the takeover`,
+        `${replaced}. The former primary may have later writes, which the successor lacks: use --timeline ${name} for ${instantText(chosen)}${other}`,
       );
+    }
   }
   const wasPrimary = time <= (timeline.replacement?.takeover.point?.time ?? 0);
   return replaced === undefined || wasPrimary ? [] : [replaced];
