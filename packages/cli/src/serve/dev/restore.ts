@@ -64,7 +64,11 @@ export async function restoreIntoDev(
     if (code !== 'FLOTILLA_REFUSED') throw error;
     const advice = 'For a new cluster, add --ephemeral or choose an empty directory with --dir';
     if ((error as { reason: string }).reason !== 'already-restored')
-      throw new CommandFailure(`${message}. ${advice}`, ExitCode.refused, code);
+      throw new CommandFailure(
+        `${message}. ${advice}. To start this one as it is, omit --restore`,
+        ExitCode.refused,
+        code,
+      );
     output.note(
       `warning: continuing with the data as changed since the restore of ${from.backupId}. ${advice}`,
     );

@@ -100,7 +100,7 @@ export async function restoreCluster(
   checkCluster(core.clusterId, config, source);
   checkSignal(signal);
   const unfinished = (error: unknown): never => {
-    const how = parsePointId(id) === undefined ? '' : `, with --id ${id} in place of --at`;
+    const how = parsePointId(id) === undefined ? '' : `, with --id ${id} and without --at`;
     throw withResumeAdvice(error, `the restore of backup ${id}`, how);
   };
   const progress = {
