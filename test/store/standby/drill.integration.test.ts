@@ -49,6 +49,16 @@ async function chosenOf(...all: Site[]): Promise<Site | undefined> {
   return all.find((site) => site.db.clusterId === db.clusterId);
 }
 
+test('a client without an ID that has reached only the standby ends when that becomes a drill', () =>
+  withSites(async ({ primary, standby }) => {
+    for (const store of primary.cluster.stores) store.crash();
+    await using application = await connectTo([standby, primary], { clusterId: '' });
+    await using operator = await connectTo([standby, primary], { clusterId: '' });
+    expect(await promoteStandby(operator.admin, { ...primary.source, ...LOSSY })).toMatchObject({ isDrill: true });
+    await expect(application.put('order', '1')).rejects.toThrow('has become a drill');
+    expect(await operator.get('order')).toBeUndefined();
+  }));
+
 test.for([{}, { layout: 'range', shards: 2 }] as const)(
   'applications with both sites ignore a drill until it takes over, with %j',
   (shape) =>

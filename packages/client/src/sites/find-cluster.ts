@@ -50,6 +50,7 @@ export async function findCluster(ports: ClientPorts, options: ClientOptions): P
     (address) => others.delete(address),
   );
   // A drill serves requests, and any of the other endpoints may belong to its silent primary.
+  first.closure.refusesDrill = others.size > 0;
   const mayUseFirst = siteRoleOf(first.routes.config) !== 'drill' || others.size === 0;
   if (open === undefined && mayUseFirst) return first;
   first.close();

@@ -145,6 +145,13 @@ const rows: readonly Row[] = [
     ),
   ],
   [
+    'client-follows-standby-into-drill',
+    'a client whose other endpoints are silent does not use a drill cluster',
+    ['ends when that becomes a drill'],
+    { test: 'test/store/standby/drill.integration.test.ts' },
+    changeOf('client/sites/find-cluster.ts')('refusesDrill = others.size > 0', 'refusesDrill = false'),
+  ],
+  [
     'recovery-hides-later-points',
     'a takeover after a recovery starts at what the survivors had',
     ['names later data'],

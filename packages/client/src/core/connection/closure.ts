@@ -16,10 +16,14 @@ const ROLE_CHANGED = replacedFailure(
   'the cluster was closed since this client connected, and its data may have been replaced',
 );
 
+const BECAME_DRILL = replacedFailure('the standby has become a drill, and the primary may still serve');
+
 /** Tracks whether the client's cluster is or was closed (decision 204). */
 export class Closure {
   /** Whether the client belongs to one period of its cluster as the primary. It then waits for no undo. */
   isFinal = false;
+  /** Whether one of the client's endpoints may belong to a silent primary. It then never uses a drill cluster. */
+  refusesDrill = false;
   /** Set while the latest config says that the cluster is closed. */
   current: ClientFailure | undefined;
   /** The first reason for the application to connect again. */
@@ -31,6 +35,10 @@ export class Closure {
 
   /** Returns a failure if the client must end. A demoted cluster still has events for its watches. */
   onConfig(config: ClusterConfig): ClientFailure | undefined {
+    if (this.refusesDrill && siteRoleOf(config) === 'drill') {
+      this.report(BECAME_DRILL);
+      return BECAME_DRILL;
+    }
     // For a client with several sites, a drill cluster is still a standby (decision 245).
     const role = this.isFinal && siteRoleOf(config) === 'drill' ? 'standby' : closedRoleOf(config);
     const claim = config.extensions?.standby?.claim ?? 0;
