@@ -54,7 +54,9 @@ test('a client without an ID that has reached only the standby ends when that be
     for (const store of primary.cluster.stores) store.crash();
     await using application = await connectTo([standby, primary], { clusterId: '' });
     await using operator = await connectTo([standby, primary], { clusterId: '' });
-    expect(await promoteStandby(operator.admin, { ...primary.source, ...LOSSY })).toMatchObject({ isDrill: true });
+    expect(await promoteStandby(operator.admin, { ...primary.source, ...LOSSY })).toMatchObject({
+      isDrill: true,
+    });
     await expect(application.put('order', '1')).rejects.toThrow('has become a drill');
     expect(await operator.get('order')).toBeUndefined();
   }));
