@@ -56,6 +56,10 @@ test('dry runs rank the survivors, and recovery keeps an uncommitted command and
   await uncommitted;
 
   const files = filesOf(options.b.dataDir);
+  for (const call of [recoverRaft, restoreRaft])
+    await expect(Reflect.apply(call, undefined, [options.a, { dryRun: true }])).rejects.toThrow(
+      'too many arguments',
+    );
   const behind = await recoverRaft({ ...options.a, dryRun: true });
   const best = await recoverRaft({ ...options.b, dryRun: true });
   expect(filesOf(options.b.dataDir)).toEqual(files);

@@ -15,3 +15,11 @@ test('the option snapshots is refused, because it promised more than the default
   const db = new Promise<Db>(() => {});
   expect(() => new FlotillaLevel(db, 'name', { snapshots: true } as object)).toThrow('no option "snapshots"');
 });
+
+test.each([{ errorIfExists: true }, { createIfMissing: false }])(
+  '%o is refused, not ignored',
+  async (options) => {
+    const level = new FlotillaLevel(new Promise<Db>(() => {}), 'name', options);
+    await expect(level.open()).rejects.toMatchObject({ cause: { code: 'FLOTILLA_INVALID_ARGUMENT' } });
+  },
+);

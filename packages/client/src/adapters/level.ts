@@ -1,4 +1,9 @@
-import { type AbstractClearOptions, type AbstractDatabaseOptions, AbstractLevel } from 'abstract-level';
+import {
+  type AbstractClearOptions,
+  type AbstractDatabaseOptions,
+  AbstractLevel,
+  type AbstractOpenOptions,
+} from 'abstract-level';
 import type { Db } from '../db.ts';
 import { Connection } from './connection.ts';
 import { Entries } from './entries.ts';
@@ -62,6 +67,14 @@ export class FlotillaLevel<K = string, V = string> extends AbstractLevel<Uint8Ar
     this.#entries = new Entries(connection, prefixOf('level', location), UNCHANGED);
     this.#keys = new LevelKeys(this.#entries.range);
     this.#hasAtomicBatches = options?.atomicBatches !== false;
+  }
+
+  /** @internal */
+  protected async _open({ createIfMissing, errorIfExists }: AbstractOpenOptions): Promise<void> {
+    if (createIfMissing === false || errorIfExists === true)
+      throw argumentError(
+        'every FlotillaLevel database exists: omit createIfMissing and errorIfExists, and test for a key',
+      );
   }
 
   protected _get(key: Uint8Array): Promise<Uint8Array | undefined> {

@@ -1,6 +1,5 @@
-import { checkNoSurplus } from '@flotilla/base';
 import type { ClientCore } from '../core/index.ts';
-import { InvalidArgumentError } from '../errors.ts';
+import { checkNoSurplus } from '../options/check.ts';
 import { admitted } from './pending.ts';
 
 /** The results of a scan, in key order. They can be read once: with `for await`, or with `toArray`. */
@@ -22,7 +21,7 @@ export function asScan<T>(results: AsyncGenerator<T, void, undefined>, core?: Cl
   // V8 allocates a function literal in the old generation if it is assigned directly to a property. It would then keep
   // the records of each scan until a full collection.
   const toArray = async (...rest: unknown[]): Promise<T[]> => {
-    checkNoSurplus('toArray', 0, rest, InvalidArgumentError);
+    checkNoSurplus('toArray', 0, rest);
     return await (core === undefined ? collect(results) : admitted(core, () => collect(results)));
   };
   scan.toArray = toArray;

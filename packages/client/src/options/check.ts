@@ -1,6 +1,7 @@
 import {
   type ArityTable,
   checkOptions as check,
+  checkNoSurplus as checkSurplus,
   limitArguments as limit,
   type OptionRules,
   type RulesFor,
@@ -17,6 +18,11 @@ export function checkOptions<T>(call: string, given: T, rules: RulesFor<T>): voi
 /** Makes the methods of `target` refuse surplus arguments with the client's error. */
 export function limitArguments<T extends object>(target: T, table: NoInfer<ArityTable<T>>): void {
   limit(target, table, InvalidArgumentError);
+}
+
+/** Like `limitArguments`, for a function. The public signature omits `rest`. */
+export function checkNoSurplus(call: string, arity: number, rest: readonly unknown[]): void {
+  checkSurplus(call, arity, rest, InvalidArgumentError);
 }
 
 /** For a call without options that resembles one with options. The public signature omits the parameter. */

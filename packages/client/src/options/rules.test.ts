@@ -1,5 +1,9 @@
 import { expect, expectTypeOf, test } from 'vitest';
 import { FlotillaLevel } from '../adapters/level.ts';
+import { readBackupInfo } from '../admin/backup/backup-info.ts';
+import { openBackup } from '../admin/backup/open-backup.ts';
+import { listRestorePoints } from '../admin/backup/points/catalog.ts';
+import { openRestorePoint } from '../admin/backup/points/open-point.ts';
 import type { PlanOptions } from '../admin/options.ts';
 import type { CallOptions } from '../promise-operations.ts';
 import { FacadeHarness } from '../testing/facade-harness.ts';
@@ -74,6 +78,13 @@ test.each<[(db: any) => unknown, string]>([
   [(db) => db.queue('q').in(db.begin()).add('name', {}, { delay: 5 }), 'too many arguments for add'],
   [(db) => db.scan().toArray({ limit: 1 }), 'too many arguments for toArray'],
   [(db) => db.admin.leave(1, {}, { plan: true }), 'too many arguments for leave'],
+  [
+    (db) => Reflect.apply(openBackup, db, [{}, 'id', {}, { verifyKey: 'k' }]),
+    'too many arguments for openBackup',
+  ],
+  [(db) => Reflect.apply(openRestorePoint, db, [{}, 'id', {}, { verifyKey: 'k' }]), 'too many arguments'],
+  [(db) => Reflect.apply(readBackupInfo, db, [{}, 'id', { verifyKey: 'k' }]), 'too many arguments'],
+  [(db) => Reflect.apply(listRestorePoints, db, [{}, 'id', { after: 1 }]), 'too many arguments'],
   [(db) => db.election('a').observe({ timeout: 5 }).next(), 'use signal'],
   [(db) => db.transaction(async () => {}, { readOnly: true }), 'a transaction that calls no write'],
   [(db) => db.begin({ results: 1 }), 'results: true'],

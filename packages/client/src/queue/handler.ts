@@ -1,7 +1,6 @@
-import { checkNoSurplus } from '@flotilla/base';
 import type { Scope } from '../calls/scope.ts';
 import { InvalidArgumentError } from '../errors.ts';
-import { typeName } from '../options/check.ts';
+import { checkNoSurplus, typeName } from '../options/check.ts';
 import type { Tx } from '../transactions/types.ts';
 import type { Claim } from './claim.ts';
 import type { Job } from './types.ts';
@@ -35,7 +34,7 @@ export async function callHandler<T>(
     const result = Promise.try(() => {
       if (typeof body !== 'function')
         throw new InvalidArgumentError(`complete needs a function, not ${typeName(body)}`);
-      checkNoSurplus('complete', 1, rest, InvalidArgumentError);
+      checkNoSurplus('complete', 1, rest);
       return claim.complete(outer, payloadVersion, body);
     });
     completion = result;

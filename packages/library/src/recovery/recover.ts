@@ -1,4 +1,11 @@
-import { CorruptionError, checkOptions, FlotillaError, REBUILD_ADVICE, UsageError } from '@flotilla/base';
+import {
+  CorruptionError,
+  checkNoSurplus,
+  checkOptions,
+  FlotillaError,
+  REBUILD_ADVICE,
+  UsageError,
+} from '@flotilla/base';
 import type {
   MapMachine,
   MemoryMachine,
@@ -42,7 +49,9 @@ export function recoverRaft<Command, Result, Value = unknown>(
 ): Promise<RecoverySummary>;
 export async function recoverRaft(
   options: AnyMachine & NodeOptions & RecoveryOptions,
+  ...rest: unknown[]
 ): Promise<RecoverySummary> {
+  checkNoSurplus('recoverRaft', 1, rest);
   return await recoverOrRestore('recoverRaft', options);
 }
 
@@ -69,7 +78,9 @@ export function restoreRaft<Command, Result, Value = unknown>(
 ): Promise<RecoverySummary>;
 export async function restoreRaft(
   options: AnyMachine & NodeOptions & RestoreOptions,
+  ...rest: unknown[]
 ): Promise<RecoverySummary> {
+  checkNoSurplus('restoreRaft', 1, rest);
   if (options?.from === undefined) throw new UsageError('from is missing: pass the path of a backup file');
   return await recoverOrRestore('restoreRaft', options);
 }

@@ -1,4 +1,5 @@
 import { correctedTime } from '../../core/index.ts';
+import { checkNoSurplus } from '../../options/check.ts';
 import { BackupError, isDenied, isNotFound } from './backup-error.ts';
 import { type ManifestContents, readManifest } from './manifest.ts';
 import { isBackupId, startName } from './names.ts';
@@ -41,7 +42,13 @@ export function infoOf({ id, clusterId, time, base, shards, origins }: ManifestC
 }
 
 /** Describes a complete backup. It reads only the manifest; `openBackup` verifies the data. */
-export async function readBackupInfo(store: BackupStore, id: string): Promise<BackupInfo> {
+export function readBackupInfo(store: BackupStore, id: string): Promise<BackupInfo>;
+export async function readBackupInfo(
+  store: BackupStore,
+  id: string,
+  ...rest: unknown[]
+): Promise<BackupInfo> {
+  checkNoSurplus('readBackupInfo', 2, rest);
   return infoOf(await readManifest(store, id));
 }
 

@@ -1,6 +1,6 @@
 import { must } from '@flotilla/base';
 import { type BackupSystemItem, RecordDigest } from '@flotilla/wire';
-import { checkOptions, type OptionRules } from '../../options/check.ts';
+import { checkNoSurplus, checkOptions, type OptionRules } from '../../options/check.ts';
 import { sharedHasher } from '../../shared-hasher.ts';
 import { corruptFile } from './backup-error.ts';
 import { readChain } from './chain.ts';
@@ -41,11 +41,18 @@ async function* readSystemItems(
  * Verifies a backup and returns its contents. Verification reads every file that a restore needs, checks its
  * checksum, and compares the merged records with the digest that each shard had in the cluster.
  */
+export function openBackup(
+  store: BackupStore,
+  id: string,
+  options?: OpenBackupOptions,
+): Promise<RestoreSource>;
 export async function openBackup(
   store: BackupStore,
   id: string,
   options: OpenBackupOptions = {},
+  ...rest: unknown[]
 ): Promise<RestoreSource> {
+  checkNoSurplus('openBackup', 3, rest);
   checkOptions('openBackup', options, openBackupRules);
   const { verifyKey } = options;
   const chain = await readChain(store, id);

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { checkNoSurplus } from '../../../options/check.ts';
 import type { ArchiveStore } from '../ports.ts';
 import { callStore } from '../store-io.ts';
 
@@ -91,7 +92,13 @@ export function linkPoints(files: Files): LinkedPoint[] {
 }
 
 /** Lists the restore points that follow a backup, oldest first. It reads only the names of their files. */
-export async function listRestorePoints(store: ArchiveStore, backupId: string): Promise<RestorePoint[]> {
+export function listRestorePoints(store: ArchiveStore, backupId: string): Promise<RestorePoint[]>;
+export async function listRestorePoints(
+  store: ArchiveStore,
+  backupId: string,
+  ...rest: unknown[]
+): Promise<RestorePoint[]> {
+  checkNoSurplus('listRestorePoints', 2, rest);
   return linkPoints(await listFiles(store, backupId))
     .map(({ id, time, followsGap, isBroken, fileBytes }) => ({ id, time, followsGap, isBroken, fileBytes }))
     .sort((left, right) => left.time - right.time);

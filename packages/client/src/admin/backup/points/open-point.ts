@@ -1,7 +1,7 @@
 import { DecodeError, quote } from '@flotilla/base';
 import { mapGrownFrom, type ShardOrigin } from '@flotilla/wire/internal/shard-map';
 import { InvalidArgumentError } from '../../../errors.ts';
-import { checkOptions, type OptionRules } from '../../../options/check.ts';
+import { checkNoSurplus, checkOptions, type OptionRules } from '../../../options/check.ts';
 import { checkSignal } from '../../../promise-operations.ts';
 import { sharedHasher } from '../../../shared-hasher.ts';
 import { BackupError } from '../backup-error.ts';
@@ -37,11 +37,18 @@ const openPointRules: OptionRules<OpenPointOptions> = {
  * Verifies a restore point and returns its contents, as `openBackup` does for a backup. The changes since the backup are
  * sorted in a temporary file. The merged records are compared with the digest that each shard had at the point.
  */
+export function openRestorePoint(
+  store: ArchiveStore,
+  id: string,
+  options: OpenPointOptions,
+): Promise<RestoreSource>;
 export async function openRestorePoint(
   store: ArchiveStore,
   id: string,
   options: OpenPointOptions,
+  ...rest: unknown[]
 ): Promise<RestoreSource> {
+  checkNoSurplus('openRestorePoint', 3, rest);
   checkOptions('openRestorePoint', options, openPointRules);
   if (typeof options?.temporaryFile !== 'function')
     throw new InvalidArgumentError('"temporaryFile" must be a function that returns a TemporaryFile');
