@@ -253,6 +253,14 @@ export function coldRecordOf(
   });
 }
 
+/**
+ * A snapshot has version 0 for a write that was not yet installed. As a condition, that would mean an absent key. The write
+ * follows its intent, so the key never has version 1 afterwards.
+ */
+export function visibleVersion(version: number): number {
+  return version === 0 ? 1 : version;
+}
+
 /** Copies the value, because the core returns a view of the whole frame. */
 export function recordOf(
   key: Uint8Array,
@@ -263,7 +271,7 @@ export function recordOf(
     name ?? textOf(key),
     key,
     copyOutOfFrame(read.value),
-    read.version,
-    read.createVersion,
+    visibleVersion(read.version),
+    visibleVersion(read.createVersion),
   );
 }

@@ -21,6 +21,7 @@ import {
   recordOf,
   runToEnd,
   timeoutOf,
+  visibleVersion,
   watchSignal,
 } from '../promise-operations.ts';
 import {
@@ -155,7 +156,12 @@ export function scanKeys(
     options,
     ({ key, version, createVersion, ttl }) => {
       const keyBytes = scope.keys.visible(key).slice();
-      const info = { key: textOf(keyBytes), keyBytes, version, createVersion };
+      const info = {
+        key: textOf(keyBytes),
+        keyBytes,
+        version: visibleVersion(version),
+        createVersion: visibleVersion(createVersion),
+      };
       return printable(options.withTtl === true && ttl !== undefined ? { ...info, ttl } : info);
     },
   );
