@@ -59,11 +59,13 @@ import {
   placesRules,
   policyRules,
   type RestoreOptions,
+  raiseVersionsRules,
   restoreRules,
   splitRules,
   spreadRules,
   verifyRules,
 } from './options.ts';
+import { type RaiseVersionsOptions, raiseVersions } from './raise-versions.ts';
 import { type DrainOptions, Drains } from './scale/drain.ts';
 import { runScale, type ScaleOptions } from './scale/run.ts';
 import type { ScalePlan } from './scale/steps.ts';
@@ -528,6 +530,15 @@ export class Admin {
   }
 
   /**
+   * Makes the versions and fencing tokens of a new, empty cluster exceed those of earlier clusters, as a restore does. Call it
+   * before you copy the records of a cluster that this one replaces. Returns the number that they exceed.
+   */
+  async raiseVersions(options: RaiseVersionsOptions = {}): Promise<number> {
+    checkOptions('admin.raiseVersions', options, raiseVersionsRules);
+    return raiseVersions(this.#core, options);
+  }
+
+  /**
    * Copies the state of the cluster at one instant to a backup store, while the cluster serves requests. The backup is
    * complete and durable when the call resolves.
    */
@@ -704,6 +715,7 @@ limitArguments(Admin.prototype, {
     verify: 1,
     compact: 2,
     restore: 1,
+    raiseVersions: 1,
     backup: 1,
     follow: 1,
     unfollow: 0,

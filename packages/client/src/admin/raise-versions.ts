@@ -1,0 +1,65 @@
+import { RestorePhase, RestoreStep } from '@flotilla/wire';
+import { siteRoleOf } from '@flotilla/wire/internal/cluster-role';
+import { fetchConfig } from '../calls/admin-call.ts';
+import type { ClientCore } from '../core/index.ts';
+import type { CallOptions } from '../promise-operations.ts';
+import { wholeNumber } from '../values.ts';
+import { inspectShards } from './backup/inspect-shards.ts';
+import { withResumeAdvice } from './backup/restore-cluster.ts';
+import { type RestoreSteps, type ShardState, withSteps } from './backup/restore-steps.ts';
+import { closeShard, noGroups, refusal, SMALL_STEPS_MAX } from './backup/restore-target.ts';
+
+/** Only the first step of a restore raises a shard's revision. This procedure takes that step, and cancels it. */
+const ID = 'raise-versions';
+
+/** The options of `raiseVersions`. */
+export interface RaiseVersionsOptions extends CallOptions {
+  /** New versions and fencing tokens exceed this number. Default: the current time in microseconds. */
+  readonly revisionFloor?: number | undefined;
+}
+
+function isClosed({ phase, backupId }: ShardState): boolean {
+  return phase === RestorePhase.loading && backupId === ID;
+}
+
+function isUsed(state: ShardState): boolean {
+  return (
+    !isClosed(state) && (state.isWritten || state.phase !== RestorePhase.none || state.hasSplit === true)
+  );
+}
+
+/** A late copy of the first step changes the revision that a cancellation must name, so it may take several. */
+async function reopen(steps: RestoreSteps, seen: ShardState): Promise<void> {
+  for (let state = seen; isClosed(state);)
+    state = await steps.send(state.shard, { step: RestoreStep.cancel, ifRevision: state.revision });
+}
+
+/** Returns the number that all new versions exceed. */
+export async function raiseVersions(
+  core: ClientCore,
+  { revisionFloor, ...call }: RaiseVersionsOptions,
+): Promise<number> {
+  const nowUs = Math.floor(core.ports.clock.wallMs()) * 1000;
+  const floors = { revisionFloor: wholeNumber(revisionFloor ?? nowUs, 'revisionFloor', 0), timeFloor: 0 };
+  const config = await fetchConfig(core, call);
+  if (config.groups.length === 0) throw noGroups();
+  if (siteRoleOf(config) === 'standby')
+    throw refusal('standby', 'a standby raises its versions when it is promoted');
+  const states = await inspectShards(core, config, call);
+  // Closing a shard ends its watches and its journal, so a cluster in use must remain as it is.
+  let hasData = states.some(isUsed);
+  await withSteps(core, ID, core.routes, call, (steps) =>
+    steps.each(states, SMALL_STEPS_MAX, async (seen) => {
+      const state = hasData ? seen : await closeShard(steps, seen, floors);
+      hasData ||= isUsed(state);
+      await reopen(steps, state);
+    }),
+  ).catch((error: unknown) => {
+    throw withResumeAdvice(error, 'the raise of the versions');
+  });
+  if (!hasData) return floors.revisionFloor;
+  throw refusal(
+    'not-empty',
+    'the cluster has data, or was restored, or a shard has just split: raise the versions of a new cluster before anything writes to it',
+  );
+}
