@@ -45,6 +45,7 @@ import type { QueueOptions } from './queue/types.ts';
 import { signalOf } from './sites/signal.ts';
 import { Snapshot, type SnapshotOptions } from './snapshots/snapshot.ts';
 import { type OperationMessage, traced, tracedScan } from './telemetry.ts';
+import { type Absence, markAbsent } from './transactions/mark-absent.ts';
 import { settle } from './transactions/receipt.ts';
 import { OpenTransaction, runAtomic, runTransaction } from './transactions/run.ts';
 import type {
@@ -358,6 +359,14 @@ export class Db implements AsyncDisposable {
       getMany: (keys) => this.#call('getMany', () => getMany(this.#scope, keys, {}), keys),
       peekMany: (keys) => this.#call('peekMany', () => peekMany(this.#scope, keys, {}), keys),
     };
+  }
+
+  /**
+   * Lets a later transaction require that these keys have stayed absent. Returns undefined if they are not known to be absent now.
+   * @internal
+   */
+  markAbsent(keys: readonly Bytes[]): Promise<Absence | undefined> {
+    return this.#call('atomic', () => markAbsent(this.#scope, keys));
   }
 
   /**
@@ -696,6 +705,7 @@ limitArguments(Db.prototype, {
     getMany: 2,
     peek: 2,
     peekMany: 2,
+    markAbsent: 1,
     count: 1,
     snapshot: 1,
     deleteRange: 1,

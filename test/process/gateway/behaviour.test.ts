@@ -175,7 +175,7 @@ test.each([
   ['deletion and creation', 'SET w 1', ['DEL w', 'SET w 1'], 'null*'],
   ['creation', 'DEL w', ['SET w 1'], 'null*'],
   ['a failed condition', 'SET w 1', ['SET w 2 NX'], ['*', '+OK']],
-  ['creation and deletion, a documented difference', 'DEL w', ['SET w 1', 'DEL w'], ['*', '+OK']],
+  ['creation and deletion', 'DEL w', ['SET w 1', 'DEL w'], 'null*'],
 ])('WATCH after %s', async (_, setup, changes, reply) => {
   using client = await open();
   using other = await open();

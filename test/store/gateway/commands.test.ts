@@ -1,5 +1,8 @@
 import { expect, test, vi } from 'vitest';
 import { Dispatcher } from '../../../packages/client/src/core/batching/dispatcher.ts';
+import { Executor } from '../../../packages/gateway/src/execution/executor.ts';
+import { ValueBudget } from '../../../packages/gateway/src/execution/value-budget.ts';
+import { type Absence, Access, type Operation } from '../../../packages/gateway/src/execution/working-set.ts';
 import { ClusterFixture } from '../../support/store/cluster.ts';
 import { GatewayFixture } from '../../support/store/gateway.ts';
 
@@ -39,7 +42,8 @@ test('WATCH notices that an absent key has existed in between', () =>
     const gateway = new GatewayFixture(await cluster.connect());
     const exec = async (commands: string): Promise<unknown> =>
       (await gateway.send(`${commands}; MULTI; GET k; EXEC`)).at(-1);
-    // Each key is read once, because EXEC validates it.
+    // Each key that exists is read once, because EXEC validates it.
+    await gateway.send('MSET a 1 b 1 c 1 d 1 e 1 f 1; EXISTS a b c d e f');
     using submitted = vi.spyOn(Dispatcher.prototype, 'submit');
     await gateway.send('WATCH a b c d e f; UNWATCH');
     expect(submitted).toHaveBeenCalledTimes(6);
@@ -56,4 +60,25 @@ test('WATCH notices that an absent key has existed in between', () =>
       'SET k 1; DEL k; UNWATCH; WATCH k',
     ])
       expect(await exec(`WATCH k; ${other}`), other).toEqual([null]);
+  }));
+
+test('an EXEC whose absent key was written aborts alone in a shared commit', () =>
+  start().drive(async (cluster) => {
+    const [db, native] = [await cluster.connect(), await cluster.connect()];
+    const executor = new Executor(db, 5_000, new ValueBudget(1_000_000));
+    const set = (key: string, absence: Absence | undefined): Operation => ({
+      keys: ['k', key],
+      access: Access.value | Access.write,
+      absences: absence === undefined ? [] : [absence],
+      apply: (data) => {
+        data.set(key, '1');
+        return key;
+      },
+    });
+    const outdated = await db.markAbsent(['k']);
+    await native.put('k', '1');
+    await native.delete('k');
+    const operations = [set('a', outdated), set('b', await db.markAbsent(['k'])), set('c', undefined)];
+    expect(await executor.run(operations)).toEqual([{ type: 'null-array' }, 'b', 'c']);
+    expect(await Array.fromAsync(db.keys(), ({ key }) => key)).toEqual(['b', 'c']);
   }));

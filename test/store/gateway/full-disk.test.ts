@@ -3,7 +3,6 @@ import { operationOf } from '../../../packages/gateway/src/commands/command.ts';
 import { lookUp } from '../../../packages/gateway/src/commands/table.ts';
 import { Executor } from '../../../packages/gateway/src/execution/executor.ts';
 import { ValueBudget } from '../../../packages/gateway/src/execution/value-budget.ts';
-import { WatchedKeys } from '../../../packages/gateway/src/execution/watched-keys.ts';
 import type { Operation } from '../../../packages/gateway/src/execution/working-set.ts';
 import { OK, ReplyError } from '../../../packages/gateway/src/resp/reply.ts';
 import { ClusterFixture, TWO_GROUPS } from '../../support/store/cluster.ts';
@@ -18,7 +17,7 @@ function operation(words: string[]): Operation {
 test('while all disks are full, commands and pipelines on several keys can read and delete, but not set', () =>
   ClusterFixture.start({ shardCount: 4, groups: TWO_GROUPS }).drive(async (cluster) => {
     const db = await cluster.connect();
-    const executor = new Executor(db, 5_000, new ValueBudget(1_000_000), new WatchedKeys());
+    const executor = new Executor(db, 5_000, new ValueBudget(1_000_000));
     const send = (...commands: string[][]) => executor.run(commands.map(operation));
     // Each half has a key in every shard.
     const keys = [0, 1].flatMap((at) => [0, 1, 2, 3].map((shard) => `{${cluster.keys(shard, 1)[0]}}${at}`));

@@ -7,6 +7,7 @@ import {
   ReadLevel,
   type TransactionWrite,
 } from '@flotilla/wire';
+import { markCheck } from '@flotilla/wire/internal/absence-marks';
 import { getMany, listOf, peekMany } from '../calls/many-keys.ts';
 import { iterate } from '../calls/ranges.ts';
 import { asScan, type Scan } from '../calls/scan.ts';
@@ -322,6 +323,14 @@ export class TransactionBuffer implements Tx {
     this.explicit.push(placed);
   }
 
+  /** `key` is a stored key. */
+  assumeAbsent(key: Uint8Array, mark: number): void {
+    const check = markCheck(key, mark);
+    this.usage.addCheck(check);
+    this.explicit.push(check);
+    this.reads.addChecked(key, undefined);
+  }
+
   #awaitTickets(contender: Contender): Promise<void> {
     return waitOf(contender, this.#callOptions().signal, (done) => contender.tickets.acquire(done));
   }
@@ -364,7 +373,7 @@ export class TransactionBuffer implements Tx {
       const record = recordOf(keys.visible(key).slice(), undefined, found);
       this.usage.addScanned(core, key, record.value.length);
       if (log.keysOnly) yield this.reads.find(key) ?? { key, record };
-      else yield { key, record: this.reads.addScanned(key, record) };
+      else yield { key, record: this.reads.addChecked(key, record) };
     }
     yield* pending.reverse();
   }

@@ -1,5 +1,6 @@
 import { quote } from '@flotilla/base';
 import { CheckKind, type IncrementResults, ReadKind, ReadLevel } from '@flotilla/wire';
+import { markOf } from '@flotilla/wire/internal/absence-marks';
 import type { Scope } from '../calls/scope.ts';
 import {
   type Conflict,
@@ -81,7 +82,7 @@ export function conflictError({ keys }: Scope, { check, version }: Conflict): Co
     case CheckKind.range:
       return new ConflictError(
         key,
-        'value',
+        markOf(check) || 'value',
         0,
         'a range that the transaction scanned has changed: run the transaction again',
       );

@@ -79,8 +79,8 @@ export class ReadSet {
     return record;
   }
 
-  /** Like `addGet`, for a record that the check of its page covers. */
-  addScanned(key: Uint8Array, record: KeyRecord): KeyRecord | undefined {
+  /** Like `addGet`, for a key that another check covers, such as that of its page. */
+  addChecked(key: Uint8Array, record: KeyRecord | undefined): KeyRecord | undefined {
     const earlier = this.find(key);
     if (earlier !== undefined) return earlier.record;
     this.#known.set(binaryText(key), { key, record });

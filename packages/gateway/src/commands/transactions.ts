@@ -1,7 +1,8 @@
+import { toBytes } from '../binary.ts';
 import { storedKey } from '../databases.ts';
 import { readEach } from '../execution/commit.ts';
 import { Claim } from '../execution/value-budget.ts';
-import { Access, needsCommit, type Operation, WorkingSet } from '../execution/working-set.ts';
+import { ABORTED_EXEC, Access, needsCommit, type Operation, WorkingSet } from '../execution/working-set.ts';
 import { checkResultSize, OK, type Reply, ReplyError, sizeOf } from '../resp/reply.ts';
 import type { PendingTransaction } from '../server/pending-transaction.ts';
 import type { Session } from '../server/session.ts';
@@ -13,15 +14,15 @@ function multi({ transaction }: Session): Reply {
   return OK;
 }
 
-function combine(transaction: PendingTransaction): Operation {
-  const { queued, watched } = transaction;
+function combine({ queued, watched, absences, hasChanged }: PendingTransaction): Operation {
+  if (hasChanged) return ABORTED_EXEC;
   return {
+    absences,
     keys: distinctKeys([...watched.keys(), ...queued.flatMap(({ keys }) => keys)]),
     access: queued.reduce<number>((bits, { access }) => bits | access, watched.size > 0 ? Access.value : 0),
     isScript: queued.some(({ isScript }) => isScript),
     listsKeys: queued.some(({ listsKeys }) => listsKeys),
     async apply(data) {
-      if (transaction.hasChangedAbsentKey()) return { type: 'null-array' };
       for (const [key, version] of watched) if (!data.hasVersion(key, version)) return { type: 'null-array' };
       let bytes = 0;
       const replies: Reply[] = [];
@@ -38,15 +39,16 @@ function combine(transaction: PendingTransaction): Operation {
 }
 
 async function exec(session: Session): Promise<Reply> {
-  if (!session.transaction.isOpen) throw new ReplyError('ERR EXEC without MULTI');
-  using transaction = session.takeTransaction();
-  if (transaction.hasFailed)
-    throw new ReplyError('EXECABORT Transaction discarded because of previous errors.');
+  const { transaction } = session;
+  const { isOpen, hasFailed, database } = transaction;
+  if (!isOpen) throw new ReplyError('ERR EXEC without MULTI');
+  session.endTransaction();
+  if (hasFailed) throw new ReplyError('EXECABORT Transaction discarded because of previous errors.');
   const operation = combine(transaction);
   const reply = needsCommit(operation)
     ? ((await session.login.executor.run([operation]))[0] as Reply)
     : await operation.apply(new WorkingSet());
-  if (Array.isArray(reply)) session.database = transaction.database ?? session.database;
+  if (Array.isArray(reply)) session.database = database ?? session.database;
   return reply;
 }
 
@@ -61,11 +63,15 @@ async function watch({ db, database, transaction, shared }: Session, args: Args)
     const added = distinctKeys(args.map((key) => storedKey(database, key))).filter(
       (key) => !transaction.watched.has(key),
     );
-    for (const key of added) transaction.beginWatch(key, shared.watched);
     using claim = new Claim(shared.values);
     await readEach(db.readingEachKey(), added, claim, (key, record) =>
-      transaction.watched.set(key, record?.version ?? 0),
+      transaction.watch(key, record?.version ?? 0),
     );
+    const absent = added.filter((key) => transaction.watched.get(key) === 0);
+    if (absent.length === 0) return OK;
+    const absence = await db.markAbsent(absent.map(toBytes));
+    if (absence === undefined) transaction.hasChanged = true;
+    else transaction.absences.push(absence);
   } catch (error) {
     // A pipelined EXEC must not run without its condition.
     transaction.hasFailed = true;

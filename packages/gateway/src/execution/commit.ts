@@ -14,8 +14,15 @@ import { limits } from '../limits.ts';
 import { checkResultSize, type Reply, sizeOf } from '../resp/reply.ts';
 import { type ColdKey, type ColdValues, NeedsColdValues } from './cold-values.ts';
 import { Claim, type ValueBudget } from './value-budget.ts';
-import type { WatchedKeys } from './watched-keys.ts';
-import { Access, type Entry, NEVER, NeedsTransaction, type Operation, WorkingSet } from './working-set.ts';
+import {
+  ABORTED_EXEC,
+  Access,
+  type Entry,
+  NEVER,
+  NeedsTransaction,
+  type Operation,
+  WorkingSet,
+} from './working-set.ts';
 
 /** After this many conflicts, a single key is written by a transaction, which can reserve it. */
 const CONDITIONAL_ATTEMPTS = 2;
@@ -31,35 +38,39 @@ export async function commit(
   timeoutMs: number,
   budget: ValueBudget,
   cold: ColdValues,
-  watched: WatchedKeys,
 ): Promise<Reply[]> {
   const uses = new Map<string, number>();
   for (const { keys, access } of operations)
     for (const key of keys) uses.set(key, (uses.get(key) ?? 0) | access);
-  let [only] = uses.size === 1 ? uses : [];
+  const hasAbsences = operations.some(({ absences }) => (absences?.length ?? 0) > 0);
+  let [only] = uses.size === 1 && !hasAbsences ? uses : [];
   using claim = new Claim(budget);
   // Unconditional writes hold only the values of their requests, which count as buffers.
   const counted = operations.every(({ access }) => access === Access.write) ? undefined : claim;
   let deadline: number | undefined;
   for (let attempt = 0; ; attempt++) {
     try {
-      let data = new WorkingSet(counted);
-      const replies = await (only !== undefined && attempt < CONDITIONAL_ATTEMPTS
-        ? runOnKey(db, cold, data, ...only, operations)
-        : db.transaction((tx) => {
-            data = new WorkingSet(counted);
-            return runInTransaction(db, cold, data, claim, tx, uses, operations);
-          }));
-      watched.committed(data.entries);
-      return replies;
+      return await (only !== undefined && attempt < CONDITIONAL_ATTEMPTS
+        ? runOnKey(db, cold, new WorkingSet(counted), ...only, operations)
+        : db.transaction((tx) =>
+            runInTransaction(db, cold, new WorkingSet(counted), claim, tx, uses, operations),
+          ));
     } catch (error) {
       if (error instanceof NeedsTransaction) only = undefined;
       else if (!(error instanceof ConflictError)) throw error;
+      else if (operations.some((each) => isRefuted(each, error))) {
+        const rest = operations.map((each) => (isRefuted(each, error) ? ABORTED_EXEC : each));
+        return commit(db, rest, timeoutMs, budget, cold);
+      }
       deadline ??= performance.now() + timeoutMs;
       if (performance.now() > deadline)
         throw new DeadlineError('the key changed during every attempt: nothing was applied');
     }
   }
+}
+
+function isRefuted({ absences = [] }: Operation, error: ConflictError): boolean {
+  return absences.some((absence) => absence.isRefutedBy(error));
 }
 
 /** Reads in portions, because the size of the values is not known in advance. */
@@ -209,6 +220,7 @@ async function runInTransaction(
   uses: ReadonlyMap<string, number>,
   operations: readonly Operation[],
 ): Promise<Reply[]> {
+  for (const { absences } of operations) for (const absence of absences ?? []) absence.assumeIn(tx);
   let readCount = 0;
   const timed = new Map<string, Entry>();
   const read = async (keys: readonly string[], needExpiry: readonly string[]): Promise<void> => {

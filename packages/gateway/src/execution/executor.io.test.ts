@@ -6,7 +6,6 @@ import { limits } from '../limits.ts';
 import { OK, type Reply } from '../resp/reply.ts';
 import { Executor } from './executor.ts';
 import { ValueBudget } from './value-budget.ts';
-import { WatchedKeys } from './watched-keys.ts';
 import { Access, NEVER, type Operation } from './working-set.ts';
 
 /** An executor whose commits last until the test finishes them. */
@@ -22,12 +21,7 @@ function rig() {
       return replies;
     },
   };
-  const executor = new Executor(
-    db as unknown as Db,
-    1000,
-    new ValueBudget(limits.runningBytes),
-    new WatchedKeys(),
-  );
+  const executor = new Executor(db as unknown as Db, 1000, new ValueBudget(limits.runningBytes));
   const mset = (keys: Iterable<string>): Operation => ({
     keys: [...keys],
     access: Access.write,
@@ -125,12 +119,7 @@ test.each([
     transaction: () => Promise.reject(new DeadlineError('the deadline passed')),
     valueSize: () => Promise.resolve(size),
   };
-  const executor = new Executor(
-    db as unknown as Db,
-    1000,
-    new ValueBudget(limits.runningBytes),
-    new WatchedKeys(),
-  );
+  const executor = new Executor(db as unknown as Db, 1000, new ValueBudget(limits.runningBytes));
   const keys = Array.from({ length: 80 }, (_, at) => `${at}`);
   const [reply] = await executor.run([{ keys, access: Access.value, apply: () => OK }]);
   expect(reply).toMatchObject({ message: expect.stringMatching(message) });

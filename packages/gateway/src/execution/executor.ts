@@ -6,7 +6,6 @@ import { commit } from './commit.ts';
 import { failureReply, isIndividual, isTooLarge, notRunReply, UnknownOutcome } from './failures.ts';
 import { causeOfFailure } from './oversized-read.ts';
 import type { ValueBudget } from './value-budget.ts';
-import type { WatchedKeys } from './watched-keys.ts';
 import { Access, type Operation } from './working-set.ts';
 
 /** Consecutive operations of one connection. */
@@ -71,15 +70,13 @@ export class Executor {
   readonly #timeoutMs: number;
   readonly #budget: ValueBudget;
   readonly #cold: ColdValues;
-  readonly #watched: WatchedKeys;
   /** The keys of the commits in progress. */
   readonly #busy = new Set<string>();
   /** In order of arrival; at most one per connection. */
   readonly #waiting: Task[] = [];
   #isScheduled = false;
 
-  constructor(db: Db, timeoutMs: number, budget: ValueBudget, watched: WatchedKeys) {
-    this.#watched = watched;
+  constructor(db: Db, timeoutMs: number, budget: ValueBudget) {
     this.db = db;
     this.#timeoutMs = timeoutMs;
     this.#budget = budget;
@@ -151,7 +148,7 @@ export class Executor {
     const operations = steps.map(({ operation }) => operation);
     let replies: Reply[];
     try {
-      replies = await commit(this.db, operations, this.#timeoutMs, this.#budget, this.#cold, this.#watched);
+      replies = await commit(this.db, operations, this.#timeoutMs, this.#budget, this.#cold);
     } catch (error) {
       if (error instanceof NeedsColdValues) return this.#runWithout(steps, error);
       if (steps.length > 1 && isIndividual(error)) return this.#runHalves(steps);

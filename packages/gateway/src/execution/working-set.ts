@@ -11,6 +11,8 @@ export const Access = { value: 1, expiry: 2, write: 4 } as const;
 /** Runs a command that is too large for a transaction, and therefore not atomically. It never rejects. */
 export type InSteps = (db: Db, keys: readonly string[]) => Promise<Reply>;
 
+export type Absence = NonNullable<Awaited<ReturnType<Db['markAbsent']>>>;
+
 /** A command, or the commands of one EXEC. */
 export interface Operation {
   readonly keys: readonly string[];
@@ -19,6 +21,8 @@ export interface Operation {
   readonly isScript?: boolean;
   /** A script that seems to list keys. This affects only its scheduling. */
   readonly listsKeys?: boolean;
+  /** The watched keys that were absent. If one of them was written since, `ABORTED_EXEC` runs instead. */
+  readonly absences?: readonly Absence[];
   /** Runs again after a conflict, so it may change only `data`. */
   readonly apply: (data: WorkingSet) => Reply | Promise<Reply>;
   readonly inSteps?: InSteps | undefined;
@@ -27,6 +31,9 @@ export interface Operation {
 export interface KeyOperation extends Operation {
   readonly apply: (data: WorkingSet) => Reply;
 }
+
+/** Takes the place of an EXEC whose watched key has changed. */
+export const ABORTED_EXEC: KeyOperation = { keys: [], access: 0, apply: () => ({ type: 'null-array' }) };
 
 export function needsCommit({ keys, isScript }: Operation): boolean {
   return keys.length > 0 || isScript === true;

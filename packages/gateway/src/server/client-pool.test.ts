@@ -3,7 +3,6 @@ import { type Db, RefusedError, UnavailableError } from '@flotilla/client';
 import { expect, test } from 'vitest';
 import { failureReply } from '../execution/failures.ts';
 import { ValueBudget } from '../execution/value-budget.ts';
-import { WatchedKeys } from '../execution/watched-keys.ts';
 import { limits } from '../limits.ts';
 import { redisPool } from './redis-pool.ts';
 
@@ -15,7 +14,7 @@ test('a full pool shares its clients and replaces only an unused one', async () 
       whoami: async () => ({ user }),
       close: async () => void closed.push(user),
     }) as Db;
-  const pool = redisPool(connect, 1000, new ValueBudget(limits.runningBytes), new WatchedKeys());
+  const pool = redisPool(connect, 1000, new ValueBudget(limits.runningBytes));
   const logins = await Promise.all(
     Array.from({ length: limits.credentials }, (_, at) => pool.logIn(`t${at}`)),
   );
@@ -43,7 +42,7 @@ test('invalid tokens neither displace clients nor lock out a valid token', async
       close: async () => void closed.push(user),
     } as Db;
   };
-  const pool = redisPool(connect, 1000, new ValueBudget(limits.runningBytes), new WatchedKeys());
+  const pool = redisPool(connect, 1000, new ValueBudget(limits.runningBytes));
   (await pool.logIn('idle'))?.release();
   const wrong = Promise.all(Array.from({ length: limits.credentials }, (_, at) => pool.logIn(`wrong${at}`)));
   const [first, second] = await Promise.all([pool.logIn('valid'), pool.logIn('valid')]);
@@ -56,7 +55,7 @@ test('invalid tokens neither displace clients nor lock out a valid token', async
 
 test('the logins that wait for the cluster are limited', async () => {
   const outage = Promise.withResolvers<Db>();
-  const pool = redisPool(() => outage.promise, 1000, new ValueBudget(limits.runningBytes), new WatchedKeys());
+  const pool = redisPool(() => outage.promise, 1000, new ValueBudget(limits.runningBytes));
   const waiting = Array.from({ length: limits.pendingLogins }, (_, at) => pool.logIn(`t${at}`));
   await expect(pool.logIn('late')).rejects.toMatchObject({ code: 'FLOTILLA_OVERLOADED' });
   outage.reject(new RefusedError('no', { details: { reason: 'unauthenticated' } }));
@@ -75,7 +74,7 @@ test('the closure of a cluster also removes its clients that cannot notice it', 
       whoami: async () => ({ user }),
       close: async () => void closed.push(user),
     }) as Db;
-  const pool = redisPool(connect, 1000, new ValueBudget(limits.runningBytes), new WatchedKeys());
+  const pool = redisPool(connect, 1000, new ValueBudget(limits.runningBytes));
   for (const token of ['valid', 'revoked']) (await pool.logIn(token))?.release();
   clusterId = 'successor';
   (await pool.logIn('new'))?.release();
@@ -94,7 +93,7 @@ test('a probe asks without a credential while the client in use has no answer', 
     const whoami = async () => (sites.isFirstUp ? { user } : Promise.reject(new UnavailableError('silent')));
     return { signal: new AbortController().signal, whoami, close: async () => {} } as Db;
   };
-  const pool = redisPool(connect, 1000, new ValueBudget(limits.runningBytes), new WatchedKeys());
+  const pool = redisPool(connect, 1000, new ValueBudget(limits.runningBytes));
   await pool.probe();
   (await pool.logIn('known only to the first site'))?.release();
   sites.isFirstUp = false;

@@ -3,7 +3,6 @@ import { createServer as createTlsServer } from 'node:tls';
 import { InvalidArgumentError } from '@flotilla/client';
 import { commandsNamed } from '../commands/table.ts';
 import { ValueBudget } from '../execution/value-budget.ts';
-import { WatchedKeys } from '../execution/watched-keys.ts';
 import { limits } from '../limits.ts';
 import type { Monitor } from '../monitoring/monitor.ts';
 import { WorkerPool } from '../scripts/worker-pool.ts';
@@ -62,11 +61,9 @@ export class Gateway {
     this.#maxConnections = options.maxConnections ?? limits.connections;
     const values = new ValueBudget(options.maxRunningBytes ?? limits.runningBytes);
     const scriptMs = options.scriptTimeoutMs ?? Math.min(limits.scriptMs, Math.ceil(options.timeoutMs / 2));
-    const watched = new WatchedKeys();
     this.#shared = {
       values,
-      watched,
-      pool: redisPool(options.connect, options.timeoutMs, values, watched, options.prefix),
+      pool: redisPool(options.connect, options.timeoutMs, values, options.prefix),
       workers: new WorkerPool(scriptMs, options.timeoutMs),
       cursors: new Cursors(),
       budget: new BufferBudget(options.maxBufferBytes ?? limits.bufferBytes),

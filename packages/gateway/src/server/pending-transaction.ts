@@ -1,5 +1,4 @@
-import type { KeyWatch, WatchedKeys } from '../execution/watched-keys.ts';
-import type { Operation } from '../execution/working-set.ts';
+import type { Absence, Operation } from '../execution/working-set.ts';
 import { limits } from '../limits.ts';
 import { ReplyError, sizeOf } from '../resp/reply.ts';
 
@@ -7,31 +6,23 @@ import { ReplyError, sizeOf } from '../resp/reply.ts';
 const OPERATION_BYTES = 256;
 
 /** What WATCH and MULTI have collected for the next EXEC. */
-export class PendingTransaction implements Disposable {
+export class PendingTransaction {
   /** The version of each key when it was first watched. */
   readonly watched: Map<string, number> = new Map();
-  readonly #watches = new Map<string, KeyWatch>();
+  /** One for each WATCH that found absent keys. */
+  readonly absences: Absence[] = [];
   readonly queued: Operation[] = [];
   isOpen = false;
   hasFailed = false;
+  /** A key has changed during its WATCH. */
+  hasChanged = false;
   /** The database of the last queued SELECT. */
   database: number | undefined;
   bytes = 0;
 
-  /** Must precede the read of the key's version. */
-  beginWatch(key: string, keys: WatchedKeys): void {
-    if (this.#watches.has(key)) return;
+  watch(key: string, version: number): void {
     this.#reserve(OPERATION_BYTES + sizeOf(key));
-    this.#watches.set(key, keys.watch(key));
-  }
-
-  /** Whether this gateway has changed a key that was absent when it was watched. */
-  hasChangedAbsentKey(): boolean {
-    return this.#watches.entries().some(([key, watch]) => this.watched.get(key) === 0 && watch.hasChanged());
-  }
-
-  [Symbol.dispose](): void {
-    for (const watch of this.#watches.values()) watch[Symbol.dispose]();
+    this.watched.set(key, version);
   }
 
   queue(operation: Operation, argumentBytes: number): void {

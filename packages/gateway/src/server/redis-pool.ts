@@ -1,6 +1,5 @@
 import { Executor } from '../execution/executor.ts';
 import type { ValueBudget } from '../execution/value-budget.ts';
-import type { WatchedKeys } from '../execution/watched-keys.ts';
 import { ScriptCache } from '../scripts/script-cache.ts';
 import { ClientPool, type Connect } from './client-pool.ts';
 
@@ -14,11 +13,10 @@ export function redisPool(
   connect: Connect,
   timeoutMs: number,
   budget: ValueBudget,
-  watched: WatchedKeys,
   prefix?: string,
 ): ClientPool<RedisState> {
   return new ClientPool(connect, (db) => ({
-    executor: new Executor(prefix === undefined ? db : db.namespace(prefix), timeoutMs, budget, watched),
+    executor: new Executor(prefix === undefined ? db : db.namespace(prefix), timeoutMs, budget),
     scripts: new ScriptCache(),
   }));
 }

@@ -1,6 +1,5 @@
 import type { Db } from '@flotilla/client';
 import type { ValueBudget } from '../execution/value-budget.ts';
-import type { WatchedKeys } from '../execution/watched-keys.ts';
 import { type Protocol, ReplyError } from '../resp/reply.ts';
 import type { WorkerPool } from '../scripts/worker-pool.ts';
 import type { BufferBudget } from './buffer-budget.ts';
@@ -24,7 +23,6 @@ export interface Shared {
   readonly cursors: Cursors;
   readonly budget: BufferBudget;
   readonly values: ValueBudget;
-  readonly watched: WatchedKeys;
   readonly workers: WorkerPool;
   readonly totals: { connections: number; requests: number; failures: number };
   readonly certificateExpiresAtMs: () => number;
@@ -104,15 +102,8 @@ export class Session {
     throw new ReplyError(NO_AUTH);
   }
 
-  /** Begins the next transaction. The former one watches its keys until the caller disposes of it. */
-  takeTransaction(): PendingTransaction {
-    const { transaction } = this;
-    this.transaction = new PendingTransaction();
-    return transaction;
-  }
-
   endTransaction(): void {
-    this.takeTransaction()[Symbol.dispose]();
+    this.transaction = new PendingTransaction();
   }
 
   reset(): void {

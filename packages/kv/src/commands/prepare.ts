@@ -2,6 +2,7 @@ import { DecodeError, Reader } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import {
   type Command,
+  type Commit,
   checkCommandCount,
   clearLeaderPart,
   commandBytes,
@@ -68,6 +69,10 @@ export interface Gates {
   readonly admitsRange?: (shard: number, keysMax: number) => boolean;
   /** Called for each range delete that is admitted, with its position in the batch. The command is valid only during the call. */
   readonly onRangeDelete?: (command: Command, position: number) => void;
+  /** Called for each other command with a key that is admitted. */
+  readonly onWrite?: (key: Uint8Array) => void;
+  /** Called for each prepare and commit that is admitted. Its byte fields are views of the entry. */
+  readonly onTransaction?: (command: Prepare | Commit) => void;
   readonly locks?: LockGate;
   /** Called for each command that a reservation or `locks` refuses, with its position in the batch and the delay of its retry. */
   readonly onThrottled?: (position: number, delayMs: number) => void;
@@ -150,6 +155,7 @@ function validateCommands(
     else if (scratch.op === Op.deleteRange) gates.onRangeDelete?.(scratch, at);
     else if (wantsPlace(scratch) && gates.locks?.admitsWaiter(scratch) === false)
       scratch.value.fill(NO_WAITER, 0, WAITER_BYTES);
+    if (isAdmitted && scratch.op !== Op.deleteRange && hasSession(scratch.op)) gates.onWrite?.(scratch.key);
   }
   from.expectEnd();
 }
@@ -175,7 +181,7 @@ function admitsTransaction(
   format: number,
   placement: Placement | undefined,
   knownShards: number,
-  { admits, locks, reservations, onThrottled }: Gates,
+  { admits, locks, reservations, onThrottled, onTransaction }: Gates,
   position: number,
 ): boolean {
   if (commandFault(command, format) !== undefined) return false;
@@ -193,5 +199,7 @@ function admitsTransaction(
   }
   // A reservation usually ends as soon as a lock.
   const onReserved = (): void => onThrottled?.(position, waitDelays.locked);
-  return reservations?.gate.admitsTransaction(body, reservations.now, onReserved) ?? true;
+  if (reservations?.gate.admitsTransaction(body, reservations.now, onReserved) === false) return false;
+  if (body.op === Op.prepare || body.op === Op.commit) onTransaction?.(body);
+  return true;
 }

@@ -14,6 +14,7 @@ import {
   type TransactionCommand,
   type WatchFilter,
 } from '@flotilla/wire';
+import { isMarkRequest } from '@flotilla/wire/internal/absence-marks';
 import type { KeySet } from './key-set.ts';
 import { Level, type Rights } from './rights.ts';
 import { ownsSession } from './session-owner.ts';
@@ -131,9 +132,12 @@ export const commandRules: { readonly [O in Op]: Rule<Command> } = {
   [Op.closeSession]: (rights, { value }) => (ownsSession(rights, value) ? undefined : 'admin'),
 };
 
-const scans: Rule<Read> = ({ level, read }, { key, hasEnd, to }) => {
+const scans: Rule<Read> = (rights, scan) => {
+  const { level, read } = rights;
+  const { key, hasEnd, to } = scan;
   // A watch finds a leader by scanning the range that ends before the first key.
   if (hasEnd && to.length === 0 && key.length === 0 && level >= Level.user) return undefined;
+  if (isMarkRequest(scan)) return readsKey(rights, scan);
   return read.hasRange(key, hasEnd ? to : undefined) ? undefined : 'read';
 };
 

@@ -16,6 +16,7 @@ import {
   writeMalformed,
   writeNotReady,
 } from '@flotilla/wire';
+import { isMarkRequest } from '@flotilla/wire/internal/absence-marks';
 import type { Account } from '../admission/accounts.ts';
 import type { RateLimiter } from '../admission/rate-limiter.ts';
 import type { ReadRequest, Rejection } from '../admission/request.ts';
@@ -240,6 +241,7 @@ export class ClientReadBatch implements ReadBatch, ReadRequest, ScanSteps {
     while (evaluation.remaining > 0) {
       const isAdmitted = this.paused !== undefined || this.#nextRead(evaluation);
       if (isAdmitted && this.#pinned !== undefined) this.#pinned(read, out, holes);
+      else if (isAdmitted && isMarkRequest(read)) this.#owner.marks.issue(this.#replica, read, out);
       else if (isAdmitted) machine.read(read, out, context);
       if (this.paused !== undefined) return;
       evaluation.remaining--;

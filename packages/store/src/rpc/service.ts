@@ -32,6 +32,7 @@ import type { MemoryLimit } from '../node/memory-bound.ts';
 import type { PinRegistry } from '../read-snapshots/pin-registry.ts';
 import type { ColdReads } from '../tiering/cold-reads.ts';
 import type { Recalls } from '../tiering/recall.ts';
+import { AbsenceMarks } from '../transactions/absence-marks.ts';
 import type { BlockedBatch, IntentWaits } from '../transactions/intent-waits.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { outlineOf, QueuedWrites } from './queued-writes.ts';
@@ -108,6 +109,7 @@ export class RpcService implements BatchOwner {
   readonly coldReads: ColdReads;
   readonly recalls: Recalls;
   readonly admission: Admission;
+  readonly marks: AbsenceMarks;
   readonly #options: ServiceOptions;
   readonly #rangeDeletes = new RangeDeletes();
   /** The batches of reads that wait for a quorum, for apply or for the disk. */
@@ -120,6 +122,7 @@ export class RpcService implements BatchOwner {
     this.recalls = options.recalls;
     this.logTime = options.logTime;
     this.admission = options.admission;
+    this.marks = new AbsenceMarks(options.ports.random.fork('absence marks'));
     this.#readLimit = options.memory.limit('reads', () => this.#readBytes);
     options.clients.onClosed((connection) => this.admission.accounts.close(connection));
     for (const kind of [FrameKind.write, FrameKind.blockedWrite, FrameKind.soleWrite])
@@ -318,6 +321,8 @@ export class RpcService implements BatchOwner {
           deletes ??= new AuditedDeletes();
           deletes.add(connection.access, command, position);
         },
+        onWrite: (key) => this.marks.onWrite(key),
+        onTransaction: (command) => this.marks.onTransaction(replica, command),
         locks,
         onThrottled: (position, delayMs) => {
           throttled ??= new Map();

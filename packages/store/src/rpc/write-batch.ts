@@ -21,6 +21,7 @@ import type { DataReplica } from '../node/data-replicas.ts';
 import type { ColdReads } from '../tiering/cold-reads.ts';
 import { replaceResults } from '../tiering/failed-results.ts';
 import type { Recalls } from '../tiering/recall.ts';
+import type { AbsenceMarks } from '../transactions/absence-marks.ts';
 import type { BlockedBatch } from '../transactions/intent-waits.ts';
 import { markThrottled } from '../transactions/throttled-writes.ts';
 import type { ClientConnection } from './client-connection.ts';
@@ -55,6 +56,7 @@ export interface BatchOwner {
   readonly admission: Admission;
   readonly coldReads: ColdReads;
   readonly recalls: Recalls;
+  readonly marks: AbsenceMarks;
   stampFor(replica: Replica): number;
   isSureToLead(replica: Replica): boolean;
   /** Runs work on the replica's state. Returns false if the replica has stopped, before or during it. */

@@ -1,3 +1,4 @@
+import { absenceMarks } from './absence-marks.ts';
 import { admission } from './admission.ts';
 import { callArguments } from './arguments.ts';
 import { atomicReads } from './atomic-reads.ts';
@@ -55,6 +56,7 @@ export const sabotages: readonly Sabotage[] = [
   ...admission,
   ...transactions,
   ...callArguments,
+  ...absenceMarks,
   ...contention,
   ...atomicReads,
   ...expiry,
