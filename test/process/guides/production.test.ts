@@ -99,8 +99,8 @@ async function expectSecuredCluster(start: string): Promise<void> {
       ),
     );
   expect(await statusOfConsole('')).toBe('401');
-  expect(await statusOfConsole('--user ":$(cat shop.token)"')).toBe('403');
-  expect(await statusOfConsole('--user ":$(cat viewer.token)"')).toBe('200');
+  expect(await statusOfConsole('--user ":$(cat certs/shop.token)"')).toBe('403');
+  expect(await statusOfConsole('--user ":$(cat certs/viewer.token)"')).toBe('200');
 }
 
 test('the guide quotes the settings, which are valid with and without the lines for bootstrap', () => {
@@ -259,7 +259,7 @@ async function expectRunbookRestoresKeys(): Promise<void> {
     'restore',
     ...flags,
     '--token-file',
-    join(shell.cwd, 'shop.token'),
+    join(shell.cwd, 'certs/shop.token'),
     '--id',
     id,
     '--prefix',

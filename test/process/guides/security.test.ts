@@ -28,18 +28,19 @@ function block(language: string, text = guide): string {
 test.skipIf(!hasTools)('the security guide works as documented (requires OpenSSL 3 and bash)', async () => {
   const port = await freePorts(3);
   const endpoints = [1, 2, 3].map((at) => `127.0.0.1:${port + at - 1}`);
-  const shell = makeShellContext([]);
+  const parent = makeShellContext([]);
+  const shell = { ...parent, cwd: join(parent.cwd, 'certs') };
   const { cwd, env } = shell;
   const ownPorts = (text: string): string =>
     text.replace(/10\.0\.0\.([123]):7401/g, (_, at) => endpoints[Number(at) - 1] as string);
-  const run = async (command: string): Promise<string> => {
-    const running = new Running(['-euc', command], { file: 'bash', cwd, env });
+  const run = async (command: string, directory = cwd): Promise<string> => {
+    const running = new Running(['-euc', command], { file: 'bash', cwd: directory, env });
     const { code } = await running.exit;
     // Exit code 2 (degraded) is expected while no group owns the shards.
     expect([command, [0, 2].includes(code ?? -1), running.err]).toEqual([command, true, expect.anything()]);
     return running.out.join('\n');
   };
-  await run(block('sh'));
+  await run(block('sh'), parent.cwd);
 
   const [first = '', ...queries] = block('console').replaceAll('\\\n', '').split(/^\$ /m).slice(1);
   const start = async (at: number): Promise<Running> => {
