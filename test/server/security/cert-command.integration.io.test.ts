@@ -105,6 +105,17 @@ test('renewal keeps the key and the names, and ends with the CA at the latest', 
   expect(after.validTo).toBe(new X509Certificate(read('ca.crt')).validTo);
 });
 
+test('a new CA of another cluster renews nothing', async () => {
+  await issue();
+  await cert('client guest --cluster=other');
+  expect((await cert('renew guest')).code).toBe(0);
+  for (const name of ['ca.crt', 'ca.key']) rmSync(join(directory, name));
+  await cert('ca');
+  const before = read('s1.crt');
+  expect((await cert('renew s1')).err).toContain('create the new CA again, with --cluster shop');
+  expect(read('s1.crt')).toBe(before);
+});
+
 test('certificates of an old and a new CA with one name work together', async () => {
   await issue();
   const old = read('ca.crt');

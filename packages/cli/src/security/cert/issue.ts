@@ -8,6 +8,7 @@ import {
   authorityCertificate,
   clusterOf,
   generateKey,
+  issuersClusterOf,
   leafCertificate,
   type Subject,
 } from './x509.ts';
@@ -137,6 +138,12 @@ function readSubject(directory: KeyDirectory, name: string, authority: Authority
   const problem = `${directory.pathOf(name, 'crt')} cannot be renewed`;
   if (uri === undefined || certificate.ca)
     throw new CommandFailure(`${problem}: name a store or client certificate`);
+  // Later certificates take the name from the CA. A certificate may have had its own name from the start.
+  const [named, own] = [clusterOf(authority), uri.split('/')[2]];
+  if (named !== undefined && named !== own && named !== issuersClusterOf(certificate.toString()))
+    throw new CommandFailure(
+      `${problem}, because it belongs to cluster ${own} and the CA to ${named}: create the new CA again, with --cluster ${own}`,
+    );
   if (algorithmOf(authority.key) === 'ml-dsa' && key.asymmetricKeyType?.startsWith('ml-dsa-') !== true) {
     const advice = `move its files away, and run flotilla cert ${uri.split('/').at(-2)} ${name}`;
     throw new CommandFailure(`${problem}, because the CA is post-quantum and its key is not: ${advice}`);

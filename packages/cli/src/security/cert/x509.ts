@@ -61,8 +61,16 @@ export function algorithmOf(caKey: KeyObject): Algorithm {
 
 /** Returns the cluster name that {@link authorityCertificate} recorded; undefined for any other CA. */
 export function clusterOf({ certificate }: Authority): string | undefined {
-  const { subjectName } = new X509Certificate(certificate);
-  return subjectName.getField('CN')[0] === CA_NAME ? subjectName.getField('O')[0] : undefined;
+  return clusterIn(new X509Certificate(certificate).subjectName);
+}
+
+/** Like {@link clusterOf}, for the CA that has signed a certificate. */
+export function issuersClusterOf(certificate: string): string | undefined {
+  return clusterIn(new X509Certificate(certificate).issuerName);
+}
+
+function clusterIn(name: Name): string | undefined {
+  return name.getField('CN')[0] === CA_NAME ? name.getField('O')[0] : undefined;
 }
 
 export function authorityCertificate(cluster: string, key: KeyObject, days: number): Promise<string> {
