@@ -26,3 +26,18 @@ test.each<[string, CommandSpec, string, Options]>([
   };
   await expect(run()).rejects.toThrow(message);
 });
+
+test('a grant prints the resulting access, which can exceed it', async () => {
+  const role = { name: 'app', read: [Buffer.from('a/'), Buffer.from('b/')], write: [Buffer.from('a')] };
+  const auth = { grantRole: async () => ({ message: 'done' }), list: async () => ({ roles: [role] }) };
+  const lines: string[] = [];
+  const output = { line: (line: string) => lines.push(line) };
+  const context = { output, database: async () => ({ admin: { auth } }) } as unknown as Context;
+  const command: CommandSpec = roleCommand;
+  await command.run(
+    context,
+    ['grant', 'app'],
+    parseFlags({ prefix: ['a/', 'b/'], access: 'read' }, command.flags),
+  );
+  expect(lines).toEqual(['done', 'a/: read-write', 'b/: read']);
+});

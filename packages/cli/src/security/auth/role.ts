@@ -31,6 +31,10 @@ function grantsOf(options: RoleOptions): RoleGrants {
   return { read: access === 'write' ? [] : prefixes, write: access === 'read' ? [] : prefixes };
 }
 
+function prefixText(prefix: Uint8Array, isHex: boolean): string {
+  return prefix.length === 0 ? '(all keys)' : printable(prefix, isHex);
+}
+
 async function listRoles({ output }: Context, auth: AuthAdmin, isHex: boolean): Promise<void> {
   const { roles } = await auth.list();
   if (output.json) {
@@ -40,11 +44,27 @@ async function listRoles({ output }: Context, auth: AuthAdmin, isHex: boolean): 
     return;
   }
   const cell = (prefixes: readonly Uint8Array[]): string =>
-    prefixes.map((prefix) => (prefix.length === 0 ? '(all keys)' : printable(prefix, isHex))).join(' ') ||
-    '-';
+    prefixes.map((prefix) => prefixText(prefix, isHex)).join(' ') || '-';
   const columns = ['ROLE', 'READ', 'WRITE'].map((title) => ({ title }));
   const rows = roles.map(({ name, read, write }) => [name, cell(read), cell(write)]);
   for (const line of tableLines(columns, rows)) await output.line(line);
+}
+
+/** Grants only add, so a role can have more access to a prefix than the command has named. */
+async function accessLines(
+  auth: AuthAdmin,
+  name: string,
+  grants: RoleGrants,
+  isHex: boolean,
+): Promise<string[]> {
+  const role = (await auth.list()).roles.find((each) => each.name === name);
+  const lines = [...(grants.read ?? []), ...(grants.write ?? [])].map((given) => {
+    const prefix = Buffer.from(given);
+    const covers = (granted: Uint8Array): boolean => prefix.subarray(0, granted.length).equals(granted);
+    const kinds = (['read', 'write'] as const).filter((kind) => role?.[kind].some(covers));
+    return `${prefixText(prefix, isHex)}: ${kinds.join('-') || 'no access'}`;
+  });
+  return [...new Set(lines)];
 }
 
 const roleFlags = {
@@ -80,5 +100,7 @@ export const roleCommand = defineCommand({
     if (action === 'list') return listRoles(context, auth, options.hex);
     const result = await (action === 'remove' ? auth.removeRole(name) : auth[`${action}Role`](name, grants));
     await printChange(context, result, false);
+    if (context.output.json || (action !== 'add' && action !== 'grant')) return;
+    for (const line of await accessLines(auth, name, grants, options.hex)) await context.output.line(line);
   },
 });
