@@ -180,8 +180,14 @@ test('a resync refuses the promoted cluster, and --primary chooses between the t
   for (const line of [`follow ${dest} --resync`, `resync ${dest}`])
     expect(await standby.run(['standby', ...line.split(' ')])).toMatchObject(refusal('standby demote'));
   await primary.json(['standby', 'demote', dest, '--undo']);
-  await start(primary, `backup follow ${dest} --every 500ms --heartbeat 1s`).event('point');
-  await start(standby, `backup follow ${dest} --every 500ms --heartbeat 1s`).event('point');
+  await start(
+    primary,
+    `backup follow ${dest} --every 500ms --heartbeat 1s --sign-key ${certs}/own/backup-signing.key`,
+  ).event('point');
+  await start(
+    standby,
+    `backup follow ${dest} --every 500ms --heartbeat 1s --sign-key ${certs}/own/backup-signing.key`,
+  ).event('point');
   await standby.json(['standby', 'demote', dest]);
   const [{ clusterId }] = (await primary.json(['status'])) as [{ clusterId: string }];
   const { code, out, err } = await standby.run(['standby', 'resync', dest, '--primary', clusterId]);

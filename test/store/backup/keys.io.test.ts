@@ -14,11 +14,11 @@ function idOf(number: number): string {
   return `20260101T000000.000Z-0000000${number}`;
 }
 
-async function addBackup(store: BackupStore, number: number): Promise<void> {
+async function addBackup(store: BackupStore, number: number, sign?: () => string): Promise<void> {
   const time = Date.UTC(2026, 0);
   const mark = { shard: 0, revision: 1, time, recordDigest: { hi: 0, lo: 0 }, records: 0, bytes: 0 };
   const shards = [{ mark, records: { bytes: 0, sha256: '0'.repeat(64) } }];
-  await writeManifest(store, { id: idOf(number), clusterId: 'a'.repeat(32), time, shards }, undefined);
+  await writeManifest(store, { id: idOf(number), clusterId: 'a'.repeat(32), time, shards }, sign);
 }
 
 beforeEach(async () => {
@@ -39,6 +39,15 @@ test('only denied access skips the check of the key', async () => {
   await expect(addBackup(keyless, 3)).rejects.toMatchObject({ reason: 'wrong-key' });
   failOnce('EACCES');
   await expect(addBackup(keyless, 3)).resolves.toBeUndefined();
+});
+
+test('an unsigned backup cannot follow a signed one', async () => {
+  const unsigned = () => withKeyFile(plain, undefined, undefined, true);
+  await addBackup(plain, 3);
+  await addBackup(await unsigned(), 4);
+  await addBackup(plain, 5, () => 'AAAA');
+  await expect(addBackup(await unsigned(), 6)).rejects.toThrow(`${idOf(5)} is signed: add --sign-key`);
+  await addBackup(await withKeyFile(plain, undefined), 6, () => 'AAAA');
 });
 
 test('backups with another key are listed as unreadable, unless none opens', async () => {

@@ -26,7 +26,8 @@ const create: Action = async (context, location, options) => {
   const signKey = readKeyFile('--sign-key', options.signKey);
   const stop = new AbortController();
   const { signal } = stop;
-  const store = await openDestination(output, location, options, signal);
+  const addsUnsigned = signKey === undefined;
+  const store = await openDestination(output, location, { ...options, addsUnsigned }, signal);
   const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : CREATE_TIMEOUT_MS);
   const startedAt = performance.now();
   const { incremental } = options;

@@ -35,7 +35,8 @@ export async function follow(context: Context, location: string, options: Backup
   const { every, fullEvery, heartbeat } = options;
   const signKey = readKeyFile('--sign-key', options.signKey);
   const stop = new AbortController();
-  const to = await openDestination(output, location, options, stop.signal);
+  const addsUnsigned = signKey === undefined;
+  const to = await openDestination(output, location, { ...options, addsUnsigned }, stop.signal);
   const database = await context.database();
   using _ = warnOfOwnExpiry(output, context.globals.access);
   let progress: LoggedProgress | undefined;

@@ -1,4 +1,4 @@
-import { BackupError, type BackupStore, readBackupInfo } from '@flotilla/client';
+import { BackupError, type BackupInfo, type BackupStore, readBackupInfo } from '@flotilla/client';
 import { encryptedBytes, isDenied } from '@flotilla/client/internal/backups';
 import { backupIds } from '@flotilla/client/internal/timelines';
 import type { Output } from '../../framework/output.ts';
@@ -6,39 +6,44 @@ import type { Destination } from './destination.ts';
 import { RotatingKeys } from './rotating-keys.ts';
 
 /** Reads manifests, newest first, until one is intact. A corrupt backup must not prevent a new one. */
-async function readNewest(destination: Destination): Promise<void> {
+async function readNewest(destination: Destination): Promise<BackupInfo | undefined> {
   for (const id of (await backupIds(destination)).reverse()) {
     try {
-      await readBackupInfo(destination, id);
-      return;
+      return await readBackupInfo(destination, id);
     } catch (error) {
       if (!(error instanceof BackupError) || error.reason === 'storage' || error.reason === 'wrong-key')
         throw error;
     }
   }
+  return undefined;
 }
 
 /** Fails unless the key, or its absence, matches the latest backup. */
-async function checkKey(destination: Destination): Promise<void> {
-  try {
-    await readNewest(destination);
-  } catch (cause) {
+async function checkKey(destination: Destination, addsUnsigned: boolean): Promise<void> {
+  const newest = await readNewest(destination).catch((cause: unknown) => {
     // The credentials may be allowed only to write.
-    if (isDenied(cause)) return;
+    if (isDenied(cause)) return undefined;
     if (!(cause instanceof BackupError) || cause.reason !== 'wrong-key') throw cause;
     const advice = 'To start or stop encrypting, or after the loss of a key, use a new destination';
     throw new BackupError('wrong-key', `nothing was written, because ${cause.message}. ${advice}`, { cause });
-  }
+  });
+  if (addsUnsigned && newest?.signature !== undefined)
+    throw new BackupError(
+      'wrong-key',
+      `nothing was written, because backup ${newest.id} is signed: add --sign-key. To stop signing, use a new destination`,
+    );
 }
 
 /**
  * Encrypts a destination if there is a key file. In either case the first write checks the existing backups, so that a
- * wrong key cannot add a backup that nobody can read, nor a forgotten flag one that anybody can.
+ * wrong key cannot add a backup that nobody can read, nor a forgotten flag one that anybody can. With `addsUnsigned`, it also
+ * refuses to follow a signed backup, which a prune would then remove.
  */
 export async function withKeyFile(
   plain: Destination,
   keyFile: string | undefined,
   output?: Output,
+  addsUnsigned = false,
 ): Promise<Destination> {
   const warn = (message: string): void =>
     output?.note(
@@ -49,7 +54,7 @@ export async function withKeyFile(
   const destination: Destination = {
     location: plain.location,
     async write(name, data) {
-      if (!isChecked) await checkKey(destination);
+      if (!isChecked) await checkKey(destination, addsUnsigned);
       await store.write(name, data);
       isChecked = true;
     },

@@ -23,12 +23,12 @@ export async function openBackupStore(location: string, options: StoreOptions = 
 export async function openDestination(
   output: Output,
   location: string,
-  options: DestinationOptions & Pick<StoreOptions, 'patienceMs'>,
+  options: DestinationOptions & Pick<StoreOptions, 'patienceMs'> & { readonly addsUnsigned?: boolean },
   signal?: AbortSignal,
 ): Promise<Destination> {
   const { s3Addressing: addressing, patienceMs } = options;
   const plain = await openBackupStore(location, { output, signal, addressing, patienceMs });
   // Loaded lazily, because it imports the client.
   const { withKeyFile } = await import('./keyed-destination.ts');
-  return withKeyFile(plain, options.encryptionKey, output);
+  return withKeyFile(plain, options.encryptionKey, output, options.addsUnsigned);
 }
