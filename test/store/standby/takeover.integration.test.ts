@@ -340,12 +340,18 @@ test('a switch needs neither a signing key, nor the encryption key of an earlier
     await standby.reach(await primary.pointAfter({ a: '1' }));
     const to = encryptedBackupStore(plain, [oldKey, newKey]);
     await demoteCluster(primary.db.admin, { to });
+    for (const force of [false, true])
+      await expect(undoDemotion(primary.db.admin, { to: plain, force })).rejects.toMatchObject({
+        reason: 'wrong-key',
+        message: expect.not.stringContaining('run it again'),
+      });
+    expect(primary.marker?.role).toBe('demoted');
     await undoDemotion(primary.db.admin, { to });
     await sites.sleep(POLL_MS);
     await standby.reach(await primary.pointAfter({ a: '2' }));
     await primary.demote();
     const onWarning = vi.fn();
-    expect(await standby.promote(primary, { verifyKey: signKey, onWarning })).toMatchObject({
+    expect(await standby.promote(primary, { onWarning })).toMatchObject({
       isLossless: true,
     });
     expect(onWarning).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('--sign-key'));

@@ -128,6 +128,13 @@ const rows: readonly Row[] = [
     changeOf('client/admin/standby/promotion-decision.ts')("isLossless ? 'switch' : 'drill'", "'switch'"),
   ],
   [
+    'drill-serves-client-without-id',
+    'a client without an ID refuses a drill while another endpoint is silent',
+    ['ignore a drill'],
+    { test: 'test/store/standby/drill.integration.test.ts' },
+    changeOf('client/sites/find-cluster.ts')('others.size === 0', 'others.size >= 0'),
+  ],
+  [
     'takeover-without-destination',
     'a takeover that cannot be recorded needs force',
     ['only by force'],

@@ -67,8 +67,9 @@ export async function promote(
     );
   if (isDrill) return output.line(drillLines(clusterId).join('\n'));
   if (changed) {
+    const when = formerClusterId === undefined ? '' : ' once the former primary is stopped or demoted';
     await output.line(
-      `Applications and gateways that list both sites connect to this cluster. Restart the others with its endpoints, and its ID ${clusterId}.`,
+      `Applications and gateways that list both sites connect to this cluster${when}. Restart the others with its endpoints, and its ID ${clusterId}.`,
     );
     await output.line(
       'Watch cursors of the former primary are not valid here. While it is demoted, it still delivers their remaining events.',

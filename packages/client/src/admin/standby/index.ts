@@ -69,7 +69,7 @@ export function takeOverFrom({ core }: Admin, options: TakeOverOptions): Promise
 export function demoteCluster({ core }: Admin, options: DemoteOptions): Promise<DemotionResult> {
   return StandbyCluster.use(core, options, (cluster) =>
     demote(cluster, options).catch((error: unknown) => {
-      if (error instanceof BackupError && !cluster.hasClaim)
+      if (error instanceof BackupError && error.reason !== 'wrong-key' && !cluster.hasClaim)
         error.message += `. ${closingAdvice(core.clusterId)}`;
       return unfinished(cluster, 'the demotion', ', or reopen the cluster with --undo')(error);
     }),

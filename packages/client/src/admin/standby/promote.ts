@@ -2,6 +2,8 @@ import { must } from '@flotilla/base';
 import { StandbyStep } from '@flotilla/wire/internal/standby';
 import { RefusedError } from '../../errors.ts';
 import { BackupError } from '../backup/backup-error.ts';
+import { readManifest } from '../backup/manifest.ts';
+import { parsePointId } from '../backup/points/catalog.ts';
 import { floorsOf } from '../backup/restore-cluster.ts';
 import { refusal, SMALL_STEPS_MAX } from '../backup/restore-target.ts';
 import type { PlannedTakeover } from '../backup/succession/takeover.ts';
@@ -195,11 +197,14 @@ async function claimFirst(cluster: StandbyCluster): Promise<StandbyView> {
 async function recordSwitch(
   succession: SourceSuccession,
   view: StandbyView,
-  { verifyKey, signKey, onWarning }: PromoteOptions,
+  { from, signKey, onWarning }: PromoteOptions,
 ): Promise<void> {
   try {
-    await succession.recordPromotion(loadedPoint(view));
-    if (verifyKey !== undefined && signKey === undefined)
+    const point = loadedPoint(view);
+    const { signature } = await readManifest(from, must(parsePointId(point.id), 'a point ID').backupId);
+    await succession.recordPromotion(point);
+    // A refusal would leave both sites closed for as long as the key is missing.
+    if (signature !== undefined && signKey === undefined)
       onWarning?.(
         'the record of this promotion is not signed, so commands with --verify-key cannot follow it: afterwards, run `flotilla standby take-over` here with --sign-key',
       );

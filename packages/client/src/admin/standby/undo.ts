@@ -1,6 +1,7 @@
 import { hasDrillData } from '@flotilla/wire/internal/cluster-role';
 import { RefusedError } from '../../errors.ts';
 import { BackupError } from '../backup/backup-error.ts';
+import type { BackupInfo } from '../backup/backup-info.ts';
 import { backupsOf } from '../backup/points/point-chain.ts';
 import { refusal } from '../backup/restore-target.ts';
 import type { Entry, Period } from '../backup/succession/record.ts';
@@ -25,12 +26,17 @@ export async function undo(cluster: StandbyCluster, options: UndoDemotionOptions
   const isDemoted = view.marker?.role === 'demoted';
   const role = view.config.extensions?.standby?.role;
   if (!isDemoted && role === undefined && options.force !== true) return false;
+  const backups = backupsOf(options.to);
+  // `force` stands in for a lost destination. With the key, this one would show whether the undo is safe.
+  await backups.catch((error: unknown) => {
+    if (error instanceof BackupError && error.reason === 'wrong-key') throw error;
+  });
   if (isDemoted) {
     // It fences a demotion that has yet to add its record.
     cluster.chooseClaim();
     view = await cluster.claimFirst(view, 'demoted');
   }
-  await recordUndo(cluster, view, options, isDemoted).catch((error: unknown) => {
+  await recordUndo(cluster, view, options, isDemoted, backups).catch((error: unknown) => {
     if (options.force !== true || !(error instanceof BackupError || error instanceof RefusedError))
       throw error;
     options.onWarning?.(
@@ -77,10 +83,11 @@ async function recordUndo(
   view: StandbyView,
   { to, signKey, force, onWarning }: UndoDemotionOptions,
   isDemoted: boolean,
+  backups: Promise<readonly BackupInfo[]>,
 ): Promise<void> {
   const { clusterId } = cluster.core;
   // A write also succeeds in a wrong or unmounted destination.
-  if (!(await backupsOf(to)).some((backup) => backup.clusterId === clusterId))
+  if (!(await backups).some((backup) => backup.clusterId === clusterId))
     throw refusal(
       'not-followed',
       'the destination has no backup of this cluster: name the one that the demotion used, and check that the endpoints are those of the demoted cluster',
