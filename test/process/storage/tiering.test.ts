@@ -87,6 +87,7 @@ describe.each(['directory', 's3'])('with the destination %s', (kind) => {
       // Hexadecimal text compresses to a little over half.
       expect(offloadedBytes).toBeLessThan(0.6 * 2 * PREFIX_BYTES);
       expect(recordsOf((await cluster.run(['dump', ''])).out)).toEqual(all);
+      expect((await cluster.run(['verify'])).out).toContain('Cold values were not checked');
       expect((await cluster.run(['verify', '--cold'])).out).toMatch(/^Verified: 40 of 40 cold values/);
       const pages = cluster.endpoints.map(async (each) => (await fetch(`http://${each}/metrics`)).text());
       expect((await Promise.all(pages)).join('')).toMatch(/^flotilla_tier_cold_reads_total [1-9]/m);

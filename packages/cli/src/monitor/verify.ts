@@ -19,7 +19,10 @@ const outcomes = {
   },
 } as const;
 
-function reportLines({ result, total, verified, bytes, problems }: VerifyReport): string[] {
+function reportLines(
+  { result, total, verified, bytes, problems }: VerifyReport,
+  isTiered: boolean,
+): string[] {
   const { title, advice } = outcomes[result];
   return [
     `${title}: ${formatCount(verified)} of ${plural(total, 'replica')} passed, ${formatBytes(bytes)} read`,
@@ -28,6 +31,7 @@ function reportLines({ result, total, verified, bytes, problems }: VerifyReport)
         `  ${store}${gid === undefined ? '' : `, group ${gid}`}: ${kind}: ${detail}`,
     ),
     ...advice,
+    ...(isTiered ? ['Cold values were not checked. See: flotilla verify --cold'] : []),
   ];
 }
 
@@ -48,6 +52,9 @@ export const verifyCommand = defineCommand({
     const gid = options.group;
     if (options.cold) return (await import('../cluster/tier/verify-cold.ts')).verifyCold(context, gid);
     const database = await context.database();
+    // The cached config needs no quorum of the controller.
+    const { coresOfClients } = await import('@flotilla/client/internal/endpoints');
+    const isTiered = coresOfClients.get(database)?.routes.config?.extensions?.tiering !== undefined;
     const progress = new Progress(output, 'KiB');
     const report = await database.admin
       .verify({
@@ -56,7 +63,7 @@ export const verifyCommand = defineCommand({
       })
       .finally(() => progress.clear());
     if (output.json) await output.value(report);
-    else for (const line of reportLines(report)) await output.line(line);
+    else for (const line of reportLines(report, isTiered)) await output.line(line);
     const { exitCode } = outcomes[report.result];
     if (exitCode !== ExitCode.done) throw new QuietExit(exitCode);
   },
