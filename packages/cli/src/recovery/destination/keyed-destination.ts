@@ -1,15 +1,17 @@
-import { BackupError, type BackupInfo, type BackupStore, readBackupInfo } from '@flotilla/client';
-import { encryptedBytes, isDenied } from '@flotilla/client/internal/backups';
+import { BackupError, type BackupStore } from '@flotilla/client';
+import { encryptedBytes, isDenied, readManifest } from '@flotilla/client/internal/backups';
 import { backupIds } from '@flotilla/client/internal/timelines';
 import type { Output } from '../../framework/output.ts';
 import type { Destination } from './destination.ts';
 import { RotatingKeys } from './rotating-keys.ts';
 
 /** Reads manifests, newest first, until one is intact. A corrupt backup must not prevent a new one. */
-async function readNewest(destination: Destination): Promise<BackupInfo | undefined> {
+async function readNewest(
+  destination: Destination,
+): Promise<{ id: string; signature?: string | undefined } | undefined> {
   for (const id of (await backupIds(destination)).reverse()) {
     try {
-      return await readBackupInfo(destination, id);
+      return await readManifest(destination, id);
     } catch (error) {
       if (!(error instanceof BackupError) || error.reason === 'storage' || error.reason === 'wrong-key')
         throw error;

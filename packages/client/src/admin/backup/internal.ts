@@ -3,6 +3,7 @@
 export { describeBackup } from './ancestry.ts';
 export { isDenied } from './backup-error.ts';
 export { encryptedBytes } from './encryption.ts';
+export { readManifest } from './manifest.ts';
 export { ancestryName } from './names.ts';
 export { checkPrefixPlacement } from './placement-rules.ts';
 export { SuccessionRecords } from './succession/records.ts';
