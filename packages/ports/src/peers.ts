@@ -84,7 +84,7 @@ export interface PeerLinks {
   ping?(storeId: StoreId): void;
   /** The cluster ID that a peer reports: empty if it is uninitialized, undefined if it is not connected. */
   clusterOf(storeId: StoreId): string | undefined;
-  /** For an uninitialized store: whether its seeds belong to a cluster, fail their handshake, or have not had time to respond. */
+  /** For an uninitialized store: whether its seeds belong to a cluster, fail their handshake, or it is too early to tell. */
   expectsCluster(): boolean;
   /** Bytes queued for the lane, in the peer mesh and in the socket. */
   queuedBytes(storeId: StoreId, lane: Lane): number;

@@ -28,6 +28,7 @@ import { Secrets } from './access/secrets.ts';
 import { PinoSink } from './adapters/pino-sink.ts';
 import { boundBytesOf, defaultMemoryBytes, storeBytesOf } from './config/memory.ts';
 import type { StoreConfig } from './config/settings.ts';
+import { isLoopback, parseAddress } from './config/texts.ts';
 import { electionsSince } from './console/elections.ts';
 import { ConsoleFeed } from './console/feed.ts';
 import { KeyBrowser } from './console/key-browser.ts';
@@ -231,6 +232,8 @@ async function compose(
     formats: [Math.max(storageFormat, SERVED_FORMAT), entryFormats.max],
     isMigrating: () => node.isMigrating,
     seeds: config.join,
+    // A lone founder may have lost its disk after other machines joined it.
+    awaitsDials: config.bootstrap.length === 1 && !isLoopback(parseAddress(config.listen).host),
     ...peerFiles.meshOptions,
     onTwin: (reason) => fatal(reason, 70),
     onFenced: () => {

@@ -25,6 +25,8 @@ export interface PeerMeshOptions {
   readonly isMigrating?: () => boolean;
   /** Addresses of stores whose ids are unknown (`--join`). */
   readonly seeds?: readonly string[];
+  /** Whether stores that are not seeds may know this address. An uninitialized store then waits for them to dial. */
+  readonly awaitsDials?: boolean;
   /** The entries last passed to `onAddressBook`. */
   readonly addressBook?: readonly AddressEntry[];
   /** Called with all entries after a change, at most once per turn. The owner persists them. */

@@ -76,9 +76,8 @@ export class PeerDirectory {
     const answers = this.#seedResponses();
     // At the first start of a cluster some seeds are not up yet, and some never will be.
     const isEarly = this.#options.clock.monoMs() < this.#seedsDeadlineMs;
-    return (
-      answers.includes('taken') || answers.includes('unidentified') || (isEarly && answers.includes('none'))
-    );
+    const mayGetAnswer = this.#options.awaitsDials === true || answers.includes('none');
+    return answers.includes('taken') || answers.includes('unidentified') || (isEarly && mayGetAnswer);
   }
 
   tick(): void {

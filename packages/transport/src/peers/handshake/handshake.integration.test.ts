@@ -483,6 +483,19 @@ describe('an uninitialized store with seeds', () => {
   });
 });
 
+test('an uninitialized store without seeds waits until its former peers have dialed it again', () => {
+  const lab = new MeshLab();
+  const former = lab.store('s1');
+  lab.store('s2', { seeds: [former.address] }).fabric.want(['s1']);
+  lab.until(() => former.fabric.isUp('s2'));
+  former.kill();
+  lab.time.advance(60_000);
+  const identity = { storeId: 's1', incarnation: 'wiped' };
+  const { fabric } = lab.store('s1', { identity, clusterId: '', awaitsDials: true });
+  lab.until(() => !fabric.expectsCluster());
+  expect(fabric.clusterOf('s2')).toBe('c1');
+});
+
 test('trickling bytes does not extend the handshake timeout', () => {
   const { lab, store } = labWithStore();
   let isCut = false;
