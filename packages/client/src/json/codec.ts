@@ -125,11 +125,11 @@ export class JsonCodec<T> {
   }
 
   /** Returns what `encode` needs to replace a record. Throws if it is invalid, because its unknown fields cannot be told. */
-  originOf(record: KeyRecord | undefined): Eventual<Origin> {
+  originOf(record: Pick<KeyRecord, 'key' | 'value' | 'version'> | undefined): Eventual<Origin> {
     if (record === undefined) return ABSENT;
     return after(this.parse(record.key, record.value, record.version), (parsed) => {
       if (!(parsed instanceof InvalidValueError)) return parsed.origin();
-      parsed.message += '. To repair it, use a view without a schema';
+      parsed.message += '. To repair it, use update() in a view without a schema';
       throw parsed;
     });
   }

@@ -9,7 +9,7 @@ import type { WriteOptions } from '../options/write.ts';
 import { TransactionBuffer } from '../transactions/buffer.ts';
 import { leaseKeyOf } from '../transactions/lease-check.ts';
 import type { Check, Tx, TxRange } from '../transactions/types.ts';
-import type { Bytes, KeyRecord } from '../values.ts';
+import { type Bytes, type KeyRecord, textOf } from '../values.ts';
 import { type JsonCodec, orThrow } from './codec.ts';
 import { ABSENT, type Origin } from './origin.ts';
 import type { JsonRecord } from './types.ts';
@@ -128,11 +128,12 @@ export class JsonTx<T, Input = T> {
     const { schema } = this.#codec;
     const last = bySchema.get(schema);
     if (last !== undefined && equalBytes(last.bytes, record.value)) return last.origin();
-    const origin = bySchema.has(schema) ? this.#codec.originOf(record) : undefined;
+    const visible = { key: textOf(this.#inner.visible(key)), value: record.value, version: record.version };
+    const origin = bySchema.has(schema) ? this.#codec.originOf(visible) : undefined;
     if (origin !== undefined && !(origin instanceof Promise)) return origin;
     origin?.catch(() => {});
     throw new InvalidArgumentError(
-      `this view has not read the current value of ${quote(record.key)}, so a put could erase fields: await its get() first, or convert the record in a view without a schema`,
+      `this view has not read the current value of ${quote(record.key)}, so a put could erase fields: to convert the record to another schema, use a view without a schema; otherwise await its get() first, with the same schema object`,
     );
   }
 }
