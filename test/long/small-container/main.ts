@@ -17,6 +17,7 @@ import { Cluster } from '../../support/process/cluster.ts';
 import { leaderOf, settled } from '../../support/process/shards.ts';
 import { health, pause } from '../../support/process/waits.ts';
 import { Containers } from './containers.ts';
+import { openMirrors } from './mirrors.ts';
 import { Writers } from './writers.ts';
 
 const MIB = 2 ** 20;
@@ -117,9 +118,9 @@ async function connectClients({ endpoints }: Cluster): Promise<Db[]> {
   const clients: Db[] = [];
   // Hundreds of simultaneous TLS handshakes would time out on a small machine.
   while (clients.length < CLIENTS) {
-    const client = await connect({ endpoints, ...tls, ...clientOptions });
+    const client = await connect({ endpoints, ...tls, connectTimeoutMs: TIMEOUT_MS, ...clientOptions });
     clients.push(client);
-    await client.get('absent');
+    await client.get('absent', { timeout: TIMEOUT_MS });
   }
   return clients;
 }
@@ -127,10 +128,8 @@ async function connectClients({ endpoints }: Cluster): Promise<Db[]> {
 /** Each client receives one large value, and then only watches. */
 async function attachWatchers({ endpoints }: Cluster, db: Db, watchers: AsyncDisposableStack): Promise<void> {
   await db.put('watched', randomBytes(MIB));
-  for (let count = 0; count < IDLE_WATCHERS; count++) {
-    const client = watchers.use(await connect({ endpoints, ...tls, timeoutMs: TIMEOUT_MS }));
-    await client.mirror({ prefix: 'watched' });
-  }
+  const dial = { endpoints, ...tls, timeout: TIMEOUT_MS };
+  watchers.use(await openMirrors({ options: dial, prefix: 'watched', count: IDLE_WATCHERS }));
 }
 
 /** Sends batches of reads from each client to a frozen leader. Then blocks this process while the leader replies. */
@@ -168,7 +167,9 @@ async function overload(cluster: Cluster, db: Db, large: Writers): Promise<void>
     );
   });
   await Promise.all(clients.map((client) => client.close()));
-  printLine(`        ${large.acknowledgedCalls} large calls succeeded, and ${large.failedCalls} failed`);
+  printLine(
+    `        ${large.acknowledgedCalls} large calls succeeded, and these failed: ${JSON.stringify(large.failedCalls)}`,
+  );
 }
 
 await withCleanUp(async () => {
@@ -179,7 +180,7 @@ await withCleanUp(async () => {
     ...(options.port !== '' && { port: positiveOption(options, 'port') }),
   });
   await cluster.json(['join', '1', '2', '--wait', ...flags]);
-  const db = await connect({ endpoints: cluster.endpoints, ...tls, timeoutMs: TIMEOUT_MS });
+  const db = await connect({ endpoints: cluster.endpoints, ...tls, timeout: TIMEOUT_MS });
   const small = new Writers('small/', 8, 1_000);
   const large = new Writers('large/', LARGE_CALLERS, valueBytes);
 

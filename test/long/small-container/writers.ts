@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { must } from '@flotilla/base';
 import { type Db, FlotillaError } from '@flotilla/client';
 import { pause } from '../../support/process/waits.ts';
@@ -10,7 +11,8 @@ const COUNT_BYTES = 4;
 /** Callers that each overwrite one key with values that begin with a rising count. */
 export class Writers {
   acknowledgedCalls = 0;
-  failedCalls = 0;
+  /** By error code. */
+  readonly failedCalls: Record<string, number> = {};
   readonly #prefix: string;
   readonly #filler: Buffer;
   /** By caller: the last count that was sent, and the last that was acknowledged. */
@@ -61,7 +63,7 @@ export class Writers {
       this.acknowledgedCalls++;
     } catch (error) {
       if (!(error instanceof FlotillaError)) throw error;
-      this.failedCalls++;
+      this.failedCalls[error.code] = 1 + (this.failedCalls[error.code] ?? 0);
       await pause(RETRY_MS);
     }
   }
@@ -73,8 +75,15 @@ export class Writers {
   ): Promise<void> {
     let isDone = false;
     const before = this.acknowledgedCalls;
+    // One call starts per turn. Copying all values at once can block this process for longer than their timeout.
+    let turn = Promise.resolve();
     const callers = this.#counts.map(async (_, caller) => {
-      while (!isDone) await this.#attempt(call(must(clients[caller % clients.length], 'a client'), caller));
+      for (;;) {
+        turn = turn.then(() => (isDone ? undefined : nextTurn()));
+        await turn;
+        if (isDone) return;
+        await this.#attempt(call(must(clients[caller % clients.length], 'a client'), caller));
+      }
     });
     await Promise.all([
       ...callers,
@@ -82,6 +91,6 @@ export class Writers {
         isDone = true;
       }),
     ]);
-    assert(this.acknowledgedCalls > before, 'no call has succeeded');
+    assert(this.acknowledgedCalls > before, `no call has succeeded: ${JSON.stringify(this.failedCalls)}`);
   }
 }
