@@ -1,5 +1,6 @@
 import type { Activity } from './context.ts';
 import { enabledTls } from './enabled-tls.ts';
+import { endedWatches } from './ended-watches.ts';
 import { foreignEndpoint } from './foreign-endpoint.ts';
 import { hotSpot } from './hot-spot.ts';
 import { idleWorker } from './idle-worker.ts';
@@ -37,6 +38,7 @@ export const separateActivities: Readonly<Record<string, Activity>> = {
   'missing cold object': missingObject,
   'a placed prefix': placedPrefix,
   'a cluster at rest': restingCluster,
+  'ended watches': endedWatches,
   'a worker thread at rest': idleWorker,
   'a cluster of the Raft library': libraryCluster,
   'upgrade and recovery of the Raft library': libraryRecovery,
