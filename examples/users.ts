@@ -8,8 +8,9 @@ const User = z.object({ name: z.string().min(1), visits: z.int().default(0) });
 export async function visit(db: Db, id: string, name: string): Promise<number> {
   const users = db.json('users/', { schema: User });
   return users.transaction(async (tx) => {
-    const visits = ((await tx.get(id))?.value.visits ?? 0) + 1;
-    tx.put(id, { name, visits }); // InvalidValueError if the name is empty
+    const user = (await tx.get(id))?.value;
+    const visits = (user?.visits ?? 0) + 1;
+    tx.put(id, { ...user, name, visits }); // InvalidValueError if the name is empty
     return visits;
   });
 }
