@@ -102,6 +102,7 @@ describe('client calls', () => {
     lock: [(db, key) => db.lock(key, { ttl: HOUR }).then((lock) => lock.release()), undefined],
     tryLock: [(db, key) => db.tryLock(key, { ttl: HOUR }).then((lock) => lock !== undefined), true],
     settle: [(db, id) => db.settle(id), 'not-applied'],
+    markAbsent: [(db, key) => db.markAbsent([key]), undefined],
     polledWatch: [(db, key) => db.polledWatch({ key }, 65_536).ready, expect.any(String)],
     snapshot: [(db, prefix) => db.snapshot({ prefix }).then((snapshot) => snapshot.count()), 2],
     whoami: [(db) => db.whoami(), {}],
