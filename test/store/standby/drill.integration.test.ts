@@ -8,6 +8,7 @@ import {
   undoDemotion,
 } from '@flotilla/client/internal/standby';
 import { afterEach, expect, test, vi } from 'vitest';
+import { StandbyCluster } from '../../../packages/client/src/admin/standby/cluster.ts';
 import { memoryStore } from '../../support/store/memory-backup-store.ts';
 import { type Pair, type Site, type SiteOptions, Sites } from '../../support/store/standby-rig.ts';
 import { connectTo } from '../../support/store/two-sites.ts';
@@ -50,15 +51,22 @@ async function chosenOf(...all: Site[]): Promise<Site | undefined> {
 }
 
 test('a client without an ID that has reached only the standby ends when that becomes a drill', () =>
-  withSites(async ({ primary, standby }) => {
+  withSites(async ({ sites, primary, standby }) => {
     for (const store of primary.cluster.stores) store.crash();
     await using application = await connectTo([standby, primary], { clusterId: '' });
     await using operator = await connectTo([standby, primary], { clusterId: '' });
+    const waiting = Promise.allSettled(Array.from({ length: 20 }, (_, at) => application.put(`w${at}`, '1')));
+    const recording = vi.spyOn(StandbyCluster.prototype, 'recordRole');
+    recording.mockImplementationOnce(async function (this: StandbyCluster, ...parameters) {
+      await sites.sleep(1_000);
+      return this.recordRole(...parameters);
+    });
     expect(await promoteStandby(operator.admin, { ...primary.source, ...LOSSY })).toMatchObject({
       isDrill: true,
     });
     await expect(application.put('order', '1')).rejects.toThrow('has become a drill');
-    expect(await operator.get('order')).toBeUndefined();
+    expect((await waiting).filter(({ status }) => status === 'fulfilled')).toEqual([]);
+    expect(await operator.count({ prefix: 'w' })).toBe(0);
   }));
 
 test.for([{}, { layout: 'range', shards: 2 }] as const)(

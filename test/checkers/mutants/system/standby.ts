@@ -159,6 +159,13 @@ const rows: readonly Row[] = [
     changeOf('client/sites/find-cluster.ts')('refusesDrill = others.size > 0', 'refusesDrill = false'),
   ],
   [
+    'client-writes-while-drill-opens',
+    'a client whose other endpoints are silent sends nothing to a standby',
+    ['ends when that becomes a drill'],
+    { test: 'test/store/standby/drill.integration.test.ts' },
+    changeOf('client/core/batching/dispatcher.ts')("closedRoleOf(routes.config) === 'standby'", 'false'),
+  ],
+  [
     'recovery-hides-later-points',
     'a takeover after a recovery starts at what the survivors had',
     ['names later data'],

@@ -48,6 +48,8 @@ export class StandbyCluster {
 
   private constructor(core: ClientCore, { timeout, signal }: CallOptions) {
     this.core = core;
+    // The operator has chosen this cluster.
+    core.closure.refusesDrill = false;
     this.call = {
       ...(timeout === undefined ? {} : { timeout }),
       ...(signal === undefined ? {} : { signal }),

@@ -5,7 +5,6 @@ import type { StandbyView } from './view.ts';
 /** A drill cluster has the open shards of a primary, and the role of a standby (decision 245). */
 
 export function recordDrill(cluster: StandbyCluster): Promise<void> {
-  cluster.core.closure.refusesDrill = false;
   return cluster.recordRole('standby', DRILL_SHARD_COUNT);
 }
 

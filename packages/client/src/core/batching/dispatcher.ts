@@ -1,10 +1,17 @@
 import type { StoreId } from '@flotilla/base';
 import { type Failpoints, noFailpoints, type TimerId } from '@flotilla/ports';
 import { FrameKind, overtakes, urgencyOf } from '@flotilla/wire';
-import type { Closure } from '../connection/closure.ts';
+import { type Closure, closedRoleOf } from '../connection/closure.ts';
 import type { Link } from '../connection/link.ts';
 import type { Links } from '../connection/links.ts';
-import { type ClientFailure, type FailureCode, failure, type RetryReason, retryReasons } from '../failure.ts';
+import {
+  type ClientFailure,
+  type FailureCode,
+  failure,
+  type RetryReason,
+  retryReasons,
+  roleReasons,
+} from '../failure.ts';
 import {
   BY_KEY,
   type Operation,
@@ -214,6 +221,11 @@ export class Dispatcher implements DispatchContext {
     const { routes } = this;
     if (routes.shardCount === 0) {
       this.#park(operation, retryReasons.noConfig);
+      return;
+    }
+    // A promotion opens the shards before the config tells whether it is a drill.
+    if (this.closure.refusesDrill && closedRoleOf(routes.config) === 'standby') {
+      this.#park(operation, roleReasons.standby);
       return;
     }
     if (operation.shard === BY_KEY) {
