@@ -35,6 +35,8 @@ assert(LIVENESS_MS >= 10_000, 'the liveness timeout allows for elections');
 const POLL_INTERVAL_MS = 500;
 /** A rejected resume request is retried, so this limit keeps it from using up the whole phase. */
 const RESUME_MS = 2_000;
+/** The balancing of leaders can interrupt the samples of load this often. */
+const SAMPLE_WAITS_MAX = 4;
 /** A group that joins at the end, so that manually placed shards are rebalanced too. */
 const LAST_GID = 9_999;
 /** The search for a key of a shard tries this many for each value of the hash. */
@@ -321,7 +323,7 @@ export class FinalChecks {
     const stores = this.#cluster.stores.map((store) => store.id).slice(0, 3);
     this.#request('join', { plan: false, groups: [{ gid: LAST_GID, stores }] });
     this.#movesEnd();
-    if (hasListedMoves(this.#config)) this.#cluster.world.waitFor(() => false, MEASURE_MS);
+    if (hasListedMoves(this.#config)) this.#awaitSamples();
     this.#begin();
     this.#request('rebalance', { plan: false, byWeight: true });
     this.#movesEnd();
@@ -345,10 +347,26 @@ export class FinalChecks {
     }
   }
 
+  /** A new leader starts its samples again. */
+  #awaitSamples(): void {
+    const terms = (): string =>
+      this.#replicas
+        .flatMap(({ group, isLeader, raft }) => (isLeader ? `${group.gid}/${raft.term}` : []))
+        .join();
+    for (let waits = 0, before = ''; waits < SAMPLE_WAITS_MAX && before !== terms(); waits++) {
+      before = terms();
+      this.#cluster.world.waitFor(() => false, MEASURE_MS);
+    }
+  }
+
+  get #replicas(): Replica[] {
+    return this.#cluster.stores.flatMap(({ node }) => [...(node?.host.replicas() ?? [])]);
+  }
+
   /** The load is light by now, so the sizes of ranges decide. Some group must hold the largest one. */
   #checkSizes(): void {
     const { groups, shards } = this.#config;
-    const replicas = this.#cluster.stores.flatMap(({ node }) => [...(node?.host.replicas() ?? [])]);
+    const replicas = this.#replicas;
     const sizes = shards.map(({ owner }, shard) => {
       const leader = replicas.find(({ group, isLeader }) => isLeader && group.gid === owner)?.machine;
       const status = leader instanceof DataGroup ? leader.shard(shard) : undefined;
