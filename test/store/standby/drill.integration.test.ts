@@ -51,22 +51,23 @@ async function chosenOf(...all: Site[]): Promise<Site | undefined> {
 }
 
 test('a client without an ID that has reached only the standby ends when that becomes a drill', () =>
-  withSites(async ({ sites, primary, standby }) => {
+  withSites(async ({ primary, standby }) => {
     for (const store of primary.cluster.stores) store.crash();
     await using application = await connectTo([standby, primary], { clusterId: '' });
     await using operator = await connectTo([standby, primary], { clusterId: '' });
-    const waiting = Promise.allSettled(Array.from({ length: 20 }, (_, at) => application.put(`w${at}`, '1')));
+    await expect(application.lock('l', { ttl: 9_000 })).rejects.toMatchObject({
+      code: 'FLOTILLA_CLUSTER_CLOSED',
+    });
     const recording = vi.spyOn(StandbyCluster.prototype, 'recordRole');
     recording.mockImplementationOnce(async function (this: StandbyCluster, ...parameters) {
-      await sites.sleep(1_000);
+      await application.put('window', '1').catch(() => {});
       return this.recordRole(...parameters);
     });
     expect(await promoteStandby(operator.admin, { ...primary.source, ...LOSSY })).toMatchObject({
       isDrill: true,
     });
     await expect(application.put('order', '1')).rejects.toThrow('has become a drill');
-    expect((await waiting).filter(({ status }) => status === 'fulfilled')).toEqual([]);
-    expect(await operator.count({ prefix: 'w' })).toBe(0);
+    expect(await operator.get('window')).toBeUndefined();
   }));
 
 test.for([{}, { layout: 'range', shards: 2 }] as const)(

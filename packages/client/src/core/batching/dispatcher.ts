@@ -223,14 +223,16 @@ export class Dispatcher implements DispatchContext {
       this.#park(operation, retryReasons.noConfig);
       return;
     }
-    // A promotion opens the shards before the config tells whether it is a drill.
-    if (this.closure.refusesDrill && closedRoleOf(routes.config) === 'standby') {
-      this.#park(operation, roleReasons.standby);
-      return;
-    }
     if (operation.shard === BY_KEY) {
       operation.isKeyed = true;
       routes.locate(operation.key, this.ports.hasher, operation);
+    }
+    // A promotion opens the shards before the config tells whether it is a drill.
+    if (this.closure.refusesDrill && closedRoleOf(routes.config) === 'standby') {
+      operation.phase = Phase.waiting;
+      operation.retryReason = roleReasons.standby;
+      this.fail(operation, 'cluster-closed', roleReasons.standby.text);
+      return;
     }
     const gid = routes.gidFor(operation);
     const group = gid === 0 ? undefined : this.#group(gid);
