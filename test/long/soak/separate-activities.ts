@@ -2,6 +2,7 @@ import type { Activity } from './context.ts';
 import { enabledTls } from './enabled-tls.ts';
 import { endedWatches } from './ended-watches.ts';
 import { foreignEndpoint } from './foreign-endpoint.ts';
+import { grownCluster } from './grown-cluster.ts';
 import { hotSpot } from './hot-spot.ts';
 import { idleWorker } from './idle-worker.ts';
 import { kubernetesInstallation } from './kubernetes-installation.ts';
@@ -26,6 +27,7 @@ export const separateActivities: Readonly<Record<string, Activity>> = {
   'migration of an older cluster': migratedCluster,
   'timelines of backups': timelines,
   'hot spot': hotSpot,
+  'growth from one store': grownCluster,
   'endpoint of another cluster': foreignEndpoint,
   'slow network': slowNetwork,
   'lasting findings': lastingFindings,
